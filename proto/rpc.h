@@ -5,6 +5,7 @@
 #define TROUPE_PROTO_RPC_H
 
 #include "common/base/arena.h"
+#include "proto/cause.h"
 #include "troupe/bytes.h"
 #include "troupe/status.h"
 
@@ -76,6 +77,7 @@ struct rpc_call {
     bool again;     /* the call may have been sent before */
     bool retried;   /* between nodes: see rpc.proto */
     bool is_joint;  /* between nodes: see rpc.proto */
+    bool first;     /* the caller has just made the idempotency key */
     /* Between nodes: a hash of the name of a durable send's sender. 0: not a durable send. */
     uint64_t sender;
     struct troupe_bytes behalf; /* between nodes; whatever was sent. See behalf.h */
@@ -115,12 +117,27 @@ struct rpc_owner {
 struct rpc_result {
     struct troupe_bytes payload;
     struct troupe_bytes message;
+    struct troupe_bytes cause;     /* of an error; see cause.h */
     const struct rpc_owner *owner; /* NULL when it is this node */
     uint64_t version;
     uint64_t sequence_from; /* 0: the request id is not what is wrong */
     uint8_t status;         /* enum troupe_status */
     uint8_t ack;            /* enum troupe_ack */
 };
+
+static inline struct rpc_error rpc_result_error(const struct rpc_result *result)
+{
+    return (struct rpc_error){(enum troupe_status)result->status, result->message, result->cause};
+}
+
+/* The error's bytes must live as long as the result. */
+static inline void rpc_result_set_error(struct rpc_result *result, struct rpc_error error)
+{
+    result->status = (uint8_t)error.status;
+    result->payload = troupe_bytes(NULL, 0);
+    result->message = error.text;
+    result->cause = error.cause;
+}
 
 /* Returns whether the result is a node's word that this attempt came to nothing, given without a
  * look at what the entity remembers (it has no version then): it says nothing of an earlier
@@ -142,6 +159,14 @@ struct rpc_reply {
     uint8_t status; /* of the request as a whole */
     struct troupe_bytes message;
 };
+
+/* Returns the error of a reply's first call, or of a request that was refused as a whole. */
+static inline struct rpc_error rpc_reply_error(const struct rpc_reply *reply)
+{
+    if (reply->results_n > 0)
+        return rpc_result_error(&reply->results[0]);
+    return (struct rpc_error){(enum troupe_status)reply->status, reply->message, NOT_STARTED(NODE)};
+}
 
 /* Checks and decodes. Returned structs and bytes live in the arena (frame is not referenced), which
  * must have room for the frame and 4,096 calls or results: the memory that is taken is bounded by

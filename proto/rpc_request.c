@@ -3,7 +3,7 @@
 #include "proto/rpc_frame.h"
 #include "troupe/error.h"
 
-enum { CALL_FIELDS = 13, REQUEST_FIELDS = 19 };
+enum { CALL_FIELDS = 14, REQUEST_FIELDS = 19 };
 
 /* ---- decode ---- */
 
@@ -53,6 +53,9 @@ static bool read_call(struct troupe_bytes part, struct rpc_call *call)
             break;
         case WIRE_TAG(13, WIRE_VARINT):
             call->is_joint = (uint32_t)field.value != 0;
+            break;
+        case WIRE_TAG(14, WIRE_VARINT):
+            call->first = (uint32_t)field.value != 0;
             break;
         default:
             if (wire_is_known(field.tag, CALL_FIELDS))
@@ -168,7 +171,8 @@ static size_t call_size(const struct rpc_call *call)
            wire_uint_size(call->ack) + wire_uint_size(call->format) +
            wire_fixed64_size(call->sender) + wire_uint_size(call->again) +
            wire_bytes_size(call->behalf) + wire_uint_size(call->retried) +
-           wire_fixed64_size(call->random) + wire_uint_size(call->is_joint);
+           wire_fixed64_size(call->random) + wire_uint_size(call->is_joint) +
+           wire_uint_size(call->first);
 }
 
 static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call)
@@ -186,7 +190,8 @@ static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call
     out = wire_put_bytes(out, 10, call->behalf);
     out = wire_put_uint(out, 11, call->retried);
     out = wire_put_fixed64(out, 12, call->random);
-    return wire_put_uint(out, 13, call->is_joint);
+    out = wire_put_uint(out, 13, call->is_joint);
+    return wire_put_uint(out, 14, call->first);
 }
 
 size_t rpc_call_size(const struct rpc_call *call)

@@ -115,16 +115,3 @@ int rpc_transaction_reply_to_json(struct arena *arena, struct troupe_bytes paylo
     *json = troupe_bytes(t.data, t.len);
     return t.is_full ? TROUPE_ENOMEM : 0;
 }
-
-struct troupe_bytes rpc_transaction_refused_by(struct troupe_bytes message)
-{
-    static const char phrase[] = " refused the transaction: ";
-    struct troupe_bytes kind, id;
-    const char *why;
-    const uint8_t *end =
-        message.len == 0 ? NULL : memmem(message.data, message.len, phrase, sizeof phrase - 1);
-    if (end == NULL)
-        return troupe_bytes(NULL, 0);
-    struct troupe_bytes name = troupe_bytes(message.data, (size_t)(end - message.data));
-    return name_parse(name, &kind, &id, &why) == 0 ? name : troupe_bytes(NULL, 0);
-}

@@ -33,8 +33,4 @@ int rpc_transaction_pack(struct arena *arena, const struct rpc_call *calls, size
 int rpc_transaction_reply_to_json(struct arena *arena, struct troupe_bytes payload,
                                   struct troupe_bytes *json);
 
-/* Returns the KIND/ID in an error message "KIND/ID refused the transaction: REASON", as a part of
- * the message. Empty for any other message. */
-struct troupe_bytes rpc_transaction_refused_by(struct troupe_bytes message);
-
 #endif

@@ -93,6 +93,11 @@ uint64_t acl_claimed(const struct acl *acl, struct troupe_bytes role);
 struct acl_standing acl_standing(const struct acl *acl, const char *caller, enum acl_way way,
                                  struct troupe_bytes claimed);
 bool acl_may_impersonate(const struct acl *acl, uint64_t roles);
+/* Return whether a JWT user, or an anonymous caller, is an end user in all roles: neither an
+ * operator nor a backend. from_web: the caller uses the HTTP port. */
+bool acl_is_signed_end_user(const struct acl *acl, const struct acl_standing *has);
+bool acl_is_anonymous_end_user(const struct acl *acl, const struct acl_standing *has,
+                               bool from_web);
 /* Tells acl_lint that signed tokens bring roles, so that a role needs no bind. */
 void acl_expect_claims(struct acl *acl);
 /* Says that users log in with signed tokens. An anonymous client may then be a user who has left

@@ -159,3 +159,13 @@ bool acl_may_impersonate(const struct acl *acl, uint64_t roles)
 {
     return (roles & acl->impersonate) != 0;
 }
+
+bool acl_is_signed_end_user(const struct acl *acl, const struct acl_standing *has)
+{
+    return (has->roles & (acl->mighty | (acl->ready_made & ~has->end_user))) == 0;
+}
+
+bool acl_is_anonymous_end_user(const struct acl *acl, const struct acl_standing *has, bool from_web)
+{
+    return (has->roles & acl->mighty) == 0 && (from_web || acl->expects_logins);
+}

@@ -15,6 +15,19 @@ const char *troupe_status_name(int status)
     }
 }
 
+const char *troupe_reason_name(int reason)
+{
+    switch (reason) {
+#define X(name, number)                                                                            \
+    case number:                                                                                   \
+        return #name;
+        TROUPE_REASON_MAP(X)
+#undef X
+    default:
+        return "NONE";
+    }
+}
+
 const char *troupe_error_name(int code)
 {
     switch (code) {

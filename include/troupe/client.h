@@ -9,8 +9,8 @@
  *
  * Retries: a call has a request ID unless TROUPE_CALL_NO_ID is set. With an ID, it takes effect at
  * most once, and is retried until its deadline if the reply is lost or is UNAVAILABLE, ABORTED or
- * UNKNOWN. Without an ID, it is sent once. A lost connection then gives UNAVAILABLE, and the
- * outcome is unknown.
+ * UNKNOWN, except for TROUPE_REASON_TIME_LIMIT. Without an ID, it is sent once. A lost connection
+ * then gives UNAVAILABLE, and the outcome is unknown.
  *
  * Ordering: calls to the same entity in one batch run in order. Concurrent batches are
  * unordered. */
@@ -94,6 +94,7 @@ struct troupe_call_result {
     /* The entity's owner, if another node forwarded the call or rejected it with UNAVAILABLE.
      * Otherwise empty. */
     struct troupe_bytes owner_node, owner_address;
+    struct troupe_cause cause; /* of an error that a node has answered; valid as `payload` is */
 };
 
 /* ---- blocking calls ---- */
@@ -153,6 +154,20 @@ TROUPE_CLIENT_API enum troupe_status troupe_client_request(struct troupe_client 
                                                            const struct troupe_request *request,
                                                            struct troupe_answer *answer);
 
+/* The fields of a failed call. Needs no initialization and no cleanup. Do not copy it, because
+ * `cause` points into `storage`. */
+struct troupe_failure {
+    struct troupe_cause cause;
+    uint8_t storage[4096];
+};
+
+/* Like troupe_client_request, with an idempotency key (see troupe_batch_set_key), and with the
+ * fields of an error. `key` and `failure` may each be NULL. */
+TROUPE_CLIENT_API enum troupe_status
+troupe_client_request_with(struct troupe_client *client, const struct troupe_request *request,
+                           const char *key, struct troupe_answer *answer,
+                           struct troupe_failure *failure);
+
 /* Frees the reply. Safe if there is no reply or it was already freed. */
 TROUPE_CLIENT_API void troupe_answer_free(struct troupe_answer *answer);
 
@@ -170,6 +185,12 @@ TROUPE_CLIENT_API void troupe_batch_reset(struct troupe_batch *batch);
  * (docs/guides/authentication.md). Returns TROUPE_EINVAL unless the name has 1 to 255 bytes; the
  * batch then cannot be sent until another name is set. */
 TROUPE_CLIENT_API int troupe_batch_set_user(struct troupe_batch *batch, const char *user);
+/* Gives the batch's only call, or the transaction, an idempotency key. A call with the same key,
+ * entity and method then takes effect once, whichever client repeats it (docs/guarantees.md). The
+ * key is copied; NULL or a reset removes it. Returns TROUPE_EINVAL unless the key has 1 to 255
+ * bytes. Sending returns TROUPE_EINVAL after that, with several calls, or with TROUPE_CALL_NO_ID.
+ */
+TROUPE_CLIENT_API int troupe_batch_set_key(struct troupe_batch *batch, const char *key);
 /* Adds a call, and copies all arguments. Errors: TROUPE_ELIMIT (more than 4,096 calls),
  * TROUPE_EINVAL (kind, id or method is too long). */
 TROUPE_CLIENT_API int troupe_batch_add(struct troupe_batch *batch, struct troupe_bytes kind,
@@ -185,8 +206,8 @@ troupe_batch_result(const struct troupe_batch *batch, size_t i);
 typedef void (*troupe_batch_cb)(struct troupe_batch *batch, void *data);
 /* Sends the batch. The callback runs exactly once, at most 100 ms after the deadline, with a result
  * for every call. timeout_ms 0 uses the client's default. The callback does not run after an error:
- * TROUPE_EINVAL (no calls, or an invalid user), TROUPE_ELIMIT (queue_max reached, or message too
- * large), TROUPE_ECLOSED. */
+ * TROUPE_EINVAL (no calls, or an invalid user or key), TROUPE_ELIMIT (queue_max reached, or message
+ * too large), TROUPE_ECLOSED. */
 TROUPE_CLIENT_API int troupe_batch_send(struct troupe_batch *batch, uint32_t timeout_ms,
                                         troupe_batch_cb callback, void *data);
 /* Like troupe_batch_send, but blocks until the batch completes. Must not be called from a
@@ -206,8 +227,8 @@ TROUPE_CLIENT_API int troupe_batch_send_wait(struct troupe_batch *batch, uint32_
  * - It has one request ID and is retried as a whole, unless all calls have TROUPE_CALL_NO_ID. */
 TROUPE_CLIENT_API struct troupe_batch *troupe_transaction_new(struct troupe_client *client);
 /* Returns the "KIND/ID" of the entity that refused a transaction, given the message of a failed
- * call. Also works if a handler started the transaction. The result points into the message, and
- * is empty for any other error. */
+ * call. The result points into the message. Prefer troupe_cause.refused_by, which an application's
+ * own message cannot imitate. */
 TROUPE_CLIENT_API struct troupe_bytes troupe_transaction_refused_by(struct troupe_bytes message);
 
 /* ---- topics (docs/reference/c-client.md) ---- */

@@ -54,7 +54,7 @@ extern "C" {
 
 /* The interface version of this header. Nodes also load plugins built for versions back to
  * TROUPE_ENTITY_ABI_OLDEST, and do not read fields added since. */
-enum { TROUPE_ENTITY_ABI = 9, TROUPE_ENTITY_ABI_OLDEST = 1 };
+enum { TROUPE_ENTITY_ABI = 10, TROUPE_ENTITY_ABI_OLDEST = 1 };
 
 struct troupe_ctx; /* the current call; valid until the callback returns */
 
@@ -100,7 +100,7 @@ enum troupe_info_type {
     /* A reminder is due: name, due_ms, missed, payload. See troupe_remind. Since interface 4. */
     TROUPE_INFO_REMINDER,
     /* A durable send was dropped or parked: status, payload (the error message), kind, id, method,
-     * tag. See troupe_send and troupe_send_tagged. Since interface 4. */
+     * tag, request, cause. See troupe_send and troupe_send_tagged. Since interface 4. */
     TROUPE_INFO_SENT,
     TROUPE_INFO_EVENT, /* an event of a topic (troupe_subscribe): name, payload, missed */
     /* `start` has loaded a state from troupe import or troupe take. Earlier reminders and timers
@@ -169,6 +169,11 @@ struct troupe_info {
     const struct troupe_entry *entries; /* for TROUPE_INFO_ENTRIES, in the order requested */
     size_t entries_n;
     bool truncated; /* the read ended early, because the next value would exceed 4 MiB in total */
+
+    /* ---- since interface 10 ---- */
+
+    struct troupe_cause cause;   /* for a failed reply, send or task */
+    struct troupe_bytes request; /* for TROUPE_INFO_SENT: the message's payload */
 };
 
 #define TROUPE_MISSED_SOME UINT64_MAX
@@ -348,6 +353,12 @@ TROUPE_API void troupe_reply_message(struct troupe_ctx *ctx, const ProtobufCMess
 TROUPE_API enum troupe_outcome troupe_fail(struct troupe_ctx *ctx, enum troupe_status status,
                                            const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Like troupe_fail, with the application's own code and JSON data in cause->code and cause->data.
+ * To pass on the error of another call, give &info->cause instead. Since interface 10. */
+TROUPE_API enum troupe_outcome troupe_fail_with(struct troupe_ctx *ctx, enum troupe_status status,
+                                                const struct troupe_cause *cause,
+                                                const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
 /* Unpacks a payload into memory that is freed when the callback returns. If the payload is
  * malformed or too large, replies INVALID_ARGUMENT and returns NULL; the handler should return
  * TROUPE_UNCHANGED. */
@@ -395,6 +406,10 @@ TROUPE_API int troupe_reply_message_to(struct troupe_ctx *ctx, uint64_t later,
 /* Like troupe_reply_to, but rejects the call with an error status and message. */
 TROUPE_API int troupe_fail_to(struct troupe_ctx *ctx, uint64_t later, enum troupe_status status,
                               const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Like troupe_fail_to, with a cause as in troupe_fail_with. Since interface 10. */
+TROUPE_API int troupe_fail_to_with(struct troupe_ctx *ctx, uint64_t later,
+                                   enum troupe_status status, const struct troupe_cause *cause,
+                                   const char *format, ...) __attribute__((format(printf, 5, 6)));
 
 /* ---- changing a state that is a message (since interface 4) ---- */
 

@@ -4,6 +4,8 @@
 #ifndef TROUPE_STATUS_H
 #define TROUPE_STATUS_H
 
+#include "troupe/bytes.h"
+
 #ifdef __cplusplus
 extern "C" {
 #endif
@@ -37,6 +39,51 @@ enum { TROUPE_STATUS_COUNT = 17 };
 
 /* Returns the status name as a static string, such as "NOT_FOUND", or "STATUS?" if unknown. */
 __attribute__((visibility("default"))) const char *troupe_status_name(int status);
+
+/* The reasons for which a call fails. docs/reference/errors.md explains each. */
+#define TROUPE_REASON_MAP(X)                                                                       \
+    X(APPLICATION, 1)                                                                              \
+    X(NODE, 2)                                                                                     \
+    X(NO_KIND, 3)                                                                                  \
+    X(NO_METHOD, 4)                                                                                \
+    X(AWAITS_DEPLOY, 5)                                                                            \
+    X(ISOLATED, 6)                                                                                 \
+    X(REQUEST_ID_RANGE, 7)                                                                         \
+    X(RETRY_SAME_ID, 8)                                                                            \
+    X(FAULT, 9)                                                                                    \
+    X(TIME_LIMIT, 10)
+
+enum troupe_reason {
+    TROUPE_REASON_NONE = 0, /* no node has reported an error */
+#define X(name, number) TROUPE_REASON_##name = number,
+    TROUPE_REASON_MAP(X)
+#undef X
+};
+
+enum { TROUPE_REASON_COUNT = 11 };
+
+/* Returns the reason's name as a static string, such as "APPLICATION", or "NONE" if unknown. */
+__attribute__((visibility("default"))) const char *troupe_reason_name(int reason);
+
+enum troupe_execution {
+    TROUPE_EXECUTION_NONE = 0, /* no node has reported an error */
+    TROUPE_NOT_STARTED = 1,    /* this attempt of the call has had no effect */
+    TROUPE_MAY_HAVE_RUN = 2,
+};
+
+enum { TROUPE_CODE_BYTES_MAX = 64, TROUPE_DATA_BYTES_MAX = 2048 };
+
+/* The fields of an error. Decide by these and by the status, never by the message. A field that
+ * does not apply is empty. */
+struct troupe_cause {
+    enum troupe_reason reason;
+    enum troupe_execution execution;
+    struct troupe_bytes refused_by; /* the KIND/ID of the entity that refused a transaction */
+    struct troupe_bytes error_id;   /* for an end user: the node's log has the hidden message */
+    /* With TROUPE_REASON_APPLICATION: the handler's own code, its data as JSON, and its sentence
+     * without the node's additions. */
+    struct troupe_bytes code, data, message;
+};
 
 /* Ack levels: the durability of a change when the reply is sent. The caller requests a minimum, and
  * the reply reports the level reached. REPLICA falls back to DURABLE if no backup node can confirm.

@@ -62,6 +62,8 @@ struct world {
     void *data; /* user data */
 
     struct world_private *p;
+
+    struct troupe_cause cause; /* the fields of the last call's error; read-only */
 };
 
 enum { WORLD_NOT_RUN = -2 };

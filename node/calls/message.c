@@ -1,6 +1,5 @@
 /* A message on its way to an entity: a call of a request, which lives in the request's memory, or a
  * letter between entities, on the heap. It is in one place at a time, and says in which. */
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -101,66 +100,56 @@ struct letter *letter_new(struct calls *calls, enum message_type type, uint8_t k
                           troupe_bytes(NULL, 0));
 }
 
-static const char DENIAL[] = "not executed", ADMISSION[] = "not finished";
-_Static_assert(sizeof DENIAL == sizeof ADMISSION, "one replaces the other in place");
-
-static bool follows(struct troupe_bytes text, size_t at, const char *words)
+struct letter *letter_new_error(struct calls *calls, uint8_t kind, uint64_t hash,
+                                struct troupe_bytes id, struct rpc_error error)
 {
-    size_t len = strlen(words);
-    return at >= len && memcmp(text.data + at - len, words, len) == 0;
+    /* A reply has no sender, so the cause takes the sender's place in `data`. */
+    struct letter *l = letter_new(calls, MESSAGE_REPLY, kind, 0, hash, id, error.text, error.cause);
+    if (l == NULL)
+        return NULL;
+    l->status = (uint8_t)error.status;
+    l->cause = l->caller_id;
+    l->caller_id.len = 0;
+    return l;
 }
 
-/* Returns the offset of DENIAL in one of the node's own phrases, or text.len. An application's
- * sentence, such as "the order was not executed", does not count. */
-static size_t find_denial(struct troupe_bytes text)
+static struct letter *address_reply(struct letter *l, const struct letter *call)
 {
-    for (size_t at = 0; at + sizeof DENIAL - 1 <= text.len; at++) {
-        if (memcmp(text.data + at, DENIAL, sizeof DENIAL - 1) == 0 &&
-            (at == 0 || follows(text, at, ": ") || follows(text, at, "this attempt was ")))
-            return at;
-    }
-    return text.len;
+    if (l == NULL)
+        return NULL;
+    memcpy(l->trace, call->trace, sizeof l->trace);
+    l->call_id = call->call_id;
+    l->m.sent = call->m.sent;
+    l->forgotten = call->forgotten;
+    l->crowded = call->crowded;
+    return l;
 }
 
-bool message_denies_execution(struct troupe_bytes text)
-{
-    return find_denial(text) < text.len;
-}
-
-struct troupe_bytes message_admit_start(struct troupe_bytes text, char room[MESSAGE_TEXT_BYTES])
-{
-    if (!message_denies_execution(text))
-        return text;
-    struct troupe_bytes copy =
-        troupe_bytes(room, text.len < MESSAGE_TEXT_BYTES ? text.len : MESSAGE_TEXT_BYTES);
-    memcpy(room, text.data, copy.len);
-    for (size_t at = find_denial(copy); at < copy.len; at = find_denial(copy))
-        memcpy(room + at, ADMISSION, sizeof ADMISSION - 1);
-    return copy;
-}
-
-struct letter *letter_reply(struct calls *calls, struct letter *call, enum troupe_status status,
-                            struct troupe_bytes payload)
+struct letter *letter_reply(struct calls *calls, struct letter *call, struct troupe_bytes payload)
 {
     INVARIANT(call->m.type == MESSAGE_CALL);
-    char room[MESSAGE_TEXT_BYTES];
     if (call->owner != NULL) {
-        call->owner->ended(call, status, payload);
+        call->owner->ended(call, (struct rpc_error){.text = payload});
         return NULL;
     }
-    if (status != TROUPE_OK && call->m.starts_n > 0)
-        payload = message_admit_start(payload, room);
-    struct letter *l = letter_new(calls, MESSAGE_REPLY, call->caller_kind, 0, call->caller_hash,
-                                  call->caller_id, payload, troupe_bytes(NULL, 0));
-    if (l != NULL) {
-        memcpy(l->trace, call->trace, sizeof l->trace);
-        l->status = (uint8_t)status;
-        l->call_id = call->call_id;
-        l->m.sent = call->m.sent;
-        l->forgotten = call->forgotten;
-        l->crowded = call->crowded;
+    return address_reply(letter_new(calls, MESSAGE_REPLY, call->caller_kind, 0, call->caller_hash,
+                                    call->caller_id, payload, troupe_bytes(NULL, 0)),
+                         call);
+}
+
+struct letter *letter_fail(struct calls *calls, struct letter *call, struct rpc_error error)
+{
+    struct error_room room;
+    INVARIANT(call->m.type == MESSAGE_CALL && error.status != TROUPE_OK);
+    if (call->owner != NULL) {
+        call->owner->ended(call, error);
+        return NULL;
     }
-    return l;
+    if (call->m.starts_n > 0)
+        error = error_admit_start(error, &room);
+    return address_reply(
+        letter_new_error(calls, call->caller_kind, call->caller_hash, call->caller_id, error),
+        call);
 }
 
 void message_unlink(struct calls *calls, struct message *m)
@@ -183,67 +172,6 @@ void message_unlink(struct calls *calls, struct message *m)
     }
     if (m->waiter != NULL)
         m->waiter->let_go(m);
-}
-
-static bool has_request_id(const struct message *m)
-{
-    return m->type == MESSAGE_REQUEST && m->request->rpc->client != 0 &&
-           m->request->rpc->calls[m->index].sequence != 0;
-}
-
-/* Returns whether the refusal would hide that a worker has seen the call. Clients retry a temporary
- * error and report only the last one, unless an earlier one was UNKNOWN. The sender of a durable
- * send recognizes a refusal without a receipt by its text, so it has to ask again. */
-static bool hides_start(const struct message *m, enum troupe_status status, const char *text)
-{
-    if (m->starts_n == 0 || status == TROUPE_UNKNOWN)
-        return false;
-    return status == TROUPE_UNAVAILABLE || status == TROUPE_DEADLINE_EXCEEDED ||
-           status == TROUPE_RESOURCE_EXHAUSTED ||
-           (m->sent && message_denies_execution(troupe_bytes_of(text)));
-}
-
-void message_refuse(struct calls *calls, struct message *m, enum troupe_status status,
-                    const char *format, ...)
-{
-    char text[MESSAGE_TEXT_BYTES];
-    va_list args;
-    va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    INVARIANT(status != TROUPE_OK);
-    if (m->unsure && status != TROUPE_UNKNOWN && !has_request_id(m)) {
-        message_refuse(calls, m, TROUPE_UNKNOWN,
-                       "the entity's previous owner executed the call, but the reply was lost. "
-                       "Read the state before trying again (now: %.300s)",
-                       text);
-        return;
-    }
-    if (m->unsure && status != TROUPE_UNKNOWN) {
-        request_fail(calls, m, TROUPE_UNKNOWN,
-                     "an earlier try may have been executed by the node that owned the entity. "
-                     "Retry with the same request id (now: %s)",
-                     text);
-        return;
-    }
-    if (hides_start(m, status, text)) {
-        message_refuse(calls, m, TROUPE_UNKNOWN,
-                       "the call was interrupted after a worker received it; any calls to other "
-                       "entities and external effects remain%s (now: %.350s)",
-                       has_request_id(m) ? ". Retry with the same request id" : "", text);
-        return;
-    }
-    if (m->type == MESSAGE_REQUEST) {
-        request_fail(calls, m, status, "%s", text);
-        return;
-    }
-    struct letter *l = letter_of(m);
-    if (m->type == MESSAGE_CALL) {
-        struct letter *reply = letter_reply(calls, l, status, troupe_bytes_of(text));
-        if (reply != NULL) /* else the caller's timeout tells it */
-            calls_post(calls, &reply->m);
-    }
-    letter_free(l);
 }
 
 bool calls_may_wait(const struct calls *calls)
@@ -286,7 +214,7 @@ void letter_free(struct letter *l)
     if (l == NULL)
         return;
     if (l->owner != NULL)
-        l->owner->ended(l, TROUPE_OK, troupe_bytes(NULL, 0));
+        l->owner->ended(l, (struct rpc_error){0});
     if (l->room != NULL)
         *l->room -= size_of(l);
     free(l);

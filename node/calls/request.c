@@ -1,9 +1,6 @@
 /* RPC requests: a batch of calls with one deadline in, a result per call out. A request is
  * finished, and on its way out, when its last call is. While the lease is in doubt, finished
  * requests are held here. */
-#include <stdarg.h>
-#include <stdio.h>
-
 #include "node/calls/calls.h"
 
 int runtime_request_init(struct runtime_request *r, struct arena *arena,
@@ -16,7 +13,7 @@ int runtime_request_init(struct runtime_request *r, struct arena *arena,
     r->deadline_ns = 0;
     r->losses_n = 0;
     r->deadline = NULL;
-    r->executed = r->from_peer = r->from_web = r->from_entity = false;
+    r->executed = r->from_peer = r->from_web = r->from_entity = r->from_end_user = false;
     r->speaker = NULL;
     r->origin = 0;
     r->caller_left = NULL;
@@ -50,8 +47,8 @@ void runtime_request_refuse(struct runtime_request *r, size_t i, enum troupe_sta
     if (r->calls[i].finished)
         return;
     r->calls[i].finished = true;
-    r->reply.results[i].status = (uint8_t)status;
-    r->reply.results[i].message = troupe_bytes_of(message);
+    rpc_result_set_error(&r->reply.results[i],
+                         (struct rpc_error){status, troupe_bytes_of(message), NOT_STARTED(NODE)});
     INVARIANT(r->pending > 0);
     r->pending--;
 }
@@ -59,9 +56,8 @@ void runtime_request_refuse(struct runtime_request *r, size_t i, enum troupe_sta
 static void revoke(struct calls *calls, struct message *m, const char *why)
 {
     struct rpc_result *result = &m->request->reply.results[m->index];
-    result->status = TROUPE_UNKNOWN;
-    result->payload = troupe_bytes(NULL, 0);
-    result->message = troupe_bytes_of(why);
+    rpc_result_set_error(result, (struct rpc_error){TROUPE_UNKNOWN, troupe_bytes_of(why),
+                                                    MAY_HAVE_RUN(RETRY_SAME_ID)});
     result->sequence_from = 0; /* it went with the reply that was */
     calls->calls_failed_n++;
     m->executed = false;
@@ -111,22 +107,24 @@ void request_send_off(struct calls *calls, struct runtime_request *r)
     calls->replies_tail = &r->next;
 }
 
-static void admit_start(const struct message *m)
+static void adjust_error(struct calls *calls, const struct message *m)
 {
-    struct troupe_bytes *text = &m->request->reply.results[m->index].message;
-    char room[MESSAGE_TEXT_BYTES];
-    if (m->starts_n == 0 || !message_denies_execution(*text))
-        return;
-    *text = arena_copy(m->request->arena, message_admit_start(*text, room));
-    if (text->data == NULL)
-        *text = troupe_bytes_of("out of memory for the error message (rpc-memory-max)");
+    struct rpc_result *result = &m->request->reply.results[m->index];
+    struct rpc_error error = rpc_result_error(result);
+    struct error_room admitted, hidden;
+    if (m->starts_n > 0)
+        error = error_admit_start(error, &admitted);
+    if (m->request->from_end_user)
+        error = request_hide_error(calls, m, error, &hidden);
+    if (error.text.data != result->message.data)
+        rpc_result_set_error(result, error_copy(m->request->arena, error));
 }
 
 /* Not inlined, so that request_complete needs no stack frame for a successful call. */
 __attribute__((noinline)) static void complete_failed(struct calls *calls, const struct message *m)
 {
     calls->calls_failed_n += !m->detached;
-    admit_start(m);
+    adjust_error(calls, m);
     if (m->request->pending == 0)
         request_send_off(calls, m->request);
 }
@@ -151,21 +149,8 @@ void request_finish(struct calls *calls, struct message *m, enum troupe_status s
     result->status = (uint8_t)status;
     result->payload = payload;
     result->message = text;
+    result->cause = status == TROUPE_OK ? troupe_bytes(NULL, 0) : MAY_HAVE_RUN(NODE);
     request_complete(calls, m);
-}
-
-void request_fail(struct calls *calls, struct message *m, enum troupe_status status,
-                  const char *format, ...)
-{
-    char text[512];
-    va_list args;
-    va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    struct troupe_bytes copy = arena_copy(m->request->arena, troupe_bytes_of(text));
-    if (copy.data == NULL)
-        copy = troupe_bytes_of("out of memory for the error message (rpc-memory-max)");
-    request_finish(calls, m, status, troupe_bytes(NULL, 0), copy);
 }
 
 void request_finish_packed(struct calls *calls, struct message *m, struct troupe_bytes packed)

@@ -64,8 +64,8 @@ bool request_shed_follower(struct calls *calls, struct message *m)
     uint16_t before = r->shed == NULL ? r->shed_first : *place_of(r, m->hash);
     if (before == 0 || before > m->index)
         return false;
-    struct troupe_bytes why = r->reply.results[before - 1].message;
-    message_refuse(calls, m, TROUPE_RESOURCE_EXHAUSTED, "%.*s", (int)why.len,
-                   (const char *)why.data);
+    struct rpc_error error = rpc_result_error(&r->reply.results[before - 1]);
+    error.status = TROUPE_RESOURCE_EXHAUSTED;
+    message_refuse_with(calls, m, error);
     return true;
 }

@@ -217,7 +217,7 @@ void entity__drop(struct entities *es, struct entity *e, bool uncertain)
     uncertain |= e->saving != 0 || e->unsure; /* that save may be applied yet, or have been */
     uncertain |= copies__offered(e) != 0;     /* the backup writes what it has */
     save__abort_gate(
-        es, e, 0, uncertain ? TROUPE_UNKNOWN : TROUPE_ABORTED,
+        es, e, 0, uncertain ? TROUPE_UNKNOWN : TROUPE_ABORTED, MAY_HAVE_RUN(RETRY_SAME_ID),
         uncertain ? "this node lost the entity while the commit's outcome was unknown: retry with "
                     "the same request id"
                   : "this node lost the entity before this was persisted: retry with the same "

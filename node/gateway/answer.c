@@ -51,47 +51,31 @@ static void add_text(struct gateway_response *r, const char *name, const char *v
 
 /* ---- problems ---- */
 
-/* Makes the text UTF-8, whatever a handler has written. */
-static struct troupe_bytes mend(struct arena *arena, struct troupe_bytes text)
+void gateway__put_problem(struct json_text *t, unsigned http, struct rpc_error error)
 {
-    if (utf8_is_valid(text))
-        return text;
-    uint8_t *mended = arena_alloc(arena, text.len);
-    if (mended == NULL)
-        return troupe_bytes(NULL, 0);
-    for (size_t i = 0; i < text.len; i++)
-        mended[i] = text.data[i] < 0x80 ? text.data[i] : '?';
-    return troupe_bytes(mended, text.len);
-}
-
-void gateway__put_problem(struct json_text *t, unsigned http, enum troupe_status status,
-                          struct troupe_bytes text)
-{
-    const char *title = troupe_status_name(status);
+    const struct troupe_cause cause = cause_of(error);
+    const char *title = troupe_status_name(error.status);
     json_text_put_literal(t, "{\"type\":\"about:blank\",\"title\":");
     json_text_put_string(t, troupe_bytes_of(title));
     json_text_put_literal(t, ",\"status\":");
     json_text_put_uint(t, http);
     json_text_put_literal(t, ",\"detail\":");
-    json_text_put_string(t, mend(t->arena, text));
+    json_text_put_mended(t, error.text);
     json_text_put_literal(t, ",\"code\":");
-    json_text_put_uint(t, (uint64_t)status);
-    struct troupe_bytes entity = rpc_transaction_refused_by(text);
-    if (entity.len > 0) {
-        json_text_put_literal(t, ",\"refused_by\":");
-        json_text_put_string(t, entity);
-    }
+    json_text_put_uint(t, (uint64_t)error.status);
+    json_text_put_literal(t, ",");
+    cause_put_members(t, &cause);
     json_text_put_literal(t, "}");
 }
 
-static void answer_problem(struct arena *arena, unsigned http, enum troupe_status status,
-                           struct troupe_bytes text, struct gateway_response *r)
+static void answer_problem(struct arena *arena, unsigned http, struct rpc_error error,
+                           struct gateway_response *r)
 {
     static const char full[] =
         "{\"type\":\"about:blank\",\"title\":\"RESOURCE_EXHAUSTED\",\"status\":503,\"detail\":"
         "\"the node has no memory left for the answer: try again later\",\"code\":8}";
     struct json_text t = {.arena = arena};
-    gateway__put_problem(&t, http, status, text);
+    gateway__put_problem(&t, http, error);
     *r = (struct gateway_response){.status = t.is_full ? 503 : http,
                                    .body = troupe_bytes(t.data, t.len)};
     if (t.is_full)
@@ -110,7 +94,9 @@ static void refuse(struct work *w, unsigned http, enum troupe_status status, con
     char text[1024];
     vsnprintf(text, sizeof text, format, args);
     w->route->what = GATEWAY_ANSWER;
-    answer_problem(w->arena, http, status, troupe_bytes_of(text), &w->route->response);
+    answer_problem(w->arena, http,
+                   (struct rpc_error){status, troupe_bytes_of(text), NOT_STARTED(NODE)},
+                   &w->route->response);
 }
 
 bool gateway__refuse_as(struct work *w, unsigned http, enum troupe_status status,
@@ -148,7 +134,7 @@ void gateway_problem(const struct gateway_config *config, struct arena *arena,
                      const struct gateway_request *request, enum troupe_status status,
                      const char *detail, struct gateway_response *response)
 {
-    answer_problem(arena, gateway__http_status(status), status, troupe_bytes_of(detail), response);
+    answer_problem(arena, gateway__http_status(status), node_error(status, detail), response);
     if (request != NULL)
         gateway__add_cors(config, request, response);
 }
@@ -210,15 +196,11 @@ static void add_entity(struct arena *arena, const struct rpc_result *result,
         add_warning(arena, result->message, response);
 }
 
-/* Returns whether the node asks for a retry that the caller's key makes safe. The phrase tells such
- * an UNKNOWN from a handler's own error. */
-static bool is_retryable(const struct gateway_route *route, enum troupe_status status,
-                         struct troupe_bytes message)
+/* Returns whether the node asks for a retry that the caller's key makes safe. */
+static bool is_retryable(const struct gateway_route *route, struct rpc_error error)
 {
-    static const char phrase[] = "with the same request id";
-    if (status != TROUPE_UNKNOWN || route->request.idempotency_key.len == 0)
-        return false;
-    return message.len > 0 && memmem(message.data, message.len, phrase, sizeof phrase - 1) != NULL;
+    return error.status == TROUPE_UNKNOWN && route->request.idempotency_key.len > 0 &&
+           cause_of(error).reason == TROUPE_REASON_RETRY_SAME_ID;
 }
 
 /* Answers with the payload of a successful call. */
@@ -237,7 +219,7 @@ static void answer_result(const struct gateway_config *config, struct arena *are
         const char *why = rc == TROUPE_ENOMEM
                               ? "executed, but the node has no memory left to write the results"
                               : "executed, but the transaction's reply is malformed";
-        answer_problem(arena, gateway__http_status(status), status, troupe_bytes_of(why), response);
+        answer_problem(arena, gateway__http_status(status), node_error(status, why), response);
         return;
     }
     add_text(response, "Content-Type",
@@ -252,17 +234,14 @@ void gateway_answer(const struct gateway_config *config, struct arena *arena,
                     const struct gateway_route *route, const struct rpc_reply *reply,
                     struct gateway_response *response)
 {
-    const struct rpc_result *result = reply->results_n == 0 ? NULL : &reply->results[0];
-    enum troupe_status status = result == NULL ? reply->status : result->status;
-    if (result == NULL && status == TROUPE_OK)
-        status = TROUPE_INTERNAL;
-    if (status != TROUPE_OK) {
-        struct troupe_bytes message = result == NULL ? reply->message : result->message;
-        unsigned http = is_retryable(route, status, message) ? 503 : gateway__http_status(status);
-        answer_problem(arena, http, status, message, response);
-    } else {
-        answer_result(config, arena, route, result, response);
-    }
+    struct rpc_error error = rpc_reply_error(reply);
+    if (reply->results_n == 0 && error.status == TROUPE_OK)
+        error = node_error(TROUPE_INTERNAL, "");
+    if (error.status != TROUPE_OK)
+        answer_problem(arena, is_retryable(route, error) ? 503 : gateway__http_status(error.status),
+                       error, response);
+    else
+        answer_result(config, arena, route, &reply->results[0], response);
     response->head = route->response.head;
     gateway__add_cors(config, &route->request, response);
 }

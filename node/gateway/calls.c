@@ -104,7 +104,9 @@ struct rpc_call *gateway__begin_call(struct work *w, struct troupe_bytes kind,
 {
     struct rpc_request *rpc = &w->route->rpc;
     rpc->timeout_ms = RPC_TIMEOUT_MS_DEFAULT;
+    uint32_t attempt = 0;
     if (!gateway__check_name(w, kind, id, method) || !gateway__take_token(w) ||
+        (!w->reads && !gateway__number_param(w, "attempt", UINT32_MAX, &attempt)) ||
         !gateway__number_param(w, "timeout_ms", RPC_TIMEOUT_MS_MAX, &rpc->timeout_ms))
         return NULL;
     if (rpc->timeout_ms == 0)
@@ -116,7 +118,8 @@ struct rpc_call *gateway__begin_call(struct work *w, struct troupe_bytes kind,
         gateway__refuse(w, TROUPE_UNAVAILABLE, "there is no memory left: try again later");
         return NULL;
     }
-    *call = (struct rpc_call){.kind = kind, .id = id, .method = method, .format = RPC_JSON};
+    *call = (struct rpc_call){
+        .kind = kind, .id = id, .method = method, .format = RPC_JSON, .first = attempt == 1};
     rpc->calls = call;
     rpc->calls_n = 1;
     w->route->what = GATEWAY_CALL;

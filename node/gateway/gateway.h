@@ -23,7 +23,6 @@
 enum {
     GATEWAY_FIELDS_MAX = 12,              /* headers of an answer */
     GATEWAY_BODY_BYTES_MAX = 4 << 20,     /* of a request */
-    GATEWAY_KEY_BYTES_MAX = 255,          /* Idempotency-Key */
     GATEWAY_TOPICS_MAX = 100,             /* of one stream */
     GATEWAY_SOCKET_BYTES_MAX = 256 << 10, /* a message of a WebSocket */
     GATEWAY_NEWS_BYTES =

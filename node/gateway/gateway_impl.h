@@ -53,8 +53,7 @@ bool gateway__refuse_as(struct work *w, unsigned http, enum troupe_status status
 bool gateway__refuse(struct work *w, enum troupe_status status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Writes {"type":"about:blank","title":…}; text may be anything. */
-void gateway__put_problem(struct json_text *t, unsigned http, enum troupe_status status,
-                          struct troupe_bytes text);
+void gateway__put_problem(struct json_text *t, unsigned http, struct rpc_error error);
 unsigned gateway__http_status(enum troupe_status status);
 const char *gateway__ack_name(unsigned ack);
 /* Returns a part of an error text: at most 80 bytes, and printable. */

@@ -34,7 +34,12 @@ static const char COMPONENTS[] =
     "\"integer\"},\"detail\":{\"type\":\"string\",\"description\":\"What is wrong, and what to "
     "do.\"},\"code\":{\"type\":\"integer\",\"description\":\"The gRPC status code.\"},"
     "\"refused_by\":{\"type\":\"string\",\"description\":\"The KIND/ID of the entity that "
-    "refused a transaction.\"}}}";
+    "refused a transaction.\"},\"reason\":{\"type\":\"string\",\"description\":\"Why the call "
+    "failed, such as APPLICATION.\"},\"execution\":{\"type\":\"string\",\"enum\":["
+    "\"NOT_STARTED\",\"MAY_HAVE_RUN\"]},\"error_id\":{\"type\":\"string\",\"description\":"
+    "\"Identifies the hidden message in the node's log.\"},\"application\":{\"type\":\"object\","
+    "\"description\":\"The handler's own refusal.\",\"required\":[\"message\"],\"properties\":{"
+    "\"message\":{\"type\":\"string\"},\"code\":{\"type\":\"string\"},\"data\":{}}}}}";
 
 #define REF(name)              "{\"$ref\":\"#/components/parameters/" name "\"}"
 #define TRANSACTION_PARAMETERS REF("ack") "," REF("timeout_ms") "," REF("key")

@@ -37,7 +37,9 @@ static void answer_problem(struct saying *s, struct troupe_bytes problem)
 static void refuse(struct saying *s, const char *why)
 {
     struct json_text t = {.arena = s->arena};
-    gateway__put_problem(&t, 400, TROUPE_INVALID_ARGUMENT, troupe_bytes_of(why));
+    gateway__put_problem(
+        &t, 400,
+        (struct rpc_error){TROUPE_INVALID_ARGUMENT, troupe_bytes_of(why), NOT_STARTED(NODE)});
     answer_problem(s, troupe_bytes(t.data, t.len));
 }
 
@@ -107,7 +109,7 @@ struct key {
  * run twice, and a misspelled "request" makes an empty call. */
 struct shape {
     const char *where, *example;
-    struct key keys[8]; /* up to one without a name */
+    struct key keys[9]; /* up to one without a name */
 };
 
 #define A_TEXT  "a string"
@@ -127,7 +129,8 @@ static const struct shape within_call = {"inside \"call\"",
                                           {"request", NULL, NULL},
                                           {"key", is_text, A_TEXT},
                                           {"ack", is_text, A_TEXT},
-                                          {"timeout_ms", NULL, NULL}}};
+                                          {"timeout_ms", NULL, NULL},
+                                          {"attempt", NULL, NULL}}};
 static const struct shape within_transaction = {
     "inside \"call\" in a transaction",
     "{\"call\":{\"transaction\":[{\"kind\":\"venue\",\"id\":\"42\",\"method\":\"book\","
@@ -135,7 +138,8 @@ static const struct shape within_transaction = {
     {{"transaction", NULL, NULL},
      {"key", is_text, A_TEXT},
      {"ack", is_text, A_TEXT},
-     {"timeout_ms", NULL, NULL}}};
+     {"timeout_ms", NULL, NULL},
+     {"attempt", NULL, NULL}}};
 static const struct shape of_topics = {
     "in a watch message",
     "{\"watch\":[\"venue:42\"],\"unwatch\":[\"venue:7\"],\"lag\":\"resync\",\"id\":\"THE LAST "
@@ -236,7 +240,7 @@ static void say_call(struct saying *s, const struct gateway_request *request, co
                      struct troupe_bytes body)
 {
     struct gateway_route *route = &s->said->call;
-    struct param params[2];
+    struct param params[3];
     struct gateway_request own = {
         .method = troupe_bytes_of("POST"),
         .content_type = troupe_bytes_of("application/json"),
@@ -263,6 +267,7 @@ static void say_call(struct saying *s, const struct gateway_request *request, co
     };
     add_param(&w, "ack", member_text(s->arena, call, "ack"));
     add_param(&w, "timeout_ms", dump(s->arena, json_object_get(call, "timeout_ms")));
+    add_param(&w, "attempt", dump(s->arena, json_object_get(call, "attempt")));
     *route = (struct gateway_route){.request = own};
     if (is_transaction(call))
         gateway__route_call_list(&w, body);

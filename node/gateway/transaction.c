@@ -93,6 +93,7 @@ void gateway__route_call_list(struct work *w, struct troupe_bytes list)
     struct rpc_call *call = gateway__begin_call(w, packed.kind, packed.id, packed.method);
     if (call == NULL)
         return;
+    packed.first = call->first;
     *call = packed;
     w->route->lists_results = true;
     if (gateway__take_ack(w, call) && gateway__end_params(w, "ack and timeout_ms"))

@@ -7,8 +7,7 @@
 #include "node/kinds/kinds.h"
 
 /* The format of the refusal; takes the names of the method and the kind. */
-#define INTERNAL_METHOD_REFUSAL                                                                    \
-    "not executed: %s of %s is internal: only entities and tasks can call it"
+#define INTERNAL_METHOD_REFUSAL "%s of %s is internal: only entities and tasks can call it"
 
 /* Returns whether a client made the call and its method, one of the kind's own, is internal. */
 static inline bool internal_method_refuses(const struct kind *k, const struct message *m)

@@ -203,17 +203,9 @@ enum message_hold mixed_judge_unfit(const struct kinds *kinds, const struct mess
 
 void mixed_refuse(const struct kinds *kinds, struct message *m)
 {
-    message_refuse(kinds->calls, m, TROUPE_UNAVAILABLE,
-                   "%s" MIXED_REFUSAL
-                   ". Retry when all nodes run the same code: see `troupe status`",
-                   m->unsure ? "" : "not executed: ");
-}
-
-bool mixed_is_refusal(const struct rpc_result *result)
-{
-    static const char text[] = "not executed: " MIXED_REFUSAL;
-    return result->status == TROUPE_UNAVAILABLE && result->message.len >= sizeof text - 1 &&
-           memcmp(result->message.data, text, sizeof text - 1) == 0;
+    message_refuse_as(kinds->calls, m, TROUPE_UNAVAILABLE, NOT_STARTED(AWAITS_DEPLOY),
+                      AWAITS_DEPLOY_TEXT
+                      ". Retry when all nodes run the same code: see `troupe status`");
 }
 
 static void note_held(struct kinds *kinds, const struct message *m)

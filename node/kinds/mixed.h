@@ -14,9 +14,6 @@
 #include "node/calls/calls.h"
 #include "node/kinds/interface.h"
 
-/* Nodes recognize each other's refusals by this text. */
-#define MIXED_REFUSAL "the entity's node does not run the code that this call needs"
-
 struct kinds;
 
 struct mixed {
@@ -42,8 +39,6 @@ enum message_hold mixed_judge_unfit(const struct kinds *kinds, const struct mess
 void mixed_hold(struct kinds *kinds, struct message *m, enum message_hold hold);
 /* Refuses a held message as retryable. */
 void mixed_refuse(const struct kinds *kinds, struct message *m);
-/* Returns whether another node's result came from mixed_refuse. */
-bool mixed_is_refusal(const struct rpc_result *result);
 /* Returns whether the workers of another active node have the method. */
 bool mixed_is_elsewhere(const struct kinds *kinds, struct troupe_bytes kind,
                         struct troupe_bytes method);

@@ -126,8 +126,7 @@ static void answer(struct members *m, struct message *call, const struct runtime
         request_finish_packed(m->calls, call,
                               troupe_bytes(bytes, rpc_reply_encode(&peer->reply, bytes)));
     else if (peer->error == TROUPE_EUNAVAILABLE)
-        request_fail(m->calls, call, TROUPE_FAILED_PRECONDITION,
-                     "not executed: the target is unreachable");
+        message_decline(m->calls, call, TROUPE_FAILED_PRECONDITION, "the target is unreachable");
     else
         request_fail(m->calls, call, TROUPE_UNKNOWN, "the target's reply was lost");
 }
@@ -190,14 +189,14 @@ void relay_serve(struct members *m, struct message *call)
                    m->relayed_bytes + payload.len <= RELAYED_BYTES_MAX;
     struct relayed *r = accepts ? calloc(1, sizeof *r) : NULL;
     if (r == NULL) {
-        request_fail(m->calls, call, TROUPE_FAILED_PRECONDITION,
-                     "not executed: the relay is overloaded or stopping");
+        message_decline(m->calls, call, TROUPE_FAILED_PRECONDITION,
+                        "the relay is overloaded or stopping");
         return;
     }
     arena_init(&r->arena, 0, 4 * (size_t)RPC_FRAME_BYTES_MAX);
     const char *why = read_envelope(m, r, payload, call->request->speaker);
     if (why != NULL) {
-        request_fail(m->calls, call, TROUPE_FAILED_PRECONDITION, "not executed: %s", why);
+        message_decline(m->calls, call, TROUPE_FAILED_PRECONDITION, "%s", why);
         relayed_free(&r->peer);
         return;
     }

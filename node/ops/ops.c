@@ -170,13 +170,13 @@ static void call(void *owner, struct message *m)
     struct troupe_bytes id = m->request->rpc->calls[m->index].id;
     bool acts = method != NULL && method->acts;
     if (m->request->from_peer && acts) /* who has a node's key must not operate others */
-        request_fail(ops->calls, m, TROUPE_PERMISSION_DENIED,
-                     "not executed: this method is available only on the client port");
+        message_decline(ops->calls, m, TROUPE_PERMISSION_DENIED,
+                        "this method is available only on the client port");
     else if (++m->request->node_calls_n > NODE_CALLS_MAX)
-        request_fail(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED,
-                     "not executed: at most %d calls to $node in one batch: send the others in "
-                     "the next one",
-                     NODE_CALLS_MAX);
+        message_decline(ops->calls, m, TROUPE_RESOURCE_EXHAUSTED,
+                        "at most %d calls to $node in one batch: send the others in "
+                        "the next one",
+                        NODE_CALLS_MAX);
     else if (!ops__is_for_us(ops, id))
         ops__pass_on(ops, m, acts);
     else if (method == NULL)

@@ -54,12 +54,16 @@ static void answer(struct ops *ops, const struct remote *r, struct message *m)
         return;
     }
     const struct rpc_result *result = &reply->results[0];
+    if (result->status != TROUPE_OK) {
+        request_fail_with(ops->calls, m, rpc_result_error(result));
+        return;
+    }
     struct troupe_bytes payload = arena_copy(m->request->arena, result->payload);
     struct troupe_bytes text = arena_copy(m->request->arena, result->message);
     if (payload.data == NULL || text.data == NULL)
         request_finish_packed(ops->calls, m, troupe_bytes(NULL, 0));
     else
-        request_finish(ops->calls, m, (enum troupe_status)result->status, payload, text);
+        request_finish(ops->calls, m, TROUPE_OK, payload, text);
 }
 
 static void done(void *owner, struct runtime_peer_request *peer)
@@ -157,9 +161,9 @@ void ops__pass_on(struct ops *ops, struct message *m, bool acts)
     else if (!node_is_live(node) || node->peer[0] == '\0')
         request_fail(ops->calls, m, TROUPE_UNAVAILABLE, "node %s is gone", node->name);
     else if (acts)
-        request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
-                     "not executed: this method is not forwarded. Call %s directly at %s",
-                     node->name, node->address);
+        message_decline(ops->calls, m, TROUPE_FAILED_PRECONDITION,
+                        "this method is not forwarded. Call %s directly at %s", node->name,
+                        node->address);
     else
         ask(ops, m, node);
 }

@@ -89,7 +89,7 @@ bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_
     uint32_t node = st->ownership->entries[pid].node;
     if (waits_has_holder(st)) {
         snprintf(text, size,
-                 "not executed: node %s waits for an earlier run of its name, which may be alive "
+                 "node %s waits for an earlier run of its name, which may be alive "
                  "at %.80s, for at most %s. Stop that run or, if it is gone permanently, run "
                  "`troupe evict %s`",
                  st->self->config.name, st->holder.address,
@@ -99,7 +99,7 @@ bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_
     const char *backup = awaited__backup(st, pid);
     if (backup != NULL) {
         snprintf(text, size,
-                 "not executed: the entity's node has exited, and node %s has yet to write its "
+                 "the entity's node has exited, and node %s has yet to write its "
                  "unsaved changes. Retry later; `troupe status` shows the cause",
                  backup);
         return true;
@@ -108,7 +108,7 @@ bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_
         return false;
     const struct node_info *n = members_node(st->members, node);
     snprintf(text, size,
-             "not executed: the entity is owned by node %s, at %.80s, which is unresponsive but "
+             "the entity is owned by node %s, at %.80s, which is unresponsive but "
              "may serve it without the store for at most %s more. Restart that node or, if it is "
              "gone permanently, run `troupe evict %s`",
              n->name, n->address, duration(time, waits_left_ms(st, node)), n->name);

@@ -90,8 +90,9 @@ static void refuse_unknown(struct router *router, struct message *m, struct trou
     kinds_list_own(router->kinds, known, sizeof known);
     if (router->kinds->n == 0)
         snprintf(known, sizeof known, "none: start it with --kinds FILE.so");
-    message_refuse(router->calls, m, TROUPE_NOT_FOUND, "no kind '%.*s' here; this node's kinds: %s",
-                   (int)name.len, (const char *)name.data, known);
+    message_refuse_as(router->calls, m, TROUPE_NOT_FOUND, NOT_STARTED(NO_KIND),
+                      "no kind '%.*s' here; this node's kinds: %s", (int)name.len,
+                      (const char *)name.data, known);
 }
 
 /* The node that has sent the message here knows more than the last renewal has told: then the rows
@@ -105,7 +106,7 @@ void route__refuse_method(struct router *router, struct message *m, const struct
 {
     char why[KINDS_WHY_BYTES];
     kind_explain_no_method(k, m->request->rpc->calls[m->index].method, why);
-    request_fail(router->calls, m, TROUPE_UNIMPLEMENTED, "%s", why);
+    request_fail_as(router->calls, m, TROUPE_UNIMPLEMENTED, NOT_STARTED(NO_METHOD), "%s", why);
 }
 
 static void route_unknown_method(struct router *router, struct message *m, const struct kind *k)

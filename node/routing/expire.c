@@ -1,24 +1,35 @@
 /* A request's deadline has come: each call that has no result yet gets one that says why, and
  * whether it was executed. */
+#include <stdio.h>
+
 #include "node/routing/routing_impl.h"
 
 /* The partition has no owner, and this node does not take it. */
 static void fail_homeless(struct router *router, struct message *m)
 {
     if (kinds_lacks(router->kinds))
-        message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                       "not executed: the entity's partition has no reachable owner, and node %s "
-                       "takes no partitions: %s. Add the kind (--kinds), or start another node",
-                       router->self->config.name, kinds_why(router->kinds));
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE,
+                        "the entity's partition has no reachable owner, and node %s "
+                        "takes no partitions: %s. Add the kind (--kinds), or start another node",
+                        router->self->config.name, kinds_why(router->kinds));
     else if (router->self->draining || router->self->drain_asked)
-        message_refuse(
-            router->calls, m, TROUPE_UNAVAILABLE,
-            "not executed: the entity's partition has no reachable owner, and node %s is "
-            "draining. Start another node",
-            router->self->config.name);
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE,
+                        "the entity's partition has no reachable owner, and node %s is "
+                        "draining. Start another node",
+                        router->self->config.name);
     else
-        message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                       "not executed: the entity's partition has no reachable owner. Retry later");
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE,
+                        "the entity's partition has no reachable owner. Retry later");
+}
+
+static void fail_late(struct router *router, struct message *m)
+{
+    char text[ERROR_TEXT_BYTES];
+    snprintf(text, sizeof text, "not executed within %u ms: raise the timeout or send fewer calls",
+             m->request->rpc->timeout_ms);
+    message_refuse_with(
+        router->calls, m,
+        (struct rpc_error){TROUPE_DEADLINE_EXCEEDED, troupe_bytes_of(text), NOT_STARTED(NODE)});
 }
 
 /* Returns the kind of a message that waits for its entity, if no worker is there to run it. */
@@ -49,64 +60,63 @@ static void expire_call(struct router *router, struct message *m)
     const char *locked_by = gated ? entities_why_locked(router->entities, m) : NULL;
     uint32_t purge_ms = parked ? entities_purge_left_ms(router->entities, m) : 0;
     if (late != NULL) {
-        request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "%s did not agree to the transaction in time; it is busy, or its method is "
-                     "slow. The transaction may still commit. Retry with the same request id",
-                     late);
+        request_fail_as(router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
+                        "%s did not agree to the transaction in time; it is busy, or its method is "
+                        "slow. The transaction may still commit. Retry with the same request id",
+                        late);
     } else if (locked_by != NULL) {
-        request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "executed, but not committed in time: another database session has locked the "
-                     "entity's row (%s); it may still commit. Retry with the same request id",
-                     locked_by);
+        request_fail_as(
+            router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
+            "executed, but not committed in time: another database session has locked the "
+            "entity's row (%s); it may still commit. Retry with the same request id",
+            locked_by);
     } else if (gated) {
-        request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                     "executed, but not committed in time (the store: %s); it may still commit. "
-                     "Retry with the same request id",
-                     store);
+        request_fail_as(router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
+                        "executed, but not committed in time (the store: %s); it may still commit. "
+                        "Retry with the same request id",
+                        store);
     } else if (owed) {
-        request_fail(router->calls, m, TROUPE_DEADLINE_EXCEEDED,
-                     "executed, but not answered within %u ms: the entity deferred its reply. To "
-                     "keep waiting, retry with the same request id",
-                     m->request->rpc->timeout_ms);
+        request_fail_as(
+            router->calls, m, TROUPE_DEADLINE_EXCEEDED, MAY_HAVE_RUN(RETRY_SAME_ID),
+            "executed, but not answered within %u ms: the entity deferred its reply. To "
+            "keep waiting, retry with the same request id",
+            m->request->rpc->timeout_ms);
     } else if (asking) {
         request_fail(router->calls, m, TROUPE_UNAVAILABLE, "the store timed out: %s", store);
     } else if (away || m->unsure) {
-        request_fail(router->calls, m, m->starts_n > 0 ? TROUPE_UNKNOWN : TROUPE_UNAVAILABLE,
-                     "the node that owns the entity did not reply in time; it may have executed "
-                     "the call. Retry with the same request id");
+        request_fail_as(router->calls, m, m->starts_n > 0 ? TROUPE_UNKNOWN : TROUPE_UNAVAILABLE,
+                        MAY_HAVE_RUN(RETRY_SAME_ID),
+                        "the node that owns the entity did not reply in time; it may have executed "
+                        "the call. Retry with the same request id");
     } else if (m->hold == HOLD_FOR_CODE) {
         mixed_refuse(router->kinds, m);
     } else if (purge_ms > 0) {
-        message_refuse(
-            router->calls, m, TROUPE_UNAVAILABLE,
-            "not executed: a purge of the entity has an unknown outcome and may still be "
-            "applied. Retry in %u s",
-            purge_ms / 1000 + 1);
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE,
+                        "a purge of the entity has an unknown outcome and may still be "
+                        "applied. Retry in %u s",
+                        purge_ms / 1000 + 1);
     } else if (coordinator != NULL) {
-        message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                       "not executed: a transaction of %s has locked the entity%s%s. Retry later",
-                       coordinator, health_is_ok(router->view) ? "" : ", and the store fails: ",
-                       health_error(router->view));
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE,
+                        "a transaction of %s has locked the entity%s%s. Retry later", coordinator,
+                        health_is_ok(router->view) ? "" : ", and the store fails: ",
+                        health_error(router->view));
     } else if (helpless != NULL) {
-        message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                       "not executed: kind %s has no worker on node %s; see the node's log for the "
-                       "cause. Retry later",
-                       helpless->def->name, router->self->config.name);
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE,
+                        "kind %s has no worker on node %s; see the node's log for the "
+                        "cause. Retry later",
+                        helpless->def->name, router->self->config.name);
     } else if (parked && waits_text(router->ownership_part, m->pid, waits, sizeof waits)) {
-        message_refuse(router->calls, m, TROUPE_UNAVAILABLE, "%s", waits);
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE, "%s", waits);
     } else if (homeless && router->self->phase == RUNTIME_SERVING) {
         fail_homeless(router, m);
     } else if (parked && router->self->phase != RUNTIME_SERVING) {
-        message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                       "not executed: the node is waiting for the store (%s). Retry later", store);
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE,
+                        "the node is waiting for the store (%s). Retry later", store);
     } else if (parked && !health_is_ok(router->view)) {
-        message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                       "not executed: the entity could not be loaded (the store: %s). Retry later",
-                       store);
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE,
+                        "the entity could not be loaded (the store: %s). Retry later", store);
     } else {
-        message_refuse(router->calls, m, TROUPE_DEADLINE_EXCEEDED,
-                       "not executed within %u ms: raise the timeout or send fewer calls",
-                       m->request->rpc->timeout_ms);
+        fail_late(router, m);
     }
 }
 

@@ -258,6 +258,7 @@ static struct rpc_call call_of(const struct router *router, const struct message
         call.sequence = from->sequence;
         call.sender = m->sent ? from->sender : 0;
         call.again = from->again;
+        call.first = from->first;
         call.retried = from->retried;
     } else {
         const struct letter *l = (const struct letter *)(const void *)m;
@@ -283,10 +284,10 @@ static bool fill_in(struct forward *f, const struct message *m, struct rpc_call 
 static void refuse_large(struct router *router, struct message *m, uint32_t node)
 {
     const struct node_info *n = members_node(router->members, node);
-    message_refuse(router->calls, m, TROUPE_RESOURCE_EXHAUSTED,
-                   "not executed: the call is too large to be forwarded to node %s, which owns the "
-                   "entity (32 MiB including overhead): send less data, or call that node at %s",
-                   n->name, n->address);
+    message_decline(router->calls, m, TROUPE_RESOURCE_EXHAUSTED,
+                    "the call is too large to be forwarded to node %s, which owns the "
+                    "entity (32 MiB including overhead): send less data, or call that node at %s",
+                    n->name, n->address);
 }
 
 void forward__forget(struct message *m)
@@ -329,10 +330,9 @@ static bool refuse_unchecked(struct router *router, struct message *m)
     if (m->type != MESSAGE_REQUEST || !m->owner_must_check ||
         kinds_allow_feature(router->kinds, FEATURE_GRANTS))
         return false;
-    message_refuse(
-        router->calls, m, TROUPE_UNAVAILABLE,
-        "not executed: this node lacks a method of the transaction, and older nodes cannot "
-        "check the caller's access to it. Upgrade all nodes, or call another node");
+    message_decline(router->calls, m, TROUPE_UNAVAILABLE,
+                    "this node lacks a method of the transaction, and older nodes cannot "
+                    "check the caller's access to it. Upgrade all nodes, or call another node");
     return true;
 }
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "node/routing/routing_impl.h"
-#include "proto/transaction.h"
 
 enum { RETRY_MS = 50 /* what could not be sent is tried again after that */ };
 
@@ -76,39 +75,52 @@ static void answer_request(struct router *router, const struct forward *f, struc
     /* UNAVAILABLE with an owner would mean "not executed, ask the owner". This call may have been
      * executed. */
     to->owner = from->status == TROUPE_UNAVAILABLE ? NULL : owner_to_tell(router, m, f->node);
+    if (from->status != TROUPE_OK) {
+        request_fail_with(router->calls, m, rpc_result_error(from));
+        return;
+    }
     struct troupe_bytes payload = arena_copy(m->request->arena, from->payload);
     struct troupe_bytes text = arena_copy(m->request->arena, from->message);
     if (payload.data == NULL || text.data == NULL)
         request_fail(router->calls, m, TROUPE_RESOURCE_EXHAUSTED,
                      "executed, but no memory for the reply");
     else
-        request_finish(router->calls, m, (enum troupe_status)from->status, payload, text);
+        request_finish(router->calls, m, TROUPE_OK, payload, text);
+}
+
+/* A participant's or a handler's own UNIMPLEMENTED says nothing about the node's version. */
+static bool is_unknown_method(struct rpc_error error)
+{
+    struct troupe_cause cause = cause_of(error);
+    return cause.refused_by.len == 0 && cause.reason != TROUPE_REASON_APPLICATION;
 }
 
 static void answer(struct router *router, const struct forward *f, struct message *m,
                    const struct rpc_result *result)
 {
     const struct built_in *b = method_built_in(m->method);
+    const struct rpc_error error = rpc_result_error(result);
     bool elsewhere = result->status == TROUPE_UNAVAILABLE && result->owner != NULL;
     if (elsewhere) { /* not executed there: the owner is somebody else */
         learn_owner(router, m->pid, result->owner);
         forward__retry_later(router, m);
     } else if (m->type == MESSAGE_CALL && result->owner != NULL && result->owner->later != 0) {
         follow__ask(router, m, result->owner->later);
-    } else if (mixed_is_refusal(result) && result->version == 0 && m->kind != KIND_TOPIC) {
+    } else if (result->status == TROUPE_UNAVAILABLE &&
+               cause_of(error).reason == TROUPE_REASON_AWAITS_DEPLOY && result->version == 0 &&
+               m->kind != KIND_TOPIC) {
         mixed_hold(router->kinds, m, HOLD_FOR_CODE);
     } else if (follow__is_unknown(m, result)) {
         message_refuse(router->calls, m, TROUPE_UNKNOWN,
                        "the call was executed, but the reply was lost when the entity moved to a "
                        "node of an older version. Read the state before trying again");
     } else if (result->status == TROUPE_UNIMPLEMENTED && b != NULL && b->too_old != NULL &&
-               rpc_transaction_refused_by(result->message).len == 0) {
-        message_refuse(router->calls, m, TROUPE_UNIMPLEMENTED,
-                       "not executed: the entity's node is too old to %s", b->too_old);
+               is_unknown_method(error)) {
+        message_decline(router->calls, m, TROUPE_UNIMPLEMENTED,
+                        "the entity's node is too old to %s", b->too_old);
     } else if ((m->unsure || m->starts_n > 0) && rpc_result_is_refusal(result)) {
         /* The refusal says nothing about the earlier attempt. */
-        message_refuse(router->calls, m, (enum troupe_status)result->status, "%.*s",
-                       (int)result->message.len, (const char *)result->message.data);
+        message_refuse_with(router->calls, m, error);
     } else if (m->type == MESSAGE_REQUEST) {
         answer_request(router, f, m, result);
     } else if (m->type == MESSAGE_CALL) {
@@ -117,9 +129,9 @@ static void answer(struct router *router, const struct forward *f, struct messag
         bool forgotten = m->sent && result->status == TROUPE_OUT_OF_RANGE;
         l->forgotten = forgotten ? result->sequence_from : 0;
         l->crowded = m->sent && result->status == TROUPE_OK && result->sequence_from != 0;
-        struct letter *reply =
-            letter_reply(router->calls, l, (enum troupe_status)result->status,
-                         result->status == TROUPE_OK ? result->payload : result->message);
+        struct letter *reply = result->status == TROUPE_OK
+                                   ? letter_reply(router->calls, l, result->payload)
+                                   : letter_fail(router->calls, l, error);
         if (reply != NULL)
             calls_post(router->calls, &reply->m);
         letter_free(l);

@@ -78,7 +78,7 @@ static void refuse_foreign(struct router *router, struct message *m)
     }
     char waits[512];
     if (waits_text(router->ownership_part, m->pid, waits, sizeof waits)) {
-        message_refuse(router->calls, m, TROUPE_UNAVAILABLE, "%s", waits);
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE, "%s", waits);
         return;
     }
     /* The owner's name means "not executed, ask that one": right for a node that asks by $later,
@@ -105,9 +105,9 @@ static bool refuse_when_isolated(struct router *router, struct message *m)
 {
     if (!router->members->isolated || m->type != MESSAGE_REQUEST)
         return false;
-    message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
-                   "%snode %s is cut off from the other nodes. Retry on another node",
-                   m->unsure ? "" : "not executed: ", router->self->config.name);
+    message_refuse_as(router->calls, m, TROUPE_UNAVAILABLE, NOT_STARTED(ISOLATED),
+                      "node %s is cut off from the other nodes. Retry on another node",
+                      router->self->config.name);
     return true;
 }
 
@@ -209,10 +209,10 @@ static bool refuse_durable(struct router *router, struct message *m, const struc
         (m->ack == TROUPE_ACK_MEMORY ||
          (m->ack == TROUPE_ACK_REPLICA && copies_are_taken(router->entities, m->pid))))
         return false;
-    request_fail(router->calls, m, TROUPE_UNAVAILABLE,
-                 "not executed: the store is not accepting writes (%s), and %llu calls are already "
-                 "waiting for it. Retry later",
-                 health_error(router->view), (unsigned long long)calls_gated(router->calls));
+    message_decline(router->calls, m, TROUPE_UNAVAILABLE,
+                    "the store is not accepting writes (%s), and %llu calls are already "
+                    "waiting for it. Retry later",
+                    health_error(router->view), (unsigned long long)calls_gated(router->calls));
     return true;
 }
 
@@ -222,8 +222,8 @@ static bool refuse_internal(struct router *router, struct message *m, const stru
     if (method_is_built_in(m->method) || !internal_method_refuses(k, m) ||
         (k->worker != NULL && kind_worker_method(k, m->method) == NULL))
         return false;
-    request_fail(router->calls, m, TROUPE_PERMISSION_DENIED, INTERNAL_METHOD_REFUSAL,
-                 kind_method_name(k, m->method), k->def->name);
+    message_decline(router->calls, m, TROUPE_PERMISSION_DENIED, INTERNAL_METHOD_REFUSAL,
+                    kind_method_name(k, m->method), k->def->name);
     return true;
 }
 

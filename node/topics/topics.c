@@ -64,17 +64,27 @@ static void send_to_owner(struct topics *ts, struct message *m)
     m->pid = name_partition(m->hash, ts->self->partition_bits);
 }
 
-static const char STOPPING[] = "the node is stopping: use another node, with the same tokens";
-static const char ISOLATED[] = "not executed: the node is cut off from the other nodes. Use "
-                               "another node, with the same tokens";
+static struct rpc_error stopping(void)
+{
+    return node_error(TROUPE_UNAVAILABLE,
+                      "the node is stopping: use another node, with the same tokens");
+}
+
+static struct rpc_error isolated(char room[ERROR_TEXT_BYTES])
+{
+    return error_format(
+        room, TROUPE_UNAVAILABLE, NOT_STARTED(ISOLATED),
+        "the node is cut off from the other nodes. Use another node, with the same tokens");
+}
 
 void topics_call(struct topics *ts, struct message *m)
 {
     const struct rpc_call *call = &m->request->rpc->calls[m->index];
+    char room[ERROR_TEXT_BYTES];
     if (ts->self->phase >= RUNTIME_STOPPING)
-        request_fail(ts->calls, m, TROUPE_UNAVAILABLE, "%s", STOPPING);
+        request_fail_with(ts->calls, m, stopping());
     else if (ts->members->isolated)
-        request_fail(ts->calls, m, TROUPE_UNAVAILABLE, "%s", ISOLATED);
+        request_fail_with(ts->calls, m, isolated(room));
     else if (troupe_bytes_equal(call->method, troupe_bytes_of("poll")))
         watch__poll(ts, m);
     else if (troupe_bytes_equal(call->method, troupe_bytes_of("publish")))
@@ -171,12 +181,13 @@ void topics_fire(struct topics *ts, struct timer *timer)
 
 void topics_isolate(struct topics *ts)
 {
-    watch__stop(ts, ISOLATED);
+    char room[ERROR_TEXT_BYTES];
+    watch__stop(ts, isolated(room));
 }
 
 void topics_stop(struct topics *ts)
 {
-    watch__stop(ts, STOPPING);
+    watch__stop(ts, stopping());
     listen__stop(ts);
     source__stop(ts);
 }

@@ -170,7 +170,7 @@ void watch__confirm(struct topics *ts);
 /* Answers those whose callers send no more. */
 void watch__tick(struct topics *ts);
 /* Answers all of them: this node stops. */
-void watch__stop(struct topics *ts, const char *why);
+void watch__stop(struct topics *ts, struct rpc_error error);
 
 /* ---- news.c: the answer to a poll; token.c ---- */
 

@@ -230,11 +230,11 @@ void batch__restart(struct transactions *ts, struct transaction_batch *b, enum r
 }
 
 void batch__abort(struct transactions *ts, struct transaction_batch *b, enum troupe_status status,
-                  const char *text)
+                  struct troupe_bytes cause, const char *text)
 {
     batch__roll_back(ts, b, status == TROUPE_UNKNOWN ? VERDICT_UNKNOWN : VERDICT_ABORTED);
     for (struct transaction *t; (t = batch__take_member(b)) != NULL;)
-        ending__abort(t, status, "%s", text);
+        ending__abort(t, status, cause, "%s", text);
     batch__free(b);
 }
 
@@ -256,7 +256,7 @@ void batch__refuse(struct transactions *ts, struct transaction_batch *b,
         return;
     }
     struct transaction *t = transaction_at(b->members.next);
-    ending__note_refusal(t, find_part(t, key), status, troupe_bytes_of(why));
+    ending__note_refusal(t, find_part(t, key), node_error(status, why));
     batch__roll_back(ts, b, VERDICT_ABORTED);
     ending__answer(t);
     batch__free(b);
@@ -296,7 +296,7 @@ bool batch__review(struct transactions *ts, struct transaction_batch *b, bool ma
         return false;
     }
     if (now_ns(ts) >= b->until_ns + BATCH_LATE_MS * NS_PER_MS) {
-        batch__abort(ts, b, TROUPE_UNAVAILABLE, TRANSACTION_STORE_BUSY);
+        batch__abort(ts, b, TROUPE_UNAVAILABLE, NOT_STARTED(NODE), TRANSACTION_STORE_BUSY);
         return false;
     }
     wake_at(ts, b->until_ns + BATCH_LATE_MS * NS_PER_MS);
@@ -339,7 +339,7 @@ static bool has_several_rows(const struct transaction_batch *b)
 /* Returns false if a row was refused, and the batch is freed. */
 static bool add_own_rows(struct transactions *ts, struct transaction_batch *b)
 {
-    char why[MESSAGE_TEXT_BYTES];
+    char why[ERROR_TEXT_BYTES];
     bool is_joint = has_several_rows(b);
     for (struct list *l = b->locks.next; l != &b->locks; l = l->next) {
         struct store_row *row = &b->rows[b->rows_n];
@@ -363,7 +363,7 @@ void batch__seal(struct transactions *ts, struct transaction_batch *b)
     list_push(&ts->sealed, &b->link);
     b->rows = arena_alloc(&b->arena, b->size_n * sizeof *b->rows);
     if (b->rows == NULL) {
-        batch__abort(ts, b, TROUPE_RESOURCE_EXHAUSTED, "not executed: " TRANSACTION_NO_MEMORY);
+        batch__abort(ts, b, TROUPE_RESOURCE_EXHAUSTED, NOT_STARTED(NODE), TRANSACTION_NO_MEMORY);
         return;
     }
     if (!add_own_rows(ts, b))

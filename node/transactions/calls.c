@@ -112,10 +112,22 @@ const char *part__name(const struct part *part)
     return name_of(&part->t->arena, &part->call);
 }
 
+bool part__is_running(const struct part *part)
+{
+    return part->place == PART_LOCAL ? participant_is_running(&part->p) : part->was_running;
+}
+
+uint32_t part__waited_ms(const struct part *part)
+{
+    if (part->place != PART_LOCAL)
+        return part->waited_ms;
+    uint64_t started_ns = participant_started_ns(part->t->ts->entities, &part->p);
+    return started_ns > part->sent_ns ? (uint32_t)((started_ns - part->sent_ns) / NS_PER_MS) : 0;
+}
+
 static struct part *refuse(struct transaction *t, enum troupe_status status, const char *text)
 {
-    t->status = status;
-    t->text = text == NULL ? TRANSACTION_NO_MEMORY : text;
+    t->error = node_error(status, text == NULL ? TRANSACTION_NO_MEMORY : text);
     return NULL;
 }
 
@@ -175,7 +187,7 @@ struct troupe_bytes calls__encode(struct arena *arena, struct rpc_call *calls, s
 static bool fail(struct part *part, enum troupe_status status, const char *text)
 {
     participant_fail(&part->p, status == TROUPE_OK ? PARTICIPANT_UNAVAILABLE : PARTICIPANT_REFUSED,
-                     status, troupe_bytes_of(text));
+                     node_error(status, text));
     return false;
 }
 

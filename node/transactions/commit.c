@@ -49,18 +49,18 @@ void commit__want_check(const struct store_row *row)
 static void retry(struct transactions *ts, struct transaction_batch *b, uint64_t pause_ns,
                   const char *why)
 {
-    char text[MESSAGE_TEXT_BYTES];
+    char text[ERROR_TEXT_BYTES];
     b->retry_ns = now_ns(ts) + pause_ns;
     if (b->retry_ns < b->until_ns && b->failures < ATTEMPTS_MAX)
         return;
-    snprintf(text, sizeof text, "not executed: %s. Retry later", why);
-    batch__abort(ts, b, TROUPE_UNAVAILABLE, text);
+    snprintf(text, sizeof text, "%s. Retry later", why);
+    batch__abort(ts, b, TROUPE_UNAVAILABLE, NOT_STARTED(NODE), text);
 }
 
 static void group_locked(struct transactions *ts, struct transaction_batch *b,
                          const struct store_key *key, const char *by)
 {
-    char why[MESSAGE_TEXT_BYTES - 32];
+    char why[ERROR_TEXT_BYTES - 32];
     snprintf(why, sizeof why, "another database session has locked a row of %.*s/%.*s (%s)",
              (int)key->kind.len, (const char *)key->kind.data, (int)key->id.len,
              (const char *)key->id.data, by == NULL || by[0] == '\0' ? "unknown" : by);
@@ -261,7 +261,7 @@ static bool send(struct transactions *ts, struct transaction_flight *f)
     if (last == NULL)
         return false;
     if (!commit__begin_request(ts, f, groups_n, rows_n)) {
-        batch__abort(ts, last, TROUPE_RESOURCE_EXHAUSTED, "not executed: " TRANSACTION_NO_MEMORY);
+        batch__abort(ts, last, TROUPE_RESOURCE_EXHAUSTED, NOT_STARTED(NODE), TRANSACTION_NO_MEMORY);
         return true;
     }
     for (struct list *l = ts->sealed.next; request->groups_n < groups_n; l = l->next) {
@@ -322,7 +322,7 @@ static void review_sealed(struct transactions *ts)
         if (!batch__is_intact(ts, b))
             batch__restart(ts, b, RESTART_LATER);
         else if (now_ns(ts) >= late_ns)
-            batch__abort(ts, b, TROUPE_UNAVAILABLE, TRANSACTION_STORE_BUSY);
+            batch__abort(ts, b, TROUPE_UNAVAILABLE, NOT_STARTED(NODE), TRANSACTION_STORE_BUSY);
     }
 }
 

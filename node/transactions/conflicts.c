@@ -175,7 +175,7 @@ void conflicts__give_way(struct transaction *t, const struct part *part)
     if (!has_waited_too_long(t))
         ending__restart(t, RESTART_NOW);
     else
-        ending__abort(t, TROUPE_ABORTED,
-                      "not executed: older transactions or an ask have blocked %s for 1 s. Retry",
+        ending__abort(t, TROUPE_ABORTED, NOT_STARTED(NODE),
+                      "older transactions or an ask have blocked %s for 1 s. Retry",
                       part__name(part));
 }

@@ -3,6 +3,8 @@
  * have agreed or one has refused, and what the participants without a change have read is safe. */
 #include "node/transactions/transactions_impl.h"
 
+enum { PAUSED_MS = 100 }; /* a timer that is later than this shows that the node was paused */
+
 /* ---- beginning ---- */
 
 struct transaction *coordinator__begin(struct transactions *ts, enum transaction_origin origin,
@@ -83,8 +85,10 @@ static bool expand(struct transaction *t)
         if (!part__convert_reply(part))
             return true;
         if (part->p.added_n > 0 && !kinds_allow_feature(t->ts->kinds, FEATURE_TRANSACTIONS)) {
-            t->status = TROUPE_UNAVAILABLE;
-            t->text = TRANSACTION_OLD_NODES;
+            char room[ERROR_TEXT_BYTES];
+            t->error =
+                error_copy(&t->arena, error_format(room, TROUPE_UNAVAILABLE, NOT_STARTED(NODE),
+                                                   TRANSACTION_OLD_NODES));
             return false;
         }
         for (uint32_t k = 0; k < part->p.added_n; k++) {
@@ -174,8 +178,8 @@ static struct part *find_state(const struct transaction *t, enum participant_sta
  */
 static void begin_refusal(struct transaction *t, struct part *refuser)
 {
-    if (t->status == TROUPE_OK)
-        ending__note_refusal(t, refuser, refuser->p.status, refuser->p.text);
+    if (t->error.status == TROUPE_OK)
+        ending__note_refusal(t, refuser, refuser->p.error);
     t->refuser = refuser;
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
@@ -197,12 +201,13 @@ static void conclude_refusal(struct transaction *t)
     for (uint32_t i = 0; i < t->parts_n; i++)
         on_batch |= batch_under(t->parts[i]) != NULL;
     /* A crash breaks the entity's batch, whose members all run again. */
-    bool crashed = p->lock != NULL && p->status == TROUPE_INTERNAL && !lock_has_entity(p->lock);
+    bool crashed =
+        p->lock != NULL && p->error.status == TROUPE_INTERNAL && !lock_has_entity(p->lock);
     if (on_batch && !crashed) {
         batch__join(t);
         return;
     }
-    if (participant_has_run_here(p) && p->status != TROUPE_INTERNAL &&
+    if (participant_has_run_here(p) && p->error.status != TROUPE_INTERNAL &&
         !participant_is_intact(t->ts->entities, p)) {
         ending__postpone(t, t->refuser);
         return;
@@ -265,12 +270,12 @@ static bool finish_request(struct transaction *t, bool writes)
     if (rc == TROUPE_EBUSY)
         ending__restart(t, RESTART_ALONE);
     else if (rc == TROUPE_EINVAL)
-        ending__abort(t, TROUPE_FAILED_PRECONDITION,
-                      "not executed: %s is kept by its tables, so it cannot remember the "
+        ending__abort(t, TROUPE_FAILED_PRECONDITION, NOT_STARTED(NODE),
+                      "%s is kept by its tables, so it cannot remember the "
                       "transaction. Begin with a call that writes",
                       t->coordinator);
     else if (rc != 0)
-        ending__abort(t, TROUPE_RESOURCE_EXHAUSTED, "not executed: " TRANSACTION_NO_MEMORY);
+        ending__abort(t, TROUPE_RESOURCE_EXHAUSTED, NOT_STARTED(NODE), TRANSACTION_NO_MEMORY);
     return rc == 0;
 }
 
@@ -315,7 +320,7 @@ void coordinator__advance(struct transaction *t)
 {
     struct part *part;
     if (t->origin == FROM_CLIENT && t->m == NULL) { /* the request id is gone */
-        ending__abort(t, TROUPE_ABORTED, "not executed");
+        ending__abort(t, TROUPE_ABORTED, NOT_STARTED(NODE), "its caller has gone");
         return;
     }
     if (t->refuser == NULL && (part = find_state(t, PARTICIPANT_REFUSED)) != NULL)
@@ -340,6 +345,20 @@ void coordinator__advance(struct transaction *t)
     complete(t);
 }
 
+/* Returns whether the attempt has spent its time in methods, so that a retry would fail as well. An
+ * attempt that has waited for other calls, or whose node was paused, may succeed the next time. */
+static bool has_slow_methods(const struct transaction *t, const struct part *late)
+{
+    uint32_t waited_ms = 0;
+    if (!part__is_running(late) || now_ns(t->ts) > t->until_ns + PAUSED_MS * NS_PER_MS)
+        return false;
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        uint32_t ms = part__waited_ms(t->parts[i]);
+        waited_ms = ms > waited_ms ? ms : waited_ms;
+    }
+    return waited_ms < AGREE_MS / 4;
+}
+
 void coordinator__time_out(struct transaction *t)
 {
     const struct part *late = NULL;
@@ -349,17 +368,23 @@ void coordinator__time_out(struct transaction *t)
             late = part;
     }
     if (late == NULL) {
-        ending__abort(t, TROUPE_UNAVAILABLE,
-                      "not executed: the transaction has read changes that the store has not saved "
+        ending__abort(t, TROUPE_UNAVAILABLE, NOT_STARTED(NODE),
+                      "the transaction has read changes that the store has not saved "
                       "within 1 s. Retry later");
         return;
     }
     conflicts__note(t->ts, late);
     t->was_slow =
         late->place == PART_LOCAL || late->outcome == TROUPE__PEER__PREPARED__OUTCOME__TIMED_OUT;
-    ending__abort(
-        t, TROUPE_ABORTED,
-        "not executed: %s did not agree to the transaction within 1 s; it is busy, or its "
-        "method is slow. Retry",
-        part__name(late));
+    if (has_slow_methods(t, late)) {
+        ending__abort(t, TROUPE_ABORTED, NOT_STARTED(TIME_LIMIT),
+                      "%s did not agree to the transaction within 1 s, because the methods take "
+                      "longer than that limit. Move the slow work to a task",
+                      part__name(late));
+        return;
+    }
+    ending__abort(t, TROUPE_ABORTED, NOT_STARTED(NODE),
+                  "%s did not agree to the transaction within 1 s; it is busy, or its "
+                  "method is slow. Retry",
+                  part__name(late));
 }

@@ -22,7 +22,7 @@ void doubt__begin(struct transactions *ts, struct transaction_batch *b)
 
 static void give_up(struct transactions *ts, struct transaction_batch *b)
 {
-    batch__abort(ts, b, TROUPE_UNKNOWN,
+    batch__abort(ts, b, TROUPE_UNKNOWN, MAY_HAVE_RUN(RETRY_SAME_ID),
                  "this node lost the entity while the commit's outcome was unknown: retry with the "
                  "same request id");
 }

@@ -2,20 +2,23 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "common/base/utf8.h"
 #include "node/transactions/transactions_impl.h"
 
-void ending__note_refusal(struct transaction *t, const struct part *part, enum troupe_status status,
-                          struct troupe_bytes why)
+void ending__note_refusal(struct transaction *t, const struct part *part, struct rpc_error error)
 {
-    bool is_own = part == t->parts[0] && t->origin != FROM_CLIENT && part->p.status == status;
-    t->status = status;
-    if (is_own)
-        t->text = (const char *)arena_copy(&t->arena, why).data;
-    else
-        t->text = arena_printf(&t->arena, "%s refused the transaction: %.*s", part__name(part),
-                               (int)why.len, (const char *)why.data);
-    if (t->text == NULL)
-        t->text = TRANSACTION_NO_MEMORY;
+    if (part == t->parts[0] && t->origin != FROM_CLIENT && part->p.error.status == error.status) {
+        t->error = error_copy(&t->arena, error);
+        return;
+    }
+    char room[ERROR_TEXT_BYTES];
+    struct troupe_cause cause = cause_of(error);
+    cause.refused_by = troupe_bytes_of(part__name(part));
+    snprintf(room, sizeof room, "%s refused the transaction: %.*s", part__name(part),
+             (int)error.text.len, (const char *)error.text.data);
+    error.text = troupe_bytes(room, utf8_cut(troupe_bytes_of(room), sizeof room - 2));
+    error.cause = cause_encode(&t->arena, &cause, error.text);
+    t->error = error_copy(&t->arena, error);
 }
 
 /* In reverse, so that the first entity's next call finds the others free. */
@@ -50,13 +53,13 @@ static struct message *take_message(struct transaction *t)
 /* Returns whether the refusal only says that another participant cannot run at the moment. */
 static bool is_unavailable(const struct transaction *t)
 {
-    return t->status == TROUPE_UNAVAILABLE && t->refuser != t->parts[0];
+    return t->error.status == TROUPE_UNAVAILABLE && t->refuser != t->parts[0];
 }
 
 void ending__answer(struct transaction *t)
 {
     struct transactions *ts = t->ts;
-    if (t->status == TROUPE_OK) {
+    if (t->error.status == TROUPE_OK) {
         struct message *m = transaction__take_message(t);
         ts->figures.committed++;
         if (m != NULL &&
@@ -67,10 +70,11 @@ void ending__answer(struct transaction *t)
         struct message *m = take_message(t);
         ts->figures.refused++;
         if (m != NULL && t->parts[0]->p.is_reader) /* which must not remember the refusal */
-            request_fail(ts->calls, m, t->status, "%s", t->text);
+            request_fail_with(ts->calls, m, t->error);
         else if (m != NULL)
-            locks_refuse(ts->entities, m, t->status, t->text);
-        retry_reminder(t, is_unavailable(t) ? RETRY_LATER : RETRY_FAILED, t->text);
+            locks_refuse(ts->entities, m, t->error);
+        retry_reminder(t, is_unavailable(t) ? RETRY_LATER : RETRY_FAILED,
+                       (const char *)t->error.text.data);
     }
     transaction__free(t);
 }
@@ -90,13 +94,14 @@ void ending__restart(struct transaction *t, enum restart how)
     transaction__free(t);
 }
 
-void ending__abort(struct transaction *t, enum troupe_status status, const char *format, ...)
+void ending__abort(struct transaction *t, enum troupe_status status, struct troupe_bytes cause,
+                   const char *format, ...)
 {
     struct transactions *ts = t->ts;
-    char text[MESSAGE_TEXT_BYTES];
+    char text[ERROR_TEXT_BYTES];
     va_list args;
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    struct rpc_error error = error_vformat(text, status, cause, format, args);
     va_end(args);
     ending__release(t);
     struct message *m = take_message(t);
@@ -106,9 +111,9 @@ void ending__abort(struct transaction *t, enum troupe_status status, const char 
                 "why", text, NULL);
     /* A worker may have seen the call, but it cannot have asked another entity. */
     if (m != NULL && m->type == MESSAGE_REQUEST && !m->unsure && !m->sent)
-        request_fail(ts->calls, m, status, "%s", text);
+        request_fail_with(ts->calls, m, error);
     else if (m != NULL)
-        message_refuse(ts->calls, m, status, "%s", text);
+        message_refuse_with(ts->calls, m, error);
     retry_reminder(t, t->was_slow ? RETRY_FAILED : RETRY_LATER, text);
     transaction__free(t);
 }
@@ -128,15 +133,15 @@ void ending__postpone(struct transaction *t, const struct part *part)
 {
     struct transactions *ts = t->ts;
     if (!has_time_left(t) && part != NULL && part->outdated_n > 0) {
-        ending__abort(t, TROUPE_ABORTED,
-                      "not executed: %s kept changing while the transaction read other entities. "
+        ending__abort(t, TROUPE_ABORTED, NOT_STARTED(NODE),
+                      "%s kept changing while the transaction read other entities. "
                       "Retry",
                       part__name(part));
         return;
     }
     if (!has_time_left(t)) {
-        ending__abort(t, TROUPE_UNAVAILABLE,
-                      "not executed: %s cannot take part in the transaction now: its node is "
+        ending__abort(t, TROUPE_UNAVAILABLE, NOT_STARTED(NODE),
+                      "%s cannot take part in the transaction now: its node is "
                       "unreachable, or it is moving. Retry later",
                       part == NULL ? "an entity" : part__name(part));
         return;

@@ -10,7 +10,7 @@
 
 #define OUTCOME(name) TROUPE__PEER__PREPARED__OUTCOME__##name
 
-/* A reminder's participant gives up this much earlier, to show that it is slow but reachable. */
+/* A participant gives up this much earlier, to show that it is slow but reachable. */
 enum { EARLY_MS = 20 };
 enum { ANSWER_MARGIN_MS = 100, FINISH_TIMEOUT_MS = 1000, VERDICTS_MAX = 256 };
 
@@ -144,7 +144,7 @@ static uint32_t left_ms(const struct transaction *t)
 
 static void unavailable(struct part *part)
 {
-    participant_fail(&part->p, PARTICIPANT_UNAVAILABLE, TROUPE_OK, troupe_bytes_of(""));
+    participant_fail(&part->p, PARTICIPANT_UNAVAILABLE, node_error(TROUPE_OK, ""));
 }
 
 static void ask(struct part *part, enum peer_method method, const ProtobufCMessage *message,
@@ -246,14 +246,17 @@ static void take_agreement(struct part *part, const Troupe__Peer__Prepared *answ
 static void take_answer(struct part *part, const Troupe__Peer__Prepared *answer, const char *node)
 {
     Troupe__Peer__Prepared__Outcome outcome = part->outcome = answer->outcome;
+    part->waited_ms = answer->waited_ms;
+    part->was_running = answer->running;
     if (outcome == OUTCOME(READ) || outcome == OUTCOME(RELEASED) || outcome == OUTCOME(WRITTEN)) {
         take_agreement(part, answer, node);
         return;
     }
     part->place = PART_RELEASED;
     if (outcome == OUTCOME(REFUSED) && answer->status > 0 && answer->status < TROUPE_STATUS_COUNT)
-        participant_fail(&part->p, PARTICIPANT_REFUSED, (enum troupe_status)answer->status,
-                         bytes_of(answer->reply));
+        participant_fail(&part->p, PARTICIPANT_REFUSED,
+                         (struct rpc_error){(enum troupe_status)answer->status,
+                                            bytes_of(answer->reply), bytes_of(answer->cause)});
     else
         unavailable(part);
 }
@@ -283,8 +286,9 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     struct troupe_bytes call = calls__encode(&t->arena, &part->call, 1);
     if (call.data == NULL || call.len > RPC_FRAME_BYTES_MAX - 2 * RPC_REQUEST_HEAD_BYTES_MAX) {
         part->place = PART_RELEASED;
-        participant_fail(&part->p, PARTICIPANT_REFUSED, TROUPE_RESOURCE_EXHAUSTED,
-                         troupe_bytes_of("its request is too large to be sent to its node"));
+        participant_fail(&part->p, PARTICIPANT_REFUSED,
+                         node_error(TROUPE_RESOURCE_EXHAUSTED,
+                                    "its request is too large to be sent to its node"));
         return;
     }
     part->place = PART_ASKED;
@@ -297,7 +301,7 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     prepare.rank = t->rank;
     prepare.restarts = t->restarts_n;
     prepare.identity = t->identity;
-    bool ends_early = t->origin == FROM_REMINDER && left_ms(t) > EARLY_MS;
+    bool ends_early = left_ms(t) > EARLY_MS;
     prepare.left_ms = left_ms(t) - (ends_early ? EARLY_MS : 0);
     prepare.last = last;
     prepare.reads_only = t->reads_only;

@@ -51,8 +51,7 @@ static bool move_to_writer(struct transactions *ts, struct message *m)
     return true;
 }
 
-/* Adds the parts, the addressed entity's first. Returns false with the refusal in t->status and
- * t->text. */
+/* Adds the parts, the addressed entity's first. Returns false with the refusal in t->error. */
 static bool add_calls(struct transaction *t)
 {
     const struct message *m = t->m;
@@ -63,8 +62,8 @@ static bool add_calls(struct transaction *t)
     bool copied = rpc_call_copy(&t->arena, &outer); /* the request may expire first */
     const char *why = copied ? rpc_transaction_open(&outer, &inner) : NULL;
     if (why != NULL || !copied) {
-        t->status = why != NULL ? TROUPE_INVALID_ARGUMENT : TROUPE_RESOURCE_EXHAUSTED;
-        t->text = why != NULL ? why + strlen(NOT_EXECUTED) : TRANSACTION_NO_MEMORY;
+        t->error = why != NULL ? node_error(TROUPE_INVALID_ARGUMENT, why + strlen(NOT_EXECUTED))
+                               : node_error(TROUPE_RESOURCE_EXHAUSTED, TRANSACTION_NO_MEMORY);
         return false;
     }
     t->calls_read = true;
@@ -101,7 +100,7 @@ struct participant *request__begin(void *data, struct message *m, const char *en
 {
     struct transactions *ts = data;
     if (!kinds_allow_feature(ts->kinds, FEATURE_TRANSACTIONS)) {
-        message_refuse(ts->calls, m, TROUPE_FAILED_PRECONDITION, TRANSACTION_OLD_NODES);
+        message_decline(ts->calls, m, TROUPE_FAILED_PRECONDITION, TRANSACTION_OLD_NODES);
         return NULL;
     }
     if (move_to_writer(ts, m))
@@ -112,8 +111,8 @@ struct participant *request__begin(void *data, struct message *m, const char *en
         return NULL;
     }
     if (!add_calls(t)) {
-        message_refuse(ts->calls, transaction__take_message(t), t->status, NOT_EXECUTED "%s",
-                       t->text);
+        message_decline(ts->calls, transaction__take_message(t), t->error.status, "%s",
+                        (const char *)t->error.text.data);
         transaction__free(t);
         return NULL;
     }

@@ -39,9 +39,12 @@ static void decline(struct transaction *t, Troupe__Peer__Prepared__Outcome outco
     const struct participant *p = &t->parts[0]->p;
     prepared.outcome = outcome;
     if (outcome == OUTCOME(REFUSED)) {
-        prepared.status = p->status;
-        prepared.reply = pack_binary(p->text);
+        prepared.status = p->error.status;
+        prepared.reply = pack_binary(p->error.text);
+        prepared.cause = pack_binary(p->error.cause);
     }
+    prepared.running = part__is_running(t->parts[0]);
+    prepared.waited_ms = part__waited_ms(t->parts[0]);
     answer(t, &prepared);
     end(t);
 }
@@ -78,11 +81,11 @@ static void write_row(const struct transactions *ts, const struct store_row *fro
 static bool take_row(struct transaction *t, Troupe__Peer__Row *row)
 {
     struct part *part = t->parts[0];
-    char why[MESSAGE_TEXT_BYTES];
+    char why[ERROR_TEXT_BYTES];
     enum troupe_status status =
         lock_take_row(t->ts->entities, part->p.lock, true, &t->arena, &part->row, why, sizeof why);
     if (status != TROUPE_OK)
-        participant_fail(&part->p, PARTICIPANT_REFUSED, status, troupe_bytes_of(why));
+        participant_fail(&part->p, PARTICIPANT_REFUSED, node_error(status, why));
     else
         write_row(t->ts, &part->row, row);
     row->keeps_state = part->p.lock->keeps_state;
@@ -103,10 +106,12 @@ static void agree(struct transaction *t, bool written)
     prepared.added = pack_binary(added);
     prepared.row = written ? &row : NULL;
     prepared.history = history_of(t->ts);
+    prepared.waited_ms = part__waited_ms(t->parts[0]);
     if (added.data == NULL || protobuf_c_message_get_packed_size(&prepared.base) >
                                   RPC_FRAME_BYTES_MAX - RPC_REQUEST_HEAD_BYTES_MAX) {
-        participant_fail(p, PARTICIPANT_REFUSED, TROUPE_RESOURCE_EXHAUSTED,
-                         troupe_bytes_of("its state and reply are too large for a transaction"));
+        participant_fail(p, PARTICIPANT_REFUSED,
+                         node_error(TROUPE_RESOURCE_EXHAUSTED,
+                                    "its state and reply are too large for a transaction"));
         return;
     }
     if (!answer(t, &prepared) || prepared.outcome == OUTCOME(RELEASED)) {
@@ -138,7 +143,7 @@ void served__advance(struct transaction *t)
             end(t);
         return;
     }
-    bool is_broken = participant_has_run_here(p) && p->status != TROUPE_INTERNAL &&
+    bool is_broken = participant_has_run_here(p) && p->error.status != TROUPE_INTERNAL &&
                      !participant_is_intact(t->ts->entities, p);
     if (t->m == NULL || p->state == PARTICIPANT_UNAVAILABLE || is_broken)
         decline(t, OUTCOME(UNAVAILABLE));

@@ -24,8 +24,8 @@ _Static_assert(AGREE_MS + VERDICT_MS < 2000, "no entity stays locked for 2 s");
 _Static_assert((int)BATCH_ROWS_MAX <= (int)STORE_ROWS_MAX, "a batch is never cut");
 
 #define TRANSACTION_NO_MEMORY  "the node is out of memory"
-#define TRANSACTION_STORE_BUSY "not executed: the store is busy with earlier commits. Retry later"
-#define TRANSACTION_OLD_NODES  "not executed: some nodes are too old for transactions; upgrade them"
+#define TRANSACTION_STORE_BUSY "the store is busy with earlier commits. Retry later"
+#define TRANSACTION_OLD_NODES  "some nodes are too old for transactions; upgrade them"
 
 enum part_place {
     PART_UNSENT,
@@ -52,6 +52,9 @@ struct part {
     bool expanded;      /* the calls that it has added are parts */
     const ProtobufCMessageDescriptor *reply_type; /* converts the reply to JSON; or NULL */
     uint64_t sent_ns;
+    /* From another node's answer: see part__waited_ms and part__is_running. */
+    uint32_t waited_ms;
+    bool was_running;
 
     /* On another node. */
     uint64_t number;
@@ -101,8 +104,7 @@ struct transaction {
     uint32_t parts_n;
 
     /* The answer, once it is known. */
-    enum troupe_status status;
-    const char *text;
+    struct rpc_error error; /* the text ends with a NUL */
     struct troupe_bytes reply;
     struct part *refuser; /* keeps its lock until the state that it has seen is safe; or NULL */
 };
@@ -194,10 +196,14 @@ struct message *transaction__take_message(struct transaction *t);
 /* Frees a transaction that holds neither locks nor a message. */
 void transaction__free(struct transaction *t);
 /* Adds a part, whose bytes must live as long as the transaction. Returns NULL, with the refusal in
- * t->status and t->text, if the call cannot be part of the transaction. */
+ * t->error, if the call cannot be part of the transaction. */
 struct part *transaction__add(struct transaction *t, const struct rpc_call *call, bool direct);
 /* Returns "KIND/ID", in the transaction's arena. */
 const char *part__name(const struct part *part);
+/* Returns whether a worker is running the part's method, as far as this node knows. */
+bool part__is_running(const struct part *part);
+/* Returns how long the part's call has waited for its method to start; 0 if it has not started. */
+uint32_t part__waited_ms(const struct part *part);
 /* Sets *call to the part's call as its method takes it, if this node may run it. Otherwise ends the
  * participant, and returns false. */
 bool part__resolve(struct part *part, struct rpc_call *call);
@@ -264,11 +270,10 @@ void ending__restart(struct transaction *t, enum restart how);
 /* Begins again later, since the part, or with NULL some part, cannot be reached. */
 void ending__postpone(struct transaction *t, const struct part *part);
 /* Fails with a temporary error, which the entity does not remember. */
-void ending__abort(struct transaction *t, enum troupe_status status, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-/* Sets t->status and t->text to the part's refusal. Does not free the transaction. */
-void ending__note_refusal(struct transaction *t, const struct part *part, enum troupe_status status,
-                          struct troupe_bytes why);
+void ending__abort(struct transaction *t, enum troupe_status status, struct troupe_bytes cause,
+                   const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Sets t->error to the part's refusal. Does not free the transaction. */
+void ending__note_refusal(struct transaction *t, const struct part *part, struct rpc_error error);
 
 /* ---- conflicts.c ---- */
 
@@ -332,7 +337,7 @@ void batch__free(struct transaction_batch *b);
 void batch__restart(struct transactions *ts, struct transaction_batch *b, enum restart how);
 /* Rolls the batch back, aborts its members, and frees it. */
 void batch__abort(struct transactions *ts, struct transaction_batch *b, enum troupe_status status,
-                  const char *text);
+                  struct troupe_bytes cause, const char *text);
 /* Ends a batch whose row with this key, if known, is refused. With several members, they run again
  * one by one. */
 void batch__refuse(struct transactions *ts, struct transaction_batch *b,

@@ -399,6 +399,7 @@ int worker_hello_read(struct arena *arena, struct troupe_bytes bytes,
     hello->code = text(&r, from, "code", "");
     hello->replaces = text(&r, from, "replaces", "");
     hello->has_tasks = json_is_true(json_object_get(from, "has_tasks"));
+    hello->wants_causes = json_is_true(json_object_get(from, "causes"));
     bool for_tasks = worker_hello_is_for_tasks(bytes);
     hello->slots =
         number(&r, from, "slots", for_tasks ? WORKER_TASK_SLOTS : WORKER_SLOTS, WORKER_SLOTS_MAX);

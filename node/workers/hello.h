@@ -72,6 +72,7 @@ struct worker_hello {
     uint32_t slots;
     const struct worker_kind *kinds;
     size_t kinds_n;
+    bool wants_causes;
     bool has_tasks; /* with kinds: the program also has tasks, for another connection */
     const struct worker_task *tasks;
     size_t tasks_n;

@@ -75,6 +75,11 @@ static bool read_result(struct json_scan *s, struct arena *arena, struct errand_
         good = failed || r->unfit ||
                (troupe_bytes_equal(what, troupe_bytes_of("refused")) && read_status(s, arena, r));
         good = good && json_scan_next(s, ']') && json_scan_string(s, arena, &r->text);
+        if (good && !failed && !r->unfit) {
+            if (!json_scan_next(s, ']'))
+                return !s->failed;
+            good = json_scan_value(s, &r->cause);
+        }
     }
     return good && !json_scan_next(s, ']') && !s->failed;
 }

@@ -36,6 +36,6 @@ bool task_worker_is_debugged(const struct task_worker *tw);
 void task_worker_send(struct workers *ws, const struct task_worker *tw, struct troupe_bytes frame);
 /* Sends the reply to an attempt's call, as workers_answer does for a handler. */
 void task_worker_answer(struct workers *ws, const struct task_worker *tw, uint64_t number,
-                        enum troupe_status status, struct troupe_bytes bytes);
+                        struct rpc_error outcome);
 
 #endif

@@ -39,17 +39,6 @@ bool worker_frame_is(struct troupe_bytes frame, const char *name, struct troupe_
     return read_frame(frame, &found, text) && troupe_bytes_equal(found, troupe_bytes_of(name));
 }
 
-void worker_put_text(struct json_text *t, struct troupe_bytes text)
-{
-    uint8_t *mended = utf8_is_valid(text) ? NULL : arena_alloc(t->arena, text.len);
-    for (size_t i = 0; mended != NULL && i < text.len; i++)
-        mended[i] = text.data[i] < 0x80 ? text.data[i] : '?';
-    if (mended != NULL)
-        text.data = mended;
-    t->is_full |= mended == NULL && !utf8_is_valid(text);
-    json_text_put_string(t, text);
-}
-
 /* Without memory the worker gets nothing: its errands are late then, and asked again. */
 void workers__send(struct workers *ws, const struct worker *w, enum worker_frame_what what,
                    struct troupe_bytes bytes)
@@ -258,7 +247,7 @@ static bool read_calls(struct workers *ws, struct worker *w, struct troupe_bytes
 }
 
 static void answer(struct workers *ws, const struct worker *w, uint64_t number,
-                   enum troupe_status status, struct troupe_bytes bytes)
+                   struct rpc_error outcome)
 {
     struct arena arena; /* the answers of one turn can exceed the limit of ws->arena */
     arena_init(&arena, 0, 0);
@@ -266,29 +255,35 @@ static void answer(struct workers *ws, const struct worker *w, uint64_t number,
     json_text_put_literal(&t, "{\"answer\":[[");
     json_text_put_uint(&t, number);
     json_text_put_literal(&t, ",\"");
-    json_text_put_literal(&t, troupe_status_name((int)status));
+    json_text_put_literal(&t, troupe_status_name((int)outcome.status));
     json_text_put_literal(&t, "\",");
-    if (status == TROUPE_OK)
-        json_text_put(&t, (const char *)bytes.data, bytes.len);
+    if (outcome.status == TROUPE_OK)
+        json_text_put(&t, (const char *)outcome.text.data, outcome.text.len);
     else
-        worker_put_text(&t, bytes);
+        json_text_put_mended(&t, outcome.text);
+    if (outcome.status != TROUPE_OK &&
+        (w->tasks != NULL ? w->tasks->hello.wants_causes : w->wants_causes)) {
+        const struct troupe_cause cause = cause_of(outcome);
+        json_text_put_literal(&t, ",{");
+        cause_put_members(&t, &cause);
+        json_text_put_literal(&t, "}");
+    }
     json_text_put_literal(&t, "]]}");
     if (!t.is_full)
         workers__send(ws, w, WORKER_FRAME, troupe_bytes(t.data, t.len));
     arena_close(&arena);
 }
 
-void workers_answer(struct workers *ws, struct errand *r, uint64_t number,
-                    enum troupe_status status, struct troupe_bytes bytes)
+void workers_answer(struct workers *ws, struct errand *r, uint64_t number, struct rpc_error outcome)
 {
     errands__note_answer(r);
-    answer(ws, r->worker, number, status, bytes);
+    answer(ws, r->worker, number, outcome);
 }
 
 void task_worker_answer(struct workers *ws, const struct task_worker *tw, uint64_t number,
-                        enum troupe_status status, struct troupe_bytes bytes)
+                        struct rpc_error outcome)
 {
-    answer(ws, tw->worker, number, status, bytes);
+    answer(ws, tw->worker, number, outcome);
 }
 
 static bool read_flag(struct troupe_bytes text, bool *flag)

@@ -18,6 +18,7 @@
 #include "common/base/list.h"
 #include "node/effects/effects.h"
 #include "node/workers/hello.h"
+#include "proto/cause.h"
 #include "proto/json/scan.h"
 #include "proto/json/text.h"
 
@@ -60,9 +61,6 @@ struct worker_frame *worker_frame_new(uint64_t worker, enum worker_frame_what wh
                                       struct troupe_bytes bytes);
 /* Returns whether the frame is the message {"name": value}, and sets *text to the value. */
 bool worker_frame_is(struct troupe_bytes frame, const char *name, struct troupe_bytes *text);
-/* Appends untrusted text as a JSON string. If the text is invalid UTF-8, which would invalidate the
- * whole frame, its non-ASCII bytes become '?'. */
-void worker_put_text(struct json_text *t, struct troupe_bytes text);
 
 /* Returns the level with this name in a `log` message; RUNTIME_DEBUG if it is unknown. */
 enum runtime_log_level worker_log_level(struct troupe_bytes name);
@@ -190,7 +188,7 @@ void workers_step(struct workers *ws, const struct worker_frame *frame);
 /* Sends the reply to call `number` of a handler (errand_owner.asks). The errand must be at a
  * worker. `bytes` is JSON if the status is OK, and an error text otherwise. */
 void workers_answer(struct workers *ws, struct errand *r, uint64_t number,
-                    enum troupe_status status, struct troupe_bytes bytes);
+                    struct rpc_error outcome);
 /* Checks the workers' health if due, and sends queued errands to workers with free slots. Call at
  * the end of each turn of the loop. */
 void workers_flush(struct workers *ws);

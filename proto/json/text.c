@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/utf8.h"
 #include "proto/json/base64.h"
 #include "proto/json/json.h"
 
@@ -168,4 +169,26 @@ void json_text_put_double(struct json_text *t, double value)
             break;
     }
     json_text_put_literal(t, digits);
+}
+
+void json_text_put_mended(struct json_text *t, struct troupe_bytes text)
+{
+    size_t from = t->len;
+    json_text_put_string(t, text);
+    if (utf8_is_valid(text))
+        return;
+    for (size_t i = from; i < t->len; i++) {
+        if ((uint8_t)t->data[i] >= 0x80)
+            t->data[i] = '?';
+    }
+}
+
+void json_text_put_on_one_line(struct json_text *t, struct troupe_bytes json)
+{
+    size_t from = t->len;
+    json_text_put(t, (const char *)json.data, json.len);
+    for (size_t i = from; i < t->len; i++) {
+        if (t->data[i] == '\n' || t->data[i] == '\r')
+            t->data[i] = ' ';
+    }
 }

@@ -18,6 +18,10 @@ void json_text_put(struct json_text *t, const char *bytes, size_t len);
 void json_text_put_literal(struct json_text *t, const char *text);
 /* Writes a string in quotes, with escapes; it must be UTF-8. */
 void json_text_put_string(struct json_text *t, struct troupe_bytes text);
+/* Writes a string in quotes. If the text is not UTF-8, its bytes above 127 become '?'. */
+void json_text_put_mended(struct json_text *t, struct troupe_bytes text);
+/* Writes valid JSON, with blanks in place of its line breaks. */
+void json_text_put_on_one_line(struct json_text *t, struct troupe_bytes json);
 void json_text_put_int(struct json_text *t, int64_t value);
 void json_text_put_uint(struct json_text *t, uint64_t value);
 /* Writes the shortest of the decimals that read back as the same number; NaN and the infinities by

@@ -11,7 +11,7 @@ troupe_library(troupe_client
 add_library(troupe_shared SHARED $<TARGET_OBJECTS:troupe_client>)
 target_link_libraries(troupe_shared PRIVATE troupe_base troupe_net troupe_os troupe_proto troupe_tls nng::nng Threads::Threads)
 target_link_options(troupe_shared PRIVATE # public, and not used by the client itself
-  -Wl,-u,troupe_status_name -Wl,-u,troupe_error_name -Wl,-u,troupe_error_text)
+  -Wl,-u,troupe_status_name -Wl,-u,troupe_reason_name -Wl,-u,troupe_error_name -Wl,-u,troupe_error_text)
 set_target_properties(troupe_shared PROPERTIES
   OUTPUT_NAME troupe LINKER_LANGUAGE C VERSION ${PROJECT_VERSION} SOVERSION 1)
 

@@ -97,6 +97,7 @@ void troupe_batch_reset(struct troupe_batch *b)
     b->calls_n = b->pinned_n = b->bytes = 0;
     b->subbatches_n = 0;
     b->lacks_call = false;
+    b->key = troupe_bytes(NULL, 0);
 }
 
 int batch_user_set(struct batch_user *user, const char *name)
@@ -114,6 +115,19 @@ int batch_user_set(struct batch_user *user, const char *name)
 int troupe_batch_set_user(struct troupe_batch *b, const char *user)
 {
     return batch_user_set(&b->user, user);
+}
+
+int troupe_batch_set_key(struct troupe_batch *b, const char *key)
+{
+    struct troupe_bytes text = troupe_bytes_of(key);
+    bool is_valid = text.len > 0 && text.len <= IDEMPOTENCY_KEY_BYTES_MAX;
+    if (b->state != BATCH_FILLING)
+        return TROUPE_EINVAL;
+    b->key = is_valid ? arena_copy(&b->arena, text) : troupe_bytes(NULL, 0);
+    if (key == NULL || b->key.data != NULL)
+        return 0;
+    b->key = troupe_bytes("", 0); /* the call must not go out unprotected */
+    return is_valid ? TROUPE_ENOMEM : TROUPE_EINVAL;
 }
 
 struct subbatch *batch_subbatch(struct troupe_batch *b, unsigned i)

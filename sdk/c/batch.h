@@ -16,7 +16,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/list.h"
-#include "proto/rpc.h"
+#include "proto/key.h"
 #include "sdk/c/due.h"
 #include "sdk/c/ring_table.h"
 #include "troupe/client.h"
@@ -84,6 +84,8 @@ enum batch_state { BATCH_FILLING, BATCH_SENT, BATCH_DONE };
 struct troupe_batch {
     struct troupe_client *client;
     struct batch_user user;
+    struct troupe_bytes key; /* in the arena; NULL data: none. Empty: a key was refused */
+    struct key_id key_id;    /* set when a batch with a key is sent */
     struct arena arena;
     struct rpc_call *calls;
     struct troupe_call_result *results;

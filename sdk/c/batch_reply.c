@@ -78,6 +78,7 @@ static bool is_id_refused(const struct subbatch *subbatch, uint16_t call,
 {
     enum troupe_status before = subbatch->batch->results[call].status;
     return result->status == TROUPE_OUT_OF_RANGE && result->sequence_from != 0 &&
+           subbatch->batch->key.len == 0 &&
            (before == TROUPE_OK || before == TROUPE_OUT_OF_RANGE ||
             before == TROUPE_UNAUTHENTICATED);
 }
@@ -98,6 +99,9 @@ static bool wants_retry(const struct subbatch *subbatch, uint16_t call,
     const struct troupe_batch *b = subbatch->batch;
     if (is_token_refused(result))
         return subbatch->has_new_token;
+    if (result->status == TROUPE_ABORTED &&
+        cause_of(rpc_result_error(result)).reason == TROUPE_REASON_TIME_LIMIT)
+        return false;
     bool waits_for_room = b->patient && b->results[call].status == TROUPE_UNKNOWN &&
                           result->status == TROUPE_RESOURCE_EXHAUSTED &&
                           rpc_result_is_refusal(result);
@@ -117,6 +121,7 @@ static void stay_unknown(struct subbatch *subbatch, struct troupe_call_result *r
         (const char *)result->message.data);
     result->message = troupe_bytes_of(text != NULL ? text : "it may have been executed");
     result->status = TROUPE_UNKNOWN;
+    result->cause.execution = TROUPE_MAY_HAVE_RUN;
 }
 
 static void take_result(struct subbatch *subbatch, struct troupe_call_result *out,
@@ -131,6 +136,8 @@ static void take_result(struct subbatch *subbatch, struct troupe_call_result *ou
         .message = in->message,
         .answered = true,
     };
+    if (in->status != TROUPE_OK)
+        out->cause = cause_of(rpc_result_error(in));
     if (in->owner != NULL) {
         out->owner_node = in->owner->node;
         out->owner_address = in->owner->address;
@@ -142,9 +149,11 @@ static void take_result(struct subbatch *subbatch, struct troupe_call_result *ou
 /* Moves what a final result points to out of scratch, which the next reply overwrites. */
 static void keep_result(struct subbatch *subbatch, struct troupe_call_result *result)
 {
-    struct troupe_bytes *parts[] = {&result->payload, &result->message, &result->owner_node,
-                                    &result->owner_address};
-    for (size_t i = 0; i < 4; i++) {
+    struct troupe_bytes *parts[] = {
+        &result->payload,       &result->message,          &result->owner_node,
+        &result->owner_address, &result->cause.refused_by, &result->cause.error_id,
+        &result->cause.code,    &result->cause.data,       &result->cause.message};
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         if (parts[i]->len == 0)
             continue;
         *parts[i] = arena_copy(&subbatch->arena, *parts[i]);
@@ -167,6 +176,7 @@ static int spread_refusal(struct subbatch *subbatch, struct rpc_reply *reply)
     for (size_t i = 0; i < subbatch->todo_n; i++) {
         reply->results[i].status = reply->status;
         reply->results[i].message = reply->message;
+        reply->results[i].cause = NOT_STARTED(NODE);
     }
     return 0;
 }

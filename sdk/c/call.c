@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "common/base/utf8.h"
 #include "proto/unpack.h"
 #include "sdk/c/batch.h"
 
@@ -79,11 +80,7 @@ static void copy_message(struct troupe_answer *answer, struct troupe_bytes text)
                  troupe_status_name((int)answer->status));
         return;
     }
-    if (len >= sizeof answer->message) {
-        len = sizeof answer->message - 1;
-        while (len > 0 && (text.data[len] & 0xC0) == 0x80)
-            len--;
-    }
+    len = utf8_cut(text, sizeof answer->message - 1);
     memcpy(answer->message, text.data, len);
     answer->message[len] = '\0';
 }
@@ -123,18 +120,44 @@ static enum troupe_status take_result(struct troupe_batch *b, struct troupe_answ
 
 /* ---- the call ---- */
 
-enum troupe_status troupe_client_request(struct troupe_client *client,
-                                         const struct troupe_request *request,
-                                         struct troupe_answer *answer)
+static void keep_cause(struct troupe_failure *failure, const struct troupe_cause *cause)
+{
+    _Static_assert(CAUSE_BYTES_MAX <= sizeof failure->storage, "all fields fit");
+    struct troupe_cause *c = &failure->cause;
+    struct troupe_bytes *parts[] = {&c->refused_by, &c->error_id, &c->code, &c->data, &c->message};
+    uint8_t *at = failure->storage;
+    *c = *cause;
+    c->message.len = utf8_cut(c->message, ERROR_TEXT_BYTES - 1);
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+        if (parts[i]->len > 0)
+            memcpy(at, parts[i]->data, parts[i]->len);
+        parts[i]->data = at;
+        at += parts[i]->len;
+    }
+}
+
+enum troupe_status troupe_client_request_with(struct troupe_client *client,
+                                              const struct troupe_request *request, const char *key,
+                                              struct troupe_answer *answer,
+                                              struct troupe_failure *failure)
 {
     struct troupe_answer unread;
     if (answer == NULL)
         answer = &unread;
     *answer = (struct troupe_answer){0};
+    if (failure != NULL)
+        failure->cause = (struct troupe_cause){0};
+    if (key != NULL && (key[0] == '\0' || strlen(key) > IDEMPOTENCY_KEY_BYTES_MAX ||
+                        (request->flags & TROUPE_CALL_NO_ID) != 0))
+        return fail(answer, TROUPE_INVALID_ARGUMENT,
+                    "not sent: a key must have 1 to %d bytes, and needs a request id",
+                    IDEMPOTENCY_KEY_BYTES_MAX);
     struct troupe_batch *b = troupe_batch_new(client);
     if (b == NULL)
         return refuse_unsent(answer, TROUPE_ENOMEM, false);
     int rc = add(b, request);
+    if (rc == 0)
+        rc = troupe_batch_set_key(b, key);
     bool added = rc == 0;
     if (added)
         rc = troupe_batch_send_wait(b, request->timeout_ms);
@@ -144,9 +167,18 @@ enum troupe_status troupe_client_request(struct troupe_client *client,
         answer->batch = b;
         return TROUPE_OK;
     }
+    if (rc == 0 && failure != NULL)
+        keep_cause(failure, &troupe_batch_result(b, 0)->cause);
     answer->payload = troupe_bytes(NULL, 0);
     troupe_batch_free(b);
     return status;
+}
+
+enum troupe_status troupe_client_request(struct troupe_client *client,
+                                         const struct troupe_request *request,
+                                         struct troupe_answer *answer)
+{
+    return troupe_client_request_with(client, request, NULL, answer, NULL);
 }
 
 enum troupe_status troupe_client_call(struct troupe_client *client, const char *kind,

@@ -127,7 +127,9 @@ static bool attempt(struct troupe_client *c, struct subbatch *subbatch, struct r
     struct rpc_request request = {
         .timeout_ms = nodes_time(subbatch->batch, now_ms),
         .client = subbatch->client,
-        .acked = subbatch->client == c->ids.client ? ids_acked(&c->ids) : 0,
+        .acked = subbatch->batch->key.len > 0        ? subbatch->batch->key_id.acked
+                 : subbatch->client == c->ids.client ? ids_acked(&c->ids)
+                                                     : 0,
         .token = troupe_bytes(c->token.text, c->token.len),
         .user = troupe_bytes(subbatch->batch->user.name, subbatch->batch->user.len),
         .calls = subbatch->wire,
@@ -200,9 +202,23 @@ static uint64_t wall_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
+/* A node binds other keys to their user itself, but takes a UUID of version 7 for an ordinary id.
+ */
+static void assign_key(struct troupe_batch *b)
+{
+    b->key_id = key_request_id(b->calls, b->key, wall_ms());
+    b->calls[0].sequence = b->key_id.sequence;
+    if (b->key_id.acked != 0 && b->user.len > 0)
+        b->key_id.client = key_bind(b->key_id.client, troupe_bytes(b->user.name, b->user.len));
+}
+
 static void assign_sequences(struct troupe_client *c, struct troupe_batch *b)
 {
     b->span = IDS_NO_SPAN;
+    if (b->key.len > 0) {
+        assign_key(b);
+        return;
+    }
     for (size_t i = 0; i < b->calls_n; i++) {
         if (b->calls[i].sequence == 0)
             continue;
@@ -257,8 +273,9 @@ static bool is_full(const struct troupe_client *c)
 
 static void start_subbatch(struct troupe_client *c, struct subbatch *subbatch)
 {
+    const struct troupe_batch *b = subbatch->batch;
     subbatch->attempts = 0;
-    subbatch->client = c->ids.client;
+    subbatch->client = b->key.len > 0 ? b->key_id.client : c->ids.client;
     subbatch->ids_from = 0;
     subbatch->answered = subbatch->maybe_executed = subbatch->taken_away = false;
     engine_enqueue(c, subbatch, false);
@@ -267,6 +284,8 @@ static void start_subbatch(struct troupe_client *c, struct subbatch *subbatch)
 int engine_send(struct troupe_batch *b, uint32_t timeout_ms, troupe_batch_cb callback, void *data)
 {
     struct troupe_client *c = b->client;
+    if (b->key.data != NULL && (b->key.len == 0 || b->calls_n != 1 || b->calls[0].sequence == 0))
+        return TROUPE_EINVAL;
     if (over_frame_limit(b))
         return TROUPE_ELIMIT;
     uint64_t now_ms = monotonic_ms();

@@ -16,7 +16,7 @@ struct troupe_batch *troupe_transaction_new(struct troupe_client *client)
 
 struct troupe_bytes troupe_transaction_refused_by(struct troupe_bytes message)
 {
-    return rpc_transaction_refused_by(message);
+    return cause_of((struct rpc_error){.status = TROUPE_UNKNOWN, .text = message}).refused_by;
 }
 
 /* Gives each call the transaction's outcome and its own reply. */
@@ -54,6 +54,7 @@ static int fill_carrier(struct troupe_batch *b)
     }
     troupe_batch_reset(carrier);
     carrier->user = b->user;
+    carrier->key = b->key;
     /* The scratch arena is free until the reply comes, and by then the call has been copied. */
     int rc = rpc_transaction_pack(&carrier->subbatch.scratch, b->calls, b->calls_n, &call);
     return rc != 0 ? rc

@@ -131,6 +131,7 @@ static void show_last(struct world *w)
              (const char *)result->message.data);
     w->status = (enum troupe_status)result->status;
     w->text = w->p->text;
+    w->cause = cause_of(rpc_result_error(result));
     w->payload = result->payload;
     w->ack = (enum troupe_ack)result->ack;
     w->outcome = w->p->last->outcome;
@@ -157,6 +158,8 @@ static enum troupe_status fail(struct world *w)
     forget(w->p->last);
     w->p->last = NULL;
     w->status = TROUPE_INTERNAL;
+    w->cause =
+        (struct troupe_cause){.reason = TROUPE_REASON_FAULT, .execution = TROUPE_MAY_HAVE_RUN};
     w->text = w->p->text;
     w->payload = troupe_bytes(NULL, 0);
     w->ack = TROUPE_ACK_MEMORY;

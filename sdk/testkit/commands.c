@@ -289,12 +289,23 @@ static void put_replies(struct run *r)
     json_text_put_literal(&r->out, "]");
 }
 
+static void put_error(struct run *r)
+{
+    const struct worker_hello *hello = r->w->p->programs->hello;
+    put_text(r, NULL, r->w->text);
+    if (hello == NULL || !hello->wants_causes || r->w->cause.reason == TROUPE_REASON_NONE)
+        return;
+    json_text_put_literal(&r->out, ",{");
+    cause_put_members(&r->out, &r->w->cause);
+    json_text_put_literal(&r->out, "}");
+}
+
 static void put_answer(struct run *r)
 {
     json_text_put_literal(&r->out, "[");
     put_text(r, NULL, troupe_status_name((int)r->w->status));
     if (r->w->status != TROUPE_OK)
-        put_text(r, NULL, r->w->text);
+        put_error(r);
     else if (r->w->payload.len > 0 && rpc_call_is_transaction(&r->w->p->last->call))
         put_replies(r);
     else

@@ -185,8 +185,10 @@ bool messages__takes(void *data, const struct entity *from, struct letter *lette
         return true;
     }
     if (rule.what == RULE_REFUSE) {
-        struct letter *reply = letter_reply(es->calls, letter, (enum troupe_status)rule.code,
-                                            troupe_bytes_of(rule.text));
+        struct letter *reply =
+            letter_fail(es->calls, letter,
+                        (struct rpc_error){(enum troupe_status)rule.code,
+                                           troupe_bytes_of(rule.text), MAY_HAVE_RUN(APPLICATION)});
         if (reply == NULL)
             world__misuse("out of memory");
         calls_post(es->calls, &reply->m);

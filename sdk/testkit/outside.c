@@ -55,6 +55,7 @@ static enum troupe_status end(struct world *w, enum troupe_status status, const 
 {
     snprintf(w->p->text, sizeof w->p->text, "%s", why);
     w->text = w->p->text;
+    w->cause = (struct troupe_cause){0};
     w->payload = troupe_bytes(NULL, 0);
     w->outcome = WORLD_NOT_RUN;
     w->p->rereads = false;

@@ -147,7 +147,7 @@ bool world_task_fail(struct world *w, const char *entity, const char *task, cons
     if (status == TROUPE_OK)
         world__misuse("world_task_fail: the status must not be TROUPE_OK");
     arena_reset(json.arena);
-    worker_put_text(&json, troupe_bytes_of(text));
+    json_text_put_mended(&json, troupe_bytes_of(text));
     return send_for_attempt(w, entity, task, label, "finish",
                             world__print(json.arena, "\"%s\",%.*s", troupe_status_name((int)status),
                                          (int)json.len, json.data));

@@ -23,7 +23,7 @@ struct request {
 static void reply(struct troupe_ctx *ctx, const struct json_text *t)
 {
     if (t->is_full)
-        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: use a lower limit");
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: use a lower limit");
     else
         troupe_reply(ctx, troupe_bytes(t->data, t->len));
 }
@@ -79,7 +79,7 @@ static void reply_page(struct troupe_ctx *ctx, const struct entry_query *q,
     json_text_put_literal(&t, "{\"entries\":[");
     for (; n < page->n && t.len < REPLY_BYTES; n++) {
         if (!q->is_log && !utf8_is_valid(page->entries[n].key)) {
-            troupe_fail(ctx, TROUPE_DATA_LOSS, "the database has a key that is not UTF-8");
+            context__fail(ctx, TROUPE_DATA_LOSS, "the database has a key that is not UTF-8");
             return;
         }
         entry_form_put_entry(&t, ctx->kind, type, &page->entries[n]);
@@ -148,9 +148,9 @@ static void read_page(struct troupe_ctx *ctx, const struct request *r)
     const struct collection *c = collections_find(entity__collections(ctx->e), r->name, false);
     const struct troupe_collection *declared = api__collection(kind_declared(ctx->kind), r->name);
     if (c == NULL && declared == NULL) {
-        troupe_fail(ctx, TROUPE_NOT_FOUND,
-                    "%s has no collection '%.*s'; `troupe get --collections` lists them",
-                    entity__name(ctx->es, ctx->e), (int)r->name.len, (const char *)r->name.data);
+        context__fail(ctx, TROUPE_NOT_FOUND,
+                      "%s has no collection '%.*s'; `troupe get --collections` lists them",
+                      entity__name(ctx->es, ctx->e), (int)r->name.len, (const char *)r->name.data);
         return;
     }
     struct entry_query q = {.name = r->name,
@@ -160,8 +160,8 @@ static void read_page(struct troupe_ctx *ctx, const struct request *r)
         read_bound(ctx, r->before, q.is_log, &q.range.before))
         held_call__read(ctx, q, reply_page);
     else
-        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "`after` and `before` must be %s",
-                    q.is_log ? "sequence numbers" : "strings of at most 512 bytes");
+        context__fail(ctx, TROUPE_INVALID_ARGUMENT, "`after` and `before` must be %s",
+                      q.is_log ? "sequence numbers" : "strings of at most 512 bytes");
 }
 
 void entries_call__run(struct troupe_ctx *ctx)
@@ -169,9 +169,10 @@ void entries_call__run(struct troupe_ctx *ctx)
     INVARIANT(ctx->m->type == MESSAGE_REQUEST); /* node/routing has refused letters */
     struct request r = {.limit = DEFAULT_LIMIT};
     if (!read_request(message_payload(ctx->m), &ctx->es->scratch, &r))
-        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,
-                    "expected {}, or an object with a collection's `name` and optionally `after`, "
-                    "`before`, `limit` (at most 1,000) and `reverse`");
+        context__fail(
+            ctx, TROUPE_INVALID_ARGUMENT,
+            "expected {}, or an object with a collection's `name` and optionally `after`, "
+            "`before`, `limit` (at most 1,000) and `reverse`");
     else if (r.name.data == NULL)
         reply_list(ctx);
     else

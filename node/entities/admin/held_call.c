@@ -52,7 +52,7 @@ static void done(struct entities *es, struct entity *e, const struct entry_query
     if (answer->status == TROUPE_OK)
         held->resume(&ctx, q, &answer->page);
     else
-        troupe_fail(&ctx, answer->status, "%s", answer->why);
+        context__fail(&ctx, answer->status, "%s", answer->why);
     free(held);
     held_call__conclude(&ctx);
 }
@@ -69,8 +69,9 @@ void held_call__read(struct troupe_ctx *ctx, struct entry_query q, held_call_cb 
     int rc = held == NULL ? TROUPE_ENOMEM : entries__read(ctx->es, ctx->e, &q, &why);
     if (rc != 0) {
         free(held);
-        troupe_fail(ctx, rc == TROUPE_EINVAL ? TROUPE_INVALID_ARGUMENT : TROUPE_RESOURCE_EXHAUSTED,
-                    "%s", why);
+        context__fail(ctx,
+                      rc == TROUPE_EINVAL ? TROUPE_INVALID_ARGUMENT : TROUPE_RESOURCE_EXHAUSTED,
+                      "%s", why);
         return;
     }
     list_init(&held->waiting);

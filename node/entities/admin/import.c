@@ -43,15 +43,16 @@ static bool check_version(struct troupe_ctx *ctx, uint32_t version)
 {
     const struct kind *k = ctx->kind;
     if (version > k->def->state_version)
-        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
-                    "the state has version %u, but node %s supports kind %s up to version %u: "
-                    "upgrade the kind first",
-                    version, ctx->es->self->config.name, k->def->name, k->def->state_version);
+        context__fail(ctx, TROUPE_FAILED_PRECONDITION,
+                      "the state has version %u, but node %s supports kind %s up to version %u: "
+                      "upgrade the kind first",
+                      version, ctx->es->self->config.name, k->def->name, k->def->state_version);
     else if (version > k->format->version_max(k))
-        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
-                    "the state has version %u, but kind %s is saved as version %u until all nodes "
-                    "support a newer one: upgrade all nodes first",
-                    version, k->def->name, k->write_version);
+        context__fail(
+            ctx, TROUPE_FAILED_PRECONDITION,
+            "the state has version %u, but kind %s is saved as version %u until all nodes "
+            "support a newer one: upgrade all nodes first",
+            version, k->def->name, k->write_version);
     return ctx->status == TROUPE_OK;
 }
 
@@ -61,17 +62,18 @@ static bool read_json(struct troupe_ctx *ctx, struct troupe_bytes json, struct o
     int rc = ctx->kind->format->from_json(ctx->kind, o->version, json, &ctx->es->scratch, &o->given,
                                           why);
     if (rc == TROUPE_EVERSION)
-        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION,
-                    "the kind reads states of version %u only in their saved form, not as JSON. If "
-                    "the state has the fields of version %u, omit the version",
-                    o->version, ctx->kind->def->state_version);
+        context__fail(
+            ctx, TROUPE_FAILED_PRECONDITION,
+            "the kind reads states of version %u only in their saved form, not as JSON. If "
+            "the state has the fields of version %u, omit the version",
+            o->version, ctx->kind->def->state_version);
     else if (rc == TROUPE_EINVAL)
-        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION, "%s: provide the state in its saved form",
-                    why);
+        context__fail(ctx, TROUPE_FAILED_PRECONDITION, "%s: provide the state in its saved form",
+                      why);
     else if (rc != 0)
-        troupe_fail(ctx,
-                    rc == TROUPE_EMALFORMED ? TROUPE_INVALID_ARGUMENT : TROUPE_RESOURCE_EXHAUSTED,
-                    "%s", why);
+        context__fail(ctx,
+                      rc == TROUPE_EMALFORMED ? TROUPE_INVALID_ARGUMENT : TROUPE_RESOURCE_EXHAUSTED,
+                      "%s", why);
     return rc == 0;
 }
 
@@ -109,7 +111,7 @@ static bool read_state(struct import *im)
                                .version = version_of(im),
                                .news = TROUPE_INFO_TAKEN};
     if (json.len > 0 && r->saved.len > 0) {
-        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "set either state_json or saved, not both");
+        context__fail(ctx, TROUPE_INVALID_ARGUMENT, "set either state_json or saved, not both");
         return false;
     }
     if (!check_version(ctx, im->offer.version))
@@ -203,9 +205,9 @@ static enum offer_end meet(struct import *im)
         return OFFER_TAKEN;
     if (im->request->replace)
         return create(im);
-    troupe_fail(ctx, TROUPE_ALREADY_EXISTS,
-                "%s already exists with a different state; use --replace to overwrite it",
-                entity__name(ctx->es, ctx->e));
+    context__fail(ctx, TROUPE_ALREADY_EXISTS,
+                  "%s already exists with a different state; use --replace to overwrite it",
+                  entity__name(ctx->es, ctx->e));
     return OFFER_REFUSED;
 }
 
@@ -216,7 +218,7 @@ static bool may_import(struct import *im)
 {
     const Troupe__Rpc__ImportRequest *r = im->request;
     if (r->judge_only && !r->dry_run)
-        troupe_fail(im->ctx, TROUPE_INVALID_ARGUMENT, "judge_only needs dry_run");
+        context__fail(im->ctx, TROUPE_INVALID_ARGUMENT, "judge_only needs dry_run");
     return im->ctx->status == TROUPE_OK;
 }
 

@@ -71,9 +71,9 @@ static void reply(struct troupe_ctx *ctx, bool is_same)
     if (is_same)
         troupe_reply_message(ctx, &same.base);
     else
-        troupe_fail(ctx, TROUPE_ALREADY_EXISTS,
-                    "%s already exists with different entries; use --replace to overwrite it",
-                    entity__name(ctx->es, ctx->e));
+        context__fail(ctx, TROUPE_ALREADY_EXISTS,
+                      "%s already exists with different entries; use --replace to overwrite it",
+                      entity__name(ctx->es, ctx->e));
 }
 
 /* Subtracts the page from the expected digest in q->ids[1], and reads the next page. */

@@ -15,7 +15,7 @@ static struct troupe_bytes bytes_of(ProtobufCBinaryData data)
 
 static bool refuse(struct troupe_ctx *ctx, enum troupe_status status, const char *why)
 {
-    troupe_fail(ctx, status, "%s", why);
+    context__fail(ctx, status, "%s", why);
     return false;
 }
 
@@ -62,10 +62,10 @@ static bool check_entry(struct troupe_ctx *ctx, const Troupe__Rpc__ImportCollect
         return true;
     name_escape(key, name, sizeof name);
     if (c->next != 0)
-        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "entry %llu of '%s': %s", (unsigned long long)seq,
-                    c->name, why);
+        context__fail(ctx, TROUPE_INVALID_ARGUMENT, "entry %llu of '%s': %s",
+                      (unsigned long long)seq, c->name, why);
     else
-        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "entry '%s' of '%s': %s", name, c->name, why);
+        context__fail(ctx, TROUPE_INVALID_ARGUMENT, "entry '%s' of '%s': %s", name, c->name, why);
     return false;
 }
 
@@ -91,7 +91,7 @@ static bool check_collection(struct troupe_ctx *ctx, const Troupe__Rpc__ImportEn
             why = "is listed twice";
     }
     if (why != NULL)
-        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "the collection '%s' %s", c->name, why);
+        context__fail(ctx, TROUPE_INVALID_ARGUMENT, "the collection '%s' %s", c->name, why);
     return why == NULL;
 }
 

@@ -253,7 +253,8 @@ static void done(void *owner, struct store_slot *slot)
 static void clear(struct entities *es, struct entity *e)
 {
     if (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING) {
-        save__abort_gate(es, e, 0, TROUPE_ABORTED, "an operator has purged the entity");
+        save__abort_gate(es, e, 0, TROUPE_ABORTED, MAY_HAVE_RUN(NODE),
+                         "an operator has purged the entity");
         e->tombstone = true; /* whoever has a copy of its view is told */
         entity__forget_state(es, e, TROUPE_STOP_REQUEST);
     }
@@ -380,9 +381,9 @@ static bool would_bring_back(const struct message *m)
 
 static void refuse(struct entities *es, const struct entity *e, struct message *m)
 {
-    message_refuse(es->calls, m, TROUPE_NOT_FOUND,
-                   "not executed: %s has been purged. For %d days only a client can recreate it",
-                   entity__name(es, e), STORE_MARK_DAYS);
+    message_decline(es->calls, m, TROUPE_NOT_FOUND,
+                    "%s has been purged. For %d days only a client can recreate it",
+                    entity__name(es, e), STORE_MARK_DAYS);
 }
 
 bool purge__keeps_away(struct entities *es, struct entity *e, const struct store_row *row,

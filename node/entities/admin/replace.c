@@ -102,8 +102,8 @@ enum offer_end replace__offer(struct troupe_ctx *ctx, struct offer *o)
     struct savepoint before;
     INVARIANT(ctx->e->phase == ENTITY_ACTIVE && ctx->letters_n == 0 && !ctx->planned);
     if (o->given.len > es->self->config.state_bytes_max) {
-        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the state has %zu bytes; %u is the limit",
-                    o->given.len, es->self->config.state_bytes_max);
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the state has %zu bytes; %u is the limit",
+                      o->given.len, es->self->config.state_bytes_max);
         return OFFER_REFUSED;
     }
     if (o->given.data == NULL)
@@ -111,7 +111,7 @@ enum offer_end replace__offer(struct troupe_ctx *ctx, struct offer *o)
     if (!ctx->kind->format->knows_offer(es, ctx->e, o))
         return OFFER_ASKED;
     if (savepoint_take(&before, ctx, SAVEPOINT_EFFECTS) != 0) {
-        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
         return OFFER_REFUSED;
     }
     enum offer_end end = run(ctx, o, &before);

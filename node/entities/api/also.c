@@ -57,8 +57,10 @@ int troupe_also(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id
                             "needs reminders_are_transactions");
     if (number < 0 || method_is_built_in(number))
         return refuse(ctx, TROUPE_EINVAL, API_NO_METHOD);
-    if (name_check_id(id, &why) != 0)
+    if (name_check_id(id, &why) != 0) { /* the handler may have the id from its caller */
+        locks__spoil(ctx, TROUPE_INVALID_ARGUMENT, why);
         return refuse(ctx, TROUPE_EINVAL, why);
+    }
     if (ctx->participant->added_n == ADDED_MAX)
         return refuse(ctx, TROUPE_ELIMIT, TRANSACTION_TOO_LARGE);
     call.behalf = context__behalf(ctx);

@@ -12,6 +12,7 @@ static void fail_for_memory(struct troupe_ctx *ctx)
 {
     ctx->status = TROUPE_RESOURCE_EXHAUSTED;
     ctx->payload = troupe_bytes(NULL, 0);
+    ctx->cause = MAY_HAVE_RUN(NODE);
     ctx->text = "executed, but there is no memory for the reply: it is too large, or "
                 "rpc-memory-max is reached. Request less data, or retry later";
 }
@@ -36,22 +37,6 @@ void troupe_reply_message(struct troupe_ctx *ctx, const ProtobufCMessage *messag
     ctx->payload = troupe_bytes(packed, protobuf_c_message_pack(message, packed));
 }
 
-enum troupe_outcome troupe_fail(struct troupe_ctx *ctx, enum troupe_status status,
-                                const char *format, ...)
-{
-    char text[512];
-    va_list args;
-    va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
-    va_end(args);
-    ctx->status = status == TROUPE_OK ? TROUPE_UNKNOWN : status;
-    ctx->payload = troupe_bytes(NULL, 0);
-    ctx->text = (const char *)arena_copy(ctx->replies, troupe_bytes_of(text)).data;
-    if (ctx->text == NULL)
-        ctx->text = "out of memory for the error message (rpc-memory-max)";
-    return TROUPE_UNCHANGED;
-}
-
 void *troupe_parse(struct troupe_ctx *ctx, const ProtobufCMessageDescriptor *descriptor,
                    struct troupe_bytes payload)
 {
@@ -59,10 +44,10 @@ void *troupe_parse(struct troupe_ctx *ctx, const ProtobufCMessageDescriptor *des
     int rc = unpack_message(&ctx->es->scratch, descriptor, payload, &message);
     if (rc == 0)
         return message;
-    troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,
-                rc == TROUPE_ELIMIT ? "the payload is too large or nested too deep for a %s"
-                                    : "the payload is not a valid %s",
-                descriptor->name);
+    context__fail(ctx, TROUPE_INVALID_ARGUMENT,
+                  rc == TROUPE_ELIMIT ? "the payload is too large or nested too deep for a %s"
+                                      : "the payload is not a valid %s",
+                  descriptor->name);
     return NULL;
 }
 

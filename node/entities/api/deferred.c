@@ -55,9 +55,9 @@ static struct deferred *make_own(struct troupe_ctx *ctx)
     struct entity *e = ctx->e;
     uint64_t client = 0, sequence = 0;
     if (e->owes && e->extra->deferred_n >= DEFERRED_MAX && !make_room(ctx->es, e)) {
-        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                    "%s already has %d deferred replies with waiting callers: retry later",
-                    entity__name(ctx->es, e), DEFERRED_MAX);
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                      "%s already has %d deferred replies with waiting callers: retry later",
+                      entity__name(ctx->es, e), DEFERRED_MAX);
         return NULL;
     }
     if (m->type == MESSAGE_REQUEST) {
@@ -66,7 +66,7 @@ static struct deferred *make_own(struct troupe_ctx *ctx)
     }
     struct deferred *l = deferred__new(ctx->es, e, draw_number(ctx), client, sequence);
     if (l == NULL) {
-        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
         return NULL;
     }
     unsigned flags = ctx->kind->def->methods[m->method].flags;
@@ -81,13 +81,13 @@ uint64_t troupe_reply_later(struct troupe_ctx *ctx)
     if (ctx->m == NULL || !ctx->callable)
         return 0;
     if (ctx->participant != NULL) {
-        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION, "a transaction cannot defer its reply");
-        locks__spoil(ctx, ctx->status, ctx->text);
+        context__fail(ctx, TROUPE_FAILED_PRECONDITION, "a transaction cannot defer its reply");
+        locks__spoil_with(ctx, context__error(ctx));
         return 0;
     }
     if (ctx->m->type != MESSAGE_CAST && !calls_may_wait(ctx->es->calls)) {
-        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                    "too many calls are already waiting (calls-waiting-max): retry later");
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                      "too many calls are already waiting (calls-waiting-max): retry later");
         return 0;
     }
     struct deferred *l = own(ctx);
@@ -174,21 +174,40 @@ int troupe_reply_message_to(struct troupe_ctx *ctx, uint64_t deferred,
     return 0;
 }
 
+int api__fail_deferred(struct troupe_ctx *ctx, uint64_t number, struct rpc_error error)
+{
+    bool now;
+    struct deferred *l = owed(ctx, number, &now);
+    if (l == NULL)
+        return TROUPE_ENOTFOUND;
+    if (now) {
+        context__fail_with(ctx, error);
+        return 0;
+    }
+    uint8_t *room = give(ctx, l, error.status, error_stored_size(error));
+    if (room != NULL)
+        error_store(error, room);
+    return 0;
+}
+
 int troupe_fail_to(struct troupe_ctx *ctx, uint64_t deferred, enum troupe_status status,
                    const char *format, ...)
 {
-    char text[512];
-    bool now;
-    struct deferred *l = owed(ctx, deferred, &now);
-    if (l == NULL)
-        return TROUPE_ENOTFOUND;
+    struct error_room room;
     va_list args;
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    struct rpc_error error = api__vrefusal(&room, status, NULL, format, args);
     va_end(args);
-    if (now)
-        troupe_fail(ctx, status, "%s", text);
-    else
-        give_bytes(ctx, l, status == TROUPE_OK ? TROUPE_UNKNOWN : status, troupe_bytes_of(text));
-    return 0;
+    return api__fail_deferred(ctx, deferred, error);
+}
+
+int troupe_fail_to_with(struct troupe_ctx *ctx, uint64_t deferred, enum troupe_status status,
+                        const struct troupe_cause *cause, const char *format, ...)
+{
+    struct error_room room;
+    va_list args;
+    va_start(args, format);
+    struct rpc_error error = api__vrefusal(&room, status, cause, format, args);
+    va_end(args);
+    return api__fail_deferred(ctx, deferred, error);
 }

@@ -20,6 +20,8 @@ struct entry_write {
 
 /* Stages a write. Returns an error of troupe_entry_put, with a static text in *why. */
 int api__write_entry(struct troupe_ctx *ctx, const struct entry_write *w, const char **why);
+/* After TROUPE_EINVAL from api__write_entry: returns whether the key is to blame, not the code. */
+bool api__is_bad_key(const struct troupe_ctx *ctx, const struct entry_write *w);
 /* Returns the kind's declaration of the collection, or NULL. */
 const struct troupe_collection *api__collection(const struct troupe_kind *def,
                                                 struct troupe_bytes name);

@@ -47,6 +47,14 @@ static int check_write(const struct entry_write *w, const struct collection *c, 
     return 0;
 }
 
+bool api__is_bad_key(const struct troupe_ctx *ctx, const struct entry_write *w)
+{
+    const struct collection *c = collections_find(entity__collections(ctx->e), w->name, false);
+    const char *why;
+    return check_callback(ctx, &why) == 0 && (w->op == ENTRY_PUT || w->op == ENTRY_REMOVE) &&
+           (c == NULL || collection_is_log(c) == w->is_log);
+}
+
 static bool has_effect(const struct entry_write *w, const struct collection *c)
 {
     uint64_t seq = entry_key_seq(w->key);

@@ -31,8 +31,16 @@ void dedup_call__remember(struct troupe_ctx *ctx, enum troupe_outcome outcome)
     struct dedup_reply reply = {
         .status = (uint8_t)ctx->status,
         .durable = outcome == TROUPE_DURABLE,
-        .payload = ctx->status == TROUPE_OK ? ctx->payload : troupe_bytes_of(ctx->text),
+        .payload = ctx->payload,
     };
+    uint8_t stored[DEDUP_REPLY_BYTES_MAX];
+    _Static_assert(ERROR_TEXT_BYTES + CAUSE_BYTES_MAX <= sizeof stored, "every error is kept");
+    if (ctx->status != TROUPE_OK && ctx->status != (enum troupe_status)DEDUP_OWED) {
+        struct rpc_error error = context__error(ctx);
+        reply.payload = troupe_bytes(stored, error_stored_size(error));
+        INVARIANT(reply.payload.len <= sizeof stored);
+        error_store(error, stored);
+    }
     size_t before = dedup_memory(e->dedup);
     int rc = outcome == TROUPE_UNCHANGED ? dedup_reject(&e->dedup, &id, &time, &reply)
                                          : dedup_add(&e->dedup, &id, &time, &reply);
@@ -44,25 +52,23 @@ void dedup_call__remember(struct troupe_ctx *ctx, enum troupe_outcome outcome)
 
 static void reply_again(struct troupe_ctx *ctx, const struct dedup_reply *reply)
 {
-    ctx->status = (enum troupe_status)reply->status;
+    enum troupe_status status = (enum troupe_status)reply->status;
     ctx->m->durable = reply->durable;
     ctx->m->unsure |= ctx->e->has_copy; /* the change may outlive the version that is waited for */
-    if (reply->status == DEDUP_OWED) {  /* not UNKNOWN: clients would go on trying */
-        ctx->status = TROUPE_ALREADY_EXISTS;
-        ctx->text = "this request was executed but never answered: the entity has since stopped, "
-                    "or had too many deferred replies. Read the state before trying again";
-    } else if (!reply->kept && reply->status != TROUPE_OK) {
-        ctx->text = "an earlier attempt of this request failed; its message was not retained";
-    } else if (!reply->kept) {
-        ctx->status = TROUPE_ALREADY_EXISTS;
-        ctx->text = "this request was executed, but its reply was not retained. Read the state";
-    } else if (reply->status == TROUPE_OK) {
+    if (reply->status == DEDUP_OWED)    /* not UNKNOWN: clients would go on trying */
+        context__fail(ctx, TROUPE_ALREADY_EXISTS,
+                      "this request was executed but never answered: the entity has since stopped, "
+                      "or had too many deferred replies. Read the state before trying again");
+    else if (!reply->kept && status != TROUPE_OK)
+        context__fail(ctx, status,
+                      "an earlier attempt of this request failed; its message was not retained");
+    else if (!reply->kept)
+        context__fail(ctx, TROUPE_ALREADY_EXISTS,
+                      "this request was executed, but its reply was not retained. Read the state");
+    else if (status == TROUPE_OK)
         troupe_reply(ctx, reply->payload);
-    } else {
-        ctx->text = (const char *)arena_copy(ctx->replies, reply->payload).data;
-        if (ctx->text == NULL)
-            ctx->text = "already executed; out of memory for the stored reply (rpc-memory-max)";
-    }
+    else
+        context__fail_with(ctx, error_from_stored(status, reply->payload));
 }
 
 /* Refuses the id, and tells the client with which ids it may try again, if there was no other
@@ -71,21 +77,23 @@ static void refuse_id(struct troupe_ctx *ctx, const struct dedup_found *found, b
 {
     struct message *m = ctx->m;
     m->request->reply.results[m->index].sequence_from = found->from;
-    ctx->status = TROUPE_OUT_OF_RANGE;
-    ctx->text = "this request id is older than the entity's deduplication window. If this is a "
-                "retry, the call may have been executed. Read the state before trying again with a "
-                "new id. If this is the first attempt, the client's clock is behind";
-    if (found->own)
-        ctx->text = "this request id is below the client's acked mark, or was displaced by too "
-                    "many unacknowledged calls. If this is a retry, the call may have been "
-                    "executed. Read the state before trying again with a new id";
     if (ahead)
-        ctx->text = arena_printf(
-            ctx->replies,
-            "not executed: the request id shows that the client's clock is %llu.%03llu s ahead of "
-            "this node's. Correct the clock that generates the ids",
-            (unsigned long long)(found->ahead_ms / 1000),
-            (unsigned long long)(found->ahead_ms % 1000));
+        context__fail_as(ctx, TROUPE_OUT_OF_RANGE, NOT_STARTED(REQUEST_ID_RANGE),
+                         "the request id shows that the client's clock is %llu.%03llu s ahead of "
+                         "this node's. Correct the clock that generates the ids",
+                         (unsigned long long)(found->ahead_ms / 1000),
+                         (unsigned long long)(found->ahead_ms % 1000));
+    else if (found->own)
+        context__fail_as(ctx, TROUPE_OUT_OF_RANGE, MAY_HAVE_RUN(REQUEST_ID_RANGE),
+                         "this request id is below the client's acked mark, or was displaced by "
+                         "too many unacknowledged calls. If this is a retry, the call may have "
+                         "been executed. Read the state before trying again with a new id");
+    else
+        context__fail_as(ctx, TROUPE_OUT_OF_RANGE, MAY_HAVE_RUN(REQUEST_ID_RANGE),
+                         "this request id is older than the entity's deduplication window. If this "
+                         "is a retry, the call may have been executed. Read the state before "
+                         "trying again with a new id. If this is the first attempt, the client's "
+                         "clock is behind");
 }
 
 bool dedup_call__knows(const struct entities *es, const struct entity *e,
@@ -138,9 +146,9 @@ void dedup_call__lost(struct troupe_ctx *ctx)
 {
     struct dedup_time time = dedup_time(ctx->es, ctx->e);
     struct dedup_found found;
-    ctx->status = TROUPE_UNKNOWN;
-    ctx->text = "the call was executed, but the reply was lost when the entity moved between "
-                "nodes. Read the state before trying again";
+    context__fail(ctx, TROUPE_UNKNOWN,
+                  "the call was executed, but the reply was lost when the entity moved between "
+                  "nodes. Read the state before trying again");
     if (ctx->m->type == MESSAGE_REQUEST && message_bears_id(ctx->m)) {
         struct dedup_id id = message_request_id(ctx->m);
         if (dedup_look(ctx->e->dedup, &id, &time, &found) == DEDUP_DONE)

@@ -92,7 +92,7 @@ struct dedup_reply {
     uint8_t status;
     bool kept;                   /* false: the payload was too large or has been dropped */
     bool durable;                /* the reply waited, or must wait, for the change's commit */
-    struct troupe_bytes payload; /* the error message if status is not OK */
+    struct troupe_bytes payload; /* if status is not OK: the error, as error_store writes it */
 };
 
 enum dedup_verdict {

@@ -72,16 +72,16 @@ static void answer_request(struct entities *es, struct entity *e, const struct d
     struct rpc_result *result = &m->request->reply.results[m->index];
     struct troupe_bytes copy =
         arena_copy(m->request->arena, troupe_bytes(l->answer, l->answer_len));
-    result->status = l->status;
-    result->payload = result->message = troupe_bytes(NULL, 0);
     if (copy.data == NULL) {
-        result->status = TROUPE_RESOURCE_EXHAUSTED;
-        result->message =
-            troupe_bytes_of("executed, but no memory is left for the reply (rpc-memory-max)");
-    } else if (l->status == TROUPE_OK) {
-        result->payload = copy;
+        rpc_result_set_error(
+            result, node_error(TROUPE_RESOURCE_EXHAUSTED,
+                               "executed, but no memory is left for the reply (rpc-memory-max)"));
+    } else if (l->status != TROUPE_OK) {
+        rpc_result_set_error(result, error_from_stored((enum troupe_status)l->status, copy));
     } else {
-        result->message = copy;
+        result->status = TROUPE_OK;
+        result->payload = copy;
+        result->message = troupe_bytes(NULL, 0);
     }
     result->version = version;
     m->durable = l->durable;
@@ -99,8 +99,12 @@ static void answer(struct entities *es, struct entity *e, const struct deferred 
         answer_request(es, e, l, m, version);
         return;
     }
-    struct letter *reply = letter_reply(es->calls, letter_of(m), (enum troupe_status)l->status,
-                                        troupe_bytes(l->answer, l->answer_len));
+    struct troupe_bytes given = troupe_bytes(l->answer, l->answer_len);
+    struct letter *reply =
+        l->status == TROUPE_OK
+            ? letter_reply(es->calls, letter_of(m), given)
+            : letter_fail(es->calls, letter_of(m),
+                          error_from_stored((enum troupe_status)l->status, given));
     if (reply != NULL) { /* else the caller's timeout tells it */
         reply->m.unsure = true;
         save__output(es, e, &reply->m);

@@ -2,6 +2,7 @@
  * after the other, as long as each is for what is next. */
 #include <stdio.h>
 
+#include "common/base/utf8.h"
 #include "node/entities/errands/errand.h"
 
 static struct worker_entity *worker_entity_of(struct errand *r)
@@ -19,7 +20,7 @@ static void run_todo(struct entities *es, struct worker_entity *a)
                                    : a->result->text;
     char why[160];
     snprintf(why, sizeof why, "its %s failed: %.*s", worker_type_names[type],
-             (int)errands__cut(text, 120), (const char *)text.data);
+             (int)utf8_cut(text, 120), (const char *)text.data);
     handler__info(es, a->e, &none, troupe_bytes(NULL, 0), INPUT_RESULT);
     if (es->worker_entity != a)
         return;

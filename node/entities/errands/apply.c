@@ -2,18 +2,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/utf8.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/rollback/savepoint.h"
 
-enum { TEXT_BYTES_MAX = 500, LOG_BYTES_MAX = 400 };
-
-size_t errands__cut(struct troupe_bytes text, size_t max)
-{
-    size_t len = text.len < max ? text.len : max;
-    while (len > 0 && len < text.len && (text.data[len] & 0xc0) == 0x80)
-        len--;
-    return len;
-}
+enum { LOG_BYTES_MAX = 400 };
 
 /* Returns whether the result is a timeout or an exception. In the test kit, an exception's text
  * stays as it is, because the SDKs' World finds the exception by its exact text. */
@@ -23,24 +16,59 @@ static bool needs_explanation(const struct troupe_ctx *ctx, const struct errand_
            (r->what == ERRAND_FAILED && ctx->es->watch == NULL);
 }
 
-/* explain: the text also says what became of the handler's work. */
-static enum troupe_outcome refuse(struct troupe_ctx *ctx, const struct worker_entity *a,
-                                  enum troupe_status status, struct troupe_bytes text, bool explain)
+static void log_unheard(struct troupe_ctx *ctx, enum troupe_status status, struct troupe_bytes text)
 {
-    char room[MESSAGE_TEXT_BYTES], rollback[ERRAND_ROLLBACK_BYTES];
-    rollback[0] = '\0';
     if (ctx->m == NULL) /* a timer, say: nobody else is told */
         troupe_log(ctx, TROUPE_LOG_ERROR, "%s: %.*s", troupe_status_name((int)status),
-                   (int)errands__cut(text, LOG_BYTES_MAX), (const char *)text.data);
-    /* A handler can pass on the error of an `ask`, which is not true of its own call. */
-    bool denies = ctx->m != NULL && ctx->m->starts_n > 0 && message_denies_execution(text);
-    if (denies)
-        text = message_admit_start(text, room);
-    if (denies || (ctx->m != NULL && explain))
+                   (int)utf8_cut(text, LOG_BYTES_MAX), (const char *)text.data);
+}
+
+struct troupe_cause errands__given_cause(enum troupe_status status, struct troupe_bytes json,
+                                         bool has_asked, struct arena *arena)
+{
+    struct json_scan s = json_scan(json);
+    struct troupe_cause cause;
+    if (json.len > 0 && cause_scan(&s, arena, &cause))
+        return cause;
+    /* An SDK before 0.5 does not say whether the handler has passed on the error of an `ask`. */
+    bool is_fault = status == TROUPE_INTERNAL || status == TROUPE_DATA_LOSS ||
+                    status == TROUPE_DEADLINE_EXCEEDED;
+    return (struct troupe_cause){.reason = is_fault ? TROUPE_REASON_FAULT : TROUPE_REASON_NONE,
+                                 .execution =
+                                     has_asked ? TROUPE_MAY_HAVE_RUN : TROUPE_EXECUTION_NONE};
+}
+
+static enum troupe_outcome refuse(struct troupe_ctx *ctx, const struct worker_entity *a,
+                                  const struct errand_result *r)
+{
+    char rollback[ERRAND_ROLLBACK_BYTES];
+    struct error_room room;
+    log_unheard(ctx, r->status, r->text);
+    if (r->unfit)
+        return context__fail(ctx, r->status, "%.*s", (int)utf8_cut(r->text, ERROR_TEXT_BYTES - 1),
+                             (const char *)r->text.data);
+    errands__describe_rollback(a, rollback);
+    const struct refusal refusal = {
+        .status = r->status,
+        .text = r->text,
+        .cause = errands__given_cause(r->status, r->cause, a->asks != NULL, &ctx->es->scratch),
+        .note = ctx->m == NULL ? NULL : rollback,
+        .needs_note = needs_explanation(ctx, r)};
+    return context__fail_with(ctx, api__refusal(&refusal, &room));
+}
+
+/* Refuses a call whose result the node cannot apply. */
+static enum troupe_outcome reject(struct troupe_ctx *ctx, const struct worker_entity *a,
+                                  enum troupe_status status, const char *why)
+{
+    char rollback[ERRAND_ROLLBACK_BYTES] = "";
+    log_unheard(ctx, status, troupe_bytes_of(why));
+    if (ctx->m != NULL)
         errands__describe_rollback(a, rollback);
-    return troupe_fail(ctx, status, "%.*s%s",
-                       (int)errands__cut(text, TEXT_BYTES_MAX - strlen(rollback)),
-                       (const char *)text.data, rollback);
+    return context__fail_as(
+        ctx, status, status == TROUPE_INTERNAL ? MAY_HAVE_RUN(FAULT) : MAY_HAVE_RUN(NODE), "%.*s%s",
+        (int)utf8_cut(troupe_bytes_of(why), ERROR_TEXT_BYTES - 1 - strlen(rollback)), why,
+        rollback);
 }
 
 /* Does all effects, or none. Not 0: why says what is wrong. */
@@ -67,8 +95,10 @@ static enum troupe_status status_of_effects(int rc)
     switch (rc) {
     case 0:
         return TROUPE_OK;
-    case TROUPE_EINVAL:
+    case TROUPE_EMALFORMED:
         return TROUPE_INTERNAL;
+    case TROUPE_EINVAL:
+        return TROUPE_INVALID_ARGUMENT;
     case TROUPE_EBUSY:
         return TROUPE_ALREADY_EXISTS;
     case TROUPE_EVERSION:
@@ -119,7 +149,7 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
     char why[WORKER_WHY_BYTES];
     if (r->what != ERRAND_WORKED) {
         ctx->undone = a->undone = ctx->m == NULL;
-        return refuse(ctx, a, r->status, r->text, needs_explanation(ctx, r));
+        return refuse(ctx, a, r);
     }
     a->stops = 0;
     if (a->batch_view != NULL) {
@@ -131,7 +161,7 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
     if (ctx->crash[0] != '\0')
         return TROUPE_CRASH;
     if (a->undone)
-        return refuse(ctx, a, status, troupe_bytes_of(why), true);
+        return reject(ctx, a, status, why);
     bool counts = r->state.len > 0 || r->in_batch || r->effects.len > 2 || r->keep == TROUPE_DELETE;
     return (enum troupe_outcome)((counts ? (int)r->keep : TROUPE_UNCHANGED) | a->stops);
 }

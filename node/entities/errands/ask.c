@@ -48,14 +48,20 @@ static void free_question(struct entities *es, struct question *q)
     free(q);
 }
 
-/* Tells the worker, whose errand must not be over. */
-static void answer(struct entities *es, const struct question *q, enum troupe_status status,
-                   struct troupe_bytes bytes)
+/* Tells the worker, whose errand must not be over. With TROUPE_OK, the text is the reply. */
+static void answer(struct entities *es, const struct question *q, struct rpc_error outcome)
 {
     if (q->attempt != NULL)
-        task_worker_answer(es->workers, q->attempt->worker, q->number, status, bytes);
+        task_worker_answer(es->workers, q->attempt->worker, q->number, outcome);
     else
-        workers_answer(es->workers, &q->worker_entity->errand, q->number, status, bytes);
+        workers_answer(es->workers, &q->worker_entity->errand, q->number, outcome);
+}
+
+static void decline(struct entities *es, const struct question *q, enum troupe_status status,
+                    const char *why)
+{
+    char room[ERROR_TEXT_BYTES];
+    answer(es, q, error_format(room, status, NOT_STARTED(NODE), "%s", why));
 }
 
 /* ---- asking ---- */
@@ -112,7 +118,7 @@ static bool convert(struct entities *es, struct question *q)
     char why[WORKER_WHY_BYTES];
     int rc = errands__convert(es, &q->arena, q->call.kind, q->call.method, &q->call.payload, why);
     if (rc != 0)
-        answer(es, q, TROUPE_INVALID_ARGUMENT, troupe_bytes_of(why));
+        answer(es, q, node_error(TROUPE_INVALID_ARGUMENT, why));
     return rc == 0;
 }
 
@@ -128,13 +134,12 @@ static bool take_behalf(struct entities *es, struct question *q, struct json_sca
         return true;
     *s = ahead;
     if (!errands__behalf_of(q->worker_entity, place, room, &behalf)) {
-        answer(es, q, TROUPE_CANCELLED,
-               troupe_bytes_of("not executed: the call that made this request has been abandoned"));
+        decline(es, q, TROUPE_CANCELLED, "the call that made this request has been abandoned");
         return false;
     }
     q->call.behalf = arena_copy(&q->arena, behalf);
     if (q->call.behalf.data == NULL)
-        answer(es, q, TROUPE_RESOURCE_EXHAUSTED, troupe_bytes_of("the node is out of memory"));
+        answer(es, q, node_error(TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory"));
     return q->call.behalf.data != NULL;
 }
 
@@ -150,7 +155,7 @@ static bool is_allowed(struct entities *es, struct question *q)
 {
     if (!is_in_transaction(q) || kinds_is_read(es->kinds, q->call.kind, q->call.method))
         return true;
-    answer(es, q, TROUPE_FAILED_PRECONDITION, troupe_bytes_of("not executed: " ERRAND_NO_ASK));
+    decline(es, q, TROUPE_FAILED_PRECONDITION, ERRAND_NO_ASK);
     return false;
 }
 
@@ -168,7 +173,7 @@ static void send(struct entities *es, struct question *q)
     q->rpc.calls_n = 1;
     q->call.sequence = rpc_key_sequence(es->fx->now.wall_ms);
     if (runtime_request_init(&q->request, &q->arena, &q->rpc) != 0) {
-        answer(es, q, TROUPE_RESOURCE_EXHAUSTED, troupe_bytes_of("the node is out of memory"));
+        answer(es, q, node_error(TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory"));
         free_question(es, q);
         return;
     }
@@ -205,6 +210,7 @@ bool errands__task_asks(struct entities *es, struct attempt *a, uint64_t number,
     if (q == NULL)
         return true; /* the attempt times out */
     q->attempt = a;
+    q->call.first = a->is_first;
     a->questions_n++;
     q->call.behalf = arena_copy(&q->arena, a->behalf);
     bool good = q->call.behalf.data != NULL && read_question(q, a->token, s);
@@ -232,6 +238,7 @@ bool errands__asks(void *entities, struct errand *r, uint64_t number, struct jso
         free_question(es, q);
         return good;
     }
+    q->call.first = errands__is_first_run(a, q->asking_call);
     a->asks_ns = es->fx->now.mono_ns;
     q->rpc.chain = is_in_transaction(q) && a->participates_in != 0 ? a->participates_in : a->chain;
     while (q->rpc.chain == 0)
@@ -311,7 +318,7 @@ static void take_reply(struct entities *es, struct question *q)
     struct troupe_bytes reply = result->payload;
     char why[JSON_WHY_BYTES];
     if (result->status != TROUPE_OK) {
-        answer(es, q, (enum troupe_status)result->status, result->message);
+        answer(es, q, rpc_result_error(result));
         return;
     }
     const struct kind *k = kinds_named(es->kinds, q->call.kind);
@@ -319,11 +326,11 @@ static void take_reply(struct entities *es, struct question *q)
     const ProtobufCMessageDescriptor *type =
         at < 0 || method_is_built_in(at) ? NULL : k->def->methods[at].response;
     if (type == NULL) /* opaque bytes, which are no JSON */
-        answer(es, q, TROUPE_OK, troupe_bytes_of("null"));
+        answer(es, q, (struct rpc_error){.text = troupe_bytes_of("null")});
     else if (json_from_message(&q->arena, type, reply, true, &reply, why) == 0)
-        answer(es, q, TROUPE_OK, reply);
+        answer(es, q, (struct rpc_error){.text = reply});
     else
-        answer(es, q, TROUPE_INTERNAL, troupe_bytes_of(why));
+        answer(es, q, node_error(TROUPE_INTERNAL, why));
 }
 
 struct runtime_request *entities_take_answers(struct entities *es, struct runtime_request *replies)
@@ -375,8 +382,8 @@ bool errands__is_circle(const struct entities *es, const struct entity *e, const
 
 void errands__refuse_circle(struct entities *es, const struct entity *e, struct message *m)
 {
-    message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                   "not executed: deadlock: %s is waiting for the call that led to this one. "
-                   "Send a message instead, or make the request earlier",
-                   entity__name(es, e));
+    message_decline(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                    "deadlock: %s is waiting for the call that led to this one. "
+                    "Send a message instead, or make the request earlier",
+                    entity__name(es, e));
 }

@@ -16,7 +16,7 @@ void errands__put_caller(struct json_text *t, struct troupe_bytes behalf, bool o
 {
     struct troupe_caller c = behalf_read(behalf);
     json_text_put_literal(t, ",{\"name\":");
-    worker_put_text(t, troupe_bytes_of(c.name));
+    json_text_put_mended(t, troupe_bytes_of(c.name));
     json_text_put_literal(t, ",\"proof\":\"");
     json_text_put_literal(t, behalf_proof_word(c.proof));
     json_text_put_literal(t, "\"");
@@ -26,7 +26,7 @@ void errands__put_caller(struct json_text *t, struct troupe_bytes behalf, bool o
     }
     if (c.through[0] != '\0') {
         json_text_put_literal(t, ",\"through\":");
-        worker_put_text(t, troupe_bytes_of(c.through));
+        json_text_put_mended(t, troupe_bytes_of(c.through));
     }
     json_text_put_literal(t, on_behalf ? ",\"on_behalf\":true}" : "}");
 }

@@ -179,17 +179,17 @@ static void answer_running(struct entities *es, struct message *m)
 {
     uint32_t timeout_ms = m->request->rpc->timeout_ms;
     message_unlink(es->calls, m);
+    bool has_id = is_deduplicated(es, m) && errands__identity(m) != 0;
     if (has_flag(es, m, TROUPE_METHOD_READ))
         request_fail(es->calls, m, TROUPE_DEADLINE_EXCEEDED,
                      "the read method did not finish within %u ms; this entity is unchanged",
                      timeout_ms);
     else
-        request_fail(es->calls, m, TROUPE_UNKNOWN,
-                     "the call is still running after %u ms, and may yet take effect. %s",
-                     timeout_ms,
-                     is_deduplicated(es, m) && errands__identity(m) != 0
-                         ? "To get its result, retry with the same key or with the same request id"
-                         : "Read the state before trying again");
+        request_fail_as(
+            es->calls, m, TROUPE_UNKNOWN, has_id ? MAY_HAVE_RUN(RETRY_SAME_ID) : MAY_HAVE_RUN(NODE),
+            "the call is still running after %u ms, and may yet take effect. %s", timeout_ms,
+            has_id ? "To get its result, retry with the same key or with the same request id"
+                   : "Read the state before trying again");
 }
 
 /* Answers a retry whose stored reply is stuck behind other calls. Returns false for other calls. */
@@ -198,9 +198,9 @@ static bool answer_finished(struct entities *es, const struct entity *e, struct 
     if (!message_bears_id(m) || !is_deduplicated(es, m) || !dedup_call__knows(es, e, e->dedup, m))
         return false;
     message_unlink(es->calls, m);
-    request_fail(es->calls, m, TROUPE_UNKNOWN,
-                 "an earlier attempt may have been executed, and the entity is busy with other "
-                 "calls. Retry with the same key or with the same request id");
+    request_fail_as(es->calls, m, TROUPE_UNKNOWN, MAY_HAVE_RUN(RETRY_SAME_ID),
+                    "an earlier attempt may have been executed, and the entity is busy with other "
+                    "calls. Retry with the same key or with the same request id");
     return true;
 }
 

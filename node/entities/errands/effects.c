@@ -1,8 +1,12 @@
 /* Effects of docs/reference/worker-protocol.md, which a worker wants beside the change of the
- * state: each done by the function of include/troupe/entity.h that kinds in C call. */
+ * state: each done by the function of include/troupe/entity.h that kinds in C call.
+ *
+ * TROUPE_EINVAL means a wrong value, which the handler may have from its caller. TROUPE_EMALFORMED
+ * means a mistake in the handler's code. */
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/utf8.h"
 #include "node/entities/errands/entries.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
@@ -17,6 +21,7 @@ struct reader {
     struct json_scan s;
     char *why;     /* WORKER_WHY_BYTES */
     bool is_trial; /* see errands__try_effects */
+    bool has_nul;
 };
 
 /* ---- arguments; none is left after an error ---- */
@@ -29,7 +34,8 @@ static const char *text(struct reader *r)
         return "";
     }
     const char *copy = (const char *)arena_copy(&r->ctx->es->scratch, bytes).data;
-    r->s.failed |= copy == NULL || strlen(copy) != bytes.len; /* no name has a U+0000 */
+    r->has_nul |= copy != NULL && strlen(copy) != bytes.len; /* no name has a U+0000 */
+    r->s.failed |= copy == NULL || r->has_nul;
     return copy == NULL ? "" : copy;
 }
 
@@ -86,13 +92,13 @@ int errands__convert(const struct entities *es, struct arena *arena, struct trou
                  "there is no kind %.*s on this node: export its class from a worker, or pass it "
                  "to World",
                  kind.len < 64 ? (int)kind.len : 64, (const char *)kind.data);
-        return TROUPE_EINVAL;
+        return TROUPE_EMALFORMED;
     }
     if (at < 0 || method_is_built_in(at)) {
         snprintf(why, WORKER_WHY_BYTES, "there is no method %.*s of kind %.*s on this node",
                  method.len < 64 ? (int)method.len : 64, (const char *)method.data,
                  kind.len < 64 ? (int)kind.len : 64, (const char *)kind.data);
-        return TROUPE_EINVAL;
+        return TROUPE_EMALFORMED;
     }
     const ProtobufCMessageDescriptor *type = k->def->methods[at].request;
     if (type == NULL) /* opaque bytes */
@@ -155,7 +161,7 @@ static int run_also(struct reader *r)
     if (r->ctx->participant == NULL) {
         snprintf(r->why, WORKER_WHY_BYTES,
                  "`also` works only in methods and reminders, and must be the first effect");
-        return TROUPE_EINVAL;
+        return TROUPE_EMALFORMED;
     }
     int rc = r->s.failed ? 0 : convert(r, kind, method, &payload);
     if (rc != 0 || r->s.failed)
@@ -219,7 +225,7 @@ static int run_schedule(struct reader *r)
         errands__why_no_reminder(r->ctx, name, 0, 0, payload, r->why);
     else
         snprintf(r->why, WORKER_WHY_BYTES, "cannot set the reminder '%.*s': %s",
-                 (int)errands__cut(troupe_bytes_of(name), PLAN_NAME_BYTES_MAX), name, why);
+                 (int)utf8_cut(troupe_bytes_of(name), PLAN_NAME_BYTES_MAX), name, why);
     return rc;
 }
 
@@ -259,7 +265,7 @@ static int run_task(struct reader *r)
     int rc = r->s.failed ? 0 : tasks__start(r->ctx, name, label, input, done, &why);
     if (rc != 0)
         snprintf(r->why, WORKER_WHY_BYTES, "cannot start task %.*s: %s",
-                 (int)errands__cut(troupe_bytes_of(name), TASK_NAME_BYTES_MAX), name, why);
+                 (int)utf8_cut(troupe_bytes_of(name), TASK_NAME_BYTES_MAX), name, why);
     return rc;
 }
 
@@ -350,12 +356,19 @@ static int run_answer(struct reader *r)
 static int run_refuse(struct reader *r)
 {
     uint64_t later = number(r);
-    const char *status = text(r), *why = text(r);
-    int number_of = TROUPE_STATUS_COUNT - 1;
-    while (number_of > 0 && strcmp(troupe_status_name(number_of), status) != 0)
-        number_of--;
+    const char *name = text(r), *why = text(r);
+    enum troupe_status status = worker_error_named(troupe_bytes_of(name));
+    struct troupe_bytes cause = {0};
+    struct json_scan ahead = r->s;
+    if (json_scan_next(&ahead, ']') && json_scan_value(&ahead, &cause))
+        r->s = ahead;
+    const struct refusal refusal = {
+        .status = status,
+        .text = troupe_bytes_of(why),
+        .cause = errands__given_cause(status, cause, false, &r->ctx->es->scratch)};
+    struct error_room room;
     if (!r->s.failed)
-        troupe_fail_to(r->ctx, later, (enum troupe_status)number_of, "%s", why);
+        api__fail_deferred(r->ctx, later, api__refusal(&refusal, &room));
     return 0;
 }
 
@@ -405,10 +418,10 @@ static int run_one(struct reader *r, const char *name)
         if ((r->ctx->barred & all[i].bar) == 0)
             return all[i].run(r);
         snprintf(r->why, WORKER_WHY_BYTES, "%s", api__why_barred(r->ctx->barred));
-        return TROUPE_EINVAL;
+        return TROUPE_EMALFORMED;
     }
     snprintf(r->why, WORKER_WHY_BYTES, "unknown effect '%.60s'", name);
-    return TROUPE_EINVAL;
+    return TROUPE_EMALFORMED;
 }
 
 static int run_all(struct troupe_ctx *ctx, struct worker_entity *a, struct troupe_bytes effects,
@@ -431,12 +444,13 @@ static int run_all(struct troupe_ctx *ctx, struct worker_entity *a, struct troup
             continue;
         if (why[0] == '\0')
             snprintf(why, WORKER_WHY_BYTES, "the effect '%.60s' %s", name,
-                     r.s.failed            ? "has missing or unexpected fields"
+                     r.has_nul             ? "has a name or id with the character U+0000"
+                     : r.s.failed          ? "has missing or unexpected fields"
                      : rc == TROUPE_ENOMEM ? "ran out of memory"
                                            : "has an invalid value");
-        return rc == 0 ? TROUPE_EINVAL : rc;
+        return rc != 0 ? rc : r.has_nul ? TROUPE_EINVAL : TROUPE_EMALFORMED;
     }
-    return r.s.failed ? TROUPE_EINVAL : 0;
+    return r.s.failed ? TROUPE_EMALFORMED : 0;
 }
 
 int errands__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,

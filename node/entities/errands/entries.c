@@ -72,7 +72,7 @@ static void explain(char why[WORKER_WHY_BYTES], const char *verb, struct troupe_
                     const char *reason)
 {
     snprintf(why, WORKER_WHY_BYTES, "cannot %s the collection '%.*s': %s", verb,
-             (int)errands__cut(name, COLLECTION_NAME_BYTES_MAX), (const char *)name.data, reason);
+             (int)utf8_cut(name, COLLECTION_NAME_BYTES_MAX), (const char *)name.data, reason);
 }
 
 /* ---- writes ---- */
@@ -97,12 +97,12 @@ int errands__write_entry(struct troupe_ctx *ctx, const struct worker_entity *a, 
     const char *reason;
     if (!read_write(&args, a, &w)) {
         s->failed = true;
-        return TROUPE_EINVAL;
+        return TROUPE_EMALFORMED;
     }
     int rc = api__write_entry(ctx, &w, &reason);
     if (rc != 0)
         explain(why, "write", w.name, reason);
-    return rc;
+    return rc == TROUPE_EINVAL && !api__is_bad_key(ctx, &w) ? TROUPE_EMALFORMED : rc;
 }
 
 /* ---- reads ---- */
@@ -118,7 +118,7 @@ static void refuse(struct worker_entity *a, const struct entry_query *q, enum tr
 {
     char why[WORKER_WHY_BYTES];
     explain(why, "read", q->name, reason);
-    workers_answer(a->es->workers, &a->errand, q->ids[1], status, troupe_bytes_of(why));
+    workers_answer(a->es->workers, &a->errand, q->ids[1], node_error(status, why));
 }
 
 /* Returns false for an entry that is not JSON, such as one from a kind in C. */
@@ -162,7 +162,8 @@ static void deliver(struct entities *es, struct entity *e, const struct entry_qu
     else if (t.is_full)
         refuse(a, q, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory");
     else
-        workers_answer(es->workers, &a->errand, q->ids[1], TROUPE_OK, troupe_bytes(t.data, t.len));
+        workers_answer(es->workers, &a->errand, q->ids[1],
+                       (struct rpc_error){.text = troupe_bytes(t.data, t.len)});
     arena_rewind(&es->scratch);
 }
 

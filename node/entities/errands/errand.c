@@ -126,13 +126,11 @@ static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t meth
     if (!errands__may_run(ctx->es, ctx->m))
         return errands__turn_away(ctx);
     if (ctx->m->errand == ERRAND_STRANGE)
-        return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT,
-                           "not executed: the request is not valid JSON");
+        return context__decline(ctx, TROUPE_INVALID_ARGUMENT, "the request is not valid JSON");
     if (payload.len + a->state.len > CALL_BYTES_MAX)
-        return troupe_fail(
-            ctx, TROUPE_RESOURCE_EXHAUSTED,
-            "not executed: request and state together exceed the worker limit of %d MiB",
-            CALL_BYTES_MAX >> 20);
+        return context__decline(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                                "request and state together exceed the worker limit of %d MiB",
+                                CALL_BYTES_MAX >> 20);
     return (enum troupe_outcome)ERRAND_ASKED;
 }
 

@@ -53,6 +53,8 @@ struct worker_entity {
     uint64_t participates_in;   /* the transaction's identity, if that call is a participant's */
     struct errand_result *held; /* a result that waits for a commit; heap-allocated, or NULL */
 
+    uint64_t first_runs; /* bit i: call i of the errand written last has not run before */
+
     /* Batches (batch.c). */
     uint64_t joins;       /* bit i: call i of the errand written last may join the previous call */
     uint32_t unbatched_n; /* results to go until the entity gets batches again */
@@ -272,8 +274,11 @@ static inline bool errands__may_be_repeat(const struct message *m)
         return m->retried || ((const struct letter *)(const void *)m)->again;
     const struct rpc_request *rpc = m->request->rpc;
     const struct rpc_call *call = &rpc->calls[m->index];
-    return call->again || call->retried || rpc_client_is_key(rpc->client);
+    return call->again || call->retried || (rpc_client_is_key(rpc->client) && !call->first);
 }
+
+/* Returns whether the call of the errand in flight with that `random` runs for the first time. */
+bool errands__is_first_run(const struct worker_entity *a, uint64_t call);
 
 /* ---- caller.c ---- */
 
@@ -288,8 +293,10 @@ bool errands__behalf_of(const struct worker_entity *a, uint64_t i, uint8_t room[
 
 /* ---- apply.c ---- */
 
-/* Returns the length of the longest prefix of whole UTF-8 characters that fits in `max` bytes. */
-size_t errands__cut(struct troupe_bytes text, size_t max);
+/* Returns the cause that a worker has given with a refusal. `json` is empty if it has given none.
+ * has_asked: the handler has called other entities. */
+struct troupe_cause errands__given_cause(enum troupe_status status, struct troupe_bytes json,
+                                         bool has_asked, struct arena *arena);
 /* Applies a result inside a callback, entirely or not at all, and returns the callback's outcome.
  * Sets a->undone if nothing was applied. The exception is a message that the worker itself refused
  * or failed: the worker then continues from the previous state too. */

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/utf8.h"
 #include "node/entities/errands/errand.h"
 
 enum {
@@ -22,7 +23,7 @@ struct ask_made {
 
 static char *put(char *to, struct troupe_bytes text, size_t max, char after)
 {
-    size_t len = errands__cut(text, max);
+    size_t len = utf8_cut(text, max);
     memcpy(to, text.data, len);
     to += len;
     if (len < text.len) {

@@ -47,25 +47,30 @@ static void put(char **to, const void *from, size_t len)
 /* Returns a copy on the heap, in one block with a copy of *behalf; NULL: out of memory. */
 static struct troupe_info *copy_info(const struct troupe_info *i, struct troupe_bytes *behalf)
 {
+    struct troupe_info fields = *i;
+    struct troupe_bytes *parts[] = {
+        &fields.id,         &fields.payload,    &fields.request,       &fields.cause.refused_by,
+        &fields.cause.code, &fields.cause.data, &fields.cause.message, behalf};
     size_t name = strlen(i->name) + 1, kind = strlen(i->kind) + 1, method = strlen(i->method) + 1;
-    struct troupe_info *copy =
-        malloc(sizeof *copy + name + kind + method + i->id.len + i->payload.len + behalf->len);
+    size_t size = sizeof fields + name + kind + method;
+    for (size_t k = 0; k < sizeof parts / sizeof parts[0]; k++)
+        size += parts[k]->len;
+    struct troupe_info *copy = malloc(size);
     if (copy == NULL)
         return NULL;
     char *at = (char *)(copy + 1);
-    *copy = *i;
-    copy->name = at;
+    fields.name = at;
     put(&at, i->name, name);
-    copy->kind = at;
+    fields.kind = at;
     put(&at, i->kind, kind);
-    copy->method = at;
+    fields.method = at;
     put(&at, i->method, method);
-    copy->id = troupe_bytes(at, i->id.len);
-    put(&at, i->id.data, i->id.len);
-    copy->payload = troupe_bytes(at, i->payload.len);
-    put(&at, i->payload.data, i->payload.len);
-    put(&at, behalf->data, behalf->len);
-    *behalf = troupe_bytes(at - behalf->len, behalf->len);
+    for (size_t k = 0; k < sizeof parts / sizeof parts[0]; k++) {
+        put(&at, parts[k]->data, parts[k]->len);
+        parts[k]->data = (const uint8_t *)at - parts[k]->len;
+    }
+    fields.cause.error_id = troupe_bytes(NULL, 0); /* only end users get one */
+    *copy = fields;
     return copy;
 }
 

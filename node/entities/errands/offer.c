@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/utf8.h"
 #include "node/entities/admin/replace.h"
 #include "node/entities/errands/errand.h"
 
@@ -196,8 +197,8 @@ static bool run_steps(struct troupe_ctx *ctx, struct worker_entity *a, const str
         int rc = errands__run_effects(ctx, a, k->steps[i].effects, why);
         ctx->resumes = false;
         if (rc != 0) {
-            troupe_fail(ctx, rc == TROUPE_EINVAL ? TROUPE_INTERNAL : TROUPE_RESOURCE_EXHAUSTED,
-                        "the kind's `%s`: %s", worker_type_names[type], why);
+            context__fail(ctx, rc == TROUPE_EINVAL ? TROUPE_INTERNAL : TROUPE_RESOURCE_EXHAUSTED,
+                          "the kind's `%s`: %s", worker_type_names[type], why);
             return false;
         }
     }
@@ -211,13 +212,13 @@ bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
     const struct known *k = find(a->offers, o);
     uint32_t max = ctx->es->self->config.state_bytes_max;
     if (k != NULL && k->status != TROUPE_OK) {
-        troupe_fail(ctx, k->status, "%.*s", (int)errands__cut(k->text, TEXT_BYTES_MAX),
-                    (const char *)k->text.data);
+        context__fail(ctx, k->status, "%.*s", (int)utf8_cut(k->text, TEXT_BYTES_MAX),
+                      (const char *)k->text.data);
         return false;
     }
     if (k != NULL && k->state.len > max) {
-        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                    "the state would have %zu bytes; %u is the limit", k->state.len, max);
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                      "the state would have %zu bytes; %u is the limit", k->state.len, max);
         return false;
     }
     if (k != NULL) {
@@ -226,7 +227,7 @@ bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
     }
     if (k != NULL && o->read.data != NULL && o->told.data != NULL)
         return run_steps(ctx, a, k);
-    troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
+    context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
     return false;
 }
 

@@ -169,18 +169,18 @@ enum troupe_outcome errands__turn_away(struct troupe_ctx *ctx)
     bool removed = kind_worker_method(k, m->method) == NULL;
     char why[KINDS_WHY_BYTES];
     if (!removed && internal_method_refuses(k, m))
-        return troupe_fail(ctx, TROUPE_PERMISSION_DENIED, INTERNAL_METHOD_REFUSAL, name,
-                           k->def->name);
+        return context__decline(ctx, TROUPE_PERMISSION_DENIED, INTERNAL_METHOD_REFUSAL, name,
+                                k->def->name);
     if (!removed && is_denied(k, m))
-        return troupe_fail(ctx, TROUPE_PERMISSION_DENIED,
-                           "not executed: the ACL does not allow %s of %s", name, k->def->name);
+        return context__decline(ctx, TROUPE_PERMISSION_DENIED, "the ACL does not allow %s of %s",
+                                name, k->def->name);
     if (!removed && needs_new_check(k, m))
-        return troupe_fail(ctx, TROUPE_UNAVAILABLE,
-                           "not executed: %s of %s began to write while the call waited: retry",
-                           name, k->def->name);
+        return context__decline(ctx, TROUPE_UNAVAILABLE,
+                                "%s of %s began to write while the call waited: retry", name,
+                                k->def->name);
     m->hold = (uint8_t)(removed ? mixed_judge_unknown(ctx->es->kinds, m) : HOLD_FOR_CODE);
     if (m->hold != HOLD_NONE)
         return (enum troupe_outcome)ERRAND_ASKED; /* errands__keep holds the message */
     kind_explain_no_method(k, troupe_bytes_of(name), why);
-    return troupe_fail(ctx, TROUPE_UNIMPLEMENTED, "%s", why);
+    return context__fail_as(ctx, TROUPE_UNIMPLEMENTED, NOT_STARTED(NO_METHOD), "%s", why);
 }

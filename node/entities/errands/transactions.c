@@ -82,7 +82,8 @@ static struct troupe_bytes append(uint8_t **to, struct troupe_bytes bytes)
 void errands__hold(struct worker_entity *a, const struct errand_result *r)
 {
     INVARIANT(a->held == NULL);
-    a->held = malloc(sizeof *r + r->reply.len + r->state.len + r->effects.len + r->text.len);
+    a->held = malloc(sizeof *r + r->reply.len + r->state.len + r->effects.len + r->text.len +
+                     r->cause.len);
     if (a->held == NULL) /* the call goes to the worker again */
         return;
     uint8_t *to = (uint8_t *)(a->held + 1);
@@ -91,6 +92,7 @@ void errands__hold(struct worker_entity *a, const struct errand_result *r)
     a->held->state = append(&to, r->state);
     a->held->effects = append(&to, r->effects);
     a->held->text = append(&to, r->text);
+    a->held->cause = append(&to, r->cause);
 }
 
 void errands__drop_held(struct worker_entity *a)

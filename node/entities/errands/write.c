@@ -75,6 +75,21 @@ static bool is_info_again(const struct worker_entity *a)
     return a->info->type == TROUPE_INFO_SENT && a->resumes;
 }
 
+bool errands__is_first_run(const struct worker_entity *a, uint64_t call)
+{
+    const struct list *mailbox = &a->e->mailbox;
+    if (a->info != NULL && errands__is_timed(a->info))
+        return a->first_runs != 0 && a->todo == 0 && call == errands__number(a);
+    for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
+        const struct message *m = LIST_ENTRY(l, struct message, link);
+        if (!errands__is_in_errand(a, m))
+            break;
+        if (m->random == call)
+            return (a->first_runs >> (m->errand - errands__mark(a, 0)) & 1) != 0;
+    }
+    return false;
+}
+
 /* ---- calls ---- */
 
 /* A value, or null for no bytes. */
@@ -167,6 +182,28 @@ static void put_missed(struct json_text *t, uint64_t missed, bool first)
         json_text_put_uint(t, missed);
 }
 
+/* Returns the request of a `sent` call: the rejected message's own request, and the cause. */
+static struct troupe_bytes describe_rejected(const struct entities *es, struct arena *arena,
+                                             const struct troupe_info *i)
+{
+    const ProtobufCMessageDescriptor *type, *reply_type;
+    struct json_text t = {.arena = arena};
+    struct troupe_bytes request = i->request;
+    char why[JSON_WHY_BYTES];
+    kinds_method_types(es->kinds, troupe_bytes_of(i->kind), troupe_bytes_of(i->method), &type,
+                       &reply_type);
+    if (type != NULL && json_from_message(arena, type, i->request, true, &request, why) != 0)
+        request.len = 0;
+    if (request.len > 0 && !is_json(request, &request))
+        request.len = 0;
+    json_text_put_literal(&t, "{\"request\":");
+    put_value(&t, request);
+    json_text_put_literal(&t, ",\"cause\":{");
+    cause_put_members(&t, &i->cause);
+    json_text_put_literal(&t, "}}");
+    return troupe_bytes(t.data, t.is_full ? 0 : t.len);
+}
+
 static void put_info(struct entities *es, struct json_text *t, const struct troupe_info *i,
                      uint64_t random)
 {
@@ -190,7 +227,8 @@ static void put_info(struct entities *es, struct json_text *t, const struct trou
                    is_json(i->payload, &value) ? value : none, random);
         put_missed(t, i->missed, true);
     } else {
-        begin_call(es->fx->now.wall_ms, t, "sent", i->method, none, random);
+        begin_call(es->fx->now.wall_ms, t, "sent", i->method, describe_rejected(es, t->arena, i),
+                   random);
         put_member(t, "kind", true);
         json_text_put_string(t, troupe_bytes_of(i->kind));
         put_member(t, "id", false);
@@ -198,7 +236,7 @@ static void put_info(struct entities *es, struct json_text *t, const struct trou
         put_member(t, "status", false);
         json_text_put_string(t, troupe_bytes_of(troupe_status_name((int)i->status)));
         put_member(t, "text", false);
-        worker_put_text(t, i->payload);
+        json_text_put_mended(t, i->payload);
     }
 }
 
@@ -309,6 +347,7 @@ static void put_messages(struct writer *w)
         if (again && errands__earlier_attempt(w->a, m) != NULL)
             return; /* the result of that attempt may make this one a duplicate */
         mark(w, m);
+        w->a->first_runs |= again ? 0 : UINT64_C(1) << w->n;
         m->starts_n += m->starts_n < UINT8_MAX;
         m->started_at = message_ticks(w->es->fx->now.mono_ns);
         next_call(w, kind_worker_method(w->k, m->method)->timeout_ms);
@@ -350,7 +389,9 @@ static void put_found(struct writer *w)
         w->a->transaction_call = random;
         put_flag(w->t, "\"transaction\":true");
     }
-    end_extra(w->t, is_info_again(w->a));
+    bool again = is_info_again(w->a);
+    w->a->first_runs |= again ? 0 : UINT64_C(1) << (w->n - 1);
+    end_extra(w->t, again);
     if (w->a->info_behalf.len > 0)
         errands__put_caller(w->t, w->a->info_behalf, true);
     end_call(w->t);
@@ -397,12 +438,15 @@ static void put_offer(struct writer *w)
 
 static void put_own(struct writer *w)
 {
+    bool again = is_again(w->a);
     put_entity(w, w->a->state, w->a->version);
     put_todo(w);
     if (w->a->info != NULL)
         put_found(w);
     else
         put_messages(w);
+    if (again)
+        w->a->first_runs = 0;
 }
 
 bool errands__write(void *entities, struct errand *r, struct json_text *t, uint64_t *time_ms)
@@ -423,7 +467,7 @@ bool errands__write(void *entities, struct errand *r, struct json_text *t, uint6
         return false;
     }
     a->asked = ++es->errands_written;
-    a->chain = a->joins = a->transaction_call = a->participates_in = 0;
+    a->chain = a->joins = a->first_runs = a->transaction_call = a->participates_in = 0;
     a->taken_n = 0;
     if (errands__is_offering(a))
         put_offer(&w);

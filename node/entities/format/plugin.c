@@ -132,9 +132,9 @@ static int restore(const struct savepoint *s, struct troupe_ctx *ctx)
 static bool refuse(struct troupe_ctx *ctx, enum troupe_status status, const char *callback)
 {
     if (ctx->crash[0] != '\0')
-        troupe_fail(ctx, status, "%s", ctx->crash);
+        context__fail(ctx, status, "%s", ctx->crash);
     else if (ctx->status == TROUPE_OK)
-        troupe_fail(ctx, status, "the kind's `%s` rejected the state", callback);
+        context__fail(ctx, status, "the kind's `%s` rejected the state", callback);
     ctx->crash[0] = '\0';
     return false;
 }

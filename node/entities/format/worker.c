@@ -154,7 +154,7 @@ static bool run_offer(struct troupe_ctx *ctx, struct offer *o)
         return false;
     if (!o->keeps || errands__keep_offer(ctx, o))
         return true;
-    troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
+    context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
     return false;
 }
 

@@ -87,18 +87,19 @@ void blame__refuse(struct entities *es, const struct entity *e, struct message *
     /* A durable send has to come again, so its answer must not be final. */
     enum troupe_status status = m->sent ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION;
     if (b->left_ms == BLAME_FOR_EVER) {
-        message_refuse(es->calls, m, status,
-                       "this attempt was not executed: the entity has crashed nodes %" PRIu32
-                       " times, last %" PRIu64
-                       " s ago: %s. It is quarantined until `troupe release` is run or its plugin "
-                       "version changes from '%s'",
-                       b->strikes, age_s, b->why, b->version);
+        message_refuse_as(
+            es->calls, m, status, MAY_HAVE_RUN(FAULT),
+            "this attempt was not executed: the entity has crashed nodes %" PRIu32
+            " times, last %" PRIu64
+            " s ago: %s. It is quarantined until `troupe release` is run or its plugin "
+            "version changes from '%s'",
+            b->strikes, age_s, b->why, b->version);
         return;
     }
     uint64_t left_ms = b->left_ms > since_ms ? b->left_ms - since_ms : 0;
-    message_refuse(es->calls, m, status,
-                   "this attempt was not executed: the entity has crashed a node (%" PRIu64
-                   " s ago): %s. It is quarantined for another %" PRIu64
-                   " s, or until `troupe release` is run",
-                   age_s, b->why, (left_ms + 999) / 1000);
+    message_refuse_as(es->calls, m, status, MAY_HAVE_RUN(FAULT),
+                      "this attempt was not executed: the entity has crashed a node (%" PRIu64
+                      " s ago): %s. It is quarantined for another %" PRIu64
+                      " s, or until `troupe release` is run",
+                      age_s, b->why, (left_ms + 999) / 1000);
 }

@@ -83,7 +83,7 @@ void entity__damaged(struct entities *es, struct entity *e, const char *why)
 {
     if (!note(es, e, why, true))
         e->extra->damaged = true;
-    save__abort_gate(es, e, copies__offered(e), TROUPE_DATA_LOSS,
+    save__abort_gate(es, e, copies__offered(e), TROUPE_DATA_LOSS, MAY_HAVE_RUN(NODE),
                      "the entity's stored data is damaged; see the log. Nothing is overwritten");
     entity__begin_anew(es, e);
 }
@@ -94,8 +94,8 @@ void entity__outgrown(struct entities *es, struct entity *e)
     log_add(es->fx, RUNTIME_ERROR,
             "an entity's state is too large to be saved: reverting to the last saved state",
             "entity", entity__name(es, e), NULL);
-    save__abort_gate(es, e, copies__offered(e), TROUPE_RESOURCE_EXHAUSTED,
-                     "not executed: the state of the entity would be too large to be saved");
+    save__abort_gate(es, e, copies__offered(e), TROUPE_RESOURCE_EXHAUSTED, NOT_STARTED(NODE),
+                     "the state of the entity would be too large to be saved");
     entity__begin_anew(es, e);
 }
 

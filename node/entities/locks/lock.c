@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/utf8.h"
 #include "node/entities/collections/entries_read.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
@@ -67,7 +68,7 @@ bool lock__acquire(struct entities *es, struct entity *e, struct participant *p)
     lock->holder = p;
     p->lock = lock;
     p->locked_ns = es->fx->now.mono_ns;
-    size_t len = errands__cut(troupe_bytes_of(p->coordinator), sizeof lock->coordinator - 1);
+    size_t len = utf8_cut(troupe_bytes_of(p->coordinator), sizeof lock->coordinator - 1);
     memcpy(lock->coordinator, p->coordinator, len);
     lock->coordinator[len] = '\0';
     entity__use(es, e);

@@ -56,14 +56,15 @@ struct participant {
     uint64_t identity;         /* the same in all attempts of the transaction */
 
     /* Results. The participant is in locks.news when they have changed. */
-    uint8_t state; /* enum participant_state */
-    enum troupe_status status;
-    struct troupe_bytes text, reply;
+    uint8_t state;          /* enum participant_state */
+    struct rpc_error error; /* with PARTICIPANT_REFUSED; the status is TROUPE_OK otherwise */
+    struct troupe_bytes reply;
     struct rpc_call *added; /* by troupe_also */
     uint32_t added_n;
     uint64_t version;         /* of the entity, after the callback */
     struct entity_lock *lock; /* NULL: the participant holds none */
     uint64_t locked_ns;
+    uint64_t started_ns; /* when the method began to run; set when it has ended */
 
     /* Private to node/entities. */
     struct list news;
@@ -160,8 +161,11 @@ void participant_call(struct entities *es, struct participant *p, const struct r
 /* Sets the participant's state, and adds it to the news. */
 void participant_tell(struct participant *p, enum participant_state state);
 /* Does the same for a failure. The text is copied. */
-void participant_fail(struct participant *p, enum participant_state state,
-                      enum troupe_status status, struct troupe_bytes text);
+void participant_fail(struct participant *p, enum participant_state state, struct rpc_error error);
+/* Returns whether a worker has the participant's call. */
+bool participant_is_running(const struct participant *p);
+/* Returns when the participant's method began to run; 0: it has not. */
+uint64_t participant_started_ns(const struct entities *es, const struct participant *p);
 /* Removes and returns the next participant with news, or NULL. */
 struct participant *participant_take_news(struct entities *es);
 /* Returns the lock for which the participant's call waits, or NULL. */
@@ -256,9 +260,9 @@ void locks_answer(struct entities *es, struct message *m, struct troupe_bytes re
  * that a late duplicate has no effect either. Returns false if another attempt was executed
  * meanwhile; the message has then got that attempt's reply. */
 bool locks_remember(struct entities *es, struct message *m, struct troupe_bytes reply);
-/* Answers with a refusal, which the entity remembers as that of any call. */
-void locks_refuse(struct entities *es, struct message *m, enum troupe_status status,
-                  const char *text);
+/* Answers with a refusal, which the entity remembers as that of any call. The error's text must end
+ * with a NUL. */
+void locks_refuse(struct entities *es, struct message *m, struct rpc_error error);
 /* Returns the message to the front of its mailbox, behind the calls of other transactions. */
 void locks_restart(struct entities *es, struct message *m);
 /* Lets the reminder run again. `why` is logged, unless it is NULL. */

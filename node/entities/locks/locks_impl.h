@@ -68,6 +68,8 @@ struct letter *participant__letter(struct entities *es, struct participant *p,
                                    const struct rpc_call *call);
 /* Frees the letter, if the participant has one. */
 void participant__drop_letter(struct entities *es, struct participant *p);
+/* Returns when a worker got the message, or the present if none has. m may be NULL. */
+uint64_t participant__started_ns(const struct entities *es, const struct message *m);
 /* Rolls back the participant's change, with that of the context's callback. Closes the context. */
 void participant__undo(struct participant *p, struct troupe_ctx *ctx);
 
@@ -91,7 +93,11 @@ bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
 void locks__run_reminder(struct entities *es, struct entity *e, struct troupe_info *info,
                          struct troupe_bytes behalf);
 /* Makes the running participant refuse, whatever its callback returns. `why` is copied. */
-void locks__spoil(struct troupe_ctx *ctx, enum troupe_status status, const char *why);
+void locks__spoil_with(struct troupe_ctx *ctx, struct rpc_error error);
+static inline void locks__spoil(struct troupe_ctx *ctx, enum troupe_status status, const char *why)
+{
+    locks__spoil_with(ctx, node_error(status, why));
+}
 
 /* ---- savepoint.c ---- */
 

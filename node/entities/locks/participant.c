@@ -27,26 +27,22 @@ struct participant *participant_take_news(struct entities *es)
     return node == NULL ? NULL : LIST_ENTRY(node, struct participant, news);
 }
 
-void participant_fail(struct participant *p, enum participant_state state,
-                      enum troupe_status status, struct troupe_bytes text)
+void participant_fail(struct participant *p, enum participant_state state, struct rpc_error error)
 {
-    p->status = status;
-    p->text = arena_copy(p->arena, text);
-    if (p->text.data == NULL)
-        p->text = troupe_bytes_of("the node is out of memory");
+    p->error = error_copy(p->arena, error);
     participant_tell(p, state);
 }
 
 /* ---- the call ---- */
 
 /* The node has refused or dropped the letter before the handler ran. */
-static void letter_ended(struct letter *l, enum troupe_status status, struct troupe_bytes text)
+static void letter_ended(struct letter *l, struct rpc_error error)
 {
     struct participant *p = LIST_ENTRY(l->owner, struct participant, owner);
     l->owner = NULL;
     p->letter = NULL;
-    bool is_refusal = status != TROUPE_OK && status != TROUPE_UNKNOWN;
-    participant_fail(p, is_refusal ? PARTICIPANT_REFUSED : PARTICIPANT_UNAVAILABLE, status, text);
+    bool is_refusal = error.status != TROUPE_OK && error.status != TROUPE_UNKNOWN;
+    participant_fail(p, is_refusal ? PARTICIPANT_REFUSED : PARTICIPANT_UNAVAILABLE, error);
 }
 
 struct letter *participant__letter(struct entities *es, struct participant *p,
@@ -58,8 +54,8 @@ struct letter *participant__letter(struct entities *es, struct participant *p,
                        (uint16_t)kind_method(k, call->method), name_hash(call->kind, call->id),
                        call->id, call->payload, troupe_bytes(NULL, 0), call->behalf);
     if (l == NULL) {
-        participant_fail(p, PARTICIPANT_REFUSED, TROUPE_RESOURCE_EXHAUSTED,
-                         troupe_bytes_of("the node is out of memory"));
+        participant_fail(p, PARTICIPANT_REFUSED,
+                         node_error(TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory"));
         return NULL;
     }
     l->m.transaction = MESSAGE_PARTICIPATES | (p->is_direct ? MESSAGE_DIRECT : 0);
@@ -88,6 +84,22 @@ void participant__drop_letter(struct entities *es, struct participant *p)
     p->letter->owner = NULL;
     letter_free(p->letter);
     p->letter = NULL;
+}
+
+uint64_t participant__started_ns(const struct entities *es, const struct message *m)
+{
+    uint64_t now_ns = es->fx->now.mono_ns;
+    return m == NULL || m->starts_n == 0 ? now_ns : message_time_ns(m->started_at, now_ns);
+}
+
+bool participant_is_running(const struct participant *p)
+{
+    return p->letter != NULL && p->letter->m.starts_n > 0;
+}
+
+uint64_t participant_started_ns(const struct entities *es, const struct participant *p)
+{
+    return participant_is_running(p) ? participant__started_ns(es, &p->letter->m) : p->started_ns;
 }
 
 static struct entity *target(const struct entities *es, const struct participant *p)

@@ -25,8 +25,7 @@ void locks_answer(struct entities *es, struct message *m, struct troupe_bytes re
     struct entity *e = entity_of(es, m);
     if (m->type != MESSAGE_REQUEST) {
         struct letter *l = letter_of(m);
-        struct letter *out =
-            m->type == MESSAGE_CALL ? letter_reply(es->calls, l, TROUPE_OK, reply) : NULL;
+        struct letter *out = m->type == MESSAGE_CALL ? letter_reply(es->calls, l, reply) : NULL;
         if (out != NULL && e != NULL)
             gate__post(es, e, &out->m);
         else if (out != NULL)
@@ -88,14 +87,13 @@ bool locks_remember(struct entities *es, struct message *m, struct troupe_bytes 
     return true;
 }
 
-void locks_refuse(struct entities *es, struct message *m, enum troupe_status status,
-                  const char *text)
+void locks_refuse(struct entities *es, struct message *m, struct rpc_error error)
 {
     struct entity *e = free_entity_of(es, m);
     if (e == NULL) {
         m->transaction |= MESSAGE_ALONE;
-        if (status == TROUPE_INTERNAL) /* the entity itself has crashed */
-            message_refuse(es->calls, m, status, "%s", text);
+        if (error.status == TROUPE_INTERNAL) /* the entity itself has crashed */
+            message_refuse_with(es->calls, m, error);
         else /* only the entity can remember a refusal */
             locks_restart(es, m);
         return;
@@ -105,9 +103,9 @@ void locks_refuse(struct entities *es, struct message *m, enum troupe_status sta
     bool has_id = has_request_id(&ctx);
     if (m->type == MESSAGE_CAST)
         log_add(es->fx, RUNTIME_WARN, "the transaction of a cast failed", "entity",
-                entity__name(es, e), "why", text, NULL);
+                entity__name(es, e), "why", (const char *)error.text.data, NULL);
     if (!is_answered(&ctx, has_id)) {
-        troupe_fail(&ctx, status, "%s", text);
+        context__fail_with(&ctx, error);
         if (has_id && !e->tabled)
             dedup_call__remember(&ctx, TROUPE_UNCHANGED);
     }

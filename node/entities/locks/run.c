@@ -6,24 +6,26 @@
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 
-#define OUT_OF_MEMORY "not executed: the node is out of memory: retry later"
+#define OUT_OF_MEMORY "the node is out of memory: retry later"
 
 /* ---- refusals ---- */
 
-void locks__spoil(struct troupe_ctx *ctx, enum troupe_status status, const char *why)
+void locks__spoil_with(struct troupe_ctx *ctx, struct rpc_error error)
 {
     struct participant *p = ctx->participant;
     if (p->state != PARTICIPANT_REFUSED)
-        participant_fail(p, PARTICIPANT_REFUSED, status, troupe_bytes_of(why));
+        participant_fail(p, PARTICIPANT_REFUSED, error);
 }
 
 static void crash(struct troupe_ctx *ctx, int outcome)
 {
-    char text[MESSAGE_TEXT_BYTES];
+    char text[ERROR_TEXT_BYTES];
     snprintf(text, sizeof text, "%s crashed: %s. It starts again from its last persisted state",
              entity__name(ctx->es, ctx->e),
              ctx->crash[0] == '\0' ? "its handler returned a crash" : ctx->crash);
-    participant_fail(ctx->participant, PARTICIPANT_REFUSED, TROUPE_INTERNAL, troupe_bytes_of(text));
+    participant_fail(
+        ctx->participant, PARTICIPANT_REFUSED,
+        (struct rpc_error){TROUPE_INTERNAL, troupe_bytes_of(text), MAY_HAVE_RUN(FAULT)});
     participant__drop_letter(ctx->es, ctx->participant);
     ctx->m = NULL;
     handler__conclude(ctx, outcome);
@@ -33,11 +35,10 @@ static void refuse(struct troupe_ctx *ctx)
 {
     struct participant *p = ctx->participant;
     struct entities *es = ctx->es;
-    const char *why = ctx->text == NULL ? "" : ctx->text;
     if (ctx->status != TROUPE_OK && ctx->kind->worker == NULL) /* even after a failed troupe_also */
-        participant_fail(p, PARTICIPANT_REFUSED, ctx->status, troupe_bytes_of(why));
+        participant_fail(p, PARTICIPANT_REFUSED, context__error(ctx));
     else
-        locks__spoil(ctx, ctx->status, why);
+        locks__spoil_with(ctx, context__error(ctx));
     participant__drop_letter(es, p);
     ctx->m = NULL;
     participant__undo(p, ctx);
@@ -107,6 +108,7 @@ static void conclude(struct troupe_ctx *ctx, int outcome)
         crash(ctx, outcome);
         return;
     }
+    p->started_ns = participant__started_ns(ctx->es, ctx->m);
     p->reply = arena_copy(p->arena, ctx->payload);
     if (p->reply.data == NULL)
         locks__spoil(ctx, TROUPE_RESOURCE_EXHAUSTED, OUT_OF_MEMORY);
@@ -155,7 +157,7 @@ static void run_request(struct troupe_ctx *ctx, enum entity_input input)
     const struct lock_owner *owner = &es->locks->owner;
     struct rpc_call call;
     if (m->type != MESSAGE_REQUEST)
-        troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "an entity must use `also`, not $transaction");
+        context__fail(ctx, TROUPE_INVALID_ARGUMENT, "an entity must use `also`, not $transaction");
     if (m->type != MESSAGE_REQUEST || (message_bears_id(m) && dedup_call__answer(ctx))) {
         handler__conclude(ctx, TROUPE_UNCHANGED);
         return;
@@ -195,8 +197,8 @@ void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input inpu
     struct participant *p = message_participant(m);
     if (p != NULL && has_executed(ctx, p)) {
         handler__conclude(
-            ctx, troupe_fail(ctx, ctx->e->undecided ? TROUPE_UNAVAILABLE : TROUPE_ALREADY_EXISTS,
-                             "it was executed before a deploy. Read the state"));
+            ctx, context__fail(ctx, ctx->e->undecided ? TROUPE_UNAVAILABLE : TROUPE_ALREADY_EXISTS,
+                               "it was executed before a deploy. Read the state"));
         return;
     }
     if (!method_is_built_in(m->method) && errands__lacks_result(es, ctx->e)) {
@@ -206,7 +208,7 @@ void locks__run(struct troupe_ctx *ctx, limit_run_cb run, enum entity_input inpu
     if (p == NULL)
         p = owner->begin_call(owner->data, m, entity__name(es, ctx->e));
     if (p == NULL) {
-        handler__conclude(ctx, troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, OUT_OF_MEMORY));
+        handler__conclude(ctx, context__decline(ctx, TROUPE_RESOURCE_EXHAUSTED, OUT_OF_MEMORY));
         return;
     }
     if (!enter(ctx, p))

@@ -100,23 +100,23 @@ void gate__open(struct entities *es, struct entity *e)
     gate__pass(es, e, message_ticks(es->committed_ns));
 }
 
-static void abort_output(struct entities *es, struct message *m, enum troupe_status status,
-                         const char *why)
+static void abort_output(struct entities *es, struct message *m, struct rpc_error error)
 {
+    struct error_room room;
     message_unlink(es->calls, m);
-    if (m->unsure) /* what is lost here need not be all of it */
-        status = TROUPE_UNKNOWN;
+    if (m->unsure) { /* what is lost here need not be all of it */
+        error = error_admit_start(error, &room);
+        error.status = TROUPE_UNKNOWN;
+    }
     if (m->type == MESSAGE_REQUEST) {
         m->executed = false;
-        request_finish(es->calls, m, status, troupe_bytes(NULL, 0), troupe_bytes_of(why));
+        request_fail_with(es->calls, m, error);
         return;
     }
     struct letter *l = letter_of(m);
     if (m->type == MESSAGE_REPLY) { /* whoever waits for it learns that it came to nothing */
-        struct letter *reply = letter_new(es->calls, MESSAGE_REPLY, m->kind, 0, m->hash, l->id,
-                                          troupe_bytes_of(why), troupe_bytes(NULL, 0));
+        struct letter *reply = letter_new_error(es->calls, m->kind, m->hash, l->id, error);
         if (reply != NULL) {
-            reply->status = (uint8_t)status;
             reply->call_id = l->call_id;
             reply->m.sent = m->sent;
             calls_post(es->calls, &reply->m);
@@ -135,9 +135,13 @@ static bool is_kept(const struct message *m, uint64_t version)
 }
 
 void save__abort_gate(struct entities *es, struct entity *e, uint64_t version,
-                      enum troupe_status status, const char *why)
+                      enum troupe_status status, struct troupe_bytes cause, const char *why)
 {
+    char room[ERROR_TEXT_BYTES];
     struct list kept;
+    if (list_is_empty(&e->gate))
+        return;
+    struct rpc_error error = error_format(room, status, cause, "%s", why);
     list_init(&kept);
     struct list *node;
     while ((node = list_pop(&e->gate)) != NULL) {
@@ -147,7 +151,7 @@ void save__abort_gate(struct entities *es, struct entity *e, uint64_t version,
             continue;
         }
         view__aborted(e, m);
-        abort_output(es, m, status, why);
+        abort_output(es, m, error);
     }
     list_splice(&e->gate, &kept);
 }
@@ -158,6 +162,7 @@ void save__abort_crashed(struct entities *es, struct entity *e)
 {
     uint64_t kept = e->saving > copies__offered(e) ? e->saving : copies__offered(e);
     save__abort_gate(es, e, kept, e->unsure ? TROUPE_UNKNOWN : TROUPE_ABORTED,
+                     MAY_HAVE_RUN(RETRY_SAME_ID),
                      e->unsure ? "the entity crashed while the commit's outcome was unknown: retry "
                                  "with the same request id"
                                : "the entity crashed before this was persisted: retry with the "

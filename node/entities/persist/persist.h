@@ -73,7 +73,7 @@ void gate__open(struct entities *es, struct entity *e);
 /* Fails the gated outputs that depend on a version above `version`, because those changes are lost.
  * Callers get `status` and `why`; other letters are dropped. */
 void save__abort_gate(struct entities *es, struct entity *e, uint64_t version,
-                      enum troupe_status status, const char *why);
+                      enum troupe_status status, struct troupe_bytes cause, const char *why);
 /* Fails the gated outputs of a crashed entity, except those that the save in flight or a backup's
  * record covers. */
 void save__abort_crashed(struct entities *es, struct entity *e);

@@ -169,11 +169,12 @@ static int run_plans(struct troupe_ctx *ctx)
     struct arena *a = &ctx->es->scratch;
     if (unpack_message(a, &troupe__rpc__plans_request__descriptor, message_payload(ctx->m),
                        &message) != 0) {
-        return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "the payload is not a valid PlansRequest");
+        return context__fail(ctx, TROUPE_INVALID_ARGUMENT,
+                             "the payload is not a valid PlansRequest");
     }
     const Troupe__Rpc__PlansRequest *r = (const Troupe__Rpc__PlansRequest *)(const void *)message;
     if (r->retry && r->drop) {
-        return troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "set either retry or drop, not both");
+        return context__fail(ctx, TROUPE_INVALID_ARGUMENT, "set either retry or drop, not both");
     }
     bool all = !r->reminders && !r->messages && !r->tasks;
     Troupe__Rpc__Plans out = TROUPE__RPC__PLANS__INIT;
@@ -182,7 +183,7 @@ static int run_plans(struct troupe_ctx *ctx)
     if (p != NULL && (((all || r->reminders) && !show_reminders(p, a, &out)) ||
                       ((all || r->messages) && !show_sends(p, a, &out)) ||
                       ((all || r->tasks) && !tasks__show(p, a, &out))))
-        return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: retry");
+        return context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: retry");
     troupe_reply_message(ctx, &out.base);
     return TROUPE_UNCHANGED; /* what has changed is noted already */
 }

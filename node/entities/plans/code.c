@@ -97,6 +97,27 @@ static bool fill_lists(const struct plans *p, struct arena *a, Troupe__Plans__Pl
     return true;
 }
 
+static bool fill_rejections(const struct plans *p, struct arena *a, Troupe__Plans__Plans *to)
+{
+    size_t n = 0;
+    for (const struct plan_rejection *r = p->rejections; r != NULL; r = r->next)
+        n++;
+    if (n == 0)
+        return true;
+    Troupe__Plans__Rejection *all = arena_alloc(a, n * sizeof *all);
+    to->rejections = arena_alloc(a, n * sizeof(Troupe__Plans__Rejection *));
+    if (all == NULL || to->rejections == NULL)
+        return false;
+    for (const struct plan_rejection *r = p->rejections; r != NULL; r = r->next, all++) {
+        troupe__plans__rejection__init(all);
+        all->sender = r->sender;
+        all->sequence = r->sequence;
+        all->error = pack_binary(troupe_bytes(r->stored, r->len));
+        to->rejections[to->n_rejections++] = all;
+    }
+    return true;
+}
+
 static bool fill_receipts(const struct plans *p, struct arena *a, Troupe__Plans__Plans *to)
 {
     uint32_t n = p->receipts_n;
@@ -125,7 +146,8 @@ struct troupe_bytes plans_write(const struct plans *p, struct arena *arena)
     if (plans_are_empty(p))
         return troupe_bytes(NULL, 0);
     to.version = is_large(p) ? FORMAT_LARGE : FORMAT;
-    if (!fill_lists(p, arena, &to) || !fill_receipts(p, arena, &to))
+    if (!fill_lists(p, arena, &to) || !fill_receipts(p, arena, &to) ||
+        !fill_rejections(p, arena, &to))
         return troupe_bytes(NULL, 1);
     to.last_sequence = p->last_sequence;
     to.again = p->again;
@@ -225,6 +247,11 @@ static int read_receipts(struct plans *p, const Troupe__Plans__Plans *from)
             .settled = (status & RECEIPT_SETTLED) != 0,
         };
     }
+    for (size_t i = 0; i < from->n_rejections; i++) {
+        const Troupe__Plans__Rejection *r = from->rejections[i];
+        plans_note_rejection(p, r->sender, r->sequence,
+                             error_from_stored(TROUPE_UNKNOWN, bytes_of(r->error)));
+    }
     p->receipts_from = from->receipts_from;
     return 0;
 }
@@ -305,7 +332,7 @@ struct store_wake plans_wake(const struct plans *p)
 size_t plans_memory(const struct plans *p)
 {
     size_t bytes = sizeof *p + p->sends_bytes + p->sends_n * sizeof(struct plan_send) +
-                   p->receipts_cap * sizeof *p->receipts;
+                   p->receipts_cap * sizeof *p->receipts + p->rejections_bytes;
     for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
         const struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
         bytes += sizeof *r + r->payload.len + r->behalf.len + task_memory(r->task);

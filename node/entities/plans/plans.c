@@ -36,6 +36,7 @@ void plans_free(struct plans *p)
     plans__free_reminders(&p->dropped);
     free_sends(&p->sends);
     free_sends(&p->settled);
+    plans__forget_rejections(p);
     free(p->receipts);
     free(p);
 }

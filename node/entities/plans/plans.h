@@ -18,6 +18,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/list.h"
+#include "proto/cause.h"
 #include "storage/store.h"
 #include "troupe/bytes.h"
 
@@ -115,7 +116,19 @@ struct plan_receipt {
     bool predates_failover; /* not saved */
 };
 
+enum { REJECTIONS_BYTES_MAX = 32 << 10 }; /* of one entity; the oldest are dropped first */
+
+/* The error that goes with a receipt; see rejections.c. */
+struct plan_rejection {
+    struct plan_rejection *next; /* a newer one */
+    uint64_t sender, sequence;
+    uint32_t len;
+    uint8_t stored[]; /* as error_store writes it */
+};
+
 struct plans {
+    struct plan_rejection *rejections;
+    size_t rejections_bytes;
     struct list reminders;
     struct list sends;   /* numbered sends in ascending order, then delayed sends */
     struct list gone;    /* reminders removed by the running callback, kept for plans_undo */
@@ -292,6 +305,12 @@ enum plans_verdict plans_look(struct plans *p, uint64_t sender, uint64_t sequenc
 /* Stores the receipt of an executed send. Returns 0 or TROUPE_ENOMEM. */
 int plans_note(struct plans *p, uint64_t sender, uint64_t sequence, uint8_t status,
                uint64_t now_ms);
+/* Keeps the error of a rejected send with its receipt, if there is memory. */
+void plans_note_rejection(struct plans *p, uint64_t sender, uint64_t sequence,
+                          struct rpc_error error);
+/* Returns the error for a receipt with that status. It is valid until the receipts change. */
+struct rpc_error plans_rejection(struct plans *p, uint64_t sender, uint64_t sequence,
+                                 enum troupe_status status);
 /* Drops the receipt of a send that its sender will not retry. With `again` (this or an earlier send
  * was sent more than once), keeps the receipt for another RECEIPT_SETTLED_S. */
 void plans_settle(struct plans *p, uint64_t sender, uint64_t sequence, bool again, uint64_t now_ms);
@@ -347,5 +366,7 @@ uint64_t plans__pause_ms(uint32_t attempts, uint64_t least);
 void plans__restore_receipts(struct plans *p, struct plans *before);
 /* Makes room for one more receipt. Returns 0 or TROUPE_ENOMEM. */
 int plans__reserve_receipts(struct plans *p);
+void plans__forget_rejection(struct plans *p, uint64_t sender);
+void plans__forget_rejections(struct plans *p);
 
 #endif

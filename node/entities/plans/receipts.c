@@ -23,6 +23,8 @@ static struct plan_receipt *find(const struct plans *p, uint64_t sender)
 static void drop(struct plans *p, struct plan_receipt *r)
 {
     INVARIANT(p->receipts_n > 0);
+    if (r->status != TROUPE_OK)
+        plans__forget_rejection(p, r->sender);
     *r = p->receipts[--p->receipts_n];
 }
 
@@ -91,6 +93,8 @@ int plans_note(struct plans *p, uint64_t sender, uint64_t sequence, uint8_t stat
         if (rc != 0)
             return rc;
         r = &p->receipts[p->receipts_n++];
+    } else if (r->status != TROUPE_OK) {
+        plans__forget_rejection(p, sender);
     }
     *r = (struct plan_receipt){.sender = sender,
                                .sequence = sequence,

@@ -21,9 +21,9 @@ static struct origin origin_of(const struct message *m)
 static void answer_forgotten(struct troupe_ctx *ctx, uint64_t above)
 {
     struct message *m = ctx->m;
-    ctx->status = TROUPE_OUT_OF_RANGE;
-    ctx->text =
-        "this message is older than the entity's deduplication window: it may have been executed";
+    context__fail(
+        ctx, TROUPE_OUT_OF_RANGE,
+        "this message is older than the entity's deduplication window: it may have been executed");
     if (m->type == MESSAGE_REQUEST)
         m->request->reply.results[m->index].sequence_from = above;
     else
@@ -58,7 +58,7 @@ bool receiving__knows(struct troupe_ctx *ctx)
     case PLANS_KNOWN:
         ctx->status = (enum troupe_status)status;
         if (status != TROUPE_OK)
-            ctx->text = "already rejected";
+            context__fail_with(ctx, plans_rejection(p, from.sender, from.sequence, ctx->status));
         if (ctx->m->is_joint) /* a failover that this node has not seen may have lost the receipt */
             save__check(ctx->es, ctx->e);
         ask_to_settle(ctx, p, from.sequence);
@@ -67,8 +67,8 @@ bool receiving__knows(struct troupe_ctx *ctx)
         answer_forgotten(ctx, above);
         break;
     case PLANS_FULL:
-        ctx->status = TROUPE_RESOURCE_EXHAUSTED;
-        ctx->text = "too many senders are tracked for deduplication: retry later";
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                      "too many senders are tracked for deduplication: retry later");
         break;
     }
     return true;
@@ -111,6 +111,8 @@ static bool note(struct troupe_ctx *ctx)
                 entity__name(es, ctx->e), NULL);
         return false;
     }
+    if (status != TROUPE_OK)
+        plans_note_rejection(p, from.sender, from.sequence, context__error(ctx));
     if (ctx->m->is_joint)
         p->joint_version = ctx->e->version + 1;
     ask_to_settle(ctx, p, from.sequence);

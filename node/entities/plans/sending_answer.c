@@ -1,5 +1,4 @@
 /* What becomes of a durable send when it is answered: see planning.h. */
-#include <stdio.h>
 #include <string.h>
 
 #include "node/entities/plans/planning.h"
@@ -54,33 +53,6 @@ bool sending__is_final(enum troupe_status status)
     return verdict == EXECUTED || verdict == REFUSED;
 }
 
-static bool begins_with(const struct letter *reply, const char *phrase)
-{
-    size_t len = strlen(phrase);
-    return reply->payload.len >= len && memcmp(reply->payload.data, phrase, len) == 0;
-}
-
-/* Returns whether the receiver's node lacks the kind or method. This node had it when the send
- * left, so a deploy is in progress, and its end decides. */
-static bool is_unknown_to_node(const struct plan_send *s, const struct letter *reply)
-{
-    char phrase[3 * NAME_KIND_BYTES_MAX];
-    snprintf(phrase, sizeof phrase, "%.*s has no method '%.*s'; it has", (int)s->kind.len,
-             (const char *)s->kind.data, (int)s->method.len, (const char *)s->method.data);
-    if (reply->status == TROUPE_UNIMPLEMENTED)
-        return begins_with(reply, phrase);
-    snprintf(phrase, sizeof phrase, "no kind '%.*s' here;", (int)s->kind.len,
-             (const char *)s->kind.data);
-    return reply->status == TROUPE_NOT_FOUND && begins_with(reply, phrase);
-}
-
-/* Returns whether a node refused the send before any handler ran. Such a refusal has no receipt: a
- * purged or table-backed receiver has no row to hold one. */
-static bool is_refused_by_node(const struct letter *reply)
-{
-    return begins_with(reply, "not executed");
-}
-
 static enum verdict judge(const struct entities *es, struct plans *p, const struct plan_send *s,
                           const struct letter *reply)
 {
@@ -94,9 +66,14 @@ static enum verdict judge(const struct entities *es, struct plans *p, const stru
     enum verdict verdict = judge_status((enum troupe_status)reply->status);
     if (s->probing)
         return verdict == EXECUTED ? EXECUTED : MISSING;
-    if (verdict != EXECUTED && is_unknown_to_node(s, reply))
+    /* This node had the kind and the method when the send left, so a deploy is in progress. */
+    const struct troupe_cause cause = cause_of(letter_error(reply));
+    bool is_own = cause.refused_by.len == 0;
+    if (is_own &&
+        (cause.reason == TROUPE_REASON_NO_KIND || cause.reason == TROUPE_REASON_NO_METHOD))
         return NOT_NOW;
-    if (verdict == REFUSED && s->again && is_refused_by_node(reply) &&
+    /* A node's refusal has no receipt: a purged or table-backed receiver has no row to hold one. */
+    if (verdict == REFUSED && s->again && is_own && cause.execution == TROUPE_NOT_STARTED &&
         plans_sent_again(p, es->fx->now.mono_ns / NS_PER_MS))
         return NOT_NOW; /* final only when no earlier copy can arrive */
     return verdict;
@@ -115,7 +92,8 @@ static void count(struct plan_send *s, enum verdict verdict, const struct letter
     if (verdict == MISSING) /* earlier failures must not stretch the time until it is parked */
         s->not_before_ms = now_ms + plans__pause_ms(++s->misses, SEND_PAUSE_MS_MIN);
     /* A deploy ends without notice, and later sends to the same receiver wait behind this one. */
-    bool awaits_deploy = s->misses > 0 || begins_with(reply, "not executed: " MIXED_REFUSAL);
+    bool awaits_deploy =
+        s->misses > 0 || cause_of(letter_error(reply)).reason == TROUPE_REASON_AWAITS_DEPLOY;
     if (verdict == NOT_NOW && awaits_deploy && s->not_before_ms > now_ms + DEPLOY_PAUSE_MS_MAX)
         s->not_before_ms = now_ms + DEPLOY_PAUSE_MS_MAX;
     s->parked |= verdict == REFUSED || verdict == FORGOTTEN || s->misses >= SEND_MISSES_MAX;
@@ -144,6 +122,10 @@ static void tell(struct given_up *g, const struct plan_send *s, const struct let
         .kind = g->kind,
         .id = s->id,
         .method = g->method,
+        .request = s->payload,
+        .cause = s->probing ? (struct troupe_cause){.reason = TROUPE_REASON_NO_METHOD,
+                                                    .execution = TROUPE_MAY_HAVE_RUN}
+                            : cause_of(letter_error(reply)),
     };
 }
 

@@ -117,8 +117,8 @@ static int restore_plans(const struct recorded *r, struct entities *es, struct e
 int recorded__restore(struct recorded *r, struct entities *es, struct entity *e)
 {
     if (e->version != r->version)
-        save__abort_gate(es, e, r->version, TROUPE_ABORTED,
-                         "not executed: the transaction before this call was rolled back: retry");
+        save__abort_gate(es, e, r->version, TROUPE_ABORTED, NOT_STARTED(NODE),
+                         "the transaction before this call was rolled back: retry");
     restore_versions(r, es, e);
     entries__roll_back(es, e, r->marked != NULL);
     r->marked = NULL;

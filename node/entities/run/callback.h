@@ -80,10 +80,11 @@ struct troupe_ctx {
     enum troupe_status status;
     struct troupe_bytes payload;
     const char *text;
-    bool callable;  /* sends and timers are allowed */
-    bool starts;    /* views and subscriptions are allowed even if not `callable` */
-    bool resumes;   /* `start` is running for an entity that is not new */
-    uint8_t barred; /* bits of enum context_bar */
+    struct troupe_bytes cause; /* of an error: see context__error */
+    bool callable;             /* sends and timers are allowed */
+    bool starts;               /* views and subscriptions are allowed even if not `callable` */
+    bool resumes;              /* `start` is running for an entity that is not new */
+    uint8_t barred;            /* bits of enum context_bar */
     /* Replies that this callback has deferred, and deferred replies that it has given. */
     struct deferred *deferred_replies;
     bool undone;    /* nothing of a worker's result was applied: see errands__apply */
@@ -95,6 +96,41 @@ struct troupe_ctx {
     struct troupe_caller caller; /* filled in on demand, as is caller_room */
     uint8_t caller_room[BEHALF_BYTES_MAX];
 };
+
+/* Returns the error with which the callback's call has failed. */
+static inline struct rpc_error context__error(const struct troupe_ctx *ctx)
+{
+    return (struct rpc_error){ctx->status, troupe_bytes_of(ctx->text), ctx->cause};
+}
+
+/* Fail the callback's call with an error, which is copied. Return TROUPE_UNCHANGED. The node uses
+ * these functions for its own errors, because troupe_fail marks an error as the application's. */
+enum troupe_outcome context__fail_with(struct troupe_ctx *ctx, struct rpc_error error);
+enum troupe_outcome context__fail_as(struct troupe_ctx *ctx, enum troupe_status status,
+                                     struct troupe_bytes cause, const char *format, ...)
+    __attribute__((format(printf, 4, 5)));
+#define context__fail(ctx, status, ...)                                                            \
+    context__fail_as(ctx, status, MAY_HAVE_RUN(NODE), __VA_ARGS__)
+#define context__decline(ctx, status, ...)                                                         \
+    context__fail_as(ctx, status, NOT_STARTED(NODE), __VA_ARGS__)
+
+/* A refusal as a handler has given it. */
+struct refusal {
+    enum troupe_status status;
+    struct troupe_bytes text;
+    struct troupe_cause cause; /* has an execution if the handler passes on another call's error */
+    const char *note;          /* appended if the text has to be reworded; or NULL */
+    bool needs_note;           /* the note is appended in any case */
+};
+
+/* Returns the error that the caller gets for a handler's refusal. The result is in `room`. */
+struct rpc_error api__refusal(const struct refusal *r, struct error_room *room);
+/* Like api__refusal, with a printf-style text. `cause` may be NULL. */
+struct rpc_error api__vrefusal(struct error_room *room, enum troupe_status status,
+                               const struct troupe_cause *cause, const char *format, va_list args)
+    __attribute__((format(printf, 4, 0)));
+/* Gives an error as the deferred reply with that number. Returns what troupe_fail_to does. */
+int api__fail_deferred(struct troupe_ctx *ctx, uint64_t number, struct rpc_error error);
 
 /* Records in the black box that a callback begins, so that the guardian can blame the entity if the
  * process dies (common/base/black_box.h). Put callback_begin and callback_end directly around each

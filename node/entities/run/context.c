@@ -20,6 +20,7 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
     ctx->status = TROUPE_OK;
     ctx->payload = troupe_bytes(NULL, 0);
     ctx->text = NULL;
+    ctx->cause = troupe_bytes(NULL, 0);
     ctx->callable = true;
     ctx->barred = 0;
     ctx->deferred_replies = NULL;

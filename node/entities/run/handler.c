@@ -35,6 +35,8 @@ static void answer(struct troupe_ctx *ctx)
         result->status = (uint8_t)ctx->status;
         result->payload = ctx->payload;
         result->message = troupe_bytes_of(ctx->text);
+        if (ctx->status != TROUPE_OK)
+            result->cause = ctx->cause;
         result->version = ctx->e->version;
         m->losses_n = es->ownership->losses_n;
         m->executed = true;
@@ -44,9 +46,9 @@ static void answer(struct troupe_ctx *ctx)
     }
     struct letter *l = letter_of(m);
     if (m->type == MESSAGE_CALL) {
-        struct troupe_bytes payload =
-            ctx->status == TROUPE_OK ? ctx->payload : troupe_bytes_of(ctx->text);
-        struct letter *reply = letter_reply(es->calls, l, ctx->status, payload);
+        struct letter *reply = ctx->status == TROUPE_OK
+                                   ? letter_reply(es->calls, l, ctx->payload)
+                                   : letter_fail(es->calls, l, context__error(ctx));
         if (reply != NULL)
             save__output(es, ctx->e, &reply->m);
     }
@@ -69,9 +71,9 @@ static void crash(struct troupe_ctx *ctx)
     const char *why = ctx->crash[0] == '\0' ? "its handler returned a crash" : ctx->crash;
     struct entities *es = ctx->es;
     if (ctx->m != NULL)
-        message_refuse(es->calls, ctx->m, TROUPE_INTERNAL,
-                       "%s crashed: %s. It starts again from its last persisted state",
-                       entity__name(es, ctx->e), why);
+        message_refuse_as(es->calls, ctx->m, TROUPE_INTERNAL, MAY_HAVE_RUN(FAULT),
+                          "%s crashed: %s. It starts again from its last persisted state",
+                          entity__name(es, ctx->e), why);
     char text[sizeof ctx->crash];
     snprintf(text, sizeof text, "%s", why);
     struct entity *e = ctx->e;
@@ -197,10 +199,8 @@ static int get_state(struct troupe_ctx *ctx, struct message *m, struct troupe_by
     /* Not into the request's memory: that it is short is no fault of the entity. */
     struct arena *arena = &ctx->es->scratch;
     if (e->absent && !e->transient) {
-        ctx->status = TROUPE_NOT_FOUND;
-        ctx->text =
-            arena_printf(ctx->replies, "%s does not exist: %s", entity__name(ctx->es, e),
-                         entity__is_blank(e) ? "nothing was ever written to it" : "it was deleted");
+        context__fail(ctx, TROUPE_NOT_FOUND, "%s does not exist: %s", entity__name(ctx->es, e),
+                      entity__is_blank(e) ? "nothing was ever written to it" : "it was deleted");
     } else if (context__capture(ctx->es, e, arena, &state, ctx->crash, sizeof ctx->crash) != 0) {
         return TROUPE_CRASH;
     } else {
@@ -222,6 +222,7 @@ static void run_reply(struct entities *es, struct entity *e, struct message *m,
     if (call != NULL) {
         struct troupe_info info =
             timers__reply_info(es, call, (enum troupe_status)l->status, l->payload);
+        info.cause = cause_of(letter_error(l));
         handler__info(es, e, &info, outcall_behalf(call), input);
     }
     free(call);

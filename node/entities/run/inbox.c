@@ -39,20 +39,19 @@ static void refuse(struct entities *es, const struct entity *e, struct message *
     if (e->extra->blame != NULL)
         blame__refuse(es, e, m);
     else if (e->extra->unread)
-        message_refuse(
-            es->calls, m, TROUPE_UNAVAILABLE,
-            "not executed: the database cannot read the row of %s: %s. Next attempt in %llu ms",
-            entity__name(es, e), e->extra->crash_text,
-            (unsigned long long)(left_ns / NS_PER_MS + 1));
+        message_decline(es->calls, m, TROUPE_UNAVAILABLE,
+                        "the database cannot read the row of %s: %s. Next attempt in %llu ms",
+                        entity__name(es, e), e->extra->crash_text,
+                        (unsigned long long)(left_ns / NS_PER_MS + 1));
     else if (e->extra->damaged)
-        message_refuse(es->calls, m, TROUPE_DATA_LOSS,
-                       "%s cannot start from its saved state: %s. Nothing is overwritten",
-                       entity__name(es, e), e->extra->crash_text);
+        message_refuse_as(es->calls, m, TROUPE_DATA_LOSS, MAY_HAVE_RUN(FAULT),
+                          "%s cannot start from its saved state: %s. Nothing is overwritten",
+                          entity__name(es, e), e->extra->crash_text);
     else
-        message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
-                       "%s crashed too often (last: %s): it is quarantined for another %llu ms",
-                       entity__name(es, e), e->extra->crash_text,
-                       (unsigned long long)(left_ns / NS_PER_MS + 1));
+        message_refuse_as(es->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(FAULT),
+                          "%s crashed too often (last: %s): it is quarantined for another %llu ms",
+                          entity__name(es, e), e->extra->crash_text,
+                          (unsigned long long)(left_ns / NS_PER_MS + 1));
 }
 
 static void note_crowd(struct entities *es, const struct entity *e)

@@ -71,10 +71,9 @@ int limit__run(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes pa
         ctx->crash[0] = '\0';
         outcome = savepoint_restore(&before, ctx) == 0 ? TROUPE_UNCHANGED : TROUPE_CRASH;
         ctx->payload = troupe_bytes(NULL, 0);
-        ctx->status = TROUPE_RESOURCE_EXHAUSTED;
-        ctx->text = arena_printf(
-            ctx->replies, "not executed: the state of the entity would be larger than %u bytes",
-            es->self->config.state_bytes_max);
+        context__decline(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                         "the state of the entity would be larger than %u bytes",
+                         es->self->config.state_bytes_max);
     } else if (rc != 0) {
         outcome = TROUPE_CRASH;
     }

@@ -108,8 +108,8 @@ void view__answer(struct entities *es, const struct entity *e, struct message *m
      * pending. NOT_FOUND would tell watchers that there is no view. */
     if (view == NULL && e->extra != NULL && e->extra->gated_view != NULL &&
         es->kinds->all[e->kind].worker != NULL) {
-        message_refuse(es->calls, m, TROUPE_UNAVAILABLE,
-                       "not executed: the entity's view is waiting for a commit; try again");
+        message_decline(es->calls, m, TROUPE_UNAVAILABLE,
+                        "the entity's view is waiting for a commit; try again");
         return;
     }
     if (view == NULL) {
@@ -124,9 +124,8 @@ void view__answer(struct entities *es, const struct entity *e, struct message *m
         request_finish_packed(es->calls, m, arena_copy(m->request->arena, view->payload));
         return;
     }
-    struct letter *reply = m->type == MESSAGE_CALL
-                               ? letter_reply(es->calls, letter_of(m), TROUPE_OK, view->payload)
-                               : NULL;
+    struct letter *reply =
+        m->type == MESSAGE_CALL ? letter_reply(es->calls, letter_of(m), view->payload) : NULL;
     if (reply != NULL)
         calls_post(es->calls, &reply->m);
     letter_free(letter_of(m));

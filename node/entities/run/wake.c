@@ -89,14 +89,13 @@ void entity__wake_in_turn(struct entities *es, struct entity *e)
 static void queue_timeout(struct entities *es, struct outcall *call)
 {
     const struct entity *e = call->caller;
-    struct letter *l = call->timed_out
-                           ? NULL
-                           : letter_new(es->calls, MESSAGE_REPLY, e->kind, 0, e->hash,
-                                        troupe_bytes(e->id, e->id_len), troupe_bytes_of(TIMED_OUT),
-                                        troupe_bytes(NULL, 0));
+    struct letter *l =
+        call->timed_out
+            ? NULL
+            : letter_new_error(es->calls, e->kind, e->hash, troupe_bytes(e->id, e->id_len),
+                               node_error(TROUPE_DEADLINE_EXCEEDED, TIMED_OUT));
     if (l == NULL)
         return;
-    l->status = TROUPE_DEADLINE_EXCEEDED;
     l->call_id = call->call_id;
     call->timed_out = true;
     calls_post(es->calls, &l->m);

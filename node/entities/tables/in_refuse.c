@@ -109,15 +109,15 @@ static void refuse_change(struct entities *es, const struct entity *e, struct me
             "nothing was removed: %.200s is kept by its tables. Delete its rows with SQL",
             entity__name(es, e));
     else if (e->absent && e->phase == ENTITY_ACTIVE)
-        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                       "not executed: %.120s is kept by its tables, which have no rows for it, and "
-                       "%s is not marked read-only. Insert its rows with SQL and run `troupe take "
-                       "%s ID`, or add `-- changes: take` to the map",
-                       entity__name(es, e), method, kind);
+        message_decline(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                        "%.120s is kept by its tables, which have no rows for it, and "
+                        "%s is not marked read-only. Insert its rows with SQL and run `troupe take "
+                        "%s ID`, or add `-- changes: take` to the map",
+                        entity__name(es, e), method, kind);
     else
-        message_refuse(
+        message_decline(
             es->calls, m, TROUPE_FAILED_PRECONDITION,
-            "not executed: %.120s is kept by its tables, and %s is not marked read-only. Change "
+            "%.120s is kept by its tables, and %s is not marked read-only. Change "
             "its rows with SQL, run `troupe take %s ID`, or add `-- changes: take` to the map",
             entity__name(es, e), method, kind);
 }
@@ -126,18 +126,21 @@ static void refuse_failed(struct entities *es, const struct entity *e, struct me
 {
     const char *kind = es->kinds->all[e->kind].def->name;
     if (e->extra->unread) /* a take is refused, or its client would retry until the timeout */
-        message_refuse(es->calls, m,
-                       method_has(m->method, BUILT_IN_MOVES) ? TROUPE_FAILED_PRECONDITION
-                                                             : TROUPE_UNAVAILABLE,
-                       "%.100s cannot be read from its tables: %s. Fix the rows, the node's "
-                       "privileges or the map of %s (`troupe map check`)",
-                       entity__name(es, e), e->extra->rows_error, kind);
+        message_refuse_as(es->calls, m,
+                          method_has(m->method, BUILT_IN_MOVES) ? TROUPE_FAILED_PRECONDITION
+                                                                : TROUPE_UNAVAILABLE,
+                          MAY_HAVE_RUN(FAULT),
+                          "%.100s cannot be read from its tables: %s. Fix the rows, the node's "
+                          "privileges or the map of %s (`troupe map check`)",
+                          entity__name(es, e), e->extra->rows_error, kind);
     else /* the sender of a durable send keeps it, and tries again */
-        message_refuse(es->calls, m,
-                       m->sent && may_take(es, m) ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION,
-                       "the rows of %.100s do not form a valid state: %s. Fix the rows or the map "
-                       "of %s (`troupe map check`)",
-                       entity__name(es, e), e->extra->rows_error, kind);
+        message_refuse_as(
+            es->calls, m,
+            m->sent && may_take(es, m) ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION,
+            MAY_HAVE_RUN(FAULT),
+            "the rows of %.100s do not form a valid state: %s. Fix the rows or the map "
+            "of %s (`troupe map check`)",
+            entity__name(es, e), e->extra->rows_error, kind);
 }
 
 /* Answers for an entity whose rows make no state. */
@@ -148,10 +151,11 @@ static void answer_failed(struct entities *es, const struct entity *e, struct me
         keeper__side(m, NULL) == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES)
         keeper__answer(es, NULL, m, TROUPE__RPC__KEEPER__OUTCOME__ALREADY, NULL);
     else if (changes && was_executed(es, e, m))
-        message_refuse(es->calls, m, TROUPE_UNKNOWN,
-                       "this request is a retry and may have been executed; the rows of %.100s do "
-                       "not form a valid state now. Retry with the same request id",
-                       entity__name(es, e));
+        message_refuse_as(
+            es->calls, m, TROUPE_UNKNOWN, MAY_HAVE_RUN(RETRY_SAME_ID),
+            "this request is a retry and may have been executed; the rows of %.100s do "
+            "not form a valid state now. Retry with the same request id",
+            entity__name(es, e));
     else if (changes && !may_take(es, m))
         refuse_change(es, e, m);
     else

@@ -26,12 +26,13 @@ static void refuse(struct troupe_ctx *ctx, struct message *m)
     enum troupe_status status = TROUPE_FAILED_PRECONDITION;
     if (ctx->status == TROUPE_RESOURCE_EXHAUSTED || m->sent) /* a durable send is retried */
         status = m->sent ? TROUPE_UNAVAILABLE : ctx->status;
-    message_refuse(
+    message_refuse_as(
         es->calls, m, status,
-        "%s%.100s stays with its tables because its kind rejected the state: %s. Fix the rows or "
+        method_has(m->method, BUILT_IN_MOVES) ? MAY_HAVE_RUN(FAULT) : NOT_STARTED(FAULT),
+        "%.100s stays with its tables because its kind rejected the state: %s. Fix the rows or "
         "the map of %s (`troupe map check`)",
-        method_has(m->method, BUILT_IN_MOVES) ? "" : "not executed: ", entity__name(es, ctx->e),
-        ctx->text == NULL ? "no reason given" : ctx->text, ctx->kind->def->name);
+        entity__name(es, ctx->e), ctx->text == NULL ? "no reason given" : ctx->text,
+        ctx->kind->def->name);
 }
 
 /* Makes the row of the entity, which has the offered state now. False: ctx->crash says why not. */
@@ -109,9 +110,9 @@ static void crash(struct troupe_ctx *ctx, struct message *m)
 {
     char why[sizeof ctx->crash];
     snprintf(why, sizeof why, "%s", ctx->crash[0] == '\0' ? "out of memory" : ctx->crash);
-    message_refuse(ctx->es->calls, m, TROUPE_INTERNAL,
-                   "not executed: %s crashed while being taken, and stays with its tables: %s",
-                   entity__name(ctx->es, ctx->e), why);
+    message_decline(ctx->es->calls, m, TROUPE_INTERNAL,
+                    "%s crashed while being taken, and stays with its tables: %s",
+                    entity__name(ctx->es, ctx->e), why);
     context__close(ctx);
     entity__crash(ctx->es, ctx->e, why);
 }

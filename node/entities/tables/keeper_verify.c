@@ -92,8 +92,9 @@ void keeper__refuse_lossy(struct entities *es, const struct keeper_move *mv, str
         return;
     }
     /* The sender of a durable message keeps it, and tries again. */
-    message_refuse(es->calls, m, m->sent ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION,
-                   "%s%.100s stays with its tables: %s. See `troupe diff`, then fix the rows, the "
-                   "map or the kind",
-                   mv->asked ? "" : "not executed: ", entity__name(es, mv->e), why);
+    message_refuse_as(es->calls, m, m->sent ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION,
+                      mv->asked ? MAY_HAVE_RUN(FAULT) : NOT_STARTED(FAULT),
+                      "%.100s stays with its tables: %s. See `troupe diff`, then fix the rows, the "
+                      "map or the kind",
+                      entity__name(es, mv->e), why);
 }

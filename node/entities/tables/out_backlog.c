@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/utf8.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/format/format.h"
 #include "node/entities/tables/entry_keys.h"
@@ -45,7 +46,7 @@ void behind__write_refusal(const struct store_behind_kind *from, char text[REFUS
     snprintf(whole, sizeof whole, "%.64s/%s%s%.200s: %.600s", from->kind,
              strlen(id) < 256 ? id : "…", from->table[0] == '\0' ? "" : " in ", from->table,
              from->why);
-    size_t len = errands__cut(troupe_bytes_of(whole), REFUSAL_BYTES - 1);
+    size_t len = utf8_cut(troupe_bytes_of(whole), REFUSAL_BYTES - 1);
     for (size_t i = 0; i < len; i++)
         text[i] = (unsigned char)whole[i] < ' ' ? ' ' : whole[i];
     text[len] = '\0';

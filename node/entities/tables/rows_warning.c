@@ -13,7 +13,7 @@ void rows_warning__set(struct entity *e, struct troupe_bytes text)
     if (x == NULL)
         return;
     free(x->rows_warning);
-    text.len = errands__cut(text, ROWS_WARNING_BYTES_MAX);
+    text.len = utf8_cut(text, ROWS_WARNING_BYTES_MAX);
     x->rows_warning = text.len == 0 ? NULL : calloc(text.len + 1, 1);
     bool is_utf8 = utf8_is_valid(text);
     for (size_t i = 0; x->rows_warning != NULL && i < text.len; i++) {

@@ -1,5 +1,6 @@
 /* The life of an attempt on its runner: see attempt.h. */
 #include "node/entities/tasks/attempt.h"
+#include "common/base/utf8.h"
 
 #include <stdlib.h>
 
@@ -41,6 +42,7 @@ bool attempt__reserve(struct plan_task *t, struct task_worker *tw)
         .task = t,
         .number = ++es->tasks->last_number,
         .token = t->token,
+        .is_first = t->attempt == 1,
         .kind = es->kinds->all[t->e->kind].name,
         .base_items = t->checkpoint_items,
         .acked_items = t->checkpoint_items,
@@ -74,7 +76,7 @@ void attempt__detach(struct attempt *a)
     a->task->granted = NULL;
     a->task = NULL;
     if (a->phase == ATTEMPT_RESERVED) /* the grant may still be committed */
-        attempt__end(a, END(NOT_STARTED), TROUPE_OK, troupe_bytes(NULL, 0));
+        attempt__end(a, END(NOT_STARTED), (struct rpc_error){0});
 }
 
 /* ---- ending ---- */
@@ -90,15 +92,15 @@ static void leave_worker(struct attempt *a, enum attempt_phase next)
     es->tasks->has_work = true;
 }
 
-void attempt__end(struct attempt *a, Troupe__Plans__TaskReport__End end, enum troupe_status status,
-                  struct troupe_bytes result)
+void attempt__end(struct attempt *a, Troupe__Plans__TaskReport__End end, struct rpc_error outcome)
 {
     INVARIANT(a->phase < ATTEMPT_ENDED);
-    if (status != TROUPE_OK)
-        result.len = errands__cut(result, TASK_ERROR_BYTES_MAX);
-    bool kept = task_set_bytes(&a->result, result);
+    if (outcome.status != TROUPE_OK)
+        outcome.text.len = utf8_cut(outcome.text, TASK_ERROR_BYTES_MAX);
+    bool kept =
+        task_set_bytes(&a->result, outcome.text) && task_set_bytes(&a->cause, outcome.cause);
     a->end = kept ? end : END(LOST);
-    a->status = kept ? status : TROUPE_UNKNOWN;
+    a->status = kept ? outcome.status : TROUPE_UNKNOWN;
     leave_worker(a, ATTEMPT_ENDED);
     attempt__touch(a);
 }
@@ -107,7 +109,7 @@ void attempt__abort(struct attempt *a, Troupe__Plans__TaskReport__End end,
                     enum troupe_status status, const char *why)
 {
     protocol__notify(a, "cancel");
-    attempt__end(a, end, status, troupe_bytes_of(why));
+    attempt__end(a, end, node_error(status, why));
 }
 
 void attempt__close(struct attempt *a)
@@ -130,6 +132,7 @@ void attempt__close(struct attempt *a)
     task_clear_bytes(&a->run);
     task_clear_bytes(&a->checkpoint);
     task_clear_bytes(&a->result);
+    task_clear_bytes(&a->cause);
     free(a->output.data);
     free(a);
 }

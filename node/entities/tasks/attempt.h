@@ -38,6 +38,7 @@ struct attempt {
     struct plan_task *task;     /* the inverse of plan_task.granted; or NULL */
     enum attempt_phase phase;
     uint64_t number; /* the attempt's id in the worker protocol */
+    bool is_first;   /* no earlier attempt of the task has run */
     uint64_t token;
     uint64_t started_ns, timeout_ns;
     uint32_t questions_n; /* unanswered calls to entities */
@@ -53,7 +54,7 @@ struct attempt {
     size_t checkpoint_len; /* output.len at the checkpoint */
     Troupe__Plans__TaskReport__End end;
     enum troupe_status status;
-    struct troupe_bytes result;
+    struct troupe_bytes result, cause;
 
     /* Progress that the entity has confirmed: see report.c. */
     uint32_t acked_items, acked_checkpoint;
@@ -76,8 +77,7 @@ void attempt__detach(struct attempt *a);
 /* Gives the attempt a slot of another worker; none if that is NULL. */
 void attempt__set_worker(struct attempt *a, struct task_worker *tw);
 /* Frees the slot, and reports the end to the entity. */
-void attempt__end(struct attempt *a, Troupe__Plans__TaskReport__End end, enum troupe_status status,
-                  struct troupe_bytes result);
+void attempt__end(struct attempt *a, Troupe__Plans__TaskReport__End end, struct rpc_error outcome);
 /* Cancels a running attempt at its worker, then ends it with an error. */
 void attempt__abort(struct attempt *a, Troupe__Plans__TaskReport__End end,
                     enum troupe_status status, const char *why);

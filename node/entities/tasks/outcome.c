@@ -53,7 +53,7 @@ static void fail(struct plan_task *t, Troupe__Plans__TaskReport__End end)
 }
 
 void tasks__end_attempt(struct plan_task *t, Troupe__Plans__TaskReport__End end,
-                        enum troupe_status status, struct troupe_bytes result)
+                        struct rpc_error outcome)
 {
     INVARIANT(t->phase == TASK_RUNNING && end != END(RUNNING));
     if (t->granted != NULL)
@@ -63,7 +63,8 @@ void tasks__end_attempt(struct plan_task *t, Troupe__Plans__TaskReport__End end,
         tasks__move(t, TASK_QUEUED);
         return;
     }
-    if (!task_set_bytes(&t->result, result)) {
+    enum troupe_status status = outcome.status;
+    if (!task_set_bytes(&t->result, outcome.text) || !task_set_bytes(&t->cause, outcome.cause)) {
         tasks__schedule(t); /* the report is repeated, or the lease expires again */
         return;
     }
@@ -110,6 +111,7 @@ void tasks__cancel(struct plan_task *t)
     t->phase = TASK_FINISHED;
     t->status = TROUPE_CANCELLED;
     task_clear_bytes(&t->result);
+    task_clear_bytes(&t->cause);
     if (!t->undecided)
         withdraw(t, t->e->version + 1);
 }
@@ -187,6 +189,11 @@ static void park(struct plan_task *t)
     timers__rearm(es, t->e);
 }
 
+static struct troupe_cause cause_of_task(const struct plan_task *t)
+{
+    return cause_of((struct rpc_error){t->status, t->result, t->cause});
+}
+
 static bool describe_for_worker(const struct plan_task *t, struct arena *arena,
                                 struct troupe_info *info)
 {
@@ -202,6 +209,11 @@ static bool describe_for_worker(const struct plan_task *t, struct arena *arena,
         json_text_put_string(&json, troupe_bytes_of(troupe_status_name((int)t->status)));
         json_text_put_literal(&json, ",\"message\":");
         json_text_put_string(&json, t->result);
+        const struct troupe_cause cause = cause_of_task(t);
+        if (cause.code.len > 0 || cause.data.len > 0) { /* SDKs before 0.5 expect no more members */
+            json_text_put_literal(&json, ",\"application\":");
+            cause_put_application(&json, &cause);
+        }
         json_text_put_literal(&json, "}");
     }
     json_text_put_literal(&json, ",\"input\":");
@@ -226,6 +238,7 @@ static bool describe_for_c(const struct plan_task *t, struct arena *arena, struc
     info->key = arena_printf(arena, "%s", tasks__key(t, key));
     info->status = t->status;
     info->payload = t->result;
+    info->cause = cause_of_task(t);
     info->output = troupe_bytes(json.data, json.len);
     return !json.is_full && info->label != NULL && info->key != NULL;
 }

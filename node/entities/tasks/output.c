@@ -150,7 +150,7 @@ void tasks__read_output(struct troupe_ctx *ctx)
     }
     json_text_put_literal(&json, "]}");
     if (json.is_full)
-        troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: retry");
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: retry");
     else
         troupe_reply(ctx, troupe_bytes(json.data, json.len));
     handler__conclude(ctx, TROUPE_UNCHANGED);

@@ -54,7 +54,7 @@ static bool confirm_worker(struct attempt *a)
         attempt__set_worker(a, task_workers_choose(a->queue->es->workers, a->queue->name));
     if (a->worker != NULL)
         return true;
-    attempt__end(a, END(NOT_STARTED), TROUPE_OK, troupe_bytes(NULL, 0));
+    attempt__end(a, END(NOT_STARTED), (struct rpc_error){0});
     return false;
 }
 
@@ -151,20 +151,41 @@ static bool read_checkpoint(const struct element *el)
     return true;
 }
 
+/* A task's message stays as it is, because no caller takes it for the outcome of a call. */
+static bool read_failure(const struct element *el, enum troupe_status status)
+{
+    struct troupe_bytes text, cause = {0};
+    if (!next_string(el, &text))
+        return false;
+    struct json_scan ahead = *el->s;
+    if (json_scan_next(&ahead, ']') && json_scan_value(&ahead, &cause))
+        *el->s = ahead;
+    const struct refusal refusal = {.status = status,
+                                    .text = text,
+                                    .cause = errands__given_cause(status, cause, false, el->arena)};
+    struct error_room room;
+    struct rpc_error error = api__refusal(&refusal, &room);
+    if (cause_code_is_valid(refusal.cause.code) && cause_data_is_valid(refusal.cause.data))
+        error.text = text;
+    attempt__end(el->attempt, END(FINISHED), error);
+    return true;
+}
+
 static bool read_finish(const struct element *el)
 {
     struct troupe_bytes name, result;
     if (!next_string(el, &name))
         return false;
-    bool ok = troupe_bytes_equal(name, troupe_bytes_of("OK"));
-    if (!(ok ? next_value(el, &result) : next_string(el, &result)))
+    if (!troupe_bytes_equal(name, troupe_bytes_of("OK")))
+        return read_failure(el, worker_error_named(name));
+    if (!next_value(el, &result))
         return false;
-    if (ok && troupe_bytes_equal(result, troupe_bytes_of("null")))
+    if (troupe_bytes_equal(result, troupe_bytes_of("null")))
         result.len = 0;
-    if (ok && result.len > TASK_VALUE_BYTES_MAX)
+    if (result.len > TASK_VALUE_BYTES_MAX)
         fail_too_large(el->attempt, "a task's result is limited to 256 KiB");
     else
-        attempt__end(el->attempt, END(FINISHED), ok ? TROUPE_OK : worker_error_named(name), result);
+        attempt__end(el->attempt, END(FINISHED), (struct rpc_error){.text = result});
     return true;
 }
 
@@ -253,8 +274,8 @@ static void lost(void *entities, struct task_worker *tw)
     while (!list_is_empty(&tw->attempts)) {
         struct attempt *a = LIST_ENTRY(tw->attempts.next, struct attempt, worker_link);
         if (a->phase == ATTEMPT_RUNNING)
-            attempt__end(a, END(LOST), TROUPE_UNKNOWN,
-                         troupe_bytes_of("the attempt was lost: its worker died"));
+            attempt__end(a, END(LOST),
+                         node_error(TROUPE_UNKNOWN, "the attempt was lost: its worker died"));
         else
             attempt__set_worker(a, NULL);
     }

@@ -162,13 +162,14 @@ static void expire_lease(struct plan_task *t)
 {
     if (t->granted != NULL && t->granted->phase == ATTEMPT_RESERVED) {
         attempt__close(t->granted); /* a stuck commit must not keep the slot from other entities */
-        tasks__end_attempt(t, END(NOT_STARTED), TROUPE_OK, troupe_bytes(NULL, 0));
+        tasks__end_attempt(t, END(NOT_STARTED), (struct rpc_error){0});
         return;
     }
-    tasks__end_attempt(t, END(LOST), TROUPE_UNKNOWN,
-                       troupe_bytes_of(has_dead_runner(t)
-                                           ? "the attempt was lost: its node restarted"
-                                           : "the attempt was lost: its node stopped reporting"));
+    tasks__end_attempt(
+        t, END(LOST),
+        node_error(TROUPE_UNKNOWN, has_dead_runner(t)
+                                       ? "the attempt was lost: its node restarted"
+                                       : "the attempt was lost: its node stopped reporting"));
 }
 
 /* Queues a passed task ahead of all but the other passed tasks. */

@@ -11,7 +11,8 @@ static bool is_valid(const Troupe__Plans__TaskReport *r)
 {
     struct troupe_bytes result = tasks__bytes(r->result);
     if ((unsigned)r->end > END(TOO_LARGE) || r->status >= TROUPE_STATUS_COUNT ||
-        !task_are_items(tasks__bytes(r->items)) || !task_is_value(tasks__bytes(r->checkpoint)))
+        r->cause.len > CAUSE_BYTES_MAX || !task_are_items(tasks__bytes(r->items)) ||
+        !task_is_value(tasks__bytes(r->checkpoint)))
         return false;
     return r->status == TROUPE_OK ? task_is_value(result)
                                   : result.len <= TASK_ERROR_BYTES_MAX && utf8_is_valid(result);
@@ -22,8 +23,7 @@ static bool make_room(struct plan_task *t, size_t more, size_t freed)
 {
     if (task_data_bytes(entity__plans(t->e)) + more <= TASKS_DATA_BYTES_MAX + freed)
         return true;
-    tasks__end_attempt(t, END(TOO_LARGE), TROUPE_RESOURCE_EXHAUSTED,
-                       troupe_bytes_of(TASKS_DATA_LIMIT));
+    tasks__end_attempt(t, END(TOO_LARGE), node_error(TROUPE_RESOURCE_EXHAUSTED, TASKS_DATA_LIMIT));
     return false;
 }
 
@@ -76,7 +76,9 @@ static void take_report(struct plan_task *t, const Troupe__Plans__TaskReport *r)
     else if (r->end != END(RUNNING) &&
              (r->status != TROUPE_OK ||
               task_results_bytes(entity__plans(t->e)) + r->result.len <= TASKS_RESULTS_BYTES_MAX))
-        tasks__end_attempt(t, r->end, (enum troupe_status)r->status, tasks__bytes(r->result));
+        tasks__end_attempt(t, r->end,
+                           (struct rpc_error){(enum troupe_status)r->status,
+                                              tasks__bytes(r->result), tasks__bytes(r->cause)});
 }
 
 /* Returns the call's report, or NULL if it is invalid. */
@@ -121,7 +123,7 @@ void tasks__receive_report(struct troupe_ctx *ctx)
     struct message *m = ctx->m;
     const Troupe__Plans__TaskReport *report = read_report(&ctx->es->scratch, m);
     if (report == NULL) {
-        handler__conclude(ctx, troupe_fail(ctx, TROUPE_INVALID_ARGUMENT, "invalid task report"));
+        handler__conclude(ctx, context__fail(ctx, TROUPE_INVALID_ARGUMENT, "invalid task report"));
         return;
     }
     Troupe__Plans__TaskReply reply = TROUPE__PLANS__TASK_REPLY__INIT;

@@ -53,6 +53,7 @@ void task_free(struct plan_task *t)
     task_clear_bytes(&t->runner);
     task_clear_bytes(&t->checkpoint);
     task_clear_bytes(&t->result);
+    task_clear_bytes(&t->cause);
     free(t->output.data);
     free(t);
 }
@@ -60,7 +61,8 @@ void task_free(struct plan_task *t)
 size_t task_memory(const struct plan_task *t)
 {
     return t == NULL ? 0
-                     : sizeof *t + t->input.len + t->output.cap + t->checkpoint.len + t->result.len;
+                     : sizeof *t + t->input.len + t->output.cap + t->checkpoint.len +
+                           t->result.len + t->cause.len;
 }
 
 struct plan_task *task_after(const struct list *list, const struct list *l)
@@ -217,6 +219,7 @@ Troupe__Plans__Task *task_write(const struct plan_task *t, struct arena *arena)
     to->runner = pack_binary(t->runner);
     to->checkpoint = pack_binary(t->checkpoint);
     to->result = pack_binary(t->result);
+    to->cause = pack_binary(t->cause);
     to->phase = t->phase;
     to->started_ms = t->started_ms;
     to->attempt = t->attempt;
@@ -254,6 +257,7 @@ int task_read(const Troupe__Plans__Task *from, struct plan_reminder *r)
     if (t == NULL || !task_set_bytes(&t->runner, tasks__bytes(from->runner)) ||
         !task_set_bytes(&t->checkpoint, tasks__bytes(from->checkpoint)) ||
         !task_set_bytes(&t->result, tasks__bytes(from->result)) ||
+        !task_set_bytes(&t->cause, tasks__bytes(from->cause)) ||
         !task_output_append(&t->output, tasks__bytes(from->output)))
         return TROUPE_ENOMEM;
     t->reminder = r;

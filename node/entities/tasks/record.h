@@ -57,6 +57,7 @@ struct plan_task {
     uint32_t checkpoint_number; /* within the running attempt; 0: it has made none */
     enum troupe_status status;  /* of the outcome, or of the last failed attempt */
     struct troupe_bytes result; /* JSON if the status is OK, else an error message */
+    struct troupe_bytes cause;  /* of an error; see proto/cause.h */
     bool emitted;               /* watchers know of the task, and need to hear of its end */
     bool released;              /* cancelled, so another task may use the name and label */
 

@@ -53,6 +53,7 @@ static Troupe__Plans__TaskReport compose(const struct attempt *a)
         m.end = a->end;
         m.status = a->status;
         m.result = pack_binary(a->result);
+        m.cause = pack_binary(a->cause);
     }
     return m;
 }

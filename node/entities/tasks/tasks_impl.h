@@ -88,7 +88,7 @@ void tasks__unlocked(struct entities *es, struct entity *e);
 void tasks__move(struct plan_task *t, enum task_phase phase);
 /* Ends the running attempt: records the task's outcome, or prepares a retry. */
 void tasks__end_attempt(struct plan_task *t, Troupe__Plans__TaskReport__End end,
-                        enum troupe_status status, struct troupe_bytes result);
+                        struct rpc_error outcome);
 /* Cancels a task in the entity's next version, which the caller must create. */
 void tasks__cancel(struct plan_task *t);
 /* Applies what a successful callback has done to tasks. Call before plans_keep. */

@@ -6,6 +6,7 @@
 #include "common/base/name.h"
 #include "node/shell/auth/auth_impl.h"
 #include "node/shell/auth/dev_login.h"
+#include "node/shell/config/development.h"
 #include "proto/transaction.h"
 #include "proto/unpack.h"
 #include "topic.pb-c.h"
@@ -389,6 +390,18 @@ static const struct auth_caller *by_proof(struct auth *g, struct auth_session *s
     return rpc->user.len == 0 ? c : impersonate(s, r, rpc, c);
 }
 
+/* A backend that impersonates a user gets the reply itself, and decides what the user sees. */
+static bool is_end_user(const struct auth_session *s, const struct runtime_request *r)
+{
+    const struct auth_caller *c = s->caller;
+    if (r->from_peer || development_is_on())
+        return false;
+    if (c->proof == TROUPE_PROOF_JWT)
+        return acl_is_signed_end_user(s->rules->acl, &c->has);
+    return c->proof == TROUPE_PROOF_NONE &&
+           acl_is_anonymous_end_user(s->rules->acl, &c->has, r->from_web);
+}
+
 void auth_check(struct auth *g, struct auth_session **session, const char *name, bool has_dev_login,
                 struct runtime_request *r, struct rpc_request *rpc)
 {
@@ -404,6 +417,7 @@ void auth_check(struct auth *g, struct auth_session **session, const char *name,
         r->from_peer ? by_word(s, rpc->caller, rpc->proof, rpc->roles) : by_proof(g, s, r, rpc);
     if (s->caller == NULL)
         return;
+    r->from_end_user = is_end_user(s, r);
     bool polls = false, outdated = s->rules->catalog != catalog_current(g->kinds);
     for (size_t i = 0; i < rpc->calls_n; i++) {
         const struct rpc_call *c = &rpc->calls[i];

@@ -60,6 +60,7 @@ static void fail_reply(struct arena *arena, struct rpc_result *result, int rc, c
                "MiB or 32 nesting levels. Request less data, retry later, or use protobuf";
     }
     result->payload = troupe_bytes(NULL, 0);
+    result->cause = MAY_HAVE_RUN(NODE);
     result->message = troupe_bytes_of(text != NULL ? text : "executed, but the reply is not valid");
 }
 

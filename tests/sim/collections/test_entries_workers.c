@@ -30,11 +30,17 @@ static void expect_read(const char *query, const char *part)
     expect(p, TROUPE_OK, "0");
 }
 
-static void expect_failure(const char *method, const char *result, const char *part)
+static void expect_error(const char *method, const char *result, enum troupe_status status,
+                         const char *part)
 {
     struct testcluster_peer *p = begin(0, method, 0, LONG_MS);
     finish(next_invocation(), result);
-    expect(p, TROUPE_INTERNAL, part);
+    expect(p, status, part);
+}
+
+static void expect_failure(const char *method, const char *result, const char *part)
+{
+    expect_error(method, result, TROUPE_INTERNAL, part);
 }
 
 static void keys_and_values_come_back_unchanged(void **state)
@@ -54,8 +60,8 @@ static void a_bad_effect_undoes_the_earlier_writes(void **state)
 {
     (void)state;
     cause("['put','lines',1,1]");
-    expect_failure("pay", "['durable',0,{},[['clear','lines'],['put','lines',3,3]]]",
-                   "past the log");
+    expect_error("pay", "['durable',0,{},[['clear','lines'],['put','lines',3,3]]]",
+                 TROUPE_INVALID_ARGUMENT, "past the log");
     expect_failure("pay", "['durable',0,{},[['put','lines','2',2]]]", "unexpected fields");
     expect_failure("get", "['read',0,null,[['put','lines',2,2]]]", "read method");
     expect_read("'lines',null,null,9,false", "[[1,1,0]]");

@@ -56,6 +56,8 @@ static int add_id(struct troupe_ctx *ctx)
     X(troupe_send_tagged, send_later,                                                              \
       troupe_send_tagged(ctx, "job", B("c"), "outcomes", B(""), HOUR_MS, 1))                       \
     X(troupe_reply_to, answer, troupe_reply_to(ctx, owed()->number, B("late")))                    \
+    X(troupe_fail_to_with, refuse_with,                                                            \
+      troupe_fail_to_with(ctx, owed()->number, TROUPE_ABORTED, NULL, "no"))                        \
     X(troupe_fail_to, refuse, troupe_fail_to(ctx, owed()->number, TROUPE_ABORTED, "no"))           \
     X(troupe_timer_set, timer, troupe_timer_set(ctx, 2, HOUR_MS))                                  \
     X(troupe_timer_cancel, no_timer, (troupe_timer_cancel(ctx, 1), 0))                             \
@@ -101,7 +103,7 @@ static const char without_effect[] =
     " troupe_reply troupe_fail troupe_reply_later troupe_also troupe_crash troupe_log troupe_parse "
     "troupe_scratch troupe_scratch_array troupe_caller troupe_claim troupe_info troupe_room_left "
     "troupe_task_result troupe_entries_next troupe_seq_key troupe_now_ms troupe_random "
-    "troupe_self_id troupe_self_id_text troupe_state_version ";
+    "troupe_fail_with troupe_self_id troupe_self_id_text troupe_state_version ";
 
 /* ---- looking at the entity ---- */
 
@@ -149,6 +151,7 @@ static void look_at_plans(struct picture *p, struct planning *planning)
         fields->label.data = fields->input.data = fields->runner.data =
             NULL; /* the row has the contents */
         fields->checkpoint.data = fields->result.data = fields->output.data = NULL;
+        fields->cause.data = NULL;
         fields->output.cap = 0;
         fields->reminder = NULL;
         clear_links(&fields->timer);
@@ -321,7 +324,8 @@ static void a_running_callback_is_undone(void **state)
 static void a_recorded_callback_is_undone(void **state)
 {
     for (size_t i = 0; i < EFFECTS_N; i++) {
-        if (effects[i].apply == apply_answer || effects[i].apply == apply_refuse)
+        if (effects[i].apply == apply_answer || effects[i].apply == apply_refuse ||
+            effects[i].apply == apply_refuse_with)
             continue;
         round_trip(&effects[i], TROUPE_DURABLE);
         round_trip(&effects[i], TROUPE_DELETE);

@@ -132,7 +132,8 @@ static void a_participant_that_stays_locked_aborts_the_transaction(void **state)
     testcluster_run(&t, 10);
     uint64_t began_ns = t.now.mono_ns;
     assert_fails(run(ann, pay(10, bob)), TROUPE_ABORTED, TEXT("wallet/%s did not agree", bob));
-    assert_in_range(t.now.mono_ns - began_ns, 990 * TESTCLUSTER_MS, 1010 * TESTCLUSTER_MS);
+    /* A participant on another node gives up 20 ms early, so that its answer arrives in time. */
+    assert_in_range(t.now.mono_ns - began_ns, 980 * TESTCLUSTER_MS, 1010 * TESTCLUSTER_MS);
     assert_reply(finish(slow), "101");
     assert_string_equal(balances(0), "100 101 100");
 }

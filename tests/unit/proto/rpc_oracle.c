@@ -57,6 +57,7 @@ static Troupe__Rpc__Call *to_call(const struct rpc_call *from, Troupe__Rpc__Call
     to->retried = from->retried;
     to->random = from->random;
     to->is_joint = from->is_joint;
+    to->first = from->first;
     to->behalf = data_of(from->behalf);
     return to;
 }
@@ -111,6 +112,7 @@ static Troupe__Rpc__Result *to_result(const struct rpc_result *from, struct pack
     to->result.status = from->status;
     to->result.payload = data_of(from->payload);
     to->result.message = data_of(from->message);
+    to->result.cause = data_of(from->cause);
     to->result.version = from->version;
     to->result.ack = (Troupe__Rpc__Ack)from->ack;
     to->result.sequence_from = from->sequence_from;
@@ -165,7 +167,7 @@ static const char *compare_call(const struct rpc_call *ours, const Troupe__Rpc__
         return "behalf";
     if (ours->sender != theirs->sender || ours->again != (theirs->again != 0) ||
         ours->retried != (theirs->retried != 0) || ours->random != theirs->random ||
-        ours->is_joint != (theirs->is_joint != 0))
+        ours->is_joint != (theirs->is_joint != 0) || ours->first != (theirs->first != 0))
         return "the sender of a call";
     if (!same_number(ours->ack, (int)theirs->ack) ||
         !same_number(ours->format, (int)theirs->format))
@@ -247,6 +249,8 @@ static const char *compare_result(const struct rpc_result *ours, const Troupe__R
         return "the status, ack or version of a result";
     if (!same(ours->payload, theirs->payload) || !same(ours->message, theirs->message))
         return "the payload or message of a result";
+    if (!same(ours->cause, theirs->cause))
+        return "the cause of a result";
     if (ours->sequence_from != theirs->sequence_from)
         return "where sequences begin";
     if ((ours->owner == NULL) != (theirs->owner == NULL))

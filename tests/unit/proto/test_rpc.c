@@ -363,7 +363,7 @@ static void fields_of_later_versions_are_skipped(void **state)
     struct troupe_bytes frame = BYTES("\x1a\x0f"                   /* a call: */
                                       "\x0a\x01k"                  /* kind */
                                       "\x7a\x02xx"                 /* field 15, bytes */
-                                      "\x75\1\2\3\4"               /* field 14, fixed32 */
+                                      "\x7d\1\2\3\4"               /* field 15, fixed32 */
                                       "\x12\x01i"                  /* id */
                                       "\xb9\x3e\1\2\3\4\5\6\7\x08" /* field 999, fixed64 */
                                       "\x08\x05");                 /* timeout_ms */
@@ -441,6 +441,7 @@ static struct rpc_request random_request(struct dice *dice)
                                              .sender = random_number(dice),
                                              .again = random_number(dice) % 2 == 1,
                                              .retried = random_number(dice) % 2 == 1,
+                                             .first = random_number(dice) % 2 == 1,
                                              .random = random_number(dice),
                                              .behalf = random_bytes(dice, 20),
                                              .ack = (uint8_t)dice_below(dice, 4),
@@ -464,6 +465,7 @@ static struct rpc_reply random_reply(struct dice *dice)
                                     .later = random_number(dice)};
         reply.results[i] = (struct rpc_result){.payload = random_bytes(dice, 200),
                                                .message = random_bytes(dice, 30),
+                                               .cause = random_bytes(dice, 30),
                                                .owner = dice_below(dice, 2) == 0 ? owner : NULL,
                                                .version = random_number(dice),
                                                .sequence_from = random_number(dice),

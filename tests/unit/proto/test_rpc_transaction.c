@@ -117,9 +117,11 @@ static void the_refusing_entity_is_found(void **state)
         {"", ""},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-        assert_true(
-            troupe_bytes_equal(rpc_transaction_refused_by(troupe_bytes_of(cases[i].message)),
-                               troupe_bytes_of(cases[i].entity)));
+        assert_true(troupe_bytes_equal(
+            cause_of((struct rpc_error){.status = TROUPE_ABORTED,
+                                        .text = troupe_bytes_of(cases[i].message)})
+                .refused_by,
+            troupe_bytes_of(cases[i].entity)));
 }
 
 int main(void)

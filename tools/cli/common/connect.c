@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "common/base/name.h"
+#include "proto/key.h"
 #include "tools/cli/common/output.h"
 
 int client_open(struct troupe_client **client, const char *addresses, uint32_t timeout_ms,
@@ -43,6 +44,8 @@ const struct troupe_call_result *connection_call(struct connection *c, const str
                               : troupe_batch_add(c->batch, args->kind, args->id, args->method,
                                                  args->payload, args->ack, args->flags);
     if (rc == 0)
+        rc = troupe_batch_set_key(c->batch, args->key);
+    if (rc == 0)
         rc = troupe_batch_send_wait(c->batch, c->common->timeout_ms);
     if (rc == TROUPE_ELIMIT)
         usage_error(c->command, "the payload is too large; the limit is 32 MiB");
@@ -69,6 +72,19 @@ bool parse_entity(const char *command, const char *name, struct troupe_bytes *ki
     if (name_parse(troupe_bytes_of(name), kind, id, &why) == 0)
         return true;
     usage_error(command, "\"%.300s\": %s", name, why);
+    return false;
+}
+
+bool check_key(const char *command, const struct call_args *args)
+{
+    if (args->key != NULL && (args->flags & TROUPE_CALL_NO_ID) != 0)
+        usage_error(command, "--key cannot be combined with --no-id");
+    else if (args->key != NULL &&
+             (args->key[0] == '\0' || strlen(args->key) > IDEMPOTENCY_KEY_BYTES_MAX))
+        usage_error(command, "--key: expected 1 to %d bytes, such as a UUID",
+                    IDEMPOTENCY_KEY_BYTES_MAX);
+    else
+        return true;
     return false;
 }
 

@@ -25,13 +25,16 @@ int client_open(struct troupe_client **client, const char *addresses, uint32_t t
 struct call_args {
     struct troupe_bytes kind, id, method, payload;
     enum troupe_ack ack;
-    unsigned flags; /* of enum troupe_call_flags */
+    unsigned flags;  /* of enum troupe_call_flags */
+    const char *key; /* the idempotency key, or NULL */
 };
 
 /* Waits for the answer, which is the connection's until its next call. NULL after saying why the
  * call cannot be made. */
 const struct troupe_call_result *connection_call(struct connection *connection,
                                                  const struct call_args *args);
+/* Returns false after saying why a call cannot have that key. */
+bool check_key(const char *command, const struct call_args *args);
 /* Makes the call `args` (struct call_args) and shows its answer: for command_connect. */
 int connection_show(struct connection *connection, void *args);
 

@@ -115,6 +115,24 @@ void output_refusal(const char *why)
     json_decref(all);
 }
 
+static void add_cause(json_t *all, const struct troupe_cause *cause)
+{
+    struct arena arena;
+    if (cause->reason == TROUPE_REASON_NONE)
+        return;
+    arena_init(&arena, 0, 0);
+    struct json_text t = {.arena = &arena};
+    json_text_put_literal(&t, "{");
+    cause_put_members(&t, cause);
+    json_text_put_literal(&t, "}");
+    json_t *members = t.is_full ? NULL : parse(troupe_bytes(t.data, t.len));
+    if (members == NULL && !t.is_full) /* the data has an integer beyond 64 bits */
+        members = json_loadb(t.data, t.len, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
+    json_object_update(all, members);
+    json_decref(members);
+    arena_close(&arena);
+}
+
 /* Prints one object. The version is a string, as ProtoJSON has 64-bit integers. */
 static void result_as_json(const struct troupe_call_result *r)
 {
@@ -134,9 +152,7 @@ static void result_as_json(const struct troupe_call_result *r)
     } else {
         json_object_set_new(all, "message", text_of(r->message));
         json_object_set_new(all, "answered", json_boolean(r->answered));
-        struct troupe_bytes entity = rpc_transaction_refused_by(r->message);
-        if (entity.len > 0)
-            json_object_set_new(all, "refused_by", text_of(entity));
+        add_cause(all, &r->cause);
     }
     if (r->owner_address.len != 0) {
         json_object_set_new(all, "owner", text_of(r->owner_node));
@@ -168,6 +184,10 @@ void output_result(const struct troupe_call_result *r, bool json)
     }
     fprintf(stderr, "%s: %.*s\n", troupe_status_name((int)r->status), (int)r->message.len,
             (const char *)r->message.data);
+    if (r->cause.code.len > 0)
+        fprintf(stderr, "code: %.*s\n", (int)r->cause.code.len, (const char *)r->cause.code.data);
+    if (r->cause.data.len > 0)
+        fprintf(stderr, "data: %.*s\n", (int)r->cause.data.len, (const char *)r->cause.data.data);
     if (r->owner_address.len != 0 && may_help_to_ask_owner(r))
         fprintf(stderr, "Its owner is %.*s at %.*s; try --node %.*s.\n", (int)r->owner_node.len,
                 (const char *)r->owner_node.data, (int)r->owner_address.len,

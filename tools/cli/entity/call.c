@@ -28,11 +28,15 @@ static int call(int argc, char **argv)
     struct common common = {.timeout_ms = DEFAULT_TIMEOUT_MS};
     int ack = TROUPE_ACK_MEMORY, n;
     bool no_id = false;
+    const char *key = NULL;
     char *arguments[3];
     const struct option options[] = {
         CHOICE_OPTION("ack", &ack, output_acks, "LEVEL",
                       "minimum durability before the reply (default: memory);\n"
                       "the method may require more"),
+        TEXT_OPTION("key", &key, "KEY",
+                    "idempotency key: repeating the command with it has no\n"
+                    "further effect, and prints the first reply"),
         FLAG_OPTION("no-id", &no_id, "send without a request id; no retry if the reply is lost"),
         {0},
     };
@@ -42,10 +46,11 @@ static int call(int argc, char **argv)
         return rc;
     struct call_args args = {.method = troupe_bytes_of(arguments[1]),
                              .ack = (enum troupe_ack)ack,
-                             .flags = TROUPE_CALL_JSON | (no_id ? TROUPE_CALL_NO_ID : 0u)};
+                             .flags = TROUPE_CALL_JSON | (no_id ? TROUPE_CALL_NO_ID : 0u),
+                             .key = key};
     char *owned = NULL, why[PAYLOAD_WHY_BYTES];
     rc = EXIT_USAGE;
-    if (parse_entity("call", arguments[0], &args.kind, &args.id) &&
+    if (check_key("call", &args) && parse_entity("call", arguments[0], &args.kind, &args.id) &&
         payload_find("call", n == 3 ? arguments[2] : "", &owned, &args.payload))
         rc = payload_is_json(args.payload, why)
                  ? command_connect(&usage, connection_show, &args)

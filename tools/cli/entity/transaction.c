@@ -156,11 +156,15 @@ static int transact(int argc, char **argv)
     struct common common = {.timeout_ms = DEFAULT_TIMEOUT_MS};
     int ack = TROUPE_ACK_MEMORY, n;
     bool no_id = false;
+    const char *key = NULL;
     char *arguments[ARGUMENTS_MAX];
     const struct option options[] = {
         CHOICE_OPTION("ack", &ack, output_acks, "LEVEL",
                       "minimum durability of a transaction that only reads\n"
                       "(default: memory); changes are always durable"),
+        TEXT_OPTION("key", &key, "KEY",
+                    "idempotency key: repeating the command with it has no\n"
+                    "further effect, and prints the first reply"),
         FLAG_OPTION("no-id", &no_id, "send without a request id; no retry if the reply is lost"),
         {0},
     };
@@ -169,9 +173,11 @@ static int transact(int argc, char **argv)
     if (rc != OPTIONS_GO_ON)
         return rc;
     struct input in = {
-        .args = {.ack = (enum troupe_ack)ack, .flags = no_id ? TROUPE_CALL_NO_ID : 0u}};
+        .args = {.ack = (enum troupe_ack)ack, .flags = no_id ? TROUPE_CALL_NO_ID : 0u, .key = key}};
     arena_init(&in.arena, 0, 0);
-    rc = take_arguments(&in, arguments, n) ? command_connect(&usage, send_calls, &in) : EXIT_USAGE;
+    rc = check_key(command, &in.args) && take_arguments(&in, arguments, n)
+             ? command_connect(&usage, send_calls, &in)
+             : EXIT_USAGE;
     arena_close(&in.arena);
     return rc;
 }

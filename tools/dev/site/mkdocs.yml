@@ -70,6 +70,7 @@ nav:
   - Reference:
       - reference/README.md
       - reference/limits.md
+      - reference/errors.md
       - reference/compatibility.md
       - reference/cli.md
       - reference/cli-output.md

@@ -31,7 +31,8 @@ static const char *upgrade(struct check *c, const char *id, const Troupe__Rpc__E
         troupe_bytes_of("$import"),
         troupe_bytes(packed, troupe__rpc__import_request__pack(&request, packed)),
         TROUPE_ACK_MEMORY,
-        TROUPE_CALL_NO_ID};
+        TROUPE_CALL_NO_ID,
+        NULL};
     const struct troupe_call_result *result = connection_call(c->connection, &args);
     Troupe__Rpc__Import *reply =
         result == NULL || result->status != TROUPE_OK

@@ -21,7 +21,7 @@ void mutant_transactions_open(enum mutant mutant)
 WRAP(void, doubt__begin, (struct transactions * ts, struct transaction_batch *b))
 {
     if (is == (b->members_n == 0 ? MUTANT_LOCK_EXPIRES : MUTANT_DOUBT_IS_NO))
-        batch__abort(ts, b, TROUPE_ABORTED, "not executed: the commit has failed");
+        batch__abort(ts, b, TROUPE_ABORTED, NOT_STARTED(NODE), "the commit has failed");
     else
         __real_doubt__begin(ts, b);
 }
@@ -49,7 +49,7 @@ WRAP(void, batch__seal, (struct transactions * ts, struct transaction_batch *b))
     for (struct list *l = b->members.next; is == MUTANT_ANSWER_EARLY && l != &b->members;
          l = l->next) {
         struct transaction *t = transaction_at(l);
-        if (t->m != NULL && t->status == TROUPE_OK)
+        if (t->m != NULL && t->error.status == TROUPE_OK)
             locks_answer(ts->entities, transaction__take_message(t), t->reply, 0, true);
     }
     __real_batch__seal(ts, b);

@@ -2,6 +2,7 @@
 #include "gateway_fixture.h"
 
 #include "common/base/name.h"
+#include "proto/key.h"
 
 /* That many times the same text. */
 static const char *times(size_t n, const char *text)
@@ -35,7 +36,7 @@ static void names_and_tokens_may_be_so_long(void **state)
             arena_printf(&fixture_arena, "Bearer %s", times(RPC_TOKEN_BYTES_MAX + more, "x")));
         expect(&request, GATEWAY_CALL, more == 0, 401, "the limit is 16384");
         request = fixture_request("POST", "/v1/call/shop/1/buy");
-        request.idempotency_key = troupe_bytes_of(times(GATEWAY_KEY_BYTES_MAX + more, "x"));
+        request.idempotency_key = troupe_bytes_of(times(IDEMPOTENCY_KEY_BYTES_MAX + more, "x"));
         expect(&request, GATEWAY_CALL, more == 0, 400, "1 to 255");
     }
 }

@@ -165,7 +165,7 @@ static struct letter *question(void)
 
 static void show(struct letter *asks, const char *view)
 {
-    topics_take(topics, &letter_reply(&parts->calls, asks, TROUPE_OK, troupe_bytes_of(view))->m);
+    topics_take(topics, &letter_reply(&parts->calls, asks, troupe_bytes_of(view))->m);
     letter_free(asks);
     topics_flush(topics);
 }

@@ -334,7 +334,7 @@ static void who_waits_lets_the_next_one_in(void **state)
     expect_with_worker(true, false, false);
     ask_another(2);
     expect_with_worker(true, true, false);
-    workers_answer(&t.ws, &t.errands[0], 1, TROUPE_OK, troupe_bytes_of("1"));
+    workers_answer(&t.ws, &t.errands[0], 1, (struct rpc_error){.text = troupe_bytes_of("1")});
     answer_from(2, t.errands[1].number);
     pass(2);
     expect_with_worker(true, false, false); /* the first one runs again */

@@ -505,7 +505,8 @@ static void errors_have_their_exit_codes(void **state)
     assert_string_equal(f->err, "ALREADY_EXISTS: it is there\n");
     assert_int_equal(RUN(f, command_call, "call", "venue/1", "taken", "--json"), EXIT_ANSWERED);
     assert_string_equal(
-        f->out, "{\"status\":\"ALREADY_EXISTS\",\"message\":\"it is there\",\"answered\":true}\n");
+        f->out, "{\"status\":\"ALREADY_EXISTS\",\"message\":\"it is there\",\"answered\":true,"
+                "\"reason\":\"NODE\",\"execution\":\"MAY_HAVE_RUN\"}\n");
     assert_int_equal(RUN(f, command_call, "call", "venue/1", "echo", "{"), EXIT_USAGE);
     assert_non_null(strstr(f->err, "line 1, column 1"));
     assert_string_equal(f->out, "");
