@@ -6,7 +6,7 @@ A line with a comment of the kind ``type: ignore`` has to be wrong: strict check
 from __future__ import annotations
 
 import asyncio
-from typing import Any
+from typing import Any, ClassVar
 
 from typing_extensions import assert_type
 
@@ -16,6 +16,7 @@ from troupe import (
     Client,
     Entity,
     Outcome,
+    Refused,
     Task,
     durable,
     read,
@@ -120,3 +121,44 @@ async def go_on(client: AsyncClient) -> None:
         weather = t(Venue, "opera").weather()
         t(Venue, "hall").book(7)
     assert_type(t.result(weather), str)
+
+
+class OldSender(Entity):
+    def on_given_up(self, kind: str, id: str, method: str, status: str, text: str) -> None:
+        super().on_given_up(kind, id, method, status, text)
+
+
+class NewSender(Entity):
+    def on_given_up(
+        self,
+        kind: str,
+        id: str,
+        method: str,
+        status: str,
+        text: str,
+        request: dict[str, Any],
+        code: str | None,
+    ) -> None: ...
+
+
+class OldRefusal(Refused):
+    """An application's class that is older than the attributes of these names."""
+
+    code: int = 402
+    reason = ("card", "limit")
+
+    def __init__(self, data: bytes) -> None:
+        super().__init__("declined")
+        self.data = data
+
+
+class OtherOldRefusal(Refused):
+    code: ClassVar[str] = "late"
+
+    @property
+    def data(self) -> int:
+        return 1
+
+
+def fields_of(error: Refused) -> list[Any]:
+    return [error.code, error.data, error.application_message, error.reason, error.error_id]

@@ -48,10 +48,16 @@ class Told:
     payload: bytes | None = None
     owner: tuple[str, str, str] | None = None
     """Name, address, and the cluster's uid. Mocks are called "mock", of the cluster "uid"."""
+    cause: dict[int, int | bytes] = field(default_factory=dict)
+    """By the numbers of its fields. An older node has none."""
 
     def pack(self) -> bytes:
         payload = json.dumps(self.value).encode() if self.payload is None else self.payload
         owner = zip((1, 2, 5), self.owner, strict=True) if self.owner else ()
+        cause = (
+            rpc.put_bytes(n, value) if isinstance(value, bytes) else rpc.put_number(n, value)
+            for n, value in self.cause.items()
+        )
         return b"".join(
             (
                 rpc.put_number(1, self.status),
@@ -61,6 +67,7 @@ class Told:
                 rpc.put_number(5, self.ack),
                 rpc.put_bytes(6, b"".join(rpc.put_bytes(n, text.encode()) for n, text in owner)),
                 rpc.put_fixed64(7, self.sequence_from),
+                rpc.put_bytes(8, b"".join(cause)) if self.cause else b"",
             )
         )
 

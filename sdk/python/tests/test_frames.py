@@ -73,7 +73,8 @@ class Frames(unittest.TestCase):
 
     def test_large_questions(self):
         (result,) = self.node.run("odd/a", self.node.request("flood", each=16 << 20))
-        self.assertIn("the limit is", result[1])
+        self.assertEqual(["refused", "RESOURCE_EXHAUSTED"], result[:2])
+        self.assertIn("the limit is", result[2])
         flood = self.node.request("flood", each=9 << 20)
         self.node.send({"do": [self.node.errand(1, "odd/a", flood)]})
         self.assertEqual([1, 1], [len(self.node.receive("call")) for _ in range(2)])

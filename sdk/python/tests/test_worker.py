@@ -182,19 +182,31 @@ class Effects(unittest.TestCase):
         for how, text in {
             "argument": "Box.put: name=7 is not of type str",
             "method": "Box.due has no decorator",
-            "id": "an id must be a str of 1 to 255 bytes",
             "ask": "only an async method can wait",
             "event": "5 is not of type",
-            "message": "the message to box/b has 300,011 bytes; the limit is 262,144",
-            "plan": "the request to Box.due has 4,106 bytes; the limit is 4,096",
-            "label": "the method's name with its label 'due x+…? has 64 bytes; the limit is 63",
-            "often": "every=0.5 is too short: the minimum is 1 second",
-            "news": "the event has 65,537 bytes; the limit is 65,536",
-            "topic": "the topic 'x+…? has 256 bytes; the limit is 255",
         }.items():
             text += r".*\(\S*trouble\.py:\d+\)$"
             with self.subTest(how), self.assertRaisesRegex(Refused, text):
                 self.node.call("box/a", "wrong", how=how)
+
+    def test_values_that_a_caller_may_have_given_are_refused(self) -> None:
+        invalid, large = "INVALID_ARGUMENT", "RESOURCE_EXHAUSTED"
+        for how, status, text in (
+            ("id", invalid, "an id must be a str of 1 to 255 bytes, not .*"),
+            ("message", large, "the message to box/b has 300,011 bytes; the limit is 262,144"),
+            ("plan", large, "the request to Box.due has 4,106 bytes; the limit is 4,096"),
+            (
+                "label",
+                invalid,
+                "the method's name with its label 'due x+…? has 64 bytes; the limit is 63",
+            ),
+            ("often", invalid, "every=0.5 is too short: the minimum is 1 second"),
+            ("news", large, "the event has 65,537 bytes; the limit is 65,536"),
+            ("topic", invalid, "the topic 'x+…? has 256 bytes; the limit is 255"),
+        ):
+            (result,) = self.node.run("box/a", self.node.request("wrong", how=how))
+            self.assertEqual(["refused", status], result[:2])
+            self.assertRegex(result[2], f"^{text}$")
 
     def test_a_view_that_is_too_large(self) -> None:
         self.node.call("sign/a", "write", text="x" * 65_534)

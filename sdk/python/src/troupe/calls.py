@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from .errors import BadValue
 from .kinds import NAME, Kind
 from .methods import Method
-from .values.jsontext import code, write
+from .values.jsontext import code, is_whole, write
 from .values.untyped import check_depth
 
 __tracebackhide__ = True  # pytest shows tracebacks without this file
@@ -56,7 +57,7 @@ class NamedCalls:
     def __init__(self, kind: str, leave: Callable[[str, str], Any]) -> None:
         """Have ``leave`` make each call, with the method's name and the request as JSON."""
         if not NAME.fullmatch(kind):
-            raise ValueError(f'expected the name of a kind, such as "wallet", not {code(kind)}')
+            raise BadValue(f'expected the name of a kind, such as "wallet", not {code(kind)}')
         self._leave = leave
 
     def __getattr__(self, name: str) -> Callable[..., Any]:
@@ -77,6 +78,8 @@ class NamedCalls:
 def address(kind: str, id: str) -> str:
     """Return an entity's kind and id, as effects have them."""
     given: Any = id
-    if not isinstance(given, str) or not 1 <= len(id.encode()) <= _ID_BYTES_MAX:
-        raise ValueError(f"an id must be a str of 1 to {_ID_BYTES_MAX} bytes, not {code(given)}")
+    is_text = isinstance(given, str)
+    if not is_text or not is_whole(id) or not 1 <= len(id.encode()) <= _ID_BYTES_MAX:
+        error = BadValue if is_text else ValueError  # a wrong type is a mistake in the code
+        raise error(f"an id must be a str of 1 to {_ID_BYTES_MAX} bytes, not {code(given)}")
     return f'"{kind}",{write(id)}'

@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import TypeAlias
 
+from .errors import BadTime
 from .values.jsontext import code
 
 Duration: TypeAlias = float | timedelta  # in seconds, if it is a number
@@ -16,8 +17,10 @@ def seconds(duration: Duration) -> float:
 
 
 def milliseconds(duration: Duration) -> int:
-    """Return a duration in milliseconds. Raises TypeError if it is none."""
+    """Return a duration in milliseconds. Raises TypeError if it is none, or BadTime."""
     try:
         return round(seconds(duration) * 1000)
     except TypeError:
         raise TypeError(f"expected seconds or a timedelta, not {code(duration)}") from None
+    except (ValueError, OverflowError):
+        raise BadTime(f"expected a finite number of seconds, not {code(duration)}") from None

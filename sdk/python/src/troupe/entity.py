@@ -5,10 +5,8 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Mapping
-from contextlib import suppress
-from dataclasses import field, is_dataclass
+from dataclasses import field
 from datetime import datetime, tzinfo
-from functools import cache
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, Literal, ParamSpec, TypeVar, cast, overload
 
@@ -18,20 +16,21 @@ from .callers import Caller
 from .calls import Calls, NamedCalls, address
 from .durations import Duration, milliseconds
 from .entries.turn import EntriesTurn
-from .errors import Refused
+from .errors import BadValue, Refused
 from .faults import caller
 from .frames import local_errand
-from .kinds import Kind, Options, snake
-from .limits import check_size
+from .kinds import Kind, Options, known, snake
+from .limits import check_name, check_size
 from .methods import Method
 from .participants import add_participant, check_may_ask, check_no_transaction
+from .refusals import write_refusal
 from .tasks.definition import TaskFunction
 from .tasks.effects import cancel_effect, start_effect
 from .tasks.outcome import Outcome
-from .turn import LATER, Call, Turn
-from .values.hints import hint_of
+from .turn import LATER, Call, Host, Turn
+from .values.hints import hint_of_value
 from .values.jsontext import code, write, write_line
-from .values.records import Hint, Misfit, Unsuitable
+from .values.records import Misfit
 from .values.saved import write_outgoing
 from .values.untyped import ANYTHING
 
@@ -173,10 +172,10 @@ class Entity:
         errand = local_errand(kind.name, id, round(time.time() * 1000))
         self.__dict__ = fields
         if has_entries:
-            self._turn = EntriesTurn(None).open(kind, errand, _ask_nobody)
+            self._turn = EntriesTurn(None).open(kind, errand, _NOBODY)
             self._turn.entity = self
         else:
-            self._turn = Turn().open(kind, errand, _ask_nobody)
+            self._turn = Turn().open(kind, errand, _NOBODY)
         self._turn.effects = []
         (self._turn.call,) = errand.calls
 
@@ -278,7 +277,7 @@ class Entity:
                     f"write `async def`, and `await self.ask({kind.__name__}, …).{method.name}(…)`"
                 )
             check_size(request, limits.QUESTION_BYTES_MAX, "the request to", f"{other.name}/{id}")
-            return _answer(turn.ask(turn, to, method, request, milliseconds(timeout)))
+            return _answer(turn.host.ask(turn, to, method, request, milliseconds(timeout)))
 
         return cast("type[E]", Calls(other, id, leave))
 
@@ -305,7 +304,7 @@ class Entity:
         address(name, id)  # raises for an invalid id
 
         def leave(method: str, request: str) -> None:
-            if self._turn.ask is not _ask_nobody:  # a standalone instance discards its messages
+            if self._turn.host is not _NOBODY:  # a standalone instance discards its messages
                 add_participant(self._turn, name, id, method, request)
 
         if isinstance(kind, str):
@@ -368,7 +367,7 @@ class Entity:
             raise TypeError("specify at=… or after=…, and pass the method's arguments by keyword")
         period_ms = 0 if every is None else milliseconds(every)
         if every is not None and period_ms < limits.PERIOD_MS_MIN:
-            raise ValueError(f"every={code(every)} is too short: the minimum is 1 second")
+            raise BadValue(f"every={code(every)} is too short: the minimum is 1 second")
         if isinstance(at, datetime):
             due_ms = round(at.timestamp() * 1000)
         elif at is not None:
@@ -378,7 +377,8 @@ class Entity:
         else:
             raise TypeError("missing time: specify at=…, after=…, every=… or cron=…")
         name, request = self._plan(method, label, args, kwargs)
-        self._turn.effects.append(f'["remind",{name},{due_ms},{period_ms},"{catch_up}",{request}]')
+        when = f"{due_ms},{period_ms},{write_line(catch_up)}"
+        self._turn.effects.append(f'["remind",{name},{when},{request}]')
 
     def __schedule(
         self, method: Any, catch_up: str, label: str, args: tuple[Any, ...], named: dict[str, Any]
@@ -391,7 +391,7 @@ class Entity:
         for word in _SCHEDULE_WORDS.difference(own.request.members if own else ()):
             named.pop(word, None)
         name, request = self._plan(method, label, args, named)
-        when = ",".join(map(write, (cron, str(zone), catch_up)))
+        when = ",".join(map(write_line, (cron, str(zone), catch_up)))
         self._turn.effects.append(f'["schedule",{name},{when},{request}]')
 
     def forget(self, method: Callable[..., object], label: str = "") -> None:
@@ -441,7 +441,7 @@ class Entity:
         ):
             raise TypeError(f"{code(method)} is not a method of this entity, such as self.lapse")
         name = f"{method.__name__} {label}" if label else method.__name__
-        check_size(name, limits.PLAN_NAME_BYTES_MAX, "the method's name with its label", code(name))
+        check_name(name, limits.PLAN_NAME_BYTES_MAX, "the method's name with its label")
         return write(name)
 
     # ---- tasks ----
@@ -494,7 +494,7 @@ class Entity:
         turn = self._turn
         hint = turn.kind.events
         if topic is not None or turn.kind.options.events is None:
-            hint = _hint_of_event(cast(Any, type(event)))
+            hint = hint_of_value(cast(Any, type(event)))
         text = write_outgoing(f"an event of {turn.method.title}", hint, event)
         if text is None:
             raise TypeError(f"{code(event)} is not of type {hint.code}, the class's `events`")
@@ -538,9 +538,10 @@ class Entity:
 
     def refuse(self, number: int, why: Refused) -> None:
         """Reject a deferred call."""
-        check_no_transaction(self._turn, "refuse")
-        text = write_line(why.text)
-        self._turn.effects.append(f'["refuse",{write(number)},"{why.status}",{text}]')
+        turn = self._turn
+        check_no_transaction(turn, "refuse")
+        error = write_refusal(why, turn.host.features, turn.method.title)
+        turn.effects.append(f'["refuse",{write(number)},{error}]')
 
     # ---- the entity's life ----
 
@@ -580,8 +581,15 @@ class Entity:
     def on_unwatch(self, user: str) -> Awaitable[None] | None:
         """Run a few seconds after a user's last watch of this entity has ended."""
 
-    def on_given_up(self, kind: str, id: str, method: str, status: str, text: str) -> None:
-        """Run when a recipient permanently rejects a :meth:`send` message."""
+    def on_given_up(
+        self, kind: str, id: str, method: str, status: str, text: str, *args: Any, **kwargs: Any
+    ) -> None:
+        """Run when a recipient permanently rejects a :meth:`send` message.
+
+        After ``text``, the hook can declare any of these parameters: ``request: dict[str, Any]``
+        has the message's arguments, and ``code: str | None`` and ``data: Any`` are those of the
+        refusal.
+        """
 
     def view(self) -> Any:
         """Return the view, which clients can read without running a method.
@@ -606,21 +614,12 @@ class Entity:
         return value
 
 
-@cache
-def _hint_of_event(cls: type[Any]) -> Hint:
-    """Return the hint of an event without a declared type. A subscriber can name its class."""
-    with suppress(Unsuitable):
-        if is_dataclass(cls) or hasattr(cls, "model_validate") or hasattr(cls, "_fields"):
-            return hint_of(cls, open=True)
-    return ANYTHING
-
-
 def _topic(name: str | None) -> str:
-    """Return a topic as JSON. Raises ValueError if it cannot be one."""
+    """Return a topic as JSON. Raises BadValue if it cannot be one."""
     if name is not None:
         if not name:
-            raise ValueError("a topic must be a non-empty string")
-        check_size(name, limits.TOPIC_BYTES_MAX, "the topic", code(name))
+            raise BadValue("a topic must be a non-empty string")
+        check_name(name, limits.TOPIC_BYTES_MAX, "the topic")
     return write(name)
 
 
@@ -633,6 +632,7 @@ def _ask_nobody(*_: Any) -> Any:
     raise RuntimeError("`ask` is not available in an entity created with `new`; use a World")
 
 
+_NOBODY = Host(_ask_nobody, {"causes"})
 _kinds: dict[type[Entity], Kind] = {}
 
 
@@ -644,6 +644,7 @@ def kind_of(cls: type[Entity]) -> Kind:
         if not isinstance(given, type) or not issubclass(given, Entity) or given is Entity:
             raise TypeError(f"expected an Entity subclass, such as Venue, not {code(cls)}")
         kind = _kinds[cls] = Kind(cls, Entity)
+        known[kind.name] = kind
     return kind
 
 

@@ -13,7 +13,7 @@ from .errors import Refused
 from .faults import Mistake
 from .frames import Errand, ErrandCall
 from .kinds import Kind
-from .turn import PREPARES, SURELY_FITS, Ask, Turn
+from .turn import PREPARES, SURELY_FITS, Ask, Host, Turn
 from .values.jsontext import write
 
 # Waits for what an async method returns.
@@ -30,11 +30,10 @@ class Errands:
     ) -> None:
         """Have ``ask`` call other entities, ``wait`` await methods, and ``read`` read entries."""
         self.kinds = kinds
-        self.features = frozenset[str]()  # of the node
+        self.host = Host(ask)
         self.turn: Turn | None = None  # of the entity whose methods run now
         # Exceptions that fail only their own call. World lets pytest.fail and Ctrl-C through.
         self.faults: tuple[type[BaseException], ...] = (BaseException,)
-        self._ask = ask
         self._wait = wait
         self._read = read
 
@@ -60,9 +59,9 @@ class Errands:
         if kind is None:
             return self._refuse(errand)
         self.turn = turn = (
-            EntriesTurn(self._read).open(kind, errand, self._ask)
+            EntriesTurn(self._read).open(kind, errand, self.host)
             if kind.collections
-            else Turn().open(kind, errand, self._ask)
+            else Turn().open(kind, errand, self.host)
         )
         call = errand.calls[0]
         if turn.has_several or call.type != "call":
@@ -108,7 +107,7 @@ class Errands:
     def _error(self, turn: Turn, why: BaseException) -> str:
         """Return the result of a call that has raised."""
         if isinstance(why, Refused):
-            return turn.refused(why, self.features)
+            return turn.refused(why)
         _logger.error("%s failed", turn.method.title, exc_info=why)
         return turn.failed(why)
 
@@ -116,9 +115,9 @@ class Errands:
         """Return the answer to an errand while others run, too."""
         kind = self.kinds[errand.kind]
         turn = (
-            EntriesTurn(self._read).open(kind, errand, self._ask)
+            EntriesTurn(self._read).open(kind, errand, self.host)
             if kind.collections
-            else Turn().open(kind, errand, self._ask)
+            else Turn().open(kind, errand, self.host)
         )
         results: list[str] = []
         size = 0

@@ -2,38 +2,64 @@
 
 from __future__ import annotations
 
-import re
 from functools import cached_property
-from typing import ClassVar
+from typing import Any, ClassVar
 
-_REFUSAL = re.compile(r"([a-z][a-z0-9_]*/.+?) refused the transaction: (.*)", re.DOTALL)
+from .causes import FAULT, Cause, cause_from_text
 
-
-def split_refusal(text: str) -> tuple[str | None, str]:
-    """Return the entity that refused a transaction, if the text names one, and the reason."""
-    found = _REFUSAL.match(text)
-    return (found[1], found[2]) if found else (None, text)
+_FIELDS = frozenset(("code", "data", "application_message", "reason", "error_id"))
 
 
 class Refused(Exception):
     """A failed call. ``status`` is the status code and ``text`` is the error message.
 
+        raise FailedPrecondition("sold out", code="sold_out", data={"next": day})
+
     For ``Unavailable``, ``DeadlineExceeded`` and ``Unknown``, a client's ``text`` states whether
     the call may have been executed.
+
+    These attributes are ``None`` where they do not apply, or an older node has not sent them:
+
+    - ``code`` and ``data``: the application's own. A caller gets the data as plain JSON values.
+    - ``application_message``: the handler's own sentence, without the node's additions.
+    - ``reason``: the error's origin, such as ``"APPLICATION"``, ``"FAULT"`` or ``"NODE"``.
+    - ``error_id``: the id under which the node has logged a message that it hid from a user.
+
+    A subclass can have its own attributes of these names. Those are never sent.
     """
 
     status: ClassVar[str] = "FAILED_PRECONDITION"
     text: str = ""
+    __troupe_cause__: Cause = Cause()
+    __troupe_received__: bool = False  # so raising it passes it on
 
-    def __init__(self, text: str = "") -> None:
-        """Create an error. ``text`` is the message for the caller."""
+    def __init__(self, text: str = "", *, code: str | None = None, data: object = None) -> None:
+        """Create an error. ``text`` is the message for the caller.
+
+        :param code: a name for this refusal that programs can test, of up to 64 bytes
+        :param data: details, converted like a reply, of up to 2,048 bytes as JSON
+        """
         super().__init__(text)
         self.text = str(text)  # also of `raise InvalidArgument(error)`
+        given: Any = code
+        if given is not None and not isinstance(given, str):
+            raise TypeError(f'code must be a str, such as "sold_out", not {code!r}')
+        if code is not None or data is not None:
+            self.__troupe_cause__ = Cause(
+                "APPLICATION", application_message=self.text, code=code, data=data
+            )
+
+    # Declared attributes would conflict with those of older subclasses, also for type checkers.
+    def __getattr__(self, name: str) -> Any:
+        """Return a field that the subclass does not define."""
+        if name not in _FIELDS:
+            raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}")
+        return getattr(self.__troupe_cause__, name)
 
     @cached_property  # unlike a property, it lets a subclass set an attribute of this name
     def refused_by(self) -> str | None:
         """The participant that refused a transaction, such as ``"wallet/ann"``, or ``None``."""
-        return split_refusal(self.text)[0]
+        return self.__troupe_cause__.refused_by
 
 
 class InvalidArgument(Refused):
@@ -135,6 +161,27 @@ class Unknown(Refused):
 BY_STATUS: dict[str, type[Refused]] = {c.status: c for c in Refused.__subclasses__()}
 
 
-def refused(status: str, text: str) -> Refused:
-    """Return the exception for a status by its name. One of a newer node is a plain ``Refused``."""
-    return BY_STATUS.get(status, Refused)(text)
+class BadValue(InvalidArgument, ValueError):
+    """A method has given Troupe an invalid value, which may come from its caller."""
+
+
+class BadTime(BadValue, OverflowError):
+    """A time or a duration is not finite."""
+
+
+class TooLarge(ResourceExhausted, ValueError):
+    """A method has given Troupe a value past a limit, which may come from its caller."""
+
+
+def refused(status: str, text: str, cause: Cause | None = None) -> Refused:
+    """Return the exception for a received error. A status of a newer node is a plain ``Refused``."""
+    error = BY_STATUS.get(status, Refused)(text)
+    error.__troupe_cause__ = cause if cause and cause.reason else cause_from_text(text)
+    error.__troupe_received__ = True
+    return error
+
+
+def fault(error: Refused) -> Refused:
+    """Mark an error as the result of a bug, whose text the node hides from end users."""
+    error.__troupe_cause__ = FAULT
+    return error

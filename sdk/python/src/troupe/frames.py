@@ -18,6 +18,7 @@ from copy import deepcopy
 from typing import Any, NamedTuple, TypeAlias
 
 from .callers import Caller
+from .causes import FAULT, REASONS, Cause
 from .errors import InvalidArgument, Refused, refused
 from .values.jsontext import read, write
 
@@ -43,6 +44,22 @@ def _caller_of(told: _Object | None) -> Caller:
         deepcopy(claims) if claims else {},
         told.get("through", ""),
         told.get("on_behalf", False),
+    )
+
+
+def cause_of(told: _Object | None) -> Cause | None:
+    """Decode the cause of an error. Older nodes send none."""
+    if not told or "reason" not in told:
+        return None
+    own: _Object = told.get("application") or _NOTHING
+    return Cause(
+        reason=told["reason"] if told["reason"] in REASONS else "NODE",
+        execution=told.get("execution"),
+        refused_by=told.get("refused_by"),
+        error_id=told.get("error_id"),
+        application_message=own.get("message"),
+        code=own.get("code"),
+        data=own.get("data"),
     )
 
 
@@ -116,7 +133,18 @@ class ErrandCall:
     def failed_send(self) -> FailedSend:
         """Return what a ``sent`` call reports."""
         told = self.extra or _NOTHING
-        return FailedSend(told["kind"], told["id"], self.name, told["status"], told["text"])
+        more: _Object = self.request or _NOTHING
+        cause = cause_of(more.get("cause")) or Cause()
+        return FailedSend(
+            kind=told["kind"],
+            id=told["id"],
+            method=self.name,
+            status=told["status"],
+            text=told["text"],
+            request=more.get("request") or {},
+            code=cause.code,
+            data=cause.data,
+        )
 
     def watchers(self) -> Watchers:
         """Return what a ``watchers`` call reports."""
@@ -131,6 +159,9 @@ class FailedSend(NamedTuple):
     method: str
     status: str
     text: str
+    request: Any  # empty on an older node
+    code: str | None
+    data: Any
 
 
 class Watchers(NamedTuple):
@@ -206,13 +237,12 @@ class Answer(NamedTuple):
     error: Refused | None
 
 
-def _answer_of(elements: list[Any]) -> Answer:
-    number, status, reply = elements[:3]
-    return (
-        Answer(number, reply, None)
-        if status == "OK"
-        else Answer(number, None, refused(status, reply))
-    )
+def answer_of(elements: list[Any]) -> Answer:
+    """Decode an element of ``answer``."""
+    number, status, reply, cause = _padded(elements, None, None, None, None)
+    if status == "OK":
+        return Answer(number, reply, None)
+    return Answer(number, None, refused(status, reply, cause_of(cause)))
 
 
 class Row(NamedTuple):
@@ -290,13 +320,20 @@ class TaskEnd(NamedTuple):
     attempt: int
 
 
+def _task_error_of(error: _Object) -> Refused:
+    cause = FAULT if error["status"] == "INTERNAL" else None  # the text may name an exception
+    if "application" in error:
+        cause = cause_of({"reason": "APPLICATION", **error})
+    return refused(error["status"], error["message"], cause)
+
+
 def task_end_of(request: _Object) -> TaskEnd:
     """Decode the request of a call that delivers an outcome."""
     error = request.get("error")
     return TaskEnd(
         status=request["status"],
         result=request.get("result"),
-        error=refused(error["status"], error["message"]) if error else None,
+        error=_task_error_of(error) if error else None,
         output=request["output"],
         input=request["input"],
         name=request["name"],
@@ -378,7 +415,7 @@ Message: TypeAlias = (
 )
 
 _DECODERS: dict[str, Callable[[Any], Message]] = {
-    "answer": lambda body: Answers(list(map(_answer_of, body))),
+    "answer": lambda body: Answers(list(map(answer_of, body))),
     "run": lambda body: Runs(list(map(_run_of, body))),
     "saved": Saved,
     "cancel": Cancel,

@@ -6,6 +6,7 @@ import inspect
 import linecache
 import re
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
 from types import FunctionType
@@ -18,14 +19,14 @@ from .decorators import terms_of
 from .entries.declared import is_entry_upgrader
 from .faults import Mistake, short
 from .fields import WATCHERS, Fields, warnings_of
-from .frames import ErrandCall
+from .frames import ErrandCall, FailedSend
 from .methods import Method, no_answer
 from .shared import SharedData
 from .tasks.definition import TaskFunction
 from .tasks.outcome import receiver_of
 from .values.compiled import answerer_of
 from .values.hints import hint_of
-from .values.records import Schema, Unsuitable
+from .values.records import Misfit, Schema, Unsuitable
 
 NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")
 _METHODS_MAX = 250
@@ -43,6 +44,7 @@ _HANDLES: dict[str, tuple[str, ...]] = {
     "sent": ("on_given_up",),
 }
 _BATCH_BYTES = 2048  # a smaller state costs little to write after each call
+_GIVEN_UP_OPTIONS = ("request", "code", "data")  # further parameters of `on_given_up`
 _HOOKS = tuple(dict.fromkeys(hook for hooks in _HANDLES.values() for hook in hooks))
 
 
@@ -65,10 +67,12 @@ def snake(name: str) -> str:
 
 
 def _signature(cls: type[Any], name: str) -> str:
-    """Return how a method is defined, without its hints."""
+    """Return how a method is defined, without its hints and its optional parameters."""
     static = inspect.getattr_static(cls, name)
     function: Any = getattr(static, "__func__", static)  # of a classmethod, or of `added`
-    names = inspect.signature(function).parameters
+    names = list(inspect.signature(function).parameters)
+    while name == "on_given_up" and names and names[-1] in (*_GIVEN_UP_OPTIONS, "args", "kwargs"):
+        names.pop()
     decorator = "@classmethod " if isinstance(static, classmethod) else ""
     return f"{decorator}def {name}({', '.join(names)})"
 
@@ -307,7 +311,8 @@ class Kind:
         if reason == "check":
             return self._checker, request
         if reason == "sent":
-            return self.own("on_given_up"), call.failed_send()._asdict()
+            hook = self.own("on_given_up")
+            return hook, hook and _given_up_arguments(hook, call.failed_send())
         if reason == "watchers":
             return self._presence_updater, call.watchers()._asdict()
         if call.is_outcome:
@@ -337,3 +342,24 @@ class Kind:
         if view := self.own("view"):
             about["view"] = view.reply.schema
         return about
+
+
+known: dict[str, Kind] = {}
+"""The kinds that this process has looked at, by name."""
+
+
+def _given_up_arguments(hook: Method, failed: FailedSend) -> dict[str, Any]:
+    """Return the arguments that an author's ``on_given_up`` declares."""
+    declared = hook.request
+    given = {
+        name: value
+        for name, value in failed._asdict().items()
+        if name in declared.required or (name in declared.members and value is not None)
+    }
+    if "request" in given and declared.members["request"].native:
+        recipient = known.get(failed.kind)
+        method = recipient and recipient.methods.get(failed.method)
+        if method and "properties" not in declared.members["request"].schema:
+            with suppress(Misfit):  # invalid arguments may be why the message was rejected
+                given["request"] = method.request.read(failed.request)
+    return given

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from .errors import BadValue, TooLarge
+from .values.jsontext import code, is_whole
+
 MESSAGE_BYTES_MAX = 256 << 10  # of `send`; as much as an entity can have under way
 QUESTION_BYTES_MAX = 15 << 20  # of `ask`; it has to fit into a frame
 PLAN_BYTES_MAX = 4096  # the arguments of a reminder or a timer
@@ -24,10 +27,18 @@ ENTRY_OVERHEAD_BYTES = 64  # counted for each write, besides its key and value
 ENTRY_SEQ_BYTES = 8  # counted for a log's key
 
 
-def check_size(text: str, most: int, *what: object, error: type[Exception] = ValueError) -> None:
+def check_size(text: str, most: int, *what: object, error: type[Exception] = TooLarge) -> None:
     """Raise ``error`` if a text has too many bytes. ``what`` are words for it."""
     if 4 * len(text) <= most:
         return
     size = len(text.encode("utf-8", "surrogatepass"))
     if size > most:
         raise error(f"{' '.join(map(str, what))} has {size:,} bytes; the limit is {most:,}")
+
+
+def check_name(name: str, most: int, what: str) -> None:
+    """Raise BadValue if a label or a topic is too long, or is not valid Unicode."""
+    if not is_whole(name):
+        raise BadValue(f"{what} {code(name)} has an unpaired surrogate")
+    if 4 * len(name) > most:
+        check_size(name, most, what, code(name), error=BadValue)

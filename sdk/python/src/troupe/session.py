@@ -11,6 +11,7 @@ from typing import Any
 
 from .connection import WAKE_S, Connection
 from .debugging import pauses
+from .errors import BadValue
 from .features import adopt
 from .frames import Answer, Answers, Leave, Message, Ping, Reload, Unwelcome, Welcome, decode
 from .methods import Method
@@ -68,7 +69,7 @@ class Session(ABC):
 
     def greet(self) -> None:
         """Send ``hello``."""
-        self.node.send(write({"hello": {"protocol": 1, **self._hello}}))
+        self.node.send(write({"hello": {"protocol": 1, "causes": True, **self._hello}}))
 
     def report_replaced(self) -> None:
         """Tell the node that a successor serves."""
@@ -125,6 +126,8 @@ class Session(ABC):
         self, asker: int, key: str, to: str, method: Method, request: str, timeout_ms: int
     ) -> tuple[str, asyncio.Future[Any]]:
         """Return the members of an element of ``call``, and the future for its answer."""
+        if not 0 <= timeout_ms < 1 << 53:  # the node would close the connection
+            raise BadValue(f"timeout={timeout_ms / 1000:g} is out of range for a number of seconds")
         if pauses.is_inspected:
             timeout_ms = _CALL_TIMEOUT_MS_MAX
         n, future = self._expect(method.read_reply)

@@ -18,7 +18,15 @@ from typing import Any, TypeAlias
 from .callers import Caller
 from .connection import FRAME_MAX
 from .durations import seconds
-from .errors import DeadlineExceeded, Refused, ResourceExhausted, Unimplemented
+from .errors import (
+    Aborted,
+    DeadlineExceeded,
+    InvalidArgument,
+    Refused,
+    ResourceExhausted,
+    Unimplemented,
+    fault,
+)
 from .faults import TookTooLong, one_line
 from .fields import WATCHERS, take_hidden
 from .frames import UNREADABLE, WHY, Errand, ErrandCall, local_errand
@@ -26,6 +34,7 @@ from .kinds import Kind
 from .limits import VIEW_BYTES_MAX, check_size
 from .methods import UNCHANGED, Method
 from .reading import Before, before, changed
+from .refusals import write_refusal
 from .values.conversions import storage
 from .values.jsontext import code, is_whole, read, write, write_line, write_public
 from .values.records import Misfit
@@ -79,6 +88,14 @@ class Call:
     """The same as :attr:`Entity.caller`, also in a class with a field of that name."""
 
 
+@dataclass
+class Host:
+    """The services of the node on which turns run."""
+
+    ask: Ask
+    features: Container[str] = ()
+
+
 class Turn:
     """The calls of one errand, one after the other."""
 
@@ -93,24 +110,24 @@ class Turn:
         "_scope",
         "_state",
         "_violations",
-        "ask",
         "call",
         "effects",
         "ends",
         "entity",
         "errand",
         "has_several",
+        "host",
         "kind",
         "method",
         "participants",
         "questions",
     )
 
-    def open(self, kind: Kind, errand: Errand, ask: Ask) -> Turn:
+    def open(self, kind: Kind, errand: Errand, host: Host) -> Turn:
         """Begin an errand, and return the turn. An ``__init__`` would cost more for each call."""
         self.kind = kind
         self.errand = errand
-        self.ask = ask
+        self.host = host
         self.entity: Any = None  # None: has to be made of the state
         self.call = _NO_CALL
         self.method = kind.start
@@ -240,7 +257,7 @@ class Turn:
         if self._made is not None:
             if self._ended is None:
                 self._ended = Turn().open(
-                    self.kind, local_errand(self.kind.name, self.id, 0), self.ask
+                    self.kind, local_errand(self.kind.name, self.id, 0), self.host
                 )
                 self._ended.call, self._ended.effects = self.call, []
                 self._ended.close()
@@ -376,9 +393,9 @@ class Turn:
             return self.end(self.begin(call, *self.kind.find(call)))
         if reason == UNREADABLE:
             self.call = call
-            return f'["refused","INVALID_ARGUMENT","{WHY}"]'
+            return self._refusal(InvalidArgument(WHY))
         if self._state is _REFUSED:
-            return '["refused","ABORTED","the state was refused before"]'
+            return self._refusal(Aborted("the state was refused before"))
         if reason in OFFERS:
             return self.judge(call) if reason == "judge" else self.hear_of_state(call)
         if reason == "view":
@@ -483,7 +500,7 @@ class Turn:
 
     # ---- calls that do not work ----
 
-    def refused(self, why: Refused, features: Container[str] = ()) -> str:
+    def refused(self, why: Refused) -> str:
         """Return the result of a call that is refused. Where nobody has called, that is a fault."""
         if self.call.type != "call" and not self._drops_offer():
             _logger.error(
@@ -493,9 +510,17 @@ class Turn:
             )
             return self.failed(why)
         self.entity, self.participants = None, ()
-        if isinstance(why, Misfit) and self.call.type == "call" and "unfit" in features:
+        if isinstance(why, Misfit) and self.call.type == "call" and "unfit" in self.host.features:
             return f'["unfit",{write_line(why.text)}]'
-        return f'["refused",{write(why.status)},{write_line(why.text)}]'
+        try:
+            return self._refusal(why)
+        except TypeError as error:
+            error.__traceback__ = why.__traceback__  # leads to the author's line
+            _logger.error("%s failed", self.method.title, exc_info=error)
+            return self.failed(error)
+
+    def _refusal(self, why: Refused) -> str:
+        return f'["refused",{write_refusal(why, self.host.features, self.method.title)}]'
 
     def failed(self, why: BaseException) -> str:
         """Return the result of a call whose method has a fault."""
@@ -504,7 +529,9 @@ class Turn:
         method = self.method
         if isinstance(why, TookTooLong) and self.call.type == "call":
             limit = seconds(method.terms.timeout)
-            return self.refused(DeadlineExceeded(f"{method.title} timed out after {limit:g} s"))
+            return self.refused(
+                fault(DeadlineExceeded(f"{method.title} timed out after {limit:g} s"))
+            )
         return f'["failed",{write_line(one_line(why, method.where))}]'
 
     # ---- what the entity asks ----

@@ -78,7 +78,7 @@ class Worker(Session):
         if isinstance(message, Ping):
             self._look_at_constants()
         elif isinstance(message, Welcome):
-            self.errands.features = self.features
+            self.errands.host.features = self.features
         elif isinstance(message, Cancel):
             for errand in message.numbers:
                 if errand in self._tasks:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 import unittest
 
+from troupe.causes import NOT_STARTED
 from troupe.client import rpc
 
 
@@ -41,7 +42,7 @@ class Messages(unittest.TestCase):
 
     def test_the_refusal_of_a_request_is_that_of_each_call(self) -> None:
         reply = rpc.put_number(2, rpc.Status.INVALID_ARGUMENT) + rpc.put_bytes(3, b"why")
-        refused = rpc.Result(rpc.Status.INVALID_ARGUMENT, message="why")
+        refused = rpc.Result(rpc.Status.INVALID_ARGUMENT, message="why", cause=NOT_STARTED)
         self.assertEqual(rpc.read_reply(reply, 2), [refused, refused])
 
     def test_numbers_of_any_size(self) -> None:

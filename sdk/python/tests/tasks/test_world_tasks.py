@@ -17,6 +17,7 @@ from troupe import (
     NotFound,
     Outcome,
     PermissionDenied,
+    ResourceExhausted,
     Task,
     Unavailable,
     durable,
@@ -204,12 +205,13 @@ class Tasks(Case):
             "count, label=7, to=3": "label must be a str",
             "count, done=self.who, to=3": "outcome: Outcome",
             "print": "marked @task",
-            "'big', text='x' * 300_000": "the limit is 262,144",
             "task(name='a')(lambda t, label: 0)": "cannot have a parameter `label`",
             "task(name='a')(lambda: 0)": "first parameter",
             "task(name='a')(lambda t: (yield))": "cannot yield",
             "task(name='a', attempts=0)(lambda t: 0)": "at least 1",
         }.items():
             self.assertRaisesRegex(Internal, text, self.job.run, f"self.start_task({code})")
+        large = "self.start_task('big', text='x' * 300_000)"
+        self.assertRaisesRegex(ResourceExhausted, "the limit is 262,144", self.job.run, large)
         self.assertEqual([], self.world.tasks(self.job))
         self.assertRaisesRegex(Mistake, "no such task", self.job.start, "unknown", 1)

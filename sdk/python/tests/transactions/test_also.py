@@ -136,14 +136,15 @@ class Effects(unittest.TestCase):
 
     def test_wrong_arguments(self) -> None:
         for code, text in {
-            "self.also(Wallet, '').take(1)": "an id must be",
+            "self.also(Wallet, 7).take(1)": "an id must be",
             "self.also(Wallet, 'a').take('1')": "is not of type int",
             "self.also(Wallet, 'a').give(1)": "Wallet has no method give",
-            "self.also('wallet/a', 'a')": "expected the name of a kind",
             "self.also('wallet', 'a').take(1)": "by keyword",
             "getattr(self.also('wallet', 'a'), 'a b')": "is not a public method",
         }.items():
             self.check_error(call(code), "failed", text)
+        self.check_error(call("self.also(Wallet, '').take(1)"), "INVALID_ARGUMENT", "an id must be")
+        self.check_error(call("self.also('a/b', 'a')"), "INVALID_ARGUMENT", "the name of a kind")
 
     def test_no_ask_after_also(self) -> None:
         self.check_error(call(f"{TAKE}; {ASK}", "wait"), "failed", "cannot use `ask` after `also`")

@@ -15,12 +15,12 @@ from troupe import (
     FailedPrecondition,
     Internal,
     InvalidArgument,
-    NotFound,
     Refused,
     durable,
 )
 from troupe.client import rpc
 from troupe.client.rpc import Status
+from troupe.errors import refused
 
 
 @dataclass
@@ -138,7 +138,7 @@ class RefusedBy(unittest.TestCase):
             "not executed: a/1 refused the transaction: no": None,
             "seat 7 is taken": None,
         }.items():
-            self.assertEqual(entity, NotFound(text).refused_by)
+            self.assertEqual(entity, refused("NOT_FOUND", text).refused_by)
 
     def test_a_subclass_keeps_its_own_attribute(self) -> None:
         error = Refused("no")

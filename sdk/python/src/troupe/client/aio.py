@@ -24,6 +24,7 @@ from .call import (
     state_reader,
 )
 from .core import Core
+from .idempotency import KeyedId, id_of_key
 from .options import Options, Uncopied
 from .transactions import AsyncTransaction, Part, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher, Watching
@@ -57,6 +58,7 @@ class AsyncClient(Options):
         on_ack: OnAck | None = None,
         on_warning: OnWarning | None = None,
         durable: bool = False,
+        key: str | None = None,
     ) -> type[E]:
         """Return an entity proxy: ``await troupe(Venue, "opera").book(seat=7)``.
 
@@ -68,7 +70,8 @@ class AsyncClient(Options):
         async def call(method: Method, request: str) -> Any:
             body = body_of(f"{about.name}/{id}", method.name, request, level)
             time = explicit or self._default_time(method.terms)
-            return method.read_reply(await self._call(body, time, on_ack, on_warning))
+            keyed = id_of_key(key, method.name, self._user)
+            return method.read_reply(await self._call(body, time, on_ack, on_warning, keyed))
 
         return cast("type[E]", Calls(about, id, call))
 
@@ -83,11 +86,13 @@ class AsyncClient(Options):
         on_ack: OnAck | None = None,
         on_warning: OnWarning | None = None,
         durable: bool = False,
+        key: str | None = None,
     ) -> Any:
         """Call a method by name: ``await troupe.call("venue/opera", "book", {"seat": 7})``."""
         request = "" if arguments is None else write_public(arguments)
         body = body_of(entity, method, request, level_of(ack, durable=durable))
-        return await self._call(body, self._time(timeout), on_ack, on_warning)
+        keyed = id_of_key(key, method, self._user)
+        return await self._call(body, self._time(timeout), on_ack, on_warning, keyed)
 
     @overload
     async def get(self, kind: type[E], id: str, /, *, timeout: Duration | None = None) -> E: ...
@@ -101,7 +106,11 @@ class AsyncClient(Options):
         return read(await self._call(body_of(entity, "$get", ""), self._time(timeout)))
 
     def transaction(
-        self, *, timeout: Duration | None = None, on_warning: OnWarning | None = None
+        self,
+        *,
+        timeout: Duration | None = None,
+        on_warning: OnWarning | None = None,
+        key: str | None = None,
     ) -> AsyncTransaction:
         """Collect calls that take effect together or not at all, like ``Client.transaction``.
 
@@ -115,7 +124,8 @@ class AsyncClient(Options):
         time = self._time(timeout)
 
         async def run(parts: list[Part]) -> list[Any]:
-            call = await self._send(transaction_body(parts), time)
+            keyed = id_of_key(key, "$transaction", self._user, parts)
+            call = await self._send(transaction_body(parts), time, keyed)
             return replies_of(call, len(parts), on_warning)
 
         return AsyncTransaction(run)
@@ -126,10 +136,11 @@ class AsyncClient(Options):
         timeout: float,
         on_ack: OnAck | None = None,
         on_warning: OnWarning | None = None,
+        keyed: KeyedId | None = None,
     ) -> Any:
-        return answer_of(await self._send(body, timeout), on_ack, on_warning)
+        return answer_of(await self._send(body, timeout, keyed), on_ack, on_warning)
 
-    async def _send(self, body: bytes, timeout: float) -> Call:
+    async def _send(self, body: bytes, timeout: float, keyed: KeyedId | None) -> Call:
         core = self._open()
         over: asyncio.Future[None] = core.loop.create_future()
 
@@ -137,7 +148,7 @@ class AsyncClient(Options):
             if not over.done():
                 over.set_result(None)
 
-        call = Call(body, timeout, end, user=self._user)
+        call = Call(body, timeout, end, user=self._user, keyed=keyed)
         core.put(call)
         try:
             await over

@@ -9,11 +9,12 @@ from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias
 
 from ..entity import Entity, copy_of, kind_of
-from ..errors import Internal, InvalidArgument, ResourceExhausted, refused
+from ..errors import Internal, InvalidArgument, ResourceExhausted
 from . import rpc
 from .rpc import Status
 
 if TYPE_CHECKING:
+    from .idempotency import KeyedId
     from .ids import Span
 
 Ack: TypeAlias = Literal["memory", "replica", "durable"]
@@ -56,7 +57,9 @@ class Call:
         "error",
         "flies",
         "has_id",
+        "keyed",
         "on_done",
+        "refusal",
         "renewed",
         "result",
         "sequence",
@@ -75,6 +78,7 @@ class Call:
         *,
         has_id: bool = True,
         user: bytes = b"",
+        keyed: KeyedId | None = None,
     ) -> None:
         """Make a call of ``rpc.call_body``. Without an id it is sent once, in its own request."""
         self.body = body
@@ -88,7 +92,11 @@ class Call:
         self.deadline = 0.0
         self.due: set[Call] | None = None
         self.span: Span | None = None
-        self.sequence = 0
+        self.keyed = keyed
+        """The id that a caller's key gives. Such a call has no span."""
+        self.sequence = keyed.sequence if keyed else 0
+        self.refusal: rpc.Result | None = None
+        """The application's latest answer."""
         self.tries = 0
         self.flies = False
         self.answered = False
@@ -161,7 +169,7 @@ def payload_of(call: Call, on_ack: OnAck | None, on_warning: OnWarning | None) -
         raise call.error
     result = call.result
     if result.status != Status.OK:
-        raise refused(rpc.status_name(result.status), result.message)
+        raise result.error()
     if on_ack is not None:
         on_ack(_ACKS[min(result.ack, rpc.ACK_DURABLE)])
     if result.message:
@@ -209,7 +217,7 @@ def check_user(name: object) -> bytes:
 
 
 def check_name(name: str, what: str) -> bytes:
-    """Return an id or a topic as a node takes it. Raises ``InvalidArgument``."""
+    """Return an id, a topic or a key as a node takes it. Raises ``InvalidArgument``."""
     try:
         data = name.encode()
     except UnicodeEncodeError:

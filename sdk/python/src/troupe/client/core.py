@@ -5,7 +5,7 @@ call has one of its own, so that none waits for the answer to another; beyond th
 requests, which is much cheaper for nodes.
 
 Until its deadline a call is repeated when its answer is lost, or when it is UNAVAILABLE, ABORTED or
-UNKNOWN. Its request id ensures that it is executed once (``docs/reference/c-client.md``, "Retries"). One that
+UNKNOWN, unless it is a transaction past its time limit. Its request id ensures that it is executed once (``docs/reference/c-client.md``, "Retries"). One that
 is refused for its token is repeated once, if there is another. Calls wait while a token is fetched.
 """
 
@@ -19,6 +19,7 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from functools import partial
 
+from ..causes import MAY_HAVE_RUN, NOT_STARTED
 from ..errors import Refused
 from . import rpc
 from .address import Address
@@ -176,8 +177,8 @@ class Core:
         return calls
 
     def _send(self, link: Link, calls: list[Call], now: float) -> None:
-        span = calls[0].span
-        if span is None and calls[0].has_id:
+        span, keyed = calls[0].span, calls[0].keyed
+        if span is None and calls[0].has_id and keyed is None:
             span = self._ids.begin()
             for call in calls:
                 call.span, call.sequence = span, self._ids.draw(span)
@@ -185,12 +186,16 @@ class Core:
             call.tries += 1
             call.flies, call.answered = True, False
         left = max(call.deadline for call in calls) - now
-        is_ours = span is not None and span.client == self._ids.client
+        client = acked = 0
+        if keyed is not None:
+            client, acked = keyed.client, keyed.acked
+        elif span is not None:
+            client, acked = span.client, self._ids.acked() if span.client == self._ids.client else 0
         body = rpc.request(
             [(c.body if c.tries == 1 else c.body + rpc.AGAIN, c.sequence) for c in calls],
             timeout_ms=max(1, int((left - _margin(left)) * 1000)),
-            client=0 if span is None else span.client,
-            acked=self._ids.acked() if is_ours else 0,
+            client=client,
+            acked=acked,
             token=self._keys.token,
             user=calls[0].user,
         )
@@ -215,7 +220,7 @@ class Core:
                 if call.unknown:
                     self._fail(call, str(refusal))
                 elif not call.done:
-                    call.result = rpc.Result(status, message=str(refusal))
+                    call.result = rpc.Result(status, message=str(refusal), cause=NOT_STARTED)
                     self._finish(call)
         self._pump()
 
@@ -257,7 +262,7 @@ class Core:
                 self._finish(call)
         if refused_from:
             self._draw_anew(again, refused_from)
-        if any(result.status == Status.UNAVAILABLE for result in results):
+        if any(r.status == Status.UNAVAILABLE and r.cause.reason != "APPLICATION" for r in results):
             self._nodes.doubt()
         self._repeat(again)
         owner = next((result.owner for result in results if result.owner), b"")
@@ -270,12 +275,15 @@ class Core:
     def _wants_repeat(self, call: Call, result: rpc.Result, token: bytes) -> bool:
         """Take a result that is not OK. Say whether to try again, if there is time."""
         before, was_unknown = call.result.status, call.unknown
+        reason = result.cause.reason
+        if reason == "APPLICATION":
+            call.refusal = result
         if was_unknown and result.is_refusal:
             text = (
                 "an earlier attempt may have been executed; the last attempt failed with: "
                 f"{rpc.status_name(result.status)}: {result.message}"
             )
-            call.result = rpc.Result(Status.UNKNOWN, message=text)
+            call.result = rpc.Result(Status.UNKNOWN, message=text, cause=MAY_HAVE_RUN)
         else:
             call.result = result
             call.unknown = result.status == Status.UNKNOWN
@@ -286,10 +294,11 @@ class Core:
         id_refused = (
             result.status == Status.OUT_OF_RANGE
             and result.sequence_from != 0
+            and call.keyed is None
             and not was_unknown
             and before in _UNTRIED
         )
-        return call.has_id and (result.status in _REPEATED or id_refused)
+        return call.has_id and reason != "TIME_LIMIT" and (result.status in _REPEATED or id_refused)
 
     def _draw_anew(self, calls: list[Call], sequence_from: int) -> None:
         """Give new ids to calls whose ids are refused for their time. Nobody has executed them."""
@@ -354,6 +363,8 @@ class Core:
         maybe = call.unknown or call.flies
         text += "; the call may have been executed" if maybe else "; the call was not executed"
         call.error = Unanswered(text, maybe_executed=maybe)
+        if call.refusal is not None:
+            call.error.__cause__ = call.refusal.error()
         self._finish(call)
 
     def _expire(self, call: Call) -> None:
@@ -417,6 +428,7 @@ def _go_together(first: Call, call: Call) -> bool:
     return (
         call.has_id
         and first.has_id
+        and call.keyed is first.keyed
         and call.user == first.user
         and call.timeout == first.timeout
         and (None if call.span is None else call.span.client)

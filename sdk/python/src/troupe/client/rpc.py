@@ -7,9 +7,13 @@ it. Unknown fields are skipped, as nodes of a later version may have more.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterable, Iterator
 from enum import IntEnum
-from typing import NamedTuple
+from typing import Any, NamedTuple
+
+from ..causes import EXECUTIONS, NOT_STARTED, REASONS, Cause
+from ..errors import Refused, refused
 
 FRAME_BYTES_MAX = 32 << 20
 HEAD_BYTES_MAX = 19_456
@@ -202,6 +206,12 @@ class Result(NamedTuple):
     owner: bytes = b""
     """An ``Owner`` as it came, see ``read_owner``; empty if the node that was asked is it."""
     sequence_from: int = 0
+    cause: Cause = Cause()
+    """Empty in a success, and from an older node."""
+
+    def error(self) -> Refused:
+        """Return the exception for a result that is not OK."""
+        return refused(status_name(self.status), self.message, self.cause)
 
     @property
     def is_refusal(self) -> bool:
@@ -239,9 +249,9 @@ def read_reply(message: bytes, calls: int, *, for_user: bool = False) -> list[Re
         elif field == 3:
             why = _text(value)
     if status != Status.OK:
-        return [Result(status, message=why)] * calls
+        return [Result(status, message=why, cause=NOT_STARTED)] * calls
     if for_user and not results:
-        return [Result(Status.UNAVAILABLE, message=_TOO_OLD)] * calls
+        return [Result(Status.UNAVAILABLE, message=_TOO_OLD, cause=NOT_STARTED)] * calls
     if len(results) != calls:
         raise Malformed(f"got {len(results)} results for {calls} calls")
     return results
@@ -249,7 +259,7 @@ def read_reply(message: bytes, calls: int, *, for_user: bool = False) -> list[Re
 
 def _read_result(message: bytes) -> Result:
     status = version = ack = sequence_from = 0
-    payload = owner = b""
+    payload = owner = cause = b""
     why = ""
     for field, value in read_fields(message):
         if field == 2:
@@ -266,7 +276,38 @@ def _read_result(message: bytes) -> Result:
             owner = _bytes(value)
         elif field == 7:
             sequence_from = _number(value)
+        elif field == 8:
+            cause = _bytes(value)
+    if cause:
+        return Result(
+            status, payload, why, version, ack, owner, sequence_from, _read_cause(cause, why)
+        )
     return Result(status, payload, why, version, ack, owner, sequence_from)
+
+
+def _read_cause(message: bytes, text: str) -> Cause:
+    fields = dict(read_fields(message))
+    reason, execution = _number(fields.get(1, 0)), _number(fields.get(2, 0))
+    if reason == 0:
+        return Cause()
+    name = REASONS[reason - 1] if reason <= len(REASONS) else "NODE"
+    texts = {field: _text(fields[field]) for field in range(3, 8) if field in fields}
+    return Cause(
+        reason=name,
+        execution=EXECUTIONS[execution - 1] if 1 <= execution <= len(EXECUTIONS) else None,
+        refused_by=texts.get(3) or None,
+        error_id=texts.get(4) or None,
+        application_message=texts.get(7, text) if name == "APPLICATION" else None,
+        code=texts.get(5) or None,
+        data=_read_data(texts.get(6)),
+    )
+
+
+def _read_data(text: str | None) -> Any:
+    try:
+        return json.loads(text) if text else None
+    except ValueError:
+        raise Malformed("the data of an error is not JSON") from None
 
 
 class Owner(NamedTuple):

@@ -27,6 +27,7 @@ from .call import (
     state_reader,
 )
 from .green import is_green
+from .idempotency import KeyedId, id_of_key
 from .options import Options, Uncopied
 from .thread import CoreThread
 from .transactions import Part, Transaction, replies_of, transaction_body
@@ -66,6 +67,7 @@ class Client(Options):
         on_ack: OnAck | None = None,
         on_warning: OnWarning | None = None,
         durable: bool = False,
+        key: str | None = None,
     ) -> E:
         """Return a proxy for calling an entity: ``troupe(Venue, "opera").book(seat=7)``.
 
@@ -78,6 +80,9 @@ class Client(Options):
         :param on_warning: called with a successful call's warning, such as ``"rows refused: …"``
             from a mapped SQL table. By default, it goes to the logger ``troupe.client``
         :param durable: the same as ``ack="durable"``
+        :param key: an idempotency key of 1 to 255 bytes. Calls of one method of one entity with the
+            same key take effect once, even from different processes or over HTTP, as long as the
+            entity remembers the reply. Create a new proxy for each key
         """
         about, explicit = kind_of(kind), self._explicit_time(timeout)
         level = level_of(ack, durable=durable)
@@ -85,7 +90,8 @@ class Client(Options):
         def call(method: Method, request: str) -> Any:
             body = body_of(f"{about.name}/{id}", method.name, request, level)
             time = explicit or self._default_time(method.terms)
-            return method.read_reply(self._call(body, time, on_ack, on_warning))
+            keyed = id_of_key(key, method.name, self._user)
+            return method.read_reply(self._call(body, time, on_ack, on_warning, keyed))
 
         return cast("E", Calls(about, id, call))
 
@@ -100,11 +106,13 @@ class Client(Options):
         on_ack: OnAck | None = None,
         on_warning: OnWarning | None = None,
         durable: bool = False,
+        key: str | None = None,
     ) -> Any:
         """Call a method by name: ``troupe.call("venue/opera", "book", {"seat": 7})``."""
         request = "" if arguments is None else write_public(arguments)
         body = body_of(entity, method, request, level_of(ack, durable=durable))
-        return self._call(body, self._time(timeout), on_ack, on_warning)
+        keyed = id_of_key(key, method, self._user)
+        return self._call(body, self._time(timeout), on_ack, on_warning, keyed)
 
     @overload
     def get(self, kind: type[E], id: str, /, *, timeout: Duration | None = None) -> E: ...
@@ -122,7 +130,11 @@ class Client(Options):
         return read(self._call(body_of(entity, "$get", ""), self._time(timeout)))
 
     def transaction(
-        self, *, timeout: Duration | None = None, on_warning: OnWarning | None = None
+        self,
+        *,
+        timeout: Duration | None = None,
+        on_warning: OnWarning | None = None,
+        key: str | None = None,
     ) -> Transaction:
         """Collect calls to up to 16 entities, which take effect together or not at all.
 
@@ -133,12 +145,14 @@ class Client(Options):
 
         The calls run when the block ends, and are durable. If the block raises, nothing is sent.
         If an entity refuses, the ``with`` statement raises that error, and its ``refused_by`` names
-        the entity. Reads in one transaction see the same moment.
+        the entity. Reads in one transaction see the same moment. ``key`` is an idempotency key, as for
+        a call.
         """
         time = self._time(timeout)
 
         def run(parts: list[Part]) -> list[Any]:
-            call = self._open().call(transaction_body(parts), time, self._user)
+            keyed = id_of_key(key, "$transaction", self._user, parts)
+            call = self._open().call(transaction_body(parts), time, self._user, keyed)
             return replies_of(call, len(parts), on_warning)
 
         return Transaction(run)
@@ -149,8 +163,9 @@ class Client(Options):
         timeout: float,
         on_ack: OnAck | None = None,
         on_warning: OnWarning | None = None,
+        keyed: KeyedId | None = None,
     ) -> Any:
-        return answer_of(self._open().call(body, timeout, self._user), on_ack, on_warning)
+        return answer_of(self._open().call(body, timeout, self._user, keyed), on_ack, on_warning)
 
     def watch(
         self, topic: str, *, after: str = "", latest: bool = False, tasks: bool = False

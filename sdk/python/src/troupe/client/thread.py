@@ -9,6 +9,7 @@ from . import green
 from .address import Address
 from .call import Call, Unanswered
 from .core import Core
+from .idempotency import KeyedId
 from .keys import Keys
 from .watching import Watching
 
@@ -44,11 +45,11 @@ class CoreThread:
         self.watching.close()
         self.core.close()
 
-    def call(self, body: bytes, timeout: float, user: bytes) -> Call:
+    def call(self, body: bytes, timeout: float, user: bytes, keyed: KeyedId | None) -> Call:
         """Make a call, and wait until it is over."""
         over = threading.Lock()
         over.acquire()
-        call = Call(body, timeout, over.release, user=user)
+        call = Call(body, timeout, over.release, user=user, keyed=keyed)
         try:
             self.core.put(call)
             if not over.acquire(timeout=timeout + GRACE_S):

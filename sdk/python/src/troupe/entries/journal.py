@@ -88,7 +88,7 @@ class Journal:
                 f"{changes.first} to {changes.next}"
             )
         most = limits.ENTRY_VALUE_BYTES_MAX
-        limits.check_size(text, most, "a value of", of.title, error=ResourceExhausted)
+        limits.check_size(text, most, "a value of", of.title)
         self._count(of, key, text)
         self._undo.append(changes.set(key, text))
         if key == changes.next:

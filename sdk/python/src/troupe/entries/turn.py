@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from asyncio import Future
-from collections.abc import Callable, Container, Coroutine, Generator
+from collections.abc import Callable, Coroutine, Generator
 from contextlib import contextmanager
 from inspect import CORO_CREATED, getcoroutinestate
 from typing import Any, TypeAlias
@@ -11,7 +11,7 @@ from typing import Any, TypeAlias
 from ..errors import Refused
 from ..frames import Errand, Page
 from ..kinds import Kind
-from ..turn import PREPARES, Ask, Turn
+from ..turn import PREPARES, Host, Turn
 from ..values.records import Misfit
 from .journal import Journal
 from .migration import move_entries
@@ -32,10 +32,10 @@ class EntriesTurn(Turn):
         self._fetches: set[Future[Any]] = set()
         self._in_view = False
 
-    def open(self, kind: Kind, errand: Errand, ask: Ask) -> Turn:
+    def open(self, kind: Kind, errand: Errand, host: Host) -> Turn:
         """Begin an invocation, and return the turn."""
         self.journal: Journal = Journal(errand.logs if self._read else None)
-        return super().open(kind, errand, ask)
+        return super().open(kind, errand, host)
 
     # ---- for tables and logs ----
 
@@ -94,10 +94,10 @@ class EntriesTurn(Turn):
             self._finish(succeeded=True)
         return result
 
-    def refused(self, why: Refused, features: Container[str] = ()) -> str:
+    def refused(self, why: Refused) -> str:
         """Return the result of a refused call."""
         self._finish(succeeded=False)
-        return super().refused(why, features)
+        return super().refused(why)
 
     def failed(self, why: BaseException) -> str:
         """Return the result of a failed call."""

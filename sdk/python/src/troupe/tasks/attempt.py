@@ -19,13 +19,14 @@ from typing import TYPE_CHECKING, Any
 
 from .. import logs
 from ..callers import Caller
-from ..errors import InvalidArgument, Refused
+from ..errors import Internal, InvalidArgument, Refused, fault
 from ..faults import one_line
 from ..forks import exit_child
 from ..frames import WHY, Run
 from ..methods import Method
+from ..refusals import write_refusal
 from ..values.conversions import UNFIT, Use, prepare, storage
-from ..values.jsontext import code, quote, write, write_line, write_public
+from ..values.jsontext import code, write, write_public
 from ..values.records import Hint, Misfit
 from ..values.untyped import TOO_DEEP, check_depth
 from .context import BlockingTask, Task
@@ -103,15 +104,14 @@ class Attempt:
     async def _run(self) -> None:
         logs.attempt_log.set(self._log)
         try:
-            status, result = "OK", await self._result()
+            ending = f'"OK",{await self._result()}'
         except self._runner.faults as why:
             if isinstance(why, GeneratorExit) and asyncio.current_task(self._loop) is not self.work:
                 raise  # the garbage collector is closing this coroutine
-            status, text = self._failure(why)
-            result = write_line(text)
+            ending = self._write_error(why)
         if not self.is_over:
             self._end()
-            self._runner.post("finish", f"[{self.number},{quote(status)},{result}]")
+            self._runner.post("finish", f"[{self.number},{ending}]")
 
     async def _result(self) -> str:
         task, about = self.task, self.about
@@ -131,17 +131,23 @@ class Attempt:
         try:
             return _encode(task.method.reply, result, Use.SENT, f"the result of {task.name}")
         except TypeError as why:  # permanent, because a retry would repeat work that has succeeded
-            raise InvalidArgument(self._failure(why)[1]) from None
+            raise fault(InvalidArgument(self._blame(why))) from None
 
-    def _failure(self, why: BaseException) -> tuple[str, str]:
-        if isinstance(why, Refused):
-            return why.status, why.text
+    def _write_error(self, why: BaseException) -> str:
+        error = why if isinstance(why, Refused) else fault(Internal(self._blame(why)))
+        try:
+            return write_refusal(error, self._runner.features, self.task.name)
+        except TypeError as unwritable:
+            return self._write_error(unwritable.with_traceback(why.__traceback__))
+
+    def _blame(self, why: BaseException) -> str:
+        """Log an exception, and return its text for the node."""
         if not self.is_over or isinstance(why, Exception):
             place = self.about.entity, self.task.name
             _logger.error(
                 "the task %s failed", place[1], exc_info=why, extra={"troupe_task": place}
             )
-        return "INTERNAL", one_line(why, self.task.where)
+        return one_line(why, self.task.where)
 
     def _end_forked_child(self) -> None:
         if os.getpid() != self._runner.node.pid:

@@ -6,7 +6,7 @@ from typing import Any
 
 from .. import features, limits
 from ..kinds import Kind
-from ..limits import check_size
+from ..limits import check_name, check_size
 from ..values.jsontext import code, write
 from ..values.untyped import check_depth
 from .definition import TaskFunction
@@ -19,7 +19,7 @@ def _identity(task: Any, label: object) -> str:
         raise TypeError(f"a task's label must be a str, not {code(label)}")
     name = task if isinstance(task, str) else task.name
     features.use("tasks", f"the task {name}")
-    check_size(label, limits.TASK_LABEL_BYTES_MAX, "the task's label")
+    check_name(label, limits.TASK_LABEL_BYTES_MAX, "the task's label")
     return f"{write(name)},{write(label)}"
 
 

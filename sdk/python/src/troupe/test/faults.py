@@ -12,7 +12,7 @@ from collections.abc import Collection, Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
 
-from ..errors import Internal, split_refusal
+from ..errors import Internal
 from ..faults import begin_with_author, one_line
 from ..frames import Answers, Do, Done, Errand, ErrandCall, Message, Result
 from ..turn import OFFERS
@@ -114,9 +114,10 @@ class Faults(logging.Filter):
 
     def take(self, text: str) -> Fault | None:
         """Return the fault with the text that its caller was told, which counts as told then."""
-        reason = split_refusal(text)[1]
         for fault in self._faults:
-            if reason.startswith(fault.text[:_TEXT_MAX]):  # the node adds what has changed
+            if (
+                fault.text[:_TEXT_MAX] in text
+            ):  # the node adds the participant, and what has changed
                 self._faults.remove(fault)
                 return fault
         if text in self._asked:  # an entity was told, and has told its own caller

@@ -86,7 +86,8 @@ class WorldRunner(Runner):
             if name not in self.declared and (task := self._find(name)):
                 self.tasks[name], task.strict = task, True
                 self.declared.add(name)
-                self.node.send(write({"hello": {"protocol": 1, "tasks": [task.declaration]}}))
+                hello = {"protocol": 1, "causes": True, "tasks": [task.declaration]}
+                self.node.send(write({"hello": hello}))
 
     def stub(self, task: TaskFunction[..., Any] | str, function: Callable[..., Any]) -> None:
         """Run another function in a task's later attempts, with the task's options and types."""

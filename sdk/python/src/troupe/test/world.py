@@ -21,7 +21,18 @@ from ..entity import Entity, copy_of, kind_of
 from ..errors import Internal, Refused, refused
 from ..faults import Mistake, TookTooLong
 from ..fields import WATCHERS
-from ..frames import Answers, Cancel, Do, Done, Message, Other, Unwelcome, Welcome, message_of
+from ..frames import (
+    Answers,
+    Cancel,
+    Do,
+    Done,
+    Message,
+    Other,
+    Unwelcome,
+    Welcome,
+    cause_of,
+    message_of,
+)
 from ..kinds import Kind
 from ..limits import ENTRIES_READ_MAX
 from ..methods import Method
@@ -232,6 +243,8 @@ class World:
         if isinstance(message, Other):
             self._hear_for_test(message.name, message.body)
         elif isinstance(message, Welcome):
+            features = message.features & {"causes"}  # tasks get no welcome of their own
+            self._hand.errands.host.features = self._runner.features = features
             self._answers.append(("welcome", None))
         elif isinstance(message, Unwelcome):
             self._answers.append(("refused", message.reason))
@@ -329,11 +342,11 @@ class World:
         self._check()
         return result
 
-    def _reply(self, method: Method, answer: tuple[str, Any]) -> Any:
+    def _reply(self, method: Method, answer: list[Any]) -> Any:
         """Return what a call has returned, or raise why it was not done."""
         return method.read_reply(self._answer(*answer))
 
-    def _answer(self, status: str, reply: Any) -> Any:
+    def _answer(self, status: str, reply: Any, cause: Any = None, *_: object) -> Any:
         """Return the reply as JSON has it, or raise why there is none."""
         if status == "OK":
             self._check()
@@ -341,7 +354,7 @@ class World:
         fault = self._faults.take(reply) if status == Internal.status else None
         if fault is None:
             self._check()
-        raise refused(status, reply) from (None if fault is None else fault.error)
+        raise refused(status, reply, cause_of(cause)) from (None if fault is None else fault.error)
 
     # ---- entities ----
 

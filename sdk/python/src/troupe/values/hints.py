@@ -10,9 +10,10 @@ import dataclasses
 import types
 import typing
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from datetime import date, datetime, tzinfo
 from enum import Enum, Flag
-from functools import partial
+from functools import cache, partial
 from inspect import formatannotation
 from pathlib import PurePath
 from typing import Any, Literal, Union, cast
@@ -25,7 +26,7 @@ from .records import Hint, Unsuitable
 from .shapes import ATOMS, dict_of, enum_of, list_of, literal_of, tuple_of
 from .texts import TEXTS, moment_of
 from .unions import union_of
-from .untyped import check_depth
+from .untyped import ANYTHING, check_depth
 
 _MOMENT_MARKERS = ("AwareDatetime", "NaiveDatetime", "PastDatetime", "FutureDatetime")  # pydantic's
 
@@ -62,6 +63,19 @@ def public_hint_of(hint: Any) -> Hint:
         return write_public(value) if found.fits(value) else None
 
     return dataclasses.replace(found, writes=writes)
+
+
+@cache
+def hint_of_value(cls: type[Any]) -> Hint:
+    """Return the hint of an event or of a refusal's data, which have no declared type."""
+    with suppress(Unsuitable):
+        if (
+            dataclasses.is_dataclass(cls)
+            or hasattr(cls, "model_validate")
+            or hasattr(cls, "_fields")
+        ):
+            return hint_of(cls, open=True)
+    return ANYTHING
 
 
 def _cached(hint: Any, open: bool) -> Hint:

@@ -1,0 +1,196 @@
+"""An error's code, data and reason, on each way from a handler to a caller."""
+
+import copy
+import json
+import pickle
+import unittest
+from dataclasses import dataclass
+from typing import Any
+from unittest.mock import Mock
+
+from refusing import DATA, Declined, Fan, Gig, sold_out
+
+from troupe import (
+    DeadlineExceeded,
+    FailedPrecondition,
+    Internal,
+    InvalidArgument,
+    Refused,
+    ResourceExhausted,
+)
+from troupe.causes import Cause
+from troupe.entity import kind_of
+from troupe.errands import Errands
+from troupe.errors import refused
+from troupe.frames import errands_of
+from troupe.test import World
+
+SOLD_OUT = ["sold_out", DATA, "sold out", "APPLICATION"]
+
+
+def fields(error: Refused) -> list[Any]:
+    return [error.code, error.data, error.application_message, error.reason]
+
+
+class Errors(unittest.TestCase):
+    def test_copies_keep_the_fields(self) -> None:
+        received = refused("NOT_FOUND", "x", Cause("FAULT", refused_by="a/1", error_id="5f"))
+        for error in (sold_out(), received, Declined("secret")):
+            for again in (copy.copy(error), pickle.loads(pickle.dumps(error))):
+                self.assertEqual((type(error), fields(error)), (type(again), fields(again)))
+                self.assertEqual(
+                    (error.refused_by, error.error_id), (again.refused_by, again.error_id)
+                )
+
+    def test_a_subclass_keeps_its_own_attributes(self) -> None:
+        @dataclass
+        class Late(Refused):
+            code: int
+            minutes: int
+
+        class Computed(Refused):
+            @property
+            def data(self) -> int:
+                return 7
+
+        self.assertEqual((1, None), (Late(1, 2).code, Late(1, 2).data))
+        self.assertEqual((None, 7), (Computed("no").code, Computed("no").data))
+        self.assertFalse(hasattr(Refused(), "other"))
+
+    def test_only_an_error_without_a_reason_is_judged_by_its_text(self) -> None:
+        text = "a/1 refused the transaction: no"
+        self.assertIsNone(Refused(text).refused_by)
+        self.assertIsNone(refused("NOT_FOUND", text, Cause("APPLICATION")).refused_by)
+        self.assertEqual("a/1", refused("NOT_FOUND", text).refused_by)
+
+
+class OnAnOlderNode(unittest.TestCase):
+    def run_call(self, cls: Any, *call: Any) -> Any:
+        (errand,) = errands_of([[1, "k", "a", None, 0, False, [list(call)]]])
+        return json.loads(Errands({"k": kind_of(cls)}, Mock(), Mock()).run(errand))[1][0]
+
+    def test_a_refusal_leaves_without_its_code_and_with_one_warning(self) -> None:
+        with self.assertLogs("troupe") as logs:
+            for _ in range(2):
+                result = self.run_call(Gig, "call", "book", None, 0, 1, {})
+                self.assertEqual(["refused", "FAILED_PRECONDITION", "sold out"], result)
+        (line,) = logs.output
+        self.assertIn("upgrade the node", line)
+
+    def test_the_hook_for_a_rejected_send_gets_an_empty_request(self) -> None:
+        class Sender(Fan):
+            def on_given_up(  # type: ignore[override]
+                self,
+                kind: str,
+                id: str,
+                method: str,
+                status: str,
+                text: str,
+                request: dict[str, Any],
+                code: str = "none",
+            ) -> None:
+                self.heard = [request, code]
+
+        extra = {"kind": "gig", "id": "g", "status": "NOT_FOUND", "text": "no"}
+        result = self.run_call(Sender, "sent", "book", None, 0, 1, extra)
+        self.assertEqual({"heard": [{}, "none"]}, result[2])
+
+
+class InAWorld(unittest.TestCase):
+    def setUp(self) -> None:
+        self.world = World(Gig, Fan)
+        self.addCleanup(self.world.close)
+        self.gig, self.fan = self.world(Gig, "g"), self.world(Fan, "f")
+
+    def error(self, call: Any, *arguments: Any) -> Refused:
+        with self.assertRaises(Refused) as caught:
+            call(*arguments)
+        return caught.exception
+
+    def test_a_call_and_an_ask(self) -> None:
+        self.assertEqual(SOLD_OUT, fields(self.error(self.gig.book)))
+        self.assertEqual(SOLD_OUT, fields(self.error(self.fan.relay, "book")))
+        self.assertEqual(SOLD_OUT, self.fan.catch())
+
+    def test_a_transaction(self) -> None:
+        error = self.error(self.fan.join)
+        self.assertEqual((SOLD_OUT, "gig/g"), (fields(error), error.refused_by))
+
+    def test_a_deferred_reply(self) -> None:
+        waiting = self.world.begin(Gig, "g").wait()
+        self.gig.close()
+        self.assertEqual(SOLD_OUT, fields(self.error(self.world.wait, waiting)))
+
+    def test_a_rejected_send(self) -> None:
+        self.fan.tell()
+        self.world.advance(minutes=1)
+        self.assertEqual([2030, "sold_out", DATA], self.world.state(self.fan).heard)
+
+    def test_a_failed_task(self) -> None:
+        for ask in (False, True):
+            fan = self.world(Fan, str(ask))
+            fan.start(ask)
+            self.world.advance(hours=1)
+            self.assertEqual(SOLD_OUT[:3], self.world.state(fan).heard)
+
+    def test_the_attributes_of_an_older_subclass_are_not_sent(self) -> None:
+        self.assertEqual(
+            [None, None, "declined", "APPLICATION"], fields(self.error(self.gig.decline))
+        )
+
+    def test_a_bug_stays_a_fault_when_it_is_passed_on(self) -> None:
+        for method, status in (("crash", Internal), ("hang", DeadlineExceeded)):
+            for error in (
+                self.error(getattr(self.gig, method)),
+                self.error(self.fan.relay, method),
+            ):
+                self.assertEqual(
+                    (status, [None, None, None, "FAULT"]), (type(error), fields(error))
+                )
+
+    def test_data_past_the_limit_is_dropped_and_the_refusal_stays(self) -> None:
+        for size in (2100, 20 << 20):
+            error = self.error(self.gig.refuse_with, size)
+            self.assertEqual((FailedPrecondition, "c", None), (type(error), error.code, error.data))
+
+    def test_data_without_a_json_form_is_a_bug_with_the_authors_line(self) -> None:
+        error = self.error(self.gig.refuse_with, 0)
+        self.assertIsInstance(error, Internal)
+        self.assertRegex(error.text, r"data of a refusal by Gig.refuse_with: .*refusing\.py:\d+")
+
+    def test_a_callers_mistake_is_not_internal(self) -> None:
+        invalid: dict[str, list[Any]] = {
+            "task label": ["x" * 256],
+            "task name": ["a b"],
+            "label": ["x" * 64],
+            "cron": ["0 7 31 2 *", "0," * 124 + "0 * * * *"],
+            "zone": ["PST"],
+            "every": [0.5, -1, 1e308, 1e30],
+            "at": [1e308, 1e30],
+            "timer": [1e308],
+            "delay": [1e30],
+            "id": ["", "x" * 256],
+            "kind": ["A b"],
+            "topic": ["", "x" * 256],
+            "timeout": [-1, 1e30],
+        }
+        large = {"input": 256 << 10, "request": 4096, "message": 256 << 10, "event": 64 << 10}
+        cases = [
+            (what, value, InvalidArgument) for what, values in invalid.items() for value in values
+        ]
+        for what, value, status in [
+            *cases,
+            *((w, "x" * n, ResourceExhausted) for w, n in large.items()),
+        ]:
+            with self.subTest(what=what, value=str(value)[:20]):
+                error = self.error(self.fan.use, what, value)
+                self.assertIs(status, type(error), error)
+                self.assertNotIn(".py", error.text)
+
+    def test_a_method_can_still_catch_a_value_error(self) -> None:
+        for what, value in (("id", ""), ("every", 0.5), ("event", "x" * (64 << 10))):
+            self.assertTrue(self.fan.use(what, value, catches=True))
+
+    def test_a_wrong_type_is_still_a_bug(self) -> None:
+        for what in ("id", "task label"):
+            self.assertIsInstance(self.error(self.fan.use, what, 7), Internal)
