@@ -336,8 +336,9 @@ void errands__refuse_circle(struct entities *es, const struct entity *e, struct 
 int errands__convert(const struct entities *es, struct arena *arena, struct troupe_bytes kind,
                      struct troupe_bytes method, struct troupe_bytes *payload,
                      char why[WORKER_WHY_BYTES]);
-/* Runs the effects of a result. If an effect fails, returns its error, such as TROUPE_EINVAL, and
- * describes it in `why`. The caller must then undo the earlier effects. */
+/* Runs the effects of a result. If an effect fails, returns its error and describes it in `why`:
+ * TROUPE_EINVAL for a wrong value, and TROUPE_EMALFORMED for a mistake in the code. The caller must
+ * then undo the earlier effects. */
 int errands__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
                          struct troupe_bytes effects, char why[WORKER_WHY_BYTES]);
 

@@ -197,7 +197,10 @@ static bool run_steps(struct troupe_ctx *ctx, struct worker_entity *a, const str
         int rc = errands__run_effects(ctx, a, k->steps[i].effects, why);
         ctx->resumes = false;
         if (rc != 0) {
-            context__fail(ctx, rc == TROUPE_EINVAL ? TROUPE_INTERNAL : TROUPE_RESOURCE_EXHAUSTED,
+            context__fail(ctx,
+                          rc == TROUPE_EMALFORMED ? TROUPE_INTERNAL
+                          : rc == TROUPE_EINVAL   ? TROUPE_INVALID_ARGUMENT
+                                                  : TROUPE_RESOURCE_EXHAUSTED,
                           "the kind's `%s`: %s", worker_type_names[type], why);
             return false;
         }

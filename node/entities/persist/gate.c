@@ -104,7 +104,7 @@ static void abort_output(struct entities *es, struct message *m, struct rpc_erro
 {
     struct error_room room;
     message_unlink(es->calls, m);
-    if (m->unsure) { /* what is lost here need not be all of it */
+    if (m->unsure) { /* an earlier attempt may have had an effect that stays */
         error = error_admit_start(error, &room);
         error.status = TROUPE_UNKNOWN;
     }

@@ -1,6 +1,7 @@
 troupe_script_test(gigbook_acl SCRIPT gigbook_acl.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_script_test(security_ways SCRIPT security_ways.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_script_test(signed_tokens SCRIPT signed_tokens.py ${CMAKE_BINARY_DIR})
+troupe_script_test(caller_errors SCRIPT errors.py ${CMAKE_BINARY_DIR})
 troupe_script_test(key_downloads SCRIPT key_downloads.py ${CMAKE_BINARY_DIR})
 troupe_script_test(token_command SCRIPT token_command.py $<TARGET_FILE:troupe_cli>)
 foreach(language python typescript)

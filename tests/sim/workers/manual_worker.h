@@ -23,7 +23,7 @@
 #define FIRST_HELLO TILL_HELLO("{'name':'refund','internal':true},{'name':'tip'},")
 #define PAID        "['durable',7,{'paid':7},[]]"
 
-enum { TEXT_BYTES = 2048, LONG_MS = 50000 };
+enum { TEXT_BYTES = 4096, LONG_MS = 50000 };
 
 struct invocation {
     uint32_t node;
@@ -44,8 +44,9 @@ static struct {
     uint64_t workers_n;
     struct invocation last;
     uint32_t invocations_n, taken_n, cancels_n;
-    long long attempt;       /* the number of the last attempt of a task */
-    char answer[TEXT_BYTES]; /* the last `answer` frame */
+    long long attempt;        /* the number of the last attempt of a task */
+    char answer[TEXT_BYTES];  /* the last `answer` frame */
+    char request[TEXT_BYTES]; /* of the last invocation's first call, as JSON */
 } manual;
 
 static inline struct troupe_bytes requote(char *text)
@@ -75,6 +76,9 @@ static inline void on_worker(struct testcluster *tc, uint32_t n, struct worker_f
     json_t *calls = json_array_get(errand, 6), *first = json_array_get(calls, 0);
     if (errand != NULL) {
         manual.invocations_n++;
+        memset(manual.request, 0, sizeof manual.request);
+        json_dumpb(json_array_get(first, 2), manual.request, sizeof manual.request - 1,
+                   JSON_COMPACT | JSON_ENCODE_ANY);
         manual.last = (struct invocation){
             .node = n,
             .worker = f->worker,

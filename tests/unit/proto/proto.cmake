@@ -6,6 +6,7 @@ troupe_test(test_json_example LABELS unit SOURCES test_json_example.c
   LIBS troupe_proto troupe_test_sample)
 troupe_test(test_json_scan LABELS unit SOURCES test_json_scan.c
   LIBS troupe_proto PkgConfig::JANSSON)
+troupe_test(test_cause LABELS unit SOURCES test_cause.c LIBS troupe_proto)
 troupe_test(test_rpc LABELS unit SOURCES test_rpc.c rpc_oracle.c LIBS troupe_proto)
 troupe_test(test_rpc_transaction LABELS unit SOURCES test_rpc_transaction.c LIBS troupe_proto)
 foreach(name test_gossip test_gossip_random)

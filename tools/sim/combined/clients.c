@@ -102,7 +102,8 @@ static bool is_committed(struct world *w, const struct order *o)
 static bool check_failure(struct member_client *c, const struct rpc_result *r)
 {
     struct world *w = c->w;
-    const struct step *refusal = combined__find_refusal(w, r->message);
+    const struct troupe_cause cause = cause_of(rpc_result_error(r));
+    const struct step *refusal = combined__find_refusal(w, r->message, &cause);
     if (refusal != NULL) {
         w->stats.combined.refusals++;
         if (refusal->order != c->order && refusal->order->transaction != c->order)
@@ -117,7 +118,7 @@ static bool check_failure(struct member_client *c, const struct rpc_result *r)
         if (is_committed(w, c->order))
             combined__fail(w, c->order, "it is stored, but gets %s", c->error);
     }
-    if (strstr(c->error, "cut off") != NULL) /* clients then use another node */
+    if (cause.reason == TROUPE_REASON_ISOLATED) /* clients then use another node */
         c->node = NODES_MAX;
     return r->status != TROUPE_OUT_OF_RANGE && r->status != TROUPE_ALREADY_EXISTS;
 }

@@ -27,6 +27,15 @@ static int apply_effects(struct troupe_ctx *ctx, const struct step *step)
     return rc;
 }
 
+static enum troupe_outcome refuse(struct troupe_ctx *ctx, const struct step *step)
+{
+    char data[16];
+    snprintf(data, sizeof data, "%u", step->number);
+    const struct troupe_cause cause = {.code = troupe_bytes_of(MEMBER_CODE),
+                                       .data = troupe_bytes_of(data)};
+    return troupe_fail_with(ctx, TROUPE_ALREADY_EXISTS, &cause, MEMBER_REFUSAL "%s", data);
+}
+
 /* In a transaction, a handler that refuses applies its effects first, and the node must undo them.
  */
 static enum troupe_outcome run(struct troupe_ctx *ctx, struct member_state *kept,
@@ -47,7 +56,7 @@ static enum troupe_outcome run(struct troupe_ctx *ctx, struct member_state *kept
         *kept = step->state;
     }
     if (step->refuses)
-        return troupe_fail(ctx, TROUPE_ALREADY_EXISTS, MEMBER_REFUSAL "%u", step->number);
+        return refuse(ctx, step);
     troupe_reply(ctx, troupe_bytes(&step->number, sizeof step->number));
     if (order_has(o, EFFECT_DELETE))
         return TROUPE_DELETE;
@@ -70,6 +79,8 @@ static void take_answer(struct troupe_ctx *ctx, const struct troupe_info *info)
     combined__check_caller(w, asked, troupe_caller(ctx), "the handler of the reply");
     if (info->status == TROUPE_OK)
         combined__check_reply(w, asked, info->payload);
+    else
+        (void)combined__find_refusal(w, info->payload, &info->cause);
 }
 
 static enum troupe_outcome take_info(struct troupe_ctx *ctx, void *state,
@@ -87,8 +98,9 @@ static enum troupe_outcome take_info(struct troupe_ctx *ctx, void *state,
     }
     if (info->type == TROUPE_INFO_REPLY)
         take_answer(ctx, info);
-    const struct step *refusal =
-        info->type == TROUPE_INFO_SENT ? combined__find_refusal(w, info->payload) : NULL;
+    const struct step *refusal = info->type == TROUPE_INFO_SENT
+                                     ? combined__find_refusal(w, info->payload, &info->cause)
+                                     : NULL;
     if (refusal != NULL)
         combined__check_caller(w, refusal->order, troupe_caller(ctx), "the sender");
     if (info->type == TROUPE_INFO_ENTRIES && info->status == TROUPE_OK)

@@ -21,6 +21,7 @@ enum {
 #define MEMBER_TOPIC   "members"
 #define MEMBER_TASK    "job"
 #define MEMBER_REFUSAL "refused by step "
+#define MEMBER_CODE    "by_step" /* a refusal's data is the number of its step */
 
 #define EFFECT_BIT(effect) (1U << (effect))
 
@@ -94,6 +95,8 @@ struct step {
     struct step *first; /* of the same delivery */
     uint32_t root;      /* the number of the ancestor that ran on an empty state */
     uint64_t key;       /* in a worker */
+    uint64_t errand;    /* in a worker: identifies the errand in the whole cluster */
+    bool again;         /* in a worker */
     struct step *next_in_bucket;
     struct member_state state; /* after the step */
     bool refuses;
@@ -256,8 +259,13 @@ void combined__check_reply(struct world *w, struct order *o, struct troupe_bytes
 /* Checks a value that was read from the table; empty if the key is missing. */
 void combined__check_entry(struct world *w, const char *id, uint32_t expected,
                            struct troupe_bytes value);
-/* Returns the step whose refusal the message reports, or NULL. */
-const struct step *combined__find_refusal(const struct world *w, struct troupe_bytes message);
+/* Returns the step whose refusal the message reports, or NULL. Checks that the cause has the same
+ * step's code, data and sentence. */
+const struct step *combined__find_refusal(struct world *w, struct troupe_bytes message,
+                                          const struct troupe_cause *cause);
+/* Checks that at most one errand runs an `ask` as its first attempt. That errand need not be the
+ * earliest, because a retry can overtake the first attempt. */
+void combined__check_again(struct world *w, struct step *step, uint64_t errand, bool again);
 
 /* ---- tasks.c ---- */
 

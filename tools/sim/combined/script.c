@@ -67,6 +67,8 @@ static enum script_outcome finish(struct script_call *c, const struct step *step
     const struct order *o = step->order;
     if (step->refuses) {
         c->text = arena_printf(c->arena, MEMBER_REFUSAL "%u", step->number);
+        c->cause = arena_printf(
+            c->arena, "{\"application\":{\"code\":\"" MEMBER_CODE "\",\"data\":%u}}", step->number);
         return SCRIPT_REFUSED;
     }
     take_notes(c, o);
@@ -93,6 +95,7 @@ static enum script_outcome run(struct script_call *c, struct member_request requ
     s.subscriptions += c->type == WORKER_EVENT && c->missed == TROUPE_MISSED_SOME;
     struct step *step = combined__run(c->w, c->id, s, request);
     combined__check_key(c->w, step, c->random);
+    combined__check_again(c->w, step, c->errand ^ c->now_ms << 20, c->again);
     outcome = apply_effects(c, step);
     return outcome != SCRIPT_READ ? outcome : finish(c, step);
 }
@@ -105,7 +108,16 @@ enum script_outcome member_script(struct script_call *c)
         return SCRIPT_READ;
     }
     if (c->type == WORKER_SENT) { /* a refused send is dropped, not parked */
-        const struct step *refusal = combined__find_refusal(c->w, troupe_bytes_of(c->text));
+        struct json_scan s = json_scan(sim_json_member(c->json, "cause"));
+        struct troupe_cause cause;
+        if (!cause_scan(&s, c->arena, &cause))
+            world_fail(c->w, "the report of a refused send has no cause");
+        const struct step *refusal = combined__find_refusal(c->w, troupe_bytes_of(c->text), &cause);
+        if (refusal != NULL &&
+            member_request_of(script_decode(c->arena, sim_json_member(c->json, "request"))).order !=
+                refusal->order->number &&
+            refusal->order->transaction == NULL)
+            combined__fail(c->w, refusal->order, "the report of its refusal has another request");
         if (refusal != NULL)
             combined__check_json_caller(c->w, refusal->order, c->caller, "the sender");
         return SCRIPT_READ;

@@ -163,12 +163,36 @@ void combined__check_entry(struct world *w, const char *id, uint32_t expected,
                    read, expected);
 }
 
-const struct step *combined__find_refusal(const struct world *w, struct troupe_bytes message)
+void combined__check_again(struct world *w, struct step *step, uint64_t errand, bool again)
 {
-    char text[256];
+    const struct order *o = step->order;
+    step->errand = errand;
+    step->again = again;
+    if (again || o->parent == NULL || o->via != EFFECT_ASK)
+        return;
+    for (const struct step *s = step->earlier; s != NULL; s = s->earlier) {
+        if (s->key == step->key && s->errand != errand && !s->again &&
+            !combined__excuses(w, o, EXCUSE_COMMITS))
+            combined__fail(w, o, "step %u repeats step %u without `again`", step->number,
+                           s->number);
+    }
+}
+
+const struct step *combined__find_refusal(struct world *w, struct troupe_bytes message,
+                                          const struct troupe_cause *cause)
+{
+    char text[256], sentence[64];
     snprintf(text, sizeof text, "%.*s", (int)message.len,
              message.len > 0 ? (const char *)message.data : "");
     const char *at = strstr(text, MEMBER_REFUSAL);
-    return at == NULL ? NULL
-                      : combined__step(w, (uint32_t)strtoul(at + strlen(MEMBER_REFUSAL), NULL, 10));
+    if (at == NULL)
+        return NULL;
+    uint32_t number = (uint32_t)strtoul(at + strlen(MEMBER_REFUSAL), NULL, 10);
+    snprintf(sentence, sizeof sentence, MEMBER_REFUSAL "%u", number);
+    if (cause->reason != TROUPE_REASON_APPLICATION ||
+        !troupe_bytes_equal(cause->code, troupe_bytes_of(MEMBER_CODE)) ||
+        !troupe_bytes_equal(cause->data, troupe_bytes_of(sentence + strlen(MEMBER_REFUSAL))) ||
+        !troupe_bytes_equal(cause->message, troupe_bytes_of(sentence)))
+        world_fail(w, "the refusal \"%s\" arrives without its code, data or sentence", text);
+    return combined__step(w, number);
 }

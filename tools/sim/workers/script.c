@@ -252,6 +252,8 @@ static void read_extra(struct script_call *c)
         struct json_scan number = json_scan(value);
         if (troupe_bytes_equal(name, troupe_bytes_of("text")))
             c->text = unquote(c->arena, value);
+        else if (troupe_bytes_equal(name, troupe_bytes_of("again")))
+            c->again = true;
         else if (troupe_bytes_equal(name, troupe_bytes_of("missed")) &&
                  !json_scan_uint(&number, &c->missed))
             c->missed = TROUPE_MISSED_SOME;
@@ -377,7 +379,8 @@ static void put_result(struct errand_run *r, struct script_call *c, enum script_
     }
     if (outcome == SCRIPT_REFUSED) {
         json_text_put_literal(
-            t, arena_printf(t->arena, "[\"refused\",\"ALREADY_EXISTS\",\"%s\"]", c->text));
+            t, arena_printf(t->arena, "[\"refused\",\"ALREADY_EXISTS\",\"%s\"%s%s]", c->text,
+                            c->cause == NULL ? "" : ",", c->cause == NULL ? "" : c->cause));
         return;
     }
     if (fault == SCRIPT_BAD_EFFECT)
@@ -439,6 +442,8 @@ enum script_message script_run(struct world *w, const struct release *release,
                                 .kind = kind,
                                 .id = id,
                                 .version = version,
+                                .errand = number,
+                                .again = again,
                                 .state = r.state,
                                 .answer = answer,
                                 .bounds = bounds,

@@ -51,8 +51,11 @@ struct script_call {
     struct troupe_bytes extra;         /* as JSON */
     struct troupe_bytes caller;        /* as JSON; empty if the caller is anonymous */
     uint64_t now_ms, random;
-    uint64_t missed;  /* of an event; TROUPE_MISSED_SOME: unknown */
-    const char *text; /* of `sent`, and of SCRIPT_REFUSED: the reason */
+    uint64_t missed;   /* of an event; TROUPE_MISSED_SOME: unknown */
+    const char *text;  /* of `sent`, and of SCRIPT_REFUSED: the reason */
+    const char *cause; /* of SCRIPT_REFUSED, as JSON; or NULL */
+    uint64_t errand;   /* the errand's number at its node */
+    bool again;        /* as an SDK computes it */
 
     struct troupe_bytes state; /* empty for a new entity. The handler replaces it to change it */
     struct troupe_bytes reply;

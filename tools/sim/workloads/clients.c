@@ -561,6 +561,7 @@ bool clients_says_not_done(const struct rpc_result *result)
 {
     static const char text[] = "not executed", unchanged[] = "; this entity is unchanged";
     return result->status == TROUPE_ABORTED ||
+           cause_of(rpc_result_error(result)).execution == TROUPE_NOT_STARTED ||
            (result->status != TROUPE_UNKNOWN && result->message.len > 0 &&
             memmem(result->message.data, result->message.len, unchanged, sizeof unchanged - 1) !=
                 NULL) ||

@@ -1,5 +1,5 @@
 troupe_test(test_client_parts LABELS unit SOURCES test_client_parts.c LIBS troupe_client)
-foreach(name test_client test_client_faults test_client_ids test_client_people test_client_transaction)
+foreach(name test_client test_client_errors test_client_faults test_client_ids test_client_people test_client_transaction)
   troupe_test(${name} LABELS unit SOURCES ${name}.c fake_node.c
     LIBS troupe_client troupe_proto nng::nng Threads::Threads)
 endforeach()
