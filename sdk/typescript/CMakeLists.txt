@@ -21,7 +21,8 @@ foreach(test ${tests})
 endforeach()
 # These start many processes, or make whole projects with npm, tsx and the compiler.
 troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_projects typescript_real
-  typescript_reload typescript_transaction_node typescript_watchdog typescript_worker LABELS extended)
+  typescript_errors_node typescript_reload typescript_transaction_node typescript_watchdog typescript_worker
+  LABELS extended)
 troupe_test_options(typescript_projects typescript_worker COST 100)
 troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_real COST 40)
 troupe_test_options(typescript_client typescript_frames typescript_reload typescript_round_trip typescript_task_worker

@@ -40,8 +40,9 @@ export function readCause(status: string, text: string, sent: Cause | null | und
 /** Derives the fields for a node that sends none. This is the only code that decides by the text of an error. */
 function causeOfOlderNode(status: string, text: string): Cause {
   if (status === "OUT_OF_RANGE" && ID_RANGE.test(text)) return { reason: "REQUEST_ID_RANGE" };
-  if (status === "INVALID_ARGUMENT" && NO_ATTEMPT.test(text)) return { lacksAttempt: true };
+  if (status === "INVALID_ARGUMENT" && NO_ATTEMPT.test(text)) return { reason: "NODE", lacksAttempt: true };
   return {
+    reason: "NODE",
     execution: text.startsWith("not executed") ? "NOT_STARTED" : "MAY_HAVE_RUN",
     refused_by: REFUSED_BY.exec(text)?.[1],
   };

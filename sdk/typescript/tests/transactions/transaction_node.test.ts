@@ -111,11 +111,13 @@ function testAnyCluster(size: number): void {
     assert.deepEqual([account, counter], [{ cents: 98 }, { value: "3" }]);
   });
 
-  test("a participant over the time limit aborts the attempt, and the client retries", async () => {
+  test("a participant over the time limit fails the call once, and changes nothing", async () => {
     const pairs = idsOf("s", 4).map((id) => [id, `${id}-slow`] as const);
-    await Promise.all(pairs.map(([from, to]) => troupe.get(Account, from).paySlowOnce({ to })));
+    const pay = ([from, to]: readonly [string, string]) => troupe.get(Account, from).paySlowOnce({ to });
+    await Promise.all(pairs.map((pair) => assert.rejects(pay(pair), { status: "ABORTED", reason: "TIME_LIMIT" })));
+    for (const [, to] of pairs) assert.equal(await troupe.get(Account, to).attempts(), 1);
+    await Promise.all(pairs.map(pay));
     assert.deepEqual(await balances(pairs.flat()), [99, 101, 99, 101, 99, 101, 99, 101]);
-    for (const [, to] of pairs) assert.ok((await troupe.get(Account, to).attempts()) >= 2);
   });
 }
 
