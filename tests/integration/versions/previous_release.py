@@ -1,0 +1,157 @@
+#!/usr/bin/env python3
+"""Runs the previous release's SDK tests and examples with the current SDKs and programs.
+
+    previous_release.py BUILD RELEASE_FOLDER python|typescript [FILE...]
+
+A copy of the release's source tree gets the current SDK in place of its own. Its tests, examples, guides and test
+runner stay as they were released. Each FILE is a path below the SDK's tests/; the default is all of them.
+
+previous_release_exclusions.txt lists what cannot pass. An excluded case runs and must fail, so that it leaves the list
+when it passes again.
+"""
+
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[3]
+EXCLUSIONS = Path(__file__).with_name("previous_release_exclusions.txt")
+PROGRAMS_AT_A_TIME = 3
+PROGRAM_TIMEOUT_S = 400
+VERDICT = re.compile(r"^\[ +(OK|FAILED|SKIPPED) +\] (?:test_\w+\.)?(\S+)$", re.MULTILINE)
+TEST_FILES = {"python": "test_*.py", "typescript": "*.test.ts"}
+# The parts of each SDK that come from the current tree.
+CURRENT = {"python": ["src"], "typescript": ["src", "dist", "package.json", "package-lock.json"]}
+EXAMPLE_TYPES = "examples"  # stands for a test file, but runs the compiler
+
+
+@dataclass
+class Exclusion:
+    """The entries for one file. If they name no case, the whole file is excluded."""
+
+    failing: set[str] = field(default_factory=set)
+    only: set[str] = field(default_factory=set)
+
+
+def read_exclusions(language: str) -> dict[str, Exclusion]:
+    text = "\n".join(line for line in EXCLUSIONS.read_text().splitlines() if not line.startswith("#"))
+    exclusions: dict[str, Exclusion] = {}
+    for paragraph in filter(None, text.strip().split("\n\n")):
+        reason, *entries = paragraph.split("\n  ")
+        if not entries or not reason.endswith("."):
+            sys.exit(f"{EXCLUSIONS.name}: expected a reason and indented entries, but found {paragraph!r}")
+        for entry in entries:
+            of, file, *rest = entry.split()
+            if of == language:
+                exclusion = exclusions.setdefault(file, Exclusion())
+                (exclusion.only if rest[:1] == ["except"] else exclusion.failing).update(rest[-1:])
+    return exclusions
+
+
+def make_tree(release: Path, tree: Path, language: str) -> Path:
+    """Copy the release with the current SDK, and return the SDK's folder in the copy."""
+    shutil.copytree(release, tree, symlinks=True, ignore=lambda folder, _: ["build"] if Path(folder) == release else [])
+    sdk, current = tree / "sdk" / language, ROOT / "sdk" / language
+    for part in CURRENT[language]:
+        if (current / part).is_dir():
+            shutil.rmtree(sdk / part, ignore_errors=True)
+            shutil.copytree(current / part, sdk / part)
+        else:
+            shutil.copy(current / part, sdk / part)
+    # The tests use the third-party packages that are installed for the current tree.
+    if language == "typescript":
+        (sdk / "node_modules").symlink_to(current / "node_modules")
+    else:
+        (tree / "tools/dev/python-packages").write_text('#!/bin/sh\nexec "$TEST_CURRENT_ROOT/tools/dev/python-packages"\n')
+    return sdk
+
+
+def command_for(sdk: Path, file: str) -> list[str]:
+    tests = sdk / "tests"
+    if sdk.name == "python":
+        return [sys.executable, "reporter.py", Path(file).stem]
+    if file == EXAMPLE_TYPES:
+        config = sdk / "tsconfig.examples.json"
+        config.write_text('{"extends": "./tsconfig.json", "include": ["examples"]}')
+        return ["sh", "-c", '"$0" -p "$1" && echo "[ OK ] have_valid_types"', f"{sdk}/node_modules/.bin/tsc", str(config)]
+    imports = [sdk / "node_modules/tsx/dist/loader.mjs", tests / "no_early_exit.mjs"]
+    reporter = ["--test-reporter", (tests / "reporter.mjs").as_uri(), "--test-reporter-destination", "stdout"]
+    return ["node", *(f"--import={path.as_uri()}" for path in imports), "--test", *reporter, str(tests / file)]
+
+
+def run(build: Path, sdk: Path, file: str) -> tuple[int, str]:
+    """Run one test file, and return its exit code and output."""
+    environment = os.environ | {
+        "PATH": f"{build}/bin:{os.environ['PATH']}",
+        "PYTHONPATH": f"{sdk}/src:{(sdk / 'tests' / file).parent}",
+        "TEST_CURRENT_ROOT": str(ROOT),
+    }
+    with tempfile.TemporaryFile("w+", errors="replace") as output:
+        with subprocess.Popen(
+            command_for(sdk, file), cwd=sdk / "tests", env=environment, stdin=subprocess.DEVNULL, stdout=output,
+            stderr=output, start_new_session=True,
+        ) as program:  # fmt: skip
+            try:
+                program.wait(PROGRAM_TIMEOUT_S)
+            except subprocess.TimeoutExpired:
+                os.killpg(program.pid, signal.SIGKILL)
+        output.seek(0)
+        return program.returncode, output.read()
+
+
+def judge(code: int, output: str, exclusion: Exclusion) -> list[tuple[str, str]]:
+    """Return the verdict and name of each case that counts."""
+    cases: list[tuple[str, str]] = VERDICT.findall(output)
+    failed = {name for verdict, name in cases if verdict == "FAILED"}
+    if code == 77:
+        return [("SKIPPED", "program")]
+    problems = [f"{name}_is_excluded_but_did_not_fail" for name in sorted(exclusion.failing - failed)]
+    problems += [f"{name}_did_not_run" for name in sorted(exclusion.only - {name for _, name in cases})]
+    if not cases or code != (1 if failed else 0):
+        problems.append(f"program_ended_with_code_{code}")
+    counted = exclusion.only or {name for _, name in cases} - exclusion.failing
+    return [case for case in cases if case[1] in counted] + [("FAILED", problem) for problem in problems]
+
+
+def report(file: str, cases: list[tuple[str, str]], output: str) -> None:
+    """Print the results as cmocka does, so that tools/dev/test-report counts them."""
+    marks = {"OK": "[       OK ]", "FAILED": "[  FAILED  ]", "SKIPPED": "[  SKIPPED ]"}
+    if any(verdict != "OK" for verdict, _ in cases):
+        print(f"---- {file}", *(line for line in output.splitlines() if not line.startswith("[")), sep="\n")
+    print(f"[==========] Running {len(cases)} test(s).")
+    for verdict, name in cases:
+        print(marks[verdict], file, name)
+    print(f"[==========] {len(cases)} test(s) run.", flush=True)
+
+
+def main(build: Path, release: Path, language: str, chosen: list[str]) -> int:
+    if language == "typescript":
+        prepared = subprocess.run([ROOT / "sdk/typescript/tests/support/prepare"], check=False)
+        if prepared.returncode != 0:
+            return prepared.returncode
+    exclusions = read_exclusions(language)
+    tests = release / "sdk" / language / "tests"
+    files = sorted(str(path.relative_to(tests)) for path in tests.rglob(TEST_FILES[language]))
+    if not files or not exclusions.keys() <= set(files):
+        sys.exit(f"{tests} has no tests, or lacks excluded files: {sorted(exclusions.keys() - set(files))}")
+    files = [file for file in files if exclusions.get(file) != Exclusion()]
+    files = chosen or files + ([EXAMPLE_TYPES] if language == "typescript" else [])
+    has_failed = False
+    with tempfile.TemporaryDirectory() as work, ThreadPoolExecutor(PROGRAMS_AT_A_TIME) as pool:
+        sdk = make_tree(release, Path(work) / "release", language)
+        for file, (code, output) in zip(files, pool.map(lambda file: run(build, sdk, file), files), strict=True):
+            cases = judge(code, output, exclusions.get(file, Exclusion()))
+            has_failed |= any(verdict == "FAILED" for verdict, _ in cases)
+            report(file, cases, output)
+    return int(has_failed)
+
+
+if __name__ == "__main__":
+    sys.exit(main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve(), sys.argv[3], sys.argv[4:]))
