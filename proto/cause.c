@@ -44,7 +44,7 @@ bool cause_data_is_valid(struct troupe_bytes data)
 
 bool cause_is_private(enum troupe_status status, const struct troupe_cause *cause)
 {
-    if (cause->reason == TROUPE_REASON_FAULT)
+    if (cause->reason == TROUPE_REASON_FAULT || cause->reason == TROUPE_REASON_CONSTRAINT)
         return true;
     return (cause->reason == TROUPE_REASON_NODE || cause->reason == TROUPE_REASON_RETRY_SAME_ID) &&
            (status == TROUPE_INTERNAL || status == TROUPE_DATA_LOSS ||

@@ -55,6 +55,12 @@ struct rpc_error error_copy(struct arena *arena, struct rpc_error error);
 bool cause_code_is_valid(struct troupe_bytes code);
 bool cause_data_is_valid(struct troupe_bytes data);
 
+/* Returns whether the called entity's node has this reason, rather than a participant's node. */
+static inline bool cause_is_own(const struct troupe_cause *cause, enum troupe_reason reason)
+{
+    return cause->reason == reason && cause->refused_by.len == 0;
+}
+
 /* Returns whether the message may tell of the application's code or of the cluster's machines. */
 bool cause_is_private(enum troupe_status status, const struct troupe_cause *cause);
 
@@ -69,8 +75,6 @@ struct rpc_error error_from_stored(enum troupe_status status, struct troupe_byte
 
 /* Writes the members of the JSON form, separated by commas, without braces. */
 void cause_put_members(struct json_text *t, const struct troupe_cause *cause);
-/* Writes the value of the member `application`. */
-void cause_put_application(struct json_text *t, const struct troupe_cause *cause);
 /* Reads the JSON form as a worker sends it. The code and the data are not checked against their
  * limits. Returns false if the value is not such an object. */
 bool cause_scan(struct json_scan *s, struct arena *arena, struct troupe_cause *cause);

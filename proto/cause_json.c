@@ -16,7 +16,7 @@ static void put_optional(struct json_text *t, const char *start, struct troupe_b
     json_text_put_mended(t, text);
 }
 
-void cause_put_application(struct json_text *t, const struct troupe_cause *cause)
+static void put_application(struct json_text *t, const struct troupe_cause *cause)
 {
     json_text_put_literal(t, "{\"message\":");
     json_text_put_mended(t, cause->message);
@@ -39,7 +39,7 @@ void cause_put_members(struct json_text *t, const struct troupe_cause *cause)
     put_optional(t, ",\"error_id\":", cause->error_id);
     if (cause->reason == TROUPE_REASON_APPLICATION) {
         json_text_put_literal(t, ",\"application\":");
-        cause_put_application(t, cause);
+        put_application(t, cause);
     }
 }
 

@@ -51,7 +51,8 @@ __attribute__((visibility("default"))) const char *troupe_status_name(int status
     X(REQUEST_ID_RANGE, 7)                                                                         \
     X(RETRY_SAME_ID, 8)                                                                            \
     X(FAULT, 9)                                                                                    \
-    X(TIME_LIMIT, 10)
+    X(TIME_LIMIT, 10)                                                                              \
+    X(CONSTRAINT, 11)
 
 enum troupe_reason {
     TROUPE_REASON_NONE = 0, /* no node has reported an error */
@@ -60,7 +61,7 @@ enum troupe_reason {
 #undef X
 };
 
-enum { TROUPE_REASON_COUNT = 11 };
+enum { TROUPE_REASON_COUNT = 12 };
 
 /* Returns the reason's name as a static string, such as "APPLICATION", or "NONE" if unknown. */
 __attribute__((visibility("default"))) const char *troupe_reason_name(int reason);

@@ -21,15 +21,32 @@ static bool is_logged(const struct hidden_errors *h, uint64_t id)
 }
 
 /* The salt keeps a user from testing guesses of the message against the id. */
-static uint64_t make_id(const struct hidden_errors *h, uint64_t subject, struct troupe_bytes text)
+static uint64_t make_id(const struct hidden_errors *h, uint64_t call, uint64_t error)
 {
-    const uint64_t parts[] = {h->salt, subject, name_text_hash(text)};
+    const uint64_t parts[] = {h->salt, call, error};
     return name_text_hash(troupe_bytes(parts, sizeof parts)) >> 16;
 }
 
-/* Sets *is_new if the id has yet to be logged. */
-static uint64_t choose_id(struct calls *calls, const struct rpc_call *call,
-                          struct troupe_bytes text, bool *is_new)
+/* The messages of outages count down to the next attempt, so their digits are left out. */
+static uint64_t hash_error(struct rpc_error error)
+{
+    bool is_outage = error.status == TROUPE_UNAVAILABLE || error.status == TROUPE_UNKNOWN;
+    uint8_t text[ERROR_TEXT_BYTES];
+    size_t len = 0;
+    for (size_t i = 0; i < error.text.len && len < sizeof text; i++) {
+        if (!is_outage || error.text.data[i] < '0' || error.text.data[i] > '9')
+            text[len++] = error.text.data[i];
+    }
+    return name_text_hash(troupe_bytes(text, len)) + error.status;
+}
+
+struct choice {
+    uint64_t id;
+    const char *shared_by;
+};
+
+static struct choice choose_id(struct calls *calls, const struct rpc_call *call,
+                               struct rpc_error error)
 {
     struct hidden_errors *h = &calls->hidden;
     if (calls->fx->now.mono_ns >= h->until_ns) {
@@ -38,15 +55,13 @@ static uint64_t choose_id(struct calls *calls, const struct rpc_call *call,
         h->ids_n = 0;
     }
     uint64_t method = name_text_hash(call->kind) + 31 * name_text_hash(call->method);
-    uint64_t id = make_id(h, method + 961 * name_text_hash(call->id), text);
-    if (!is_logged(h, id) && h->ids_n >= EXACT_IDS_MAX)
-        id = make_id(h, method, troupe_bytes("", 0));
-    if (!is_logged(h, id) && h->ids_n == HIDDEN_IDS_MAX)
-        id = h->ids[HIDDEN_IDS_MAX - 1];
-    *is_new = !is_logged(h, id);
-    if (*is_new)
-        h->ids[h->ids_n++] = id;
-    return id;
+    uint64_t id = make_id(h, method + 961 * name_text_hash(call->id), hash_error(error));
+    if (is_logged(h, id) || h->ids_n < EXACT_IDS_MAX)
+        return (struct choice){id, "equal errors"};
+    id = make_id(h, method, error.status);
+    if (is_logged(h, id) || h->ids_n < HIDDEN_IDS_MAX - 1)
+        return (struct choice){id, "errors of this method with this status"};
+    return (struct choice){make_id(h, 0, 0), "errors of any method"};
 }
 
 static void copy_text(char *to, size_t size, struct troupe_bytes text)
@@ -55,7 +70,7 @@ static void copy_text(char *to, size_t size, struct troupe_bytes text)
 }
 
 static void log_error(struct calls *calls, const struct message *m, const char *id,
-                      struct rpc_error error)
+                      const char *shared_by, struct rpc_error error)
 {
     const struct rpc_request *rpc = m->request->rpc;
     const struct rpc_call *call = &rpc->calls[m->index];
@@ -67,15 +82,18 @@ static void log_error(struct calls *calls, const struct message *m, const char *
     copy_text(user, sizeof user, rpc->caller);
     copy_text(text, sizeof text, error.text);
     snprintf(entity, sizeof entity, "%s/%s", kind, own);
-    log_add(calls->fx, RUNTIME_WARN, "an end user's call failed", "error_id", id, "entity", entity,
-            "method", method, "user", user, "status", troupe_status_name((int)error.status),
-            "error", text, NULL);
+    log_add_reserved(calls->fx, RUNTIME_ERROR, "an end user's call failed", "error_id", id,
+                     "entity", entity, "method", method, "user", user, "status",
+                     troupe_status_name((int)error.status), "error", text, "shared_by", shared_by,
+                     NULL);
 }
 
 static const char *summary(enum troupe_status status, const struct troupe_cause *cause)
 {
     if (cause->reason == TROUPE_REASON_RETRY_SAME_ID)
         return "the call may have been executed. Retry with the same request id";
+    if (cause->reason == TROUPE_REASON_CONSTRAINT)
+        return "the database has refused the change";
     if (status == TROUPE_UNKNOWN)
         return "the call may have been executed. Read the state before trying again";
     if (status == TROUPE_UNAVAILABLE)
@@ -89,13 +107,15 @@ struct rpc_error request_hide_error(struct calls *calls, const struct message *m
 {
     struct troupe_cause cause = cause_of(error);
     char id[ID_BYTES];
-    bool is_new;
     if (!cause_is_private(error.status, &cause))
         return error;
-    snprintf(id, sizeof id, "%012" PRIx64,
-             choose_id(calls, &m->request->rpc->calls[m->index], error.text, &is_new));
-    if (is_new)
-        log_error(calls, m, id, error);
+    struct choice choice = choose_id(calls, &m->request->rpc->calls[m->index], error);
+    snprintf(id, sizeof id, "%012" PRIx64, choice.id);
+    if (!is_logged(&calls->hidden, choice.id)) {
+        INVARIANT(calls->hidden.ids_n < HIDDEN_IDS_MAX);
+        calls->hidden.ids[calls->hidden.ids_n++] = choice.id;
+        log_error(calls, m, id, choice.shared_by, error);
+    }
     const struct troupe_cause shown = {.reason = cause.reason,
                                        .execution = cause.execution,
                                        .refused_by = cause.refused_by,
@@ -103,4 +123,17 @@ struct rpc_error request_hide_error(struct calls *calls, const struct message *m
     return error_format(room->text, error.status,
                         cause_encode_into(room->cause, &shown, troupe_bytes(NULL, 0)),
                         "%s (error id %s)", summary(error.status, &cause), id);
+}
+
+void request_hide_warnings(struct runtime_request *r)
+{
+    for (size_t i = 0; i < r->reply.results_n; i++) {
+        struct rpc_result *result = &r->reply.results[i];
+        struct troupe_bytes *warning = &result->message;
+        /* A warning has the form "TYPE: MEANING", and may go on with ": DETAILS". */
+        for (size_t at = 0, colons = 0; result->status == TROUPE_OK && at < warning->len; at++) {
+            if (warning->data[at] == ':' && ++colons == 2)
+                warning->len = at;
+        }
+    }
 }

@@ -92,10 +92,8 @@ static struct rpc_error doubt(const struct message *m, struct rpc_error now,
                               char room[ERROR_TEXT_BYTES])
 {
     struct error_room now_room;
-    bool has_id = has_request_id(m), is_fault = cause_of(now).reason == TROUPE_REASON_FAULT;
-    struct troupe_bytes cause = is_fault ? MAY_HAVE_RUN(FAULT)
-                                : has_id ? MAY_HAVE_RUN(RETRY_SAME_ID)
-                                         : MAY_HAVE_RUN(NODE);
+    bool has_id = has_request_id(m);
+    struct troupe_bytes cause = has_id ? MAY_HAVE_RUN(RETRY_SAME_ID) : MAY_HAVE_RUN(NODE);
     struct troupe_bytes text = error_admit_start(now, &now_room).text;
     int len = text.len < 350 ? (int)text.len : 350;
     if (!m->unsure)

@@ -98,6 +98,8 @@ void request_send_off(struct calls *calls, struct runtime_request *r)
         revoke_lost(calls, r, false);
         calls->replies_in_doubt = true;
     }
+    if (r->from_end_user)
+        request_hide_warnings(r);
     if (r->deadline != NULL) {
         wheel_cancel(&calls->fx->wheel, &r->deadline->timer);
         list_remove(&r->deadline->link);

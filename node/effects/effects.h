@@ -140,7 +140,8 @@ enum runtime_log_level { RUNTIME_DEBUG, RUNTIME_INFO, RUNTIME_WARN, RUNTIME_ERRO
 
 enum {
     RUNTIME_LOG_FIELDS_MAX = 8,
-    LOGS_MAX = 64, /* lines of one collect; of more than that only the number is told */
+    LOGS_MAX = 64,      /* lines of one collect; of more than that only the number is told */
+    LOGS_RESERVED = 48, /* further lines of one collect, for log_add_reserved */
     LOG_NUMBER_BYTES = 24,
 };
 
@@ -162,6 +163,10 @@ static inline void trace_end(struct effects *fx);
  * static; values are copied. */
 void log_add(struct effects *fx, enum runtime_log_level level, const char *message, ...)
     __attribute__((sentinel));
+/* Like log_add, for a line that must not be dropped. The caller adds at most LOGS_RESERVED of them
+ * per collect. */
+void log_add_reserved(struct effects *fx, enum runtime_log_level level, const char *message, ...)
+    __attribute__((sentinel));
 /* Writes a number as a value. Returns text. */
 const char *log_number(char text[LOG_NUMBER_BYTES], uint64_t value);
 /* For the driver: takes the lines since the last time, valid until the next log_add. If some did
@@ -169,7 +174,7 @@ const char *log_number(char text[LOG_NUMBER_BYTES], uint64_t value);
 const struct runtime_log *log_take(struct effects *fx, size_t *n);
 
 struct log_buffer {
-    struct runtime_log entries[LOGS_MAX];
+    struct runtime_log entries[LOGS_MAX + LOGS_RESERVED];
     uint32_t n, dropped;
     struct arena arena; /* of the values */
     bool taken;

@@ -56,18 +56,17 @@ static const char *copy_trace_id(struct effects *fx)
 
 /* ---- lines ---- */
 
-void log_add(struct effects *fx, enum runtime_log_level level, const char *message, ...)
+static void add(struct effects *fx, uint32_t lines_max, enum runtime_log_level level,
+                const char *message, va_list args)
 {
     forget_taken(fx);
-    if (fx->log.n == LOGS_MAX) {
+    if (fx->log.n >= lines_max) {
         fx->log.dropped++;
         return;
     }
     struct runtime_log *entry = &fx->log.entries[fx->log.n++];
     *entry = (struct runtime_log){.level = level, .message = message};
-    va_list args;
     size_t i = 0;
-    va_start(args, message);
     for (; i < RUNTIME_LOG_FIELDS_MAX; i++) {
         const char *key = va_arg(args, const char *);
         if (key == NULL)
@@ -77,9 +76,24 @@ void log_add(struct effects *fx, enum runtime_log_level level, const char *messa
         entry->fields[i].key = key;
         entry->fields[i].value = copy.data == NULL ? "" : (const char *)copy.data;
     }
-    va_end(args);
     if (fx->trace[0] != '\0' && i < RUNTIME_LOG_FIELDS_MAX) {
         entry->fields[i].key = "trace_id";
         entry->fields[i].value = copy_trace_id(fx);
     }
+}
+
+void log_add(struct effects *fx, enum runtime_log_level level, const char *message, ...)
+{
+    va_list args;
+    va_start(args, message);
+    add(fx, LOGS_MAX, level, message, args);
+    va_end(args);
+}
+
+void log_add_reserved(struct effects *fx, enum runtime_log_level level, const char *message, ...)
+{
+    va_list args;
+    va_start(args, message);
+    add(fx, LOGS_MAX + LOGS_RESERVED, level, message, args);
+    va_end(args);
 }

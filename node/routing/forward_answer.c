@@ -88,18 +88,13 @@ static void answer_request(struct router *router, const struct forward *f, struc
         request_finish(router->calls, m, TROUPE_OK, payload, text);
 }
 
-/* A participant's or a handler's own UNIMPLEMENTED says nothing about the node's version. */
-static bool is_unknown_method(struct rpc_error error)
-{
-    struct troupe_cause cause = cause_of(error);
-    return cause.refused_by.len == 0 && cause.reason != TROUPE_REASON_APPLICATION;
-}
-
 static void answer(struct router *router, const struct forward *f, struct message *m,
                    const struct rpc_result *result)
 {
     const struct built_in *b = method_built_in(m->method);
     const struct rpc_error error = rpc_result_error(result);
+    const struct troupe_cause cause =
+        result->status == TROUPE_OK ? (struct troupe_cause){0} : cause_of(error);
     bool elsewhere = result->status == TROUPE_UNAVAILABLE && result->owner != NULL;
     if (elsewhere) { /* not executed there: the owner is somebody else */
         learn_owner(router, m->pid, result->owner);
@@ -107,7 +102,7 @@ static void answer(struct router *router, const struct forward *f, struct messag
     } else if (m->type == MESSAGE_CALL && result->owner != NULL && result->owner->later != 0) {
         follow__ask(router, m, result->owner->later);
     } else if (result->status == TROUPE_UNAVAILABLE &&
-               cause_of(error).reason == TROUPE_REASON_AWAITS_DEPLOY && result->version == 0 &&
+               cause_is_own(&cause, TROUPE_REASON_AWAITS_DEPLOY) && result->version == 0 &&
                m->kind != KIND_TOPIC) {
         mixed_hold(router->kinds, m, HOLD_FOR_CODE);
     } else if (follow__is_unknown(m, result)) {
@@ -115,7 +110,7 @@ static void answer(struct router *router, const struct forward *f, struct messag
                        "the call was executed, but the reply was lost when the entity moved to a "
                        "node of an older version. Read the state before trying again");
     } else if (result->status == TROUPE_UNIMPLEMENTED && b != NULL && b->too_old != NULL &&
-               is_unknown_method(error)) {
+               cause.refused_by.len == 0 && cause.reason != TROUPE_REASON_APPLICATION) {
         message_decline(router->calls, m, TROUPE_UNIMPLEMENTED,
                         "the entity's node is too old to %s", b->too_old);
     } else if ((m->unsure || m->starts_n > 0) && rpc_result_is_refusal(result)) {

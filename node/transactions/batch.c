@@ -256,7 +256,7 @@ void batch__refuse(struct transactions *ts, struct transaction_batch *b,
         return;
     }
     struct transaction *t = transaction_at(b->members.next);
-    ending__note_refusal(t, find_part(t, key), node_error(status, why));
+    ending__note_refusal(t, find_part(t, key), row_error(status, why));
     batch__roll_back(ts, b, VERDICT_ABORTED);
     ending__answer(t);
     batch__free(b);

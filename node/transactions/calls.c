@@ -114,7 +114,8 @@ const char *part__name(const struct part *part)
 
 bool part__is_running(const struct part *part)
 {
-    return part->place == PART_LOCAL ? participant_is_running(&part->p) : part->was_running;
+    return part->place == PART_LOCAL ? participant_is_running(part->t->ts->entities, &part->p)
+                                     : part->was_running;
 }
 
 uint32_t part__waited_ms(const struct part *part)

@@ -85,7 +85,7 @@ static bool take_row(struct transaction *t, Troupe__Peer__Row *row)
     enum troupe_status status =
         lock_take_row(t->ts->entities, part->p.lock, true, &t->arena, &part->row, why, sizeof why);
     if (status != TROUPE_OK)
-        participant_fail(&part->p, PARTICIPANT_REFUSED, node_error(status, why));
+        participant_fail(&part->p, PARTICIPANT_REFUSED, row_error(status, why));
     else
         write_row(t->ts, &part->row, row);
     row->keeps_state = part->p.lock->keeps_state;

@@ -234,6 +234,16 @@ void coordinator__advance(struct transaction *t);
 /* Ends an attempt that has run out of time. */
 void coordinator__time_out(struct transaction *t);
 
+/* Returns the error for a row that cannot be committed. Only mapped tables refuse a row with one
+ * of these two statuses. */
+static inline struct rpc_error row_error(enum troupe_status status, const char *why)
+{
+    struct rpc_error error = node_error(status, why);
+    if (status == TROUPE_FAILED_PRECONDITION || status == TROUPE_ALREADY_EXISTS)
+        error.cause = MAY_HAVE_RUN(CONSTRAINT);
+    return error;
+}
+
 /* ---- reads.c ---- */
 
 /* Returns whether the parts that have to run before this one have agreed. */

@@ -68,6 +68,11 @@ struct errand *workers__holder(const struct worker *w)
     return NULL;
 }
 
+bool errand_is_running(const struct errand *r)
+{
+    return r->worker != NULL && (r->worker->held_n == 0 || workers__holder(r->worker) == r);
+}
+
 static void look_for_holder(struct workers *ws, struct worker *w)
 {
     uint64_t now = ws->fx->now.mono_ns;

@@ -134,6 +134,8 @@ void errand_ask(struct workers *ws, struct errand *r);
 /* Removes the errand from its queue or cancels it at its worker, so that the owner can free or
  * rewrite it. Requires errand_is_asked. */
 void errand_recall(struct workers *ws, struct errand *r);
+/* Returns whether a worker has the errand, and no other errand is known to block that worker. */
+bool errand_is_running(const struct errand *r);
 /* Returns whether the errand is queued or at a worker. */
 static inline bool errand_is_asked(const struct errand *r)
 {

@@ -36,8 +36,8 @@ enum troupe_outcome context__fail_as(struct troupe_ctx *ctx, enum troupe_status 
  * handler's own call. But a hidden message must stay hidden, and a time limit must stay final. */
 static enum troupe_reason reason_for(enum troupe_status status, const struct troupe_cause *given)
 {
-    if (given->reason == TROUPE_REASON_TIME_LIMIT)
-        return TROUPE_REASON_TIME_LIMIT;
+    if (given->reason == TROUPE_REASON_TIME_LIMIT || given->reason == TROUPE_REASON_CONSTRAINT)
+        return given->reason;
     return cause_is_private(status, given) ? TROUPE_REASON_FAULT : TROUPE_REASON_APPLICATION;
 }
 

@@ -113,7 +113,7 @@ int troupe_remind_cron(struct troupe_ctx *ctx, const char *name, const char *cro
     if (why[0] == '\0')
         return rc;
     troupe_log(ctx, TROUPE_LOG_WARN, "%s", why); /* api__refuse needs a static text */
-    return api__refuse(ctx, rc, __func__,
+    return api__refuse(ctx, rc == TROUPE_EMALFORMED ? TROUPE_EINVAL : rc, __func__,
                        "the schedule was refused: the entity's log has the reason");
 }
 

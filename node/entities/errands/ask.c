@@ -58,10 +58,10 @@ static void answer(struct entities *es, const struct question *q, struct rpc_err
 }
 
 static void decline(struct entities *es, const struct question *q, enum troupe_status status,
-                    const char *why)
+                    struct troupe_bytes cause, const char *why)
 {
     char room[ERROR_TEXT_BYTES];
-    answer(es, q, error_format(room, status, NOT_STARTED(NODE), "%s", why));
+    answer(es, q, error_format(room, status, cause, "%s", why));
 }
 
 /* ---- asking ---- */
@@ -118,7 +118,10 @@ static bool convert(struct entities *es, struct question *q)
     char why[WORKER_WHY_BYTES];
     int rc = errands__convert(es, &q->arena, q->call.kind, q->call.method, &q->call.payload, why);
     if (rc != 0)
-        answer(es, q, node_error(TROUPE_INVALID_ARGUMENT, why));
+        answer(
+            es, q,
+            (struct rpc_error){TROUPE_INVALID_ARGUMENT, troupe_bytes_of(why),
+                               rc == TROUPE_EMALFORMED ? NOT_STARTED(FAULT) : NOT_STARTED(NODE)});
     return rc == 0;
 }
 
@@ -134,7 +137,8 @@ static bool take_behalf(struct entities *es, struct question *q, struct json_sca
         return true;
     *s = ahead;
     if (!errands__behalf_of(q->worker_entity, place, room, &behalf)) {
-        decline(es, q, TROUPE_CANCELLED, "the call that made this request has been abandoned");
+        decline(es, q, TROUPE_CANCELLED, NOT_STARTED(NODE),
+                "the call that made this request has been abandoned");
         return false;
     }
     q->call.behalf = arena_copy(&q->arena, behalf);
@@ -155,7 +159,7 @@ static bool is_allowed(struct entities *es, struct question *q)
 {
     if (!is_in_transaction(q) || kinds_is_read(es->kinds, q->call.kind, q->call.method))
         return true;
-    decline(es, q, TROUPE_FAILED_PRECONDITION, ERRAND_NO_ASK);
+    decline(es, q, TROUPE_FAILED_PRECONDITION, NOT_STARTED(FAULT), ERRAND_NO_ASK);
     return false;
 }
 
@@ -382,8 +386,8 @@ bool errands__is_circle(const struct entities *es, const struct entity *e, const
 
 void errands__refuse_circle(struct entities *es, const struct entity *e, struct message *m)
 {
-    message_decline(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                    "deadlock: %s is waiting for the call that led to this one. "
-                    "Send a message instead, or make the request earlier",
-                    entity__name(es, e));
+    message_refuse_as(es->calls, m, TROUPE_FAILED_PRECONDITION, NOT_STARTED(FAULT),
+                      "deadlock: %s is waiting for the call that led to this one. "
+                      "Send a message instead, or make the request earlier",
+                      entity__name(es, e));
 }

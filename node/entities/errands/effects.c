@@ -106,7 +106,7 @@ int errands__convert(const struct entities *es, struct arena *arena, struct trou
     int rc = json_to_message(arena, type, *payload, payload, what);
     if (rc != 0)
         snprintf(why, WORKER_WHY_BYTES, "%s.%s: %s", k->def->name, k->def->methods[at].name, what);
-    return rc == 0 ? 0 : TROUPE_EINVAL;
+    return rc == 0 || rc == TROUPE_ENOMEM ? rc : TROUPE_EINVAL;
 }
 
 /* Has the payload as the receiver's kind wants it. */
@@ -266,7 +266,7 @@ static int run_task(struct reader *r)
     if (rc != 0)
         snprintf(r->why, WORKER_WHY_BYTES, "cannot start task %.*s: %s",
                  (int)utf8_cut(troupe_bytes_of(name), TASK_NAME_BYTES_MAX), name, why);
-    return rc;
+    return rc == TROUPE_EINVAL && !tasks__may_start(r->ctx) ? TROUPE_EMALFORMED : rc;
 }
 
 static int run_cancel_task(struct reader *r)

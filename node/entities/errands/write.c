@@ -219,6 +219,11 @@ static void put_info(struct entities *es, struct json_text *t, const struct trou
             put_member(t, "task", false);
             json_text_put_string(t, troupe_bytes_of(i->method));
         }
+        if (i->cause.reason != TROUPE_REASON_NONE) {
+            json_text_put_literal(t, ",\"cause\":{");
+            cause_put_members(t, &i->cause);
+            json_text_put_literal(t, "}");
+        }
     } else if (i->type == TROUPE_INFO_WATCHERS) {
         begin_call(es->fx->now.wall_ms, t, "watchers", "", i->payload, random);
     } else if (i->type == TROUPE_INFO_EVENT) {

@@ -162,8 +162,9 @@ void participant_call(struct entities *es, struct participant *p, const struct r
 void participant_tell(struct participant *p, enum participant_state state);
 /* Does the same for a failure. The text is copied. */
 void participant_fail(struct participant *p, enum participant_state state, struct rpc_error error);
-/* Returns whether a worker has the participant's call. */
-bool participant_is_running(const struct participant *p);
+/* Returns whether a worker is running the participant's call for the first time, with no other
+ * call ahead of it. */
+bool participant_is_running(const struct entities *es, const struct participant *p);
 /* Returns when the participant's method began to run; 0: it has not. */
 uint64_t participant_started_ns(const struct entities *es, const struct participant *p);
 /* Removes and returns the next participant with news, or NULL. */

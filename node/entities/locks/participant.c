@@ -92,22 +92,29 @@ uint64_t participant__started_ns(const struct entities *es, const struct message
     return m == NULL || m->starts_n == 0 ? now_ns : message_time_ns(m->started_at, now_ns);
 }
 
-bool participant_is_running(const struct participant *p)
-{
-    return p->letter != NULL && p->letter->m.starts_n > 0;
-}
-
-uint64_t participant_started_ns(const struct entities *es, const struct participant *p)
-{
-    return participant_is_running(p) ? participant__started_ns(es, &p->letter->m) : p->started_ns;
-}
-
 static struct entity *target(const struct entities *es, const struct participant *p)
 {
     const struct letter *l = p->letter;
     if (l == NULL || l->m.mailbox_n == NULL)
         return NULL;
     return LIST_ENTRY(l->m.mailbox_n, struct entity, mailbox_n);
+}
+
+bool participant_is_running(const struct entities *es, const struct participant *p)
+{
+    const struct entity *e = target(es, p);
+    if (e == NULL || e->phase != ENTITY_ACTIVE || p->letter->m.starts_n != 1)
+        return false;
+    const struct worker_entity *a = e->state; /* only a worker starts a call that stays queued */
+    return a->errand.calls_n == 1 && errands__is_in_errand(a, &p->letter->m) &&
+           errand_is_running(&a->errand);
+}
+
+uint64_t participant_started_ns(const struct entities *es, const struct participant *p)
+{
+    return p->letter != NULL && p->letter->m.starts_n > 0
+               ? participant__started_ns(es, &p->letter->m)
+               : p->started_ns;
 }
 
 const struct entity_lock *participant_blocker(const struct entities *es,

@@ -34,7 +34,7 @@ void losses__add(struct entities *es, const struct entity *e, enum troupe_stop_r
 
 static bool may_log(const struct entities *es)
 {
-    if (!es->fx->log.taken && es->fx->log.n == LOGS_MAX) /* the line would be dropped */
+    if (!es->fx->log.taken && es->fx->log.n >= LOGS_MAX) /* the line would be dropped */
         return false;
     return es->fx->now.mono_ns >= es->losses.next_log_ns || es->self->phase >= RUNTIME_STOPPING;
 }

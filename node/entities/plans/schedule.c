@@ -55,6 +55,14 @@ static bool load_zone(struct tzif *z, const struct runtime_config *config, const
     return false;
 }
 
+/* Returns false if the zone's file is damaged, or the node has no zones at all. */
+static bool is_unknown_name(const struct runtime_config *config, const char *name)
+{
+    return config->find_zone == NULL ||
+           (config->find_zone(config->zones_data, name).len == 0 &&
+            config->find_zone(config->zones_data, "America/New_York").len > 0);
+}
+
 /* Removes the whitespace around a zone's name. Returns "UTC" if there is no name. */
 static struct troupe_bytes trim_zone(const char *zone)
 {
@@ -77,9 +85,10 @@ int schedule_new(struct plan_schedule **s, const struct runtime_config *config, 
         return TROUPE_EINVAL;
     }
     memcpy(name, trimmed.data, trimmed.len);
-    if (!cron_parse(&c.cron, cron == NULL ? "" : cron, why) ||
-        !load_zone(&c.zone, config, name, why))
+    if (!cron_parse(&c.cron, cron == NULL ? "" : cron, why))
         return TROUPE_EINVAL;
+    if (!load_zone(&c.zone, config, name, why))
+        return is_unknown_name(config, name) ? TROUPE_EINVAL : TROUPE_EMALFORMED;
     *due_ms = calendar_next(&c, now_ms);
     return schedule_read(s, troupe_bytes_of(c.cron.text), trimmed);
 }

@@ -17,7 +17,8 @@ struct plan_schedule {
 };
 
 /* Validates a user's schedule, and computes its first turn. The caller frees *s. Returns 0,
- * TROUPE_ENOMEM, or TROUPE_EINVAL with a reason. */
+ * TROUPE_ENOMEM, or with a reason TROUPE_EINVAL, or TROUPE_EMALFORMED if the node's zones are
+ * missing or damaged. */
 int schedule_new(struct plan_schedule **s, const struct runtime_config *config, const char *cron,
                  const char *zone, uint64_t now_ms, uint64_t *due_ms, char why[CRON_WHY_BYTES]);
 /* Copies a saved schedule, even if this node lacks its zone. Returns 0, TROUPE_EMALFORMED or

@@ -68,12 +68,12 @@ static enum verdict judge(const struct entities *es, struct plans *p, const stru
         return verdict == EXECUTED ? EXECUTED : MISSING;
     /* This node had the kind and the method when the send left, so a deploy is in progress. */
     const struct troupe_cause cause = cause_of(letter_error(reply));
-    bool is_own = cause.refused_by.len == 0;
-    if (is_own &&
-        (cause.reason == TROUPE_REASON_NO_KIND || cause.reason == TROUPE_REASON_NO_METHOD))
+    if (cause_is_own(&cause, TROUPE_REASON_NO_KIND) ||
+        cause_is_own(&cause, TROUPE_REASON_NO_METHOD))
         return NOT_NOW;
     /* A node's refusal has no receipt: a purged or table-backed receiver has no row to hold one. */
-    if (verdict == REFUSED && s->again && is_own && cause.execution == TROUPE_NOT_STARTED &&
+    if (verdict == REFUSED && s->again && cause.refused_by.len == 0 &&
+        cause.execution == TROUPE_NOT_STARTED &&
         plans_sent_again(p, es->fx->now.mono_ns / NS_PER_MS))
         return NOT_NOW; /* final only when no earlier copy can arrive */
     return verdict;
@@ -92,8 +92,8 @@ static void count(struct plan_send *s, enum verdict verdict, const struct letter
     if (verdict == MISSING) /* earlier failures must not stretch the time until it is parked */
         s->not_before_ms = now_ms + plans__pause_ms(++s->misses, SEND_PAUSE_MS_MIN);
     /* A deploy ends without notice, and later sends to the same receiver wait behind this one. */
-    bool awaits_deploy =
-        s->misses > 0 || cause_of(letter_error(reply)).reason == TROUPE_REASON_AWAITS_DEPLOY;
+    const struct troupe_cause cause = cause_of(letter_error(reply));
+    bool awaits_deploy = s->misses > 0 || cause_is_own(&cause, TROUPE_REASON_AWAITS_DEPLOY);
     if (verdict == NOT_NOW && awaits_deploy && s->not_before_ms > now_ms + DEPLOY_PAUSE_MS_MAX)
         s->not_before_ms = now_ms + DEPLOY_PAUSE_MS_MAX;
     s->parked |= verdict == REFUSED || verdict == FORGOTTEN || s->misses >= SEND_MISSES_MAX;

@@ -2,7 +2,7 @@
 #include "common/base/utf8.h"
 #include "node/entities/tasks/tasks_impl.h"
 
-static bool may_use_tasks(const struct troupe_ctx *ctx)
+bool tasks__may_start(const struct troupe_ctx *ctx)
 {
     return ctx->callable && ctx->e->phase == ENTITY_ACTIVE && (ctx->barred & BAR_SEND) == 0;
 }
@@ -20,7 +20,7 @@ static struct plan_task *find(const struct plans *p, const char *name, const cha
 static const char *why_invalid(const struct troupe_ctx *ctx, const char *name, const char *label,
                                const char *done)
 {
-    if (!may_use_tasks(ctx))
+    if (!tasks__may_start(ctx))
         return "tasks cannot start while an entity is being loaded, saved, imported or reread";
     if (!worker_is_task_name(troupe_bytes_of(name)))
         return "a task's name must have 1 to 63 ASCII letters, digits, '_', '.' or '-'";
@@ -112,7 +112,7 @@ int troupe_task_start(struct troupe_ctx *ctx, const char *task, const char *labe
 void troupe_task_cancel(struct troupe_ctx *ctx, const char *task, const char *label)
 {
     struct plan_task *t = find(entity__plans(ctx->e), task, label == NULL ? "" : label);
-    if (t != NULL && may_use_tasks(ctx))
+    if (t != NULL && tasks__may_start(ctx))
         t->cancelling = ctx->planned = true;
 }
 

@@ -189,11 +189,6 @@ static void park(struct plan_task *t)
     timers__rearm(es, t->e);
 }
 
-static struct troupe_cause cause_of_task(const struct plan_task *t)
-{
-    return cause_of((struct rpc_error){t->status, t->result, t->cause});
-}
-
 static bool describe_for_worker(const struct plan_task *t, struct arena *arena,
                                 struct troupe_info *info)
 {
@@ -209,11 +204,6 @@ static bool describe_for_worker(const struct plan_task *t, struct arena *arena,
         json_text_put_string(&json, troupe_bytes_of(troupe_status_name((int)t->status)));
         json_text_put_literal(&json, ",\"message\":");
         json_text_put_string(&json, t->result);
-        const struct troupe_cause cause = cause_of_task(t);
-        if (cause.code.len > 0 || cause.data.len > 0) { /* SDKs before 0.5 expect no more members */
-            json_text_put_literal(&json, ",\"application\":");
-            cause_put_application(&json, &cause);
-        }
         json_text_put_literal(&json, "}");
     }
     json_text_put_literal(&json, ",\"input\":");
@@ -238,7 +228,6 @@ static bool describe_for_c(const struct plan_task *t, struct arena *arena, struc
     info->key = arena_printf(arena, "%s", tasks__key(t, key));
     info->status = t->status;
     info->payload = t->result;
-    info->cause = cause_of_task(t);
     info->output = troupe_bytes(json.data, json.len);
     return !json.is_full && info->label != NULL && info->key != NULL;
 }
@@ -254,6 +243,8 @@ bool tasks__prepare_delivery(struct plan_task *t, struct arena *arena, struct tr
             park(t);
         return false;
     }
+    if (t->status != TROUPE_CANCELLED)
+        info->cause = cause_of((struct rpc_error){t->status, t->result, t->cause});
     bool in_worker = es->kinds->all[t->e->kind].worker != NULL;
     if (in_worker ? describe_for_worker(t, arena, info) : describe_for_c(t, arena, info))
         return true;

@@ -54,6 +54,8 @@ static inline struct troupe_bytes tasks__bytes(ProtobufCBinaryData from)
  * troupe_task_start, with a static text in *why. */
 int tasks__start(struct troupe_ctx *ctx, const char *name, const char *label,
                  struct troupe_bytes input, const char *done, const char **why);
+/* Returns whether the callback may start and cancel tasks. */
+bool tasks__may_start(const struct troupe_ctx *ctx);
 
 /* ---- queue.c ---- */
 

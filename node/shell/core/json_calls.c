@@ -47,13 +47,16 @@ void json_calls_in(const struct runtime *rt, struct runtime_request *request,
 
 /* Fails a result whose payload could not be written as JSON. Only a malformed one is the kind's
  * fault. */
-static void fail_reply(struct arena *arena, struct rpc_result *result, int rc, const char *type,
-                       const char *why)
+static void fail_reply(const struct runtime_request *request, struct rpc_result *result, int rc,
+                       const char *type, const char *why)
 {
     const char *text;
     if (rc == TROUPE_EMALFORMED) {
         result->status = TROUPE_INTERNAL;
-        text = arena_printf(arena, "executed, but the reply is not a valid %s: %s", type, why);
+        text = request->from_end_user
+                   ? NULL
+                   : arena_printf(request->arena, "executed, but the reply is not a valid %s: %s",
+                                  type, why);
     } else {
         result->status = TROUPE_RESOURCE_EXHAUSTED;
         text = "executed, but the reply cannot be written as JSON: it exceeds rpc-memory-max, 32 "
@@ -82,6 +85,6 @@ void json_calls_out(const struct runtime *rt, struct runtime_request *request)
         int rc =
             json_from_message(request->arena, out, result->payload, true, &result->payload, why);
         if (rc != 0)
-            fail_reply(request->arena, result, rc, out->name, why);
+            fail_reply(request, result, rc, out->name, why);
     }
 }

@@ -12,6 +12,7 @@ export const REASONS = [
   "RETRY_SAME_ID",
   "FAULT",
   "TIME_LIMIT",
+  "CONSTRAINT",
 ] as const;
 
 /** The fields of an error, as HTTP, WebSockets and the worker protocol have them. */

@@ -117,6 +117,8 @@ export class Unanswered extends Error {
    * the entity.
    */
   readonly maybeExecuted: boolean;
+  /** In a browser: the ID of the last error whose message a node has hidden, if there was one. */
+  declare readonly errorId?: string;
 
   /** Creates an error. `text` explains why no reply arrived. `cause` is the handler's refusal of an earlier attempt. */
   constructor(text = "", maybeExecuted = true, cause?: Refused) {

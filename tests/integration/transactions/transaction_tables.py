@@ -74,6 +74,7 @@ def constraints_refuse(t: Tables, client: Client, person: str, clerk: str) -> No
         for fields, status, *names in VIOLATIONS:
             error = refusal(way, client, person, clerk, fields)
             assert type(error) is status and error.refused_by == f"person/{person}", (way, error)
+            assert error.reason == "CONSTRAINT", (way, error)
             assert names[0 if t.postgres else 1] in error.text, (way, error)
             check_person(t, client, person, age)
             assert client.get(Clerk, clerk).files == files, (way, fields)

@@ -44,9 +44,9 @@ static struct {
     uint64_t workers_n;
     struct invocation last;
     uint32_t invocations_n, taken_n, cancels_n;
-    long long attempt;        /* the number of the last attempt of a task */
-    char answer[TEXT_BYTES];  /* the last `answer` frame */
-    char request[TEXT_BYTES]; /* of the last invocation's first call, as JSON */
+    long long attempt;       /* the number of the last attempt of a task */
+    char answer[TEXT_BYTES]; /* the last `answer` frame */
+    char call[TEXT_BYTES];   /* the last invocation's first call, as JSON */
 } manual;
 
 static inline struct troupe_bytes requote(char *text)
@@ -76,9 +76,8 @@ static inline void on_worker(struct testcluster *tc, uint32_t n, struct worker_f
     json_t *calls = json_array_get(errand, 6), *first = json_array_get(calls, 0);
     if (errand != NULL) {
         manual.invocations_n++;
-        memset(manual.request, 0, sizeof manual.request);
-        json_dumpb(json_array_get(first, 2), manual.request, sizeof manual.request - 1,
-                   JSON_COMPACT | JSON_ENCODE_ANY);
+        memset(manual.call, 0, sizeof manual.call);
+        json_dumpb(first, manual.call, sizeof manual.call - 1, JSON_COMPACT);
         manual.last = (struct invocation){
             .node = n,
             .worker = f->worker,

@@ -160,7 +160,7 @@ static void a_sender_gets_the_fields_even_if_the_first_reply_is_lost(void **stat
     testcluster_start(&t, away);
     start_worker(away, HELLO("'causes':true,"));
     struct invocation hook = next_invocation();
-    assert_has(manual.request, "{'request':{'seat':4},'cause':{" APPLICATION CLOSED "}}");
+    assert_has(manual.call, "{'request':{'seat':4},'cause':{" APPLICATION CLOSED "}}");
     finish(hook, "['read',null,null,[]]");
 }
 
@@ -173,10 +173,10 @@ static void a_failed_task_has_the_fields(void **state)
     say(home, manual.workers_n, "{'finish':[[%lld,'FAILED_PRECONDITION','we are closed',%s]]}",
         manual.attempt, DETAILS);
     next_invocation();
-    assert_has(manual.request, "'message':'we are closed'," CLOSED "}");
+    assert_has(manual.call, "'cause':{" APPLICATION CLOSED "}");
     testcluster_crash(&t, home); /* the outcome has to come from the store */
     struct invocation done = next_invocation();
-    assert_has(manual.request, "'message':'we are closed'," CLOSED "}");
+    assert_has(manual.call, "'cause':{" APPLICATION CLOSED "}");
     finish(done, PAID);
 }
 
@@ -307,6 +307,42 @@ static void a_participants_fault_is_hidden(void **state)
     assert_has(logged.error, "app.ts:12");
 }
 
+static void the_databases_messages_are_hidden(void **state)
+{
+    assert_has(as_end_user("['refused','ALREADY_EXISTS','UNIQUE "
+                           "person.email',{'reason':'CONSTRAINT','passed_on':true}]"),
+               "ALREADY_EXISTS the database has refused the change (error id ");
+    struct rpc_result result = {
+        .message = troupe_bytes_of("rows refused: the tables are behind: UNIQUE: email")};
+    struct runtime_request r = {.reply = {.results = &result, .results_n = 1}};
+    request_hide_warnings(&r);
+    assert_true(
+        troupe_bytes_equal(result.message, troupe_bytes_of("rows refused: the tables are behind")));
+}
+
+static void an_id_is_logged_although_the_log_is_full(void **state)
+{
+    struct testcluster_peer *p = pay(home);
+    p->request.from_end_user = true;
+    struct invocation i = next_invocation();
+    const char *lines = text("[%lld,'info','x']", i.number);
+    for (int k = 0; k < LOGS_MAX; k++)
+        lines = text("%s,[%lld,'info','x']", lines, i.number);
+    struct worker_frame *frames[] = {
+        worker_frame_new(i.worker, WORKER_FRAME, requote(text("{'log':[%s]}", lines))),
+        worker_frame_new(i.worker, WORKER_FRAME,
+                         requote(text("{'done':[[%lld,[" THROWS "]]]}", i.number)))};
+    for (size_t k = 0; k < 2; k++) {
+        runtime_step(t.nodes[home].rt, t.now,
+                     &(struct runtime_event){.type = RUNTIME_WORKER, .u.worker = frames[k]});
+        free(frames[k]);
+    }
+    testcluster_collect(&t, home);
+    const char *error = error_of(p);
+    assert_int_equal(logged.n, 1);
+    assert_has(error, logged.id);
+}
+
 static void a_flood_of_faults_shares_ids(void **state)
 {
     for (int i = 0; i < 100; i++)
@@ -317,9 +353,12 @@ static void a_flood_of_faults_shares_ids(void **state)
         assert_has(error, logged.id);
     }
     assert_int_equal(logged.n, 33);
-    testcluster_run(&t, 10000);
-    as_end_user(THROWS);
+    assert_has(as_end_user("['refused','DATA_LOSS','lost']"), logged.id);
     assert_int_equal(logged.n, 34);
+    testcluster_run(&t, 10000);
+    for (int i = 0; i < 40; i++)
+        as_end_user(text("['refused','UNAVAILABLE','for %d ms',{'reason':'FAULT'}]", 25 * i));
+    assert_int_equal(logged.n, 35);
 }
 
 /* ---- a caller's mistakes ---- */
@@ -387,6 +426,34 @@ static void a_wait_for_other_calls_is_worth_a_retry(void **state)
     }
 }
 
+static void a_lost_worker_is_worth_a_retry(void **state)
+{
+    struct testcluster_peer *p = pay(home);
+    finish(next_invocation(), text(ALSO("%s"), remote));
+    testcluster_hear_worker(
+        &t, away, worker_frame_new(next_invocation().worker, WORKER_GONE, troupe_bytes("", 0)),
+        t.now.mono_ns + 1000);
+    assert_has(error_of(p), "'reason':'NODE'");
+}
+
+static void a_worker_that_another_entity_blocks_is_worth_a_retry(void **state)
+{
+    char id[] = {(char)(remote[0] + 1), '\0'};
+    while (owner_of(id) != away)
+        id[0]++;
+    struct testcluster_peer *p = pay(home);
+    finish(next_invocation(), text(ALSO("%s"), remote));
+    next_invocation();
+    struct rpc_call call = till_call(id, "pay", 0);
+    struct testcluster_peer *other = testcluster_begin(&t, away, &call, 1, LONG_MS);
+    struct invocation blocker = next_invocation();
+    testcluster_run(&t, 700);
+    say(away, blocker.worker, "{'busy':[%lld]}", blocker.number);
+    assert_has(error_of(p), "'reason':'NODE'");
+    finish(blocker, PAID);
+    expect(other, TROUPE_OK, "7");
+}
+
 /* ---- `again` ---- */
 
 static void a_new_key_is_no_repetition(void **state)
@@ -446,10 +513,14 @@ int main(void)
         TEST(no_text_changes_what_becomes_of_a_send),
         TEST(an_end_user_gets_an_id_in_place_of_a_fault),
         TEST(a_participants_fault_is_hidden),
+        TEST(an_id_is_logged_although_the_log_is_full),
+        TEST(the_databases_messages_are_hidden),
         TEST(a_flood_of_faults_shares_ids),
         TEST(a_wrong_value_in_an_effect_is_not_internal),
         TEST(slow_methods_make_the_time_limit_final),
         TEST(a_wait_for_other_calls_is_worth_a_retry),
+        TEST(a_lost_worker_is_worth_a_retry),
+        TEST(a_worker_that_another_entity_blocks_is_worth_a_retry),
         TEST(a_new_key_is_no_repetition),
         TEST(the_ask_of_a_repeated_reminder_or_task_is_a_repetition),
     };

@@ -1,6 +1,6 @@
 /** Calls that are repeated until there is an answer, over lost connections and nodes that die. */
 import { ackOf } from "../acks.ts";
-import { causeOf, type Refused, Unanswered } from "../errors.ts";
+import { causeOf, defined, type Refused, Unanswered } from "../errors.ts";
 import type { Answer } from "./answer.ts";
 import { ageOf, distrustClock, newKey } from "./keys.ts";
 import type { PageCallOptions } from "./options.ts";
@@ -55,6 +55,7 @@ class Tries {
   #pauseMs = PAUSE_MS;
   #renewals = 0;
   #mayBeDone = false;
+  #errorId: string | undefined;
   #refusal: Refused | undefined; // the latest of the application
 
   constructor(key: string | undefined, timeout: number) {
@@ -81,7 +82,8 @@ class Tries {
   /** Returns for how long to wait before the next attempt. Throws if there is to be none. */
   judge(answer: Answer): number {
     const { refused, afterMs = 0, late = false } = answer;
-    const { reason, execution, refused_by } = (refused && causeOf(refused)) ?? {};
+    const { reason, execution, refused_by, error_id } = (refused && causeOf(refused)) ?? {};
+    this.#errorId = error_id ?? this.#errorId;
     if (reason === "APPLICATION") this.#refusal = refused;
     if (reason === "REQUEST_ID_RANGE") return this.#renew(refused!);
     if (refused?.status === "UNAUTHENTICATED" && this.#mayBeDone)
@@ -114,6 +116,6 @@ class Tries {
   }
 
   #unanswered(text: string | undefined): Unanswered {
-    return new Unanswered(text, true, this.#refusal);
+    return Object.assign(new Unanswered(text, true, this.#refusal), defined({ errorId: this.#errorId }));
   }
 }

@@ -25,8 +25,9 @@ export async function ask(nodes: Nodes, { path, body, key }: Question, signal: A
     const ack = ACKS.find((level) => level === response.headers.get("Troupe-Ack"));
     const warning = decodeURIComponent(response.headers.get("Troupe-Warning") ?? "");
     if (response.ok) return { reply: await replyOf(response), ack, warning };
-    if (response.status >= 502) nodes.leave(address);
-    return await refusedBy(response);
+    const answer = await refusedBy(response);
+    if (response.status >= 502 && answer.refused?.reason !== "APPLICATION") nodes.leave(address);
+    return answer;
   } catch {
     nodes.leave(address);
     const late = signal.aborted;

@@ -129,7 +129,7 @@ export class Socket {
     this.#heardAt = Date.now();
     const asked = this.#sent.get(n ?? 0);
     const refused = problem && refusalOf(problem);
-    if (refused?.status === "UNAVAILABLE") this.#nodes.leave(this.#address);
+    if (refused?.status === "UNAVAILABLE" && refused.reason !== "APPLICATION") this.#nodes.leave(this.#address);
     if (refused) asked?.answer({ refused });
     else asked?.answer({ reply: bytes === undefined ? reply : bytesOf(bytes), ack, warning });
   }

@@ -243,7 +243,8 @@ export class Core {
     if (unknown && rpc.isRefusal(result)) {
       const latest = `${rpc.statusOf(result.code)}: ${result.message}`;
       const text = `an earlier attempt may have been executed; the last attempt failed with: ${latest}`;
-      call.result = rpc.result(Code.UNKNOWN, text);
+      const cause = { reason: "NODE", execution: "MAY_HAVE_RUN", error_id: result.cause?.error_id } as const;
+      call.result = rpc.result(Code.UNKNOWN, text, cause);
     } else {
       call.result = result;
       call.unknown = result.code === Code.UNKNOWN;

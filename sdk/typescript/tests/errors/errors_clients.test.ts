@@ -74,6 +74,14 @@ test("in a browser, a time limit is final, and an error has its ID", async (t) =
   assert.equal(asked.length, 1);
 });
 
+test("an error ID stays when the outcome is unknown", async (t) => {
+  const hidden = { code: Code.DATA_LOSS, cause: new Writer().number(1, 9).text(4, "5f3a").finish() };
+  const backend = await connect(t, { code: Code.UNKNOWN }, hidden);
+  await assert.rejects(backend.troupe.call("a/1", "m"), { status: "UNKNOWN", errorId: "5f3a" });
+  const { troupe } = await page(t, ["UNKNOWN", "", { reason: "RETRY_SAME_ID", error_id: "5f3a" }]);
+  await assert.rejects(troupe.call("a/1", "m", {}, { once: true }), { name: "Unanswered", errorId: "5f3a" });
+});
+
 test("the browser client renews its key at most twice", async (t) => {
   const { asked, troupe } = await page(t, ...Array(4).fill(["OUT_OF_RANGE", "", TOO_OLD]));
   await assert.rejects(troupe.call("a/1", "m"), { name: "Refused", reason: "REQUEST_ID_RANGE" });

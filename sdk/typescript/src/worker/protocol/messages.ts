@@ -66,6 +66,8 @@ export interface Extra {
   readonly missed?: number | null;
   /** Present if the request is a task's outcome. */
   readonly task?: unknown;
+  /** Of a failed task. */
+  readonly cause?: Cause;
   // The recipient of a failed send, and its error.
   readonly kind?: string;
   readonly id?: string;
@@ -274,12 +276,11 @@ export function decodeGivenUp({ name, request: sent, extra }: ErrandCall): Given
 }
 
 /** Converts a task's outcome, in place, to the argument of its `done` method. */
-export function decodeOutcome(outcome: { input: unknown; result: unknown; error?: Pick<Cause, "application"> }): void {
+export function decodeOutcome(outcome: { input: unknown; result: unknown; error?: object }, { cause }: Extra): void {
+  const { code, data } = cause?.application ?? {};
   outcome.input ??= undefined;
   outcome.result ??= undefined;
-  if (!outcome.error?.application) return;
-  const { application, ...error } = outcome.error;
-  Object.assign(outcome, { error: { ...error, ...defined({ code: application.code, data: application.data }) } });
+  if (outcome.error) Object.assign(outcome.error, defined({ code, data }));
 }
 
 function refuseOverflows({ state, calls }: Errand): void {
