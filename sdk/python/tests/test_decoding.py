@@ -50,6 +50,13 @@ class Decoding(unittest.TestCase):
         self.assertEqual(("chat/7", False, ""), (old.entity, old.has_checkpoint, old.caller.name))
         self.assertEqual((True, "ann"), (new.has_checkpoint, new.caller.name))
 
+    def test_the_exception_of_a_task_is_a_fault(self) -> None:
+        outcome = {"status": "failed", "input": None, "name": "t", "label": "", "key": "k"}
+        for status, is_fault in (("INTERNAL", True), ("NOT_FOUND", False)):
+            error = {"status": status, "message": "KeyError (app.py:12)"}
+            end = frames.task_end_of({**outcome, "output": [], "attempt": 1, "error": error})
+            self.assertEqual(is_fault, end.error is not None and end.error.reason == "FAULT")
+
     def test_control_messages(self) -> None:
         self.assertEqual(frozenset(), decode("welcome", {"node": "old"}).features)
         self.assertEqual(500, decode("reload", [500, *NEWER]).timeout_ms)

@@ -1,7 +1,7 @@
 /** Frames of older and newer nodes decode to the same values. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeFrame, decodePage, type Errand } from "../src/worker/protocol/messages.ts";
+import { decodeFrame, decodeGivenUp, decodePage, type Errand } from "../src/worker/protocol/messages.ts";
 
 const ANN = { name: "ann", proof: "jwt" };
 const CALL = ["call", "add", { by: 2 }, 1000, 81723];
@@ -34,6 +34,12 @@ test("elements, keys and messages of a newer node are ignored", () => {
   assert.deepEqual(errandOf([[...CALL, {}, null, "new"]], null, "new"), errandOf([CALL]));
   assert.deepEqual(decode({ new: [1], ping: ["new"] }), [{ type: "ping" }]);
   assert.deepEqual(decode({ answer: [[1, "OK", 2, {}, "new"]] }), decode({ answer: [[1, "OK", 2]] }));
+});
+
+test("a rejected send without a request has none in its hook", () => {
+  const extra = { kind: "gig", id: "g", status: "NOT_FOUND", text: "no" };
+  const { calls } = errandOf([["sent", "book", { request: null, cause: { reason: "NODE" } }, 1000, 1, extra]]);
+  assert.deepEqual(decodeGivenUp(calls[0]!), { ...extra, method: "book" });
 });
 
 test("a reference to a caller is resolved", () => {

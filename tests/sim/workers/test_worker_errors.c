@@ -303,7 +303,9 @@ static void a_participants_fault_is_hidden(void **state)
     p->request.from_end_user = true;
     finish(next_invocation(), text(ALSO("%s"), remote));
     finish(next_invocation(), THROWS);
-    assert_null(strstr(error_of(p), "app.ts"));
+    const char *error = error_of(p);
+    assert_null(strstr(error, "app.ts"));
+    assert_has(error, text("'refused_by':'till/%s'", remote));
     assert_has(logged.error, "app.ts:12");
 }
 
@@ -404,6 +406,14 @@ static void slow_methods_make_the_time_limit_final(void **state)
     }
 }
 
+static void a_time_limit_stays_final_when_a_handler_passes_it_on(void **state)
+{
+    struct testcluster_peer *p = pay(away);
+    finish(next_invocation(),
+           "['refused','ABORTED','too slow',{'reason':'TIME_LIMIT','passed_on':true}]");
+    assert_has(error_of(p), "'reason':'TIME_LIMIT','execution':'MAY_HAVE_RUN'");
+}
+
 static void a_wait_for_other_calls_is_worth_a_retry(void **state)
 {
     const char *ids[] = {text("%s", till_on(home)), remote};
@@ -499,6 +509,21 @@ static void the_ask_of_a_repeated_reminder_or_task_is_a_repetition(void **state)
     }
 }
 
+static void the_ask_of_a_reminder_whose_worker_died_is_a_repetition(void **state)
+{
+    cause("['remind','r',%llu,0,'once',null]", (unsigned long long)t.now.wall_ms + 1000);
+    struct invocation lost = next_invocation();
+    testcluster_hear_worker(
+        &t, home, worker_frame_new(lost.worker, WORKER_GONE, troupe_bytes(NULL, 0)), t.now.mono_ns);
+    start_worker(home, HELLO(""));
+    struct invocation reminder = next_invocation();
+    ask(reminder, "till", remote, "pay");
+    struct invocation inner = next_invocation();
+    assert_true(inner.again);
+    finish(inner, PAID);
+    finish(reminder, PAID);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -518,11 +543,13 @@ int main(void)
         TEST(a_flood_of_faults_shares_ids),
         TEST(a_wrong_value_in_an_effect_is_not_internal),
         TEST(slow_methods_make_the_time_limit_final),
+        TEST(a_time_limit_stays_final_when_a_handler_passes_it_on),
         TEST(a_wait_for_other_calls_is_worth_a_retry),
         TEST(a_lost_worker_is_worth_a_retry),
         TEST(a_worker_that_another_entity_blocks_is_worth_a_retry),
         TEST(a_new_key_is_no_repetition),
         TEST(the_ask_of_a_repeated_reminder_or_task_is_a_repetition),
+        TEST(the_ask_of_a_reminder_whose_worker_died_is_a_repetition),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

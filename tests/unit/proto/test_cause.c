@@ -126,6 +126,33 @@ static void an_unknown_or_damaged_cause_is_the_nodes(void **state)
     }
 }
 
+static void a_nul_in_the_text_does_not_damage_the_stored_cause(void **state)
+{
+    const struct rpc_error error = {TROUPE_ABORTED, troupe_bytes("a\0b", 3), sold_out().cause};
+    size_t size = error_stored_size(error);
+    uint8_t *stored = arena_alloc(&arena, size);
+    error_store(error, stored);
+    struct rpc_error back = error_from_stored(error.status, troupe_bytes(stored, size));
+    assert_text(back.text, "a b");
+    assert_true(troupe_bytes_equal(back.cause, error.cause));
+}
+
+static void only_faults_and_outages_are_private(void **state)
+{
+    for (enum troupe_status status = 1; (int)status < TROUPE_STATUS_COUNT; status++) {
+        bool is_outage = status == TROUPE_INTERNAL || status == TROUPE_DATA_LOSS ||
+                         status == TROUPE_UNAVAILABLE || status == TROUPE_UNKNOWN;
+        struct troupe_cause cause = {.reason = TROUPE_REASON_FAULT};
+        assert_true(cause_is_private(status, &cause));
+        cause.reason = TROUPE_REASON_APPLICATION;
+        assert_false(cause_is_private(status, &cause));
+        cause.reason = TROUPE_REASON_NODE;
+        assert_int_equal(cause_is_private(status, &cause), is_outage);
+        cause.reason = TROUPE_REASON_RETRY_SAME_ID;
+        assert_int_equal(cause_is_private(status, &cause), is_outage);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -134,6 +161,8 @@ int main(void)
         cmocka_unit_test(older_nodes_read_the_text_of_a_stored_error),
         cmocka_unit_test(fields_follow_from_the_text_only_without_a_cause),
         cmocka_unit_test(an_unknown_or_damaged_cause_is_the_nodes),
+        cmocka_unit_test(a_nul_in_the_text_does_not_damage_the_stored_cause),
+        cmocka_unit_test(only_faults_and_outages_are_private),
     };
     arena_init(&arena, 0, 0);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

@@ -37,7 +37,7 @@ from troupe import (
     Unavailable,
 )
 from troupe.client.idempotency import id_of_key
-from troupe.client.rpc import Status
+from troupe.client.rpc import SEQUENCE_COUNTER_BITS, Status
 from troupe.errors import BY_STATUS
 
 UUID_7 = "018f3c2a-1b2c-7d3e-8f40-123456789abc"
@@ -91,6 +91,10 @@ class Keys(unittest.TestCase):
         ):
             self.assertEqual((client, sequence, sequence), keyed)
 
+    def test_a_uuid_in_upper_case_has_its_time(self) -> None:
+        keyed = id_of_key(UUID_7.upper(), "add", b"")
+        self.assertEqual(0x018F3C2A1B2C, keyed and keyed.acked >> SEQUENCE_COUNTER_BITS)
+
     def test_invalid_keys(self) -> None:
         for key in ("", "x" * 256, "\ud83d"):
             self.assertRaisesRegex(InvalidArgument, "1 to 255 bytes", id_of_key, key, "m", b"")
@@ -137,6 +141,17 @@ class WithAMock(unittest.IsolatedAsyncioTestCase):
             self.assertIsInstance(error, OutOfRange)
             ids = {(r.client, r.calls[0].sequence, r.acked) for r in node.requests}
             self.assertEqual({id_of_key(UUID_7, "book", b"")}, ids)
+
+    async def test_concurrent_calls_keep_their_own_keys(self) -> None:
+        keys = [f"order-{n}" for n in range(200)]  # enough for calls to share requests
+        async with (
+            MockNode(AsyncMock(return_value=Told())) as node,
+            AsyncClient(node.address, timeout=DEADLINE_S) as client,
+        ):
+            await asyncio.gather(*(client.call(f"gig/{key}", "book", key=key) for key in keys))
+        for call in (call for request in node.requests for call in request.calls):
+            keyed = id_of_key(call.id, "book", b"")
+            self.assertEqual(keyed and keyed.client, call.client)
 
 
 def new_uuid_7() -> str:

@@ -151,6 +151,14 @@ class Derived(unittest.TestCase):
             with self.subTest(program):
                 self.assertEqual((-7, 1), self.judge(program, -7))
 
+    def test_a_doubt_spreads_along_a_chain_of_attributes(self) -> None:
+        program = {
+            "body": "self.net = self.quantity - self.off\nself.total = self.net * 10",
+            "total": f"{LATE}\n    net: int = field(init=False)"
+            "\n    off: int = field(init=False, default=0)",
+        }
+        self.assertEqual(-7, self.judge(program, -7)[0])
+
     def test_a_list_is_derived_unless_it_may_change_in_place(self) -> None:
         for use, expected in (
             ("return len(line.total) + line.total[0]", ([0, 1, 2], 0)),

@@ -68,6 +68,19 @@ test("the Node.js client keeps a handler's refusal as the cause of a later error
   await assert.rejects(troupe.call("a/1", "m"), (error: Refused) => (error.cause as Refused).code === "busy");
 });
 
+test("it does so also if no later attempt is answered", async (t) => {
+  const busy = { code: Code.UNAVAILABLE, cause: new Writer().number(1, 1).text(5, "busy").finish() };
+  const { node, troupe } = await connect(t, busy);
+  const call = troupe.call("a/1", "m", {}, { timeout: 2000 });
+  await assert.rejects(call, (error) => error instanceof Unanswered && (error.cause as Refused).code === "busy");
+  assert.equal(node.asked.length, 2);
+});
+
+test("in a browser, the reason of a newer node counts as NODE", async (t) => {
+  const { troupe } = await page(t, ["NOT_FOUND", "", { reason: "NEWER" }]);
+  await assert.rejects(troupe.call("a/1", "m"), { reason: "NODE" });
+});
+
 test("in a browser, a time limit is final, and an error has its ID", async (t) => {
   const { asked, troupe } = await page(t, ["ABORTED", "too slow", { reason: "TIME_LIMIT", error_id: "5f3a" }]);
   await assert.rejects(troupe.call("a/1", "m"), { status: "ABORTED", reason: "TIME_LIMIT", errorId: "5f3a" });
@@ -117,6 +130,13 @@ test("a handler's UNAVAILABLE is the error, or the cause if an attempt was lost"
     { signal: ending.signal, retrying: () => ++retries === 2 && ending.abort() },
   );
   await assert.rejects(call, (error) => error instanceof Unanswered && (error.cause as Refused).code === "busy");
+});
+
+test("a handler's UNKNOWN or DEADLINE_EXCEEDED leaves the outcome open", async (t) => {
+  for (const status of ["UNKNOWN", "DEADLINE_EXCEEDED"]) {
+    const { troupe } = await page(t, [status, "", BUSY]);
+    await assert.rejects(troupe.call("a/1", "m", {}, { once: true }), Unanswered);
+  }
 });
 
 test("only the first use of the client's own key is marked", async (t) => {

@@ -138,3 +138,10 @@ test("a strict worker refuses to store them", async () => {
     }
   }
 });
+
+// This test comes last, because it uses up the warnings of the process.
+test("keys that users choose cause a bounded number of warnings", (t) => {
+  const all = warnings(t);
+  for (let i = 0; i < 300; i++) write({ [`user${i}`]: new Day(0) }, "Visits");
+  assert.ok(all.length > 0 && all.length <= 100, `${all.length} warnings`);
+});

@@ -160,6 +160,23 @@ static void warnings_know_of_claims_and_impersonation(void **state)
     acl_close(acl);
 }
 
+static void with_logins_an_anonymous_caller_is_an_end_user_on_any_port(void **state)
+{
+    (void)state;
+    struct acl *acl = open_acl("allow fan gig *\nbind fan @anybody\n");
+    struct acl_standing has = acl_standing(acl, ACL_ANYBODY, ACL_HIMSELF, troupe_bytes_of(""));
+    assert_true(acl_is_anonymous_end_user(acl, &has, true));
+    assert_false(acl_is_anonymous_end_user(acl, &has, false));
+    acl_expect_logins(acl);
+    has = acl_standing(acl, ACL_ANYBODY, ACL_HIMSELF, troupe_bytes_of(""));
+    assert_true(acl_is_anonymous_end_user(acl, &has, false));
+    acl_close(acl);
+    acl = open_acl("bind operate @anybody\n");
+    has = acl_standing(acl, ACL_ANYBODY, ACL_HIMSELF, troupe_bytes_of(""));
+    assert_false(acl_is_anonymous_end_user(acl, &has, true));
+    acl_close(acl);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -169,6 +186,7 @@ int main(void)
         cmocka_unit_test(a_withheld_role_denies_its_ids),
         cmocka_unit_test(earlier_files_mean_what_they_meant),
         cmocka_unit_test(warnings_know_of_claims_and_impersonation),
+        cmocka_unit_test(with_logins_an_anonymous_caller_is_an_end_user_on_any_port),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

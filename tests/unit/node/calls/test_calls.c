@@ -264,6 +264,28 @@ static void an_unsure_call_is_never_plainly_refused(void **state)
     assert_int_equal(r.reply.results[0].status, TROUPE_UNKNOWN); /* … and here it can */
     assert_non_null(memmem(r.reply.results[0].message.data, r.reply.results[0].message.len,
                            "with the same request id", 24));
+    assert_int_equal(cause_of(rpc_result_error(&r.reply.results[0])).reason,
+                     TROUPE_REASON_RETRY_SAME_ID);
+    node_parts_close(&a.p);
+}
+
+static void faults_of_many_methods_get_a_bounded_number_of_ids(void **state)
+{
+    (void)state;
+    struct alone a;
+    struct runtime_request r = {0};
+    const struct rpc_error fault = {TROUPE_INTERNAL, troupe_bytes_of("boom"), MAY_HAVE_RUN(FAULT)};
+    struct error_room room;
+    struct troupe_bytes previous = {0};
+    open_alone(&a);
+    open_request(&a, &r);
+    for (int i = 0; i < 2 * HIDDEN_IDS_MAX; i++) {
+        a.rpc_calls[0].method = troupe_bytes_of(arena_printf(&a.p.arena, "method_%d", i));
+        struct rpc_error shown = request_hide_error(&a.p.calls, &r.calls[0], fault, &room);
+        struct troupe_bytes id = cause_of(shown).error_id;
+        assert_int_equal(troupe_bytes_equal(id, previous), i >= HIDDEN_IDS_MAX);
+        previous = arena_copy(&a.p.arena, id);
+    }
     node_parts_close(&a.p);
 }
 
@@ -390,6 +412,7 @@ int main(void)
         cmocka_unit_test(what_is_parked_is_tried_in_rounds),
         cmocka_unit_test(a_request_leaves_with_its_last_result),
         cmocka_unit_test(an_unsure_call_is_never_plainly_refused),
+        cmocka_unit_test(faults_of_many_methods_get_a_bounded_number_of_ids),
         cmocka_unit_test(what_a_handler_did_is_held_while_the_lease_is_in_doubt),
         cmocka_unit_test(a_node_that_stops_revokes_what_it_holds),
         cmocka_unit_test(a_reply_does_not_tell_of_what_is_lost),

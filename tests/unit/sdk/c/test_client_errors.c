@@ -19,6 +19,7 @@ static struct troupe_client *client;
 static struct {
     struct rpc_error error; /* for the first `failures` requests */
     unsigned failures, requests;
+    bool starts_unknown; /* the first failure is UNKNOWN instead */
     uint64_t sequence_from;
     struct key_id first, last;
     uint8_t cause[CAUSE_BYTES_MAX];
@@ -33,6 +34,8 @@ static enum fake_action answer(void *data, const struct rpc_request *request,
     if (script.requests++ < script.failures) {
         rpc_result_set_error(&reply->results[0], script.error);
         reply->results[0].sequence_from = script.sequence_from;
+        if (script.starts_unknown && script.requests == 1)
+            rpc_result_set_error(&reply->results[0], node_error(TROUPE_UNKNOWN, "lost"));
     }
     return FAKE_REPLY;
 }
@@ -91,6 +94,17 @@ static void a_time_limit_is_not_retried(void **state)
     assert_int_equal(book(NULL, NULL), TROUPE_ABORTED);
     script.error.cause = NOT_STARTED(NODE);
     assert_int_equal(book(NULL, NULL), TROUPE_OK);
+}
+
+static void a_later_refusal_does_not_deny_an_earlier_attempt(void **state)
+{
+    struct troupe_failure failure;
+    script.failures = 2;
+    script.starts_unknown = true;
+    script.error = (struct rpc_error){TROUPE_FAILED_PRECONDITION, B("no"), NOT_STARTED(NODE)};
+    assert_int_equal(book(NULL, &failure), TROUPE_UNKNOWN);
+    assert_int_equal(script.requests, 2);
+    assert_int_equal(failure.cause.execution, TROUPE_MAY_HAVE_RUN);
 }
 
 static void every_attempt_has_the_id_of_the_key(void **state)
@@ -170,6 +184,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_NODE(a_failure_keeps_the_fields),
         WITH_NODE(a_time_limit_is_not_retried),
+        WITH_NODE(a_later_refusal_does_not_deny_an_earlier_attempt),
         WITH_NODE(every_attempt_has_the_id_of_the_key),
         WITH_NODE(a_key_that_is_too_old_gets_no_new_id),
         WITH_NODE(no_call_goes_out_without_the_key_that_it_was_given),
