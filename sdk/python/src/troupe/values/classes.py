@@ -7,7 +7,6 @@ import dataclasses
 import sys
 import typing
 from collections.abc import Callable, Mapping
-from contextlib import suppress
 from copy import deepcopy
 from functools import cached_property, partial
 from inspect import getattr_static
@@ -15,11 +14,12 @@ from types import MemberDescriptorType
 from typing import Any, TypeAlias
 
 from .compiled import maker_of, test_of, writer_of
-from .derived import Derivation, derivation_of
+from .derived import Derived, doubt
 from .jsontext import show
 from .models import is_field_info, with_field_info
 from .records import Hint, Lossy, Misfit, Record, Unsuitable
 from .roundtrip import same, with_trial
+from .sources import formulas_of
 from .unions import is_mutable
 from .untyped import ANYTHING
 
@@ -29,6 +29,8 @@ Makers: TypeAlias = dict[str, Callable[[], Any]]
 KEY_QUALIFIERS = ("Required", "NotRequired", "ReadOnly")  # of a TypedDict
 _SCALARS = (str, int, float, bool)
 _FRESH: tuple[Any, ...] = (list, dict, set)
+
+_derivations: dict[type[Any], tuple[Derived | None, str]] = {}  # with the warning
 
 
 def _names_in(owner: Any) -> dict[str, Any] | None:
@@ -128,39 +130,34 @@ class _Dataclass:
                 else is_mutable(self.members[field.name])
             )
         }
-        self.derived, doubtful = self._derivation(hints)
-        self.warning = "; ".join(_doubt(kind, name) for name in doubtful)
+        if kind not in _derivations:
+            _derivations[kind] = self._derivation()
+        self.derived, self.warning = _derivations[kind]
+        self._computed = self.derived.names if self.derived else set[str]()
 
-    def _derivation(self, hints: Mapping[str, Any]) -> Derivation:
-        if not hasattr(self.kind, "__post_init__"):
-            return Derivation(frozenset(), [])
-        fields = self.members | self.late
-        flat = {n for n, hint in fields.items() if _is_flat(hint)}
-        scalar = {
-            *(name for name, hint in fields.items() if not is_mutable(hint)),
-            *(n for n in flat if dataclasses.is_dataclass(hints[n]) and _is_frozen(hints[n])),
-            *(
-                n
-                for n in dir(self.kind)
-                if n not in fields and type(getattr_static(self.kind, n, None)) in _SCALARS
-            ),
+    def _derivation(self) -> tuple[Derived | None, str]:
+        kind, members, late = self.kind, self.members, self.late
+        if not hasattr(kind, "__post_init__"):
+            return None, ""
+        schemas = [part.schema for hint in members.values() for part in hint.walk()]
+        parts = {name for schema in schemas for name in schema.get("properties", ())}
+        found = formulas_of(kind, members, late, parts)
+        names = {
+            n
+            for n in found.derived
+            if n in members or n in late or type(getattr_static(kind, n, None)) in _SCALARS
         }
-        flat = {n for n in flat - scalar if "properties" not in fields[n].schema}
-        return derivation_of(self.kind, self.members, self.late, flat, scalar)
-
-    def derive(self, value: Any) -> bool:
-        """Bring the derived attributes up to date, as the next read will. Returns True."""
-        with suppress(ValueError, TypeError):  # the trial reports why the value cannot be read
-            fresh = self.kind(**{name: getattr(value, name) for name in self.members})
-            for name in self.derived:
-                if hasattr(fresh, name):
-                    object.__setattr__(value, name, getattr(fresh, name))
-        return True
+        # No source shows a change in place, and an instance with slots has no room for KEPT.
+        pure = {
+            n for n in found.pure & late.keys() if kind.__dictoffset__ and not is_mutable(late[n])
+        }
+        warning = "; ".join(doubt(kind, name) for name in sorted(found.doubtful))
+        return Derived(kind, members, names, pure) if names else None, warning
 
     def others_fit(self, value: Any) -> bool:
         """Check the attributes that are no fields. Returns True, or raises Lossy."""
         held: dict[str, Any] = getattr(value, "__dict__", {})
-        for name in held.keys() - self.members.keys() - self.late.keys() - self.derived:
+        for name in held.keys() - self.members.keys() - self.late.keys() - self._computed:
             if not hasattr(self.kind, name):
                 ANYTHING.fits(held[name])
             elif not isinstance(getattr(self.kind, name), cached_property):
@@ -170,8 +167,8 @@ class _Dataclass:
     def read(self, value: Any) -> Any:
         late: dict[str, Any] = {}
         if (self.late or self.derived) and value.__class__ is dict:
-            late = {n: value[n] for n in self.late if n in value and n not in self.derived}
-            made_here = (self.late.keys() | self.derived) - self.members.keys()
+            late = {name: value[name] for name in self.late if name in value}
+            made_here = (self.late.keys() | self._computed) - self.members.keys()
             value = {name: item for name, item in value.items() if name not in made_here}
         given = self.record.read(value)
         others: Mapping[str, Any] = {}
@@ -189,6 +186,8 @@ class _Dataclass:
                 made.__dict__[name] = item
         for name, item in late.items():
             self._set_late(made, name, item)
+        if self.derived and late:
+            self.derived.note(made)
         return made
 
     def _set_late(self, made: Any, name: str, item: Any) -> None:
@@ -198,23 +197,12 @@ class _Dataclass:
         except Misfit:
             value = item  # earlier releases have saved these fields without a check
         if self.record.open:
-            object.__setattr__(made, name, value)
+            if not self.derived or self.derived.keeps(made, name, value):
+                object.__setattr__(made, name, value)
+        elif self.derived and name in self.derived.pure:
+            return
         elif not same(getattr(made, name, None), value):
             raise Misfit("is set by the class, and cannot be given", name)
-
-
-def _is_flat(hint: Hint) -> bool:
-    """Tell whether a hint is of a container or class whose parts cannot change in place."""
-    parts = list(hint.parts())
-    return "anyOf" not in hint.schema and bool(parts) and not any(map(is_mutable, parts))
-
-
-def _doubt(kind: type[Any], name: str) -> str:
-    return (
-        f"{kind.__name__}.{name} keeps its stored value, although `__post_init__` may derive it from "
-        "other fields. If it must follow them, make it a @property; otherwise remove `init=False`, "
-        "and set it only where it has no value yet"
-    )
 
 
 def _or_anything(look: Look, hint: Any) -> Hint:
@@ -231,10 +219,11 @@ def dataclass_of(kind: type[Any], look: Look, open: bool) -> Hint:
     usual = f"len(v.__dict__) == {len(members)}" if has_dict else "True"
     begin = f"type(v) is kind and ({'False' if about.late else usual} or others_fit(v))"
     fits = test_of(members, begin, "v.{}", kind=kind, others_fit=about.others_fit)
+    derived = about.derived
     hint = Hint(
         f"an object ({kind.__name__})",
         about.record.schema(),
-        (lambda value: fits(value) and about.derive(value)) if about.derived else fits,
+        (lambda value: fits(value) and derived.refresh(value)) if derived else fits,
         about.read,
         writes=writer_of(members, kind) if has_dict else None,
         parts=lambda: [*members.values(), *about.late.values()],
