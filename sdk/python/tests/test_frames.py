@@ -87,7 +87,7 @@ class Frames(unittest.TestCase):
 
     def test_such_a_reply_fails_if_it_is_too_deep_for_a_node(self):
         (result,) = self.node.run("odd/a", self.node.request("tower"))
-        self.assertEqual("failed", result[0])
+        self.assertEqual(["refused", "RESOURCE_EXHAUSTED"], result[:2])
         self.assertIn("nested more than 100 levels", str(result))
 
     def test_the_next_call_of_an_errand_does_not_change_an_assigned_constant(self):

@@ -16,11 +16,17 @@ REASONS = (
     "RETRY_SAME_ID",
     "FAULT",
     "TIME_LIMIT",
+    "CONSTRAINT",
 )
 """In the order of their numbers in ``rpc.proto``, from 1."""
 EXECUTIONS = ("NOT_STARTED", "MAY_HAVE_RUN")
 
 _REFUSAL = re.compile(r"([a-z][a-z0-9_]*/.+?) refused the transaction: ", re.DOTALL)
+_ID_RANGE = (
+    "this request id is older than the entity's",
+    "this request id is below the client's",
+    "not executed: the request id shows that",
+)
 
 
 class Cause(NamedTuple):
@@ -40,9 +46,12 @@ NOT_STARTED = Cause("NODE", "NOT_STARTED")
 MAY_HAVE_RUN = Cause("NODE", "MAY_HAVE_RUN")
 
 
-def cause_from_text(text: str) -> Cause:
+def cause_from_text(status: str, text: str) -> Cause:
     """Derive the fields of an older node's error, which has none. Nothing else reads a text."""
-    if text.startswith("not executed"):
-        return Cause(execution="NOT_STARTED")
+    is_range = status == "OUT_OF_RANGE" and text.startswith(_ID_RANGE)
     found = _REFUSAL.match(text)
-    return Cause(refused_by=found[1] if found else None)
+    return Cause(
+        "REQUEST_ID_RANGE" if is_range else "NODE",
+        "NOT_STARTED" if text.startswith("not executed") else "MAY_HAVE_RUN",
+        refused_by=found[1] if found else None,
+    )

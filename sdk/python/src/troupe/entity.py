@@ -16,7 +16,7 @@ from .callers import Caller
 from .calls import Calls, NamedCalls, address
 from .durations import Duration, milliseconds
 from .entries.turn import EntriesTurn
-from .errors import BadValue, Refused
+from .errors import BadTime, BadValue, Refused
 from .faults import caller
 from .frames import local_errand
 from .kinds import Kind, Options, known, snake
@@ -369,7 +369,10 @@ class Entity:
         if every is not None and period_ms < limits.PERIOD_MS_MIN:
             raise BadValue(f"every={code(every)} is too short: the minimum is 1 second")
         if isinstance(at, datetime):
-            due_ms = round(at.timestamp() * 1000)
+            try:
+                due_ms = round(at.timestamp() * 1000)
+            except (ValueError, OverflowError, OSError):
+                raise BadTime(f"at={at.isoformat()} is out of range") from None
         elif at is not None:
             due_ms = milliseconds(at)
         elif after is not None or every is not None:

@@ -31,7 +31,7 @@ class Refused(Exception):
     status: ClassVar[str] = "FAILED_PRECONDITION"
     text: str = ""
     __troupe_cause__: Cause = Cause()
-    __troupe_received__: bool = False  # so raising it passes it on
+    __troupe_received__: bool = False  # with a cause, which raising it passes on
 
     def __init__(self, text: str = "", *, code: str | None = None, data: object = None) -> None:
         """Create an error. ``text`` is the message for the caller.
@@ -173,11 +173,15 @@ class TooLarge(ResourceExhausted, ValueError):
     """A method has given Troupe a value past a limit, which may come from its caller."""
 
 
+class PastLimit(ResourceExhausted, TypeError):
+    """A value is nested too deep or has too many digits, and may come from a method's caller."""
+
+
 def refused(status: str, text: str, cause: Cause | None = None) -> Refused:
     """Return the exception for a received error. A status of a newer node is a plain ``Refused``."""
     error = BY_STATUS.get(status, Refused)(text)
-    error.__troupe_cause__ = cause if cause and cause.reason else cause_from_text(text)
-    error.__troupe_received__ = True
+    error.__troupe_cause__ = cause if cause and cause.reason else cause_from_text(status, text)
+    error.__troupe_received__ = bool(cause and cause.reason)
     return error
 
 

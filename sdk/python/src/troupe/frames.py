@@ -104,6 +104,11 @@ class ErrandCall:
         return "task" in (self.extra or _NOTHING)
 
     @property
+    def cause(self) -> Cause | None:
+        """The cause of a failed task's error."""
+        return cause_of((self.extra or _NOTHING).get("cause"))
+
+    @property
     def missed(self) -> int | None:
         """The skipped periods of a reminder, or the events lost before this one."""
         return (self.extra or _NOTHING).get("missed")
@@ -320,20 +325,19 @@ class TaskEnd(NamedTuple):
     attempt: int
 
 
-def _task_error_of(error: _Object) -> Refused:
-    cause = FAULT if error["status"] == "INTERNAL" else None  # the text may name an exception
-    if "application" in error:
-        cause = cause_of({"reason": "APPLICATION", **error})
+def _task_error_of(error: _Object, cause: Cause | None) -> Refused:
+    if cause is None and error["status"] == "INTERNAL":
+        cause = FAULT  # the text may name an exception
     return refused(error["status"], error["message"], cause)
 
 
-def task_end_of(request: _Object) -> TaskEnd:
-    """Decode the request of a call that delivers an outcome."""
+def task_end_of(request: _Object, cause: Cause | None = None) -> TaskEnd:
+    """Decode the request of a call that delivers an outcome, with that call's ``cause``."""
     error = request.get("error")
     return TaskEnd(
         status=request["status"],
         result=request.get("result"),
-        error=_task_error_of(error) if error else None,
+        error=_task_error_of(error, cause) if error else None,
         output=request["output"],
         input=request["input"],
         name=request["name"],

@@ -11,7 +11,7 @@ from typing import Any, TypeAlias, get_args
 
 from .decorators import Terms, terms_of
 from .durations import milliseconds
-from .errors import InvalidArgument
+from .errors import InvalidArgument, TooLarge
 from .faults import Mistake, short
 from .fields import warnings_of
 from .values.classes import Makers, hints_of, maker_of_default, with_defaults
@@ -24,7 +24,7 @@ from .values.models import is_field_info, with_field_info
 from .values.records import Hint, Misfit, Record, Schema, Unsuitable, Violation
 from .values.roundtrip import same
 from .values.unions import is_mutable
-from .values.untyped import TOO_DEEP, check_finite, takes_floats
+from .values.untyped import check_finite, takes_floats, unwritable
 
 Function: TypeAlias = Callable[..., Any]
 UNCHANGED: Any = object()  # returned by a built-in method that has nothing to save
@@ -186,7 +186,8 @@ class Method:
         try:
             return write(given)
         except ValueError as why:
-            raise ValueError(f"{self.title}: {_unwritable(given)}: {why}") from None
+            error = TooLarge if isinstance(why, TooLarge) else ValueError
+            raise error(f"{self.title}: {_unwritable(given)}: {why}") from None
 
     def _checked(self, name: str, hint: Hint, value: Any) -> Any:
         """Return what to write for an argument."""
@@ -195,10 +196,8 @@ class Method:
                 return prepared
         except Violation as why:
             raise InvalidArgument(f"{name}: {why}") from None
-        except RecursionError:
-            raise TypeError(f"{self.title}: {name}: {TOO_DEEP}") from None
-        except TypeError as why:
-            raise TypeError(f"{self.title}: {name}: {why}") from None
+        except (TypeError, RecursionError) as why:
+            raise unwritable(f"{self.title}: {name}", value, why) from None
         raise TypeError(f"{self.title}: {name}={code(value)} is not of type {hint.code}")
 
     def read_reply(self, reply: Any) -> Any:

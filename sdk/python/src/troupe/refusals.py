@@ -29,7 +29,7 @@ def write_refusal(why: Refused, features: Container[str], title: str) -> str:
             _warn_of_old_node()
         return head
     members = {"application": _application(cause, title, with_message=why.__troupe_received__)}
-    if why.__troupe_received__ and cause.reason is not None:
+    if why.__troupe_received__:
         members |= _passed_on(cause)
     elif cause.reason == "FAULT":
         members["reason"] = '"FAULT"'

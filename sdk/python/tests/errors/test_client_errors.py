@@ -10,12 +10,14 @@ import sys
 import tempfile
 import time
 import unittest
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
+from datetime import datetime
 from itertools import count
 from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock
 from uuid import uuid4
+from zoneinfo import ZoneInfo
 
 import refusing
 from children import DEADLINE_S
@@ -117,6 +119,47 @@ class WithAMock(unittest.IsolatedAsyncioTestCase):
         conflict, late = (Told(status=Status.ABORTED, cause={1: n}) for n in (2, 10))
         error, _ = await self.fail_with(conflict, late)
         self.assertEqual((Aborted, "TIME_LIMIT"), (type(error), error.reason))
+
+    async def test_the_time_limit_settles_an_unknown_outcome(self) -> None:
+        late = Told(status=Status.ABORTED, cause={1: 10})
+        error, _ = await self.fail_with(Told(status=Status.UNKNOWN, cause={1: 8}), late)
+        self.assertEqual((Aborted, "TIME_LIMIT"), (type(error), error.reason))
+
+    async def test_a_constraint_of_a_mapped_table(self) -> None:
+        error, _ = await self.fail_with(Told(status=Status.FAILED_PRECONDITION, cause={1: 11}))
+        self.assertEqual("CONSTRAINT", error.reason)
+
+    async def test_the_reasons_of_an_older_node(self) -> None:
+        for status, text, reason in (
+            (Status.NOT_FOUND, "no", "NODE"),
+            (Status.NOT_FOUND, "this request id is below the client's", "NODE"),
+            (Status.OUT_OF_RANGE, "this request id is below the client's", "REQUEST_ID_RANGE"),
+            (Status.OUT_OF_RANGE, "not executed: the request id shows that", "REQUEST_ID_RANGE"),
+            (Status.OUT_OF_RANGE, "no such request id", "NODE"),
+        ):
+            error, _ = await self.fail_with(Told(status=status, message=text))
+            self.assertEqual(reason, error.reason, text)
+
+    async def test_the_applications_refusal_is_the_cause_of_an_unknown_outcome(self) -> None:
+        full = Told(status=Status.RESOURCE_EXHAUSTED, message="full", cause={1: 1, 5: b"full"})
+        error, _ = await self.fail_with(Told(status=Status.UNKNOWN, cause={1: 8}), full)
+        self.assertEqual(("UNKNOWN", "full"), (error.status, error.__cause__.code))
+
+    async def test_a_call_by_name_sends_the_name_of_a_zone(self) -> None:
+        at = {"at": datetime(2030, 12, 24, 18, tzinfo=ZoneInfo("Europe/Berlin"))}
+
+        def call_blocking(address: str) -> None:
+            with Client(address, timeout=DEADLINE_S) as client:
+                client.call("gig/g", "set", at)
+                with suppress(Refused), client.transaction() as t:
+                    t.call("gig/g", "set", at)
+
+        answer = AsyncMock(side_effect=[Told(), Told(), Told(status=Status.NOT_FOUND)])
+        async with MockNode(answer) as node, AsyncClient(node.address) as client:
+            await client.call("gig/g", "set", at, timeout=DEADLINE_S)
+            await asyncio.to_thread(call_blocking, node.address)
+        sent = [call.payload for request in node.requests for call in request.calls]
+        self.assertEqual([True] * 3, [b"+01:00[Europe/Berlin]" in each for each in sent])
 
     async def test_the_fields_of_a_newer_node(self) -> None:
         error, _ = await self.fail_with(

@@ -5,6 +5,7 @@ import json
 import pickle
 import unittest
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Any
 from unittest.mock import Mock
 
@@ -12,18 +13,23 @@ from refusing import DATA, Declined, Fan, Gig, sold_out
 
 from troupe import (
     DeadlineExceeded,
+    Entity,
     FailedPrecondition,
     Internal,
     InvalidArgument,
     Refused,
     ResourceExhausted,
+    durable,
 )
 from troupe.causes import Cause
 from troupe.entity import kind_of
 from troupe.errands import Errands
 from troupe.errors import refused
-from troupe.frames import errands_of
+from troupe.frames import errands_of, task_end_of
+from troupe.refusals import write_refusal
 from troupe.test import World
+from troupe.values.saved import write_outgoing
+from troupe.values.untyped import ANYTHING
 
 SOLD_OUT = ["sold_out", DATA, "sold out", "APPLICATION"]
 
@@ -62,6 +68,67 @@ class Errors(unittest.TestCase):
         self.assertIsNone(Refused(text).refused_by)
         self.assertIsNone(refused("NOT_FOUND", text, Cause("APPLICATION")).refused_by)
         self.assertEqual("a/1", refused("NOT_FOUND", text).refused_by)
+
+
+class Waiter(Entity):
+    @durable
+    def wake(self, at: datetime) -> None:
+        self.remind(self.echo, at=at, depth=0)
+
+    @durable
+    def echo(self, depth: int) -> Any:
+        return json.loads("[" * depth + "1" + "]" * depth)
+
+    @durable
+    def power(self, n: int, sends: bool) -> None:
+        if sends:
+            self.send(Waiter, "b").echo(depth=10**n)
+        else:
+            self.publish(10**n)
+
+
+class PassedOn(unittest.TestCase):
+    def passed_on(self, error: Refused | None) -> Any:
+        assert error is not None
+        return json.loads(f"[{write_refusal(error, {'causes'}, 'f')}]")[2]
+
+    def task_error(self, status: str, **extra: Any) -> Refused | None:
+        outcome: dict[str, Any] = dict.fromkeys(
+            ("output", "input", "name", "label", "key", "attempt")
+        )
+        outcome |= {"status": "failed", "error": {"status": status, "message": "no"}}
+        call = ["reminder", "done", outcome, 0, 1, {"task": True, **extra}]
+        (errand,) = errands_of([[1, "k", "a", None, 0, False, [call]]])
+        return task_end_of(outcome, errand.calls[0].cause).error
+
+    def test_a_tasks_fault_stays_a_fault(self) -> None:
+        marked = {"reason": "FAULT", "passed_on": True}
+        error = self.task_error("INVALID_ARGUMENT", cause={"reason": "FAULT"})
+        self.assertEqual(marked, self.passed_on(error))
+        self.assertEqual(marked, self.passed_on(self.task_error("INTERNAL")))
+
+    def test_a_tasks_refusal_has_its_fields(self) -> None:
+        own = {"message": "sold out", "code": "sold_out", "data": DATA}
+        error = self.task_error("INTERNAL", cause={"reason": "APPLICATION", "application": own})
+        self.assertEqual(SOLD_OUT, error and fields(error))
+
+    def test_a_reason_that_the_text_gave_is_not_passed_on(self) -> None:
+        for error in (refused("NOT_FOUND", "not executed"), self.task_error("NOT_FOUND")):
+            self.assertEqual(("NODE", {}), (error and error.reason, self.passed_on(error)))
+
+
+class Limits(unittest.TestCase):
+    def test_a_value_past_a_limit_is_not_internal(self) -> None:
+        with World(Waiter) as world:
+            waiter = world(Waiter, "a")
+            self.assertRaises(InvalidArgument, waiter.wake, datetime.min)
+            self.assertRaises(ResourceExhausted, waiter.echo, 101)
+            for sends in (False, True):
+                self.assertRaises(ResourceExhausted, waiter.power, 5000, sends)
+
+    def test_a_method_can_still_catch_a_type_error(self) -> None:
+        for value in (json.loads("[" * 101 + "]" * 101), 10**5000):
+            self.assertRaises(TypeError, write_outgoing, "x", ANYTHING, value)
 
 
 class OnAnOlderNode(unittest.TestCase):

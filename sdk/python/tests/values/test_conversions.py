@@ -271,11 +271,11 @@ class Zones(Case):
         (send,) = self.run_in(lambda box: box.send(Box, "b").take(EVE, EVE))[3]
         self.assertEqual({"given": PLAIN, "when": ZONED}, send[4])
 
-    def test_a_call_by_name_has_no_zone_name(self) -> None:
+    def test_a_call_by_name_keeps_the_zone_name(self) -> None:
         run = Mock()
         with Transaction(run) as t:
             t.call("box/a", "take", {"at": EVE})
-        self.assertEqual({"at": PLAIN}, json.loads(run.call_args[0][0][0].request))
+        self.assertEqual({"at": ZONED}, json.loads(run.call_args[0][0][0].request))
 
     def test_a_zone_of_another_library_can_leave_but_cannot_be_stored(self) -> None:
         moment = EVE.replace(tzinfo=Summer())

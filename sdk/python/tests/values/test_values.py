@@ -19,7 +19,7 @@ import pydantic
 from annotated_types import Ge, Gt, Interval, Len, MultipleOf, Predicate, Timezone
 from typing_extensions import NotRequired, Required, TypedDict
 
-from troupe import Entity, Internal, InvalidArgument, durable, read
+from troupe import Entity, Internal, InvalidArgument, ResourceExhausted, durable, read
 from troupe.entity import kind_of
 from troupe.test import World
 from troupe.values import conversions
@@ -72,8 +72,8 @@ class Case(unittest.TestCase):
         self.run_in(lambda box: setattr(box, "v", value))
         return self.world.state(self.box).v
 
-    def assert_refused(self, text, function, *arguments):
-        with self.assertRaises(Internal) as caught:
+    def assert_refused(self, text, function, *arguments, error=Internal):
+        with self.assertRaises(error) as caught:
             function(*arguments)
         self.assertIn(text, str(caught.exception))
 
@@ -199,11 +199,14 @@ class States(Case):
             ({"q": {7: 1}}, "Box.v: the key 7 would come back as a str; use a type without Any"),
             ([{1, 2}], "Box.v: {1, 2} would come back as a list"),
             (Deposit(1), "would come back as a dict"),
-            (10**5000, "Box.v: Exceeds the limit"),
-            (deep, "Box.v: it is nested more than 100 levels deep"),
             (circle, "or contains itself"),
         ):
             self.assert_refused(why, self.store, value)
+        for value, why in (
+            (10**5000, "Box.v: Exceeds the limit"),
+            (deep, "Box.v: it is nested more than 100 levels deep"),
+        ):
+            self.assert_refused(why, self.store, value, error=ResourceExhausted)
 
     def test_a_tree_that_is_too_deep_for_a_node(self):
         self.start(kind({"v": Tree | None}))
@@ -211,7 +214,9 @@ class States(Case):
         for _ in range(49):
             tree = Tree([tree])
         self.assertEqual(tree, self.store(tree))
-        self.assert_refused("Box.v: it is nested more", self.store, Tree([tree]))
+        self.assert_refused(
+            "Box.v: it is nested more", self.store, Tree([tree]), error=ResourceExhausted
+        )
 
     def test_a_time_zone_is_kept_or_refused(self):
         self.start(kind({"v": datetime | None}))

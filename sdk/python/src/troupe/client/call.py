@@ -169,6 +169,8 @@ def payload_of(call: Call, on_ack: OnAck | None, on_warning: OnWarning | None) -
         raise call.error
     result = call.result
     if result.status != Status.OK:
+        if result.status == Status.UNKNOWN and call.refusal and call.refusal is not result:
+            raise result.error() from call.refusal.error()
         raise result.error()
     if on_ack is not None:
         on_ack(_ACKS[min(result.ack, rpc.ACK_DURABLE)])

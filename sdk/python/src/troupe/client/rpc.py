@@ -220,7 +220,8 @@ class Result(NamedTuple):
         The statuses can be a handler's as well. Then there is a version; or nothing is to be saved,
         and the answer is durable.
         """
-        return self.version == 0 and self.ack != ACK_DURABLE and self.status in _REFUSALS
+        is_open = self.version == 0 and self.ack != ACK_DURABLE
+        return is_open and self.status in _REFUSALS and self.cause.reason != "TIME_LIMIT"
 
 
 _REFUSALS = frozenset(

@@ -14,7 +14,7 @@ from ..durations import Duration
 from ..entity import Entity, kind_of
 from ..errors import Refused
 from ..methods import Method
-from ..values.jsontext import write_public
+from ..values.jsontext import write
 from .call import (
     Ack,
     OnAck,
@@ -109,7 +109,7 @@ class Client(Options):
         key: str | None = None,
     ) -> Any:
         """Call a method by name: ``troupe.call("venue/opera", "book", {"seat": 7})``."""
-        request = "" if arguments is None else write_public(arguments)
+        request = "" if arguments is None else write(arguments)
         body = body_of(entity, method, request, level_of(ack, durable=durable))
         keyed = id_of_key(key, method, self._user)
         return self._call(body, self._time(timeout), on_ack, on_warning, keyed)

@@ -11,7 +11,7 @@ from ..entity import Entity, kind_of
 from ..errors import Internal, InvalidArgument
 from ..limits import TRANSACTION_ENTITIES_MAX
 from ..methods import Method
-from ..values.jsontext import write_public
+from ..values.jsontext import write
 from . import rpc
 from .call import Call, OnWarning, body_of, head_of, payload_of, state_reader, value_of
 
@@ -67,7 +67,7 @@ class _Collector:
 
     def call(self, entity: str, method: str, arguments: object = None) -> Reply[Any]:
         """Add a call by name: ``t.call("wallet/ann", "take", {"cents": 9})``."""
-        request = "" if arguments is None else write_public(arguments)
+        request = "" if arguments is None else write(arguments)
         return self._add(Part(entity, method, request), lambda reply: reply)
 
     @overload

@@ -28,7 +28,7 @@ from ..refusals import write_refusal
 from ..values.conversions import UNFIT, Use, prepare, storage
 from ..values.jsontext import code, write, write_public
 from ..values.records import Hint, Misfit
-from ..values.untyped import TOO_DEEP, check_depth
+from ..values.untyped import check_depth, unwritable
 from .context import BlockingTask, Task
 from .definition import TaskFunction
 
@@ -50,10 +50,8 @@ def _encode(hint: Hint | None, value: Any, use: Use, what: str) -> str:
             raise TypeError(f"{code(value)} is not of type {hint.code}")
         text = (write_public if use is Use.PUBLIC else write)(prepared)
         check_depth(text)
-    except RecursionError:
-        raise TypeError(f"{what}: {TOO_DEEP}") from None
-    except (TypeError, ValueError) as why:
-        raise TypeError(f"{what}: {why}") from None
+    except (TypeError, ValueError, RecursionError) as why:
+        raise unwritable(what, value, why) from None
     if len(text) > _CHARACTERS_MAX:
         raise InvalidArgument(f"{what} is too large: {_LIMITS}")
     return text
@@ -137,8 +135,8 @@ class Attempt:
         error = why if isinstance(why, Refused) else fault(Internal(self._blame(why)))
         try:
             return write_refusal(error, self._runner.features, self.task.name)
-        except TypeError as unwritable:
-            return self._write_error(unwritable.with_traceback(why.__traceback__))
+        except TypeError as failure:
+            return self._write_error(failure.with_traceback(why.__traceback__))
 
     def _blame(self, why: BaseException) -> str:
         """Log an exception, and return its text for the node."""

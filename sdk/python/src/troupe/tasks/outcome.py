@@ -78,7 +78,8 @@ def receiver_of(kind: Kind, name: str) -> Method:
     function = getattr(kind.cls, name)
 
     def receive(entity: Any, outcome: Any) -> Any:
-        return function(entity, _read(kind, task_end_of(outcome), declared))
+        told = task_end_of(outcome, entity._turn.call.cause)
+        return function(entity, _read(kind, told, declared))
 
     method = kind.adapter(name, receive)
     try:

@@ -15,6 +15,7 @@ from types import CoroutineType
 from typing import Any, cast
 from uuid import UUID
 
+from ..errors import TooLarge
 from . import scalars
 
 _SHOWN_MAX = 60
@@ -129,6 +130,10 @@ def _writer(default: Callable[[Any], Any]) -> Callable[[Any], str]:
             if not str(error).startswith("keys must be"):
                 raise
             text = "".join(encode(_with_text_keys(value, default), 0))
+        except ValueError as error:
+            if str(error).startswith("Exceeds the limit"):  # of digits; it has no class of its own
+                raise TooLarge(str(error).partition(";")[0]) from None
+            raise
         if not text.isascii():
             _check(text)
         return text

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from difflib import get_close_matches
 from typing import Any, TypeAlias
 
-from ..errors import InvalidArgument
+from ..errors import InvalidArgument, PastLimit
 from .compiled import test_of
 from .jsontext import show, write
 
@@ -45,6 +45,10 @@ class Untyped(Lossy):
     def __str__(self) -> str:
         """Add what to do."""
         return f"{super().__str__()}; use a type without Any, such as dict[int, str] or a dataclass"
+
+
+class TooDeep(Lossy, PastLimit):
+    """A value is nested too deep for a node."""
 
 
 class Violation(Lossy):

@@ -8,7 +8,7 @@ from .conversions import UNFIT, Use, prepare
 from .jsontext import code, write, write_public
 from .records import Hint, Lossy, Violation
 from .roundtrip import same
-from .untyped import TOO_DEEP
+from .untyped import unwritable
 
 
 def write_checked(
@@ -25,10 +25,8 @@ def write_checked(
         if tolerated == write(value):
             return write(value)
         raise TypeError(f"{title}: {why}") from None
-    except RecursionError:
-        raise TypeError(f"{title}: {TOO_DEEP}") from None
-    except (TypeError, ValueError) as why:
-        raise TypeError(f"{title}: {why}") from None
+    except (TypeError, ValueError, RecursionError) as why:
+        raise unwritable(title, value, why) from None
     path, wrong, wanted = hint.locate(value)
     raise TypeError(f"{title}{path} = {code(wrong)} is not of type {wanted.code}")
 
@@ -37,10 +35,8 @@ def write_outgoing(title: str, hint: Hint, value: Any) -> str | None:
     """Return a reply or an event as JSON, or None if it is not of the type. Raises TypeError."""
     try:
         return None if prepare(hint, value, Use.PUBLIC, title) is UNFIT else write_public(value)
-    except RecursionError:
-        raise TypeError(f"{title}: {TOO_DEEP}") from None
-    except (TypeError, ValueError) as why:
-        raise TypeError(f"{title}: {why}") from None
+    except (TypeError, ValueError, RecursionError) as why:
+        raise unwritable(title, value, why) from None
 
 
 def check_same(title: str, value: Any, again: Any) -> None:

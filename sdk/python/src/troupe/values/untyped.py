@@ -8,9 +8,10 @@ from enum import Enum
 from math import isinf
 from typing import Any
 
+from ..errors import PastLimit, TooLarge
 from .conversions import Conversion, Use, current
 from .jsontext import code, quote, read, stand_in, write
-from .records import Hint, Lossy, Misfit, Untyped
+from .records import Hint, Misfit, TooDeep, Untyped
 from .scalars import write_datetime, zone_of
 
 DEPTH_MAX = 100  # of lists and objects in each other; a node closes the connection at 128
@@ -31,7 +32,7 @@ def _is_plain(value: object, depth: int = DEPTH_MAX) -> bool:
     elif kind is not list:
         items = _convert(value, current.conversion)
     if depth == 0:
-        raise Lossy(TOO_DEEP)
+        raise TooDeep(TOO_DEEP)
     if not _SCALARS.issuperset(map(type, items)):
         for item in items:
             _is_plain(item, depth - 1)
@@ -108,6 +109,39 @@ def check_depth(text: str) -> None:
     """Raise Lossy if a JSON text is nested too deep for a node."""
     if text.count("[") + text.count("{") > DEPTH_MAX:
         _is_plain(read(text))
+
+
+def unwritable(title: str, value: Any, why: Exception) -> TypeError:
+    """Return the error for a value that could not be checked or written."""
+    if isinstance(why, (RecursionError, TooDeep)):
+        return (TypeError if _contains_itself(value) else PastLimit)(f"{title}: {TOO_DEEP}")
+    return (PastLimit if isinstance(why, TooLarge) else TypeError)(f"{title}: {why}")
+
+
+def _contains_itself(value: Any) -> bool:
+    """Tell a cycle, which is a bug, from deep nesting, which a caller can send."""
+    inside: dict[int, bool] = {}  # whether the search is still in that part
+    todo: list[tuple[Any, bool]] = [(value, True)]
+    while todo:
+        part, enters = todo.pop()
+        if not enters:
+            inside[id(part)] = False
+        elif inside.get(id(part)):
+            return True
+        elif id(part) not in inside:
+            inside[id(part)] = True
+            todo += [(part, False), *((item, True) for item in _items_of(part))]
+    return False
+
+
+def _items_of(value: Any) -> Collection[Any]:
+    kind: type[object] = value.__class__
+    if issubclass(kind, dict):
+        return list(value.values())
+    if issubclass(kind, (list, tuple)):
+        return list(value)
+    names = getattr(kind, "__dataclass_fields__", None) or getattr(kind, "model_fields", ())
+    return [getattr(value, name, None) for name in names]
 
 
 def check_finite(value: Any) -> bool:
