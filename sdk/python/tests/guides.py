@@ -193,6 +193,12 @@ class Desk(Entity):
         self.failures.append(f"{method}: {status}")
 
     @durable
+    def sell(self) -> None:
+        raise FailedPrecondition(
+            "The gig is sold out", code="sold_out", data={"next": "2031-01-01"}
+        )
+
+    @durable
     async def charge(self, cents: int) -> None:
         self.receipt = await payments.charge(cents, idempotency_key=self.key)
 

@@ -92,6 +92,9 @@ class Snippets(unittest.TestCase):
     def test_errors(self) -> None:
         self.assertRaises(InvalidArgument, self.world(Wallet, "ann").spend, -1)
         self.assertRaises(FailedPrecondition, self.world(Wallet, "ann").spend, 101)
+        with self.assertRaises(FailedPrecondition) as refused:
+            self.desk.sell()
+        self.assertEqual("sold_out", refused.exception.code)
 
     def test_a_repeated_method_has_the_same_key(self) -> None:
         self.world.repeat()

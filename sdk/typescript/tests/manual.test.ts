@@ -70,6 +70,7 @@ describe("the pieces", needs("troupe-world"), () => {
     const wallet = new World(Wallet).get(Wallet, "ann");
     await assert.rejects(wallet.spend({ cents: -1 }), { status: "INVALID_ARGUMENT", message: /^cents: / });
     await assert.rejects(wallet.spend({ cents: 101 }), { status: "FAILED_PRECONDITION" });
+    await assert.rejects(new World(Desk).get(Desk, "a").sell(), { code: "sold_out" });
   });
 
   test("a repeated method has the same key", async () => {

@@ -111,12 +111,11 @@ static void fields_follow_from_the_text_only_without_a_cause(void **state)
 static void an_unknown_or_damaged_cause_is_the_nodes(void **state)
 {
     static const char *const causes[] = {
-        "\x08\x63\x10\x02\x42\x01x", /* a newer reason, and a newer field */
-        "\x08\x01\x2a\x09short",     /* a length past the end */
-        "\x08\x01\x32\x02{x",        /* data that is not JSON */
-        "\x08\x01\x32\x05"
-        "1,\"a\"",              /* data that would add members */
-        "\x08\x01\x2a\x01\xff", /* a code that is not UTF-8 */
+        "\x08\x63\x10\x02\x42\x01x",  /* a newer reason, and a newer field */
+        "\x08\x01\x2a\x09short",      /* a length past the end */
+        "\x08\x01\x32\x02{x",         /* data that is not JSON */
+        "\x08\x01\x32\x05\x31,\"a\"", /* data that would add members */
+        "\x08\x01\x2a\x01\xff",       /* a code that is not UTF-8 */
     };
     for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++) {
         struct troupe_cause cause =

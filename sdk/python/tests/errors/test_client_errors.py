@@ -125,6 +125,11 @@ class WithAMock(unittest.IsolatedAsyncioTestCase):
         error, _ = await self.fail_with(Told(status=Status.UNKNOWN, cause={1: 8}), late)
         self.assertEqual((Aborted, "TIME_LIMIT"), (type(error), error.reason))
 
+    async def test_an_unknown_outcome_keeps_the_error_id(self) -> None:
+        hidden = Told(status=Status.DATA_LOSS, cause={1: 9, 4: b"5f3a"})
+        error, _ = await self.fail_with(Told(status=Status.UNKNOWN, cause={1: 8}), hidden)
+        self.assertEqual(("UNKNOWN", "5f3a"), (error.status, error.error_id))
+
     async def test_a_constraint_of_a_mapped_table(self) -> None:
         error, _ = await self.fail_with(Told(status=Status.FAILED_PRECONDITION, cause={1: 11}))
         self.assertEqual("CONSTRAINT", error.reason)

@@ -109,6 +109,7 @@ export class Desk extends Entity {
     bill: "durable",
     spendAndFail: "durable",
     charge: "durable",
+    sell: "durable",
     order: "durable",
     forgetOrder: "durable",
     type: "volatile",
@@ -142,6 +143,10 @@ export class Desk extends Entity {
     this.send(Wallet, "ann").spend({ cents: 1 });
     await this.ask(Wallet, "ann").spend({ cents: 10 });
     throw notFound("too late");
+  }
+
+  sell() {
+    throw failedPrecondition("The gig is sold out", { code: "sold_out", data: { next: "2031-01-01" } });
   }
 
   async charge({ cents }: { cents: number }) {

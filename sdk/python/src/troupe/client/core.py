@@ -283,7 +283,8 @@ class Core:
                 "an earlier attempt may have been executed; the last attempt failed with: "
                 f"{rpc.status_name(result.status)}: {result.message}"
             )
-            call.result = rpc.Result(Status.UNKNOWN, message=text, cause=MAY_HAVE_RUN)
+            cause = MAY_HAVE_RUN._replace(error_id=result.cause.error_id)
+            call.result = rpc.Result(Status.UNKNOWN, message=text, cause=cause)
         else:
             call.result = result
             call.unknown = result.status == Status.UNKNOWN
