@@ -120,7 +120,7 @@ test("who_comes_second_is_offered_another_time", async () => {
   // bob's click is on its way when ann's booking is made.
   let isBooked;
   const booked = new Promise((resolve) => (isBooked = resolve));
-  await bob.route("**/book", async (route) => {
+  await bob.route("**/book*", async (route) => {
     await booked;
     await route.continue();
   });
@@ -197,7 +197,7 @@ test("a_booking_whose_answer_is_lost_takes_effect_once", async () => {
   const venue = await newVenue("Paris");
   const ann = await visit(nodes[0], venue, "ann");
   const keys = [];
-  await ann.route("**/book", async (route) => {
+  await ann.route("**/book*", async (route) => {
     keys.push(route.request().headers()["idempotency-key"]);
     if (keys.length > 2) return route.continue();
     await route.fetch(); // the node does it, and the page never hears

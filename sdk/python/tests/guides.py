@@ -194,9 +194,7 @@ class Desk(Entity):
 
     @durable
     def sell(self) -> None:
-        raise FailedPrecondition(
-            "The gig is sold out", code="sold_out", data={"next": "2031-01-01"}
-        )
+        raise FailedPrecondition("Sold out", code="sold_out", data={"next": "2031-01-01"})
 
     @durable
     async def charge(self, cents: int) -> None:

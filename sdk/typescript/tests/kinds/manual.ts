@@ -146,7 +146,7 @@ export class Desk extends Entity {
   }
 
   sell() {
-    throw failedPrecondition("The gig is sold out", { code: "sold_out", data: { next: "2031-01-01" } });
+    throw failedPrecondition("Sold out", { code: "sold_out", data: { next: "2031-01-01" } });
   }
 
   async charge({ cents }: { cents: number }) {
