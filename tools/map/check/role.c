@@ -31,7 +31,6 @@ const char *check__explain(struct check *c, bool out)
 {
     struct db *db = c->db;
     const char *error = TEXT("%s", db->error), *lines = NULL;
-    bool names_line = db->names_line;
     if (c->sqlite || !db->denied)
         return error;
     if (c->diff == NULL)
@@ -40,7 +39,6 @@ const char *check__explain(struct check *c, bool out)
         lines = rights_to_run(&c->session, &c->map, out);
     db_rollback(db);
     rights_fail(db, error, lines);
-    db->names_line = names_line;
     return TEXT("%s", db->error);
 }
 

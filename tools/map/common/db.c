@@ -131,7 +131,6 @@ bool db_fail(struct db *db, const char *format, ...)
     vsnprintf(error, sizeof error, format, args);
     va_end(args);
     memcpy(db->error, error, sizeof error);
-    db->names_line = false;
     return false;
 }
 
@@ -142,9 +141,7 @@ bool db_fail_at(struct db *db, unsigned line, const char *format, ...)
     va_start(args, format);
     vsnprintf(why, sizeof why, format, args);
     va_end(args);
-    db_fail(db, "line %u: %s", line, why);
-    db->names_line = true;
-    return false;
+    return db_fail(db, "line %u: %s", line, why);
 }
 
 bool db_extend_error(struct db *db, const char *format, ...)

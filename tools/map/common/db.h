@@ -21,7 +21,6 @@ struct db {
     char code[6];    /* PostgreSQL's SQLSTATE; else "" */
     char table[130]; /* as far as the database tells; else "" */
     size_t position; /* 1 + the byte of the statement at which it is; 0: not known */
-    bool names_line; /* `error` begins with "line N: ", a line of the map file */
     bool busy;       /* others held a lock: the transaction may succeed another time */
     bool denied;     /* the role lacks a privilege, or the database is read-only */
 };

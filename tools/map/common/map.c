@@ -85,7 +85,7 @@ bool map_read(struct map_session *s, const char *path, struct sqlmap *map)
 
 int map_failed(struct map_session *s, const char *path)
 {
-    bool in_file = path != NULL && s->db.names_line;
+    bool in_file = path != NULL && strncmp(s->db.error, "line ", strlen("line ")) == 0;
     fflush(stdout);
     fprintf(stderr, "troupe %s: %s%s%s\n", s->command, in_file ? path : "", in_file ? ", " : "",
             s->db.error);
