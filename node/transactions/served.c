@@ -100,7 +100,8 @@ static void agree(struct transaction *t, bool written)
     struct troupe_bytes added = calls__encode(&t->arena, p->added, p->added_n);
     if (!part__convert_reply(t->parts[0]) || (written && !take_row(t, &row)))
         return; /* the refusal is in the news */
-    t->last &= p->added_n == 0;
+    /* A reader that has written keeps its lock while the other readers run again. */
+    t->last &= p->added_n == 0 && !(written && p->is_reader);
     prepared.outcome = written ? OUTCOME(WRITTEN) : t->last ? OUTCOME(RELEASED) : OUTCOME(READ);
     prepared.reply = pack_binary(t->wants_reply ? p->reply : troupe_bytes(NULL, 0));
     prepared.added = pack_binary(added);

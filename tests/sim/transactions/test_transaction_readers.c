@@ -184,6 +184,23 @@ static void a_reader_that_waits_for_a_save_does_not_deadlock(void **state)
     assert_in_range(since_ms(began_ns), 0, 200);
 }
 
+/* The read keeps bob because of its event, and has to read ann again. The payment holds ann. */
+static void a_reader_with_an_event_does_not_deadlock(void **state)
+{
+    t.save_ns = 50 * TESTCLUSTER_MS;
+    begin(1, bob, "add 1");
+    testcluster_run(&t, 5);
+    uint64_t began_ns = t.now.mono_ns;
+    struct testcluster_peer *read =
+        begin_call(0, STEPS({ann, "balance", ""}, {bob, "balance", "publish seen"}));
+    testcluster_run(&t, 5);
+    begin_call(0, wallet_call(ann, "volatile", "add 1"));
+    struct testcluster_peer *payment = begin(0, ann, pay(10, bob));
+    assert_reply(finish_steps(read), "101 101");
+    assert_reply(finish(payment), "91");
+    assert_in_range(since_ms(began_ns), 0, 400);
+}
+
 static void begin_readers(int n)
 {
     for (int i = 0; i < n; i++)
@@ -458,6 +475,7 @@ int main(void)
         ON_1_AND_3_NODES(reads_wait_for_the_writing_calls),
         ON_1_AND_3_NODES(a_reader_that_waits_for_a_save_yields),
         ON_1_AND_3_NODES(a_reader_that_waits_for_a_save_does_not_deadlock),
+        ON_NODES(3, a_reader_with_an_event_does_not_deadlock),
         ON_NODES(1, delayed_calls_run_before_the_next_reader),
         ON_NODES(1, delayed_calls_overtake_transactions_that_begin_with_a_read),
         ON_NODES(1, a_reader_does_not_wait_for_the_batch_of_another_entity),
