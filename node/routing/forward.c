@@ -221,7 +221,7 @@ static struct rpc_call call_of_topic(const struct message *m)
 static void mark_repeat(const struct message *m, struct rpc_call *call)
 {
     call->random = message_random(m);
-    if (m->starts_n == 0 && !m->unsure)
+    if (!message_may_have_run(m))
         return;
     if (m->sent)
         call->retried = true;

@@ -85,7 +85,7 @@ static void refuse_foreign(struct router *router, struct message *m)
      * and wrong for a call that was executed here. */
     if (follow__came(m))
         m->unsure = false;
-    if (m->type == MESSAGE_REQUEST && !m->unsure && m->starts_n == 0)
+    if (m->type == MESSAGE_REQUEST && !message_may_have_run(m))
         m->request->reply.results[m->index].owner = forward__owner(router, m, entry->node);
     message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
                    "partition %u is owned by node %s: call it at %s", m->pid, node->name,

@@ -183,6 +183,7 @@ static void assert_key_moves(void)
     struct invocation second = next_invocation();
     assert_int_equal(second.node, 1 - owner);
     assert_int_equal(second.random, first.random);
+    assert_true(second.again);
     finish(second, PAYS(2));
 }
 
@@ -199,6 +200,26 @@ static void a_move_keeps_the_key_of_a_cast(void **state)
     start_node(1);
     cause("['cast','till','b','pay',null]");
     assert_key_moves();
+}
+
+static void assert_transaction_moves(bool is_forwarded)
+{
+    struct rpc_call inner = till_call("a", "pay", 0), whole = {0};
+    assert_int_equal(rpc_transaction_pack(&manual.arena, &inner, 1, &whole), 0);
+    whole.sequence = ++sequence;
+    start_node(1);
+    testcluster_begin(&t, owner_of("a") ^ is_forwarded, &whole, 1, LONG_MS);
+    assert_key_moves();
+}
+
+static void a_moved_transaction_runs_with_again(void **state)
+{
+    assert_transaction_moves(false);
+}
+
+static void a_forwarded_and_moved_transaction_runs_with_again(void **state)
+{
+    assert_transaction_moves(true);
 }
 
 /* Lets the handler of a task's outcome add till/b. Returns the key of that call. */
@@ -445,6 +466,8 @@ int main(void)
         TEST(a_restart_keeps_the_keys_of_calls_without_request_ids),
         TEST(a_move_keeps_the_key_of_a_call_without_a_request_id),
         TEST(a_move_keeps_the_key_of_a_cast),
+        TEST(a_moved_transaction_runs_with_again),
+        TEST(a_forwarded_and_moved_transaction_runs_with_again),
         TEST(a_crash_keeps_the_keys_in_the_transaction_of_a_tasks_outcome),
         TEST(a_reminder_whose_participant_is_slow_backs_off),
         TEST(a_reminder_waits_longer_for_an_ask_after_each_restart),
