@@ -12,7 +12,7 @@
 /* A feature that an SDK can require must also be in tools/cli/precheck/worker.c. */
 #define FEATURES                                                                                   \
     "[\"redeclare\",\"unfit\",\"view\",\"stale\",\"reload\",\"tasks\",\"internal\",\"schedules\"," \
-    "\"watchers\",\"entries\",\"transactions\",\"causes\"]"
+    "\"watchers\",\"entries\",\"transactions\",\"causes\",\"finishes\"]"
 
 enum { FALL_BACK_MS = 2000 }; /* longer than the restart of a crashed worker usually takes */
 
@@ -298,15 +298,15 @@ static void declare_kinds(struct workers *ws, struct worker *w, uint32_t started
     ws->declarations_bytes += d->arena.used_bytes;
 }
 
-void workers__hello(struct workers *ws, struct worker *w, uint32_t started_for,
+void workers__hello(struct workers *ws, struct worker *w, const struct worker_frame *frame,
                     struct troupe_bytes text)
 {
     char why[WORKER_WHY_BYTES] = "this node was started without workers for kinds: use --worker";
     bool for_tasks = worker_hello_is_for_tasks(text);
-    if (for_tasks && task_workers__admit(ws, w, text, why))
+    if (for_tasks && task_workers__admit(ws, w, frame, text, why))
         welcome(ws, w);
     else if (!for_tasks && ws->programs_n > 0)
-        declare_kinds(ws, w, started_for, text);
+        declare_kinds(ws, w, frame->program, text);
     else
         refuse(ws, w, why);
 }

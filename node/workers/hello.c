@@ -339,6 +339,9 @@ static int read_tasks(struct reader *r, const json_t *from, struct worker_hello 
     if (tasks == NULL)
         return fail_memory(r);
     hello->tasks = tasks;
+    hello->finishes = json_is_true(json_object_get(from, "finishes"));
+    hello->starts_spares = json_is_true(json_object_get(from, "spares"));
+    hello->is_spare = json_is_true(json_object_get(from, "spare"));
     for (; hello->tasks_n < n && r->rc == 0; hello->tasks_n++) {
         const json_t *one = json_array_get(all, hello->tasks_n);
         struct worker_task *t = &tasks[hello->tasks_n];

@@ -73,7 +73,10 @@ struct worker_hello {
     const struct worker_kind *kinds;
     size_t kinds_n;
     bool wants_causes;
-    bool has_tasks; /* with kinds: the program also has tasks, for another connection */
+    bool has_tasks;     /* with kinds: the program also has tasks, for another connection */
+    bool finishes;      /* the worker sends `finish` for cancelled attempts too, and obeys `exit` */
+    bool starts_spares; /* the worker obeys `spare` */
+    bool is_spare;      /* another worker has started this one in response to `spare` */
     const struct worker_task *tasks;
     size_t tasks_n;
 };

@@ -1,19 +1,35 @@
 /* Workers that run tasks instead of kinds (docs/reference/worker-protocol.md#tasks). This file
- * manages their connections. Their owner, node/entities/tasks, manages the attempts. */
+ * manages their connections. Their owner, node/entities/tasks, manages the attempts.
+ *
+ * A *spare* is an extra task process for attempts that may have killed a process. It starts on
+ * request, takes one group of attempts, and exits when they have ended. The driver starts the
+ * spares of its own workers, and an external worker starts its own. */
 #ifndef TROUPE_NODE_WORKERS_TASK_WORKERS_H
 #define TROUPE_NODE_WORKERS_TASK_WORKERS_H
 
 #include "node/workers/workers.h"
+
+enum { TASK_SPARES_MAX = 16 };
 
 struct task_worker {
     struct list link; /* in workers.task_workers */
     struct worker *worker;
     struct arena arena; /* holds the declaration */
     struct worker_hello hello;
+    bool is_own; /* the driver has started the worker, and can start others like it */
+    bool is_spare;
+    uint64_t open_until_ns; /* a spare takes no attempts after this time */
+    uint64_t replace_ns;    /* the earliest time for another request to replace the worker */
 
     /* Maintained by the owner. */
     struct list attempts;
     uint32_t attempts_n;
+    uint32_t unsent_n;   /* attempts that hold a slot and have not been sent yet */
+    struct list aborted; /* attempts that hold a slot until their function ends */
+    uint32_t aborted_n;
+    bool is_drained; /* the worker gets no attempts, because a function in it is stuck */
+    bool must_exit;  /* `exit` has been sent */
+    uint32_t taken_n, group_max; /* of a spare: its attempts so far, and the limit; 0: none yet */
 };
 
 /* Callbacks of the owner; `data` is workers.task_owner_data. */
@@ -27,9 +43,23 @@ struct task_workers_owner {
 };
 
 /* Returns the worker with the most free slots among those that have the newest code of this task.
- * Returns NULL if none of them has a free slot. */
+ * Returns NULL if none of them has a free slot. Ignores spares. */
 struct task_worker *task_workers_choose(const struct workers *ws, const char *task);
-/* Returns the number of workers that accept attempts of this task. */
+/* Returns the declaration in the newest code of this task; NULL if no worker accepts the task. */
+const struct worker_task *task_workers_declaration(const struct workers *ws, const char *task);
+/* Returns a spare that can take the task into a group of at most `group_max` attempts, or NULL. */
+struct task_worker *task_workers_choose_spare(const struct workers *ws, const char *task,
+                                              uint32_t group_max);
+/* Requests a spare for the task, unless one is starting or TASK_SPARES_MAX are running. Returns
+ * false if the task's workers cannot have spares. */
+bool task_workers_request_spare(struct workers *ws, const char *task);
+uint32_t task_workers_count_spares(const struct workers *ws);
+/* Has the driver start a successor, after which the worker finishes its attempts and exits. Does
+ * nothing for an external worker, or while too many replaced workers are still running. */
+void task_worker_replace(struct workers *ws, struct task_worker *tw);
+/* Returns whether the worker is late with its response to a ping. */
+bool task_worker_is_silent(const struct workers *ws, const struct task_worker *tw);
+/* Returns the number of workers that accept attempts of this task, without spares. */
 uint32_t task_workers_count(const struct workers *ws, const char *task);
 bool task_worker_is_leaving(const struct task_worker *tw);
 bool task_worker_is_debugged(const struct task_worker *tw);

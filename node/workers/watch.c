@@ -178,7 +178,7 @@ static void look_after(struct workers *ws, struct worker *w)
     look_for_holder(ws, w);
     bool silent = w->pinged_ns > w->heard_ns && now - w->heard_ns > time_ns;
     w->silent_n = silent ? w->silent_n + 1 : 0;
-    if (w->tasks != NULL && w->tasks->attempts_n > 0)
+    if (w->tasks != NULL && w->tasks->attempts_n + w->tasks->aborted_n > 0)
         w->first_ns = now;
     bool lingers = w->leaves && r == NULL && now - w->first_ns > time_ns;
     if (w->silent_n >= SILENT_MAX)
@@ -206,7 +206,9 @@ void workers__look(struct workers *ws)
     ws->looked_ns = ws->fx->now.mono_ns;
     for (struct list *l = ws->task_workers.next, *next; l != &ws->task_workers; l = next) {
         next = l->next;
-        look_after(ws, LIST_ENTRY(l, struct task_worker, link)->worker);
+        struct task_worker *tw = LIST_ENTRY(l, struct task_worker, link);
+        task_workers__look(ws, tw);
+        look_after(ws, tw->worker);
     }
     for (size_t i = 0; i < ws->programs_n; i++) {
         struct list *all = &ws->programs[i].workers;

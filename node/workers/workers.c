@@ -181,7 +181,7 @@ static void note_leaving(struct workers *ws, struct worker *w)
         w->first_ns = ws->fx->now.mono_ns;
 }
 
-static void leave(struct workers *ws, struct worker *w)
+void workers__leave(struct workers *ws, struct worker *w)
 {
     if (w->leaves)
         return;
@@ -299,7 +299,7 @@ static bool heed_task_worker(struct workers *ws, struct worker *w, struct troupe
         return read_flag(text, &w->debugged);
     if (!troupe_bytes_equal(name, troupe_bytes_of("leave")))
         return ws->task_owner->receives(ws->task_owner_data, w->tasks, name, text);
-    leave(ws, w); /* the reply tells the worker that no further attempt is on its way */
+    workers__leave(ws, w); /* the reply tells the worker that no further attempt is on its way */
     return true;
 }
 
@@ -330,7 +330,7 @@ static bool heed(struct workers *ws, struct worker *w, const struct worker_frame
     if (troupe_bytes_equal(name, troupe_bytes_of("leave")))
         note_leaving(ws, w);
     else if (troupe_bytes_equal(name, troupe_bytes_of("hello")) && w->program == NULL)
-        workers__hello(ws, w, f->program, text);
+        workers__hello(ws, w, f, text);
     return true;
 }
 
@@ -362,7 +362,7 @@ void workers_step(struct workers *ws, const struct worker_frame *frame)
     if (frame->what == WORKER_GONE)
         gone(ws, w);
     else if (frame->what == WORKER_LEAVE)
-        leave(ws, w);
+        workers__leave(ws, w);
     else if (!w->ended && !heed(ws, w, frame))
         end_strange(ws, w, troupe_bytes(frame->bytes, frame->len));
     arena_reset(&ws->arena);

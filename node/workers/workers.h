@@ -38,8 +38,11 @@ enum worker_frame_what {
     WORKER_LEAVE, /* in: the worker has been replaced and must get no more errands */
     WORKER_END,   /* out: end a hung worker's process or connection; `bytes` gives the reason */
     WORKER_CLOSE, /* out: close the connection after sending all earlier frames */
-    WORKER_HELP,  /* out: start another worker of this program, because all are blocked */
-    /* Out: a newer worker has declared other kinds or methods, so this one gets no more errands. */
+    /* Out: start another worker of this program, because all are blocked. For a task worker: start
+     * a spare (task_workers.h). */
+    WORKER_HELP,
+    /* Out: replace the worker's process. A newer worker has declared other kinds or methods, or the
+     * worker runs tasks and is no longer sound. */
     WORKER_SUPERSEDED,
 };
 
@@ -52,6 +55,7 @@ struct worker_frame {
     /* With a `hello`: 1 + the index of the program that the driver has started the worker for;
      * 0: an external worker. */
     uint32_t program;
+    bool is_spare; /* with a `hello`: the driver has started this task worker for WORKER_HELP */
     uint32_t len;
     uint8_t bytes[];
 };
@@ -176,6 +180,7 @@ struct workers {
     struct list task_workers; /* see task_workers.h; oldest first */
     const struct task_workers_owner *task_owner;
     void *task_owner_data;
+    uint64_t spare_due_ns; /* until then, a requested spare may still be starting */
     struct worker_frame *frames, **frames_tail;
     struct arena arena; /* scratch memory for the current frame */
     uint64_t last_number, looked_ns;

@@ -56,9 +56,8 @@ static inline bool workers__serves(const struct worker *w)
 
 /* Appends a program with this declaration. */
 void workers__add_program(struct workers *ws, const struct worker_hello *hello);
-/* Handles a `hello`: welcomes the worker into a program, or refuses it. `started_for` is
- * worker_frame.program. */
-void workers__hello(struct workers *ws, struct worker *w, uint32_t started_for,
+/* Handles a `hello`: welcomes the worker into a program, or refuses it. */
+void workers__hello(struct workers *ws, struct worker *w, const struct worker_frame *frame,
                     struct troupe_bytes text);
 /* Updates the program's code version after `w` has begun or ceased to serve. */
 void workers__review_code(struct workers *ws, struct worker_program *p, const struct worker *w);
@@ -69,8 +68,10 @@ void workers__free_declarations(struct workers *ws);
 /* ---- task_workers.c ---- */
 
 /* Makes `w` a task worker. Returns false, with the reason in `why`, if its hello is invalid. */
-bool task_workers__admit(struct workers *ws, struct worker *w, struct troupe_bytes text,
-                         char why[WORKER_WHY_BYTES]);
+bool task_workers__admit(struct workers *ws, struct worker *w, const struct worker_frame *frame,
+                         struct troupe_bytes text, char why[WORKER_WHY_BYTES]);
+/* Dismisses a spare that takes no more attempts, if all of its attempts have been sent. */
+void task_workers__look(struct workers *ws, struct task_worker *tw);
 /* Frees w->tasks, if it is set. */
 void task_workers__free(struct worker *w);
 
@@ -79,6 +80,8 @@ void task_workers__free(struct worker *w);
 /* Queues a frame for the driver. Drops the frame if out of memory; its errands then time out. */
 void workers__send(struct workers *ws, const struct worker *w, enum worker_frame_what what,
                    struct troupe_bytes bytes);
+/* Sends `leave` once. The worker gets no more work. */
+void workers__leave(struct workers *ws, struct worker *w);
 /* Ends a misbehaving worker and requeues its errands as suspects. `how` is WORKER_END or
  * WORKER_CLOSE. */
 void workers__end(struct workers *ws, struct worker *w, enum worker_frame_what how,

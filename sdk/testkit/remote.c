@@ -273,7 +273,13 @@ static void note_errands(struct remote *r, uint64_t worker, struct troupe_bytes 
     }
 }
 
-/* Forgets those of a message `cancel`. */
+/* Returns the message that closes an errand or an attempt without an answer. */
+static const char *closing_message(const struct world *w, bool for_tasks)
+{
+    return for_tasks && world__tasks_finish(w) ? "exit" : "cancel";
+}
+
+/* Forgets the errands or attempts that a closing message lists. */
 static void forget_errands(struct remote *r, struct troupe_bytes all)
 {
     struct json_scan s = json_scan(all);
@@ -315,7 +321,7 @@ void remote__forward(struct world *w, const struct worker_frame *f)
         remote__wake(w);
     if (runs || worker_frame_is(frame, "do", &text))
         note_errands(r, f->worker, text);
-    else if (worker_frame_is(frame, "cancel", &text))
+    else if (worker_frame_is(frame, closing_message(w, world__is_task_worker(f->worker)), &text))
         forget_errands(r, text);
     say_to(w, world__is_task_worker(f->worker), frame);
 }
@@ -342,7 +348,9 @@ static void cancel_all(struct world *w, uint32_t n, bool for_tasks)
     struct json_text t = {.arena = &w->p->request};
     size_t lost = 0;
     arena_reset(&w->p->request);
-    json_text_put_literal(&t, "{\"cancel\":[");
+    json_text_put_literal(&t, "{\"");
+    json_text_put_literal(&t, closing_message(w, for_tasks));
+    json_text_put_literal(&t, "\":[");
     for (size_t i = r->out_n; i-- > 0;) {
         struct remote_errand *e = &r->out[i];
         if (node_of(r, e->number) != n || world__is_task_worker(e->worker) != for_tasks)

@@ -14,6 +14,8 @@
  *   `mistake`. An invalid hello gets an unwrapped `refused`, which ends the world.
  * - The world sends `run`, `saved`, `answer` and `cancel`. It accepts `emit`, `checkpoint`,
  *   `finish`, `call` and `log`, and ignores those of closed attempts.
+ * - If the hello has `finishes`, an attempt stays open after `cancel`, until its `finish`. The
+ * world sends `exit` in place of ending a process: the test aborts and closes the listed attempts.
  * - An attempt never has the number of another attempt or of an errand.
  *
  * Time. An errand is *open* from `do` until `done` or `cancel`, and an attempt from `run` until

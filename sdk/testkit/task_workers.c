@@ -53,6 +53,23 @@ void world__connect_task_workers(struct world *w, uint32_t n)
         world__hear(w, n, d->worker, d->frame);
 }
 
+bool world__tasks_finish(const struct world *w)
+{
+    return w->p->declarations != NULL && w->p->declarations->hello.finishes;
+}
+
+void world__restart_task_worker(struct world *w, uint32_t n, uint64_t worker)
+{
+    const struct task_declaration *d = w->p->declarations;
+    while (d->worker != worker)
+        d = d->next;
+    struct worker_frame *gone = worker_frame_new(worker, WORKER_GONE, troupe_bytes(NULL, 0));
+    if (gone == NULL)
+        world__misuse("out of memory");
+    testcluster_hear_worker(&w->p->t, n, gone, w->p->t.now.mono_ns);
+    world__hear(w, n, worker, d->frame);
+}
+
 static bool is_declared(const struct world *w, const char *task)
 {
     const struct task_declaration *d = w->p->declarations;

@@ -62,6 +62,8 @@ static void on_worker(struct testcluster *t, uint32_t n, struct worker_frame *f)
     else if (f->what != WORKER_FRAME)
         world__misuse("the node has disconnected the task worker: %.*s", (int)f->len,
                       (const char *)f->bytes);
+    if (worker_frame_is(troupe_bytes(f->bytes, f->len), "exit", &text))
+        world__restart_task_worker(w, n, f->worker);
     free(f);
 }
 

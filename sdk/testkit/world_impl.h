@@ -261,6 +261,10 @@ void world__connect_task_workers(struct world *w, uint32_t n);
 /* Declares the new task names of node n in a C test, or reports them in a remote one. */
 void world__find_undeclared_tasks(struct world *w, uint32_t n);
 bool world__is_task_worker(uint64_t worker);
+/* Returns whether the task workers send `finish` for cancelled attempts too. */
+bool world__tasks_finish(const struct world *w);
+/* Disconnects a task worker from node n, and connects it again. */
+void world__restart_task_worker(struct world *w, uint32_t n, uint64_t worker);
 
 /* ---- watchers.c, watcher_polls.c ---- */
 

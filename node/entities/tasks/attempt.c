@@ -12,15 +12,19 @@ void attempt__set_worker(struct attempt *a, struct task_worker *tw)
         errands__forget_task_questions(a->queue->es, a);
         list_remove(&a->worker_link);
         a->worker->attempts_n--;
+        a->worker->unsent_n -= a->phase < ATTEMPT_RUNNING;
         a->queue->running_n--;
     }
     a->worker = tw;
     if (tw != NULL) {
-        INVARIANT(tw->attempts_n < tw->hello.slots);
+        INVARIANT(tw->attempts_n + tw->aborted_n < tw->hello.slots && a->phase < ATTEMPT_RUNNING);
         list_push(&tw->attempts, &a->worker_link);
         tw->attempts_n++;
+        tw->unsent_n++;
         a->queue->running_n++;
     }
+    if (tw != NULL && tw->is_spare && (tw->taken_n++ == 0 || a->group_max < tw->group_max))
+        tw->group_max = a->group_max;
 }
 
 void attempt__touch(struct attempt *a)
@@ -42,6 +46,7 @@ bool attempt__reserve(struct plan_task *t, struct task_worker *tw)
         .task = t,
         .number = ++es->tasks->last_number,
         .token = t->token,
+        .group_max = t->group_max,
         .is_first = t->attempt == 1,
         .kind = es->kinds->all[t->e->kind].name,
         .base_items = t->checkpoint_items,
@@ -108,7 +113,7 @@ void attempt__end(struct attempt *a, Troupe__Plans__TaskReport__End end, struct 
 void attempt__abort(struct attempt *a, Troupe__Plans__TaskReport__End end,
                     enum troupe_status status, const char *why)
 {
-    protocol__notify(a, "cancel");
+    aborted__add(a);
     attempt__end(a, end, node_error(status, why));
 }
 
@@ -116,7 +121,7 @@ void attempt__close(struct attempt *a)
 {
     struct entities *es = a->queue->es;
     if (a->phase == ATTEMPT_RUNNING)
-        protocol__notify(a, "cancel");
+        aborted__add(a);
     es->tasks->attempts_n -= a->phase != ATTEMPT_CLOSED;
     leave_worker(a, ATTEMPT_CLOSED);
     if (a->task != NULL)
@@ -144,6 +149,12 @@ static uint64_t earlier(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+static void time_out(struct attempt *a)
+{
+    suspects__timed_out(a);
+    attempt__abort(a, END(FINISHED), TROUPE_DEADLINE_EXCEEDED, "the attempt timed out");
+}
+
 /* Aborts a running attempt that has reached a time limit. Otherwise returns the next limit. */
 static uint64_t apply_limits(struct attempt *a)
 {
@@ -152,7 +163,7 @@ static uint64_t apply_limits(struct attempt *a)
     uint64_t lease_ns = a->accepted_ns + ATTEMPT_LEASE_MS * NS_PER_MS;
     uint64_t timeout_ns = task_worker_is_debugged(a->worker) ? UINT64_MAX : a->timeout_ns;
     if (now_ns >= timeout_ns)
-        attempt__abort(a, END(FINISHED), TROUPE_DEADLINE_EXCEEDED, "the attempt timed out");
+        time_out(a);
     else if (now_ns >= lease_ns)
         attempt__abort(a, END(LOST), TROUPE_UNKNOWN,
                        "the attempt was lost: its node could not reach the entity for 8 s");

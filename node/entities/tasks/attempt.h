@@ -37,8 +37,9 @@ struct attempt {
     struct task_worker *worker; /* has the attempt's slot; or NULL */
     struct plan_task *task;     /* the inverse of plan_task.granted; or NULL */
     enum attempt_phase phase;
-    uint64_t number; /* the attempt's id in the worker protocol */
-    bool is_first;   /* no earlier attempt of the task has run */
+    uint64_t number;    /* the attempt's id in the worker protocol */
+    bool is_first;      /* no earlier attempt of the task has run */
+    uint32_t group_max; /* the task's; after the attempt's end, its new one */
     uint64_t token;
     uint64_t started_ns, timeout_ns;
     uint32_t questions_n; /* unanswered calls to entities */
@@ -87,6 +88,26 @@ void attempt__close(struct attempt *a);
 void attempt__touch(struct attempt *a);
 /* Applies the time limits of a running or ended attempt, sends a due report, and sets the timer. */
 void attempt__advance(struct attempt *a);
+
+/* ---- aborted.c ---- */
+
+/* Cancels a running attempt at its worker. The slot stays in use until the function has ended. */
+void aborted__add(const struct attempt *a);
+/* Frees the slot of an aborted attempt, if the worker has one with this number. */
+void aborted__finish(struct task_worker *tw, uint64_t number);
+/* Frees the slots of all aborted attempts of the worker. */
+void aborted__clear(struct task_worker *tw);
+/* Replaces the processes whose aborted functions do not end. */
+void aborted__review(struct entities *es);
+
+/* ---- suspects.c ---- */
+
+/* Ends the attempts of a worker that has died. */
+void suspects__worker_died(struct entities *es, struct task_worker *tw);
+/* Sets the group_max of an attempt that is about to time out. */
+void suspects__timed_out(struct attempt *a);
+/* Returns the worker for the first suspect of the queue; NULL if the suspect has to wait. */
+struct task_worker *suspects__choose(struct task_queue *q);
 
 /* ---- report.c ---- */
 

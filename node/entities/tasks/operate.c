@@ -75,9 +75,10 @@ size_t tasks_list(const struct entities *es, struct arena *arena, Troupe__Rpc__P
     const struct tasks *ts = es->tasks;
     size_t n = 0;
     *total = 0;
-    for (uint32_t i = 0; i < 2 * ts->queues_n; i++) { /* queued tasks come last */
-        const struct list *list =
-            i < ts->queues_n ? &ts->queues[i]->others : &ts->queues[i - ts->queues_n]->ready;
+    for (uint32_t i = 0; i < 3 * ts->queues_n; i++) { /* queued tasks come last */
+        const struct task_queue *q = ts->queues[i % ts->queues_n];
+        const struct list *lists[] = {&q->others, &q->suspects, &q->ready};
+        const struct list *list = lists[i / ts->queues_n];
         for (struct list *l = list->next; l != list; l = l->next, ++*total) {
             if (n == max)
                 continue;
@@ -107,20 +108,26 @@ int tasks_list_saved(const struct store_key *entity, struct troupe_bytes plans, 
     return whole ? 0 : TROUPE_ENOMEM;
 }
 
+/* Returns when the first task of the list was queued, if that was before `oldest_ns`. */
+static uint64_t find_oldest(const struct list *list, uint64_t oldest_ns)
+{
+    for (struct list *l = list->next; l != list; l = l->next) {
+        uint64_t ns = LIST_ENTRY(l, struct plan_task, link)->queued_ns;
+        oldest_ns = ns < oldest_ns ? ns : oldest_ns;
+    }
+    return oldest_ns;
+}
+
 bool tasks_stats(const struct entities *es, size_t i, struct task_stats *stats)
 {
     if (es->tasks == NULL || i >= es->tasks->queues_n)
         return false;
     const struct task_queue *q = es->tasks->queues[i];
-    uint64_t oldest_ns = es->fx->now.mono_ns;
-    for (struct list *l = q->ready.next; l != &q->ready; l = l->next) {
-        uint64_t ns = LIST_ENTRY(l, struct plan_task, link)->queued_ns;
-        oldest_ns = ns < oldest_ns ? ns : oldest_ns;
-    }
+    uint64_t oldest_ns = find_oldest(&q->ready, find_oldest(&q->suspects, es->fx->now.mono_ns));
     *stats = (struct task_stats){
         .name = q->name,
         .workers_n = task_workers_count(es->workers, q->name),
-        .running_n = q->running_n,
+        .running_n = q->running_n + q->aborted_n,
         .queued_n = q->ready_n,
         .oldest_wait_ms = (es->fx->now.mono_ns - oldest_ns) / NS_PER_MS,
         .totals = &q->totals,

@@ -51,7 +51,9 @@ static void send_runs(struct entities *es, const struct task_worker *tw, struct 
 static bool confirm_worker(struct attempt *a)
 {
     if (a->worker != NULL && task_worker_is_leaving(a->worker))
-        attempt__set_worker(a, task_workers_choose(a->queue->es->workers, a->queue->name));
+        attempt__set_worker(a, a->worker->is_spare
+                                   ? NULL
+                                   : task_workers_choose(a->queue->es->workers, a->queue->name));
     if (a->worker != NULL)
         return true;
     attempt__end(a, END(NOT_STARTED), (struct rpc_error){0});
@@ -73,6 +75,7 @@ void protocol__dispatch(struct entities *es)
         tasks__put_value(&json, a->run);
         task_clear_bytes(&a->run);
         a->phase = ATTEMPT_RUNNING;
+        a->worker->unsent_n--;
         a->timeout_ns =
             a->started_ns + worker_hello_task(&tw->hello, a->queue->name)->timeout_ms * NS_PER_MS;
     }
@@ -152,7 +155,7 @@ static bool read_checkpoint(const struct element *el)
 }
 
 /* A task's message stays as it is, because no caller takes it for the outcome of a call. */
-static bool read_failure(const struct element *el, enum troupe_status status)
+static bool read_failure(const struct element *el, enum troupe_status status, bool still_runs)
 {
     struct troupe_bytes text, cause = {0};
     if (!next_string(el, &text))
@@ -167,6 +170,8 @@ static bool read_failure(const struct element *el, enum troupe_status status)
     struct rpc_error error = api__refusal(&refusal, &room);
     if (cause_code_is_valid(refusal.cause.code) && cause_data_is_valid(refusal.cause.data))
         error.text = text;
+    if (still_runs)
+        aborted__add(el->attempt);
     attempt__end(el->attempt, END(FINISHED), error);
     return true;
 }
@@ -176,8 +181,9 @@ static bool read_finish(const struct element *el)
     struct troupe_bytes name, result;
     if (!next_string(el, &name))
         return false;
+    el->attempt->group_max = 0; /* the process has survived the function */
     if (!troupe_bytes_equal(name, troupe_bytes_of("OK")))
-        return read_failure(el, worker_error_named(name));
+        return read_failure(el, worker_error_named(name), false);
     if (!next_value(el, &result))
         return false;
     if (troupe_bytes_equal(result, troupe_bytes_of("null")))
@@ -187,6 +193,14 @@ static bool read_finish(const struct element *el)
     else
         attempt__end(el->attempt, END(FINISHED), (struct rpc_error){.text = result});
     return true;
+}
+
+/* Fails an attempt whose function may still be running. */
+static bool read_uncaught(const struct element *el)
+{
+    struct troupe_bytes name;
+    return next_string(el, &name) && !troupe_bytes_equal(name, troupe_bytes_of("OK")) &&
+           read_failure(el, worker_error_named(name), true);
 }
 
 static bool read_log(const struct element *el)
@@ -221,8 +235,8 @@ static struct attempt *find_running(const struct task_worker *tw, uint64_t numbe
 }
 
 /* Skips the elements of attempts that have ended, and members that a newer worker has added. */
-static bool read_elements(struct entities *es, const struct task_worker *tw,
-                          struct troupe_bytes text, bool (*read)(const struct element *el))
+static bool read_elements(struct entities *es, struct task_worker *tw, struct troupe_bytes text,
+                          bool (*read)(const struct element *el))
 {
     struct json_scan s = json_scan(text);
     struct element el = {.s = &s, .arena = &es->workers->arena};
@@ -238,6 +252,8 @@ static bool read_elements(struct entities *es, const struct task_worker *tw,
         el.attempt = find_running(tw, number);
         if (el.attempt != NULL && !read(&el))
             return false;
+        if (read == read_finish)
+            aborted__finish(tw, number);
         while (next_value(&el, &rest))
             continue;
     }
@@ -252,11 +268,14 @@ static bool receives(void *entities, struct task_worker *tw, struct troupe_bytes
         bool (*read)(const struct element *el);
     } all[] = {
         {"emit", read_emit}, {"finish", read_finish}, {"checkpoint", read_checkpoint},
-        {"call", read_call}, {"log", read_log},
+        {"call", read_call}, {"log", read_log},       {"uncaught", read_uncaught},
     };
+    struct entities *es = entities;
+    if (troupe_bytes_equal(name, troupe_bytes_of("uncaught")))
+        task_worker_replace(es->workers, tw);
     for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
         if (troupe_bytes_equal(name, troupe_bytes_of(all[i].name)))
-            return read_elements(entities, tw, text, all[i].read);
+            return read_elements(es, tw, text, all[i].read);
     }
     return true;
 }
@@ -270,15 +289,8 @@ static void joined(void *entities, const struct task_worker *tw)
 
 static void lost(void *entities, struct task_worker *tw)
 {
-    (void)entities;
-    while (!list_is_empty(&tw->attempts)) {
-        struct attempt *a = LIST_ENTRY(tw->attempts.next, struct attempt, worker_link);
-        if (a->phase == ATTEMPT_RUNNING)
-            attempt__end(a, END(LOST),
-                         node_error(TROUPE_UNKNOWN, "the attempt was lost: its worker died"));
-        else
-            attempt__set_worker(a, NULL);
-    }
+    suspects__worker_died(entities, tw);
+    aborted__clear(tw);
 }
 
 const struct task_workers_owner protocol__owner = {

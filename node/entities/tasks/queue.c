@@ -14,7 +14,7 @@ enum {
 
 static bool is_unused(const struct task_queue *q)
 {
-    return q->ready_n == 0 && list_is_empty(&q->others) && q->attempts_n == 0;
+    return q->ready_n == 0 && list_is_empty(&q->others) && q->attempts_n + q->aborted_n == 0;
 }
 
 struct task_queue *tasks__queue(struct entities *es, const char *name)
@@ -37,6 +37,7 @@ struct task_queue *tasks__queue(struct entities *es, const char *name)
     *q = (struct task_queue){.es = es};
     snprintf(q->name, sizeof q->name, "%s", name);
     list_init(&q->ready);
+    list_init(&q->suspects);
     list_init(&q->others);
     return q;
 }
@@ -50,6 +51,12 @@ static void stop_awaiting(const struct plan_task *t)
     ts->has_work = true;
 }
 
+/* Returns the list of a ready task. Its group_max changes only while it is not ready. */
+static struct list *ready_list(const struct plan_task *t)
+{
+    return t->group_max > 0 ? &t->queue->suspects : &t->queue->ready;
+}
+
 /* Moves the task to the end of one of its queue's lists. */
 static void set_ready(struct plan_task *t, bool ready)
 {
@@ -57,12 +64,16 @@ static void set_ready(struct plan_task *t, bool ready)
     struct tasks *ts = q->es->tasks;
     q->ready_n = q->ready_n - t->ready + ready;
     ts->ready_n = ts->ready_n - t->ready + ready;
+    if (t->group_max > 0)
+        q->suspects_n = q->suspects_n - t->ready + ready;
+    if (q->suspects_n == 0)
+        q->spare_wanted_ns = 0;
     ts->has_work |= ready;
     t->ready = ready;
     t->blocked = false;
     stop_awaiting(t);
     list_remove(&t->link);
-    list_push(ready ? &q->ready : &q->others, &t->link);
+    list_push(ready ? ready_list(t) : &q->others, &t->link);
     wheel_cancel(&q->es->fx->wheel, &t->timer);
 }
 
@@ -176,7 +187,7 @@ static void expire_lease(struct plan_task *t)
 static void return_to_front(struct plan_task *t)
 {
     set_ready(t, true);
-    struct list *next = t->queue->ready.next;
+    struct list *next = ready_list(t)->next;
     while (next != &t->link && LIST_ENTRY(next, struct plan_task, link)->passed)
         next = next->next;
     if (next == &t->link)
@@ -258,19 +269,39 @@ static void pass(struct plan_task *t)
     t->passed = t->blocked = true;
 }
 
+/* Returns the worker for the queue's next task, *t; NULL if no task can start. Suspects come first,
+ * and keep their share of `concurrency` while they wait for a spare. */
+static struct task_worker *choose(struct task_queue *q, const struct worker_task *declared,
+                                  struct plan_task **t)
+{
+    uint32_t limit = declared->concurrency == 0 ? UINT32_MAX : declared->concurrency;
+    uint32_t used = q->running_n + q->aborted_n;
+    if (used >= limit || q->attempts_n - q->running_n >= ATTEMPTS_UNREPORTED_MAX)
+        return NULL;
+    struct task_worker *tw = q->suspects_n > 0 ? suspects__choose(q) : NULL;
+    if (tw != NULL) {
+        *t = LIST_ENTRY(q->suspects.next, struct plan_task, link);
+        return tw;
+    }
+    if (list_is_empty(&q->ready) || used + q->suspects_n >= limit)
+        return NULL;
+    *t = LIST_ENTRY(q->ready.next, struct plan_task, link);
+    return task_workers_choose(q->es->workers, q->name);
+}
+
 /* Takes the first task out of the queue if a slot is free. Returns whether it did. */
 static bool serve(struct task_queue *q)
 {
-    struct task_worker *tw = q->ready_n == 0 ? NULL : task_workers_choose(q->es->workers, q->name);
-    if (tw != NULL || (q->ready_n > 0 && task_workers_count(q->es->workers, q->name) > 0))
-        q->served_ns = q->es->fx->now.mono_ns;
-    if (tw == NULL || q->attempts_n - q->running_n >= ATTEMPTS_UNREPORTED_MAX)
+    const struct worker_task *declared =
+        q->ready_n == 0 ? NULL : task_workers_declaration(q->es->workers, q->name);
+    if (declared == NULL)
         return false;
-    const struct worker_task *declared = worker_hello_task(&tw->hello, q->name);
-    if (declared->concurrency != 0 && q->running_n >= declared->concurrency)
+    q->served_ns = q->es->fx->now.mono_ns;
+    struct plan_task *t;
+    struct task_worker *tw = choose(q, declared, &t);
+    if (tw == NULL)
         return false;
-    struct plan_task *t = LIST_ENTRY(q->ready.next, struct plan_task, link);
-    if (grant(t, tw, declared))
+    if (grant(t, tw, worker_hello_task(&tw->hello, q->name)))
         return true;
     if (t->e->in_transaction)
         pass(t);

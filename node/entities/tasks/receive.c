@@ -66,6 +66,18 @@ static void take_checkpoint(struct plan_task *t, const Troupe__Plans__TaskReport
     save__changed(t->queue->es, t->e, true);
 }
 
+/* A result waits until the entity has room for it. */
+static void take_end(struct plan_task *t, const Troupe__Plans__TaskReport *r)
+{
+    if (r->status == TROUPE_OK &&
+        task_results_bytes(entity__plans(t->e)) + r->result.len > TASKS_RESULTS_BYTES_MAX)
+        return;
+    t->group_max = r->group_max;
+    tasks__end_attempt(t, r->end,
+                       (struct rpc_error){(enum troupe_status)r->status, tasks__bytes(r->result),
+                                          tasks__bytes(r->cause)});
+}
+
 static void take_report(struct plan_task *t, const Troupe__Plans__TaskReport *r)
 {
     tasks__schedule(t);
@@ -73,12 +85,8 @@ static void take_report(struct plan_task *t, const Troupe__Plans__TaskReport *r)
         return;
     if (r->checkpoint_number != 0)
         take_checkpoint(t, r);
-    else if (r->end != END(RUNNING) &&
-             (r->status != TROUPE_OK ||
-              task_results_bytes(entity__plans(t->e)) + r->result.len <= TASKS_RESULTS_BYTES_MAX))
-        tasks__end_attempt(t, r->end,
-                           (struct rpc_error){(enum troupe_status)r->status,
-                                              tasks__bytes(r->result), tasks__bytes(r->cause)});
+    else if (r->end != END(RUNNING))
+        take_end(t, r);
 }
 
 /* Returns the call's report, or NULL if it is invalid. */

@@ -233,6 +233,8 @@ Troupe__Plans__Task *task_write(const struct plan_task *t, struct arena *arena)
     to->status = t->status;
     to->emitted = t->emitted;
     to->released = t->released;
+    to->group_max = t->group_max;
+    to->outlives_entity = t->outlives_entity;
     return to;
 }
 
@@ -274,6 +276,8 @@ int task_read(const Troupe__Plans__Task *from, struct plan_reminder *r)
     t->status = (enum troupe_status)from->status;
     t->emitted = from->emitted;
     t->released = from->released;
+    t->group_max = from->group_max;
+    t->outlives_entity = from->outlives_entity;
     t->deliverable = t->phase == TASK_FINISHED;
     return t->checkpoint_items <= t->output.n ? 0 : TROUPE_EMALFORMED;
 }

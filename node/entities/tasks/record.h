@@ -58,8 +58,12 @@ struct plan_task {
     enum troupe_status status;  /* of the outcome, or of the last failed attempt */
     struct troupe_bytes result; /* JSON if the status is OK, else an error message */
     struct troupe_bytes cause;  /* of an error; see proto/cause.h */
-    bool emitted;               /* watchers know of the task, and need to hear of its end */
-    bool released;              /* cancelled, so another task may use the name and label */
+    /* Nonzero: the task may have killed a process, so its next attempt runs in a spare with at most
+     * this many attempts. See suspects.c. */
+    uint32_t group_max;
+    bool outlives_entity; /* the call that deleted the entity has started the task */
+    bool emitted;         /* watchers know of the task, and need to hear of its end */
+    bool released;        /* cancelled, so another task may use the name and label */
 
     /* Not saved. A rollback restores only the fields above: see locked.c. */
     struct plan_reminder *reminder;
@@ -72,7 +76,7 @@ struct plan_task {
     /* Set while an entity in memory has the task: see queue.c. */
     struct task_queue *queue;
     struct entity *e;
-    struct list link; /* in queue->ready if `ready` is set, else in queue->others */
+    struct list link; /* in queue->ready or ->suspects if `ready` is set, else in ->others */
     bool ready;
     bool blocked; /* the task was due while the entity was locked */
     bool passed;  /* the entity was locked at the task's turn, so the task returns to the front */

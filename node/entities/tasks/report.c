@@ -54,6 +54,7 @@ static Troupe__Plans__TaskReport compose(const struct attempt *a)
         m.status = a->status;
         m.result = pack_binary(a->result);
         m.cause = pack_binary(a->cause);
+        m.group_max = a->end == END(RUNNING) ? 0 : a->group_max;
     }
     return m;
 }

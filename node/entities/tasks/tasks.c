@@ -20,12 +20,17 @@ int tasks_init(struct entities *es)
 void tasks_drop_attempts(struct entities *es)
 {
     struct list *node;
-    while (es->tasks != NULL && (node = list_pop(&es->tasks->attempts)) != NULL) {
+    if (es->tasks == NULL)
+        return;
+    while ((node = list_pop(&es->tasks->attempts)) != NULL) {
         struct attempt *a = LIST_ENTRY(node, struct attempt, link);
         if (a->report != NULL)
             report__free(a);
         attempt__close(a);
     }
+    for (struct list *l = es->workers->task_workers.next; l != &es->workers->task_workers;
+         l = l->next)
+        aborted__clear(LIST_ENTRY(l, struct task_worker, link));
 }
 
 void tasks_close(struct entities *es)
@@ -47,6 +52,7 @@ void tasks_collect(struct entities *es)
     while ((node = list_pop(&ts->due)) != NULL)
         attempt__advance(LIST_ENTRY(node, struct attempt, due_link));
     tasks__grant(es);
+    aborted__review(es);
     ts->has_work = false;
 }
 

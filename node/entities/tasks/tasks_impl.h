@@ -20,9 +20,12 @@ enum {
 struct task_queue {
     struct entities *es;
     char name[TASK_NAME_BYTES_MAX + 1];
-    struct list ready; /* tasks that only need a slot, in the order of their turns */
+    struct list ready;    /* tasks that only need a slot, in the order of their turns */
+    struct list suspects; /* like `ready`, for tasks that need a spare */
     struct list others;
-    uint32_t ready_n;
+    uint32_t ready_n, suspects_n;   /* ready_n includes the suspects */
+    uint32_t aborted_n;             /* attempts that hold a slot until their function ends */
+    uint64_t spare_wanted_ns;       /* since when the suspects have waited for a spare; 0: not */
     uint32_t attempts_n, running_n; /* attempts of this node; those that hold a slot */
     uint64_t served_ns;             /* when queued tasks last had a worker, even a busy one */
     struct task_totals totals;
@@ -39,6 +42,7 @@ struct tasks {
     struct list attempts, due;
     uint32_t attempts_n, reports_n; /* attempts that are not closed; reports in flight */
     uint64_t last_number;
+    uint64_t review_ns;      /* when aborted__review next looks */
     uint64_t grace_until_ns; /* UINT64_MAX until the node is asked to stop */
     struct arena scratch;    /* reset after each use */
 };

@@ -96,7 +96,8 @@ static void take_hello(struct pool_conn *c, struct worker_frame *frame, struct t
     if (process == NULL)
         return;
     process->abort_ms = 0;
-    frame->program = process->runs_tasks ? 0 : process->command + 1;
+    frame->program = process->command + 1;
+    frame->is_spare = process->is_spare;
     const char *fault = pool__role_fault(c);
     if (fault == NULL)
         return;
@@ -354,7 +355,7 @@ static void end_worker(struct pool_conn *c)
 {
     if (c->process != NULL)
         pool__abort(c->process);
-    else
+    else if (!c->is_spare) /* the worker that has started a spare also kills it */
         atomic_store(&c->pool->has_hung, true);
     pool__end_conn(c);
 }

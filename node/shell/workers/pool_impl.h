@@ -40,7 +40,7 @@ struct pool_conn {
     /* From the hello. */
     char program[RELOAD_PROGRAM_BYTES];
     uint64_t code_hash;
-    bool runs_tasks, has_tasks, reloads;
+    bool runs_tasks, has_tasks, reloads, is_spare;
 
     /* Of an external worker. */
     bool is_replaced;
@@ -67,7 +67,8 @@ struct pool_process {
     uint32_t number, command;
     uint32_t generation; /* the pool's, at its start */
     bool runs_tasks;
-    pid_t pid; /* 0: not known yet */
+    bool is_spare; /* see node/workers/task_workers.h; the process has no child */
+    pid_t pid;     /* 0: not known yet */
     struct worker_output output;
     int out; /* where it prints */
     uv_poll_t out_poll;
@@ -204,7 +205,8 @@ void pool__read_news(struct worker_pool *p);
 struct pool_process *pool__find_process(struct worker_pool *p, pid_t pid);
 /* Records that the core has accepted the worker, and retires the process that it replaces. */
 void pool__welcome(struct pool_process *process);
-/* All workers of the process's command are held up: starts a helper, unless one is on its way. */
+/* All workers of the process's command are held up: starts a helper, unless one is on its way.
+ * For a task process, starts a spare. */
 void pool__help(const struct pool_process *process);
 /* Ends the process, first in a way in which it can tell what it does. */
 void pool__abort(struct pool_process *process);

@@ -149,7 +149,7 @@ static void say_end(const struct pool_process *process, int status)
         snprintf(how, sizeof how, "signal %d, %s", WTERMSIG(status), strsignal(WTERMSIG(status)));
     else
         snprintf(how, sizeof how, "exit code %d", WEXITSTATUS(status));
-    if (process->leaves)
+    if (process->leaves || (process->is_spare && status == 0))
         log_line(LOG_LEVEL_INFO,
                  process->runs_tasks ? "a task worker has left" : "a worker has left", "how", how,
                  "pid", o->pid, "command", o->command, NULL);
@@ -321,11 +321,25 @@ static bool is_coming(const struct pool_process *process)
     return process != NULL && process->welcome_ms == 0;
 }
 
+static void start_spare(struct worker_pool *p, struct pool_child *child)
+{
+    struct pool_process *spare =
+        child == NULL || child->is_disabled || p->leaving ? NULL : start(p, child, true);
+    if (spare == NULL)
+        return;
+    spare->child = NULL;
+    spare->is_spare = p->changed = true;
+}
+
 void pool__help(const struct pool_process *process)
 {
     struct worker_pool *p = process->pool;
     uint64_t now_ms = pool__now(p);
     struct pool_child *to = NULL;
+    if (process->runs_tasks) {
+        start_spare(p, process->child);
+        return;
+    }
     for (size_t i = 0; i < p->children_n; i++) {
         struct pool_child *child = &p->children[i];
         if (child->command != process->command || child->runs_tasks)
@@ -374,6 +388,8 @@ void pool__welcome(struct pool_process *process)
     struct worker_pool *p = process->pool;
     struct pool_child *child = process->child;
     process->welcome_ms = pool__now(p);
+    if (process->is_spare && process->generation != p->generation) /* a reload has overtaken it */
+        pool__retire(process);
     if (child == NULL)
         return;
     if (!child->follows_kinds)

@@ -18,7 +18,8 @@ enum {
 static void replace(struct worker_pool *p, struct pool_child *child, bool has_tasks)
 {
     pool__retire(child->now);
-    child->now = NULL;
+    pool__retire(child->next);
+    child->now = child->next = NULL;
     child->is_disabled = !has_tasks;
     child->start_ms = child->pause_ms = 0;
     if (!has_tasks)

@@ -5,12 +5,14 @@ import { Entity, task } from "troupe";
 
 const RELEASE = Number(readFileSync("release", "utf8"));
 
-export const gated = task({ timeout: 600_000 }, async ({ name }, t) => {
+export const gated = task({ timeout: 600_000, attempts: 2 }, async ({ name }, t) => {
   if (!t.resumed) {
     t.emit("first");
     await t.checkpoint("saved");
   }
   writeFileSync(`${name}.${t.attempt}`, String(process.pid));
+  if (name === "deadly") process.kill(process.pid, "SIGKILL");
+  if (name === "uncaught") void Promise.reject(new Error("not awaited"));
   while (!existsSync(`${name}.end`)) await setTimeout(20, null, { signal: t.signal });
   t.emit("last");
   return [RELEASE, t.resumed ?? null];
@@ -23,7 +25,7 @@ export class Job extends Entity {
     this.startTask(gated, { name }, { done: this.ended });
   }
   ended({ attempt, result, output }) {
-    this.outcomes.push([attempt, result, output]);
+    this.outcomes.push([attempt, result ?? null, output]);
   }
   results() {
     return this.outcomes;

@@ -1,6 +1,7 @@
 """A kind whose task runs until the file NAME.end appears. Each attempt writes its pid to NAME.ATTEMPT."""
 import asyncio
 import os
+import signal
 from pathlib import Path
 from typing import Any
 
@@ -14,12 +15,14 @@ if RELEASE == BROKEN_TASKS and os.environ.get("TROUPE_WORKER_ROLE") == "tasks":
 
 if RELEASE != NO_TASKS:
 
-    @task(timeout=600)
+    @task(timeout=600, attempts=2)
     async def gated(t: Task, name: str = "unnamed") -> list[Any]:
         if t.resumed is None:
             t.emit("first")
             await t.checkpoint("saved")
         Path(f"{name}.{t.attempt}").write_text(str(os.getpid()))
+        if name == "deadly":
+            os.kill(os.getpid(), signal.SIGKILL)
         while not Path(f"{name}.end").exists():
             await asyncio.sleep(0.02)
         t.emit("last")

@@ -1,6 +1,6 @@
 """Reloads and stops real nodes and SDK workers while tasks run.
 
-    task_deploys.py BUILD reloads|workers|stops [TEST ...]
+    task_deploys.py BUILD reloads|workers|crashes|stops [TEST ...]
 """
 import contextlib
 import json
@@ -139,6 +139,48 @@ def a_dead_task_process_is_replaced(t: Tables) -> None:
     assert "a worker has ended" not in read("n1.log")
 
 
+def check_deadly_task(t: Tables) -> None:
+    """The tasks "a" and "deadly" have lost their first attempt together."""
+    assert wait("the failure", lambda: results(t, "deadly")) == [[3, None, ["first"]]]
+    spare = pid_of("a", 2)
+    assert begin(t, "b") != spare
+    finish(t, "a", attempt=2)
+    wait_exit(spare)
+    finish(t, "b")
+
+
+def a_deadly_task_is_retried_apart(t: Tables) -> None:
+    start(t, "n1")
+    assert begin(t, "a") == begin(t, "deadly")
+    check_deadly_task(t)
+
+
+def external_workers_start_their_own_spares(t: Tables) -> None:
+    socket = f"{t.work}/socket"
+    for command in (PYTHON, JAVASCRIPT):
+        with running(["sh", "-c", f"while :; do {command} --reconnect; done"], TROUPE_WORKER_SOCKET=socket):
+            start(t, "n1", "--worker-listen", socket, "--worker-kinds", "job", worker=None)
+            assert begin(t, "a") == begin(t, "deadly")
+            check_deadly_task(t)
+            for name in ("a", "b", "deadly"):
+                t.troupe("purge", f"job/{name}", "--yes", *PATIENT)
+                for file in Path().glob(f"{name}.*"):
+                    file.unlink()
+            assert t.stop("n1") == 0
+
+
+def an_uncaught_error_replaces_the_process_and_fails_no_task(t: Tables) -> None:
+    start(t, "n1", worker=JAVASCRIPT)
+    old = begin(t, "a")
+    begin(t, "uncaught")
+    wait("the successor", lambda: "a new task worker takes over" in read("n1.log"))
+    finish(t, "a")
+    finish(t, "uncaught")
+    wait_exit(old)
+    assert begin(t, "b") != old
+    finish(t, "b")
+
+
 def each_copy_has_a_task_process(t: Tables) -> None:
     start(t, "n1", "--worker-copies", "2")
     begin(t, "old")
@@ -266,6 +308,8 @@ TESTS = {
     "reloads": [reloads_add_keep_and_remove_tasks, a_fifth_old_generation_ends_the_oldest, each_copy_has_a_task_process],
     "workers": [a_dead_task_process_is_replaced, a_c_kind_uses_a_task_worker, a_c_kind_uses_an_external_worker,
                 a_program_in_the_wrong_role_is_refused, external_python, external_javascript],
+    "crashes": [a_deadly_task_is_retried_apart, external_workers_start_their_own_spares,
+                an_uncaught_error_replaces_the_process_and_fails_no_task],
     "stops": [a_rolling_restart_restarts_no_task, a_lone_node_serves_beyond_stop_timeout,
               an_aborted_task_resumes_after_the_restart, dev_reloads_and_stops_without_waiting],
 }

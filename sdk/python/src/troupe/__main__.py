@@ -18,6 +18,7 @@ from .loading import load
 from .program import Program, say
 from .sources import Sources
 from .succession import Succession
+from .tasks.spares import Spares
 
 ADDRESS = "TROUPE_WORKER_SOCKET"
 _ROLE = "TROUPE_WORKER_ROLE"
@@ -81,6 +82,7 @@ def main() -> int:
     _prepare_abort()
     files: list[str] = arguments.files
     succession = Succession()
+    spares = Spares()
     role = os.environ.get(_ROLE, "")
     debugging.prepare(arguments.inspect and arguments.inspect + (role == "tasks"))
     sources = Sources(files, succession.directory)
@@ -107,9 +109,9 @@ def main() -> int:
         )
         return 2
     _tune_memory()
-    program = Program(files, app, role, sources, succession)
+    program = Program(files, app, role, sources, succession, spares)
     handle_signals((signal.SIGTERM, signal.SIGINT), program.leave)
-    return program.run(address, reconnect=arguments.reconnect)
+    return program.run(address, reconnect=arguments.reconnect and not spares.is_spare)
 
 
 if __name__ == "__main__":

@@ -381,6 +381,18 @@ class Cancel(NamedTuple):
     numbers: list[int]
 
 
+class Exit(NamedTuple):
+    """Aborted attempts that have not stopped, so the process has to end."""
+
+    numbers: list[int]
+
+
+class Spare(NamedTuple):
+    """The node asks for a process for attempts that have to run apart."""
+
+    timeout_ms: int
+
+
 class Welcome(NamedTuple):
     """The node accepts the worker."""
 
@@ -415,7 +427,19 @@ class Other(NamedTuple):
 
 
 Message: TypeAlias = (
-    Do | Answers | Runs | Saved | Cancel | Welcome | Unwelcome | Reload | Ping | Leave | Other
+    Do
+    | Answers
+    | Runs
+    | Saved
+    | Cancel
+    | Exit
+    | Spare
+    | Welcome
+    | Unwelcome
+    | Reload
+    | Ping
+    | Leave
+    | Other
 )
 
 _DECODERS: dict[str, Callable[[Any], Message]] = {
@@ -423,6 +447,8 @@ _DECODERS: dict[str, Callable[[Any], Message]] = {
     "run": lambda body: Runs(list(map(_run_of, body))),
     "saved": Saved,
     "cancel": Cancel,
+    "exit": Exit,
+    "spare": lambda body: Spare(body[0]),
     "welcome": lambda body: Welcome(frozenset(body.get("features", ()))),
     "refused": lambda body: Unwelcome(body if isinstance(body, str) else write(body)),
     "reload": lambda body: Reload(body[0]),

@@ -6,7 +6,7 @@ import os
 import signal
 import sys
 import time
-from collections.abc import Generator
+from collections.abc import Generator, Mapping
 from contextlib import contextmanager, suppress
 from functools import partial
 from threading import Lock, Thread
@@ -19,6 +19,7 @@ from .sources import Sources
 from .succession import Succession
 from .tasks.combined import CombinedWorker
 from .tasks.runner import Runner
+from .tasks.spares import Spares
 from .watchdog import unwatch
 from .worker import Worker
 
@@ -45,6 +46,7 @@ class Program:
         role: str,
         sources: Sources,
         succession: Succession,
+        spares: Spares,
     ) -> None:
         """Serve what was loaded from these files. ``role`` is "kinds", "tasks", or "" for both."""
         code = self._code = sources.version(app.files)
@@ -53,6 +55,7 @@ class Program:
             self._about["replaces"] = succession.replaces
         self._sources = sources
         self._succession = succession
+        self._spares = spares
         self._reloading = Lock()
         self._app = app
         self._role = role
@@ -91,6 +94,7 @@ class Program:
         is_well = True
         with suppress(_Stopped):
             is_well = self._work_on(address) if reconnect else self._work(address)
+        self._spares.wait()
         self._succession.finish(lambda: self._leaves)
         return 0 if is_well else 1
 
@@ -147,12 +151,18 @@ class Program:
     def _session(self, address: str, node: Connection) -> Session:
         kinds, tasks = self._app.kinds, self._app.tasks
         if self._role == "tasks" or not kinds:
-            return Runner(self._about, tasks, node)
+            return self._runner(self._about, node)
         about = {**self._about, "has_tasks": True} if tasks else self._about
         if self._role == "kinds" or not tasks:
             return Worker(about, kinds, node)
         second = {name: about[name] for name in ("program", "code")}
-        return CombinedWorker(about, kinds, node, lambda: Runner(second, tasks, connect(address)))
+        return CombinedWorker(about, kinds, node, lambda: self._runner(second, connect(address)))
+
+    def _runner(self, about: Mapping[str, object], node: Connection) -> Runner:
+        role = "spare" if self._spares.is_spare else "spares"
+        runner = Runner({**about, role: True}, self._app.tasks, node)
+        runner.on_spare = self._spares.start
+        return runner
 
     def _work(self, address: str) -> bool:
         """Serve a node until the connection ends. Returns whether that was as it should be."""

@@ -89,6 +89,10 @@ class TaskWorker(unittest.TestCase):
         self.begin(tasks, 2, "blocking")
         tasks.send({"cancel": [1, 2]})
         wait("both aborts", lambda: node.printed.count("aborted=True") == 2)
+        finished: list[int] = []
+        while len(finished) < 2:
+            finished += [element[0] for element in tasks.receive("finish")]
+        self.assertCountEqual([1, 2], finished)
         tasks.send({"leave": []})
         self.assertRaises(EOFError, tasks.receive, "finish")
         self.assertEqual(0, node.process.wait(PATIENCE))
@@ -115,6 +119,18 @@ class TaskWorker(unittest.TestCase):
             self.assertIn(text, finish[2])
         hang_up(tasks)
         self.assertEqual(0, node.process.wait(PATIENCE))
+
+    def test_a_stuck_thread_ends_only_with_the_process(self) -> None:
+        node = self.start(self.file("import time\n@task\ndef stuck(t): t.emit(1); time.sleep(999)"))
+        tasks = self.accept(node)
+        run(tasks, 1, "stuck")
+        tasks.receive("emit")
+        tasks.send({"cancel": [1]})
+        tasks.send({"ping": []})
+        tasks.receive("pong")
+        tasks.send({"exit": [1]})
+        self.assertRaises((EOFError, ConnectionError), tasks.receive, "finish")
+        self.ends_with(node, "an aborted task does not stop: stuck")
 
     def test_sigterm_finishes_attempts_before_the_kinds_leave(self) -> None:
         node = self.start(JOBS)

@@ -2,6 +2,7 @@
 
 import asyncio
 import unittest
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date
 from decimal import Decimal
@@ -63,6 +64,14 @@ def count_blocking(t: BlockingTask[Progress], to: int) -> str:
 @task
 def latest(t: BlockingTask, prices: dict[date, Decimal]) -> tuple[date, Decimal]:
     return max(prices.items())
+
+
+@task(concurrency=1, timeout=1, attempts=1)
+async def stubborn(t: Task, to: int) -> None:
+    t.emit("started")
+    with suppress(asyncio.CancelledError):
+        await asyncio.sleep(to)
+    await asyncio.sleep(to)
 
 
 class Job(Entity):
@@ -174,6 +183,14 @@ class Tasks(Case):
             self.assertEqual(
                 (status, attempts), (outcome.error and outcome.error.status, outcome.attempt)
             )
+
+    def test_a_function_keeps_its_slot_until_it_or_its_process_ends(self) -> None:
+        for seconds in 4, 1000, 1001:
+            self.job.start("stubborn", seconds, str(seconds))
+        for seconds, ended_n in (4, 1), (3, 2), (8, 2), (4, 3):
+            self.world.advance(seconds=seconds)
+            self.assertEqual(ended_n, len(Job.outcomes))
+        self.world.crash()
 
     def test_a_failed_assert_fails_the_test(self) -> None:
         self.world.stub_task(count, Mock(side_effect=AssertionError("wrong")))

@@ -1,4 +1,4 @@
-/** One attempt of a task, from `run` until `finish` or `cancel` (docs/reference/worker-protocol.md#tasks). */
+/** One attempt of a task, from `run` until its function has ended (docs/reference/worker-protocol.md#tasks). */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { format } from "node:util";
 import { Refused } from "../errors.ts";
@@ -6,7 +6,7 @@ import type { KindClass } from "../types.ts";
 import { hasInfinity, write } from "../values.ts";
 import { callerOf } from "../worker/caller.ts";
 import { askStandIn } from "../worker/calls.ts";
-import { oneLine, whole } from "../worker/faults.ts";
+import { oneLine } from "../worker/faults.ts";
 import { isTooLarge, writeLine } from "../worker/frames.ts";
 import type { Level } from "../worker/logs.ts";
 import type { Run } from "../worker/protocol/messages.ts";
@@ -23,13 +23,22 @@ export interface Runner {
   ask(attempt: Attempt, call: string, timeout: number): Promise<unknown>;
   /** Reports an exception other than a rejection. */
   failed(attempt: Attempt, thrown: unknown): void;
-  /** Forgets an attempt, and rejects its unanswered calls. */
+  /** Rejects the unanswered calls of an attempt that no longer counts. */
   ended(attempt: Attempt, reason: () => Error): void;
+  /** Frees the slot of an attempt whose function has ended. `outcome` follows the number in `finish`. */
+  finished(attempt: Attempt, outcome: string): void;
 }
+
+// The node enforces the real limits, which are lower. This one bounds the memory of a loop that never yields.
+const OUTPUT_CHARACTERS_MAX = 2 << 20;
+const ABORTED = '"CANCELLED","the attempt was aborted"';
 
 const current = new AsyncLocalStorage<Attempt>();
 
-/** Returns the attempt that started the running code, if any. It may have ended. */
+/**
+ * Returns the attempt in whose async context the code runs, if any. It may have ended. This is only a hint: a shared connection
+ * runs all its callbacks in the context of the attempt that opened it.
+ */
 export function currentAttempt(): Attempt | undefined {
   return current.getStore();
 }
@@ -44,6 +53,7 @@ export class Attempt {
   readonly #checkpoints: { resolve: () => void; reject: (why: Error) => void }[] = [];
   #aborter: AbortController | undefined; // created on demand, because an abort costs more than a short task
   #endedBecause: string | undefined;
+  #emitted = 0;
 
   constructor(order: Run, run: TaskDefinition["run"], runner: Runner) {
     this.number = order.number;
@@ -61,20 +71,23 @@ export class Attempt {
   /** Runs the task's function and reports its result. Never rejects. */
   async start(): Promise<void> {
     const { input } = this.#order;
+    let outcome: string;
     try {
       if (hasInfinity(input)) throw new Refused("INVALID_ARGUMENT", "a number is too large for JavaScript");
       const result: unknown = await current.run(this, this.#run, input ?? undefined, this.#context());
-      this.#finish(`"OK",${this.#writeResult(result)}`);
+      outcome = this.isRunning ? `"OK",${this.#writeResult(result)}` : ABORTED;
     } catch (thrown) {
-      this.#fail(thrown);
+      outcome = this.isRunning ? this.blame(thrown) : ABORTED;
     }
+    this.#runner.finished(this, outcome);
+    this.end("the attempt has ended");
   }
 
-  /** Fails this attempt for an uncaught exception or unhandled rejection, so that the others can continue. */
-  uncaught(thrown: unknown): void {
-    if (this.isRunning) this.#fail(thrown);
-    else if ((thrown as Error | undefined)?.name !== "AbortError")
-      this.log("error", `uncaught error after the attempt ended\n${whole(thrown)}`);
+  /** Logs an error of this attempt. Returns its status and message, for the node. */
+  blame(thrown: unknown): string {
+    if (isRefusal(thrown) && thrown.status !== "OK") return writeRefusal(thrown, this.#runner.features);
+    this.#runner.failed(this, thrown);
+    return writeRefusal(new Fault("INTERNAL", oneLine(thrown, this.#run)), this.#runner.features);
   }
 
   /** Confirms the oldest checkpoint. */
@@ -117,7 +130,7 @@ export class Attempt {
       get signal() {
         return signal();
       },
-      emit: (item) => this.#send("emit", this.#write(item, "output")),
+      emit: (item) => this.#emit(item),
       checkpoint: (value) => this.#checkpoint(this.#write(value, "checkpoint")),
       ask: (kind: KindClass | string, id: string, options?: { timeout?: number }): any =>
         askStandIn(kind, id, options, (to, method, request, timeout) =>
@@ -127,6 +140,18 @@ export class Attempt {
         ),
       log: (...values) => this.log("info", format(...values)),
     };
+  }
+
+  #emit(item: unknown): void {
+    const text = this.#write(item, "output");
+    if (!this.isRunning) return;
+    this.#emitted += text.length + 1;
+    if (this.#emitted > OUTPUT_CHARACTERS_MAX)
+      throw new Refused(
+        "RESOURCE_EXHAUSTED",
+        `${this.name}'s output is too large: the limit is 1 MiB, and 60 KiB per item`,
+      );
+    this.#send("emit", text);
   }
 
   #checkpoint(value: string): Promise<void> {
@@ -148,7 +173,7 @@ export class Attempt {
     try {
       return this.#write(result, "result");
     } catch (thrown) {
-      if (isRefusal(thrown) || !this.isRunning) throw thrown;
+      if (isRefusal(thrown)) throw thrown;
       this.#runner.failed(this, thrown);
       throw new Fault("INVALID_ARGUMENT", oneLine(thrown, this.#run));
     }
@@ -156,20 +181,5 @@ export class Attempt {
 
   #send(message: string, members: string): void {
     if (this.isRunning) this.#runner.send(message, `[${this.number},${members}]`);
-  }
-
-  #finish(elements: string): void {
-    this.#send("finish", elements);
-    this.end("the attempt has ended");
-  }
-
-  #fail(thrown: unknown): void {
-    if (!this.isRunning) return;
-    if (isRefusal(thrown) && thrown.status !== "OK") {
-      this.#finish(writeRefusal(thrown, this.#runner.features));
-    } else {
-      this.#runner.failed(this, thrown);
-      this.#finish(writeRefusal(new Fault("INTERNAL", oneLine(thrown, this.#run)), this.#runner.features));
-    }
   }
 }

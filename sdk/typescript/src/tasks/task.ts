@@ -34,7 +34,7 @@ export interface Task<Item = any, Checkpoint = any> {
   readonly signal: AbortSignal;
   /** The last checkpoint of an earlier attempt, if any. */
   readonly resumed: Checkpoint | undefined;
-  /** Appends an item to the output, which watchers see live. Ignored after the attempt has ended. */
+  /** Appends an item to the output, which watchers see live. Throws beyond the size limit. Ignored after the attempt has ended. */
   emit(item: Item): void;
   /** Commits a value and the output so far. A later attempt continues from there. */
   checkpoint(value: Checkpoint): Promise<void>;

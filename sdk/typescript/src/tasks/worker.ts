@@ -10,8 +10,12 @@ import { Attempt, currentAttempt, type Runner } from "./attempt.ts";
 import { describeTasks, type Tasks } from "./naming.ts";
 import type { TaskDefinition } from "./task.ts";
 
+let started = 0; // attempts in this process
+
 export class TaskWorker extends Session implements Runner {
-  protected readonly attempts = new Map<number, Attempt>();
+  /** Starts a process for attempts that have to run apart. `timeout` is the time for which it may be silent. */
+  onSpare: (timeout: number) => void = () => {};
+  protected readonly attempts = new Map<number, Attempt>(); // includes aborted ones whose function still runs
   protected readonly questions = new Questions();
   readonly #tasks: Tasks;
   #queue: { message: string; elements: string[] }[] = [];
@@ -19,7 +23,7 @@ export class TaskWorker extends Session implements Runner {
 
   /** `about` describes the program in `hello`. */
   constructor(about: object, tasks: Tasks, node: Channel) {
-    super({ ...about, tasks: describeTasks(tasks) }, node);
+    super({ ...about, finishes: true, tasks: describeTasks(tasks) }, node);
     this.#tasks = tasks;
   }
 
@@ -38,6 +42,28 @@ export class TaskWorker extends Session implements Runner {
     for (const attempt of this.attempts.values()) attempt.end("the connection to the node has closed");
   }
 
+  /** Whether some attempt has neither finished nor been aborted. */
+  get isBusy(): boolean {
+    return [...this.attempts.values()].some((attempt) => attempt.isRunning);
+  }
+
+  /**
+   * Reports an uncaught exception or unhandled rejection. The attempts continue, and the node replaces the process if it can.
+   * The error may be from any attempt that the process has run, so it fails one only if there has been no other.
+   */
+  uncaught(thrown: unknown, hasOtherWork: boolean): void {
+    const attempt = currentAttempt();
+    if (attempt?.isRunning && started === 1 && !hasOtherWork) {
+      const outcome = `[${attempt.number},${attempt.blame(thrown)}]`;
+      this.send(this.features.has("finishes") ? "uncaught" : "finish", outcome);
+      attempt.end("the attempt has failed");
+    } else {
+      process.stderr.write(`uncaught error in a process that runs tasks; its attempts continue\n${whole(thrown)}\n`);
+      this.flush();
+      if (this.node.isOpen) this.node.send('{"uncaught":[]}');
+    }
+  }
+
   leave(): void {
     if (!this.#hasAskedToLeave) this.node.send('{"leave":[]}');
     this.#hasAskedToLeave = true;
@@ -54,6 +80,12 @@ export class TaskWorker extends Session implements Runner {
       case "cancel":
         for (const n of message.numbers) this.attempts.get(n)?.end("the attempt was cancelled, timed out or was lost");
         break;
+      case "exit":
+        this.exit(message.numbers);
+        break;
+      case "spare":
+        this.onSpare(message.timeout);
+        break;
       case "answer":
         this.questions.answer(message.answers, (...error) => this.refusal(...error));
         break;
@@ -62,9 +94,20 @@ export class TaskWorker extends Session implements Runner {
     }
   }
 
+  /** Ends the process, as nothing else stops these aborted attempts. A dismissed worker is about to end anyway. */
+  protected exit(numbers: number[]): void {
+    if (this.isDismissed) return;
+    const names = new Set(numbers.map((n) => this.attempts.get(n)?.name));
+    process.stderr.write(
+      `troupe: exiting, because an aborted task does not stop: ${[...names].join(", ")}; use t.signal\n`,
+    );
+    process.exit(1);
+  }
+
   protected start(order: Run, run: TaskDefinition["run"]): void {
     const attempt = new Attempt(order, run, this);
     this.attempts.set(attempt.number, attempt);
+    started++;
     void attempt.start();
   }
 
@@ -73,7 +116,7 @@ export class TaskWorker extends Session implements Runner {
     this.#queue = [];
     if (!this.node.isOpen) return;
     if (frames.length > 0) this.node.send(...frames);
-    if (this.isDismissed && this.attempts.size === 0) this.node.end();
+    if (this.isDismissed && !this.isBusy) this.node.end();
   }
 
   send(message: string, element: string): void {
@@ -92,8 +135,11 @@ export class TaskWorker extends Session implements Runner {
   }
 
   ended({ number }: Attempt, reason: () => Error): void {
-    this.attempts.delete(number);
     this.questions.drop(number, (_, reject) => reject(reason()));
+  }
+
+  finished({ number }: Attempt, outcome: string): void {
+    if (this.attempts.delete(number)) this.send("finish", `[${number},${outcome}]`);
   }
 }
 

@@ -22,18 +22,27 @@ export class WorldTasks extends TaskWorker {
   }
 
   get areRunning(): boolean {
-    return this.attempts.size > 0;
+    return this.features.has("finishes") ? this.attempts.size > 0 : this.isBusy;
   }
 
   /** Declares a task, or replaces its function for later attempts. */
   declare(name: string, task: TaskDefinition): void {
-    if (!this.#functions.has(name)) this.node.send(writeHello({ tasks: describeTasks(new Map([[name, task]])) }));
+    const hello = { finishes: true, tasks: describeTasks(new Map([[name, task]])) };
+    if (!this.#functions.has(name)) this.node.send(writeHello(hello));
     this.#functions.set(name, task.run);
   }
 
   /** Handles the content of a `task` frame. */
   receive(messages: readonly Message[]): void {
     for (const message of messages) this.hear(message);
+  }
+
+  /** Aborts and forgets the attempts of a process that has ended in the world. */
+  protected override exit(numbers: number[]): void {
+    for (const n of numbers) {
+      this.attempts.get(n)?.end("the attempt was cancelled, timed out or was lost");
+      this.attempts.delete(n);
+    }
   }
 
   protected override start(order: Run): void {

@@ -2,7 +2,7 @@
 /** Runs authors' kinds: `troupe-worker app.ts`. A node starts this, and finds it connected. */
 import { parseArgs } from "node:util";
 import { refuseStoredSubclasses } from "../difference.ts";
-import { currentAttempt } from "../tasks/attempt.ts";
+import { Spares } from "../tasks/spares.ts";
 import { Mistake, UsedTooLate, whole } from "./faults.ts";
 import { InspectedTaskWorker, InspectedWorker, openInspector } from "./inspecting.ts";
 import { load } from "./loading.ts";
@@ -28,14 +28,14 @@ Reads the node's address from ${ADDRESS}: a Unix socket path or HOST:PORT.
 
 /** Ends the program for what nobody has caught, as Node.js does; but the error is the last thing said, which the node tells. */
 function giveUp(error: unknown): void {
-  const attempt = currentAttempt();
-  if (attempt !== undefined) return attempt.uncaught(error);
+  if (program?.survives(error)) return;
   if (process.listenerCount("uncaughtException") > 1) return; // an author sees to it
   process.stderr.write(`${whole(error)}\n`);
   if (!(error instanceof UsedTooLate) || error.isFatal) process.exit(1);
 }
 
 let succession: Succession | undefined;
+let program: Program | undefined;
 
 async function main(): Promise<number> {
   const { values, positionals: files } = parseArgs({
@@ -57,6 +57,7 @@ async function main(): Promise<number> {
   const role = process.env["TROUPE_WORKER_ROLE"];
   if (values.inspect !== undefined) await openInspector(Number(values.inspect) + (role === "tasks" ? 1 : 0));
   succession = joinSuccession();
+  const spares = new Spares();
   const sources = new Sources(files, succession.directory);
   const { kinds, tasks } = await load(files);
   if (role === "tasks") kinds.clear();
@@ -80,10 +81,10 @@ async function main(): Promise<number> {
     return 2;
   }
   process.on("uncaughtException", giveUp);
-  const program = new Program(files, { kinds, tasks }, sources, succession);
+  program = new Program(files, { kinds, tasks }, sources, succession, spares);
   if (role === "kinds") program.runsTasks = false;
   if (values.inspect !== undefined) program.classes = { Worker: InspectedWorker, TaskWorker: InspectedTaskWorker };
-  return program.run(address, values.reconnect ?? false);
+  return program.run(address, values.reconnect === true && !spares.isSpare);
 }
 
 try {

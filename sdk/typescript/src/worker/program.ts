@@ -1,8 +1,10 @@
 /** A worker process with loaded kinds and tasks: its connections, its reloads and its end. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { currentAttempt } from "../tasks/attempt.ts";
+import type { Spares } from "../tasks/spares.ts";
 import { TaskWorker } from "../tasks/worker.ts";
 import { connect, type Connection } from "./protocol/connection.ts";
-import { Mistake } from "./faults.ts";
+import { Mistake, whole } from "./faults.ts";
 import { writeLine } from "./frames.ts";
 import type { Application } from "./loading.ts";
 import type { Session } from "./protocol/session.ts";
@@ -29,6 +31,9 @@ export class Program {
   readonly #application: Application;
   readonly #sources: Sources;
   readonly #succession: Succession;
+  readonly #spares: Spares;
+  readonly #runningSpares = new Set<Promise<unknown>>();
+  readonly #taskWorkers = new Set<TaskWorker>(); // includes earlier ones that are finishing their attempts
   #worker: Session | undefined; // serves the kinds, or the tasks if there are no kinds
   #companion: TaskWorker | undefined; // serves the tasks next to the kinds
   readonly #companions = new Set<Promise<unknown>>(); // includes earlier ones that are finishing their attempts
@@ -36,11 +41,12 @@ export class Program {
   #reloads = false;
   #isReplaced = false;
 
-  constructor(files: string[], application: Application, sources: Sources, succession: Succession) {
+  constructor(files: string[], application: Application, sources: Sources, succession: Succession, spares: Spares) {
     this.#about = { program: files.join(" "), code: sources.record(), reloads: true, replaces: succession.replaces };
     this.#application = application;
     this.#sources = sources;
     this.#succession = succession;
+    this.#spares = spares;
   }
 
   /** Serves until the process has to end. Returns its exit code, or throws a Mistake. */
@@ -51,11 +57,42 @@ export class Program {
     });
     // A wrapper such as npm forwards the signal that the whole process group has already got.
     if (this.runsTasks && this.#application.tasks.size > 0) process.on("SIGTERM", () => {});
+    this.#spares.beat();
     let code = 0;
     if (reconnect) await this.#workOn(address);
     else if (!(await this.#work(address))) code = 1;
     await Promise.all(this.#companions);
+    await Promise.all(this.#runningSpares);
     return this.#isReplaced ? this.#succession.finish() : code;
+  }
+
+  /** Handles an uncaught error that concerns tasks. Returns false if the process has no reason to outlive the error. */
+  survives(error: unknown): boolean {
+    const attempt = currentAttempt();
+    if (attempt?.isRunning === false && (error as Error | undefined)?.name === "AbortError") return true;
+    const hasKinds = this.#application.kinds.size > 0;
+    const workers = [...this.#taskWorkers];
+    const isHandled = process.listenerCount("uncaughtException") > 1; // by the application
+    if (attempt === undefined && (hasKinds || isHandled || !workers.some((worker) => worker.isBusy))) return false;
+    if (workers.length === 0) say(`uncaught error after the attempts have ended\n${whole(error)}`);
+    workers.at(-1)?.uncaught(error, hasKinds);
+    return true;
+  }
+
+  /** Returns a worker for a connection for tasks. */
+  #serveTasks(about: object, node: Connection): TaskWorker {
+    const role = this.#spares.isSpare ? { spare: true } : { spares: true };
+    const worker = new this.classes.TaskWorker({ ...about, ...role }, this.#application.tasks, node);
+    worker.onSpare = (timeout) => {
+      const spare = this.#spares.run(timeout).then((why) => {
+        this.#runningSpares.delete(spare);
+        if (why !== undefined) say(`cannot start a spare task process: ${why}`);
+      });
+      this.#runningSpares.add(spare);
+    };
+    this.#taskWorkers.add(worker);
+    void node.ended.then(() => this.#taskWorkers.delete(worker));
+    return worker;
   }
 
   /** Finishes the current work. Without a successor, the kinds stay until the attempts end, which may need them. */
@@ -113,7 +150,7 @@ export class Program {
     const { kinds, tasks } = this.#application;
     const worker = (this.#worker =
       kinds.size === 0
-        ? new this.classes.TaskWorker(this.#about, tasks, node)
+        ? this.#serveTasks(this.#about, node)
         : new this.classes.Worker({ ...this.#about, has_tasks: tasks.size > 0 || undefined }, kinds, node));
     let whyNoTasks: string | undefined;
     worker.onReload = (timeout) => void this.#reload(node, timeout);
@@ -143,11 +180,7 @@ export class Program {
         return undefined;
       }
       const { program, code } = this.#about;
-      const companion = (this.#companion = new this.classes.TaskWorker(
-        { program, code },
-        this.#application.tasks,
-        node,
-      ));
+      const companion = (this.#companion = this.#serveTasks({ program, code }, node));
       companion.onWelcome = () => this.#succession.report();
       why = await companion.run();
       if (companion.isDismissed) return undefined;

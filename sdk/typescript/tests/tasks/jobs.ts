@@ -25,6 +25,7 @@ export const fail = task(async (how: string, t) => {
   if (how === "throw") crash();
   if (how === "reject") void Promise.resolve().then(crash);
   if (how === "timer") setTimeout(crash);
+  while (how === "flood") t.emit("x".repeat(1000));
   if (how === "NaN") return NaN;
   if (how === "large") t.emit("x".repeat(17 << 20));
   t.signal.addEventListener("abort", crash);

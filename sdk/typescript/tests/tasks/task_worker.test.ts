@@ -49,18 +49,27 @@ test("a minified bundle with only tasks", async (t) => {
     assert.deepEqual(node.logs, [[2, "warn", "saved 1"]]);
   });
 
-  await t.test("an error, even an uncaught one, fails only its own attempt", async () => {
+  await t.test("an error fails its own attempt", async () => {
     const statuses: Record<string, string> = {
       refuse: "FAILED_PRECONDITION",
       NaN: "INVALID_ARGUMENT",
       large: "RESOURCE_EXHAUSTED",
     };
-    for (const [i, how] of ["reject", "timer", "throw", "refuse", "NaN", "large"].entries()) {
+    for (const [i, how] of ["throw", "refuse", "NaN", "large"].entries()) {
       run(node, 10 + i, "fail", how);
       const [[n, status, text]] = await node.receive("finish");
       assert.deepEqual([n, status], [10 + i, statuses[how] ?? "INTERNAL"]);
       assert.match(text, new RegExp(how));
     }
+  });
+
+  await t.test("an uncaught error fails no attempt, because it may be from any of them", async () => {
+    for (const [i, how] of ["reject", "timer"].entries()) {
+      run(node, 20 + i, "fail", how);
+      assert.deepEqual(await node.receive("uncaught"), []);
+      await until(() => node.printed.includes(`Error: ${how}`), "the error in the log");
+    }
+    node.send({ cancel: [20, 21] });
   });
 
   await t.test("after SIGTERM, accepts attempts until the node confirms, and waits for them", async () => {
@@ -71,10 +80,28 @@ test("a minified bundle with only tasks", async (t) => {
     node.send({ leave: [] }, { cancel: [1] });
     await until(() => node.printed.includes("task wait.v2 of desk/7: aborted"), "the abort");
     assert.deepEqual(await node.receive("emit"), [[3, "waiting"]]);
+    assert.deepEqual(await node.receive("finish"), [[1, "CANCELLED", "the attempt was aborted"]]);
+    assert.doesNotMatch(node.texts["finish"]!, /timer|reject/);
     node.send({ cancel: [3] });
     assert.equal(await node.exit(), 0);
     assert.doesNotMatch(node.texts["emit"]!, /late/);
   });
+});
+
+test("an uncaught error fails the only attempt of a process, which exits on request", async (t) => {
+  const node = await start(t, BUNDLE, ["tasks", "finishes"]);
+  run(node, 1, "fail", "timer");
+  const [[n, status, text]] = await node.receive("uncaught");
+  assert.deepEqual([n, status], [1, "INTERNAL"]);
+  assert.match(text, /timer/);
+  node.send({ cancel: [1] }, { exit: [1] });
+  assert.equal(await node.exit(), 1);
+});
+
+test("`emit` stops a loop at the limit", async (t) => {
+  const node = await start(t, BUNDLE, ["tasks"]);
+  run(node, 1, "fail", "flood");
+  assert.deepEqual((await node.receive("finish"))[0].slice(0, 2), [1, "RESOURCE_EXHAUSTED"]);
 });
 
 for (const [feature, code] of Object.entries({

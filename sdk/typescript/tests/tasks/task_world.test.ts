@@ -16,11 +16,14 @@ const count = task({ attempts: 2, timeout: 60_000 }, async (to: bigint, t: Task<
   return new Date(7);
 });
 
+const serial = task({ concurrency: 1, timeout: 1000, attempts: 1 }, async (_: bigint) => {});
+
 class Desk extends Entity {
   static override calls = {
     begin: "durable",
     foreign: "durable",
     halt: "durable",
+    queue: "durable",
     weekly: "durable",
     note: { keep: "durable", internal: true },
   } satisfies Calls<Desk>;
@@ -30,6 +33,9 @@ class Desk extends Entity {
   }
   foreign() {
     this.startTask("mail.send", undefined, { done: this.counted, label: "x" });
+  }
+  queue(n: bigint) {
+    this.startTask(serial, n, { label: String(n) });
   }
   halt() {
     this.cancelTask(count);
@@ -60,7 +66,7 @@ function scenario(name: string, run: (parts: ReturnType<typeof start>) => Promis
 }
 
 function start() {
-  const world = new World({ tasks: { count }, now: new Date("2025-03-24T00:00Z") }, Desk);
+  const world = new World({ tasks: { count, serial }, now: new Date("2025-03-24T00:00Z") }, Desk);
   const expect = async (notes: unknown[], id = "1") =>
     assert.deepEqual((await world.state(world.get(Desk, id))).notes, notes);
   return { world, desk: world.get(Desk, "1", { caller: "ann" }), expect };
@@ -101,6 +107,25 @@ describe("a world", needs("troupe-world"), () => {
     world.stubTask("mail.send", () => Promise.reject(failedPrecondition()));
     await desk.foreign();
     await expect(["DEADLINE_EXCEEDED", [], 2, "FAILED_PRECONDITION", [], 1]);
+  });
+
+  scenario("a function keeps its slot after a timeout, until it or its process ends", async ({ world, desk }) => {
+    const started: bigint[] = [];
+    world.stubTask(serial, async (n) => {
+      started.push(n);
+      await (n === 0n ? sleep(5000) : new Promise(() => {}));
+    });
+    for (const n of [0n, 1n, 2n]) await desk.queue(n);
+    for (const [ms, count] of [
+      [4000, 1],
+      [2000, 2],
+      [9000, 2],
+      [3000, 3],
+    ] as const) {
+      await world.advance(ms);
+      assert.equal(started.length, count);
+    }
+    await world.crash();
   });
 
   scenario("a test can release a stub, and sees its failed assertions", async ({ world, desk, expect }) => {

@@ -65,7 +65,8 @@ class Attempt:
         self.task = task
         self.number = run.number
         self.about = run
-        self.is_over = False  # the node ignores further messages
+        self.is_over = False  # the node ignores further messages, except for `finish`
+        self.has_finished = False
         self._runner = runner
         self._loop = asyncio.get_running_loop()
         self._unsaved: deque[asyncio.Future[None]] = deque()
@@ -109,6 +110,12 @@ class Attempt:
             ending = self._write_error(why)
         if not self.is_over:
             self._end()
+            self.finish(ending)
+
+    def finish(self, ending: str = '"CANCELLED","the attempt was aborted"') -> None:
+        """Tell the node, once, that the function has ended. That frees the slot."""
+        if not self.has_finished:
+            self.has_finished = True
             self._runner.post("finish", f"[{self.number},{ending}]")
 
     async def _result(self) -> str:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import os
+import sys
 import threading
 from collections import deque
 from collections.abc import Callable, Mapping
@@ -13,7 +15,7 @@ from threading import Event
 from typing import Any
 
 from ..connection import Closed, Connection
-from ..frames import Cancel, Message, Run, Runs, Saved
+from ..frames import Cancel, Exit, Message, Run, Runs, Saved, Spare
 from ..logs import to_node
 from ..session import Session, messages_of
 from ..watchdog import watched
@@ -21,7 +23,7 @@ from .attempt import Attempt
 from .definition import TaskFunction
 from .threads import Threads
 
-_CLEANUP_S = 2.0  # for aborted attempts, after the connection has ended
+_CLEANUP_S = 2.0  # for aborted attempts, before the process exits
 
 
 class Runner(Session):
@@ -37,7 +39,9 @@ class Runner(Session):
         node: Connection,
     ) -> None:
         """Serve these tasks. ``about`` is what ``hello`` says of the program."""
-        super().__init__({**about, "tasks": [task.declaration for task in tasks.values()]}, node)
+        declarations = [task.declaration for task in tasks.values()]
+        super().__init__({**about, "finishes": True, "tasks": declarations}, node)
+        self.on_spare: Callable[[], None] = lambda: None
         self.tasks = dict(tasks)
         self.attempts: dict[int, Attempt] = {}
         self.threads = Threads()
@@ -45,6 +49,7 @@ class Runner(Session):
         self.ended = Event()
         self._outbox: deque[tuple[str, str]] = deque()
         self._flushes = False
+        self._cleanup: asyncio.TimerHandle | None = None
 
     def run(self) -> None:
         """Serve as the process's only connection."""
@@ -58,13 +63,14 @@ class Runner(Session):
                 await self.listen()
         finally:
             self.close()
-            if self.attempts:
+            if self.attempts and self._cleanup is None:
                 await asyncio.wait([a.work for a in self.attempts.values()], timeout=_CLEANUP_S)
             self.ended.set()
 
     def close(self) -> None:
-        """Abort all attempts."""
+        """Abort all attempts. They send no `finish`, so that the node counts them as lost."""
         for attempt in self.attempts.values():
+            attempt.has_finished = True
             attempt.abort()
         self.threads.close()
 
@@ -82,14 +88,28 @@ class Runner(Session):
         elif isinstance(message, (Saved, Cancel)):
             for attempt in filter(None, map(self.attempts.get, message.numbers)):
                 (attempt.confirm if isinstance(message, Saved) else attempt.abort)()
+        elif isinstance(message, Exit):
+            self._exit(message.numbers)
+        elif isinstance(message, Spare):
+            self.on_spare()
         else:
             super().handle(message)
         if self.is_dismissed:
             self._flush()
 
+    def _exit(self, numbers: list[int]) -> None:
+        """End the process, as nothing else stops these attempts. A dismissed worker ends anyway."""
+        if self.is_dismissed:
+            return
+        names = ", ".join({self.attempts[n].task.name for n in numbers if n in self.attempts})
+        text = f"troupe: exiting, because an aborted task does not stop: {names}"
+        print(f"{text}; give its blocking calls a timeout", file=sys.stderr, flush=True)
+        os._exit(1)
+
     def _start(self, run: Run) -> None:
         def forget(work: asyncio.Task[None]) -> None:
             del self.attempts[run.number]
+            attempt.finish()
             if not work.cancelled():
                 work.result()  # raises what is not among `faults`
 
@@ -123,5 +143,12 @@ class Runner(Session):
         with suppress(OSError):  # `listen` notices that the node has gone
             if messages:
                 self.node.send(*messages)
-            if self.is_dismissed and all(attempt.is_over for attempt in self.attempts.values()):
-                self.node.end()
+        if self.is_dismissed and all(attempt.is_over for attempt in self.attempts.values()):
+            self._close_connection()
+
+    def _close_connection(self) -> None:
+        """Close after the aborted attempts' cleanup, because the node then frees their slots."""
+        if all(attempt.has_finished for attempt in self.attempts.values()):
+            self.abort()
+        elif self._cleanup is None:
+            self._cleanup = self._loop.call_later(_CLEANUP_S, self.abort)

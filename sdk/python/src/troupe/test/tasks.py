@@ -69,7 +69,14 @@ class WorldRunner(Runner):
     @property
     def is_open(self) -> bool:
         """Whether the world waits for some attempt."""
-        return not all(attempt.is_over for attempt in self.attempts.values())
+        finishes = "finishes" in self.features
+        return not all(a.has_finished if finishes else a.is_over for a in self.attempts.values())
+
+    def _exit(self, numbers: list[int]) -> None:
+        """Abort and close the attempts of a process that has ended in the world."""
+        for attempt in filter(None, map(self.attempts.get, numbers)):
+            attempt.abort()
+            attempt.has_finished = True
 
     def signal_for(self, attempt: Attempt) -> Event:
         """Return an event on which a blocking task waits in virtual time."""
@@ -86,7 +93,12 @@ class WorldRunner(Runner):
             if name not in self.declared and (task := self._find(name)):
                 self.tasks[name], task.strict = task, True
                 self.declared.add(name)
-                hello = {"protocol": 1, "causes": True, "tasks": [task.declaration]}
+                hello = {
+                    "protocol": 1,
+                    "causes": True,
+                    "finishes": True,
+                    "tasks": [task.declaration],
+                }
                 self.node.send(write({"hello": hello}))
 
     def stub(self, task: TaskFunction[..., Any] | str, function: Callable[..., Any]) -> None:

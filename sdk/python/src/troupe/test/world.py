@@ -243,7 +243,7 @@ class World:
         if isinstance(message, Other):
             self._hear_for_test(message.name, message.body)
         elif isinstance(message, Welcome):
-            features = message.features & {"causes"}  # tasks get no welcome of their own
+            features = message.features & {"causes", "finishes"}  # tasks get no welcome
             self._hand.errands.host.features = self._runner.features = features
             self._answers.append(("welcome", None))
         elif isinstance(message, Unwelcome):

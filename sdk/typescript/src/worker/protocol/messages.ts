@@ -16,11 +16,11 @@ export type Message =
   | { type: "welcome"; features: ReadonlySet<string> }
   | { type: "refused"; reason: string }
   | { type: "ping" | "leave" }
-  | { type: "reload"; timeout: number }
+  | { type: "reload" | "spare"; timeout: number }
   | { type: "do"; errands: Errand[] }
   | { type: "run"; runs: Run[] }
   | { type: "answer"; answers: Answer[] }
-  | { type: "cancel" | "saved"; numbers: number[] }
+  | { type: "cancel" | "saved" | "exit"; numbers: number[] }
   | { type: "wake"; now: number }
   | { type: "task"; messages: Message[] }
   | { type: "result"; value: unknown }
@@ -187,6 +187,7 @@ function decodeMessage(type: string, body: any, mayOverflow: boolean): Message |
       return { type, runs: (body as RunFrame[]).map(decodeRun) };
     case "cancel":
     case "saved":
+    case "exit":
       return { type, numbers: body };
     case "ping":
     case "leave":
@@ -196,6 +197,7 @@ function decodeMessage(type: string, body: any, mayOverflow: boolean): Message |
     case "refused":
       return { type, reason: typeof body === "string" ? body : JSON.stringify(body) };
     case "reload":
+    case "spare":
       return { type, timeout: body[0] };
     case "wake":
       return { type, now: body[0] };
