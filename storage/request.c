@@ -519,6 +519,8 @@ int store__check_request(struct store_request *r)
     case STORE_CHANGES_DROP:
     case STORE_BEHIND:
         return store__check_tables(r);
+    case STORE_MAPS:
+        return 0;
     case STORE_KEEPER:
         return check_keeper(r);
     case STORE_BACKUP:

@@ -3,7 +3,7 @@
  *
  * A *map* defines, for one kind, how table rows become a state (`in`), how a state becomes table
  * rows (`out`), or both. `troupe map use` installs the map in the database, with triggers on the
- * tables of `in`, and adds `$map.KIND:REVISION` to the cluster's kinds. Nodes never see the map's
+ * tables of `in`, and adds `$map.KIND:REVISION` to the cluster's kinds. Nodes never run the map's
  * SQL. They exchange states as JSON through the requests below, and the store runs the map that is
  * currently installed.
  *
@@ -21,6 +21,20 @@ enum {
     STORE_BEHIND_MAX = 1000,            /* entities per BEHIND */
     STORE_BEHIND_RETRY_MS_MIN = 1000,   /* retry delay after a refusal; doubles each time */
     STORE_BEHIND_RETRY_MS_MAX = 300000, /* upper limit of the retry delay */
+};
+
+/* MAPS: lists the installed maps. It does not touch the application's tables. */
+struct store_map {
+    struct troupe_bytes kind;
+    uint32_t revision;
+    struct troupe_bytes source; /* the map's file */
+};
+
+struct store_maps {
+    /* out: in the arena */
+    struct store_map *maps;
+    size_t maps_n;
+    bool is_sqlite; /* the dialect of the files; otherwise PostgreSQL's */
 };
 
 /* TABLES_READ: runs `in` for the given entities, in one snapshot. states[i] belongs to keys[i]. An

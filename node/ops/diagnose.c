@@ -189,8 +189,7 @@ static void diagnose_tables(const struct ops *ops, struct troubles *list)
         const char *refusal = behind_refusal(ops->entities, i);
         if (refusal[0] != '\0')
             troubles_add(list, CAUSE_ROWS_REFUSED, ops->kinds->all[i].def->name,
-                         "rows have been rejected for more than a minute, starting with %s",
-                         refusal);
+                         "rows are not being written, starting with %s", refusal);
         uint64_t conflicts_n = behind_conflicts(ops->entities, i);
         if (conflicts_n > 0)
             troubles_add(list, CAUSE_ROWS_CONFLICT, ops->kinds->all[i].def->name,

@@ -53,19 +53,10 @@ static bool put_schema(struct json_schemas *schemas, const ProtobufCMessageDescr
 /* Writes a schema that stands alone: clients' types have no use for the messages of states. */
 static bool put_state_schema(const struct troupe_kind *kind, struct arena *arena, char **schema)
 {
-    struct json_schemas schemas = {.arena = arena, .place = "#/$defs/"};
-    struct json_text text = {.arena = arena};
-    if (kind->state == NULL || json_type_of(kind->state) != NULL)
-        return put_schema(&schemas, kind->state, schema);
-    json_schemas_put_ref(&schemas, &text, kind->state);
-    if (text.is_full)
-        return false;
-    text.len--; /* the closing brace */
-    json_text_put_literal(&text, ",\"$defs\":{");
-    json_schemas_put_all(&schemas, &text);
-    json_text_put(&text, "}}", 3);
-    *schema = text.data;
-    return !text.is_full && !schemas.is_full;
+    if (kind->state == NULL)
+        return true;
+    *schema = (char *)(uintptr_t)json_schema_standalone(arena, kind->state).data;
+    return *schema != NULL;
 }
 
 /* The list is for clients, which cannot call internal methods. */

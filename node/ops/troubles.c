@@ -88,7 +88,8 @@ const struct cause_info causes[CAUSES] = {
         {"entities_quarantined", NOTE, "Entities are in quarantine",
          "`troupe quarantine` lists them with the reasons.",
          "Do not release an entity that crashed a node until its code is fixed."},
-    [CAUSE_ROWS_REFUSED] = {"rows_refused", DEGRADED, "A table rejects rows of a kind",
+    [CAUSE_ROWS_REFUSED] = {"rows_refused", DEGRADED,
+                            "Rows of a kind cannot be written to its tables",
                             "Fix the reported error. The rows are retried within 5 minutes; "
                             "`troupe map rebuild KIND` retries them now. Declare the method a "
                             "transaction, so that a constraint refuses the call instead.",

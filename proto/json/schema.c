@@ -162,3 +162,17 @@ void json_schemas_put_all(struct json_schemas *s, struct json_text *t)
         put_message(s, t, s->all[i]);
     }
 }
+
+struct troupe_bytes json_schema_standalone(struct arena *arena,
+                                           const ProtobufCMessageDescriptor *type)
+{
+    struct json_schemas s = {.arena = arena, .place = "#/$defs/"};
+    struct json_text t = {.arena = arena};
+    if (json_type_of(type) != NULL)
+        return arena_copy(arena, json_type_of(type)->schema);
+    begin_ref(&s, &t, type);
+    json_text_put_literal(&t, ",\"$defs\":{");
+    json_schemas_put_all(&s, &t);
+    json_text_put(&t, "}}", 3);
+    return t.is_full || s.is_full ? troupe_bytes(NULL, 0) : troupe_bytes(t.data, t.len - 1);
+}

@@ -24,4 +24,9 @@ void json_schemas_put_value(struct json_schemas *s, struct json_text *t,
  * "default" may be left out of what is sent, and is always there in what a node answers. */
 void json_schemas_put_all(struct json_schemas *s, struct json_text *t);
 
+/* Returns a type's schema with the messages that it names in "$defs". The result is in the arena,
+ * and is followed by a NUL; .data is NULL when out of memory. */
+struct troupe_bytes json_schema_standalone(struct arena *arena,
+                                           const ProtobufCMessageDescriptor *type);
+
 #endif

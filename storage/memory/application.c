@@ -18,6 +18,13 @@ void store_memory_map(struct store *store, const char *kind, bool reads, bool wr
     database_leave(in);
 }
 
+void store_memory_map_file(struct store *store, const char *kind, const char *source)
+{
+    struct entered in = store_memory__enter(store);
+    tables_use_map(in.cluster, kind, false, true)->source = source;
+    database_leave(in);
+}
+
 void store_memory_map_taking(struct store *store, const char *kind, bool writes)
 {
     struct entered in = store_memory__enter(store);

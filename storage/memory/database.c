@@ -762,6 +762,8 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
         return tables_changes(&c->tables, now_ms(db), r);
     case STORE_CHANGES_DROP:
         return tables_drop_changes(&c->tables, r);
+    case STORE_MAPS:
+        return tables_list_maps(&c->tables, r);
     case STORE_BEHIND:
         return tables_behind(c, now_ms(db), r);
     case STORE_KEEPER:

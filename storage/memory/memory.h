@@ -56,6 +56,9 @@ bool store_memory_evict(struct store *store, const char *name);
 
 /* Puts a map to use, with `in`, `out` or both, at the next revision. Neither: drops it. */
 void store_memory_map(struct store *store, const char *kind, bool reads, bool writes);
+/* Puts a map to use that has only `out`. Nodes see `source` as its file, which must outlive the
+ * store. The SQL is not run. */
+void store_memory_map_file(struct store *store, const char *kind, const char *source);
 /* Puts a map to use that has `in` and says `-- changes: take`. */
 void store_memory_map_taking(struct store *store, const char *kind, bool writes);
 /* Writes an entity's rows as the application does; json NULL deletes them. number: of the note; 0:

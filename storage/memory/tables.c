@@ -60,6 +60,25 @@ const struct tables_map *tables_map_of(const struct tables *t, struct troupe_byt
     return i < t->maps_n && (t->maps[i].reads || t->maps[i].writes) ? &t->maps[i] : NULL;
 }
 
+int tables_list_maps(const struct tables *t, struct store_request *r)
+{
+    struct store_maps *all = &r->u.maps;
+    *all = (struct store_maps){.maps = arena_calloc(r->arena, TABLES_MAPS_MAX, sizeof *all->maps)};
+    if (all->maps == NULL)
+        return store__fail_memory(r);
+    for (const struct tables_map *map = t->maps; map < t->maps + t->maps_n; map++) {
+        if (!map->reads && !map->writes)
+            continue;
+        struct store_map *to = &all->maps[all->maps_n++];
+        *to = (struct store_map){.kind = arena_copy(r->arena, troupe_bytes_of(map->kind)),
+                                 .revision = map->revision,
+                                 .source = troupe_bytes_of(map->source != NULL ? map->source : "")};
+        if (to->kind.data == NULL)
+            return store__fail_memory(r);
+    }
+    return 0;
+}
+
 /* Writes the maps that are in use into the cluster's kinds, in the place of those that were. */
 static void list_maps(struct cluster *c)
 {

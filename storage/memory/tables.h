@@ -17,6 +17,7 @@ struct tables_map {
     uint32_t revision;
     bool reads, writes; /* neither: it has been dropped */
     bool takes;
+    const char *source; /* NULL: there is no file */
 };
 
 struct tables_note {
@@ -69,6 +70,7 @@ void tables_truncate(struct cluster *c, uint64_t now_ms, const char *kind);
 /* Adds a note; number 0: the next one. */
 void tables_note(struct tables *t, uint64_t now_ms, const struct store_key *key, uint64_t number);
 
+int tables_list_maps(const struct tables *t, struct store_request *r);
 int tables_read(const struct cluster *c, struct store_request *r);
 int tables_changes(const struct tables *t, uint64_t now_ms, struct store_request *r);
 int tables_drop_changes(struct tables *t, struct store_request *r);

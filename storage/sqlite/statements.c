@@ -144,6 +144,8 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
 
     [SQL_FIND_MAP] = "SELECT id, revision, in_sql, out_sql, takes, noted FROM troupe_map"
                      " WHERE cluster_id = ?1 AND kind = ?2",
+    [SQL_MAPS] =
+        "SELECT kind, revision, source, count(*) OVER () FROM troupe_map WHERE cluster_id = ?1",
     [SQL_TROUPE_KEEPS] = "SELECT 1 FROM entity WHERE cluster_id = ?1 AND pid = ?2 AND kind = ?3"
                          " AND id = ?4 AND NOT deleted UNION ALL SELECT 1 FROM troupe_keeper"
                          " WHERE cluster_id = ?1 AND kind = ?3 AND id = ?4 AND keeper = 'troupe'",

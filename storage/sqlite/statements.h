@@ -40,6 +40,7 @@ enum sqlite_statement {
     SQL_HISTORY,
     SQL_ALL_PARTITIONS,
     SQL_FIND_MAP,
+    SQL_MAPS,
     SQL_TROUPE_KEEPS,
     SQL_IS_GIVEN_BACK,
     SQL_KEEP,

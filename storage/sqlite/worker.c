@@ -103,6 +103,8 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
         return sqlite__changes(c, r);
     case STORE_CHANGES_DROP:
         return sqlite__changes_drop(c, r);
+    case STORE_MAPS:
+        return sqlite__maps(c, r);
     case STORE_BEHIND:
         return sqlite__behind(c, r);
     case STORE_KEEPER:

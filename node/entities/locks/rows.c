@@ -36,12 +36,14 @@ static enum troupe_status add_tables(struct entities *es, struct entity_lock *lo
     if (lock->keeps_state && s->recorded.version <= e->saved)
         return TROUPE_OK;
     es->tables_given_n++;
-    if (tables_out__say(es, &es->kinds->all[e->kind], e, arena, row) == 0)
+    int rc = tables_out__say(es, &es->kinds->all[e->kind], e, arena, row);
+    if (rc == 0)
         return TROUPE_OK;
     snprintf(why, why_bytes, "its state cannot be written to its tables: %.*s", (int)row->json.len,
              (const char *)row->json.data);
     lock->wants_check |= lock->keeps_state; /* then a retry succeeds */
-    return lock->keeps_state ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION;
+    return lock->keeps_state || rc == TROUPE_EUNAVAILABLE ? TROUPE_UNAVAILABLE
+                                                          : TROUPE_FAILED_PRECONDITION;
 }
 
 enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, bool is_joint,

@@ -14,6 +14,7 @@
 #include "node/entities/format/format.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
+#include "node/entities/tables/map_fit.h"
 #include "node/entities/tables/tables_out.h"
 
 enum { SAVE_FILL_MS = 20 }; /* for one commit */
@@ -256,6 +257,9 @@ static void begin_flight(struct entities *es, struct save_batch *b, bool around)
 
 void save__flush(struct entities *es)
 {
+    map_fit__tick(es);
+    if (map_fit__is_awaited(es))
+        return;
     for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
         struct save_batch *b = &es->saves[i];
         if (b->used && !b->out && es->fx->now.mono_ns >= b->retry_ns)
@@ -286,6 +290,8 @@ static uint64_t next_flight_ns(const struct entities *es)
 
 uint64_t save__next_ns(const struct entities *es)
 {
+    if (map_fit__is_awaited(es))
+        return UINT64_MAX;
     uint64_t next = next_flight_ns(es);
     for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
         const struct save_batch *b = &es->saves[i];

@@ -79,8 +79,8 @@ static struct store_keeper_move make_checks(struct troupe_ctx *ctx, const struct
         return to;
     struct store_row read = *row;
     read.state = o->read;
-    if (row->tables == STORE_TABLES_NOTHING || !troupe_bytes_equal(o->read, row->state))
-        tables_out__say(es, ctx->kind, ctx->e, &es->scratch, &read);
+    if (row->tables != STORE_TABLES_STATE || !troupe_bytes_equal(o->read, row->state))
+        tables_out__convert(es, ctx->kind, ctx->e, &es->scratch, &read);
     /* Without JSON, `out` fails and the take is refused. */
     to.state = read.tables == STORE_TABLES_STATE ? read.json : troupe_bytes_of("");
     return to;

@@ -11,6 +11,7 @@
 #include "node/entities/errands/errand.h"
 #include "node/entities/format/format.h"
 #include "node/entities/tables/entry_keys.h"
+#include "node/entities/tables/map_fit.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_out.h"
 
@@ -92,7 +93,7 @@ static const struct behind_kind *counts_of(const struct entities *es, size_t kin
 const char *behind_refusal(const struct entities *es, size_t kind)
 {
     const struct behind_kind *k = counts_of(es, kind);
-    return k != NULL && k->age_ms >= REFUSED_MS ? k->refusal : "";
+    return k != NULL && (k->age_ms >= REFUSED_MS || map_fit__has_held(es, kind)) ? k->refusal : "";
 }
 
 uint64_t behind_conflicts(const struct entities *es, size_t kind)
@@ -167,7 +168,7 @@ static bool prepare(struct entities *es, struct arena *arena, struct store_row *
 {
     const struct store_key *key = &row->key;
     const struct kind *k = kinds_named(es->kinds, key->kind);
-    if (!ownership_is_owned(es->ownership, key->pid))
+    if (!ownership_is_owned(es->ownership, key->pid) || map_fit__is_awaited(es))
         return false;
     bool named = is_valid_name(es, k, key);
     struct entity *e = find_entity(es, key);
@@ -258,7 +259,8 @@ static void done(void *owner, struct store_slot *slot)
 uint64_t behind__next_ns(const struct entities *es)
 {
     const struct behind *b = es->behind;
-    bool wanted = es->kinds->maps_n > 0 && es->self->phase == RUNTIME_SERVING;
+    bool wanted =
+        es->kinds->maps_n > 0 && es->self->phase == RUNTIME_SERVING && !map_fit__is_awaited(es);
     uint64_t free_ns = slot_next_ns(es->fx, &b->slot, wanted);
     return free_ns > b->next_ns ? free_ns : b->next_ns;
 }
@@ -291,7 +293,7 @@ void behind__tick(struct entities *es)
 
 bool behind_is_out(const struct entities *es)
 {
-    return es->behind->slot.out;
+    return es->behind->slot.out || map_fit__is_out(es);
 }
 
 int behind__init(struct entities *es)

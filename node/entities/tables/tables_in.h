@@ -62,6 +62,7 @@ static inline bool tables_in__knows_map(const struct tables_kind *k)
 struct tables_in {
     struct tables_kind *kinds;
     struct tables_follow *follow;
+    struct map_fit *fit;     /* see map_fit.h */
     uint32_t maps_changes_n; /* kinds->maps_changes_n, as last seen */
     bool used;               /* false until a map is first used; there is no work before */
 };

@@ -5,6 +5,7 @@
 
 #include "node/entities/format/format.h"
 #include "node/entities/tables/entry_keys.h"
+#include "node/entities/tables/map_fit.h"
 #include "node/entities/tables/rows_warning.h"
 #include "proto/json/type.h"
 #include "proto/json/zone_names.h"
@@ -63,18 +64,35 @@ int tables_out__to_json(struct entities *es, struct entity *e, struct troupe_byt
     return rc;
 }
 
-int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
-                    struct arena *arena, struct store_row *row)
+static void hold(struct arena *arena, struct store_row *row, const char *why)
+{
+    row->tables = STORE_TABLES_BEHIND;
+    row->json = arena_copy(arena, troupe_bytes_of(why));
+    if (row->json.data == NULL)
+        row->json = troupe_bytes_of("its owner is out of memory");
+}
+
+int tables_out__convert(struct entities *es, const struct kind *k, struct entity *e,
+                        struct arena *arena, struct store_row *row)
 {
     char why[JSON_WHY_BYTES] = "the entity's row in the store is damaged";
     int rc = row->deleted ? 0 : k == NULL ? TROUPE_EINVAL : to_json(es, k, e, arena, row, why);
-    row->tables = rc == 0 ? STORE_TABLES_STATE : STORE_TABLES_BEHIND;
-    if (rc == 0)
-        return 0;
-    row->json =
-        arena_copy(arena, troupe_bytes_of(k == NULL ? "its owner does not have the kind" : why));
-    if (row->json.data == NULL)
-        row->json = troupe_bytes_of("its owner is out of memory");
+    row->tables = STORE_TABLES_STATE;
+    if (rc != 0)
+        hold(arena, row, k == NULL ? "its owner does not have the kind" : why);
+    return rc;
+}
+
+int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
+                    struct arena *arena, struct store_row *row)
+{
+    char why[JSON_WHY_BYTES];
+    int rc = tables_out__convert(es, k, e, arena, row);
+    if (rc != 0 || row->deleted)
+        return rc;
+    rc = map_fit__check(es, k, row->json, why);
+    if (rc != 0)
+        hold(arena, row, why);
     return rc;
 }
 

@@ -25,6 +25,10 @@ void tables_out__given(struct entities *es, struct entity *e, const struct store
 /* Fills in `tables` and `json` of a row, in the arena. `k` is NULL if this node lacks the kind. `e`
  * is the entity if it is running, else NULL. On an error, marks the row as behind, with the reason
  * in `json`. Returns TROUPE_EVERSION if the state must be upgraded first. */
+int tables_out__convert(struct entities *es, const struct kind *k, struct entity *e,
+                        struct arena *arena, struct store_row *row);
+/* Works like tables_out__convert, for rows that are to be committed. Also fails with the errors of
+ * map_fit__check. */
 int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
                     struct arena *arena, struct store_row *row);
 /* Converts the entity's own saved state to JSON, with zone names, in the scratch memory of an open

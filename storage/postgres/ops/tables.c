@@ -92,6 +92,39 @@ static void drop_params(const struct pg_store *s, const struct store_request *r,
         pg_put_int8(&numbers, drop->numbers[i]);
 }
 
+static void maps_params(const struct pg_store *s, const struct store_request *r,
+                        struct pg_params *p)
+{
+    (void)r;
+    pg_add_text(p, s->cluster);
+}
+
+static int maps_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
+{
+    (void)s;
+    struct store_maps *all = &r->u.maps;
+    *all = (struct store_maps){.maps_n = (size_t)PQntuples(result)};
+    all->maps = arena_calloc(r->arena, all->maps_n, sizeof *all->maps);
+    if (all->maps == NULL)
+        return store__fail_memory(r);
+    for (int row = 0; (size_t)row < all->maps_n; row++) {
+        struct store_map *map = &all->maps[row];
+        *map = (struct store_map){.kind = arena_copy(r->arena, pg_get_bytes(result, row, 0)),
+                                  .revision = (uint32_t)pg_get_int(result, row, 1),
+                                  .source = arena_copy(r->arena, pg_get_bytes(result, row, 2))};
+        if (map->kind.data == NULL || map->source.data == NULL)
+            return store__fail_memory(r);
+    }
+    return 0;
+}
+
+static const struct pg_op MAPS = {
+    .name = "troupe_maps",
+    .sql = "SELECT kind, revision, source FROM troupe.map"
+           " WHERE cluster_id = (SELECT id FROM troupe.cluster_meta WHERE name = $1)",
+    .params = maps_params,
+    .result = maps_result};
+
 static const struct pg_op READ = {
     .name = "troupe_tables_read",
     .sql = "SELECT r.*, CASE r.o_ord WHEN 0 THEN troupe.map_modes($1, $2) END"
@@ -121,6 +154,7 @@ const struct pg_op *pg_tables_op(unsigned statement)
         [STORE_CHANGES_DROP] = &DROP,
         [STORE_TABLES_WRITE] = &PG_OP_TABLES_WRITE,
         [STORE_BEHIND] = &PG_OP_BEHIND,
+        [STORE_MAPS] = &MAPS,
         [STORE_KEEPER] = &PG_OP_KEEPER,
         [PG_TABLES_OPEN] = &PG_OP_TABLES_OPEN,
         [PG_TABLES_LIMIT] = &PG_OP_TABLES_LIMIT,

@@ -62,6 +62,7 @@ enum sqlite_outcome sqlite__write_guarded(struct sqlite_connection *c, struct st
 /* Operations, as those of sqlite.h. */
 int sqlite__tables_read(struct sqlite_connection *c, struct store_request *r);
 int sqlite__tables_write(struct sqlite_connection *c, struct store_request *r);
+int sqlite__maps(struct sqlite_connection *c, struct store_request *r);
 int sqlite__changes(struct sqlite_connection *c, struct store_request *r);
 int sqlite__changes_drop(struct sqlite_connection *c, struct store_request *r);
 int sqlite__behind(struct sqlite_connection *c, struct store_request *r);

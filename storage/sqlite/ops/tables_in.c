@@ -80,6 +80,34 @@ int sqlite__find_map(struct sqlite_connection *c, struct store_request *r, struc
     return found && *used == NULL ? store__fail_memory(r) : 0;
 }
 
+static bool read_map(struct arena *a, sqlite3_stmt *s, struct store_maps *all)
+{
+    if (all->maps_n == 0)
+        all->maps = arena_calloc(a, (size_t)sqlite3_column_int64(s, 3), sizeof *all->maps);
+    if (all->maps == NULL)
+        return false;
+    struct store_map *map = &all->maps[all->maps_n++];
+    *map = (struct store_map){.kind = arena_copy(a, sqlite__column_bytes(s, 0)),
+                              .revision = (uint32_t)sqlite3_column_int64(s, 1),
+                              .source = arena_copy(a, sqlite__column_bytes(s, 2))};
+    return map->kind.data != NULL && map->source.data != NULL;
+}
+
+int sqlite__maps(struct sqlite_connection *c, struct store_request *r)
+{
+    r->u.maps = (struct store_maps){.is_sqlite = true};
+    sqlite3_stmt *s =
+        sqlite__find_cluster(c, r) == 0 ? sqlite__bind(c, r, SQL_MAPS, NULL, 0) : NULL;
+    if (s == NULL)
+        return r->error;
+    bool fits = true;
+    while (fits && sqlite3_step(s) == SQLITE_ROW)
+        fits = read_map(r->arena, s, &r->u.maps);
+    if (sqlite3_reset(s) != SQLITE_OK)
+        return sqlite__fail(c, r);
+    return fits ? 0 : store__fail_memory(r);
+}
+
 /* ---- TABLES_READ ---- */
 
 int sqlite__read_rows(struct sqlite_connection *c, struct store_request *r,

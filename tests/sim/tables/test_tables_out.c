@@ -123,6 +123,32 @@ static void only_a_new_state_goes_to_the_tables(void **state)
     assert_int_equal(stats_of(0).tables_given, 4);
 }
 
+#define MAP_READING(field) "-- kind: leaf\n-- out\nUPDATE t SET c = state->>'" field "' FROM state"
+
+static void rows_are_held_while_the_map_reads_an_unknown_field(void **state)
+{
+    (void)state;
+    start_calm(1);
+    store_memory_map_file(t.store, "leaf", MAP_READING("price"));
+    testcluster_run(&t, 1100);
+    call("x", "raise");
+    store_memory_map_file(t.store, "leaf", MAP_READING("cents"));
+    testcluster_run(&t, 1100);
+    struct testcluster_answer a = ask("x", "raise");
+    assert_int_equal(a.status, TROUPE_OK);
+    assert_non_null(strstr(a.message, "'cents'"));
+    testcluster_stop(&t, 0);
+    testcluster_run(&t, 3000);
+    testcluster_start(&t, 0); /* the new run must load the map before it writes rows */
+    assert_int_equal(call("x", "raise"), 3);
+    testcluster_run(&t, 5000);
+    assert_row("x", 1);
+    assert_int_equal(stats_of(0).tables_refused, 1);
+    store_memory_map_file(t.store, "leaf", MAP_READING("price"));
+    testcluster_run(&t, 35000);
+    assert_row("x", 3);
+}
+
 static void rows_that_a_failover_has_lost_are_written_again(void **state)
 {
     (void)state;
@@ -435,6 +461,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(only_a_new_state_goes_to_the_tables),
+        STORY(rows_are_held_while_the_map_reads_an_unknown_field),
         STORY(rows_that_a_failover_has_lost_are_written_again),
         STORY(after_a_failover_the_next_save_brings_old_rows),
         STORY(a_save_that_a_new_map_overtakes_is_repeated),

@@ -1,6 +1,7 @@
 /* troupe map check: the dry run of a map. First the statements are tried without any entity, then
  * with all. Nothing is committed. */
 #include "tools/map/check/check.h"
+#include "proto/map/reads.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -136,10 +137,12 @@ static bool review_collections(struct check *c, const char *const *names)
 {
     if (names[0] != NULL && c->map.in.sql != NULL)
         return change_refuse_collections(&c->session, c->map.kind);
-    for (size_t i = 0; i < c->map.out_n; i++) {
-        struct words all = words_of(&c->arena, c->map.out[i].sql, c->sqlite);
+    struct map_read *reads;
+    if (!map_reads_find(&c->map, &c->arena, &reads))
+        return db_fail(c->db, "out of memory");
+    for (const struct map_read *read = reads; read != NULL; read = read->next) {
         for (size_t k = 0; names[k] != NULL; k++) {
-            if (words_read_field(&all, names[k]))
+            if (strcmp(read->steps[0].name, names[k]) == 0)
                 return db_fail(c->db,
                                "`out` reads %s, which is a collection and would always be NULL in "
                                "the state. Remove it from the map",

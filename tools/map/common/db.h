@@ -7,7 +7,7 @@
 #define TROUPE_TOOLS_MAP_COMMON_DB_H
 
 #include "common/base/arena.h"
-#include "tools/map/common/sqlmap_scan.h"
+#include "proto/map/sqlmap_scan.h"
 
 enum { DB_ERROR_BYTES = 2048 };
 

@@ -4,9 +4,9 @@
 #ifndef TROUPE_TOOLS_MAP_COMMON_MAP_H
 #define TROUPE_TOOLS_MAP_COMMON_MAP_H
 
+#include "proto/map/sqlmap.h"
 #include "tools/cli/common/options.h"
 #include "tools/map/common/db.h"
-#include "tools/map/common/sqlmap.h"
 
 struct map_session {
     const char *command; /* as typed: "map use", "take" */

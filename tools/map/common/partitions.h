@@ -9,8 +9,8 @@
 #ifndef TROUPE_TOOLS_MAP_COMMON_PARTITIONS_H
 #define TROUPE_TOOLS_MAP_COMMON_PARTITIONS_H
 
+#include "proto/map/sqlmap.h"
 #include "tools/map/common/catalog.h"
-#include "tools/map/common/sqlmap.h"
 
 /* Returns the root of a table, or the table itself. A root without a primary key gets the one that
  * its partitions agree on. */

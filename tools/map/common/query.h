@@ -2,8 +2,8 @@
 #ifndef TROUPE_TOOLS_MAP_COMMON_QUERY_H
 #define TROUPE_TOOLS_MAP_COMMON_QUERY_H
 
+#include "proto/map/sqlmap.h"
 #include "tools/map/common/db.h"
-#include "tools/map/common/sqlmap.h"
 
 /* The statements of `in`. Their rows are (id, state), both text; the state is an object of JSON
  * with a member for each column but id. */

@@ -1,66 +1,16 @@
 /* See sql_words.h. */
 #include "tools/map/common/sql_words.h"
 
-#include <ctype.h>
 #include <string.h>
 #include <strings.h>
 
-#include "tools/map/common/sqlmap_scan.h"
-
-static const char *text_of(struct arena *arena, const struct sql_scan *s)
-{
-    char *text = catalog_alloc(arena, s->len + 1, 1), *to = text;
-    bool has_quotes = s->len >= 2 && (s->type == SQL_NAME || s->type == SQL_STRING);
-    for (size_t i = has_quotes; i < s->len - has_quotes; i++) {
-        *to++ = s->type == SQL_WORD ? (char)tolower((unsigned char)s->at[i]) : s->at[i];
-        i += has_quotes && s->at[i] == s->at[0] && s->at[i + 1] == s->at[0];
-    }
-    return text;
-}
-
-/* Makes a sign a part of the word before it, if they are one operator. */
-static bool prolong(struct words *all, const struct sql_scan *s)
-{
-    static const char *const longer[][3] = {{":", ":", "::"}, {"-", ">", "->"}, {"->", ">", "->>"}};
-    for (size_t i = 0; i < sizeof longer / sizeof *longer; i++) {
-        if (words_is(all, all->n - 1, longer[i][0]) && sql_is(s, longer[i][1]) &&
-            all->at[all->n - 1].end == s->at) {
-            all->at[all->n - 1].text = longer[i][2];
-            all->at[all->n - 1].end++;
-            return true;
-        }
-    }
-    return false;
-}
+#include "tools/map/common/db.h"
 
 struct words words_of(struct arena *arena, const char *sql, bool sqlite)
 {
-    const struct sql_scan first = sql_scan(sql, 1, sqlite ? SQL_SQLITE : SQL_POSTGRES);
-    size_t n = 0;
-    for (struct sql_scan s = first; sql_next_code(&s);)
-        n++;
-    struct words all = {catalog_alloc(arena, n, sizeof *all.at), 0, sqlite};
-    for (struct sql_scan s = first; sql_next_code(&s);) {
-        if (prolong(&all, &s))
-            continue;
-        bool is_name = s.type == SQL_WORD || s.type == SQL_NAME;
-        all.at[all.n++] = (struct word){
-            .sort = is_name                ? WORD_NAME
-                    : s.type == SQL_STRING ? WORD_STRING
-                                           : WORD_SIGN,
-            .quoted = s.type == SQL_NAME || s.type == SQL_STRING,
-            .depth = s.depth,
-            .text = text_of(arena, &s),
-            .at = s.at,
-            .end = s.at + s.len,
-        };
-    }
+    struct words all = words_split(arena, sql, sqlite);
+    db__must(all.at);
     return all;
-}
-
-bool words_is(const struct words *all, size_t i, const char *text)
-{
-    return i < all->n && !all->at[i].quoted && strcmp(all->at[i].text, text) == 0;
 }
 
 static bool is_name(const struct words *all, size_t i, const char *name)
@@ -166,34 +116,4 @@ bool words_next_change(struct arena *arena, const struct words *all, size_t *at,
     }
     *at = first;
     return true;
-}
-
-/* Returns whether a path, such as $.a[0] or {a,0}, begins with the name. */
-static bool path_begins_with(const char *path, const char *name)
-{
-    if (path[0] != '{' && strncmp(path, "$.", 2) != 0)
-        return false;
-    path += path[0] == '{' ? 1 : 2;
-    path += path[0] == '"';
-    size_t len = strlen(name);
-    return strncmp(path, name, len) == 0 && strchr("\".[,} ", path[len]) != NULL;
-}
-
-bool words_read_field(const struct words *all, const char *name)
-{
-    for (size_t i = 0; i < all->n; i++) {
-        if (!words_is(all, i, "state"))
-            continue;
-        size_t at = i + 1;
-        while (at < all->n && all->at[at].sort == WORD_SIGN)
-            at++;
-        if (at == all->n || all->at[at].sort != WORD_STRING)
-            continue;
-        bool is_key = words_is(all, at - 1, "->") || words_is(all, at - 1, "->>") ||
-                      words_is(all, at - 1, "[");
-        if ((is_key && strcmp(all->at[at].text, name) == 0) ||
-            path_begins_with(all->at[at].text, name))
-            return true;
-    }
-    return false;
 }

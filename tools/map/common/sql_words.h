@@ -2,34 +2,15 @@
 #ifndef TROUPE_TOOLS_MAP_COMMON_SQL_WORDS_H
 #define TROUPE_TOOLS_MAP_COMMON_SQL_WORDS_H
 
+#include "proto/map/words.h"
 #include "tools/map/common/catalog.h"
 
-enum word_sort { WORD_NAME, WORD_STRING, WORD_SIGN };
-
-struct word {
-    enum word_sort sort;
-    bool quoted;
-    int depth;        /* of parentheses around it */
-    const char *text; /* without quotes; a name that had none is in small letters */
-    const char *at, *end;
-};
-
-struct words {
-    struct word *at;
-    size_t n;
-    bool sqlite;
-};
-
-/* Returns the tokens but for comments. "::", "->" and "->>" are one each. */
+/* Works like words_split, but ends the program when out of memory. */
 struct words words_of(struct arena *arena, const char *sql, bool sqlite);
-/* Returns whether word i is there, and is this keyword or sign. */
-bool words_is(const struct words *all, size_t i, const char *text);
 /* Returns the column that a name means; or NULL. */
 const struct column *words_column(const struct table *table, const char *name, bool sqlite);
 /* Returns whether the words name a column: alone, or after its table or an alias of that. */
 bool words_use(const struct words *all, const struct table *table, const struct column *column);
-/* Returns whether the words read a top-level field of `state`, by its key or by a path. */
-bool words_read_field(const struct words *all, const char *name);
 
 /* A table that an INSERT, UPDATE, DELETE or MERGE changes. */
 struct words_change {

@@ -5,9 +5,9 @@
 #ifndef TROUPE_TOOLS_MAP_DATA_FIND_H
 #define TROUPE_TOOLS_MAP_DATA_FIND_H
 
+#include "proto/map/sqlmap.h"
 #include "tools/map/common/catalog.h"
 #include "tools/map/common/db.h"
-#include "tools/map/common/sqlmap.h"
 
 enum {
     FIND_PARTS_MAX = SQLMAP_ROWS_MAX,

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
+#include "proto/map/sqlmap.h"
 #include "tools/map/common/partitions.h"
 #include "tools/map/common/sql_words.h"
-#include "tools/map/common/sqlmap.h"
 
 static bool inserts_list(const char *sql)
 {

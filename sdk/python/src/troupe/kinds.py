@@ -333,7 +333,7 @@ class Kind:
             "check": True,
             "options": self.options.limits,
             "methods": [self._describe_method(method) for method in self.methods.values()],
-            "state": self.fields.record.schema(),
+            "state": self.fields.record.schema() | {"title": self.name},  # marks it as complete
         }
         if self.collections:
             about["collections"] = [each.describe() for each in self.collections.values()]

@@ -171,6 +171,22 @@ static void a_purged_entity_is_behind_until_it_is_gone(void **state)
     assert_int_equal(rig_behind(NULL, 0)->kinds_n, 0);
 }
 
+static void maps_are_listed(void **state)
+{
+    (void)state;
+    const struct store_maps *all = &rig_begin(STORE_MAPS)->u.maps;
+    rig_must_run();
+    assert_int_equal(all->maps_n, 0);
+    rig_use_map(false);
+    assert_int_equal(rig_read_keys(NULL, 0), 0);
+    uint32_t revision = rig.q.r.u.tables_read.revision;
+    all = &rig_begin(STORE_MAPS)->u.maps;
+    rig_must_run();
+    assert_true(all->maps_n == 1 && all->maps[0].revision == revision &&
+                all->maps[0].source.data != NULL);
+    assert_true(troupe_bytes_equal(all->maps[0].kind, troupe_bytes_of("k")));
+}
+
 static void what_breaks_the_specification_is_refused(void **state)
 {
     (void)state;
@@ -204,6 +220,7 @@ int store_contract_tables_run(const struct store_tables_fixture *tables)
         RIG_TEST(a_refused_row_is_behind_and_fails_no_save),
         RIG_TEST(a_success_ends_being_behind),
         RIG_TEST(a_purged_entity_is_behind_until_it_is_gone),
+        RIG_TEST(maps_are_listed),
         RIG_TEST(what_breaks_the_specification_is_refused),
     };
     rig.tables = tables;

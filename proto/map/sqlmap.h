@@ -13,11 +13,11 @@
  *
  * The lines that divide it are comments, so editors take it for SQL. Only the database judges the
  * SQL itself. Pure. */
-#ifndef TROUPE_TOOLS_MAP_COMMON_SQLMAP_H
-#define TROUPE_TOOLS_MAP_COMMON_SQLMAP_H
+#ifndef TROUPE_PROTO_MAP_SQLMAP_H
+#define TROUPE_PROTO_MAP_SQLMAP_H
 
 #include "common/base/arena.h"
-#include "tools/map/common/sqlmap_scan.h"
+#include "proto/map/sqlmap_scan.h"
 
 enum {
     SQLMAP_BYTES_MAX = 256 << 10,
@@ -71,7 +71,7 @@ struct sqlmap {
     size_t instead_n;
     struct sqlmap_refers refers[SQLMAP_ROWS_MAX];
     size_t refers_n;
-    struct sqlmap_fields pruned, unordered;
+    struct sqlmap_fields pruned, unordered, optional;
     const char *forget;         /* the method that forgets a purged entity; NULL: there is none */
     struct sqlmap_statement in; /* sql NULL: there is none */
     struct sqlmap_statement out[SQLMAP_STATEMENTS_MAX];

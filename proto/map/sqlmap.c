@@ -1,5 +1,5 @@
 /* See sqlmap.h. */
-#include "tools/map/common/sqlmap.h"
+#include "proto/map/sqlmap.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -367,6 +367,7 @@ static bool take_setting(struct parser *p, const struct sql_scan *word, struct s
               : sql_is(word, "forget")    ? take_forget(p, &s)
               : sql_is(word, "pruned")    ? take_field(p, &s, &p->map->pruned)
               : sql_is(word, "unordered") ? take_field(p, &s, &p->map->unordered)
+              : sql_is(word, "optional")  ? take_field(p, &s, &p->map->optional)
                                           : true;
     return ok || (forgives && p->mistake->line != 0);
 }

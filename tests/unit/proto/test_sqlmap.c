@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "tools/map/common/sqlmap.h"
+#include "proto/map/sqlmap.h"
 
 #define HEAD "-- kind: a\n-- rows: t r: r.id\n-- in\n"
 #define OUT  "-- kind: a\n-- out\n"

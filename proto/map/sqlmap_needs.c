@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "tools/map/common/sqlmap.h"
+#include "proto/map/sqlmap.h"
 
 static bool is_name(const struct sql_scan *s)
 {

@@ -1,5 +1,5 @@
 /* See sqlmap_scan.h. */
-#include "tools/map/common/sqlmap_scan.h"
+#include "proto/map/sqlmap_scan.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* SQL as tokens, as far as it takes to tell what is a string, a comment or a name: only then is a
  * semicolon the end of a statement. Pure. */
-#ifndef TROUPE_TOOLS_MAP_COMMON_SQLMAP_SCAN_H
-#define TROUPE_TOOLS_MAP_COMMON_SQLMAP_SCAN_H
+#ifndef TROUPE_PROTO_MAP_SQLMAP_SCAN_H
+#define TROUPE_PROTO_MAP_SQLMAP_SCAN_H
 
 #include <stdbool.h>
 #include <stddef.h>
