@@ -63,6 +63,7 @@ static bool show_reminders(const struct plans *p, struct arena *a, Troupe__Rpc__
         to->attempts = r->attempts;
         to->not_before_ms = r->not_before_ms;
         to->parked = r->parked;
+        to->failed_occurrences = r->failed_turns_n;
         out->reminders[out->n_reminders++] = to;
     }
     return true;

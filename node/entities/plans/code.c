@@ -39,6 +39,8 @@ static void fill_reminder(Troupe__Plans__Reminder *to, const struct plan_reminde
     to->attempts = r->attempts;
     to->not_before_ms = r->not_before_ms;
     to->parked = r->parked;
+    to->failed_turns = r->failed_turns_n;
+    to->missed = r->missed;
     to->tag = r->tag;
     to->behalf = pack_binary(r->behalf);
 }
@@ -188,6 +190,8 @@ static int read_reminder(struct plans *p, const Troupe__Plans__Reminder *from)
     r->attempts = from->attempts;
     r->not_before_ms = from->not_before_ms;
     r->parked = from->parked;
+    r->failed_turns_n = from->failed_turns;
+    r->missed = from->missed;
     r->tag = from->tag;
     if (from->cron.len > 0)
         return schedule_read(&r->schedule, bytes_of(from->cron), bytes_of(from->zone));

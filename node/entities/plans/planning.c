@@ -48,6 +48,18 @@ static bool is_refusal(const struct troupe_ctx *ctx, int outcome)
     return outcome == TROUPE_UNCHANGED && ctx->m != NULL && ctx->status != TROUPE_OK;
 }
 
+/* A reminder calls its own entity, so unlike a send or a task it cannot follow a deletion. */
+static void log_new_reminders(const struct troupe_ctx *ctx, const struct plans *p)
+{
+    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
+        const struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
+        if (r->fresh && r->task == NULL)
+            log_add(ctx->es->fx, RUNTIME_WARN,
+                    "a reminder was set by the call that deletes its entity", "entity",
+                    entity__name(ctx->es, ctx->e), "reminder", r->name, NULL);
+    }
+}
+
 static int conclude_changes(struct troupe_ctx *ctx, int outcome)
 {
     struct entity *e = ctx->e;
@@ -64,8 +76,10 @@ static int conclude_changes(struct troupe_ctx *ctx, int outcome)
         return outcome;
     }
     tasks__conclude(ctx, outcome == TROUPE_DELETE);
-    if (outcome == TROUPE_DELETE)
+    if (outcome == TROUPE_DELETE) {
+        log_new_reminders(ctx, p);
         plans_drop_reminders(p, e->undecided);
+    }
     plans_keep(p, e->version + 1);
     timers__rearm(ctx->es, e);
     return outcome == TROUPE_DELETE ? outcome : TROUPE_DURABLE;

@@ -113,6 +113,11 @@ void planning__saved(struct entities *es, struct entity *e);
  * then have been freed. */
 bool planning__wake(struct entities *es, struct entity *e);
 
+/* ---- failed_turns.c ---- */
+
+/* Counts a failed attempt of a reminder or of a task's `done`. The caller saves the entity. */
+void failed_turns__count(struct entities *es, struct entity *e, struct plan_reminder *r);
+
 /* ---- sending.c ---- */
 
 /* Returns whether this node has the receiver's kind, and the kind has the send's method. */

@@ -67,7 +67,7 @@ static void count_failure(struct entities *es, struct entity *e, uint64_t key)
     for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
         struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
         if (key_of(r) == key)
-            plans_reminder_failed(r, now_ms);
+            failed_turns__count(es, e, r);
     }
 }
 
@@ -146,7 +146,7 @@ static void fail_schedule(struct entities *es, struct entity *e, struct plan_rem
 {
     log_add(es->fx, RUNTIME_WARN, "cannot evaluate a reminder's schedule", "entity",
             entity__name(es, e), "reminder", r->name, "why", why, NULL);
-    plans_reminder_failed(r, es->fx->now.wall_ms);
+    failed_turns__count(es, e, r);
     save__changed(es, e, false);
     timers__rearm(es, e);
 }
@@ -163,7 +163,7 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
         return;
     }
     info->due_ms = turn.due_ms;
-    info->missed = turn.missed;
+    info->missed = turn.missed_before + turn.missed;
     if (turn.call && !errands__may_tell(es, e, info, r->behalf))
         return;
     if (turn.call && !locks__begin_reminder(es, e, key_of(r), info))
@@ -177,16 +177,19 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
     planning__try(e, key_of(r));
     es->reminded_n += r->task == NULL;
     e->extra->planning->delivering = r->task == NULL ? NULL : r;
+    es->tasks->in_schedule = plans_repeats(r);
     bool transacts = e->in_transaction; /* then a rollback returns the turn */
     if (transacts)
         locks__run_reminder(es, e, info, r->behalf);
     if (!transacts && !handler__info(es, e, info, r->behalf, INPUT_TIMER)) {
-        plans_return_turn(p, r, &turn, done, es->fx->now.wall_ms);
+        plans_return_turn(p, r, &turn, done);
+        failed_turns__count(es, e, r);
         save__changed(es, e, false);
         timers__rearm(es, e);
     } else if (done) { /* else it is in the plans, which may be gone */
         plans_free_reminder(r);
     }
+    es->tasks->in_schedule = false;
 }
 
 static void remind(struct entities *es, struct entity *e, struct plan_reminder *r, uint64_t now_ms)

@@ -63,6 +63,8 @@ struct plan_reminder {
     struct plan_task *task;         /* makes the reminder a task (tasks/record.h); or NULL */
     struct plan_schedule *schedule; /* replaces the period (schedule.h); or NULL */
     uint32_t attempts;              /* failed attempts */
+    uint32_t failed_turns_n;        /* turns that were given up since the last successful one */
+    uint64_t missed;                /* turns before due_ms that no callback was told of */
     uint8_t catch_up;               /* enum troupe_catch_up */
     uint8_t restarts_n;             /* of its transaction, until the next attempt. Not saved */
     bool parked;
@@ -180,26 +182,32 @@ void plans_remove_reminder(struct plans *p, struct plan_reminder *r);
 void plans_free_reminder(struct plan_reminder *r);
 /* Returns the reminder with this name, or NULL. Ignores tasks. */
 struct plan_reminder *plans_find_reminder(const struct plans *p, struct troupe_bytes name);
+static inline bool plans_repeats(const struct plan_reminder *r)
+{
+    return r->period_ms != 0 || r->schedule != NULL;
+}
 /* Returns the earliest of the reminders that are due, or NULL. */
 struct plan_reminder *plans_due(const struct plans *p, uint64_t now_ms);
 
 /* A single firing of a reminder. */
 struct plan_turn {
-    uint64_t due_ms, missed; /* passed to the callback */
+    uint64_t due_ms, missed; /* passed to the callback; `missed` together with the reminder's */
     uint64_t next_ms;        /* when the following turn is due; 0: there is none */
     uint32_t attempts;       /* failures before this turn */
-    bool call;               /* false: the catch-up policy skips the callback */
+    uint32_t failed_turns_n; /* the reminder's, before this turn */
+    uint64_t missed_before;
+    bool call; /* false: the catch-up policy skips the callback */
 };
 /* Computes the next turn of a due reminder, according to its catch-up policy. */
 struct plan_turn plans_turn(const struct plan_reminder *r, uint64_t now_ms);
 /* Advances the reminder past a turn. Returns true if that was the last one: the reminder is then
  * removed, and the caller frees it. */
 bool plans_take_turn(struct plans *p, struct plan_reminder *r, const struct plan_turn *turn);
-/* Undoes plans_take_turn, and counts the turn as a failure. `done` is that function's result. */
+/* Undoes plans_take_turn, whose result is `done`. */
 void plans_return_turn(struct plans *p, struct plan_reminder *r, const struct plan_turn *turn,
-                       bool done, uint64_t now_ms);
-/* Drops all reminders of an entity that is deleted; plans_undo does not bring them back. If the
- * deletion is `undecided`, they wait in `dropped`. */
+                       bool done);
+/* Drops the reminders and tasks of an entity that is deleted, except for tasks that outlive it;
+ * plans_undo does not bring them back. If the deletion is `undecided`, they wait in `dropped`. */
 void plans_drop_reminders(struct plans *p, bool undecided);
 
 /* ---- sends ---- */
@@ -245,7 +253,8 @@ uint32_t plans_find_lost(struct plans *p, uint64_t now_ms);
 
 /* ---- failures ---- */
 
-/* Counts a failed attempt, and sets the retry delay. Parks the reminder at PLAN_ATTEMPTS_MAX. */
+/* Counts a failed attempt, and sets the retry delay. Parks the reminder at PLAN_ATTEMPTS_MAX,
+ * unless it repeats. */
 void plans_reminder_failed(struct plan_reminder *r, uint64_t now_ms);
 /* Counts a retryable failure, and sets the retry delay. Parks the send at PLAN_ATTEMPTS_MAX
  * faults. */

@@ -119,7 +119,10 @@ struct plan_reminder *plans_due(const struct plans *p, uint64_t now_ms)
 
 struct plan_turn plans__catch_up(const struct plan_reminder *r, uint64_t over)
 {
-    struct plan_turn turn = {.due_ms = r->due_ms, .attempts = r->attempts};
+    struct plan_turn turn = {.due_ms = r->due_ms,
+                             .attempts = r->attempts,
+                             .failed_turns_n = r->failed_turns_n,
+                             .missed_before = r->missed};
     if (r->catch_up == TROUPE_CATCH_UP_EACH)
         turn.missed = over > PLAN_TURNS_MAX ? over - PLAN_TURNS_MAX : 0;
     else
@@ -145,6 +148,10 @@ bool plans_take_turn(struct plans *p, struct plan_reminder *r, const struct plan
     bool done = turn->next_ms == 0;
     r->attempts = 0;
     r->not_before_ms = 0;
+    if (turn->call) {
+        r->failed_turns_n = 0;
+        r->missed = 0;
+    }
     if (done)
         plans__take_reminder(p, r);
     else
@@ -153,7 +160,7 @@ bool plans_take_turn(struct plans *p, struct plan_reminder *r, const struct plan
 }
 
 void plans_return_turn(struct plans *p, struct plan_reminder *r, const struct plan_turn *turn,
-                       bool done, uint64_t now_ms)
+                       bool done)
 {
     if (done) {
         list_push(&p->reminders, &r->link);
@@ -161,22 +168,27 @@ void plans_return_turn(struct plans *p, struct plan_reminder *r, const struct pl
     }
     r->due_ms = turn->due_ms;
     r->attempts = turn->attempts;
-    plans_reminder_failed(r, now_ms);
+    r->failed_turns_n = turn->failed_turns_n;
+    r->missed = turn->missed_before + turn->missed;
 }
 
 void plans_drop_reminders(struct plans *p, bool undecided)
 {
-    if (undecided)
-        list_splice(&p->dropped, &p->reminders);
-    plans__free_reminders(&p->reminders);
+    for (struct list *l = p->reminders.next, *next; l != &p->reminders; l = next) {
+        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
+        next = l->next;
+        if (r->task != NULL && r->task->outlives_entity)
+            continue;
+        plans__take_reminder(p, r);
+        list_push(undecided ? &p->dropped : &p->gone, &r->link);
+    }
     plans__free_reminders(&p->gone);
-    p->reminders_n = 0;
 }
 
 void plans_reminder_failed(struct plan_reminder *r, uint64_t now_ms)
 {
     r->attempts++;
-    r->parked = r->attempts >= PLAN_ATTEMPTS_MAX;
+    r->parked = r->attempts >= PLAN_ATTEMPTS_MAX && !plans_repeats(r);
     r->not_before_ms = now_ms + plans__pause_ms(r->attempts, PLAN_PAUSE_MS_MIN);
 }
 

@@ -10,7 +10,7 @@ bool tasks__may_start(const struct troupe_ctx *ctx)
 static struct plan_task *find(const struct plans *p, const char *name, const char *label)
 {
     for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (!t->released && !t->cancelling && strcmp(t->name, name) == 0 &&
+        if (!t->released && !t->cancelling && !t->outlives_entity && strcmp(t->name, name) == 0 &&
             troupe_bytes_equal(t->label, troupe_bytes_of(label)))
             return t;
     }
@@ -71,8 +71,10 @@ int tasks__start(struct troupe_ctx *ctx, const char *name, const char *label,
     *why = why_invalid(ctx, name, label, done);
     if (*why != NULL)
         return TROUPE_EINVAL;
-    const struct plan_task *other = find(p, name, label);
-    if (other != NULL) {
+    struct plan_task *other = find(p, name, label);
+    /* A schedule does not wait for an operator, so its task replaces one that has failed. */
+    bool replaces = other != NULL && other->reminder->parked && ctx->es->tasks->in_schedule;
+    if (other != NULL && !replaces) {
         *why = other->reminder->parked
                    ? "a task with this name and label is parked: see `troupe tasks`"
                    : "a task with this name and label has not ended: wait, cancel it, or use "
@@ -86,7 +88,10 @@ int tasks__start(struct troupe_ctx *ctx, const char *name, const char *label,
     if (!kinds_use_feature(ctx->es->kinds, FEATURE_TASKS))
         return TROUPE_EVERSION;
     *why = "the node is out of memory, or has 1,024 task names in use";
-    return add(ctx, task_new(troupe_bytes_of(name), troupe_bytes_of(label), input), done);
+    int rc = add(ctx, task_new(troupe_bytes_of(name), troupe_bytes_of(label), input), done);
+    if (rc == 0 && replaces)
+        other->cancelling = true;
+    return rc;
 }
 
 int troupe_task_start(struct troupe_ctx *ctx, const char *task, const char *label,

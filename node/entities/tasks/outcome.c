@@ -127,7 +127,11 @@ void tasks__conclude(struct troupe_ctx *ctx, bool deletes)
          t = task_after(&p->gone, &t->reminder->link))
         tasks__publish_end(t, ctx);
     for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (deletes)
+        if (deletes && t->reminder->fresh && !t->cancelling) {
+            t->outlives_entity = true;
+            t->reminder->name[0] = '\0'; /* `done` would create the entity again */
+        }
+        if (deletes && !t->outlives_entity)
             tasks__publish_end(t, ctx);
         else if (t->cancelling)
             tasks__cancel(t);

@@ -39,7 +39,7 @@ static bool take_items(struct plan_task *t, const Troupe__Plans__TaskReport *r)
         return true;
     if (!make_room(t, items.len, 0) || !task_output_append(&t->output, items))
         return false;
-    t->e->transient = true;
+    t->e->transient |= !t->e->absent; /* output must not make a deleted entity exist */
     entity__set_bytes(es, t->e, t->e->bytes + items.len);
     tasks__publish(t, had, items);
     if (!t->emitted) { /* after publishing, so that the first item does not wait for the commit */

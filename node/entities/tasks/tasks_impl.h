@@ -36,6 +36,7 @@ struct tasks {
     uint32_t queues_n, turn; /* `turn` is the index of the queue that gets the next free slot */
     uint32_t ready_n;
     bool has_work;
+    bool in_schedule;          /* the running callback is the turn of a repeating reminder */
     struct plan_task *awaited; /* grants pause until this task wakes; or NULL */
 
     /* The runner's side: see attempt.h. */

@@ -23,7 +23,8 @@ enum {
     JOB_CRASH,
     JOB_OUTCOMES,
     JOB_FILL,
-    JOB_DEFER
+    JOB_DEFER,
+    JOB_FAREWELL
 };
 
 static unsigned done_crashes_n; /* so many outcomes crash the entity */
@@ -57,7 +58,7 @@ static enum troupe_outcome job_call(struct troupe_ctx *ctx, void *state, size_t 
     sscanf(text, "%31s %31s", name, label);
     if (method == JOB_CANCEL || method == JOB_REGRET)
         troupe_task_cancel(ctx, name, label);
-    if (method == JOB_START || method == JOB_REGRET)
+    if (method == JOB_START || method == JOB_REGRET || method == JOB_FAREWELL)
         rc = troupe_task_start(ctx, name, label, NULL);
     for (int i = 0; method == JOB_FILL && i < 64 && rc == 0; i++) {
         snprintf(label, sizeof label, "%d", i);
@@ -68,9 +69,9 @@ static enum troupe_outcome job_call(struct troupe_ctx *ctx, void *state, size_t 
     troupe_reply(ctx, troupe_bytes_of(state));
     if (method == JOB_DEFER)
         assert_int_not_equal(troupe_reply_later(ctx), 0);
-    return method == JOB_DELETE  ? TROUPE_DELETE
-           : method == JOB_CRASH ? TROUPE_CRASH
-                                 : TROUPE_UNCHANGED;
+    return method == JOB_DELETE || method == JOB_FAREWELL ? TROUPE_DELETE
+           : method == JOB_CRASH                          ? TROUPE_CRASH
+                                                          : TROUPE_UNCHANGED;
 }
 
 static int shown(struct troupe_bytes bytes)
@@ -94,12 +95,13 @@ static enum troupe_outcome job_info(struct troupe_ctx *ctx, void *state,
 }
 
 static const struct troupe_method job_methods[] = {
-    {.name = "start"}, {.name = "cancel"},   {.name = "regret"}, {.name = "delete"},
-    {.name = "crash"}, {.name = "outcomes"}, {.name = "fill"},   {.name = "defer"}};
+    {.name = "start"},  {.name = "cancel"}, {.name = "regret"},
+    {.name = "delete"}, {.name = "crash"},  {.name = "outcomes"},
+    {.name = "fill"},   {.name = "defer"},  {.name = "farewell"}};
 static const struct troupe_collection job_collections[] = {{.name = "log", .is_log = true},
                                                            {.name = "table"}};
 #define JOB_CALLBACKS                                                                              \
-    .methods = job_methods, .methods_n = JOB_DEFER + 1, .start = job_start, .call = job_call,      \
+    .methods = job_methods, .methods_n = JOB_FAREWELL + 1, .start = job_start, .call = job_call,   \
     .save = job_save, .stop = job_stop, .options = {.idle_timeout_ms = 3000}
 static const struct troupe_kind job_kind = {.name = "job",
                                             JOB_CALLBACKS,

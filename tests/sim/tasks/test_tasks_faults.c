@@ -210,6 +210,46 @@ static void a_clock_set_back_does_not_prolong_a_backoff(void **state)
     await_run(1, 3000);
 }
 
+static void assert_deleted(const char *id)
+{
+    assert_int_equal(try_call(id, "$get", "").status, TROUPE_NOT_FOUND);
+}
+
+static void a_task_of_the_deleting_call_runs_without_reviving_the_entity(void **state)
+{
+    call("a", "start", "work earlier");
+    call("a", "farewell", "work");
+    await_run(1, 2000);
+    say(1, "emit", "1");
+    assert_deleted("a");
+    call("a", "delete", "");
+    testcluster_run(&t, 20000);
+    assert_true(runs[0].cancelled);
+    assert_false(runs[1].cancelled);
+    testcluster_crash(&t, 0);
+    t.nodes[0].believes = STORE_FATE_BURIED;
+    start_node(0);
+    connect_worker(0, 1);
+    await_run(2, 2000);
+    say(2, "finish", "\"OK\",1");
+    assert_phase("");
+    assert_deleted("a");
+    assert_int_equal(runs_n, 3);
+}
+
+static void a_failed_task_of_a_deleted_entity_is_parked_and_holds_no_name(void **state)
+{
+    call("a", "farewell", "once");
+    await_run(0, 2000);
+    assert_int_equal(runs[0].attempt, 1);
+    say(0, "finish", "\"INTERNAL\",\"no\"");
+    assert_phase("parked");
+    assert_deleted("a");
+    call("a", "start", "once");
+    say(1, "finish", "\"OK\",1");
+    assert_outcomes("a", "OK(1)[];");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -227,6 +267,8 @@ int main(void)
         JOB_TEST(a_draining_node_finishes_its_attempts),
         JOB_TEST(the_end_of_the_grace_period_moves_the_task_at_once),
         JOB_TEST(a_lone_node_serves_while_it_waits_but_starts_nothing),
+        JOB_TEST(a_task_of_the_deleting_call_runs_without_reviving_the_entity),
+        JOB_TEST(a_failed_task_of_a_deleted_entity_is_parked_and_holds_no_name),
         JOB_TEST(a_clock_set_back_does_not_prolong_a_backoff),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -243,7 +243,8 @@ int command_reminders(int argc, char **argv)
     return run(
         &o, "reminders", "[OPTION]... KIND/ID",
         "Lists the reminders of an entity. After 16 failures, a reminder is parked: it is no\n"
-        "longer retried automatically. Fix the cause, then use --retry.\n"
+        "longer retried automatically. Fix the cause, then use --retry. A repeating reminder\n"
+        "continues with its next occurrence instead.\n"
         "\n"
         "Examples:\n"
         "  troupe reminders table/7\n"

@@ -50,7 +50,10 @@ void plans_show_reminders(const Troupe__Rpc__Plans *plans, uint64_t now_ms, FILE
             table_cell(&t, "%s", r->period_ms == 0 ? "-" : duration_short(r->period_ms, text));
         table_cell(&t, "%s", r->period_ms == 0 && r->cron[0] == '\0' ? "-" : r->catch_up);
         table_number(&t, r->attempts);
-        cell_state(&t, r->parked, false, r->not_before_ms, now_ms);
+        if (r->failed_occurrences > 0 && r->attempts == 0)
+            table_cell(&t, "waiting; the last %u failed", r->failed_occurrences);
+        else
+            cell_state(&t, r->parked, false, r->not_before_ms, now_ms);
     }
     table_print(&t, out);
     table_close(&t);
