@@ -2,8 +2,19 @@
  * are not in memory. */
 #include "node/entities/tasks/tasks.h"
 #include "node/ops/ops_impl.h"
+#include "node/workers/task_workers.h"
 
 enum { LISTED_MAX = 1000 };
+
+/* Returns false if out of memory. */
+static bool add_programs(const struct ops *ops, Troupe__Rpc__TaskStats *stats, struct arena *arena)
+{
+    stats->programs = arena_calloc(arena, stats->workers + 1, sizeof *stats->programs);
+    if (stats->programs != NULL)
+        stats->n_programs = task_workers_programs(ops->entities->workers, stats->name,
+                                                  (void *)stats->programs, stats->workers);
+    return stats->programs != NULL;
+}
 
 static struct troupe_bytes pack_tasks(const struct ops *ops, size_t limit, struct arena *arena)
 {
@@ -14,8 +25,11 @@ static struct troupe_bytes pack_tasks(const struct ops *ops, size_t limit, struc
     out.tasks = arena_calloc(arena, limit + 1, sizeof(void *));
     if (all == NULL || out.names == NULL || out.tasks == NULL)
         return troupe_bytes(NULL, 0);
-    for (size_t i = 0; i < out.n_names; i++)
+    for (size_t i = 0; i < out.n_names; i++) {
         out.names[i] = &all[i].stats;
+        if (!add_programs(ops, out.names[i], arena))
+            return troupe_bytes(NULL, 0);
+    }
     if (out.n_names > 0)
         out.n_tasks = tasks_list(ops->entities, arena, out.tasks, limit, &total);
     out.more = total > out.n_tasks;

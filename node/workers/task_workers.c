@@ -120,6 +120,18 @@ uint32_t task_workers_count(const struct workers *ws, const char *task)
     return n;
 }
 
+size_t task_workers_programs(const struct workers *ws, const char *task, const char **programs,
+                             size_t max)
+{
+    size_t n = 0;
+    for (struct list *l = ws->task_workers.next; l != &ws->task_workers && n < max; l = l->next) {
+        const struct task_worker *tw = LIST_ENTRY(l, struct task_worker, link);
+        if (accepts(tw, task))
+            programs[n++] = tw->hello.program;
+    }
+    return n;
+}
+
 /* ---- spares ---- */
 
 static bool is_open(const struct workers *ws, const struct task_worker *tw)

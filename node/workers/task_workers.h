@@ -61,6 +61,9 @@ void task_worker_replace(struct workers *ws, struct task_worker *tw);
 bool task_worker_is_silent(const struct workers *ws, const struct task_worker *tw);
 /* Returns the number of workers that accept attempts of this task, without spares. */
 uint32_t task_workers_count(const struct workers *ws, const char *task);
+/* Lists the programs of those workers, up to `max`. Returns how many were listed. */
+size_t task_workers_programs(const struct workers *ws, const char *task, const char **programs,
+                             size_t max);
 bool task_worker_is_leaving(const struct task_worker *tw);
 bool task_worker_is_debugged(const struct task_worker *tw);
 void task_worker_send(struct workers *ws, const struct task_worker *tw, struct troupe_bytes frame);

@@ -183,7 +183,8 @@ static int run_plans(struct troupe_ctx *ctx)
     const struct plans *p = entity__plans(ctx->e);
     if (p != NULL && (((all || r->reminders) && !show_reminders(p, a, &out)) ||
                       ((all || r->messages) && !show_sends(p, a, &out)) ||
-                      ((all || r->tasks) && !tasks__show(p, a, &out))))
+                      ((all || r->tasks) && !tasks__show(p, a, &out)) ||
+                      (r->task_data && !tasks__show_data(p, a, &out))))
         return context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: retry");
     troupe_reply_message(ctx, &out.base);
     return TROUPE_UNCHANGED; /* what has changed is noted already */

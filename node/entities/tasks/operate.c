@@ -69,6 +69,28 @@ bool tasks__show(const struct plans *p, struct arena *arena, Troupe__Rpc__Plans 
     return true;
 }
 
+bool tasks__show_data(const struct plans *p, struct arena *arena, Troupe__Rpc__Plans *out)
+{
+    Troupe__Rpc__TaskData *to = arena_calloc(arena, p->reminders_n + 1, sizeof *to);
+    out->task_data = arena_calloc(arena, p->reminders_n + 1, sizeof(void *));
+    if (to == NULL || out->task_data == NULL)
+        return false;
+    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
+        if (t->reminder->parked)
+            continue;
+        troupe__rpc__task_data__init(to);
+        to->name = pack_text(t->name);
+        to->done = pack_text(t->reminder->name);
+        to->input = pack_binary(t->input);
+        to->checkpoint = pack_binary(t->checkpoint);
+        to->finished = t->phase == TASK_FINISHED;
+        if (to->finished && t->status == TROUPE_OK)
+            to->result = pack_binary(t->result.len > 0 ? t->result : troupe_bytes_of("null"));
+        out->task_data[out->n_task_data++] = to++;
+    }
+    return true;
+}
+
 size_t tasks_list(const struct entities *es, struct arena *arena, Troupe__Rpc__PlannedTask **all,
                   size_t max, size_t *total)
 {

@@ -141,6 +141,8 @@ void tasks__read_output(struct troupe_ctx *ctx);
 
 /* Sets out->tasks. Returns false if out of memory. */
 bool tasks__show(const struct plans *p, struct arena *arena, Troupe__Rpc__Plans *out);
+/* Sets out->task_data, which points into the tasks. Returns false if out of memory. */
+bool tasks__show_data(const struct plans *p, struct arena *arena, Troupe__Rpc__Plans *out);
 /* Retries or cancels the tasks with the name or key `only`; all if that is "". Returns how many
  * have changed. */
 uint32_t tasks__change(const struct entity *e, bool retry, const char *only);

@@ -12,6 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
+from children import wait
 from worker_node import BUILD, DEADLINE_S, SDK, Node, fail
 
 PYTHON = """
@@ -55,18 +56,38 @@ export class Account extends Entity {
 """
 WITH_TASKS = """
 import asyncio
+from pathlib import Path
 from troupe import Entity, Outcome, Task, durable, task
 @task()
-async def wait(t: Task) -> None:
+async def wait(t: Task[str], days: int = 1) -> None:
+    await t.checkpoint("begun")
+    Path("begun").touch()
     await asyncio.Event().wait()
 class Account(Entity):
     @durable
     def plan(self) -> None:
-        self.start_task(wait, done=self.waited)
+        self.start_task(wait, done=self.waited, days=2)
         self.start_task(wait, label="without done")
+        self.start_task("elsewhere")
         self.remind(self.greet, cron="@yearly", zone="Asia/Tokyo")
     def waited(self, outcome: Outcome) -> None: ...
     def greet(self) -> None: ...
+"""
+ELSEWHERE = """
+import asyncio
+from troupe import Task, task
+@task
+async def elsewhere(t: Task) -> None:
+    await asyncio.Event().wait()
+"""
+JAVASCRIPT_WITH_TASKS = """
+import { Entity, task } from "troupe";
+export const wait = task(() => new Promise(() => {}));
+export class Account extends Entity {
+  static calls = { plan: "durable" };
+  plan() { this.startTask(wait, 1, { done: this.ended }); }
+  ended() {}
+}
 """
 IS_PYTHON = sys.argv[1] == "python"
 MAIN = Path(BUILD, "share/troupe/typescript/dist/worker/main.js")
@@ -94,8 +115,7 @@ def check(node, code, *words, **more):
     return {f"{f['problem']} {f['subject']}": f["entities"] for f in report["findings"]}
 
 
-def release(node, changes):
-    code = CODE
+def release(node, changes, code=CODE):
     for old, new in changes.items():
         code = code.replace(old, new)
     node.write(FILE, code)
@@ -157,13 +177,35 @@ def check_release_link():
 
 
 def check_tasks_and_schedules():
-    with Node("--task-grace", "0s", worker=WORKER, files={FILE: WITH_TASKS}) as node:
+    with Node("--task-grace", "0s", "--task-worker", WORKER.replace(FILE, "other.py"), worker=WORKER,
+              files={FILE: WITH_TASKS, "other.py": ELSEWHERE}) as node:
         node.ask("account/a", "plan")
         expect("@yearly (Asia/Tokyo)" in troupe(node, 0, "reminders", "account/a"), True)
+        wait("the checkpoint", Path(node.folder, "begun").exists)
         expect(check(node, 0), {})
-        node.write(FILE, WITH_TASKS.replace("waited", "ended").replace("greet", "wave"))
-        expect(check(node, 1), {"reminder_gone account.waited": 1, "reminder_gone account.greet": 1})
+        expect(check(node, 0, "--worker", WORKER), {"not_checked account.elsewhere": 1})
+        for changes, findings in (
+            ({"waited": "ended", "greet": "wave"}, ("reminder_gone account.waited", "reminder_gone account.greet")),
+            ({"def wait(": "def pause(", "task(wait": "task(pause"}, ("task_gone account.wait",)),
+            ({"days: int = 1": "days: str = ''"}, ("task_invalid account.wait",)),
+            ({"days: int = 1": "hours: int = 1"}, ("task_invalid account.wait",)),
+            ({"Task[str]": "Task[int]"}, ("task_invalid account.wait",)),
+            ({", outcome: Outcome": ""}, ("outcome_invalid account.waited",)),
+        ):
+            release(node, changes, WITH_TASKS)
+            expect(check(node, 1), dict.fromkeys(findings, 1))
+        node.write(FILE, WITH_TASKS)
+        node.write("other.py", ELSEWHERE.replace("elsewhere", "renamed"))
+        expect(check(node, 1), {"task_gone account.elsewhere": 1})
         troupe(node, 0, "kinds", "forget", "$tasks", "--yes")
+
+
+def check_javascript_tasks():
+    with Node("--task-grace", "0s", worker=WORKER, files={FILE: JAVASCRIPT_WITH_TASKS}) as node:
+        node.ask("account/a", "plan")
+        expect(troupe(node, 0, "reload", "--check"), "Checked 1 state, 1 task, 0 reminders and 0 messages: 0 errors.\n")
+        release(node, {"export const wait": "const wait", "ended": "over"}, JAVASCRIPT_WITH_TASKS)
+        expect(check(node, 1), {"task_gone account.wait": 1, "reminder_gone account.ended": 1})
 
 
 def main():
@@ -178,6 +220,8 @@ def main():
     if IS_PYTHON:
         check_release_link()
         check_tasks_and_schedules()
+    else:
+        check_javascript_tasks()
 
 
 main()

@@ -21,6 +21,7 @@ struct sampling {
     int rc;          /* the exit code after entries could not be read */
     json_t *foreign; /* the set of kinds that other programs or plugins serve */
     json_t *senders; /* the set of entities whose messages have been checked */
+    json_t *owners;  /* the set of entities whose tasks have been checked */
 };
 
 /* ---- which kinds the new code has to serve ---- */
@@ -40,6 +41,8 @@ static bool is_foreign(const struct sampling *s, const Troupe__Rpc__Kind *kind)
     const Troupe__Rpc__NodeStatus *status = s->view.status;
     const Troupe__Rpc__WorkerProgram *owner = NULL;
     size_t replaced_n = 0;
+    if (s->check->workers_n == 0) /* only task workers are checked */
+        return true;
     if (precheck_find(s->check, kind->name) != NULL || status->n_programs == 0)
         return false;
     for (size_t i = 0; i < status->n_programs; i++) {
@@ -144,13 +147,24 @@ static struct troupe_bytes arguments_of(const Troupe__Rpc__PendingCall *call)
     return call->payload.len > 0 || call->task ? bytes_of(call->payload) : troupe_bytes_of("null");
 }
 
+enum { NAME_BYTES = INVENTORY_KIND_BYTES + INVENTORY_ID_BYTES };
+
+static const char *name_of(const char *kind, const Troupe__Rpc__ExportedEntity *e,
+                           char name[NAME_BYTES])
+{
+    snprintf(name, NAME_BYTES, "%s/%.*s", kind, (int)e->id.len, (const char *)e->id.data);
+    return name;
+}
+
 static void check_pending(struct sampling *s, const char *kind,
                           const Troupe__Rpc__ExportedEntity *e, enum precheck_type type)
 {
+    char name[NAME_BYTES];
+    bool skips_tasks = json_object_get(s->owners, name_of(kind, e, name)) != NULL;
     for (size_t i = 0; i < e->n_pending; i++) {
         const Troupe__Rpc__PendingCall *call = e->pending[i];
         bool is_message = call->to.len > 0;
-        if (is_message != (type == PRECHECK_MESSAGE) ||
+        if (is_message != (type == PRECHECK_MESSAGE) || (call->task && skips_tasks) ||
             (is_message &&
              json_object_getn(s->foreign, (const char *)call->to.data, call->to.len) != NULL))
             continue;
@@ -159,17 +173,9 @@ static void check_pending(struct sampling *s, const char *kind,
                                                         .id = bytes_of(e->id),
                                                         .to = bytes_of(call->to),
                                                         .method = pending_method(call),
-                                                        .json = arguments_of(call)});
+                                                        .json = arguments_of(call),
+                                                        .is_done = call->task});
     }
-}
-
-enum { NAME_BYTES = INVENTORY_KIND_BYTES + INVENTORY_ID_BYTES };
-
-static const char *name_of(const char *kind, const Troupe__Rpc__ExportedEntity *e,
-                           char name[NAME_BYTES])
-{
-    snprintf(name, NAME_BYTES, "%s/%.*s", kind, (int)e->id.len, (const char *)e->id.data);
-    return name;
 }
 
 static bool take_sender(void *data, const char *kind, const Troupe__Rpc__ExportedEntity *e)
@@ -280,7 +286,20 @@ static int sample_kind(struct sampling *s, const char *kind)
     return rc;
 }
 
-static int sample_all(struct sampling *s)
+static int check_tasks(struct sampling *s, struct connection *connection)
+{
+    json_t *replaced = json_object();
+    for (size_t i = 0; i < s->view.status->n_programs; i++) {
+        const Troupe__Rpc__WorkerProgram *p = s->view.status->programs[i];
+        if (shares_a_kind(s->check, p))
+            json_object_set_new(replaced, p->name, json_true());
+    }
+    int rc = precheck_tasks(s->check, connection, replaced, s->owners);
+    json_decref(replaced);
+    return rc;
+}
+
+static int sample_all(struct sampling *s, struct connection *connection)
 {
     struct precheck *c = s->check;
     struct view why;
@@ -288,7 +307,9 @@ static int sample_all(struct sampling *s)
     if (c->fresh && !fresh_save(s->all.client, c->common.timeout_ms, &why))
         return view_show_error(&why, c->common.json, stdout, stderr);
     compare_kinds(s);
-    int rc = pending_fetch_senders(&s->all, &more, s, take_sender);
+    int rc = check_tasks(s, connection);
+    if (rc == EXIT_OK)
+        rc = pending_fetch_senders(&s->all, &more, s, take_sender);
     for (size_t i = 0; rc == EXIT_OK && i < s->view.kinds->n_kinds; i++)
         rc = check_map(s, s->view.kinds->kinds[i]);
     for (size_t i = 0; rc == EXIT_OK && i < s->view.kinds->n_kinds; i++)
@@ -310,15 +331,18 @@ static int sample_all(struct sampling *s)
 static int start_workers(struct connection *connection, struct precheck *c)
 {
     struct local_node node;
-    if (c->commands.n > 0) {
+    if (c->commands.n + c->task_commands.n > 0) {
         precheck_start(c, NULL, NULL);
+        precheck_start_tasks(c, NULL, NULL);
         return EXIT_OK;
     }
-    const char *why = local_node_open(&node, connection, &c->commands);
+    const char *why = local_node_open(&node, connection, &c->commands, &c->task_commands);
     if (why == NULL && !c->common.json)
         fprintf(stderr, "Checking the code in %s\n", node.directory);
-    if (why == NULL)
+    if (why == NULL) {
         precheck_start(c, node.directory, node.environment);
+        precheck_start_tasks(c, node.directory, node.environment);
+    }
     int rc = why == NULL ? EXIT_OK
                          : usage_error(PRECHECK_COMMAND,
                                        "%s; name the new code with --worker COMMAND", why);
@@ -333,7 +357,8 @@ int precheck_cluster(struct connection *connection, void *check)
         .check = c,
         .all = {.client = connection->client, .common = &c->common, .pending = true},
         .foreign = json_object(),
-        .senders = json_object()};
+        .senders = json_object(),
+        .owners = json_object()};
     int rc;
     view_ask(connection->client, VIEW_STATUS | VIEW_KINDS, c->common.timeout_ms, &s.view);
     if (s.view.status == NULL || s.view.kinds == NULL) {
@@ -341,10 +366,11 @@ int precheck_cluster(struct connection *connection, void *check)
     } else {
         rc = start_workers(connection, c);
         if (rc == EXIT_OK && !c->has_failed)
-            rc = sample_all(&s);
+            rc = sample_all(&s, connection);
     }
     view_close(&s.view);
     json_decref(s.foreign);
     json_decref(s.senders);
+    json_decref(s.owners);
     return rc;
 }

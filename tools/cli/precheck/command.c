@@ -5,8 +5,8 @@ enum { DEFAULT_TIMEOUT_MS = 30000, DEFAULT_SAMPLE = 1000 };
 
 static const char about[] =
     "Checks new worker code against saved data, without deploying it. Lists fields and kinds\n"
-    "with data that are gone, states that no longer load, pending reminders and messages\n"
-    "whose method is gone, and state versions that prevent a rollback.\n"
+    "with data that are gone, states that no longer load, pending reminders, messages and\n"
+    "tasks that the code no longer accepts, and state versions that prevent a rollback.\n"
     "\n"
     "The code runs on this machine, apart from the cluster. Its modules are imported and\n"
     "`upgrade` runs, but no other method or hook does. With an ACL, reading a cluster\n"
@@ -36,6 +36,8 @@ int command_reload_check(int argc, char **argv)
         FLAG_OPTION("check", &checks, "check the new code instead of reloading"),
         TEXTS_OPTION("worker", &c.commands, "COMMAND",
                      "shell command that runs the new code; can be repeated"),
+        TEXTS_OPTION("task-worker", &c.task_commands, "COMMAND",
+                     "the same for a program that has only tasks"),
         TEXTS_OPTION("export", &exports, "FILE",
                      "read a file or directory from `troupe export` instead of\n"
                      "a cluster; - is standard input; can be repeated"),
@@ -43,8 +45,8 @@ int command_reload_check(int argc, char **argv)
                       "states per kind; 0 for all (default: 1000 of a cluster,\n"
                       "all of an export)"),
         TEXTS_OPTION("ignore", &c.report.ignored, "NAME",
-                     "accept findings about KIND, KIND.FIELD or KIND.METHOD;\n"
-                     "can be repeated"),
+                     "accept findings about KIND, KIND.FIELD, KIND.METHOD or\n"
+                     "KIND.TASK; can be repeated"),
         FLAG_OPTION("fresh", &c.fresh, "save the cluster's pending changes first"),
         FLAG_OPTION("all", &all, "no effect: the data always comes from the whole cluster"),
         {0},
@@ -53,7 +55,7 @@ int command_reload_check(int argc, char **argv)
     int rc = options_parse(&usage, argc, argv, arguments, &n);
     if (rc != OPTIONS_GO_ON)
         return rc;
-    if (c.commands.n > PRECHECK_WORKERS_MAX)
+    if (c.commands.n > PRECHECK_WORKERS_MAX || c.task_commands.n > PRECHECK_WORKERS_MAX)
         return usage_error(PRECHECK_COMMAND, "expected at most %d worker commands",
                            PRECHECK_WORKERS_MAX);
     if (exports.n > 0 && c.commands.n == 0)
@@ -66,6 +68,8 @@ int command_reload_check(int argc, char **argv)
                        : command_connect(&usage, precheck_cluster, &c);
     for (size_t i = 0; i < c.workers_n; i++)
         precheck_worker_stop(&c.workers[i]);
+    for (size_t i = 0; i < c.task_workers_n; i++)
+        precheck_worker_stop(&c.task_workers[i]);
     if (rc == EXIT_OK)
         rc = precheck_report_print(&c.report, c.common.json);
     precheck_report_close(&c.report);

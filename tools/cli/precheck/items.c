@@ -11,9 +11,10 @@ static const struct {
     [PRECHECK_REMINDER] = {"reminder", "reminder_gone", "reminder_invalid"},
     [PRECHECK_MESSAGE] = {"message", "message_gone", "message_invalid"},
     [PRECHECK_ENTRY] = {"entry", "collection_gone", "entry_invalid"},
+    [PRECHECK_OUTCOME] = {"outcome", "reminder_gone", "outcome_invalid"},
 };
 
-static void fail(struct precheck *c, const struct precheck_worker *w, const char *entity)
+void precheck_fail(struct precheck *c, const struct precheck_worker *w, const char *entity)
 {
     c->has_failed = true;
     precheck_report_add(
@@ -31,7 +32,7 @@ void precheck_start(struct precheck *c, const char *directory, char *const *envi
                                       .timeout_ms = c->common.timeout_ms};
         c->workers_n++;
         if (!precheck_worker_start(w))
-            fail(c, w, NULL);
+            precheck_fail(c, w, NULL);
     }
 }
 
@@ -119,7 +120,7 @@ void precheck_item(struct precheck *c, const struct precheck_item *item)
     snprintf(entity, sizeof entity, "%.*s/%s", (int)item->kind.len, chars(item->kind), id);
     c->report.states_n += item->type == PRECHECK_STATE;
     c->report.entries_n += item->type == PRECHECK_ENTRY;
-    c->report.reminders_n += item->type == PRECHECK_REMINDER;
+    c->report.reminders_n += item->type == PRECHECK_REMINDER && !item->is_done;
     c->report.messages_n += item->type == PRECHECK_MESSAGE;
 
     struct precheck_finding f = {
@@ -145,7 +146,7 @@ void precheck_item(struct precheck *c, const struct precheck_item *item)
                                           "version", (json_int_t)item->version));
         f.problem = types[item->type].invalid;
         if (result == NULL)
-            fail(c, w, entity);
+            precheck_fail(c, w, entity);
         else
             report_result(c, result, f);
         json_decref(result);

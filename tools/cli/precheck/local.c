@@ -54,14 +54,21 @@ static const char *value_of(char **words, const char *name)
     return last;
 }
 
+/* A setting that lists commands. */
+struct command_setting {
+    const char *name, *flag, *variable;
+    struct arena *arena;
+    struct option_texts *commands;
+};
+
 /* Adds one command per line. */
-static void add_commands(struct local_node *n, const char *lines)
+static void add_commands(const struct command_setting *s, const char *lines)
 {
-    while (*lines != '\0' && n->commands->n < PRECHECK_WORKERS_MAX) {
+    while (*lines != '\0' && s->commands->n < PRECHECK_WORKERS_MAX) {
         size_t len = strcspn(lines, "\r\n");
-        const char *command = arena_printf(&n->arena, "%.*s", (int)len, lines);
+        const char *command = arena_printf(s->arena, "%.*s", (int)len, lines);
         if (command != NULL && strspn(command, " \t") < len)
-            n->commands->all[n->commands->n++] = command;
+            s->commands->all[s->commands->n++] = command;
         lines += len + (lines[len] != '\0');
     }
 }
@@ -75,9 +82,10 @@ static bool is_setting(const struct settings_line *line, const char *name)
 static int take_command(void *data, const struct settings_line *line,
                         char why[SETTINGS_ERRMSG_BYTES])
 {
+    const struct command_setting *s = data;
     why[0] = '\0';
-    if (is_setting(line, "worker"))
-        add_commands(data, line->command);
+    if (is_setting(line, s->name))
+        add_commands(s, line->command);
     return 0;
 }
 
@@ -91,23 +99,35 @@ static int take_directory(void *data, const struct settings_line *line,
     return 0;
 }
 
-static const char *find_commands(struct local_node *n, char **arguments)
+/* Returns false if the configuration file is needed and cannot be read. */
+static bool read_setting(struct local_node *n, char **arguments, struct command_setting s)
 {
     char errmsg[SETTINGS_ERRMSG_BYTES];
     const char *config = value_of(arguments, "--config");
-    for (const char *value; (value = next_value(&arguments, "--worker")) != NULL;)
-        add_commands(n, value);
-    if (n->commands->n == 0)
-        add_commands(n, value_of(n->environment, "TROUPE_WORKER"));
+    for (const char *value; (value = next_value(&arguments, s.flag)) != NULL;)
+        add_commands(&s, value);
+    if (s.commands->n == 0)
+        add_commands(&s, value_of(n->environment, s.variable));
     if (config[0] == '\0')
         config = value_of(n->environment, "TROUPE_CONFIG");
-    if (n->commands->n == 0 && config[0] != '\0') {
-        const char *path =
-            config[0] == '/' ? config : arena_printf(&n->arena, "%s/%s", n->directory, config);
-        if (path == NULL || settings_file_read(path, take_command, n, errmsg) != 0)
-            return "cannot read the node's configuration file";
-    }
-    return n->commands->n > 0 ? NULL : "the node does not start any workers";
+    if (s.commands->n > 0 || config[0] == '\0')
+        return true;
+    const char *path =
+        config[0] == '/' ? config : arena_printf(&n->arena, "%s/%s", n->directory, config);
+    return path != NULL && settings_file_read(path, take_command, &s, errmsg) == 0;
+}
+
+static const char *find_commands(struct local_node *n, char **arguments)
+{
+    if (!read_setting(n, arguments,
+                      (struct command_setting){"worker", "--worker", "TROUPE_WORKER", &n->arena,
+                                               n->commands}))
+        return "cannot read the node's configuration file";
+    /* Without these commands, their tasks are reported as not checked. */
+    (void)read_setting(n, arguments,
+                       (struct command_setting){"task-worker", "--task-worker",
+                                                "TROUPE_TASK_WORKER", &n->arena, n->task_commands});
+    return n->commands->n + n->task_commands->n > 0 ? NULL : "the node does not start any workers";
 }
 
 /* Asks the node for its worker-directory, which may be a link that has moved since its start. */
@@ -131,10 +151,10 @@ static bool ask_directory(struct local_node *n, struct connection *connection)
 }
 
 const char *local_node_open(struct local_node *n, struct connection *connection,
-                            struct option_texts *commands)
+                            struct option_texts *commands, struct option_texts *task_commands)
 {
     char path[64];
-    *n = (struct local_node){.commands = commands};
+    *n = (struct local_node){.commands = commands, .task_commands = task_commands};
     arena_init(&n->arena, 0, 0);
     pid_t pid = peer_find_node();
     if (pid == 0)
@@ -155,6 +175,6 @@ const char *local_node_open(struct local_node *n, struct connection *connection,
 
 void local_node_close(struct local_node *n)
 {
-    n->commands->n = 0;
+    n->commands->n = n->task_commands->n = 0;
     arena_close(&n->arena);
 }

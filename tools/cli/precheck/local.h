@@ -12,15 +12,15 @@
 
 struct local_node {
     struct arena arena; /* holds the commands and the environment */
-    struct option_texts *commands;
+    struct option_texts *commands, *task_commands;
     char **environment;
     char directory[PATH_MAX];
 };
 
-/* Adds the node's worker commands to `commands`. The connection must have made a call. Returns
- * NULL, or the reason for a failure. Call local_node_close in both cases. */
+/* Adds the node's `worker` and `task-worker` commands to the lists. The connection must have made a
+ * call. Returns NULL, or the reason for a failure. Call local_node_close in both cases. */
 const char *local_node_open(struct local_node *node, struct connection *connection,
-                            struct option_texts *commands);
+                            struct option_texts *commands, struct option_texts *task_commands);
 void local_node_close(struct local_node *node);
 
 #endif

@@ -11,16 +11,24 @@
 
 struct precheck {
     struct common common;
-    struct option_texts commands;
+    struct option_texts commands, task_commands;
     uint32_t sample; /* states per kind; 0: all */
     bool fresh;
     struct precheck_worker workers[PRECHECK_WORKERS_MAX];
     size_t workers_n;
+    struct precheck_worker task_workers[PRECHECK_TASK_WORKERS_MAX];
+    size_t task_workers_n;
     bool has_failed; /* a worker has failed, so the check cannot continue */
     struct precheck_report report;
 };
 
-enum precheck_type { PRECHECK_STATE, PRECHECK_REMINDER, PRECHECK_MESSAGE, PRECHECK_ENTRY };
+enum precheck_type {
+    PRECHECK_STATE,
+    PRECHECK_REMINDER,
+    PRECHECK_MESSAGE,
+    PRECHECK_ENTRY,
+    PRECHECK_OUTCOME
+};
 
 enum { PRECHECK_ENTRIES = 10 }; /* from each end of a collection, unless everything is checked */
 
@@ -31,6 +39,7 @@ struct precheck_item {
     struct troupe_bytes method;   /* for an entry: its collection */
     struct troupe_bytes json;     /* the state, the value or the arguments; empty: unknown */
     uint32_t version;             /* of a state or an entry */
+    bool is_done;                 /* the reminder is the `done` method of a counted task */
     bool is_log;                  /* for an entry */
 };
 
@@ -43,6 +52,19 @@ struct precheck_worker *precheck_find(struct precheck *check, const char *kind);
 /* Compares the new code's state version with the one that is deployed. */
 void precheck_version(struct precheck *check, const char *kind, uint32_t deployed);
 void precheck_item(struct precheck *check, const struct precheck_item *item);
+
+/* Reports that a worker has failed, and sets has_failed. `entity` may be NULL. */
+void precheck_fail(struct precheck *check, const struct precheck_worker *w, const char *entity);
+
+/* ---- tasks.c ---- */
+
+/* Starts a task process for each started worker that has tasks, and for each task command. */
+void precheck_start_tasks(struct precheck *check, const char *directory, char *const *environment);
+/* Checks the cluster's pending tasks. `replaced` is the set of the names of the deployed programs
+ * that the new code replaces. Adds the entities whose `done` methods it has checked to the set
+ * `owners`. Returns the exit code. */
+int precheck_tasks(struct precheck *check, struct connection *connection, json_t *replaced,
+                   json_t *owners);
 
 /* ---- cluster.c, export.c ---- */
 

@@ -43,6 +43,13 @@ static const struct problem {
      "Keep the method until these reminders and tasks have ended or are cancelled."},
     {"reminder_invalid", true, "the method rejects the arguments of a pending reminder",
      "Keep the old parameters, and give new ones a default."},
+    {"task_gone", true, "a task is pending, but the new code does not declare it",
+     "If you renamed it, set its `name` to the old one. Otherwise wait until these tasks have "
+     "ended, or cancel them; see `troupe tasks`."},
+    {"task_invalid", true, "the task rejects the input or checkpoint of a pending one",
+     "Keep the old parameters, and give new ones a default."},
+    {"outcome_invalid", true, "the `done` method of a pending task cannot take its outcome",
+     "Keep the method's parameter and the result's type until these tasks have ended."},
     {"message_gone", true, "the method of a pending message is gone",
      "Keep the method until these messages are delivered; see `troupe outbox`. " TRY_FRESH},
     {"message_invalid", true, "the method rejects the arguments of a pending message",
@@ -176,6 +183,8 @@ static void print_summary(const struct precheck_report *r, size_t errors_n)
     if (r->entries_n > 0)
         printf("%s %s, ", output_number(r->entries_n, numbers[0]),
                r->entries_n == 1 ? "entry" : "entries");
+    if (r->tasks_n > 0)
+        printf("%s task%s, ", output_number(r->tasks_n, numbers[0]), output_s(r->tasks_n));
     printf("%s reminder%s and %s message%s: %zu error%s.\n",
            output_number(r->reminders_n, numbers[1]), output_s(r->reminders_n),
            output_number(r->messages_n, numbers[2]), output_s(r->messages_n), errors_n,
@@ -192,11 +201,12 @@ int precheck_report_print(const struct precheck_report *r, bool json)
     collect(r, "note", list);
     if (json) {
         view_print_json(stdout,
-                        json_pack("{s:b, s:I, s:I, s:I, s:I, s:b, s:b, s:O}", "ok", !r->has_errors,
-                                  "states", (json_int_t)r->states_n, "entries",
+                        json_pack("{s:b, s:I, s:I, s:I, s:I, s:I, s:b, s:b, s:O}", "ok",
+                                  !r->has_errors, "states", (json_int_t)r->states_n, "entries",
                                   (json_int_t)r->entries_n, "reminders", (json_int_t)r->reminders_n,
-                                  "messages", (json_int_t)r->messages_n, "sampled", r->is_sample,
-                                  "truncated", r->is_truncated, "findings", list));
+                                  "messages", (json_int_t)r->messages_n, "tasks",
+                                  (json_int_t)r->tasks_n, "sampled", r->is_sample, "truncated",
+                                  r->is_truncated, "findings", list));
     } else {
         for (size_t i = 0; i < json_array_size(list); i++)
             print_finding(json_array_get(list, i));

@@ -18,7 +18,7 @@ struct precheck_finding {
 struct precheck_report {
     struct option_texts ignored; /* subjects: KIND or KIND.MEMBER */
     json_t *findings;
-    uint64_t states_n, entries_n, reminders_n, messages_n;
+    uint64_t states_n, entries_n, reminders_n, messages_n, tasks_n;
     bool is_sample; /* some entities or entries were not read */
     bool has_errors, is_truncated;
 };

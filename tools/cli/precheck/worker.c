@@ -19,9 +19,10 @@
 #include "tools/cli/common/now.h"
 
 enum { FRAME_BYTES_MAX = 16 << 20, POLL_MS = 50, CANNOT_RUN = 127, TMPDIR_BYTES_MAX = 70 };
+enum { GROUPS_MAX = PRECHECK_WORKERS_MAX + PRECHECK_TASK_WORKERS_MAX };
 
 /* Resources that the signal handler releases. */
-static volatile sig_atomic_t groups[PRECHECK_WORKERS_MAX];
+static volatile sig_atomic_t groups[GROUPS_MAX];
 static struct sockaddr_un address = {.sun_family = AF_UNIX};
 static char folder[TMPDIR_BYTES_MAX + 24];
 
@@ -42,7 +43,7 @@ static void remove_socket(void)
 
 static void end_by_signal(int number)
 {
-    for (size_t i = 0; i < PRECHECK_WORKERS_MAX; i++)
+    for (size_t i = 0; i < GROUPS_MAX; i++)
         if (groups[i] != 0)
             kill(-groups[i], SIGKILL);
     remove_socket();
@@ -53,7 +54,7 @@ static void end_by_signal(int number)
 static void replace_group(pid_t old, pid_t group)
 {
     size_t i = 0;
-    while (i < PRECHECK_WORKERS_MAX - 1 && groups[i] != old)
+    while (i < GROUPS_MAX - 1 && groups[i] != old)
         i++;
     groups[i] = group;
 }
@@ -81,10 +82,11 @@ static char **make_environment(const struct precheck_worker *w, char *socket_ent
     char **all = calloc(n + 4, sizeof *all);
     if (all == NULL)
         return NULL;
-    static char no_bytecode[] = "PYTHONDONTWRITEBYTECODE=1", role[] = "TROUPE_WORKER_ROLE=kinds";
+    static char no_bytecode[] = "PYTHONDONTWRITEBYTECODE=1";
+    static char kinds[] = "TROUPE_WORKER_ROLE=kinds", tasks[] = "TROUPE_WORKER_ROLE=tasks";
     all[used++] = socket_entry;
     all[used++] = no_bytecode;
-    all[used++] = role;
+    all[used++] = w->runs_tasks ? tasks : kinds;
     for (size_t i = 0; i < n; i++)
         if (strncmp(given[i], "TROUPE_WORKER_SOCKET=", 21) != 0 &&
             strncmp(given[i], "TROUPE_WORKER_ROLE=", 19) != 0 &&
@@ -203,7 +205,7 @@ static bool greet(struct precheck_worker *w, uint64_t until_ms)
     if (w->hello == NULL)
         return false;
     if ((int)json_number_value(json_object_get(w->hello, "protocol")) != 1 ||
-        json_array_size(json_object_get(w->hello, "kinds")) == 0)
+        (!w->runs_tasks && json_array_size(json_object_get(w->hello, "kinds")) == 0))
         return fail(w, "the worker's hello must have protocol 1 and at least one kind");
     return send_frame(w,
                       json_pack("{s:{s:s, s:s, s:i, s:i, s:[sssssssss]}}", "welcome", "node",
@@ -237,16 +239,33 @@ bool precheck_worker_start(struct precheck_worker *w)
     return w->socket >= 0 && greet(w, until_ms);
 }
 
-const json_t *precheck_worker_kind(const struct precheck_worker *w, const char *name)
+static const json_t *find_named(const json_t *all, const char *name)
 {
-    const json_t *kinds = json_object_get(w->hello, "kinds");
-    for (size_t i = 0; i < json_array_size(kinds); i++) {
-        const json_t *kind = json_array_get(kinds, i);
-        const char *found = json_string_value(json_object_get(kind, "name"));
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *one = json_array_get(all, i);
+        const char *found = json_string_value(json_object_get(one, "name"));
         if (found != NULL && strcmp(found, name) == 0)
-            return kind;
+            return one;
     }
     return NULL;
+}
+
+const json_t *precheck_worker_kind(const struct precheck_worker *w, const char *name)
+{
+    return find_named(json_object_get(w->hello, "kinds"), name);
+}
+
+bool precheck_worker_has_task(const struct precheck_worker *w, const char *name)
+{
+    return find_named(json_object_get(w->hello, "tasks"), name) != NULL;
+}
+
+json_t *precheck_worker_ask_task(struct precheck_worker *w, json_t *request)
+{
+    uint64_t until_ms = now_ms() + w->timeout_ms;
+    return send_frame(w, json_pack("{s:o}", "check", request), until_ms)
+               ? receive(w, "checked", until_ms)
+               : NULL;
 }
 
 json_t *precheck_worker_ask(struct precheck_worker *w, const char *kind, const char *id,

@@ -8,13 +8,18 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-enum { PRECHECK_WORKERS_MAX = 64, PRECHECK_WHY_BYTES = 1024 };
+enum {
+    PRECHECK_WORKERS_MAX = 64,
+    PRECHECK_TASK_WORKERS_MAX = 2 * PRECHECK_WORKERS_MAX, /* of `worker` and of `task-worker` */
+    PRECHECK_WHY_BYTES = 1024
+};
 
-/* The caller sets the first four fields and zeroes the others. */
+/* The caller sets the first five fields and zeroes the others. */
 struct precheck_worker {
     const char *command;
     const char *directory;    /* NULL: the current one */
     char *const *environment; /* NULL: that of this process */
+    bool runs_tasks;          /* the role is `tasks`, not `kinds` */
     uint32_t timeout_ms;      /* for the start, and for each answer */
     pid_t pid;
     int socket;
@@ -32,6 +37,11 @@ const json_t *precheck_worker_kind(const struct precheck_worker *worker, const c
  * NULL if the worker has failed. */
 json_t *precheck_worker_ask(struct precheck_worker *worker, const char *kind, const char *id,
                             json_t *request);
+/* Returns whether the worker declares a task. */
+bool precheck_worker_has_task(const struct precheck_worker *worker, const char *name);
+/* Sends `check` to a task worker and frees the request. Returns the list of problems, which the
+ * caller frees, or NULL if the worker has failed. */
+json_t *precheck_worker_ask_task(struct precheck_worker *worker, json_t *request);
 /* Kills the command and all processes that it has started. */
 void precheck_worker_stop(struct precheck_worker *worker);
 

@@ -1,4 +1,4 @@
-"""Answers `troupe reload --check`: does a stored state, entry, reminder or message fit its class?
+"""Answers `troupe reload --check`: does a stored state, entry, reminder, message or task fit?
 
 No method runs except ``upgrade`` and ``upgrade_entry``.
 docs/reference/worker-protocol.md describes the ``check`` call.
@@ -13,13 +13,17 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 from .decorators import read as reads
 from .entries.journal import Journal
 from .entries.migration import move_entries
+from .faults import Mistake
 from .fields import take_hidden
 from .methods import Method
+from .tasks.outcome import result_hint
 from .values.jsontext import read, write
 from .values.records import Misfit
 
 if TYPE_CHECKING:
+    from .frames import Check
     from .kinds import Kind
+    from .tasks.definition import TaskFunction
 
 Finding: TypeAlias = list[str]  # the problem, the field or method, and details
 
@@ -32,6 +36,8 @@ def checker_of(kind: Kind) -> Method:
             return list(_check_state(kind, read(json), version))
         if item == "entry":
             return list(_check_entry(kind, name, json, version))
+        if item == "outcome":
+            return _check_outcome(kind, name, *read(json))
         if item == "reminder" and not json and kind.has(name):  # such as a task's `done`
             return []
         method = kind.own(name) if item == "reminder" else kind.methods.get(name)
@@ -39,16 +45,46 @@ def checker_of(kind: Kind) -> Method:
             return [[f"{item}_gone", name, ""]]
         try:
             if json:
-                request = read(json)
-                given = method.request.read({} if request is None else request)
-                for unknown in given.keys() - method.request.members.keys():
-                    raise Misfit("is no longer a parameter", unknown)
+                _check_arguments(method, read(json))
         except Misfit as misfit:
             return [[f"{item}_invalid", name, misfit.text]]
         return []
 
     function: Any = reads(check)
     return Method(kind.cls.__name__, "check", function, open=True)
+
+
+def _check_arguments(method: Method, request: Any) -> None:
+    """Raise Misfit if the method rejects or ignores any of the arguments."""
+    given = method.request.read({} if request is None else request)
+    for unknown in given.keys() - method.request.members.keys():
+        raise Misfit("is no longer a parameter", unknown)
+
+
+def check_task(task: TaskFunction[..., Any], pending: Check) -> Iterator[str]:
+    """Yield the reasons for which the next attempt of a pending task would fail to start."""
+    try:
+        _check_arguments(task.method, read(pending.input or "null"))
+    except Misfit as misfit:
+        yield misfit.text
+    try:
+        if pending.checkpoint:
+            task.checkpoints.read(read(pending.checkpoint))
+    except Misfit as misfit:
+        yield f"the checkpoint: {misfit.text}"
+
+
+def _check_outcome(kind: Kind, name: str, task: str, result: str) -> list[Finding]:
+    """Check a ``done`` method. ``result`` is JSON, or "" unless the task has succeeded."""
+    try:
+        done = kind.receiver(name)
+        if done is None:
+            return [["reminder_gone", name, ""]]
+        if result and (hint := result_hint(kind, done, task)):
+            hint.read(read(result))
+    except (Mistake, Misfit) as why:
+        return [["outcome_invalid", name, str(why)]]
+    return []
 
 
 def _check_state(kind: Kind, state: Any, version: int) -> Iterator[Finding]:

@@ -387,6 +387,14 @@ class Exit(NamedTuple):
     numbers: list[int]
 
 
+class Check(NamedTuple):
+    """``troupe reload --check`` asks whether a task accepts these JSON texts; "" is none."""
+
+    name: str
+    input: str
+    checkpoint: str
+
+
 class Spare(NamedTuple):
     """The node asks for a process for attempts that have to run apart."""
 
@@ -432,7 +440,7 @@ Message: TypeAlias = (
     | Runs
     | Saved
     | Cancel
-    | Exit
+    | Exit | Check
     | Spare
     | Welcome
     | Unwelcome
@@ -448,6 +456,7 @@ _DECODERS: dict[str, Callable[[Any], Message]] = {
     "saved": Saved,
     "cancel": Cancel,
     "exit": Exit,
+    "check": lambda body: Check(*body[:3]),
     "spare": lambda body: Spare(body[0]),
     "welcome": lambda body: Welcome(frozenset(body.get("features", ()))),
     "refused": lambda body: Unwelcome(body if isinstance(body, str) else write(body)),

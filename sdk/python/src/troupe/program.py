@@ -51,6 +51,7 @@ class Program:
         """Serve what was loaded from these files. ``role`` is "kinds", "tasks", or "" for both."""
         code = self._code = sources.version(app.files)
         self._about = {"program": " ".join(files), "code": code, "reloads": succession.is_possible}
+        self._about["checks"] = True
         if succession.replaces:
             self._about["replaces"] = succession.replaces
         self._sources = sources

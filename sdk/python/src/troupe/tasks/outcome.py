@@ -49,6 +49,13 @@ class Outcome(Generic[R]):
     """The number of the last attempt, or 0 if none began."""
 
 
+def result_hint(kind: Kind, done: Method, name: str) -> Hint | None:
+    """Return the type as which a ``done`` method gets the result of the task with this name."""
+    task = kind.started.get(name) or named(name)
+    declared = type_argument(getattr(kind.cls, done.name), 1, done.mistake)
+    return declared or (task.method.reply if task else None)
+
+
 def _read(kind: Kind, told: TaskEnd, declared: Hint | None) -> Outcome:
     input, result = told.input, told.result
     if task := kind.started.get(told.name) or named(told.name):

@@ -14,8 +14,9 @@ from operator import itemgetter
 from threading import Event
 from typing import Any
 
+from ..checking import check_task
 from ..connection import Closed, Connection
-from ..frames import Cancel, Exit, Message, Run, Runs, Saved, Spare
+from ..frames import Cancel, Check, Exit, Message, Run, Runs, Saved, Spare
 from ..logs import to_node
 from ..session import Session, messages_of
 from ..watchdog import watched
@@ -90,6 +91,8 @@ class Runner(Session):
                 (attempt.confirm if isinstance(message, Saved) else attempt.abort)()
         elif isinstance(message, Exit):
             self._exit(message.numbers)
+        elif isinstance(message, Check):
+            self.tell("checked", *check_task(self.tasks[message.name], message))
         elif isinstance(message, Spare):
             self.on_spare()
         else:
@@ -109,7 +112,10 @@ class Runner(Session):
     def _start(self, run: Run) -> None:
         def forget(work: asyncio.Task[None]) -> None:
             del self.attempts[run.number]
-            attempt.finish()
+            if "finishes" in self.features:
+                attempt.finish('"CANCELLED","the attempt was aborted"')
+            elif self.is_dismissed:
+                self._flush()
             if not work.cancelled():
                 work.result()  # raises what is not among `faults`
 
