@@ -1,18 +1,20 @@
 /* The code of a task process (docs/reference/worker-protocol.md#tasks). An attempt emits the number
  * of items that its input names. In between it saves checkpoints, calls its entity, fails, hangs
- * until its timeout, or kills the process. Some attempts ignore `cancel`. */
+ * until its timeout, or kills the process. Some attempts ignore `cancel`, for a while or forever.
+ */
 #include <stdarg.h>
 
 #include "tools/sim/tasks/tasks_impl.h"
 #include "tools/sim/workers/processes.h"
 
-enum { SLOTS_MAX = 8, STEP_MS_MAX = 400, ASK_TIMEOUT_MS = 1000 };
+enum { SLOTS_MAX = 8, STEP_MS_MAX = 400, ASK_TIMEOUT_MS = 1000, LINGER_MS_MAX = 3000 };
 
 struct task_script {
     struct world *w;
     struct process *process;
-    struct list attempts; /* attempts that hold a slot */
-    uint32_t slots, attempts_n;
+    struct list attempts;                  /* attempts that hold a slot */
+    uint32_t slots, attempts_n, aborted_n; /* attempts_n includes the aborted ones */
+    uint32_t once_n;                       /* attempts with a `concurrency` of 1 */
     bool leaves;
 };
 
@@ -25,7 +27,7 @@ struct script_attempt {
     uint64_t items, wanted_items, timeout_ns;
     uint32_t step_ms;
     unsigned unsaved; /* bit n: the checkpoint after n items is not confirmed */
-    bool awaits_saved, stopped;
+    bool awaits_saved, stopped, aborted, runs_once;
 };
 
 static void say(const struct task_script *s, const char *format, ...)
@@ -47,10 +49,12 @@ struct task_script *task_script_start(struct world *w, struct process *process)
         (struct task_script){.w = w, .process = process, .slots = 2 + projects__draw(w, SLOTS_MAX)};
     list_init(&s->attempts);
     say(s,
-        "{\"hello\":{\"protocol\":1,\"code\":\"%u\",\"slots\":%u,\"tasks\":["
+        "{\"hello\":{\"protocol\":1,\"code\":\"%u\",\"slots\":%u,\"finishes\":true,\"%s\":true,"
+        "\"tasks\":["
         "{\"name\":\"stream\",\"timeout_ms\":%d,\"attempts\":3},"
         "{\"name\":\"once\",\"timeout_ms\":%d,\"attempts\":1,\"concurrency\":1}]}}",
-        projects__draw(w, 2), s->slots, PROJECT_TIMEOUT_MS, PROJECT_TIMEOUT_MS);
+        projects__draw(w, 2), s->slots, process_is_spare(process) ? "spare" : "spares",
+        PROJECT_TIMEOUT_MS, PROJECT_TIMEOUT_MS);
     return s;
 }
 
@@ -58,7 +62,7 @@ struct task_script *task_script_start(struct world *w, struct process *process)
 
 static void exit_if_done(const struct task_script *s)
 {
-    if (s->leaves && s->attempts_n == 0)
+    if (s->leaves && s->attempts_n == s->aborted_n)
         process_exit(s->process);
 }
 
@@ -68,8 +72,11 @@ static void free_slot(struct script_attempt *a, bool failed)
         return;
     list_remove(&a->link);
     a->script->attempts_n--;
+    a->script->aborted_n -= a->aborted;
+    a->script->once_n -= a->runs_once;
+    a->stopped = true;
     if (a->task != NULL)
-        a->task->errors_n += failed;
+        a->task->errors_n += failed && !a->aborted;
     exit_if_done(a->script);
 }
 
@@ -162,8 +169,11 @@ static void read_run(struct task_script *s, struct troupe_bytes element)
         .step_ms = projects__draw(w, 3) == 0 ? 5 : STEP_MS_MAX,
     };
     a->task = model__task(a->project, a->tag, "a worker");
-    check_start(a, resumed,
-                troupe_bytes_equal(sim_json_string(task, "name"), troupe_bytes_of("once")));
+    a->runs_once = troupe_bytes_equal(sim_json_string(task, "name"), troupe_bytes_of("once"));
+    check_start(a, resumed, a->runs_once);
+    s->once_n += a->runs_once;
+    if (s->once_n > 1)
+        world_fail(w, "a task worker runs more functions than `concurrency` allows");
     list_push(&s->attempts, &a->link);
     if (++s->attempts_n > s->slots || s->leaves)
         world_fail(w, "a task worker gets an attempt although it is full or leaving");
@@ -198,13 +208,43 @@ static void read_saved(struct task_script *s, struct troupe_bytes element)
         step_later(a);
 }
 
+static void end_aborted(struct world *w, void *data)
+{
+    struct script_attempt *a = data;
+    if (list_is_empty(&a->link) || !process_is_running(a->script->process))
+        return;
+    say(a->script, "{\"finish\":[[%" PRIu64 ",\"CANCELLED\",\"\"]]}", a->id);
+    free_slot(a, false);
+}
+
 static void read_cancel(struct task_script *s, struct troupe_bytes element)
 {
     struct script_attempt *a = find(s, element);
     if (a == NULL)
         return;
-    a->stopped = projects__draw(s->w, 3) != 0;
-    free_slot(a, s->w->now_ns >= a->timeout_ns);
+    struct world *w = s->w;
+    uint32_t choice = projects__draw(w, 30);
+    a->aborted = true;
+    a->stopped = choice >= 10;
+    s->aborted_n++;
+    if (a->task != NULL)
+        a->task->errors_n += w->now_ns >= a->timeout_ns;
+    if (choice > 0 || w->quiet)
+        world_at(w, w->now_ns + 1 + (a->stopped ? 0 : projects__draw(w, LINGER_MS_MAX) * WORLD_MS),
+                 end_aborted, a);
+    exit_if_done(s);
+}
+
+static void read_exit(struct task_script *s, struct troupe_bytes element)
+{
+    if (s->attempts_n > s->aborted_n)
+        world_fail(s->w, "a task worker has to exit before its other attempts have finished");
+    process_exit(s->process);
+}
+
+static void read_spare(struct task_script *s, struct troupe_bytes element)
+{
+    process_start_spare(s->process);
 }
 
 static void read_answer(struct task_script *s, struct troupe_bytes element)
@@ -223,8 +263,8 @@ bool task_script_read(struct task_script *s, struct troupe_bytes frame)
     static const struct {
         const char *name;
         void (*read)(struct task_script *s, struct troupe_bytes element);
-    } messages[] = {
-        {"run", read_run}, {"saved", read_saved}, {"cancel", read_cancel}, {"answer", read_answer}};
+    } messages[] = {{"run", read_run},       {"saved", read_saved}, {"cancel", read_cancel},
+                    {"answer", read_answer}, {"exit", read_exit},   {"spare", read_spare}};
     struct troupe_bytes list, element;
     for (size_t m = 0; m < sizeof messages / sizeof messages[0]; m++) {
         if (!worker_frame_is(frame, messages[m].name, &list))

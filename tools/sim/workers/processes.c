@@ -41,7 +41,7 @@ struct process {
     /* The code of a task process, once it has connected. */
     struct task_script *tasks;
     struct member_tasks *member_tasks;
-    bool gone, hangs, leaves;
+    bool gone, hangs, leaves, is_spare;
     struct {
         uint64_t number, until_ns;
     } withheld[WITHHELD_MAX]; /* the latest errands that it answers late or never */
@@ -181,6 +181,18 @@ void process_write(struct process *p, const char *frame)
 void process_exit(struct process *p)
 {
     end_process(p, 0);
+}
+
+void process_start_spare(const struct process *p)
+{
+    struct process *spare = start_process(p->run, true, RESTART_MS * WORLD_MS);
+    spare->role = p->role;
+    spare->is_spare = true;
+}
+
+bool process_is_spare(const struct process *p)
+{
+    return p->is_spare;
 }
 
 /* ---- starting ---- */

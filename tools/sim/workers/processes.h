@@ -38,6 +38,9 @@ bool process_is_running(const struct process *p);
 /* Sends a frame to the node. Frames and the exit arrive in order. */
 void process_write(struct process *p, const char *frame);
 void process_exit(struct process *p);
+/* Starts a spare with the code of this task process. */
+void process_start_spare(const struct process *p);
+bool process_is_spare(const struct process *p);
 
 /* ---- for clients and checks, which know only the C kinds' formats ---- */
 

@@ -15,7 +15,7 @@ from children import wait
 from node import PATIENCE, Node
 
 JOBS = Path(__file__).with_name("jobs.py")
-WELCOME = {"welcome": {"features": ["tasks", "internal", "reload"]}}
+WELCOME = {"welcome": {"features": ["tasks", "internal", "reload", "finishes"]}}
 HEAD = "import asyncio\nfrom troupe import *\n"
 ASYNC_KIND = """
 class Loop(Entity):

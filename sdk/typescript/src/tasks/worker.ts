@@ -138,8 +138,8 @@ export class TaskWorker extends Session implements Runner {
     this.questions.drop(number, (_, reject) => reject(reason()));
   }
 
-  finished({ number }: Attempt, outcome: string): void {
-    if (this.attempts.delete(number)) this.send("finish", `[${number},${outcome}]`);
+  finished({ number, isRunning }: Attempt, outcome: string): void {
+    if (this.attempts.delete(number) && (isRunning || this.features.has("finishes"))) this.send("finish", `[${number},${outcome}]`);
   }
 }
 

@@ -30,7 +30,7 @@ function run(node: Node, n: number, name: string, input: unknown = null): void {
 }
 
 test("a minified bundle with only tasks", async (t) => {
-  const node = await start(t, BUNDLE, ["tasks"]);
+  const node = await start(t, BUNDLE, ["tasks", "finishes"]);
   const echo = { name: "echo", timeout_ms: 5000, attempts: 2, concurrency: 3 };
   assert.deepEqual(node.hello.tasks, [echo, { name: "fail" }, { name: "wait.v2" }]);
   assert.equal(node.hello.kinds, undefined);

@@ -112,7 +112,7 @@ class Attempt:
             self._end()
             self.finish(ending)
 
-    def finish(self, ending: str = '"CANCELLED","the attempt was aborted"') -> None:
+    def finish(self, ending: str) -> None:
         """Tell the node, once, that the function has ended. That frees the slot."""
         if not self.has_finished:
             self.has_finished = True
