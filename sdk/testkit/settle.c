@@ -13,7 +13,9 @@ enum {
     LEAP_MIN_MS = 5000,
     LEAP_MAX_MS = WORLD_GRACE_MS / 2,
     LEAP_EARLY_MS = 2000, /* for a node to look around before the next plan is due */
-    AT_ONCE_NS = 1000000, /* workers get their next errands after so long, at the latest */
+    /* A timer that is due now fires at the wheel's next tick. Workers get their next errands
+       sooner. */
+    AT_ONCE_NS = 1 << WHEEL_TICK_SHIFT,
     REST_MS = 10000,
 };
 

@@ -192,6 +192,13 @@ class Tasks(Case):
             self.assertEqual(ended_n, len(Job.outcomes))
         self.world.crash()
 
+    def test_an_outcome_arrives_within_the_call_at_any_phase_of_the_clock(self) -> None:
+        self.world.stub_task(count, AsyncMock(side_effect=NotFound()))
+        for n in range(100):
+            self.world.advance(seconds=n % 23 / 1000)
+            self.job.start("count", 1)
+            self.assertEqual(n + 1, len(Job.outcomes))
+
     def test_a_failed_assert_fails_the_test(self) -> None:
         self.world.stub_task(count, Mock(side_effect=AssertionError("wrong")))
         self.assertRaisesRegex(Internal, "job/1 count: AssertionError", self.job.start, "count", 1)
