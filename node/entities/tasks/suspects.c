@@ -27,7 +27,7 @@ static uint32_t group_size(const struct entities *es, uint32_t n)
 
 void suspects__worker_died(struct entities *es, struct task_worker *tw)
 {
-    bool node_stops = es->tasks->grace_until_ns != UINT64_MAX; /* and may have ended the worker */
+    bool node_stops = es->tasks->grace_until_ns != UINT64_MAX; /* a stop ends workers */
     bool was_alone = tw->is_spare && tw->taken_n == 1;
     uint32_t running_n = tw->attempts_n - tw->unsent_n;
     uint32_t others_max = group_size(es, running_n > 0 ? running_n - 1 : 0);

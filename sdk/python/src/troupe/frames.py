@@ -440,7 +440,8 @@ Message: TypeAlias = (
     | Runs
     | Saved
     | Cancel
-    | Exit | Check
+    | Exit
+    | Check
     | Spare
     | Welcome
     | Unwelcome

@@ -31,7 +31,7 @@ class User(Entity):
 
     def tick(self) -> None:
         exec(self.code)  # noqa: S102
-        self.turns.append((int(self.call.due or 0) % 86_400 // 60, self.call.missed))
+        self.turns.append((int(self.call.due or 0) % 86_400 // 60, self.call.missed or 0))
 
     def mailed(self, outcome: Outcome) -> None:
         self.turns.append((0, 0))
