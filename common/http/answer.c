@@ -1,4 +1,5 @@
 /* Answers, and the beginnings of streams: a head, and what follows it. */
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -195,6 +196,16 @@ void http_hold(struct http_request *request, uint32_t ms)
 
 /* ---- streams ---- */
 
+/* Has the kernel close the connection of a client that has lost its network. By default, Linux
+ * retransmits for about 15 minutes. */
+static void limit_unacked_time(const struct http_conn *c)
+{
+    static const unsigned ms = HTTP_UNACKED_MS;
+    uv_os_fd_t fd;
+    if (uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0)
+        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &ms, sizeof ms);
+}
+
 struct http_conn *http__begin_stream(struct http_request *request, const struct http_answer *a,
                                      const char *connection,
                                      const struct http_stream_events *events, void *data)
@@ -208,6 +219,7 @@ struct http_conn *http__begin_stream(struct http_request *request, const struct 
         return c;
     }
     c->phase = HTTP_STREAMS;
+    limit_unacked_time(c);
     const struct framing framing = {connection, false};
     send_head(c, a, &framing, a->body);
     http__resume(c);

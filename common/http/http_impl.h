@@ -27,6 +27,7 @@ enum {
     HTTP_RATE_MIN = 16 << 10,        /* bytes in a second, of those that take long */
     HTTP_LINGER_MS = 2000,           /* for a client to close after the last answer */
     HTTP_PING_MS = 15000,            /* of silence, before a WebSocket's client is asked */
+    HTTP_UNACKED_MS = 30000,         /* for a stream's client to acknowledge what it was sent */
     HTTP_SILENT_MS = 45000,          /* of silence, before its connection is closed */
     HTTP_POOL_WARM = 128,
     HTTP_SPARE_BYTES = 16 << 20, /* freed, and worth giving back to the system */

@@ -306,6 +306,9 @@ struct entities {
     const struct entities_watch *watch; /* NULL except in the test kit */
     struct hot *hot;                    /* cost profile (admin/hot.h); NULL while off */
 
+    struct list ended_outputs; /* see tasks/ended.h */
+    size_t ended_outputs_bytes;
+
     /* Entities linked by `ready`: see enum entity_queue. */
     struct list load_queue, durable_queue, due_queue, stop_queue;
     uint64_t full_told_ns; /* time of the last warning about too many letters; 0: never */

@@ -243,6 +243,7 @@ struct entity_extra *entity__extra(struct entity *e)
         e->extra = calloc(1, sizeof *e->extra);
         if (e->extra != NULL) {
             list_init(&e->extra->outcalls);
+            list_init(&e->extra->ended_outputs);
             list_init(&e->extra->deferred_replies);
         }
     }

@@ -119,6 +119,7 @@ struct entity_extra {
     struct letter *gated_view; /* the newest view that waits in the gate; NULL: none */
     struct subscription *subscriptions; /* linked list of subscribed topics */
     uint32_t subscriptions_n;
+    struct list ended_outputs; /* see tasks/ended.h */
     uint64_t quarantined_until_ns;
     /* The entity's highest version before a purge: see persist/versions.c. */
     uint64_t purged_version;

@@ -28,7 +28,8 @@ enum {
     GATEWAY_NEWS_BYTES =
         1 << 20, /* of the texts that one poll makes, about; it can be one event more */
     GATEWAY_HEARTBEAT_MS = 15000,
-    GATEWAY_POLL_MS = 60000, /* the deadline of a stream's poll */
+    GATEWAY_RENEW_MS = 45000, /* see gateway_watch_renew */
+    GATEWAY_POLL_MS = 60000,  /* the deadline of a stream's poll */
 };
 
 /* What the node is. Lives longer than all that is done by it. */
@@ -102,6 +103,7 @@ struct gateway_route {
 
     /* WATCH, SOCKET. */
     struct troupe_bytes state;
+    bool renews; /* WATCH: the client accepts gateway_watch_renew */
 
     /* FILE: below that folder, in UTF-8 with a zero behind it: no "..", no empty part, no leading
      * slash or dot. "" or a slash at the end: the folder's index.html. */
@@ -156,6 +158,7 @@ struct gateway_news {
     struct troupe_bytes state; /* to be kept in place of the old one */
     uint32_t again_ms;         /* poll again after so long; 0: at once */
     bool ends;                 /* close the stream, when the text is written */
+    bool has_presence;         /* the stream makes its user present in a topic */
 };
 
 /* random: any number, so that not all clients come back at once. */
@@ -172,6 +175,11 @@ struct gateway_messages {
 void gateway_socket_news(struct arena *arena, struct troupe_bytes state,
                          const struct rpc_reply *reply, uint32_t random,
                          struct gateway_messages *messages);
+
+/* Returns the last event of a stream with presence that is GATEWAY_RENEW_MS old ("event: renew").
+ * A proxy hides a client that has lost its network, so the client reconnects to show that it is
+ * still there. */
+struct troupe_bytes gateway_watch_renew(void);
 
 /* Returns what a stream says to its client before it ends, as the node stops ("event: moved").
  * spread_ms: the client comes back somewhen within that time. A WebSocket gets the text of a

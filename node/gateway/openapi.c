@@ -70,6 +70,7 @@ static const char TOPICS[] =
     "topics\",\"parameters\":[{\"name\":\"topic\",\"in\":\"query\",\"required\":true,\"schema\":{"
     "\"type\":\"array\",\"items\":{\"type\":\"string\"}}},{\"name\":\"ids\",\"in\":\"query\","
     "\"schema\":{\"enum\":[\"each\",\"sparse\"]}},"
+    "{\"name\":\"renew\",\"in\":\"query\",\"schema\":{\"enum\":[true]}},"
     "{\"name\":\"lag\",\"in\":\"query\","
     "\"schema\":{\"type\":\"string\",\"enum\":[\"resync\",\"latest\",\"close\"]}}],\"responses\":{"
     "\"200\":{\"description\":\"Server-sent events.\",\"content\":{\"text/event-stream\":{"

@@ -61,6 +61,7 @@ struct told {
 
 struct news {
     uint32_t again_ms;
+    bool has_presence;
     bool is_id_due;  /* of a sparse stream: its id is to be told behind the news */
     bool ends;       /* there is nothing to watch any more … */
     bool is_refused; /* … and would not be next time */

@@ -32,14 +32,27 @@ static bool take_lag(struct work *w, struct stream *s)
                            gateway__show(w->arena, p->value));
 }
 
-/* Clients that can set headers ask by Accept, which older nodes pass over; they refuse ids=. */
+/* Returns whether Accept has the parameter. Older nodes ignore it there, but refuse it in a query.
+ */
+static bool accepts(const struct work *w, const char *parameter)
+{
+    struct troupe_bytes accept = w->request->accept;
+    return accept.len > 0 && memmem(accept.data, accept.len, parameter, strlen(parameter)) != NULL;
+}
+
+static bool take_renew(struct work *w)
+{
+    const struct param *p = gateway__param(w, "renew");
+    w->route->renews = p != NULL || accepts(w, "renew=true");
+    return p == NULL || troupe_bytes_equal(p->value, troupe_bytes_of("true")) ||
+           gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "renew=%s: expected true",
+                           gateway__show(w->arena, p->value));
+}
+
 static bool take_ids(struct work *w, struct stream *s)
 {
-    static const char sparse[] = "ids=sparse";
-    struct troupe_bytes accept = w->request->accept;
     const struct param *p = gateway__param(w, "ids");
-    s->is_sparse =
-        accept.len > 0 && memmem(accept.data, accept.len, sparse, sizeof sparse - 1) != NULL;
+    s->is_sparse = accepts(w, "ids=sparse");
     return p == NULL || stream__set_ids(s, p->value) ||
            gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "ids=%s: expected each or sparse",
                            gateway__show(w->arena, p->value));
@@ -69,10 +82,10 @@ void gateway__route_watch(struct work *w)
     struct gateway_response *r = &w->route->response;
     struct stream s = {.topics = arena_calloc(w->arena, GATEWAY_TOPICS_MAX, sizeof *s.topics)};
     if (!gateway__take_token(w) || (s.topics != NULL && !take_topics(w, &s)) || !take_lag(w, &s) ||
-        !take_ids(w, &s))
+        !take_ids(w, &s) || !take_renew(w))
         return;
     take_id(w, &s);
-    if (!gateway__end_params(w, "topic, lag, ids and last_event_id"))
+    if (!gateway__end_params(w, "topic, lag, ids, renew and last_event_id"))
         return;
     s.caller = w->route->rpc.token;
     s.user = w->route->rpc.user;
@@ -196,7 +209,8 @@ void gateway_watch_news(struct arena *arena, struct troupe_bytes state,
     *news = (struct gateway_news){.text = troupe_bytes(sse.text.data, sse.text.len),
                                   .state = next,
                                   .again_ms = told.again_ms,
-                                  .ends = told.ends};
+                                  .ends = told.ends,
+                                  .has_presence = told.has_presence};
 }
 
 /* ---- what the node says by itself ---- */
@@ -226,6 +240,11 @@ void gateway_stream_later(const struct gateway_config *config, struct arena *are
     /* On a new connection, a balancer may choose another node. */
     gateway__add_field(response, "Connection", troupe_bytes_of("close"));
     gateway__add_cors(config, request, response);
+}
+
+struct troupe_bytes gateway_watch_renew(void)
+{
+    return troupe_bytes_of("retry: 0\nevent: renew\ndata: {}\n\n");
 }
 
 struct troupe_bytes gateway_heartbeat(void)

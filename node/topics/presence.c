@@ -100,6 +100,7 @@ void presence__enter(struct topics *ts, struct poll *poll)
         w->seat = p == NULL ? NULL : seats__take(ts, p, rpc->caller, REPORTER_SELF);
         if (w->seat != NULL)
             w->seat->polls_n++;
+        poll->is_seated |= w->seat != NULL;
     }
 }
 

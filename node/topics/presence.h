@@ -12,7 +12,9 @@
 #include "node/topics/topics_impl.h"
 
 enum {
-    PRESENCE_GRACE_MS = 5000,
+    PRESENCE_GRACE_MS =
+        4500, /* with the client's and the nodes' delays, a user leaves within 5 s */
+    PRESENCE_HOLD_MS = 30000, /* the longest wait of a poll with a seat; its caller may be gone */
     PRESENCE_REPORT_MS = 10000,
     PRESENCE_EXPIRY_MS = 25000,
     PRESENCE_USERS_MAX = 1000,    /* of one entity */

@@ -158,7 +158,8 @@ struct poll {
     size_t n;
     uint64_t begun_ns, origin;
     bool json;
-    bool doubts; /* it waits until a source has told more than the caller knows */
+    bool is_seated; /* some watch has a seat */
+    bool doubts;    /* waits until a source has told more than the caller knows */
 };
 
 void watch__poll(struct topics *ts, struct message *m);

@@ -100,14 +100,23 @@ void troupe_watch_close(struct troupe_watch *w)
     if (w == NULL)
         return;
     struct troupe_client *c = w->client;
+    char topic[NAME_ID_BYTES_MAX + 1], token[WATCH_TOKEN_BYTES];
     pthread_mutex_lock(&c->mu);
     w->over = true; /* no other callback comes; and nobody else frees the watch while this waits */
     while (w->runs && !pthread_equal(w->runner, pthread_self()))
         pthread_cond_wait(&c->watching.callback_over, &c->mu);
     w->closed = true;
+    /* After a callback, the next poll is sent without the watch anyway. */
+    bool leaves = w->polled && !w->runs && !c->closing && strchr(w->topic, ':') != NULL;
+    if (leaves) {
+        snprintf(topic, sizeof topic, "%s", w->topic);
+        memcpy(token, w->token, sizeof token);
+    }
     if (!w->polled) /* else its poll frees it, when it comes back */
         free_watch(w);
     pthread_mutex_unlock(&c->mu);
+    if (leaves)
+        watching_leave(c, topic, token);
 }
 
 void watch_tell(struct troupe_watch *w, const struct troupe_news *news)

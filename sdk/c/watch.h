@@ -58,6 +58,10 @@ void watching_close(struct troupe_client *c);
 /* Sends polls for watches that wait and have none. Without the lock. */
 void watching_pump(struct troupe_client *c);
 
+/* Asks the node to answer the poll of a closed watch, which keeps the user present in its topic.
+ * If that fails, the poll ends by itself. Without the lock. */
+void watching_leave(struct troupe_client *c, const char *topic, const char *token);
+
 /* ---- watch.c, for watch_poll.c ---- */
 
 /* Has the watch wait for the next poll, or frees it if it is closed. Under the lock. */

@@ -5,6 +5,7 @@
 
 #include "common/base/invariant.h"
 #include "common/net/monotonic.h"
+#include "proto/pack.h"
 #include "proto/unpack.h"
 #include "sdk/c/engine.h"
 #include "sdk/c/split.h"
@@ -13,8 +14,9 @@ enum {
     PLACES_MAX = 1000, /* a node takes no more */
     POLLS_MAX = 64,    /* of one lane, at the same time */
     LONG_MS = 10000,
-    SHORT_MS = 250, /* of a poll beside the long one */
-    RETRY_MS = 50,  /* after a failure, doubling … */
+    ANSWER_MS = 2000, /* for an answer to arrive after the wait */
+    SHORT_MS = 250,   /* of a poll beside the long one */
+    RETRY_MS = 50,    /* after a failure, doubling … */
     RETRY_DOUBLINGS = 6,
 };
 
@@ -183,6 +185,39 @@ static void on_answer(struct troupe_batch *batch, void *data)
 
 /* ---- sending ---- */
 
+/* Adds a call of `poll`. The client routes it by its id, which the node ignores. It has no request
+ * id, since one that waits for long keeps entities from forgetting others. */
+static bool add_poll(struct troupe_batch *batch, const Troupe__Rpc__PollRequest *request)
+{
+    struct troupe_bytes packed = pack_message(&batch->subbatch.scratch, &request->base);
+    return packed.data != NULL &&
+           troupe_batch_add(batch, troupe_bytes_of("$topic"),
+                            troupe_bytes_of(request->watches[0]->topic), troupe_bytes_of("poll"),
+                            packed, TROUPE_ACK_MEMORY, TROUPE_CALL_NO_ID) == 0;
+}
+
+static void on_left(struct troupe_batch *batch, void *data)
+{
+    (void)data;
+    troupe_batch_free(batch);
+}
+
+void watching_leave(struct troupe_client *c, const char *topic, const char *token)
+{
+    Troupe__Rpc__Watch watch = TROUPE__RPC__WATCH__INIT, *watches = &watch;
+    Troupe__Rpc__PollRequest request = TROUPE__RPC__POLL_REQUEST__INIT;
+    watch.topic = pack_text(topic);
+    watch.token = pack_text(token);
+    request.watches = &watches;
+    request.n_watches = 1;
+    request.wait_ms = 1;
+    request.leave = true;
+    struct troupe_batch *batch = troupe_batch_new(c);
+    if (batch == NULL || !add_poll(batch, &request) ||
+        troupe_batch_send(batch, ANSWER_MS, on_left, NULL) != 0)
+        troupe_batch_free(batch);
+}
+
 static bool fill(struct poll *p, uint32_t wait_ms)
 {
     struct arena *a = &p->batch->subbatch.scratch;
@@ -202,16 +237,7 @@ static bool fill(struct poll *p, uint32_t wait_ms)
     }
     request.wait_ms = wait_ms;
     request.json = (first->flags & TROUPE_WATCH_JSON) != 0;
-    size_t len = troupe__rpc__poll_request__get_packed_size(&request);
-    uint8_t *packed = arena_alloc(a, len);
-    if (packed == NULL)
-        return false;
-    troupe__rpc__poll_request__pack(&request, packed);
-    /* By the id the client knows where to send it; the node does not look at it. It has no request
-     * id, since one that waits for long keeps entities from forgetting others. */
-    return troupe_batch_add(p->batch, troupe_bytes_of("$topic"), troupe_bytes_of(first->topic),
-                            troupe_bytes_of("poll"), troupe_bytes(packed, len), TROUPE_ACK_MEMORY,
-                            TROUPE_CALL_NO_ID) == 0;
+    return add_poll(p->batch, &request);
 }
 
 /* Of a lane that has somebody idle, and may poll; NULL: there is none, or no memory. */
@@ -258,7 +284,7 @@ void watching_pump(struct troupe_client *c)
             return;
         p->batch = troupe_batch_new(c);
         if (p->batch == NULL || !fill(p, wait_ms) ||
-            troupe_batch_send(p->batch, LONG_MS + 2000, on_answer, p) != 0)
+            troupe_batch_send(p->batch, LONG_MS + ANSWER_MS, on_answer, p) != 0)
             end(p, false);
     }
 }

@@ -390,8 +390,9 @@ void view__answer(struct entities *es, const struct entity *e, struct message *m
  * list. e->extra must exist. */
 struct subscription **publish__subscription(const struct entity *e, struct troupe_bytes topic);
 void publish__unsubscribe(struct entities *es, struct entity *e, struct subscription **at);
-/* Discards the view and the subscriptions of an entity that loses its state. view_is_right: cached
- * copies of the view stay correct until the next start, so watchers are not notified. */
+/* Discards the view, subscriptions and ended outputs of an entity that loses its state.
+ * view_is_right: cached copies of the view stay correct until the next start, so watchers are not
+ * notified. */
 void publish__forget(struct entities *es, struct entity *e, bool view_is_right);
 
 /* ---- limit.c: limits on state size and on letters ---- */

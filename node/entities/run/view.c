@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "node/entities/entities_impl.h"
+#include "node/entities/tasks/ended.h"
 
 struct troupe_bytes publish__own_topic(const struct entities *es, const struct entity *e,
                                        char name[NAME_ID_BYTES_MAX])
@@ -157,6 +158,7 @@ void publish__forget(struct entities *es, struct entity *e, bool view_is_right)
 {
     if (e->extra == NULL)
         return;
+    ended__forget(es, e);
     while (e->extra->subscriptions != NULL)
         publish__unsubscribe(es, e, &e->extra->subscriptions);
     if (e->extra->view != NULL && !view_is_right)

@@ -2,8 +2,11 @@
  * $output, from which clients fill gaps. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "node/entities/tasks/ended.h"
 #include "node/entities/tasks/tasks_impl.h"
+#include "proto/json/scan.h"
 
 /* ---- JSON ---- */
 
@@ -70,6 +73,12 @@ static void put_update(struct json_text *json, const struct plan_task *t, uint32
     tasks__put_items(json, items);
 }
 
+static void put_ended(struct json_text *json, const struct plan_task *t)
+{
+    json_text_put_literal(json, ",\"ended\":");
+    json_text_put_string(json, troupe_bytes_of(tasks__outcome_name(t)));
+}
+
 /* ---- events ---- */
 
 /* Returns NULL if the entity has no topic or memory has run out. Watchers then notice a gap. */
@@ -82,10 +91,8 @@ static struct letter *make_event(const struct plan_task *t, uint32_t from,
     struct troupe_bytes topic = publish__own_topic(es, t->e, name);
     json_text_put_literal(&json, "{\"$task\":");
     put_update(&json, t, from, items);
-    if (ended) {
-        json_text_put_literal(&json, ",\"ended\":");
-        json_text_put_string(&json, troupe_bytes_of(tasks__outcome_name(t)));
-    }
+    if (ended)
+        put_ended(&json, t);
     json_text_put_literal(&json, "}}");
     struct letter *l = NULL;
     if (topic.len > 0 && !json.is_full && (ended || letters_have_room(es->calls, KIND_TOPIC)))
@@ -123,9 +130,24 @@ void tasks__publish(const struct plan_task *t, uint32_t from, struct troupe_byte
     } while (items.len > 0);
 }
 
+static void keep_output(const struct plan_task *t)
+{
+    struct entities *es = t->queue->es;
+    struct json_text json = {.arena = &es->tasks->scratch};
+    put_update(&json, t, 0, task_output_items(&t->output));
+    put_ended(&json, t);
+    json_text_put_literal(&json, "}");
+    if (!json.is_full)
+        ended__keep(es, t->e, t->reminder->tag, troupe_bytes(json.data, json.len));
+    arena_reset(&es->tasks->scratch);
+}
+
 void tasks__publish_end(const struct plan_task *t, struct troupe_ctx *ctx)
 {
-    struct letter *l = t->emitted ? make_event(t, t->output.n, troupe_bytes(NULL, 0), true) : NULL;
+    if (!t->emitted)
+        return;
+    keep_output(t);
+    struct letter *l = make_event(t, t->output.n, troupe_bytes(NULL, 0), true);
     if (l != NULL && ctx != NULL)
         list_push(&ctx->letters, &l->m.link);
     else if (l != NULL)
@@ -133,6 +155,48 @@ void tasks__publish_end(const struct plan_task *t, struct troupe_ctx *ctx)
 }
 
 /* ---- $output ---- */
+
+/* Returns the JSON of the ended task with that key. Empty: it is not kept, or runs again. */
+static struct troupe_bytes find_ended(const struct troupe_ctx *ctx, struct troupe_bytes key)
+{
+    const struct plans *p = entity__plans(ctx->e);
+    char hex[TASK_KEY_BYTES / 2 + 1] = "";
+    if (key.len != TASK_KEY_BYTES - 1 || ctx->e->absent)
+        return troupe_bytes(NULL, 0);
+    memcpy(hex, key.data, sizeof hex - 1);
+    uint64_t tag = strtoull(hex, NULL, 16);
+    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
+        if (t->emitted && t->reminder->tag == tag)
+            return troupe_bytes(NULL, 0);
+    }
+    return ended__find(ctx->es, ctx->e, tag);
+}
+
+/* Appends the ended tasks that the request names, as in {"keys":["9f..."]}, each at most once. */
+static void put_requested(struct json_text *json, const struct troupe_ctx *ctx,
+                          const char *separator)
+{
+    struct json_scan s = json_scan(message_payload(ctx->m));
+    const uint8_t *listed[ENDED_OUTPUTS_MAX];
+    size_t listed_n = 0;
+    struct troupe_bytes name, key;
+    if (!json_scan_enter(&s, '{') || !json_scan_next(&s, '}') || !json_scan_name(&s, &name) ||
+        !troupe_bytes_equal(name, troupe_bytes_of("keys")) || !json_scan_enter(&s, '['))
+        return;
+    while (json_scan_next(&s, ']') && json_scan_string(&s, json->arena, &key)) {
+        struct troupe_bytes ended = find_ended(ctx, key);
+        size_t i = 0;
+        while (i < listed_n && listed[i] != ended.data)
+            i++;
+        if (ended.len == 0 || i < listed_n)
+            continue;
+        INVARIANT(listed_n < ENDED_OUTPUTS_MAX);
+        listed[listed_n++] = ended.data;
+        json_text_put_literal(json, separator);
+        json_text_put(json, (const char *)ended.data, ended.len);
+        separator = ",";
+    }
+}
 
 void tasks__read_output(struct troupe_ctx *ctx)
 {
@@ -148,6 +212,7 @@ void tasks__read_output(struct troupe_ctx *ctx)
         json_text_put_literal(&json, "}");
         separator = ",";
     }
+    put_requested(&json, ctx, separator);
     json_text_put_literal(&json, "]}");
     if (json.is_full)
         context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "no memory for the reply: retry");

@@ -5,9 +5,9 @@
 #include "node/shell/web/web_impl.h"
 
 enum {
-    MOVED_MS = 1000,  /* a client that is sent elsewhere comes there within that time */
-    APART_MS = 3,     /* when all go at once, each comes so much later than the last */
-    TOKENS_MS = 1000, /* between two looks at the tokens of idle sockets */
+    MOVED_MS = 1000, /* a client that is sent elsewhere comes there within that time */
+    APART_MS = 3,    /* when all go at once, each comes so much later than the last */
+    LOOK_MS = 1000,  /* between two looks at all streams */
     LOST_LOOKS = 4,
 };
 
@@ -93,6 +93,7 @@ static void begin(struct web_call *c, struct web_stream *s)
     list_init(&s->group_link);
     list_push(&w->streams, &s->link);
     s->written_ms = uv_now(&w->loop);
+    s->renew_ms = c->route.renews ? s->written_ms + GATEWAY_RENEW_MS : UINT64_MAX;
     answer(c, s);
     if (s->http == NULL) { /* it was no valid handshake */
         list_remove(&s->link);
@@ -160,8 +161,12 @@ static void tell_events(struct web_group *g, const struct rpc_reply *reply)
     struct web *w = g->poll.web;
     struct gateway_news news;
     gateway_watch_news(&w->scratch, g->state, reply, web__random(w), &news);
-    for (struct list *l = g->streams.next; l != &g->streams && news.text.len > 0; l = l->next)
-        write_to(LIST_ENTRY(l, struct web_stream, group_link), news.text);
+    for (struct list *l = g->streams.next; l != &g->streams; l = l->next) {
+        struct web_stream *s = LIST_ENTRY(l, struct web_stream, group_link);
+        s->has_presence |= news.has_presence;
+        if (news.text.len > 0)
+            write_to(s, news.text);
+    }
     if (news.ends)
         end_all(g);
     else
@@ -247,17 +252,28 @@ static void look_at_token(struct web_stream *s)
         http_stream_end(s->http);
 }
 
-/* A watch ends by its own poll, which makes its socket idle. */
-static void look_at_idle_sockets(struct web *w, uint64_t now_ms)
+static void renew(struct web_stream *s)
 {
-    if (now_ms < w->tokens_ms)
+    s->renew_ms = UINT64_MAX;
+    http_stream_write(s->http, gateway_watch_renew());
+    web__unwatch(s);
+    http_stream_end(s->http);
+}
+
+/* Checks the tokens of idle sockets, and renews streams. A watch whose token has expired ends by
+ * its own poll, which makes its socket idle. */
+static void look_at_streams(struct web *w, uint64_t now_ms)
+{
+    if (now_ms < w->look_ms)
         return;
-    w->tokens_ms = now_ms + TOKENS_MS;
+    w->look_ms = now_ms + LOOK_MS;
     for (struct list *l = w->streams.next, *next; l != &w->streams; l = next) {
         struct web_stream *s = LIST_ENTRY(l, struct web_stream, link);
         next = l->next;
         if (s->origin != NULL && s->group == NULL)
             look_at_token(s);
+        else if (s->has_presence && now_ms >= s->renew_ms)
+            renew(s);
         arena_reset(&w->scratch);
     }
 }
@@ -267,7 +283,7 @@ void web__tick(uv_timer_t *timer)
     struct web *w = timer->data;
     uint64_t now_ms = uv_now(&w->loop);
     look_at_rules(w);
-    look_at_idle_sockets(w, now_ms);
+    look_at_streams(w, now_ms);
     web__ask_again(w, now_ms);
     if (atomic_load(&w->leave_ms) != 0)
         send_some_away(w, now_ms);

@@ -91,6 +91,8 @@ struct web_stream {
     struct list group_link;
     struct list link; /* web.streams: who was written to least lately is first */
     uint64_t written_ms;
+    uint64_t renew_ms; /* when it ends if it has presence; UINT64_MAX: never */
+    bool has_presence;
     struct web_origin *origin; /* of a WebSocket */
     bool has_dev_login;        /* of the request that opened the stream */
     struct share *seat;        /* for whom it is counted; NULL: nobody */
@@ -145,7 +147,7 @@ struct web {
     struct web_group *groups[WEB_GROUPS];
     uint32_t streams_n, streams_max;
     unsigned rules;        /* auth_version when all polls were last checked */
-    uint64_t tokens_ms;    /* when those of idle sockets are looked at next */
+    uint64_t look_ms;      /* of the next look at all streams */
     uint64_t leave_end_ms; /* by then all streams have been sent elsewhere */
     uint64_t random;
 

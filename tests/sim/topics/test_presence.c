@@ -85,7 +85,7 @@ static void users_are_listed_once_until_their_last_tab_closes(void **state)
     assert_int_equal(rooms.lists_n, 2);
     assert_int_equal(stats_of(1).entities_resident, 0);
     close_tab(1);
-    assert_lists(4900, "");
+    assert_lists(4400, "");
     assert_lists(400, "[a\"nn]");
     close_tab(2);
     pass(3000);
@@ -97,6 +97,47 @@ static void users_are_listed_once_until_their_last_tab_closes(void **state)
     assert_int_equal(call("$get"), TROUPE_NOT_FOUND);
     for (uint32_t n = 0; n < 2; n++)
         assert_int_equal(t.nodes[n].rt->topics.topics_n, 0);
+}
+
+/* Has the tab send one last poll, which could wait for five minutes. */
+static void poll_once_more(size_t i)
+{
+    close_tab(i);
+    t.caller = &tabs[i].user;
+    watch_begin(&tabs[i].w, tabs[i].w.node, 300000);
+    t.caller = NULL;
+    pass(100);
+}
+
+static void a_user_whose_poll_is_never_followed_leaves(void **state)
+{
+    start(1);
+    open_tab(0, "ann", 0);
+    poll_once_more(0);
+    assert_lists(PRESENCE_HOLD_MS, "[ann]");
+    assert_lists(GRACE_MS, "[]");
+}
+
+static void leaving_ends_only_the_callers_polls(void **state)
+{
+    Troupe__Rpc__Watch watch = TROUPE__RPC__WATCH__INIT, *watches[] = {&watch, &watch};
+    Troupe__Rpc__PollRequest request = TROUPE__RPC__POLL_REQUEST__INIT;
+    uint8_t packed[128];
+    start(2);
+    open_tab(0, "ann", 0);
+    open_tab(1, "bob", 0);
+    poll_once_more(0);
+    poll_once_more(1);
+    watch.topic = topic;
+    request.watches = watches;
+    request.n_watches = 2;
+    request.leave = true;
+    struct troupe_bytes payload = {packed, troupe__rpc__poll_request__pack(&request, packed)};
+    t.caller = &tabs[0].user;
+    assert_int_equal(testcluster_call(&t, 0, "$topic", "self", "poll", payload, 0, 5000).status,
+                     TROUPE_OK);
+    assert_lists(4800, "[ann][ann bob][bob]");
+    assert_lists(10000, "");
 }
 
 static void each_load_gets_the_list(void **state)
@@ -288,6 +329,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         BOTH(users_are_listed_once_until_their_last_tab_closes),
+        CASE(in_c, a_user_whose_poll_is_never_followed_leaves),
+        CASE(in_c, leaving_ends_only_the_callers_polls),
         BOTH(each_load_gets_the_list),
         BOTH(the_users_of_a_dead_node_expire),
         BOTH(a_new_owner_starts_with_a_partial_list),

@@ -27,6 +27,7 @@ struct board {
     pthread_cond_t cond;
     unsigned last; /* of all topics */
     unsigned polls, places_max;
+    atomic_uint leaves_n;
     unsigned busy;      /* so many polls are refused for now */
     uint64_t paused_ms; /* from the last of them to the next poll */
     uint64_t refused_ms;
@@ -119,6 +120,7 @@ static enum fake_action answer(void *data, const struct rpc_request *request,
         return FAKE_REPLY;
     }
     b->polls++;
+    b->leaves_n += (unsigned)poll->leave;
     b->places_max = poll->n_watches > b->places_max ? (unsigned)poll->n_watches : b->places_max;
     struct timespec until;
     clock_gettime(CLOCK_REALTIME, &until);
@@ -463,6 +465,20 @@ static void a_callback_may_close_its_watch(void **state)
     troupe_watch_close(other.watch);
 }
 
+static void closing_asks_the_node_to_end_the_poll(void **state)
+{
+    struct fixture *f = *state;
+    struct seen s;
+    /* A watch that is closed between two polls has none to end, so this may take several tries. */
+    for (uint64_t end_ms = time_ms() + WAIT_S * 1000; f->board.leaves_n == 0;) {
+        assert_true(time_ms() < end_ms);
+        watch(f, &s, "room:1", NULL, TROUPE_WATCH_RESYNC);
+        wait_for(&s, &s.states, 1);
+        nanosleep(&(struct timespec){.tv_nsec = 5000000}, NULL);
+        troupe_watch_close(s.watch);
+    }
+}
+
 /* ---- closed by another thread ---- */
 
 static _Thread_local struct troupe_client *closes; /* the client of the watch that it closes */
@@ -604,6 +620,7 @@ int main(void)
         TEST(refused_watches_end_and_the_others_go_on),
         TEST(many_watches_share_few_polls),
         TEST(a_callback_may_close_its_watch),
+        TEST(closing_asks_the_node_to_end_the_poll),
         TEST(closing_waits_for_the_callback),
         TEST(closing_waits_for_one_callback),
         TEST(watches_at_one_position_keep_their_own_policies),
