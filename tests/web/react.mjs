@@ -18,28 +18,37 @@ const PATIENCE_MS = 120000;
 const kind = `
   import { Entity } from "troupe";
   export class Tally extends Entity {
-    static calls = { add: "durable", erase: "durable" };
+    static calls = { add: "durable", erase: "durable", readers: "read" };
     total = 0;
     add({ by }) { this.total += by; this.publish({ by }); }
     erase() { this.publish({ by: -this.total }); this.delete(); }
+    readers() { return [{ seq: 1, value: this.caller.name }]; }
     view() { return { id: this.id, total: this.total }; }
   }`;
 const common = `
   import { Client } from "troupe/browser";
   import { app, renders } from "./react_page.mjs";
   const connect = (user) => new Client("", { token: user.repeat(15), timeout: ${PATIENCE_MS} });
-  const clients = { ann: connect("ann"), bob: connect("bob") };
-  const first = app({ user: "ann", client: clients.ann, id: "a", initialView: { id: "a", total: 99 } });`;
+  const clients = { ann: connect("ann"), bob: connect("bob"), shared: connect("ann") };
+  const initialView = () => ({ id: "a", total: 99 });
+  const first = app({ user: "ann", client: clients.ann, id: "a", initialView: initialView() });`;
 const server = `${common}
   import { renderToString } from "react-dom/server";
   clients.ann.watch = clients.ann.view = () => { throw new Error("a request on the server"); };
   export const html = renderToString(first);`;
 const browser = `${common}
+  import { flushSync } from "react-dom";
   import { hydrateRoot } from "react-dom/client";
   console.error = (...words) => reportError(new Error(words.join(" ")));
   const root = hydrateRoot(document.querySelector("main"), first);
-  const show = (user, id) => root.render(app({ user, client: clients[user], id }));
-  Object.assign(window, { clients, renders, root, show });`;
+  const show = (user, id) => root.render(app({ user, client: clients[user], id, initialView: initialView() }));
+  const signIn = (user) => {
+    flushSync(() => {
+      clients.shared.token = user.repeat(15);
+      root.render(app({ user, client: clients.shared, id: "a", initialView: initialView() }));
+    });
+  };
+  Object.assign(window, { clients, renders, root, show, signIn });`;
 
 let node, page, html;
 const streams = new Set();
@@ -59,7 +68,7 @@ async function start() {
   fs.writeFileSync(file("web/index.html"), `<!doctype html><main>${html}</main><script src="page.js"></script>`);
   fs.writeFileSync(file("app.mjs"), kind);
   const token = (user) => `token ${createHash("sha256").update(user.repeat(15)).digest("hex")} ${user}\n`;
-  fs.writeFileSync(file("acl"), `${token("ann")}${token("bob")}bind write ann\nbind observe bob\n`);
+  fs.writeFileSync(file("acl"), `${token("ann")}${token("bob")}${token("eve")}bind write ann\nbind write eve\nbind observe bob\n`);
   const settings = ["--acl", file("acl"), "--worker", `${process.execPath} ${sdk}/dist/worker/main.js ${file("app.mjs")}`];
   [node] = await startCluster({ nodes: 1, plugins: [], web: file("web"), settings });
   page = await open();
@@ -78,7 +87,7 @@ async function expect(text) {
 }
 
 test("a_page_from_the_server_becomes_live", async () => {
-  assert.equal(html, "<p>read connecting 99</p><p>reduced connecting 99</p>");
+  assert.equal(html, "<p>read connecting 99</p><p>reduced connecting 99</p><output></output>");
   await expect("live 0");
   await Promise.all(Array.from({ length: 10 }, () => add("a", 1)));
   await expect("live 10");
@@ -102,6 +111,21 @@ test("no_render_has_the_view_of_another_id_or_user", async () => {
   }
   const renders = await page.evaluate(() => window.renders);
   assert.deepEqual(renders.filter(({ user, id, view }) => view && (user !== "ann" || view.id !== id)), []);
+});
+
+test("no_render_has_the_data_of_the_user_before_a_token_change", async () => {
+  await page.evaluate(() => (window.renders.length = 0));
+  for (const [user, text] of [["ann", "live 11"], ["eve", "live 11"], ["bob", "failed PERMISSION_DENIED"], ["ann", "live 11"]]) {
+    await page.evaluate((user) => window.signIn(user), user);
+    await expect(text);
+    if (user !== "bob") await page.locator("output", { hasText: user }).waitFor();
+  }
+  const renders = await page.evaluate(() => window.renders);
+  assert.deepEqual(renders.filter(({ user, view, reader }) => (view && user === "bob") || (reader && reader !== user)), []);
+  await page.evaluate(() => (window.clients.shared.token = "")); // the hooks have to notice this by themselves
+  await expect("failed UNAUTHENTICATED");
+  await show("ann", "a");
+  await expect("live 11");
 });
 
 test("the_view_remains_while_the_node_restarts", async () => {

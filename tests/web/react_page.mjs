@@ -1,6 +1,6 @@
 // The component of react.mjs, for the server and the browser. It records every render.
 import { createElement, StrictMode } from "react";
-import { useEntity } from "troupe/react";
+import { useEntity, useLog } from "troupe/react";
 
 export const renders = [];
 
@@ -10,9 +10,16 @@ function Tally({ name, user, client, id, ...options }) {
   return createElement("p", null, `${name} ${status} ${error?.status ?? view?.total ?? "-"}`);
 }
 
+function Readers({ user, client, id }) {
+  const { entries } = useLog(client, "tally", id, "readers");
+  renders.push({ user, id, reader: entries[0]?.value });
+  return createElement("output", null, entries[0]?.value);
+}
+
 export function app(props) {
   const reduce = (view, { by }) => ({ ...view, total: view.total + by });
   return createElement(StrictMode, null,
     createElement(Tally, { ...props, name: "read" }),
-    createElement(Tally, { ...props, name: "reduced", reduce }));
+    createElement(Tally, { ...props, name: "reduced", reduce }),
+    createElement(Readers, props));
 }

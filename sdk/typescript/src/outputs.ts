@@ -3,6 +3,7 @@
  *
  * Events carry only new items. The earlier ones are read from `$output`, after subscribing and after a gap. Its reply can
  * be older or newer than the events around it, so both are merged by the same rules, and neither waits for the other.
+ * A read names the tasks whose end this watch still needs, and the node includes those that have ended recently.
  */
 import { Refused } from "./errors.ts";
 import type { News, TaskOutput, WatchOptions } from "./news.ts";
@@ -11,7 +12,11 @@ import type { News, TaskOutput, WatchOptions } from "./news.ts";
 export type Update = Omit<TaskOutput, "output"> & { items: unknown[] };
 
 /** Calls an entity's `$output`. */
-export type ReadOutput = (entity: string, signal: AbortSignal) => Promise<{ tasks: Update[] }>;
+export type ReadOutput = (
+  entity: string,
+  request: { keys: string[] },
+  signal: AbortSignal,
+) => Promise<{ tasks: Update[] }>;
 
 /** The watch, as this module uses it. */
 interface Owner {
@@ -36,6 +41,8 @@ export class Outputs {
   #reading: AbortController | undefined;
   #retry: ReturnType<typeof setTimeout> | undefined;
   #isStale = false; // a gap has appeared since the current read began
+  #gaps = 0; // the number of gaps so far
+  #gapsRead = 0; // the number of gaps before the last successful read
   #isClosed = false;
 
   constructor(topic: string, options: WatchOptions, owner: Owner) {
@@ -60,7 +67,9 @@ export class Outputs {
       else if (missed !== 0) this.#owner.deliver({ topic: news.topic, token: news.token, missed });
       if (this.#options.tasks) this.#mergeOrRead(update);
     }
-    if (news.missed !== 0) this.refresh();
+    if (news.missed === 0) return;
+    this.#gaps++;
+    this.refresh();
   }
 
   /** Reads the output so far. Call this once the subscription is established. */
@@ -92,14 +101,18 @@ export class Outputs {
     // `from` is the checkpoint only in an attempt's first event, which has no items.
     const isRestart = attempt - 1 === known?.attempt && items.length === 0 && !ended;
     const have = known !== undefined && (isSame || isRestart) ? known.output : [];
-    if (from > have.length) {
-      if (ended) this.#show({ ...update, from: isSame ? have.length : 0, output: isSame ? have : [] }, -1);
-      return ended !== undefined;
-    }
+    if (from > have.length) return false;
     const kept = isSame ? have : have.slice(0, from);
     const added = items.slice(kept.length - from);
     if (!isSame || ended || added.length > 0) this.#show({ ...update, from: kept.length, output: [...kept, ...added] });
     return true;
+  }
+
+  /** Ends a task whose missing items no read can supply. */
+  #endIncomplete({ name, label, key, attempt, ended = "unknown" }: Omit<Update, "items">): void {
+    const known = this.#running.get(key);
+    const output = attempt === known?.attempt ? known.output : [];
+    this.#show({ name, label, key, attempt, ended, from: output.length, output }, -1);
   }
 
   #show(task: TaskOutput, missed = 0): void {
@@ -115,12 +128,15 @@ export class Outputs {
 
   async #read(): Promise<void> {
     const { signal } = (this.#reading = new AbortController());
-    const known = [...this.#running.keys()]; // a task that appears later can be newer than the reply
+    // Without a gap, the events bring a task's end, however late. A task that appears later can be newer than the reply.
+    const gaps = this.#gaps;
+    const known = gaps > this.#gapsRead ? [...this.#running.keys()] : [];
     const covered = new Set(this.#early);
+    const keys = [...new Set([...known, ...this.#early.map(({ key }) => key)])];
     let listed: Update[] = [];
     this.#isStale = false;
     try {
-      listed = (await this.#owner.read(this.#topic.replace(":", "/"), signal)).tasks;
+      listed = (await this.#owner.read(this.#topic.replace(":", "/"), { keys }, signal)).tasks;
     } catch (error) {
       if (!(error instanceof Refused && error.status === "NOT_FOUND")) {
         this.#readFailed(error);
@@ -128,13 +144,18 @@ export class Outputs {
       }
     }
     this.#reading = undefined;
+    this.#gapsRead = gaps;
+    for (const update of listed) this.#merge(update);
+    const isGone = (key: string) => keys.includes(key) && !listed.some((update) => update.key === key);
+    for (const update of this.#early.splice(0)) {
+      if (this.#merge(update)) continue;
+      if (update.ended && isGone(update.key)) this.#endIncomplete(update);
+      else if (!covered.has(update)) this.#early.push(update);
+    }
     for (const key of known) {
       const task = this.#running.get(key);
-      if (task && !listed.some((update) => update.key === key))
-        this.#show({ ...task, from: task.output.length, ended: "unknown" }, -1);
+      if (task && isGone(key)) this.#endIncomplete(task);
     }
-    for (const update of listed) this.#merge(update);
-    this.#early = this.#early.filter((update) => !this.#merge(update) && !covered.has(update));
     if (this.#isStale || this.#early.length > 0) this.refresh();
   }
 

@@ -38,18 +38,23 @@ export function checkToken(text: unknown): string {
   return token;
 }
 
+/** Returns the claims of a JWT without verifying them, or undefined for any other token. */
+export function claimsOf(token: string): Record<string, unknown> | undefined {
+  try {
+    const claims: unknown = JSON.parse(atob((token.split(".")[1] ?? "").replaceAll("-", "+").replaceAll("_", "/")));
+    return typeof claims === "object" && claims !== null ? (claims as Record<string, unknown>) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** Returns how many ms a signed token that has just come will last at most; Infinity: it does not tell. */
 export function timeLeftOf(token: string): number {
-  try {
-    const claims = atob((token.split(".")[1] ?? "").replaceAll("-", "+").replaceAll("_", "/"));
-    const { exp, iat } = JSON.parse(claims) as Record<string, unknown>;
-    if (typeof exp !== "number") return Infinity;
-    // The clock may be wrong by hours, so it can only shorten the lifetime: of a token that has lain in a cache.
-    const spans = [exp - Date.now() / 1000, typeof iat === "number" ? exp - iat : 0];
-    return 1000 * Math.min(...spans.filter((span) => span > 0));
-  } catch {
-    return Infinity;
-  }
+  const { exp, iat } = claimsOf(token) ?? {};
+  if (typeof exp !== "number") return Infinity;
+  // The clock may be wrong by hours, so it can only shorten the lifetime: of a token that has lain in a cache.
+  const spans = [exp - Date.now() / 1000, typeof iat === "number" ? exp - iat : 0];
+  return 1000 * Math.min(...spans.filter((span) => span > 0));
 }
 
 /** The token that a function has given last. */
@@ -58,6 +63,8 @@ export class Renewal {
   text = "";
   /** Grows with each new token. */
   generation = 0;
+  /** Called each time that the function has returned a token. */
+  onToken: (() => void) | undefined;
   readonly #ask: TokenFunction;
   readonly #askTimeLeft: (() => Promise<number>) | undefined;
   #failure: Refused | undefined;
@@ -131,6 +138,7 @@ export class Renewal {
     const left = Math.max(isSame && this.#endsAt > 0 ? this.#endsAt - now : leftMs, renewalTimes.pause);
     this.#endsAt = now + left;
     this.#dueAt = this.#endsAt - Math.min(left / 4, EARLY_MS_MAX);
+    this.onToken?.();
   }
 }
 

@@ -25,6 +25,7 @@ class Topics {
   views = new Map<string, string>();
   forbidden = new Set<string>();
   polls: string[][] = [];
+  left: string[] = [];
   #waiting = new Set<() => void>();
 
   async publish(topic: string, ...events: string[]): Promise<void> {
@@ -68,6 +69,7 @@ class Topics {
     for (const of = new Reader(call.payload); of.next();)
       if (of.field === 1) wanted.push(readWatch(of.bytes()));
       else if (of.field === 2) waitMs = of.number();
+      else if (of.field === 4) this.left.push(...wanted.map(({ topic }) => topic));
     this.polls.push(wanted.map(({ topic }) => topic));
     if (wanted.some(({ topic }) => this.forbidden.has(topic)))
       return { code: Code.PERMISSION_DENIED, message: "not for you" };
@@ -127,6 +129,28 @@ test("events come in order", async () => {
   const numbers = Array.from({ length: 100 }, (_, i) => i);
   for (const i of numbers) await topics.publish("chat", String(i));
   assert.deepEqual(eventsOf(await take(watch, 100)), numbers);
+});
+
+test("an unreadable event or view is a gap", async () => {
+  topics.views.set("chat:a", "{");
+  const watch = await troupe.watch("chat:a").begun();
+  await topics.publish("chat:a", "{", "7");
+  const news = await take(watch, 3);
+  assert.deepEqual(
+    [eventsOf(news), news.map(({ missed }) => missed)],
+    [
+      [undefined, undefined, 7],
+      [-1, -1, 0],
+    ],
+  );
+});
+
+test("closing a watch ends its poll at the node", async () => {
+  const [closed] = await Promise.all(["room:a", "inbox:ann"].map((topic) => troupe.watch(topic).begun()));
+  await until(() => topics.polls.flat().length >= 4, "both wait");
+  closed!.close();
+  await until(() => topics.left.length > 0, "the node is told");
+  assert.deepEqual(topics.left, ["room:a"]);
 });
 
 test("what the entity shows comes first", async () => {

@@ -1,1 +1,5 @@
 troupe_script_test(watching SCRIPT watching.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+troupe_script_test(watching_text SCRIPT watching_text.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+troupe_script_test(presence_leaving SCRIPT presence_leaving.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+set_tests_properties(watching_text presence_leaving PROPERTIES SKIP_RETURN_CODE 77)
+troupe_test_options(presence_leaving GROUP chaos)

@@ -6,7 +6,7 @@ import unittest
 from typing import Any
 
 from client_mock import Asked, MockNode, Told
-from test_client_watch import Topics
+from test_client_watch import Topics, parts_of
 
 from troupe import AsyncClient, PermissionDenied
 from troupe.client import AsyncWatch
@@ -41,14 +41,26 @@ class Assembly(unittest.TestCase):
             (told(4, 1, "x"), None, True),
             (told(2, 4, "x"), None, True),
             (told(2, 3, "", ended="ok"), "abc", False),
-            (told(2, 9, "", ended="ok"), "abc", False),
-            (told(3, 2, "x", ended="ok"), "", False),
+            (told(2, 9, "", ended="ok"), None, True),
         ]:
             outputs = Outputs()
-            outputs.take_snapshot([told(2, 0, "abc")])[0].output.clear()
+            outputs.take_snapshot([told(2, 0, "abc")])[0][0].output.clear()
             task = outputs.take_event(update)
             self.assertEqual(expected, task and "".join(task.output), update)
             self.assertEqual(rereads, outputs.needs_snapshot, update)
+
+    def test_an_end_with_missing_items_waits_for_a_snapshot(self) -> None:
+        for end, snapshot, expected in [
+            (told(2, 4, "", ended="ok"), [told(2, 0, "abcd", ended="ok")], ("abcd", "ok", 0)),
+            (told(2, 9, "", ended="ok"), [], ("abc", "ok", -1)),
+            (told(3, 2, "", ended="ok"), [], ("", "ok", -1)),
+        ]:
+            outputs = Outputs()
+            outputs.take_snapshot([told(2, 0, "abc")])
+            outputs.take_event(end)
+            [(task, missed)] = outputs.take_snapshot(snapshot)
+            self.assertEqual(expected, ("".join(task.output), task.ended, missed))
+            self.assertEqual([], outputs.keys)
 
     def test_only_a_higher_attempt_follows_the_end(self) -> None:
         outputs = Outputs()
@@ -76,7 +88,7 @@ class Watches(unittest.IsolatedAsyncioTestCase):
             self.assertEqual("a", await shown(watch))
             snapshot = Told({"tasks": [told(1, 0, "abcd")]})
             await topics.publish("chat:a:b", event(1, "b"), '{"$task":0}', event(3, "d"), "7")
-            self.assertEqual(["ab", 7, "abcd"], [await shown(watch) for _ in range(3)])
+            self.assertEqual(["ab", None, 7, "abcd"], [await shown(watch) for _ in range(4)])
             self.assertEqual(7, await shown(plain))
             snapshot, topics.forgotten["chat:a:b"] = Told({"tasks": []}), 5
             await topics.publish("chat:a:b", "8")
@@ -101,6 +113,50 @@ class Watches(unittest.IsolatedAsyncioTestCase):
             news = await asyncio.wait_for(anext(troupe.watch("chat:a", after="1", tasks=True)), 120)
         assert news.task
         self.assertEqual(("ok", [], -1), (news.task.ended, news.task.output, news.missed))
+
+    async def test_a_task_that_ended_during_a_gap_has_its_whole_output(self) -> None:
+        topics, task = Topics(), told(1, 0, "a")
+
+        async def answer(call: Asked) -> Told:
+            if call.method != "$output":
+                return await topics(call)
+            is_listed = "ended" not in task or "k" in json.loads(call.payload)["keys"]
+            return Told({"tasks": [task] if is_listed else []})
+
+        async with MockNode(answer) as node, AsyncClient(node.address, timeout=120) as troupe:
+            watch = troupe.watch("chat:a", tasks=True)
+            self.assertEqual("a", await shown(watch))
+            task, topics.forgotten["chat:a"] = told(2, 0, "xyz", ended="ok"), 1
+            await topics.publish("chat:a", "7")
+            self.assertIsNone(await shown(watch))
+            news = await asyncio.wait_for(anext(watch), 120)
+        assert news.task
+        self.assertEqual(("ok", list("xyz"), 0), (news.task.ended, news.task.output, news.missed))
+
+    async def test_an_unreadable_event_is_a_gap(self) -> None:
+        topics = Topics()
+        async with MockNode(topics) as node, AsyncClient(node.address, timeout=120) as troupe:
+            watch = troupe.watch("news", after="0")
+            await topics.publish("news", "{", "7")
+            heard = [await asyncio.wait_for(anext(watch), 120) for _ in range(2)]
+        self.assertEqual([(None, -1), (7, 0)], [(news.event, news.missed) for news in heard])
+
+    async def test_closing_a_watch_ends_its_poll_at_the_node(self) -> None:
+        topics, waits = Topics(), asyncio.Event()
+        left: asyncio.Queue[str] = asyncio.Queue()
+
+        async def answer(call: Asked) -> Told:
+            [watch] = parts_of(call.payload, 1)
+            if parts_of(call.payload, 4):
+                left.put_nowait(parts_of(watch, 1)[0].decode())
+            elif parts_of(watch, 2):
+                waits.set()
+            return await topics(call)
+
+        async with MockNode(answer) as node, AsyncClient(node.address, timeout=120) as troupe:
+            async with troupe.watch("room:a"):
+                await asyncio.wait_for(waits.wait(), 120)
+            self.assertEqual("room:a", await asyncio.wait_for(left.get(), 120))
 
     async def test_a_resent_call_is_marked(self) -> None:
         async def answer(call: Asked) -> Told:

@@ -3,14 +3,14 @@ import { ackOf } from "../acks.ts";
 import { isMethodName, newHandle } from "../handle.ts";
 import { snake } from "../names.ts";
 import type { Watch } from "../news.ts";
-import { allowProxies, Opaque } from "../opaque.ts";
-import { Renewal, type TokenFunction } from "../renewal.ts";
+import { allowProxies, Opaque, unwrap } from "../opaque.ts";
+import type { TokenFunction } from "../renewal.ts";
 import { partsOfTransaction } from "../transaction.ts";
 import type { AnyKinds, Proxy as Entity, Transaction, TransactionCall, TransactionResults } from "../types.ts";
 import { isWellFormed } from "../unicode.ts";
 import { write } from "../values.ts";
 import { type Attempt, insist } from "./call.ts";
-import { cookieTimeLeft, withToken } from "./fresh.ts";
+import { cookieCaller, withToken } from "./fresh.ts";
 import { ask } from "./http.ts";
 import { Nodes, parseAddresses } from "./nodes.ts";
 import type { PageCallOptions } from "./options.ts";
@@ -22,6 +22,13 @@ import { type Call, Ways } from "./ways.ts";
 
 /** For what no node keeps at any other level, so that `onAck` is not told one. */
 const FROM_MEMORY = { ack: "memory", durable: false } as const;
+
+const tokens = new WeakMap<object, Token>();
+
+/** Returns a number that changes when the client's user does. */
+export function sessionOf(client: object): number {
+  return tokens.get(unwrap(client))?.session ?? 0;
+}
 
 /** The options of a client. */
 export interface ClientOptions {
@@ -89,14 +96,16 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     this.#timeout = timeout;
     this.#token = new Token(addresses, typeof token === "function" ? "" : token);
     this.#nodes = new Nodes(nodes, this.#token);
-    if (typeof token === "function") this.#token.renewal = new Renewal(token, () => cookieTimeLeft(this.#nodes));
+    if (typeof token === "function") this.#token.renewWith(token, () => cookieCaller(this.#nodes));
+    tokens.set(this, this.#token);
     this.#ways = new Ways(this.#nodes);
     this.#watching = new Watching(this.#nodes);
   }
 
   /**
    * The signed-in user's token, or an empty string. The token is kept until the tab closes, including for other pages
-   * at the same address. Setting it disables the `token` function. Setting a malformed token throws a `TypeError`.
+   * at the same address. Setting it disables the `token` function, and reconnects open watches with the new token.
+   * Setting a malformed token throws a `TypeError`.
    */
   get token(): string {
     return this.#token.text;
@@ -189,8 +198,8 @@ export class Client<Kinds = AnyKinds> extends Opaque {
    */
   watch(topic: string, options: PageWatchOptions = {}): Watch {
     if (!isWellFormed(topic)) throw new TypeError("the topic contains an unpaired surrogate");
-    return new PageWatch(this.#watching, topic, options, (entity, signal) =>
-      this.call(entity, "$output", undefined, { signal }),
+    return new PageWatch(this.#watching, topic, options, (entity, request, signal) =>
+      this.call(entity, "$output", request, { signal }),
     );
   }
 

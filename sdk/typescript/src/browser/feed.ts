@@ -3,9 +3,9 @@
  * stream goes on where the last one was, on whichever node answers. Topics come and go the same way, and so does
  * a token that is renewed.
  *
- * A topic that nobody watches any more stays in the stream until it has news, for its watcher may come back. Then it is
- * left out; but its past is kept until the stream's id is without it, so that who comes back before that is told the
- * past, and by the stream what follows.
+ * A topic that nobody watches any more stays in the stream for a moment, because its watcher may come back. Then it is
+ * left out, which ends the user's presence there. Its past is kept until the stream's id is without it, so that a watcher
+ * who comes back before that is told the past, and by the stream what follows.
  */
 import type { Refused } from "../errors.ts";
 import { awaitToken, keepFresh } from "./fresh.ts";
@@ -14,6 +14,7 @@ import type { Nodes } from "./nodes.ts";
 import { pause, wake } from "./pause.ts";
 import { Place } from "./place.ts";
 import { CHANGED, type Ear, listen } from "./stream.ts";
+import { onTokenChange } from "./token.ts";
 import type { Told } from "./told.ts";
 import { Topic, type Watcher } from "./topic.ts";
 
@@ -21,10 +22,12 @@ import { Topic, type Watcher } from "./topic.ts";
 const TOPICS_MAX = 100;
 /** Parts of a page that begin to watch together share the new connection. */
 const GATHER_MS = 5;
-const LINGER_MS = 2_000;
 const PAUSE_MS = 250;
 const PAUSE_MS_MAX = 15_000;
 const STOOD_MS = 5_000;
+
+/** In ms; tests change it. `linger` adds to the time until a user who has closed a watch leaves presence. */
+export const feedTimes = { linger: 100 };
 
 /** By these, a client tells its feeds apart. */
 export interface FeedOptions {
@@ -48,6 +51,8 @@ export class Feed {
   #wasRefused = false; // the latest connection, for its token, and no stream has begun since
   #ending = new AbortController(); // of what is waited for now
   #retryMs = PAUSE_MS;
+  #token: string;
+  #session: number; // in which the topics' past was received
 
   /** `take` is given another feed, which some of the topics have to have. */
   constructor(nodes: Nodes, { latest, id }: FeedOptions, take: (feed: Feed) => void) {
@@ -56,11 +61,14 @@ export class Feed {
     this.#take = take;
     this.#place = new Place(id);
     this.#isClosed = id !== "";
+    this.#token = nodes.token;
+    this.#session = nodes.session;
   }
 
   /** Says whether a watch can join. */
   takes(topic: string, latest: boolean): boolean {
     if (this.#isClosed || latest !== this.#latest) return false;
+    this.#followToken();
     return this.#topics.get(topic)?.takesMore ?? this.#watched.length < TOPICS_MAX;
   }
 
@@ -90,8 +98,12 @@ export class Feed {
 
   /** Ends a watch. */
   remove(name: string, watcher: Watcher): void {
-    this.#topics.get(name)?.remove(watcher);
-    if (!this.isWanted) setTimeout(() => !this.isWanted && this.#change(), LINGER_MS);
+    const topic = this.#topics.get(name);
+    topic?.remove(watcher);
+    if (topic?.isWatched !== false) return;
+    setTimeout(() => {
+      if (!this.isWanted || this.#asked.some((asked) => !asked.isWatched)) this.#change();
+    }, feedTimes.linger);
   }
 
   /** Ends all watches. */
@@ -99,6 +111,16 @@ export class Feed {
     for (const topic of this.#topics.values()) topic.end();
     this.#change();
   }
+
+  /** Reconnects with a new token, so that the node checks access again. Hides one user's past from the next user. */
+  readonly #followToken = (): void => {
+    const { token, session } = this.#nodes;
+    const isNewUser = session !== this.#session;
+    if (isNewUser) for (const topic of this.#topics.values()) topic.forgetPast();
+    // keepFresh reconnects after an ordinary renewal.
+    if (isNewUser || (token !== this.#token && !this.#nodes.renewal)) this.#change();
+    [this.#token, this.#session] = [token, session];
+  };
 
   /** Has the node asked for other topics. From now on, nothing is heard of the old connection. */
   #change(): void {
@@ -108,16 +130,20 @@ export class Feed {
 
   async #run(): Promise<void> {
     this.#runs = true;
+    const unsubscribe = onTokenChange(this.#followToken);
     for (let waitMs = 0; this.isWanted;) {
       await pause(GATHER_MS);
-      const began = Date.now();
+      const [began, { id }] = [Date.now(), this.#place];
       const refused = await this.#connect();
       if (refused) this.#refuse(refused);
       if (refused || this.#hasChanged) continue;
-      const leastMs = Date.now() - began > STOOD_MS ? 0 : 2 * waitMs;
+      // A short connection that brought updates is no failure. Growing pauses would outlast the node's buffer.
+      const hasWorked = this.#place.id !== id || Date.now() - began > STOOD_MS;
+      const leastMs = hasWorked ? 0 : 2 * waitMs;
       waitMs = Math.min(Math.max(leastMs, this.#retryMs), PAUSE_MS_MAX);
       if (isSeen()) await this.#rest(waitMs * (0.5 + Math.random() / 2));
     }
+    unsubscribe();
     this.#runs = false;
     this.#isClosed = true;
   }
@@ -171,7 +197,8 @@ export class Feed {
       alive: () => guard.heard(),
       at: (id) => this.#move(id),
       retry: (ms) => (this.#retryMs = ms),
-      tell: (type, told) => this.#tell(type, told),
+      renew: () => this.#change(),
+      tell: (told) => this.#tell(told),
     };
   }
 
@@ -189,14 +216,25 @@ export class Feed {
     this.#stand();
   }
 
-  #tell(type: string, told: Told): void {
-    const topic = this.#topics.get(told.topic);
-    if (topic && told.at) {
+  #tell(told: Told | undefined): void {
+    const topic = told && this.#topics.get(told.topic);
+    if (!topic) {
+      this.#reportGap();
+      return;
+    }
+    if (told.at) {
       this.#place.advance(told.at, topic);
       this.#stand();
     }
-    topic?.hear(type, told, this.#place.id);
-    if (topic?.isWatched === false) this.#change();
+    topic.hear(told, this.#place.id);
+  }
+
+  /** Reports an unreadable event as a gap in every topic, since it could belong to any of them. */
+  #reportGap(): void {
+    for (const topic of this.#asked) {
+      topic.hear({ type: "gap", topic: topic.name }, this.#place.id);
+      topic.forgetPast();
+    }
   }
 
   /** Ends the watch that was refused. If it is one of several, the topics part, until it is alone. */

@@ -3,6 +3,7 @@ import { receivedRefusal, Refused } from "../errors.ts";
 import type { Renewal } from "../renewal.ts";
 import type { Answer } from "./answer.ts";
 import type { Attempt } from "./call.ts";
+import type { Caller } from "./client.ts";
 import { ask } from "./http.ts";
 import type { Nodes } from "./nodes.ts";
 import { pause, within } from "./pause.ts";
@@ -51,8 +52,8 @@ export async function keepFresh(renewal: Renewal, signal: AbortSignal, renewed: 
   if (!signal.aborted) renewed();
 }
 
-/** Asks a node for how many ms the token in the cookie lasts. Infinity: it does not tell. */
-export async function cookieTimeLeft(nodes: Nodes): Promise<number> {
-  const { reply } = await within(WHOAMI_MS, undefined, (signal) => ask(nodes, { path: "/v1/whoami" }, signal));
-  return (reply as { expires_in_ms?: number } | undefined)?.expires_in_ms ?? Infinity;
+/** Asks a node once whose token the cookie has. Returns undefined if the node does not tell. */
+export async function cookieCaller(nodes: Nodes): Promise<Caller | undefined> {
+  const { reply, refused } = await within(WHOAMI_MS, undefined, (signal) => ask(nodes, { path: "/v1/whoami" }, signal));
+  return refused?.status === "UNAUTHENTICATED" ? { caller: "", operate: false } : (reply as Caller | undefined);
 }

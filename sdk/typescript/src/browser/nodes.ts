@@ -31,6 +31,11 @@ export class Nodes {
     return this.#token.text;
   }
 
+  /** A number that changes with the user. */
+  get session(): number {
+    return this.#token.session;
+  }
+
   /** Keeps the token fresh, if it comes from a function. */
   get renewal(): Renewal | undefined {
     return this.#token.renewal;

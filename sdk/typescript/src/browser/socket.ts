@@ -109,7 +109,13 @@ export class Socket {
       this.#heardAt = Date.now();
       this.#send();
     };
-    socket.onmessage = ({ data }) => this.#hear(read(String(data)) as Said);
+    socket.onmessage = ({ data }) => {
+      try {
+        this.#hear(read(String(data)) as Said);
+      } catch {
+        socket.close(); // the unreadable reply could belong to any call, so all are retried
+      }
+    };
     socket.onclose = () => {
       this.#socket = undefined;
       const lost = [...this.#sent.values()];

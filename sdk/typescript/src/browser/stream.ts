@@ -8,7 +8,8 @@ import { type Problem, refusalOf } from "./answer.ts";
 import { refusedBy } from "./http.ts";
 import { learnTime } from "./keys.ts";
 import type { Nodes } from "./nodes.ts";
-import type { Told } from "./told.ts";
+import { newBlockParser } from "./sse.ts";
+import { readTold, type Told } from "./told.ts";
 
 /** The topics of a stream, and where it begins. */
 export interface Wanted {
@@ -19,8 +20,11 @@ export interface Wanted {
   id: string;
 }
 
-/** News come with their own topic's position in place of all topics'. Older nodes pass that over, and tell whole ids. */
-const ACCEPT = "text/event-stream; ids=sparse";
+/**
+ * `ids`: news come with their own topic's position instead of all topics'. `renew`: the node may ask for a new stream,
+ * to check a user's presence. Older nodes ignore both.
+ */
+const ACCEPT = "text/event-stream; ids=sparse; renew=true";
 
 /** Why a stream is aborted that is to have other topics: the node is as good as before. */
 export const CHANGED = Symbol("other topics");
@@ -35,34 +39,10 @@ export interface Ear {
   at(id: string): void;
   /** After a break, come back after so many ms. */
   retry(ms: number): void;
-  tell(type: string, told: Told): void;
-}
-
-/** A message of a stream, as it is written. */
-export interface Message {
-  id?: string;
-  event: string;
-  data: string;
-  retry?: number;
-}
-
-/** Reads the messages of a stream out of its text, which comes in any pieces. */
-export function messages(hear: (message: Message) => void): (piece: string) => void {
-  let rest = "";
-  return (piece) => {
-    rest += piece;
-    for (let end = rest.indexOf("\n\n"); end >= 0; end = rest.indexOf("\n\n")) {
-      const message: Message = { event: "message", data: "" };
-      for (const line of rest.slice(0, end).split("\n")) {
-        const [, field = "", value = ""] = /^([^:]*): ?(.*)$/s.exec(line) ?? []; // `s`: data may contain U+2028
-        if (field === "data") message.data += value;
-        else if (field === "id" || field === "event") message[field] = value;
-        else if (field === "retry") message.retry = Number(value);
-      }
-      rest = rest.slice(end + 2);
-      hear(message);
-    }
-  };
+  /** The node wants a new stream at once. */
+  renew(): void;
+  /** An update, or undefined for an event that cannot be read. */
+  tell(told: Told | undefined): void;
 }
 
 /** Listens until the stream ends, however. Returns the refusal if it is one for good. */
@@ -101,23 +81,20 @@ async function follow(body: ReadableStream<Uint8Array>, ear: Ear, signal: AbortS
   const reader = body.getReader();
   // The fetch of Node.js 18 forgets its signal in a garbage collection, and would leave the connection open.
   signal.addEventListener("abort", () => void reader.cancel().catch(() => {}), { once: true });
-  const decoder = new TextDecoder();
-  let refused: Refused | undefined;
-  const put = messages(({ id, event, data, retry }) => {
-    if (signal.aborted) return; // by who has heard what was before it: the next stream begins here
-    if (id !== undefined) ear.at(id);
-    if (retry !== undefined) ear.retry(retry);
-    if (data === "") return;
-    const told = read(data) as Told & { problem?: Problem };
-    if (event === "error") refused = refusalOf(told.problem ?? {});
-    else if (event !== "moved") ear.tell(event, told);
-  });
+  const parse = newBlockParser();
   for (;;) {
     const { done, value } = await reader.read();
     signal.throwIfAborted();
     if (done) return undefined;
     ear.alive();
-    put(decoder.decode(value, { stream: true }));
-    if (refused) return refused;
+    for (const { id, event, data, retry } of parse(value)) {
+      signal.throwIfAborted(); // by a listener of the previous block; the next stream begins here
+      if (id !== undefined) ear.at(id);
+      if (retry !== undefined) ear.retry(retry);
+      if (data === undefined || event === "moved") continue;
+      if (event === "error") return refusalOf((read(data) as { problem?: Problem }).problem ?? {});
+      if (event === "renew") ear.renew();
+      else ear.tell(readTold(event, data));
+    }
   }
 }

@@ -1,24 +1,39 @@
-/** News as streams have them, and the values in them. */
+/** Reads the data of a stream's events. */
+import { read } from "../values.ts";
 
-/** A piece of news. */
+/** An update of one topic. */
 export interface Told {
+  type: "event" | "view" | "gap";
   topic: string;
+  /** The event or the view. */
+  value?: unknown;
+  missed?: number | undefined;
+  /** The topic's part of the stream's id from now on, if the id does not come with the update. */
+  at?: string | undefined;
+}
+
+/** An update as JSON. A payload of unknown type is in `text`, or as base64 in `bytes`. */
+interface Data extends Omit<Told, "type" | "value"> {
   view?: unknown;
   event?: unknown;
-  /** In place of a view or an event whose type no node knows. */
   text?: string;
-  /** The same, if it is no text: base64. */
   bytes?: string;
-  missed?: number;
-  /** The topic's part of the stream's id from now on, if the id does not come with the news. */
-  at?: string;
 }
 
 /** Reads base64. */
 export const bytesOf = (text: string) => Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
 
-/** Returns the value that was published. */
-export function valueOf({ view, event, text, bytes }: Told): unknown {
-  if (bytes !== undefined) return bytesOf(bytes);
-  return [event, view, text].find((value) => value !== undefined); // null is a value
+/** Returns the update in an event of a stream, or undefined if it cannot be read. */
+export function readTold(type: string | undefined, json: string): Told | undefined {
+  try {
+    const { topic, missed, at, view, event, text, bytes } = read(json) as Data;
+    if (type === "gap") return { type, topic, missed, at };
+    // `??` would skip null, which is a value.
+    const value = bytes === undefined ? [event, view, text].find((one) => one !== undefined) : bytesOf(bytes);
+    return (type === "event" || type === "view") && value !== undefined
+      ? { type, topic, value, missed, at }
+      : undefined;
+  } catch {
+    return undefined;
+  }
 }

@@ -1,7 +1,7 @@
 /** A topic that is watched, by one part of a page or by several. */
 import type { Refused } from "../errors.ts";
 import type { News } from "../news.ts";
-import { type Told, valueOf } from "./told.ts";
+import type { Told } from "./told.ts";
 
 /** Hears a topic. */
 export interface Watcher {
@@ -21,7 +21,7 @@ const PAST_MAX = 200;
 export class Topic {
   readonly name: string;
   readonly #watchers = new Set<Watcher>();
-  #past: News[] | undefined = []; // undefined: it has become too long
+  #past: News[] | undefined = []; // undefined: it is too long, or must not be replayed
   #hasBegun = false;
 
   constructor(name: string) {
@@ -50,12 +50,19 @@ export class Topic {
   }
 
   /** Tells what a stream has told. */
-  hear(type: string, told: Told, token: string): void {
+  hear({ type, value, missed: known }: Told, token: string): void {
     const isEvent = type === "event";
-    const missed = told.missed ?? (isEvent || !this.#hasBegun ? 0 : -1);
-    const value = type === "gap" ? {} : { [isEvent ? "event" : "now"]: valueOf(told) };
+    const missed = known ?? (isEvent || (type === "view" && !this.#hasBegun) ? 0 : -1);
     this.#hasBegun = true;
-    this.#tell({ topic: this.name, token, ...value, missed }, isEvent);
+    this.#tell(
+      { topic: this.name, token, ...(type !== "gap" && { [isEvent ? "event" : "now"]: value }), missed },
+      isEvent,
+    );
+  }
+
+  /** Makes later watchers start from the node's current view, on another stream. */
+  forgetPast(): void {
+    this.#past = undefined;
   }
 
   #tell(news: News, isEvent: boolean): void {

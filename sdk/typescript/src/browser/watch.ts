@@ -23,6 +23,12 @@ export interface PageWatchOptions extends WatchOptions {
 /** So many news that no loop has read are enough. */
 const UNREAD_MAX = 1000;
 
+/** Reports an error as uncaught, without interrupting the caller. */
+function report(error: unknown): void {
+  if ("reportError" in globalThis) reportError(error);
+  else console.error(error);
+}
+
 /** News of a topic, for a loop or for functions. */
 export class PageWatch extends Reading {
   static {
@@ -88,7 +94,11 @@ export class PageWatch extends Reading {
   #hear(news: News): void {
     if (this.isOver) return;
     if (this.#options.hear) {
-      this.#options.hear(news);
+      try {
+        this.#options.hear(news);
+      } catch (error) {
+        report(error); // other watchers of the topic still need this update
+      }
       return;
     }
     if (this.give(news)) return;

@@ -177,8 +177,8 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   watch(topic: string, options: WatchOptions = {}): Watch {
     this.#checkOpen();
     checkName(topic, "a topic");
-    return new TopicWatch(this.#watching, topic, this.#user, options, (entity, signal) =>
-      this.call(entity, "$output", undefined, { signal }),
+    return new TopicWatch(this.#watching, topic, this.#user, options, (entity, request, signal) =>
+      this.call(entity, "$output", request, { signal }),
     );
   }
 

@@ -10,8 +10,8 @@ export interface Wanted {
   latest: boolean;
 }
 
-/** Writes a poll, which waits for so long at most. */
-export function pollRequest(wanted: readonly Wanted[], waitMs: number): Buffer {
+/** Writes a poll, which waits for so long at most. With `leave`, it ends the caller's other polls of these topics. */
+export function pollRequest(wanted: readonly Wanted[], waitMs: number, leave = false): Buffer {
   const poll = new Writer();
   for (const { topic, token, latest } of wanted)
     poll.bytes(
@@ -22,7 +22,7 @@ export function pollRequest(wanted: readonly Wanted[], waitMs: number): Buffer {
         .number(3, latest ? 1 : 0)
         .finish(),
     );
-  return poll.number(2, waitMs).number(3, 1).finish();
+  return poll.number(2, waitMs).number(3, 1).number(4, Number(leave)).finish();
 }
 
 /** A value that was published, or a view: as JSON text if the node knows its type, and as it was published. */

@@ -91,9 +91,11 @@ export class TopicWatch extends Reading {
     if (begins) this.#outputs.refresh(token);
     // With events, the latest one is what was wanted.
     if (of.resync && of.events.length === 0 && (!begins || of.view))
-      this.#outputs.hear({ topic, token, ...(of.view ? { now: valueOf(of.view) } : {}), missed: begins ? 0 : missed });
+      this.#outputs.hear(
+        of.view ? newsOf({ topic, token, missed: begins ? 0 : missed }, "now", of.view) : { topic, token, missed },
+      );
     for (const event of of.events) {
-      this.#outputs.hear({ topic, token: event.token, event: valueOf(event), missed });
+      this.#outputs.hear(newsOf({ topic, token: event.token, missed }, "event", event));
       missed = 0;
     }
   }
@@ -119,6 +121,15 @@ export class TopicWatch extends Reading {
       clearInterval(this.#hold);
       this.#hold = undefined;
     }
+  }
+}
+
+/** Returns the update with its event or view, or a gap if that cannot be read. */
+function newsOf(news: News, member: "event" | "now", published: Published): News {
+  try {
+    return { ...news, [member]: valueOf(published) };
+  } catch {
+    return { ...news, missed: -1 };
   }
 }
 

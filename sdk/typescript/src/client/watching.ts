@@ -5,7 +5,8 @@
  * news come in order. Polls without news all end at the same moments, and are put together then; in between, topics
  * with many events have polls of their own. So a thousand watchers cost little more than a few.
  *
- * Watchers of different users never share a poll.
+ * Watchers of different users never share a poll. A waiting poll keeps its user present in all its topics, so the node
+ * is asked to answer it when one of its watchers is closed.
  *
  * A watcher whose owner does not keep up is not polled until enough is read. The node keeps some events meanwhile, and
  * says if that was not enough.
@@ -70,6 +71,7 @@ export class Watching {
   #core: Core;
   #all = new Map<Watcher, State>();
   #idle = new Set<Watcher>();
+  #left = new Map<string, Watcher[]>(); // by user: closed while their polls wait
   #longMax = POLLS_LONG_MAX;
   #refusedAt: number | undefined;
   #polls = 0;
@@ -90,8 +92,14 @@ export class Watching {
 
   /** Polls for it no longer. */
   remove(watcher: Watcher, why?: Refused): void {
-    if (!this.#all.delete(watcher)) return;
+    const state = this.#all.get(watcher);
+    if (!state) return;
+    this.#all.delete(watcher);
     this.#idle.delete(watcher);
+    if (state.polled && watcher.topic.includes(":")) {
+      if (!this.#left.get(watcher.user)?.push(watcher)) this.#left.set(watcher.user, [watcher]);
+      if (!this.#timer) this.#pumpIn(0);
+    }
     watcher.end(why);
   }
 
@@ -118,8 +126,23 @@ export class Watching {
   #pump(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
+    if (!this.#core.closed) this.#leave();
     while (this.#idle.size > 0 && this.#polls < this.#longMax + POLLS_SHORT_MAX && !this.#core.closed)
       this.#send(this.#take());
+  }
+
+  /** Ends the polls of closed watchers. If this request fails, they end after LONG_MS. */
+  #leave(): void {
+    const target = targetOf("$topic/self", "poll");
+    for (const [user, watchers] of this.#left) {
+      while (watchers.length > 0) {
+        const body = callBody(target.head, pollRequest(watchers.splice(0, TOPICS_MAX), 1, true), {});
+        const call = new Call(target, body, ANSWER_MS, () => {}, true);
+        call.user = user;
+        this.#core.put(call);
+      }
+    }
+    this.#left.clear();
   }
 
   /** Takes idle watchers that fit into one poll, which tells those of a topic the same. */

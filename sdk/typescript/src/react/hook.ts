@@ -4,6 +4,7 @@ import type { Client } from "../browser/client.ts";
 import { snake } from "../names.ts";
 import type { ConnectionStatus, TaskOutput } from "../news.ts";
 import type { Reducer } from "./live.ts";
+import { useOwnValue, useSession } from "./session.ts";
 import { idleStore, newStore } from "./store.ts";
 
 const NO_TASKS: readonly TaskOutput[] = [];
@@ -15,7 +16,10 @@ export type ViewOf<Kind> = 0 extends 1 & Kind ? any : Kind extends { prototype: 
 export interface EntityOptions<View> {
   /** Returns the view after an event, without changing its arguments. Default: the view is read again after events. */
   reduce?: ((view: View, event: any) => View) | undefined;
-  /** The view to show on the server, and in the browser until the live view arrives. */
+  /**
+   * The view to show on the server, and in the browser until the live view arrives. After a change of the client, the
+   * user or the id, it is ignored until its value changes too.
+   */
   initialView?: View | undefined;
   /** Also follows the output of the entity's tasks. */
   tasks?: boolean | undefined;
@@ -41,8 +45,8 @@ export interface LiveEntity<View> {
  * const { view, status } = useEntity(troupe, "room", "lobby");
  * ```
  *
- * Without a client or an id, the hook is idle. Keep the client between renders, and create a new one when the user
- * changes. The view of a previous client or id is never returned.
+ * Without a client or an id, the hook is idle. Keep the client between renders. The view of a previous client, user or
+ * id is never returned.
  */
 export function useEntity<Kinds, Name extends keyof Kinds & string>(
   client: Client<Kinds> | null | undefined,
@@ -50,7 +54,10 @@ export function useEntity<Kinds, Name extends keyof Kinds & string>(
   id: string | null | undefined,
   options: EntityOptions<ViewOf<Kinds[Name]>> = {},
 ): LiveEntity<ViewOf<Kinds[Name]>> {
-  const { reduce, initialView, tasks: withTasks = false } = options;
+  const { reduce, tasks: withTasks = false } = options;
+  const session = useSession(client);
+  const owner = [client ?? undefined, client ? session : undefined, kind, id || undefined];
+  const initialView = useOwnValue(options.initialView, owner);
   const latestReduce = useRef(reduce);
   // Unlike a layout effect, an insertion effect causes no warning on a React 18 server.
   useInsertionEffect(() => {
@@ -62,7 +69,7 @@ export function useEntity<Kinds, Name extends keyof Kinds & string>(
     if (!client || !id) return idleStore;
     const apply: Reducer = (view, event) => latestReduce.current!(view, event);
     return newStore(client, snake(kind), id, hasReducer ? apply : undefined, withTasks);
-  }, [client, kind, id, hasReducer, withTasks]);
+  }, [client, session, kind, id, hasReducer, withTasks]);
 
   const snapshot = useSyncExternalStore(store.subscribe, store.snapshot, store.serverSnapshot);
   const { status, error, tasks = NO_TASKS } = snapshot;

@@ -83,6 +83,7 @@ export class LiveView {
       this.#removeEnded(Infinity);
       this.#isFromWatch = "now" in news;
       this.#known = { view: news.now };
+      if (!this.#isFromWatch) this.#readAgain(); // an unreadable event leaves a gap without a view
     } else if (this.#reduce && this.#isFromWatch) {
       try {
         this.#known = { view: this.#reduce(this.#known?.view, news.event) };
@@ -92,10 +93,14 @@ export class LiveView {
     } else {
       // A watch that joins a running stream first gets an old view and the events since. Do not show that view.
       if (this.#isConnected === undefined) this.#known = undefined;
-      this.#isStale = true;
-      if (!this.#reading) void this.#refresh();
+      this.#readAgain();
     }
     this.#publish();
+  }
+
+  #readAgain(): void {
+    this.#isStale = true;
+    if (!this.#reading) void this.#refresh();
   }
 
   /** Keeps an ended task until the view has its outcome, so that a streamed answer does not flicker. */

@@ -4,6 +4,7 @@ import type { Client } from "../browser/client.ts";
 import { EMPTY_LOG, Follower, type FollowOptions, type LogPage, type LogSnapshot } from "../browser/follow.ts";
 import { snake } from "../names.ts";
 import type { Proxy } from "../types.ts";
+import { useSession } from "./session.ts";
 
 /** The type of the values in the pages that a method returns. */
 export type ValueOf<Method> = 0 extends 1 & Method
@@ -29,7 +30,7 @@ export interface LiveLog<Value> extends LogSnapshot<Value> {
  * const { entries, olderRef } = useLog(troupe, "chat", "7", "page");
  * ```
  *
- * Without a client or an id, the hook is idle. The entries of a previous client or id are never returned.
+ * Without a client or an id, the hook is idle. The entries of a previous client, user or id are never returned.
  */
 export function useLog<Kinds, Name extends keyof Kinds & string, Method extends keyof Proxy<Kinds[Name]> & string>(
   client: Client<Kinds> | null | undefined,
@@ -40,9 +41,10 @@ export function useLog<Kinds, Name extends keyof Kinds & string, Method extends 
 ): LiveLog<ValueOf<Proxy<Kinds[Name]>[Method]>> {
   const [attempt, setAttempt] = useState(0);
   const [element, olderRef] = useState<Element | null>(null);
+  const session = useSession(client);
   const store = useMemo(
     () => newLogStore(client && id ? () => start(client, snake(kind), id, method, limit) : undefined),
-    [client, kind, id, method, limit, attempt],
+    [client, session, kind, id, method, limit, attempt],
   );
   const snapshot = useSyncExternalStore(store.subscribe, store.snapshot, store.serverSnapshot);
   useEffect(() => (element ? store.loadOnScroll(element) : undefined), [store, element]);

@@ -2,7 +2,7 @@
  * Stores for `useSyncExternalStore`. Creating one starts nothing, because React may discard a render or run it on a
  * server. The first listener starts the subscription, and the last one closes it.
  */
-import type { Client } from "../browser/client.ts";
+import { type Client, sessionOf } from "../browser/client.ts";
 import { CONNECTING, IDLE, LiveView, type Reducer, type Snapshot } from "./live.ts";
 
 /** An entity's view, as one component sees it. */
@@ -15,7 +15,7 @@ export interface Store {
 
 type Subscriptions = Map<string, { live: LiveView; listeners: Set<() => void> }>;
 
-/** Components without a reducer share subscriptions. Clients never do: they can belong to different users. */
+/** Components without a reducer share subscriptions. Different clients and different users never do. */
 const shared = new WeakMap<object, Subscriptions>();
 
 export const idleStore: Store = {
@@ -29,7 +29,7 @@ export const idleStore: Store = {
 export function newStore(client: Client<any>, kind: string, id: string, reduce?: Reducer, tasks = false): Store {
   if (!shared.has(client)) shared.set(client, new Map());
   const all: Subscriptions = reduce ? new Map() : shared.get(client)!;
-  const key = `${tasks} ${kind}/${id}`;
+  const key = `${sessionOf(client)} ${tasks} ${kind}/${id}`;
   const notify = () => all.get(key)?.listeners.forEach((listener) => listener());
   const start = () => new LiveView(client, kind, id, reduce, tasks, notify);
   return {

@@ -2,11 +2,12 @@ import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
 import { test } from "node:test";
 import { Client, type News, Refused } from "../../src/browser/index.ts";
-import { messages } from "../../src/browser/stream.ts";
+import { sessionOf } from "../../src/browser/client.ts";
+import { feedTimes } from "../../src/browser/feed.ts";
 import { installSteadyClock } from "../support/steady_clock.ts";
-import { MockNode, open, refuse, until } from "./mock_node.ts";
+import { MockNode, open, refuse, reply, until } from "./mock_node.ts";
 
-installSteadyClock();
+const clock = installSteadyClock();
 
 const brief = ({ topic, event, now, missed }: News) => [topic, now === undefined ? event : { now }, missed];
 
@@ -118,12 +119,12 @@ test("topics come and go, and the others miss nothing", async (t) => {
   await until(() => second.heard.length === 1, "its view");
 
   first.watch.close();
-  node.stream.tell("event", "a:2,b:1", { topic: "a:1", event: 2 }); // for nobody
   await until(() => node.streams.length === 3, "a stream without it");
-  assert.deepEqual([node.stream.topics, node.stream.after], [["b:2"], "a:2,b:1"]);
+  assert.deepEqual([node.stream.topics, node.stream.after], [["b:2"], "a:1,b:1"]);
 
   const again = listen(troupe, "a:1"); // before the stream's id is without it
   await until(() => node.streams.length === 4, "a stream with it");
+  node.stream.tell("event", "a:2,b:1", { topic: "a:1", event: 2 });
   node.stream.tell("event", "a:3,b:1", { topic: "a:1", event: 3 });
   await until(() => again.heard.length === 3, "all that has ever been");
   assert.deepEqual(again.heard, [
@@ -168,6 +169,9 @@ test("a topic that cannot be written is refused, and costs the others nothing", 
 });
 
 test("who closes a watch and opens it again knows the past", async (t) => {
+  const { linger } = feedTimes;
+  t.after(() => (feedTimes.linger = linger));
+  feedTimes.linger = 30_000;
   const node = await MockNode.start(t);
   const troupe = open(t, node);
   const [first, other] = [listen(troupe, "a:1"), listen(troupe, "b:2")];
@@ -285,23 +289,98 @@ test("who reads too slowly is told what he has missed", async (t) => {
   watch.close();
 });
 
-test("messages of a stream, however its text is cut", () => {
-  const text = 'retry: 700\n\n:\n\nevent: view\nid: a=1\ndata: {"x":"a: b"}\n\nid: a=2\n\n';
-  for (let size = 1; size < text.length; size++) {
-    const heard: unknown[] = [];
-    const put = messages((message) => heard.push(message));
-    for (let at = 0; at < text.length; at += size) put(text.slice(at, at + size));
-    assert.deepEqual(heard, [
-      { event: "message", data: "", retry: 700 },
-      { event: "message", data: "" },
-      { event: "view", data: '{"x":"a: b"}', id: "a=1" },
-      { event: "message", data: "", id: "a=2" },
-    ]);
+test("short connections that bring updates do not lengthen the pause", async (t) => {
+  const node = await MockNode.start(t);
+  const { heard, states } = listen(open(t, node), "a:1");
+  for (let i = 1; i <= 6; i++) {
+    await until(() => node.streams.length === i, "a stream", 2000);
+    node.stream.write("retry: 5000\n\n");
+    node.stream.tell("event", `a:${i}`, { topic: "a:1", event: i });
+    await until(() => heard.length === i, "the event");
+    node.stream.break();
+    await until(() => states.length === 2 * i, "the pause");
+    clock.jump(5000);
   }
 });
 
-test("Unicode line separators are part of the data", () => {
-  const heard: string[] = [];
-  messages(({ data }) => heard.push(data))('data: "a\u2028b\u2029c"\n\n');
-  assert.deepEqual(heard, ['"a\u2028b\u2029c"']);
+test("an unreadable event is a gap in every topic, and the stream goes on", async (t) => {
+  const node = await MockNode.start(t);
+  const troupe = open(t, node);
+  const [first, second] = [listen(troupe, "a:1"), listen(troupe, "b:2")];
+  await until(() => node.streams.length, "a stream");
+  const unreadable = [
+    'event: event\ndata: {"topic":"a:1","ev',
+    "event: event\ndata:",
+    "event: event\ndata: null",
+    'event: event\ndata: {"topic":"a:1"}',
+    'event: view\ndata: {"view":1}',
+    'event: event\ndata: {"topic":"a:1","bytes":"%"}',
+    'data: {"topic":"a:1","event":1}',
+  ];
+  for (const block of unreadable) node.stream.write(`${block}\n\n`);
+  node.stream.tell("event", "a:9,b:1", { topic: "a:1", event: "next" });
+  await until(() => first.heard.length > unreadable.length, "the next event");
+  assert.deepEqual(first.heard, [...unreadable.map(() => ["a:1", undefined, -1]), ["a:1", "next", 0]]);
+  assert.deepEqual(
+    second.heard,
+    unreadable.map(() => ["b:2", undefined, -1]),
+  );
+  assert.equal(node.streams.length, 1);
+});
+
+test("a callback that throws costs other watchers nothing", async (t) => {
+  const node = await MockNode.start(t);
+  const troupe = open(t, node);
+  const reported = t.mock.method(console, "error", () => {});
+  troupe.watch("a:1", { hear: () => assert.fail("a bug in the page") });
+  const { heard } = listen(troupe, "a:1");
+  await until(() => node.streams.length, "a stream");
+  node.stream.tell("event", "a:1", { topic: "a:1", event: 1 });
+  await until(() => heard.length, "the event");
+  assert.deepEqual([reported.mock.callCount(), node.streams.length], [1, 1]);
+});
+
+test("a stream is renewed without an interruption", async (t) => {
+  const node = await MockNode.start(t);
+  const { heard, states } = listen(open(t, node), "a:1");
+  await until(() => node.streams.length, "a stream");
+  node.stream.write("id: a:7\n\nretry: 0\nevent: renew\ndata: {}\n\n");
+  await until(() => node.streams.length === 2, "another stream");
+  assert.deepEqual([node.stream.after, heard, states], ["a:7", [], [true]]);
+});
+
+test("after a change of user, watches use the new token and no old view is replayed", async (t) => {
+  const node = await MockNode.start(t);
+  const troupe = open(t, node, { token: "ann" });
+  const first = listen(troupe, "a:1");
+  await until(() => node.streams.length, "a stream");
+  node.stream.tell("view", "a:1", { topic: "a:1", view: "for ann" });
+  await until(() => first.heard.length, "the view");
+  troupe.token = "bob";
+  await until(() => node.streams.length === 2, "a stream with the new token");
+  assert.deepEqual([node.stream.token, node.stream.after], ["bob", "a:1"]);
+  const second = listen(troupe, "a:1");
+  await until(() => node.streams.length === 3, "a stream from the start");
+  assert.deepEqual([node.stream.token, node.stream.after, second.heard], ["bob", "", []]);
+});
+
+test("a renewed token keeps the session, and another user's token ends it", async (t) => {
+  const signed = (claims: object) => `e30.${Buffer.from(JSON.stringify(claims)).toString("base64url")}.x`;
+  const node = await MockNode.start(t);
+  let cookieUser = "ann";
+  node.answer = ({ response }) => reply(response, { caller: cookieUser, expires_in_ms: 1000 });
+  const withCookie = open(t, node, { token: () => {} });
+  const withSetter = open(t, node, { token: signed({ sub: "ann", exp: 1 }) });
+  const sessions = [[sessionOf(withCookie), sessionOf(withSetter)]];
+  for (const sub of ["ann", "ann", "bob"]) {
+    withSetter.token = signed({ sub, exp: sessions.length + 1 });
+    cookieUser = sub;
+    clock.jump(2000);
+    await withCookie.whoami();
+    sessions.push([sessionOf(withCookie), sessionOf(withSetter)]);
+  }
+  assert.deepEqual(
+    sessions,
+    [0, 0, 0, 1].map((session) => [session, session]),
+  );
 });

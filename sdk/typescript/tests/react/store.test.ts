@@ -102,6 +102,14 @@ test("after a gap without a view, events are not reduced", async () => {
   await expect("live", 7);
 });
 
+test("after a gap without a view, the view is read", async () => {
+  const { reads, connect, hear, expect } = start();
+  connect();
+  hear({ now: 1 }, { missed: -1 });
+  reads[0]!.resolve(2);
+  await expect("live", 2);
+});
+
 test("a live subscription ignores retry, and stops reading when it is closed", async () => {
   const { store, stop, watches, reads, connect, hear } = start();
   connect();

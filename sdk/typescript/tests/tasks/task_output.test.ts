@@ -15,9 +15,12 @@ function start(options: WatchOptions = { tasks: true }) {
   const seen: string[] = [];
   const reads: ((reply: Update[] | Error) => void)[] = [];
   const outputs = new Outputs("chat:7", options, {
-    read: () =>
+    read: (_, { keys }) =>
       new Promise((resolve, reject) =>
-        reads.push((tasks) => (tasks instanceof Error ? reject(tasks) : resolve({ tasks }))),
+        reads.push((tasks) => {
+          if (tasks instanceof Error) reject(tasks);
+          else resolve({ tasks: tasks.filter(({ key, ended }) => !ended || keys.includes(key)) });
+        }),
       ),
     deliver: ({ task, event, missed }) =>
       seen.push([event, task?.output.join(""), task?.ended, missed].filter(Boolean).join(" ")),
@@ -30,7 +33,7 @@ function start(options: WatchOptions = { tasks: true }) {
     return turn();
   };
   outputs.refresh();
-  return { seen, reads, hear, send, reply };
+  return { outputs, seen, reads, hear, send, reply };
 }
 
 test("overlaps never shrink the output, and a retry cuts it to the checkpoint", async () => {
@@ -50,7 +53,35 @@ test("an attempt whose start was missed keeps no earlier items", async () => {
   send(update(2, 1, "Y"));
   await reply([update(2, 0, "XY")]);
   send(update(3, 1, "", { ended: "ok" }));
+  await reply([]);
   assert.deepEqual(seen, ["a", "XY", "ok -1"]);
+});
+
+test("a task that was retried and ended during a gap has its whole output", async () => {
+  const { seen, hear, send, reply } = start();
+  await reply([update(1, 0, "abX")]);
+  send(update(2, 2, ""));
+  hear("event", 100);
+  await reply([update(2, 0, "abcd", { ended: "ok" })]);
+  assert.deepEqual(seen, ["abX", "ab", "event 100", "abcd ok"]);
+});
+
+test("a watch that begins just before the end has the whole output", async () => {
+  const { seen, send, reply } = start();
+  const whole = update(1, 0, "abc", { ended: "ok" });
+  send(update(1, 2, "c"), update(1, 3, "", { ended: "ok" }));
+  await reply([whole]);
+  await reply([whole]);
+  assert.deepEqual(seen, ["abc ok"]);
+});
+
+test("without a gap, a reply that overtakes the last events does not end the task", async () => {
+  const { outputs, seen, send, reply } = start();
+  await reply([update(1, 0, "a")]);
+  outputs.refresh(); // as after a reconnection
+  await reply([]);
+  send(update(1, 1, "b"), update(1, 2, "", { ended: "ok" }));
+  assert.deepEqual(seen, ["a", "ab", "ab ok"]);
 });
 
 test("an old reply neither revives an ended task nor ends a new one", async () => {

@@ -7,5 +7,6 @@ function(troupe_typescript_test name)
 endfunction()
 
 troupe_typescript_test(test_typescript_browser browser/bundle.test.ts browser/calls.test.ts browser/pages.test.ts
-  browser/failover.test.ts browser/follow.test.ts browser/socket.test.ts browser/tokens.test.ts browser/watches.test.ts)
+  browser/failover.test.ts browser/follow.test.ts browser/socket.test.ts browser/sse.test.ts
+  browser/tokens.test.ts browser/watches.test.ts)
 troupe_test_options(test_typescript_browser COST 50)

@@ -36,6 +36,12 @@ class Outputs:
         self.needs_snapshot = True
         self._running: dict[str, TaskOutput] = {}
         self._ended: dict[str, int] = {}  # the last attempt; a snapshot can overtake its events
+        self._early: dict[str, dict[str, Any]] = {}  # the last event that lacks earlier items
+
+    @property
+    def keys(self) -> list[str]:
+        """Return the tasks that a snapshot should list even if they have ended."""
+        return list({**self._running, **self._early})
 
     def take_event(self, told: dict[str, Any]) -> TaskOutput | None:
         """Return the update for a ``$task`` event, or None if it has nothing to show."""
@@ -46,12 +52,10 @@ class Outputs:
         output = known.output if known else []
         items: list[Any] = told["items"]
         if not self._continues(known, told):
-            if not ended:
-                self.needs_snapshot = True
-                return None
-            # No snapshot lists an ended task, so the missing items are lost.
-            start, items = len(output) if known and attempt == known.attempt else 0, []
-        elif known and attempt == known.attempt:
+            self.needs_snapshot = True
+            self._early[key] = told
+            return None
+        if known and attempt == known.attempt:
             start, items = len(output), items[len(output) - start :]
             if not items and not ended:
                 return None
@@ -60,13 +64,23 @@ class Outputs:
             TaskOutput(told["name"], told["label"], key, attempt, output, start, ended)
         )
 
-    def take_snapshot(self, tasks: list[dict[str, Any]]) -> list[TaskOutput]:
-        """Return the updates for the reply of ``$output``."""
+    def take_snapshot(self, tasks: list[dict[str, Any]]) -> list[tuple[TaskOutput, int]]:
+        """Return the updates for the reply of ``$output``, each with -1 if items are missing."""
         self.needs_snapshot = False
         listed = {task["key"] for task in tasks}
-        gone = [task for key, task in self._running.items() if key not in listed]
-        ends = [self._keep(replace(t, start=len(t.output), ended="unknown")) for t in gone]
-        return [*ends, *filter(None, map(self.take_event, tasks))]
+        ends = [self._end_incomplete(key) for key in self.keys if key not in listed]
+        self._early.clear()
+        updates = map(self.take_event, tasks)
+        return [(task, -1) for task in ends if task] + [(task, 0) for task in updates if task]
+
+    def _end_incomplete(self, key: str) -> TaskOutput | None:
+        """End a task that the node no longer has."""
+        known, told = self._running.get(key), self._early.get(key, {})
+        if ended := told.get("ended"):
+            output = known.output if known and known.attempt == told["attempt"] else []
+            name, label, attempt = told["name"], told["label"], told["attempt"]
+            return self._keep(TaskOutput(name, label, key, attempt, output, len(output), ended))
+        return known and self._keep(replace(known, start=len(known.output), ended="unknown"))
 
     def _continues(self, known: TaskOutput | None, told: dict[str, Any]) -> bool:
         """Tell whether the known items before ``from`` are those of the event's attempt."""

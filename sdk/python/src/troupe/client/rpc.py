@@ -342,15 +342,20 @@ def read_status(message: bytes) -> NodeStatus:
 # ---- topics ----
 
 
-def poll_request(watches: Iterable[tuple[str, str, bool]], wait_ms: int) -> bytes:
-    """Write a poll of topics: name, token, and whether only the latest event counts."""
+def poll_request(
+    watches: Iterable[tuple[str, str, bool]], wait_ms: int, *, leave: bool = False
+) -> bytes:
+    """Write a poll of topics: name, token, and whether only the latest event counts.
+
+    With ``leave``, it ends the caller's other polls of these topics.
+    """
     parts = [
         put_bytes(
             1, put_bytes(1, topic.encode()) + put_bytes(2, token.encode()) + put_number(3, latest)
         )
         for topic, token, latest in watches
     ]
-    return b"".join((*parts, put_number(2, wait_ms), put_number(3, 1)))
+    return b"".join((*parts, put_number(2, wait_ms), put_number(3, 1), put_number(4, leave)))
 
 
 class TopicEvent(NamedTuple):
