@@ -18,8 +18,9 @@ static const char about[] =
     "its tables and logs are deleted too.\n"
     "\n"
     "With --everywhere, entities whose rows refer to it are first called to remove the\n"
-    "references, as defined in their maps. Run the command again after any failure. Keep\n"
-    "the --record file separate from your backups.\n"
+    "references, as defined in their maps. Collections are searched for its name and id.\n"
+    "Run the command again after any failure. Keep the --record file separate from your\n"
+    "backups.\n"
     "\n"
     "Examples:\n"
     "  troupe purge user/ann --yes\n"
@@ -32,7 +33,7 @@ static const char epilogue[] =
     "not include it. Purges are recorded in the audit file.\n"
     "\n"
     "Exit codes: 0 success; 1 error reply, nothing to purge, or you declined; 2 usage\n"
-    "error; 3 no reply; 4 purged, but rows remain that no map covers.";
+    "error; 3 no reply; 4 purged, but rows or entries remain that no map covers.";
 
 int purge_ask_user(const struct purge_order *p, const char *what)
 {

@@ -355,6 +355,7 @@ static void note_limits(struct data *d)
         note(d, false,
              "unmapped fields of other entities, and columns that refer to it without a foreign "
              "key or a `-- refers:` line");
+    note(d, false, "entries in the collections of other entities");
     note(d, false, "replies stored for request ids, topic events, logs and backups");
 }
 

@@ -5,12 +5,14 @@
  *   1. the record is synced
  *   2. the nodes save, so that the tables show who refers to it; these are called
  *   3. it is purged, and its rows are written
- *   4. step 2 once more, for what its last messages have brought to others meanwhile */
+ *   4. step 2 once more, for what its last messages have brought to others meanwhile
+ *   5. the rows and entries that still refer to it are counted */
 #include "tools/map/data/forget.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/data/fresh.h"
 
@@ -35,6 +37,7 @@ static bool have_forgotten(struct forget *f)
 {
     struct view why;
     bool is_saved = f->refers.maps == NULL;
+    f->search_until_ms = now_ms() + f->order.common.timeout_ms;
     for (struct forget_subject *s = f->subjects; s < f->subjects + f->n; s++) {
         if (!s->entry->everywhere || !is_clear(f, s))
             continue;
@@ -45,6 +48,24 @@ static bool have_forgotten(struct forget *f)
             return false;
     }
     return forget__await_rows(f);
+}
+
+static void count_entries(struct forget *f)
+{
+    struct view why;
+    bool is_asked = false, is_saved = false;
+    for (struct forget_subject *s = f->subjects; s < f->subjects + f->n; s++) {
+        if (!s->purged || !s->entry->everywhere)
+            continue;
+        if (!is_asked) {
+            is_saved = fresh_save(f->connection->client, f->order.common.timeout_ms, &why);
+            f->search_until_ms = now_ms() + f->order.common.timeout_ms;
+            is_asked = true;
+        }
+        if (!is_saved)
+            s->unsearched = db_printf(&f->session.db, "some are not saved yet: %s", why.message);
+        forget__count_entries(f, s);
+    }
 }
 
 static bool run_steps(struct forget *f)
@@ -59,6 +80,7 @@ static bool run_steps(struct forget *f)
     for (struct forget_subject *s = f->subjects; s < f->subjects + f->n; s++)
         if (s->purged && !forget__count_left(f, s))
             return false;
+    count_entries(f);
     return true;
 }
 
@@ -116,12 +138,14 @@ static int run(struct forget *f, const struct purge_entry *entries, size_t n, co
         f->subjects[i] = (struct forget_subject){.entry = &entries[i],
                                                  .referrers = db__must(json_object()),
                                                  .pending = db__must(json_object()),
-                                                 .left = db__must(json_array())};
+                                                 .left = db__must(json_array()),
+                                                 .entries = db__must(json_array())};
     rc = purge_connect(&f->order, run_with_client, f);
     for (size_t i = 0; i < n; i++) {
         json_decref(f->subjects[i].referrers);
         json_decref(f->subjects[i].pending);
         json_decref(f->subjects[i].left);
+        json_decref(f->subjects[i].entries);
     }
     free(f->subjects);
     return rc;

@@ -12,6 +12,9 @@ struct forget_subject {
     json_t *referrers; /* keys: the names of those whose rows refer to it, and who were called */
     json_t *pending;   /* by name, who has not done his part: {status, message, kept_by_tables} */
     json_t *left;      /* rows that stay: [{table, column, rows, why, cared_for}] */
+    /* Entries that stay: [{kind, collection, match, entries, examples, cared_for}] */
+    json_t *entries;
+    const char *unsearched; /* why some entries were not searched, or NULL */
     bool purged;
     bool was_there; /* the cluster had something of it */
 };
@@ -23,8 +26,37 @@ struct forget {
     struct refers refers;
     struct forget_subject *subjects;
     size_t n;
-    bool unreached; /* a call has had no answer: no more are made */
+    uint64_t search_until_ms; /* the deadline of the current searches of entries */
+    bool unreached;           /* a call has had no answer: no more are made */
 };
+
+/* Returns whether the place has references to the subject, in rows of known entities. */
+static inline bool forget__is_referring(const struct refers_place *p)
+{
+    return p->map != NULL && p->column != NULL && p->of->owner != NULL;
+}
+
+/* ---- forget_entries.c ---- */
+
+enum forget_match {
+    FORGET_MATCH_NONE,
+    FORGET_MATCH_ID,   /* the id alone, which may mean something else */
+    FORGET_MATCH_NAME, /* KIND/ID */
+};
+
+struct forget_entry {
+    const char *kind, *id, *collection;
+    enum forget_match match;
+};
+
+typedef void (*forget_entry_cb)(void *data, const struct forget_entry *entry);
+
+/* Calls `found` for each saved entry whose key or value mentions the subject. `kind` selects the
+ * entries' owners; NULL means all. A failure only sets s->unsearched. */
+void forget__search_entries(struct forget *f, struct forget_subject *s, const char *kind,
+                            forget_entry_cb found, void *data);
+/* Fills in s->entries. */
+void forget__count_entries(struct forget *f, struct forget_subject *s);
 
 /* ---- forget_calls.c; false: see db.error ---- */
 

@@ -128,14 +128,32 @@ static void gather(struct forget *f, struct forget_subject *s, const struct refe
     db_rows_free(rows);
 }
 
-/* An entity whose rows are behind may refer to the subject though no row says so. */
+struct gathering {
+    struct forget *f;
+    struct forget_subject *s;
+    json_t *set;
+};
+
+static void gather_owner(void *data, const struct forget_entry *entry)
+{
+    struct gathering *g = data;
+    if (json_object_get(g->set, entry->id) != NULL ||
+        (strcmp(entry->kind, g->s->entry->kind) == 0 && strcmp(entry->id, g->s->entry->id) == 0))
+        return;
+    json_object_set_new_nocheck(g->set, entry->id, json_true());
+    json_object_set_new_nocheck(g->s->referrers, name_of(g->f, entry->kind, entry->id),
+                                json_true());
+}
+
+/* An entity whose rows are behind may refer to the subject though no row says so. Entries count
+ * only if the map refers to the subject's kind: the method may assume that kind. */
 static bool find_in_kind(struct forget *f, struct forget_subject *s, const struct refers_map *m,
                          json_t *set)
 {
     struct db_rows rows;
     bool may_refer = false;
     for (const struct refers_place *p = s->places; p != NULL; p = p->next) {
-        if (p->map != m || p->column == NULL || p->of->owner == NULL)
+        if (p->map != m || !forget__is_referring(p))
             continue;
         may_refer = true;
         if (!refers_owners(&f->refers, p, s->entry->id, &rows))
@@ -144,6 +162,7 @@ static bool find_in_kind(struct forget *f, struct forget_subject *s, const struc
     }
     if (!may_refer)
         return true;
+    forget__search_entries(f, s, m->map.kind, gather_owner, &(struct gathering){f, s, set});
     if (!refers_behind(&f->refers, m->map.kind, &rows))
         return false;
     gather(f, s, m, &rows, set, false);

@@ -5,7 +5,7 @@
 #include "tools/map/data/forget.h"
 #include "tools/map/install/keepers.h"
 
-enum { FAILURES_SHOWN = 20 };
+enum { FAILURES_SHOWN = 20, EXAMPLES_SHOWN = 3 };
 
 /* ---- rows that stay ---- */
 
@@ -127,6 +127,32 @@ static void show_left(json_t *left)
            column[0] == '\0' ? "its own" : "by ", column, text_at(left, "why"));
 }
 
+static bool is_by_name(json_t *entries)
+{
+    return strcmp(text_at(entries, "match"), "name") == 0;
+}
+
+static void show_entries(json_t *entries)
+{
+    char number[OUTPUT_NUMBER_BYTES];
+    const char *kind = text_at(entries, "kind");
+    json_t *examples = json_object_get(entries, "examples");
+    uint64_t n = (uint64_t)json_integer_value(json_object_get(entries, "entries"));
+    bool cared_for = json_is_true(json_object_get(entries, "cared_for"));
+    printf("  %-14s  %s entr%s of %s.%s with its %s, in",
+           cared_for             ? "stay"
+           : is_by_name(entries) ? "left over"
+                                 : "may refer",
+           output_number(n, number), n == 1 ? "y" : "ies", kind, text_at(entries, "collection"),
+           text_at(entries, "match"));
+    for (size_t i = 0; i < json_array_size(examples) && i < EXAMPLES_SHOWN; i++)
+        printf("%s %s/%s", i == 0 ? "" : ",", kind, json_string_value(json_array_get(examples, i)));
+    printf("%s: %s\n", json_array_size(examples) > EXAMPLES_SHOWN ? " and others" : "",
+           cared_for             ? "retained by the forget method"
+           : is_by_name(entries) ? "remove them with a method of that kind"
+                                 : "check whether the id means this entity");
+}
+
 static size_t count_done(const struct forget_subject *s)
 {
     const char *name;
@@ -166,6 +192,10 @@ static void show(struct forget *f, const struct forget_subject *s)
     show_pending(f, s);
     for (size_t i = 0; i < json_array_size(s->left); i++)
         show_left(json_array_get(s->left, i));
+    for (size_t i = 0; i < json_array_size(s->entries); i++)
+        show_entries(json_array_get(s->entries, i));
+    if (s->unsearched != NULL)
+        printf("  not searched    some or all entries of collections: %s\n", s->unsearched);
 }
 
 /* ---- all subjects ---- */
@@ -180,6 +210,11 @@ static bool has_left_over(const struct forget_subject *s)
     for (size_t i = 0; i < json_array_size(s->left); i++)
         if (!json_is_true(json_object_get(json_array_get(s->left, i), "cared_for")))
             return true;
+    for (size_t i = 0; i < json_array_size(s->entries); i++) {
+        json_t *entries = json_array_get(s->entries, i);
+        if (is_by_name(entries) && !json_is_true(json_object_get(entries, "cared_for")))
+            return true;
+    }
     return false;
 }
 
@@ -199,10 +234,13 @@ static json_t *find_unseen(const struct forget *f, const Troupe__Rpc__Kinds *kin
 static void show_json(struct forget *f, const struct forget_subject *s, json_t *unseen)
 {
     const char *name = db_printf(&f->session.db, "%s/%s", s->entry->kind, s->entry->id);
-    view_print_json(stdout, json_pack("{s:s, s:b, s:b, s:I, s:O, s:O, s:O}", "entity", name,
-                                      "purged", s->purged, "done", is_done(f, s), "forgotten_by",
-                                      (json_int_t)(f->unreached ? 0 : count_done(s)), "pending",
-                                      s->pending, "left", s->left, "kinds_not_looked_at", unseen));
+    view_print_json(stdout,
+                    json_pack("{s:s, s:b, s:b, s:I, s:O, s:O, s:O, s:O, s:o}", "entity", name,
+                              "purged", s->purged, "done", is_done(f, s), "forgotten_by",
+                              (json_int_t)(f->unreached ? 0 : count_done(s)), "pending", s->pending,
+                              "left", s->left, "kinds_not_looked_at", unseen, "entries", s->entries,
+                              "entries_not_looked_at",
+                              s->unsearched == NULL ? json_null() : view_text_json(s->unsearched)));
 }
 
 static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n)
@@ -212,6 +250,9 @@ static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n
     for (size_t i = 0; i < n; i++)
         printf("%s%s%s", i == 0 ? "Not searched (no map with `out`): the states of " : ", ",
                json_string_value(json_array_get(unseen, i)), i + 1 == n ? ".\n" : "");
+    printf(
+        "Not searched: unmapped fields of states, and entries of collections that have neither the "
+        "name nor the id as a string.\n");
     if (f->order.again != NULL)
         printf("%s of %s done.\n", output_number(f->n - open_n, done), output_number(f->n, all));
     if (open_n > 0)
@@ -228,7 +269,8 @@ int forget__report(struct forget *f, const Troupe__Rpc__Kinds *kinds)
         left_over |= has_left_over(s);
         if (f->order.common.json)
             show_json(f, s, unseen);
-        else if (f->order.again == NULL || !is_done(f, s) || has_left_over(s))
+        else if (f->order.again == NULL || !is_done(f, s) || has_left_over(s) ||
+                 s->unsearched != NULL)
             show(f, s);
     }
     if (!f->order.common.json)

@@ -1,0 +1,65 @@
+"""`troupe purge --everywhere` searches the collections of other entities: entries_purge.py BUILD postgres|sqlite"""
+
+import json
+import os
+import sys
+
+from tables_fixture import Tables, expect, tables, write
+
+CODE = """
+from typing import Any
+from troupe import Entity, Log, Table, durable, soon
+class User(Entity):
+    name: str
+class Org(Entity):
+    owner: str
+    members: Table[Any]
+    notes: Log[Any]
+    @soon
+    def note(self, value: Any) -> None:
+        self.notes.trim(self.notes.push(value))
+    @durable
+    def forget_user(self, kind: str, id: str) -> None:
+        self.members.delete(id)
+"""
+MAP = """-- kind: org
+-- refers: user org.owner
+-- forget: forget_user
+-- out
+UPDATE org SET owner = s.state->>'owner' FROM state s WHERE org.id = s.id;
+"""
+MANY = 230  # entries: several pages of the search
+
+
+def purge(t: Tables, name: str, code: int) -> dict[tuple[str, str, bool], tuple[int, list[str]]]:
+    report = json.loads(t.troupe("purge", name, "--everywhere", "--yes", "--json", codes=(code,)))
+    expect(f"all was searched: {report}", report["entries_not_looked_at"] is None)
+    return {(e["collection"], e["match"], e["cared_for"]): (e["entries"], sorted(e["examples"])) for e in report["entries"]}
+
+
+def main() -> None:
+    with tables(sys.argv[1], sys.argv[2]) as t:
+        os.environ["PYTHONPATH"] = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../sdk/python/src")
+        t.node("n1", "--partitions", "256", "--worker", f"'{sys.executable}' -m troupe {write('app.py', CODE)}", kinds=None)
+        members = {"a": {"7": 1, "x": {"by": "see user/7."}, "user/7": 1, "y": "user/é"},
+                   "b": {"71": 7, "band/7": "user/71", "x": "superuser/7"}, "c": {f"{n:03}": ["7"] for n in range(MANY)}}
+        lines = [{"id": org, "state": {}} for org in members]
+        lines += [{"id": org, "collection": "members", "key": key, "value": value}
+                  for org, entries in members.items() for key, value in entries.items()]
+        t.troupe("import", "org", write("orgs.jsonl", "\n".join(map(json.dumps, lines))))
+        for org, value in ("a", "user/7"), ("a", "trims the first"), ("b", "user/7"):
+            t.troupe("call", f"org/{org}", "note", json.dumps({"value": value}))
+
+        found = purge(t, "user/7", 4)
+        expect(f"by name and by id: {found}", found == {("members", "name", False): (2, ["a"]), ("notes", "name", False): (1, ["b"]),
+                                                        ("members", "id", False): (MANY + 1, ["a", "c"])})
+        said = t.troupe("purge", "user/é", "--everywhere", "--yes", codes=(4,))
+        expect(said, "1 entry of org.members with its name, in org/a" in said and "Not searched: " in said)
+
+        t.sql("CREATE TABLE org (id text PRIMARY KEY, owner text)")
+        t.troupe("map", "use", write("org.sql", MAP))
+        found = purge(t, "user/7", 0)
+        expect(f"the owners have forgotten the key: {found}", found["members", "id", True] == (MANY, ["c"]))
+
+
+main()

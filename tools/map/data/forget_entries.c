@@ -1,0 +1,284 @@
+/* Searches the collections of other entities for a subject: see forget.h.
+ *
+ * Entries have no index by content, so the database reads all of them and returns those that
+ * contain certain bytes. This file then decodes these candidates. Each query covers a slice of the
+ * partitions, and the search stops between two queries when its time is over. */
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proto/json/scan.h"
+#include "tools/cli/common/now.h"
+#include "tools/map/data/forget.h"
+
+enum { SLICES = 32, PAGE_ROWS = 100, EXAMPLES_MAX = 20 };
+enum { PID, NUMBER, KEY, VALUE, IS_LOG, KIND, ID, NAME };
+
+struct search {
+    struct forget *f;
+    struct troupe_bytes id, name; /* of the subject */
+    const char *sql;
+    struct arena scratch;
+    forget_entry_cb found;
+    void *data;
+};
+
+/* ---- one entry ---- */
+
+static bool is_word_byte(uint8_t c)
+{
+    return isalnum(c) || c == '_' || c == '-' || c == '@' || c >= 0x80;
+}
+
+/* Returns whether the text has the word, and not only a longer one such as user/71 for user/7. */
+static bool has_word(struct troupe_bytes text, struct troupe_bytes word, bool allows_slash)
+{
+    for (size_t i = 0; i + word.len <= text.len; i++) {
+        size_t end = i + word.len;
+        if (memcmp(text.data + i, word.data, word.len) != 0)
+            continue;
+        end += end < text.len && text.data[end] == '.';
+        if ((i == 0 ||
+             (!is_word_byte(text.data[i - 1]) && (allows_slash || text.data[i - 1] != '/'))) &&
+            (end == text.len || !is_word_byte(text.data[end])))
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether a protobuf message may have the text as a whole string. */
+static bool has_field(struct troupe_bytes value, struct troupe_bytes text)
+{
+    for (size_t i = 1; i + text.len <= value.len; i++)
+        if (value.data[i - 1] == (text.len < 0x80 ? text.len : text.len >> 7) &&
+            memcmp(value.data + i, text.data, text.len) == 0)
+            return true;
+    return false;
+}
+
+static enum forget_match match_json(struct search *s, struct troupe_bytes json)
+{
+    enum forget_match match = FORGET_MATCH_NONE;
+    struct troupe_bytes text;
+    for (struct json_scan at = json_scan(json);
+         (at.at = memchr(at.at, '"', (size_t)(at.end - at.at))) != NULL &&
+         json_scan_string(&at, &s->scratch, &text);) {
+        if (has_word(text, s->name, true))
+            return FORGET_MATCH_NAME;
+        if (troupe_bytes_equal(text, s->id))
+            match = FORGET_MATCH_ID;
+    }
+    return match;
+}
+
+static enum forget_match match_entry(struct search *s, struct troupe_bytes key,
+                                     struct troupe_bytes value)
+{
+    enum forget_match match = FORGET_MATCH_NONE;
+    struct troupe_bytes json;
+    if (has_word(key, s->name, true))
+        return FORGET_MATCH_NAME;
+    if (json_is_value(value, &json))
+        match = match_json(s, json);
+    else if (has_word(value, s->name, true) || has_field(value, s->name))
+        match = FORGET_MATCH_NAME;
+    else if (has_field(value, s->id) || troupe_bytes_equal(value, s->id))
+        match = FORGET_MATCH_ID;
+    return match == FORGET_MATCH_NONE && has_word(key, s->id, false) ? FORGET_MATCH_ID : match;
+}
+
+/* Returns the bytes of a cell, followed by a NUL. */
+static struct troupe_bytes from_hex(struct search *s, const char *hex)
+{
+    size_t len = strlen(hex) / 2;
+    uint8_t *bytes = db__must(arena_calloc(&s->scratch, len + 1, 1));
+    for (size_t i = 0; i < 2 * len; i++)
+        bytes[i / 2] = (uint8_t)(bytes[i / 2] << 4 | ((hex[i] & 0xF) + (hex[i] > '9' ? 9 : 0)));
+    return troupe_bytes(bytes, len);
+}
+
+static void take_row(struct search *s, const struct db_rows *rows, size_t i)
+{
+    arena_rewind(&s->scratch);
+    const char *key = db_number(rows, i, IS_LOG) != 0 ? "" : db_cell(rows, i, KEY);
+    struct forget_entry entry = {
+        .match = match_entry(s, from_hex(s, key), from_hex(s, db_cell(rows, i, VALUE))),
+        .kind = db_cell(rows, i, KIND),
+        .id = (const char *)from_hex(s, db_cell(rows, i, ID)).data,
+        .collection = (const char *)from_hex(s, db_cell(rows, i, NAME)).data};
+    if (entry.match != FORGET_MATCH_NONE)
+        s->found(s->data, &entry);
+}
+
+/* ---- queries ---- */
+
+static const char *blob_of(struct db *db, const char *text)
+{
+    const char *hex = "";
+    for (; *text != '\0'; text++)
+        hex = db_printf(db, "%s%02x", hex, (unsigned char)*text);
+    return db_printf(db, db->dialect == SQL_SQLITE ? "x'%s'" : "decode('%s', 'hex')", hex);
+}
+
+static const char *contains(struct db *db, const char *column, const char *text)
+{
+    return db->dialect == SQL_SQLITE
+               ? db_printf(db, "instr(%s, %s) > 0", column, blob_of(db, text))
+               : db_printf(db, "position(%s IN %s) > 0", blob_of(db, text), column);
+}
+
+static bool may_be_escaped(const char *id)
+{
+    for (; *id != '\0'; id++)
+        if (!isalnum((unsigned char)*id) && strchr("_-.:@ ", *id) == NULL)
+            return true;
+    return false;
+}
+
+/* Returns a condition that holds for every entry that match_entry accepts. */
+static const char *is_candidate(struct db *db, const char *id)
+{
+    size_t len = strlen(id);
+    const char *all = db_printf(
+        db, "c.low = 0 AND %s OR e.value = %s OR %s OR %s OR %s", contains(db, "e.key", id),
+        blob_of(db, id), contains(db, "e.value", db_printf(db, "/%s", id)),
+        contains(db, "e.value", db_printf(db, "\"%s\"", id)),
+        contains(db, "e.value", db_printf(db, "%c%s", (int)(len < 0x80 ? len : len >> 7), id)));
+    return may_be_escaped(id) ? db_printf(db, "%s OR %s", all, contains(db, "e.value", "\\")) : all;
+}
+
+/* $2 and $3 are the slice's partitions. $4 to $6 are the last row of the previous page. */
+static const char *make_query(struct db *db, const char *id, const char *kind)
+{
+#define QUERY(prefix, HEX, trimmed, after)                                                         \
+    "SELECT e.pid, e.number, " HEX("e.key") ", " HEX("e.value") ", sign(c.low), c.kind, " HEX(     \
+        "c.id") ", " HEX("c.name") " FROM " prefix "collection c JOIN " prefix "entry e"           \
+                                   " ON e.cluster_id = c.cluster_id AND e.pid = c.pid AND "        \
+                                   "e.number = c.number"                                           \
+                                   " WHERE c.cluster_id = $1 AND c.pid >= $2 AND c.pid < $3 AND "  \
+                                   "e.pid >= $2 AND e.pid < $3"                                    \
+                                   " AND c.kind %s AND (c.low = 0 OR " trimmed                     \
+                                   ") AND (%s) AND " after                                         \
+                                   " ORDER BY e.pid, e.number, e.key LIMIT %d"
+#define SQLITE_HEX(column)   "hex(" column ")"
+#define POSTGRES_HEX(column) "encode(" column ", 'hex')"
+    return db_printf(
+        db,
+        db->dialect == SQL_SQLITE
+            ? QUERY("troupe_", SQLITE_HEX, "hex(e.key) >= printf('%%016X', c.low)",
+                    "(e.pid, e.number, hex(e.key)) > (CAST($4 AS int), CAST($5 AS int), $6)")
+            : QUERY("troupe.", POSTGRES_HEX, "e.key >= int8send(c.low)",
+                    "(e.pid, e.number, e.key) > ($4, $5, decode($6, 'hex'))"),
+        kind == NULL ? "IS NOT NULL" : db_printf(db, "= %s", db_literal(db, kind)),
+        is_candidate(db, id), PAGE_ROWS);
+}
+
+static bool search_slice(struct search *s, uint32_t from, uint32_t to)
+{
+    struct map_session *session = &s->f->session;
+    struct db *db = &session->db;
+    const char *first = db_printf(db, "%u", from), *end = db_printf(db, "%u", to);
+    const char *pid = "-1", *number = "0", *key = "";
+    for (size_t n = PAGE_ROWS; n == PAGE_ROWS;) {
+        struct db_rows rows;
+        if (now_ms() >= s->f->search_until_ms)
+            return db_fail(db, "the search did not finish in time; raise --timeout");
+        if (!db_query(db, s->sql, DB_PARAMS(session->cluster_id, first, end, pid, number, key),
+                      &rows))
+            return false;
+        for (n = 0; n < rows.n; n++)
+            take_row(s, &rows, n);
+        if (n == PAGE_ROWS) {
+            first = pid = db_printf(db, "%s", db_cell(&rows, n - 1, PID));
+            number = db_printf(db, "%s", db_cell(&rows, n - 1, NUMBER));
+            key = db_printf(db, "%s", db_cell(&rows, n - 1, KEY));
+        }
+        db_rows_free(&rows);
+    }
+    return true;
+}
+
+static bool search_all(struct search *s)
+{
+    struct map_session *session = &s->f->session;
+    const char *last =
+        db_value(&session->db,
+                 session->db.dialect == SQL_SQLITE
+                     ? "SELECT max(pid) FROM troupe_collection WHERE cluster_id = $1"
+                     : "SELECT max(pid) FROM troupe.collection WHERE cluster_id = $1",
+                 DB_PARAMS(session->cluster_id));
+    if (last == NULL || last[0] == '\0')
+        return last != NULL;
+    uint32_t n = (uint32_t)strtoul(last, NULL, 10) + 1, step = n / SLICES + 1;
+    for (uint32_t from = 0; from < n; from += step)
+        if (!search_slice(s, from, from + step))
+            return false;
+    return true;
+}
+
+void forget__search_entries(struct forget *f, struct forget_subject *subject, const char *kind,
+                            forget_entry_cb found, void *data)
+{
+    struct db *db = &f->session.db;
+    const struct purge_entry *entry = subject->entry;
+    struct search s = {.f = f,
+                       .id = troupe_bytes_of(entry->id),
+                       .name = troupe_bytes_of(db_printf(db, "%s/%s", entry->kind, entry->id)),
+                       .sql = make_query(db, entry->id, kind),
+                       .found = found,
+                       .data = data};
+    arena_init(&s.scratch, 0, 0);
+    if (!search_all(&s))
+        subject->unsearched = db_printf(db, "%s", db->error);
+    arena_close(&s.scratch);
+}
+
+/* ---- entries that stay ---- */
+
+static bool is_forgotten_by(const struct forget_subject *s, const char *kind)
+{
+    for (const struct refers_place *p = s->places; p != NULL; p = p->next)
+        if (forget__is_referring(p) && p->map->map.forget != NULL &&
+            strcmp(p->map->map.kind, kind) == 0)
+            return true;
+    return false;
+}
+
+static bool has_text(const json_t *object, const char *key, const char *text)
+{
+    return strcmp(json_string_value(json_object_get(object, key)), text) == 0;
+}
+
+static json_t *find_group(struct forget_subject *s, const struct forget_entry *entry)
+{
+    const char *match = entry->match == FORGET_MATCH_NAME ? "name" : "id";
+    for (size_t i = 0; i < json_array_size(s->entries); i++) {
+        json_t *group = json_array_get(s->entries, i);
+        if (has_text(group, "kind", entry->kind) && has_text(group, "match", match) &&
+            has_text(group, "collection", entry->collection))
+            return group;
+    }
+    json_t *group =
+        db__must(json_pack("{s:s, s:o, s:s, s:i, s:[], s:b}", "kind", entry->kind, "collection",
+                           view_text_json(entry->collection), "match", match, "entries", 0,
+                           "examples", "cared_for", is_forgotten_by(s, entry->kind)));
+    json_array_append_new(s->entries, group);
+    return group;
+}
+
+static void count_entry(void *data, const struct forget_entry *entry)
+{
+    json_t *group = find_group(data, entry), *count = json_object_get(group, "entries");
+    json_t *examples = json_object_get(group, "examples"), *id = view_text_json(entry->id);
+    size_t n = json_array_size(examples);
+    json_integer_set(count, json_integer_value(count) + 1);
+    /* The entries of one collection are adjacent. */
+    if (n == 0 || (n < EXAMPLES_MAX && !json_equal(json_array_get(examples, n - 1), id)))
+        json_array_append(examples, id);
+    json_decref(id);
+}
+
+void forget__count_entries(struct forget *f, struct forget_subject *s)
+{
+    forget__search_entries(f, s, NULL, count_entry, s);
+}
