@@ -98,6 +98,7 @@ static bool read_entries(struct import *im)
     if (!import_entries__check(im->ctx, &im->entries))
         return false;
     im->offer.entries = &im->entries;
+    im->offer.judged = im->entries.judged;
     im->offer.bounds = import_entries__bounds(im->ctx, &im->entries);
     return im->offer.bounds != NULL;
 }
@@ -222,6 +223,21 @@ static bool may_import(struct import *im)
     return im->ctx->status == TROUPE_OK;
 }
 
+/* Handles a part that is not the last, and returns the outcome. Clients before 0.5 send no state
+ * with such a part, so a worker cannot be asked about their entries. */
+static int upload(struct import *im)
+{
+    bool has_state = im->request->state_json[0] != '\0' || im->request->saved.len > 0;
+    if (!(has_state ? read_state(im) : check_version(im->ctx, version_of(im))) || !read_entries(im))
+        return TROUPE_UNCHANGED;
+    im->offer.only_judges = true;
+    enum offer_end end =
+        has_state && im->offer.judged.len > 0 ? errands__judge(im->ctx, &im->offer) : OFFER_TAKEN;
+    if (end == OFFER_TAKEN)
+        import_entries__upload(im->ctx, &im->entries);
+    return end == OFFER_ASKED ? ERRAND_ASKED : TROUPE_UNCHANGED;
+}
+
 /* Returns the outcome, as a handler does. */
 static int run(struct import *im)
 {
@@ -230,11 +246,8 @@ static int run(struct import *im)
         troupe_parse(ctx, &troupe__rpc__import_request__descriptor, message_payload(ctx->m));
     if (r == NULL || !may_import(im))
         return TROUPE_UNCHANGED;
-    if (r->entries != NULL && r->entries->more) {
-        if (check_version(ctx, version_of(im)) && read_entries(im))
-            import_entries__upload(ctx, &im->entries);
-        return TROUPE_UNCHANGED;
-    }
+    if (r->entries != NULL && r->entries->more)
+        return upload(im);
     /* A retry could undo later changes if it replaces, and would not find its upload again. */
     bool once = (r->replace || (r->entries != NULL && r->entries->upload != NULL)) && !r->dry_run &&
                 message_bears_id(ctx->m);

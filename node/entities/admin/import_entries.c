@@ -95,8 +95,28 @@ static bool check_collection(struct troupe_ctx *ctx, const Troupe__Rpc__ImportEn
     return why == NULL;
 }
 
-bool import_entries__check(struct troupe_ctx *ctx, const struct imported_entries *in)
+/* Adds an entry to the request of a worker's `judge`. The value is in a string, so that the worker
+ * can name an entry that it cannot decode. */
+static void put_judged(struct json_text *t, const Troupe__Rpc__ImportCollection *c,
+                       const Troupe__Rpc__ImportEntry *entry, bool is_exported)
 {
+    json_text_put_literal(t, t->len == 0 ? "{\"entries\":[[" : ",[");
+    json_text_put_string(t, troupe_bytes_of(c->name));
+    json_text_put_literal(t, ",");
+    if (c->next != 0)
+        json_text_put_uint(t, entry_key_seq(bytes_of(entry->key)));
+    else
+        json_text_put_string(t, bytes_of(entry->key));
+    json_text_put_literal(t, ",");
+    json_text_put_string(t, bytes_of(entry->value));
+    json_text_put_literal(t, ",");
+    json_text_put_uint(t, entry->version_1 - 1);
+    json_text_put_literal(t, is_exported ? ",true]" : ",false]");
+}
+
+bool import_entries__check(struct troupe_ctx *ctx, struct imported_entries *in)
+{
+    struct json_text judged = {.arena = &ctx->es->scratch};
     size_t n = in->part->n_collections;
     if (n > COLLECTIONS_MAX)
         return refuse(ctx, TROUPE_INVALID_ARGUMENT, "an entity is limited to 16 collections");
@@ -107,13 +127,24 @@ bool import_entries__check(struct troupe_ctx *ctx, const struct imported_entries
         const Troupe__Rpc__ImportCollection *c = in->part->collections[i];
         if (!check_collection(ctx, in->part, i))
             return false;
+        bool is_judged =
+            ctx->kind->worker != NULL &&
+            api__collection(kind_declared(ctx->kind), troupe_bytes_of(c->name)) != NULL;
         for (size_t k = 0; k < c->n_entries; k++) {
-            if (c->entries[k]->version_1 == 0)
+            bool is_exported = c->entries[k]->version_1 != 0;
+            if (!is_exported)
                 c->entries[k]->version_1 = in->version + 1;
             if (!check_entry(ctx, c, c->entries[k]))
                 return false;
+            if (is_judged)
+                put_judged(&judged, c, c->entries[k], is_exported);
         }
     }
+    if (judged.len > 0)
+        json_text_put_literal(&judged, "]}");
+    if (judged.is_full)
+        return refuse(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory");
+    in->judged = troupe_bytes(judged.data, judged.len);
     return n == 0 || in->dry_run || kinds_use_feature(ctx->es->kinds, FEATURE_ENTRIES) ||
            refuse(ctx, TROUPE_FAILED_PRECONDITION,
                   "some nodes are too old for collections; upgrade them, and import again");

@@ -16,12 +16,13 @@ struct imported_entries {
     const Troupe__Rpc__ImportEntries *part;
     uint32_t version; /* of the state */
     bool dry_run;
+    struct troupe_bytes judged; /* set by import_entries__check, for offer.judged */
 };
 
 /* ---- import_entries.c: a function that returns false or NULL has failed the call ---- */
 
 /* Validates the part, and converts its values to their saved form in place. */
-bool import_entries__check(struct troupe_ctx *ctx, const struct imported_entries *in);
+bool import_entries__check(struct troupe_ctx *ctx, struct imported_entries *in);
 /* Returns the text for offer.bounds. */
 const char *import_entries__bounds(struct troupe_ctx *ctx, const struct imported_entries *in);
 /* Saves a part that is not the last, and replies. An absent entity stays absent. */

@@ -61,6 +61,9 @@ struct offer {
     /* Replaces all collections before the kind runs. NULL: they stay. */
     const struct imported_entries *entries;
     const char *bounds; /* with `entries`: the bounds of their logs, as an errand has them */
+    /* For a worker: the request of its `judge`, with the entries to validate. May be empty. */
+    struct troupe_bytes judged;
+    bool only_judges; /* for errands__judge: the kind's hooks do not run */
 
     /* Output without `keeps`: import_entries__digest after the kind has run. */
     uint64_t digest;
@@ -90,6 +93,8 @@ uint8_t replace__bars(const struct offer *o);
 /* Returns whether the worker's verdict on the offer is known. If not, the entity's next errand asks
  * for the verdict. */
 bool errands__know_offer(struct entities *es, struct entity *e, const struct offer *o);
+/* Has the worker validate an offer that `only_judges`. The result is not OFFER_CRASHED. */
+enum offer_end errands__judge(struct troupe_ctx *ctx, const struct offer *o);
 /* Returns offer.bounds of the offer that the entity's errand is about, or NULL. */
 const char *errands__offered_bounds(const struct entity *e);
 /* Runs the effects that the worker returned for the offer, and sets o->read and o->told. Does not

@@ -79,7 +79,9 @@ static struct known *find(struct offers *os, const struct offer *o)
     for (uint32_t i = 0; os != NULL && i < os->n; i++) {
         const struct offer *has = &os->all[i].offer;
         if (has->version == o->version && has->gone == o->gone && has->news == o->news &&
-            has->first == o->first && troupe_bytes_equal(has->given, o->given) &&
+            has->first == o->first && has->only_judges == o->only_judges &&
+            troupe_bytes_equal(has->judged, o->judged) &&
+            troupe_bytes_equal(has->given, o->given) &&
             troupe_bytes_equal(troupe_bytes_of(has->bounds), troupe_bytes_of(o->bounds)))
             return &os->all[i];
     }
@@ -97,6 +99,8 @@ static void plan_steps(struct known *k, const struct worker_kind *kind)
         wanted &= ~(1U << WORKER_UPGRADE);
     if (o->gone)
         wanted &= ~(1U << WORKER_JUDGE);
+    if (o->only_judges)
+        wanted &= 1U << WORKER_UPGRADE | 1U << WORKER_JUDGE;
     if (o->first)
         wanted &= ~(1U << WORKER_REREAD);
     for (size_t i = 0; i < STEPS_MAX; i++) {
@@ -121,6 +125,7 @@ static struct known *add(struct worker_entity *a, const struct offer *o)
     k->offer = *o;
     k->state = k->offer.given = k->offer.read = copy(a->offers, k, o->given);
     k->offer.before = copy(a->offers, k, o->before);
+    k->offer.judged = copy(a->offers, k, o->judged);
     k->offer.entries = NULL; /* valid only in the caller's context */
     if (o->bounds != NULL)
         k->offer.bounds = (const char *)copy(a->offers, k, troupe_bytes_of(o->bounds)).data;
@@ -158,6 +163,8 @@ void errands__tell_offer(const struct worker_entity *a, struct errand_offer *out
         out->calls[out->calls_n].random = number_of(a, type);
         if (type == WORKER_TAKEN || type == WORKER_REREAD)
             out->calls[out->calls_n].request = k->offer.before;
+        else if (type == WORKER_JUDGE)
+            out->calls[out->calls_n].request = k->offer.judged;
     }
 }
 
@@ -208,27 +215,42 @@ static bool run_steps(struct troupe_ctx *ctx, struct worker_entity *a, const str
     return true;
 }
 
-bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
+/* Fails the call if the worker has refused the offer. */
+static bool is_refused(struct troupe_ctx *ctx, const struct known *k)
 {
     enum { TEXT_BYTES_MAX = 450 };
+    if (k == NULL)
+        context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
+    else if (k->status != TROUPE_OK)
+        context__fail(ctx, k->status, "%.*s", (int)utf8_cut(k->text, TEXT_BYTES_MAX),
+                      (const char *)k->text.data);
+    return k == NULL || k->status != TROUPE_OK;
+}
+
+enum offer_end errands__judge(struct troupe_ctx *ctx, const struct offer *o)
+{
+    INVARIANT(o->only_judges);
+    if (!errands__know_offer(ctx->es, ctx->e, o))
+        return OFFER_ASKED;
+    const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    return is_refused(ctx, find(a->offers, o)) ? OFFER_REFUSED : OFFER_TAKEN;
+}
+
+bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
+{
     struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
     const struct known *k = find(a->offers, o);
     uint32_t max = ctx->es->self->config.state_bytes_max;
-    if (k != NULL && k->status != TROUPE_OK) {
-        context__fail(ctx, k->status, "%.*s", (int)utf8_cut(k->text, TEXT_BYTES_MAX),
-                      (const char *)k->text.data);
+    if (is_refused(ctx, k))
         return false;
-    }
-    if (k != NULL && k->state.len > max) {
+    if (k->state.len > max) {
         context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
                       "the state would have %zu bytes; %u is the limit", k->state.len, max);
         return false;
     }
-    if (k != NULL) {
-        o->read = arena_copy(&ctx->es->scratch, k->offer.read);
-        o->told = arena_copy(&ctx->es->scratch, k->state);
-    }
-    if (k != NULL && o->read.data != NULL && o->told.data != NULL)
+    o->read = arena_copy(&ctx->es->scratch, k->offer.read);
+    o->told = arena_copy(&ctx->es->scratch, k->state);
+    if (o->read.data != NULL && o->told.data != NULL)
         return run_steps(ctx, a, k);
     context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
     return false;

@@ -95,6 +95,29 @@ def an_entity_is_rejected_whole(node: Node) -> None:
     expect(messages(node, "c"), {})
 
 
+def lines_may_be_apart(node: Node) -> None:
+    states, *entries = zip(*(chat(id, range(1, 4)) for id in ("p", "q", "r", "s")), strict=True)
+    lines: list = [*states, *(line for group in entries for line in group), states[3]]
+    lines[9] = json.dumps(lines[9])[:-3]  # of q
+    lines[14] = json.dumps(lines[14]).replace("collection", "colection")  # of r
+    troupe(node, "import", "chat", "-", code=2, says="line 2 may be an entry of any entity",
+           stdin=f'{json.dumps(states[0])}\n{{"collection": "messages", "seq": 1, "value": ""}}\n')
+    load(node, lines, "--errors", "errors", created=1, refused=3)
+    errors = Path(node.folder, "errors").read_text()
+    expect(errors.count("\n"), 13)
+    expect([why for why in ("line 10: not JSON", "line 15: unknown key", "line 17: a second state") if why not in errors], [])
+    expect([messages(node, id) for id in "pq"], [{1: "m1", 2: "m2", 3: "m3"}, {}])
+    load(node, [line for line in lines if line not in (lines[9], lines[14])][:-1], same=1, created=3)
+
+
+def values_are_checked(node: Node) -> None:
+    for count, at, options in ((1, 1, ()), (1, 1, ("--dry-run",)), (LARGE, 7, ()), (LARGE, LARGE, ())):
+        lines = chat("v", range(1, count + 1))
+        lines[at]["value"] = 12
+        load(node, lines, *options, refused=1, says=f"Chat.messages[{at}]")
+    expect(messages(node, "v"), {})
+
+
 def duplicates_are_rejected(node: Node) -> None:
     for count in (1, LARGE):
         lines = chat("h", range(1, count + 1))
@@ -152,6 +175,7 @@ def a_retired_kind_is_exported_without_entries(node: Node) -> None:
 
 with Node("--name", "n1", worker=WORKER, files={"app.py": CODE}) as running:
     for check in (round_trip, an_entity_is_rejected_whole, an_upgrade_makes_entries, new_code_is_checked,
+                  lines_may_be_apart, values_are_checked,
                   duplicates_are_rejected, an_older_client_is_refused, an_idle_entity_is_exported_and_imported_unchanged,
                   a_retired_kind_is_exported_without_entries):
         check(running)

@@ -29,6 +29,7 @@ struct csv {
     uint64_t line; /* of the offset, from 1 */
     char separator;
     enum csv_format format;
+    bool is_numbered; /* each line begins with its number in another file, and a space */
 };
 
 struct csv_cell {

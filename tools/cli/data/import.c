@@ -15,6 +15,7 @@
 #include "tools/cli/common/output.h"
 #include "tools/cli/data/import_errors.h"
 #include "tools/cli/data/import_folder.h"
+#include "tools/cli/data/import_group.h"
 #include "tools/cli/data/import_input.h"
 #include "tools/cli/data/import_seen.h"
 #include "tools/cli/data/import_send.h"
@@ -314,7 +315,8 @@ static int run_input(struct import *im)
         return run_sheet(im);
     if (has_wishes(im))
         return refuse_file(im, "CSV options do not apply to JSON Lines");
-    return run(im);
+    char why[CSV_WHY_BYTES];
+    return import_group_lines(&im->input, im->kind, why) ? run(im) : refuse_file(im, why);
 }
 
 static int run_file(struct import *im)

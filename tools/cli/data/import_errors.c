@@ -131,9 +131,12 @@ void import_errors_write_lines(struct import_errors *e, struct csv lines, const 
     arena_init(&arena, 0, 0);
     if (e->n > 0)
         qsort(e->all, e->n, sizeof *e->all, by_line);
-    for (size_t i = 0; i < e->n && import_record_next(&lines, kind, &arena, &record, why);) {
-        if (record.line == e->all[i].line)
-            put_lines(record.start, lines.offset, e->all[i++].why, file);
+    for (size_t n = 0; n < e->n && import_record_next(&lines, kind, &arena, &record, why);) {
+        const struct import_error wanted = {.line = record.line};
+        const struct import_error *found = bsearch(&wanted, e->all, e->n, sizeof *e->all, by_line);
+        if (found != NULL)
+            put_lines(record.start, lines.offset, found->why, file);
+        n += found != NULL;
         arena_rewind(&arena);
     }
     arena_close(&arena);

@@ -60,16 +60,17 @@ static bool refuse_copy(char why[CSV_WHY_BYTES])
                       temporary_folder(), strerror(errno));
 }
 
-static FILE *open_copy(void)
+FILE *import_input_new_copy(char why[CSV_WHY_BYTES])
 {
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/troupe-import-XXXXXX", temporary_folder());
     int fd = mkostemp(path, O_CLOEXEC);
-    if (fd < 0)
-        return NULL;
-    unlink(path);
-    FILE *copy = fdopen(fd, "w+");
+    FILE *copy = fd < 0 ? NULL : fdopen(fd, "w+");
     if (copy == NULL)
+        refuse_copy(why);
+    if (fd >= 0)
+        unlink(path);
+    if (fd >= 0 && copy == NULL)
         close(fd);
     return copy;
 }
@@ -90,6 +91,15 @@ static bool take_copy(struct import_input *in, FILE *copy, bool complete, char w
     return ok;
 }
 
+bool import_input_replace(struct import_input *in, FILE *copy, bool is_written,
+                          char why[CSV_WHY_BYTES])
+{
+    const char *error = is_written ? import_input_error(in) : NULL;
+    bool ok = is_written ? error == NULL || csv_refuse(why, "%s", error) : refuse_copy(why);
+    in->text = (struct csv){.source = &in->source, .line = 1};
+    return take_copy(in, copy, ok, why);
+}
+
 static bool read_all(struct import_input *in, int fd, char why[CSV_WHY_BYTES])
 {
     char chunk[CHUNK_BYTES];
@@ -99,9 +109,9 @@ static bool read_all(struct import_input *in, int fd, char why[CSV_WHY_BYTES])
         in->source = (struct csv_source){.fd = fd, .size = (uint64_t)in->opened.st_size};
         return true;
     }
-    FILE *copy = open_copy();
+    FILE *copy = import_input_new_copy(why);
     if (copy == NULL)
-        return refuse_copy(why);
+        return false;
     while ((n = read(fd, chunk, sizeof chunk)) > 0)
         if (fwrite(chunk, 1, (size_t)n, copy) != (size_t)n)
             break;
@@ -130,8 +140,8 @@ static bool convert(struct import_input *in, const char *encoding, char why[CSV_
     iconv_t converter = iconv_open("UTF-8", encoding);
     if ((intptr_t)converter == -1)
         return csv_refuse(why, "unknown encoding %.60s: see `iconv --list`", encoding);
-    FILE *copy = open_copy();
-    bool ok = copy != NULL || refuse_copy(why);
+    FILE *copy = import_input_new_copy(why);
+    bool ok = copy != NULL;
     for (uint64_t offset = 0; ok && offset < in->source.size;) {
         struct troupe_bytes text = csv_source_read(&in->source, offset, MB_LEN_MAX);
         char *from = (char *)(uintptr_t)text.data, *to = chunk;

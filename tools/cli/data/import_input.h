@@ -3,6 +3,7 @@
 #ifndef TROUPE_TOOLS_CLI_DATA_IMPORT_INPUT_H
 #define TROUPE_TOOLS_CLI_DATA_IMPORT_INPUT_H
 
+#include <stdio.h>
 #include <sys/stat.h>
 
 #include "tools/cli/csv/csv.h"
@@ -21,6 +22,11 @@ bool import_input_open(struct import_input *input, int fd, const char *encoding,
                        char why[CSV_WHY_BYTES]);
 /* Returns why what was read may not be the whole file, or NULL. */
 const char *import_input_error(const struct import_input *input);
+/* Returns an empty temporary file; NULL with why. */
+FILE *import_input_new_copy(char why[CSV_WHY_BYTES]);
+/* Makes the copy, up to its current position, the input, and closes it. False with why. */
+bool import_input_replace(struct import_input *input, FILE *copy, bool is_written,
+                          char why[CSV_WHY_BYTES]);
 void import_input_close(struct import_input *input);
 
 #endif

@@ -70,10 +70,22 @@ static bool is_only_an_error(struct troupe_bytes line)
     return line.len > 2 && members.len == 1 && members.data[0] == '}';
 }
 
+static uint64_t take_number(struct troupe_bytes *line)
+{
+    uint64_t number = 0;
+    bool is_too_long = line->len > CSV_LINE_BYTES_MAX; /* such a line may have been cut */
+    size_t i = 0;
+    for (; i < line->len && line->data[i] != ' '; i++)
+        number = 10 * number + (uint64_t)(line->data[i] - '0');
+    if (i < line->len && !is_too_long)
+        *line = behind(*line, i + 1);
+    return number;
+}
+
 bool import_line_next(struct csv *at, struct troupe_bytes *line, uint64_t *number)
 {
     while (csv_next_line(at, line)) {
-        *number = at->line - 1;
+        *number = at->is_numbered ? take_number(line) : at->line - 1;
         if (line->len > CSV_LINE_BYTES_MAX)
             return true;
         *line = without_blanks(*line);
@@ -81,6 +93,17 @@ bool import_line_next(struct csv *at, struct troupe_bytes *line, uint64_t *numbe
             return true;
     }
     return false;
+}
+
+static const uint8_t *find_text(struct troupe_bytes line, const char *text)
+{
+    return memmem(line.data, line.len, text, strlen(text));
+}
+
+bool import_line_may_be_entry(struct troupe_bytes line)
+{
+    return find_text(line, "\"collection\"") != NULL || find_text(line, "\"state") == NULL ||
+           find_text(line, "\"value\"") != NULL;
 }
 
 /* ---- members ---- */
@@ -107,24 +130,41 @@ static bool refuse_syntax(struct troupe_bytes line, char why[CSV_WHY_BYTES])
     return csv_refuse(why, "a line must be a JSON object, {\"id\": …, \"state\": {…}}");
 }
 
-static bool split(struct troupe_bytes line, struct troupe_bytes values[KEYS_N],
+/* Returns whether a line that is not JSON may have lost a part of its id, or be two lines. */
+static bool has_doubtful_id(struct troupe_bytes line, struct troupe_bytes id)
+{
+    const uint8_t *first = find_text(line, "\"id\"");
+    return first == NULL || id.len == 0 ||
+           (id.data[0] != '"' && id.data + id.len == line.data + line.len) ||
+           find_text(behind(line, (size_t)(first - line.data) + 1), "\"id\"") != NULL;
+}
+
+/* Fills in as many values as can be read, even after an error. */
+static bool split(struct troupe_bytes line, struct troupe_bytes values[KEYS_N], bool *is_json,
                   char why[CSV_WHY_BYTES])
 {
     struct json_scan s = json_scan(line);
     struct troupe_bytes name, value;
+    bool ok = true, has_two_ids = false;
+    *is_json = false;
     if (!json_scan_enter(&s, '{'))
         return refuse_syntax(line, why);
     while (json_scan_next(&s, '}') && json_scan_name(&s, &name) && json_scan_value(&s, &value)) {
         size_t key = 0;
         while (key < KEYS_N && !troupe_bytes_equal(name, troupe_bytes_of(keys[key])))
             key++;
+        has_two_ids |= key == ID && values[ID].len > 0;
         if (key == KEYS_N)
-            return refuse_key(name, why);
-        if (values[key].len > 0)
-            return csv_refuse(why, "duplicate key \"%s\"", keys[key]);
-        values[key] = value;
+            ok = ok && refuse_key(name, why);
+        else if (values[key].len > 0)
+            ok = ok && csv_refuse(why, "duplicate key \"%s\"", keys[key]);
+        else
+            values[key] = value;
     }
-    return json_scan_is_done(&s) || refuse_syntax(line, why);
+    *is_json = json_scan_is_done(&s);
+    if (has_two_ids || (!*is_json && has_doubtful_id(line, values[ID])))
+        values[ID].len = 0;
+    return ok && (*is_json || refuse_syntax(line, why));
 }
 
 static bool take_string(const struct troupe_bytes values[KEYS_N], enum key key, struct arena *arena,
@@ -244,10 +284,20 @@ bool import_line_parse(struct troupe_bytes line, const char *kind, struct arena 
                        struct import_state *state, char why[CSV_WHY_BYTES])
 {
     struct troupe_bytes values[KEYS_N] = {0};
-    *state = (struct import_state){0};
+    char unused[CSV_WHY_BYTES];
+    bool is_json, ok = split(line, values, &is_json, why);
+    *state = (struct import_state){.is_exported = values[EPOCH].len > 0};
     if (line.len > CSV_LINE_BYTES_MAX)
-        return csv_refuse(why, "longer than 32 MiB");
-    bool ok = split(line, values, why) && take_name(values, kind, arena, state, why);
-    state->is_entry = values[COLLECTION].len > 0 && values[STATE].len == 0;
+        ok = csv_refuse(why, "longer than 32 MiB");
+    ok = take_name(values, kind, arena, state, ok ? why : unused) && ok;
+    if (is_json) {
+        state->has_entry_keys = values[COLLECTION].len + values[VALUE].len > 0;
+        state->is_entry =
+            values[COLLECTION].len > 0 ||
+            (values[STATE].len + values[BASE64].len == 0 && import_line_may_be_entry(line));
+    } else {
+        state->has_entry_keys = find_text(line, "\"collection\"") != NULL;
+        state->is_entry = state->has_entry_keys || find_text(line, "\"state") == NULL;
+    }
     return ok && (values[COLLECTION].len > 0 ? take_entry : take_state)(values, arena, state, why);
 }

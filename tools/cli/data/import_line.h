@@ -3,6 +3,8 @@
 #ifndef TROUPE_TOOLS_CLI_DATA_IMPORT_LINE_H
 #define TROUPE_TOOLS_CLI_DATA_IMPORT_LINE_H
 
+#include <inttypes.h>
+
 #include "common/base/section.h"
 #include "tools/cli/csv/csv.h"
 
@@ -15,7 +17,9 @@ struct import_state {
     uint32_t version_1;              /* of the state, plus 1; 0: that of the kind */
     struct troupe_bytes collections; /* the state's list of them, as JSON; or empty */
     uint64_t entries_n;              /* how many were exported with the state */
-    bool is_entry;
+    bool is_exported;                /* the line has "epoch" */
+    bool is_entry;                   /* also set for a damaged line that is not clearly a state */
+    bool has_entry_keys;             /* the line has a key that only entries have */
     struct {
         struct troupe_bytes collection, key;
         uint64_t seq; /* 0 in a table */
@@ -29,9 +33,15 @@ static inline struct troupe_bytes import_line_key(const struct import_state *lin
     return line->entry.seq != 0 ? entry_seq_key(line->entry.seq, seq) : line->entry.key;
 }
 
+/* The format of the number before each line of a text that is_numbered. */
+#define IMPORT_LINE_NUMBER "%" PRIu64 " "
+
+/* Returns false if the line cannot be an entry. This is cheaper than parsing it. */
+bool import_line_may_be_entry(struct troupe_bytes line);
 /* Steps to the next line that has a state, or should have one. False: there is none. */
 bool import_line_next(struct csv *at, struct troupe_bytes *line, uint64_t *number);
-/* Reads it, into the arena. kind: which the command has named, or NULL. False with why. */
+/* Reads it, into the arena. kind: which the command has named, or NULL. False with why;
+ * `kind` and `id` are then still set if the damage leaves no doubt about them. */
 bool import_line_parse(struct troupe_bytes line, const char *kind, struct arena *arena,
                        struct import_state *state, char why[CSV_WHY_BYTES]);
 /* Returns the members of a line that begins with `{`, without the first one if that tells why the

@@ -10,8 +10,8 @@ struct reading {
     struct import_record *record;
     const char *kind;
     struct arena *arena;
-    struct arena scratch; /* for one line */
-    bool has_state;
+    struct arena scratch;      /* for one line */
+    bool has_state, has_entry; /* damaged lines count too */
     char *why;
     /* Entries in ascending order, as in an export, need no search for duplicates. */
     bool is_unordered;
@@ -130,11 +130,6 @@ static void find_duplicate(struct reading *g)
 
 /* ---- lines ---- */
 
-static bool contains(struct troupe_bytes line, const char *text)
-{
-    return memmem(line.data, line.len, text, strlen(text)) != NULL;
-}
-
 static bool add_line(struct reading *g, const struct import_state *line, char why[CSV_WHY_BYTES])
 {
     struct import_record *r = g->record;
@@ -156,16 +151,12 @@ static bool add_line(struct reading *g, const struct import_state *line, char wh
     return line->collections.len == 0 || add_list(g, line->collections, why);
 }
 
-/* A damaged line has no name. It counts for the adjacent entity, which would else be incomplete. */
+/* A line without a name is a record by itself. So is a second state, unless there are entries. */
 static bool belongs(const struct reading *g, const struct import_state *line)
 {
     const struct import_state *own = &g->record->state;
-    if (g->has_state && !line->is_entry)
+    if (line->id.len == 0 || (g->has_state && !line->is_entry && !g->has_entry))
         return false;
-    if (line->id.len == 0)
-        return !g->has_state || own->entries_n == 0 || g->record->entries_n < own->entries_n;
-    if (own->id.len == 0)
-        return !g->has_state;
     return troupe_bytes_equal(line->kind, own->kind) && troupe_bytes_equal(line->id, own->id);
 }
 
@@ -175,14 +166,14 @@ static bool take_line(struct reading *g, struct troupe_bytes text, uint64_t numb
     char why[CSV_WHY_BYTES];
     struct import_record *r = g->record;
     struct import_state line;
-    bool may_be_entry = contains(text, "\"collection\"");
-    if (g->has_state && !may_be_entry)
+    bool may_be_entry = import_line_may_be_entry(text);
+    if (g->has_state && !g->has_entry && !may_be_entry)
         return false;
     bool ok = import_line_parse(text, g->kind, may_be_entry ? &g->scratch : g->arena, &line, why);
-    line.is_entry |=
-        !ok && line.id.len == 0 && !contains(text, "\"state") && (may_be_entry || r->entries_n > 0);
     if (r->line != 0 && !belongs(g, &line))
         return false;
+    if (g->has_state && !line.is_entry)
+        ok = csv_refuse(why, "a second state; an entity with entries must have exactly one");
     if (ok && may_be_entry && !line.is_entry) /* a state must outlive the scratch arena */
         ok = import_line_parse(text, g->kind, g->arena, &line, why);
     if (r->state.id.len == 0 && line.id.len > 0) {
@@ -195,6 +186,7 @@ static bool take_line(struct reading *g, struct troupe_bytes text, uint64_t numb
     }
     r->line = r->line == 0 ? number : r->line;
     g->has_state |= !line.is_entry;
+    g->has_entry |= line.is_entry;
     if ((ok && add_line(g, &line, why)) || *g->why != '\0')
         return true;
     if (number == r->line)
@@ -220,8 +212,7 @@ bool import_record_next(struct csv *at, const char *kind, struct arena *arena,
         find_duplicate(&g);
     arena_close(&g.scratch);
     if (*why == '\0' && !g.has_state)
-        csv_refuse(why, "entries without a state: the lines of one entity must be adjacent, and "
-                        "one must have \"state\"");
+        csv_refuse(why, "entries without a state: add a line with the entity's id and \"state\"");
     else if (*why == '\0' && r->entries_n < r->state.entries_n)
         csv_refuse(why,
                    "found %" PRIu64 " of the entity's %" PRIu64 " entries; if you removed the "

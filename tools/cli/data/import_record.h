@@ -1,5 +1,6 @@
 /* Groups JSON Lines into records. A record is one entity: the line with its state, and the adjacent
- * lines with its entries. It is imported or rejected as a whole, and need not fit in memory. */
+ * lines with its entries. It is imported or rejected as a whole, and need not fit in memory.
+ * import_group.h makes the lines adjacent. */
 #ifndef TROUPE_TOOLS_CLI_DATA_IMPORT_RECORD_H
 #define TROUPE_TOOLS_CLI_DATA_IMPORT_RECORD_H
 

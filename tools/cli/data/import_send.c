@@ -109,7 +109,7 @@ static struct troupe_bytes next_request(struct pass *p, bool cancels)
         if (!cancels && !read_part(p, &part))
             return troupe_bytes(NULL, 0);
     }
-    if (!part.more) {
+    if (!cancels) { /* a worker checks the entries of each part together with the state */
         request.state_json = pack_text(state->json != NULL ? state->json : "");
         request.saved = pack_binary(state->saved);
     }

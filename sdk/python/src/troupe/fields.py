@@ -61,6 +61,7 @@ class Fields:
         self._defaults: Makers = {}
         self.members: dict[str, Hint] = {}
         self.collections: dict[str, Declared] = {}  # by field
+        self._closed_entries: dict[str, Hint] = {}
         for name, hint in self.annotations.items():
             if name in base.__annotations__ or origin_of(hint) in (ClassVar, Final):
                 continue
@@ -193,6 +194,13 @@ class Fields:
         return {
             n: write(values[n]) for n in self.constrained if not self.members[n].keeps(values[n])
         }
+
+    def closed_entry_hint(self, field: str) -> Hint:
+        """Return the hint of a collection's values that rejects unknown members."""
+        if field not in self._closed_entries:
+            values = (*get_args(self.annotations[field]), Any)[0]
+            self._closed_entries[field] = hint_of(values, open=False)
+        return self._closed_entries[field]
 
     def judge(self, state: dict[str, Any]) -> dict[str, Any]:
         """Return all fields of a state that comes from outside. Raises Misfit, which names one.

@@ -18,6 +18,7 @@ from typing import Any, TypeAlias
 from .callers import Caller
 from .connection import FRAME_MAX
 from .durations import seconds
+from .entries.importing import check_entries
 from .errors import (
     Aborted,
     DeadlineExceeded,
@@ -470,6 +471,7 @@ class Turn:
         """Return the state as the class has it. Raises Misfit if it is not one of the class."""
         self.call = call
         state = read(self._saved)[2] if self._state is _USED else self._state
+        check_entries(self.kind.fields, call.request)
         self._saved = f'["volatile",null,{write(self.kind.fields.judge(state))},[]]'
         self._state = _USED
         return self._saved

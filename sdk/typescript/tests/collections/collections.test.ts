@@ -274,6 +274,26 @@ test("data under a collection's name is never dropped", async () => {
   }
 });
 
+test("imported entries are checked", async () => {
+  class Shop extends Box {
+    prices = table(z.object({ cents: z.number() }));
+    static override upgradeEntry(_: string, value: any) {
+      return { cents: value.price.cents };
+    }
+  }
+  const judge = async (name: string, value: unknown, version = 1, isExported = false) => {
+    const entries = [[name, "tea", JSON.stringify(value), version, isExported]];
+    return String(await invoke([frame("judge", "", { entries })], undefined, Shop, {}));
+  };
+  assert.match(await judge("prices", { cents: 1 }), /^volatile/);
+  assert.match(await judge("prices", { price: { cents: 1 } }, 0), /^volatile/);
+  assert.match(await judge("prices", { cents: 1, gone: 1 }, 1, true), /^volatile/);
+  assert.match(await judge("prices", { cents: 1, gone: 1 }), /^refused.*no field "gone"/);
+  assert.match(await judge("prices", { cents: "1" }, 1, true), /^refused,INVALID_ARGUMENT,Shop.prices\["tea"\]: cents/);
+  assert.match(await judge("prices", { price: { cents: "1" } }, 0), /^refused.*cents/);
+  assert.match(await judge("prices", {}, 0), /^refused.*cannot be read or upgraded/);
+});
+
 test("the pre-deploy check", async () => {
   const check = async (item: string, name: string, value: unknown, version = 0, cls: EntityClass = Box) => {
     const request = { item, name, json: JSON.stringify(value), version };
