@@ -3,8 +3,6 @@
 #include "common/os/zones.h"
 
 #include <dirent.h>
-#include <limits.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -70,12 +68,10 @@ static struct zone_file *read_file(const char *path)
     return NULL;
 }
 
-static struct zone_file *read_in(const char *folder, const char *name)
+/* Reads a zone's file in a folder, and sets `path` to it. */
+static struct zone_file *read_in(const char *folder, const char *name, char path[PATH_MAX])
 {
-    char path[PATH_MAX];
-    if (folder == NULL)
-        return NULL;
-    snprintf(path, sizeof path, "%s", folder);
+    snprintf(path, PATH_MAX, "%s", folder);
     for (;;) {
         size_t len = strcspn(name, "/");
         if (!descend(path, name, len))
@@ -84,6 +80,23 @@ static struct zone_file *read_in(const char *folder, const char *name)
             return read_file(path);
         name += len + 1;
     }
+}
+
+/* Reads the zone of which the folder's tzdata.zi makes the name a link. Debian 13 has no files for
+ * former names such as Asia/Calcutta, which browsers still report. */
+static struct zone_file *read_linked(const char *folder, const char *name, char path[PATH_MAX])
+{
+    char line[256], target[NAME_BYTES_MAX + 1], link[NAME_BYTES_MAX + 1];
+    bool found = false;
+    snprintf(path, PATH_MAX, "%s/tzdata.zi", folder);
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return NULL;
+    while (!found && fgets(line, sizeof line, file) != NULL)
+        found = line[0] == 'L' && sscanf(line, "L %63s %63s", target, link) == 2 &&
+                strcasecmp(link, name) == 0;
+    fclose(file);
+    return found && is_zone_name(target) ? read_in(folder, target, path) : NULL;
 }
 
 /* Returns the folder that tools/bundle fills, or NULL. */
@@ -98,13 +111,15 @@ static const char *bundled_folder(char path[PATH_MAX])
     return path;
 }
 
-static struct zone_file *read_zone(const char *name)
+static struct zone_file *read_zone(const char *name, char path[PATH_MAX])
 {
-    char path[PATH_MAX];
-    const char *const folders[] = {getenv("TZDIR"), "/usr/share/zoneinfo", bundled_folder(path)};
+    char bundled[PATH_MAX];
+    const char *const folders[] = {getenv("TZDIR"), "/usr/share/zoneinfo", bundled_folder(bundled)};
     struct zone_file *z = NULL;
-    for (size_t i = 0; z == NULL && i < sizeof folders / sizeof folders[0]; i++)
-        z = read_in(folders[i], name);
+    for (size_t i = 0; z == NULL && i < sizeof folders / sizeof folders[0]; i++) {
+        if (folders[i] != NULL && (z = read_in(folders[i], name, path)) == NULL)
+            z = read_linked(folders[i], name, path);
+    }
     if (z != NULL)
         snprintf(z->name, sizeof z->name, "%s", name);
     return z;
@@ -118,7 +133,7 @@ struct troupe_bytes zones_find(void *zones, const char *name)
     while (*at != NULL && strcasecmp((*at)->name, name) != 0)
         at = &(*at)->next;
     if (*at == NULL ? is_zone_name(name) : (*at)->reloads_n != reloads_n)
-        fresh = read_zone(name);
+        fresh = read_zone(name, (char[PATH_MAX]){0});
     if (fresh != NULL) {
         fresh->next = *at == NULL ? NULL : (*at)->next;
         free(*at);
@@ -128,6 +143,14 @@ struct troupe_bytes zones_find(void *zones, const char *name)
         return troupe_bytes(NULL, 0);
     (*at)->reloads_n = reloads_n;
     return troupe_bytes((*at)->data, (*at)->len);
+}
+
+bool zones_path(const char *name, char path[PATH_MAX])
+{
+    struct zone_file *z = is_zone_name(name) ? read_zone(name, path) : NULL;
+    bool found = z != NULL;
+    free(z);
+    return found;
 }
 
 void zones_reload(struct zones *zones)

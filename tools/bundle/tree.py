@@ -75,6 +75,9 @@ def add_zones(tree: Path) -> Path:
         if (SYSTEM_ZONES / name).is_file():
             (tree / ZONES / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(SYSTEM_ZONES / name, tree / ZONES / name)
+    links = SYSTEM_ZONES / "tzdata.zi"  # for former names, which may have no file
+    if links.is_file():
+        shutil.copyfile(links, tree / ZONES / links.name)
     return original.resolve()
 
 

@@ -1,5 +1,5 @@
 /* See cron.h. The syntax is that of Vixie cron, plus common extensions: full names, ranges that
- * wrap around, "5/15", "?" and "L". */
+ * wrap around, "5/15", "?", "L" and "SAT#1". */
 #include "node/entities/calendar/cron.h"
 
 #include <stdio.h>
@@ -10,7 +10,7 @@
 #include "node/entities/calendar/date.h"
 
 enum { MINUTE, HOUR, DAY, MONTH, WEEKDAY, FIELDS_N };
-enum { LAST_DAY = 0, LEAP_YEAR = 2000, NAME_LETTERS_MIN = 3 };
+enum { LAST_DAY = 0, LEAP_YEAR = 2000, NAME_LETTERS_MIN = 3, WEEK_DAYS = 7, WEEKS_MAX = 5 };
 
 static const char *const months[] = {"january",   "february", "march",    "april",
                                      "may",       "june",     "july",     "august",
@@ -28,7 +28,7 @@ static const struct field {
     [HOUR] = {"hour", "0 to 23", 0, 23, 24, NULL},
     [DAY] = {"day of the month", "1 to 31, L", 1, 31, 31, NULL},
     [MONTH] = {"month", "1 to 12, JAN to DEC", 1, 12, 12, months},
-    [WEEKDAY] = {"day of the week", "0 to 7, SUN to SAT", 0, 7, 7, weekdays},
+    [WEEKDAY] = {"day of the week", "0 to 7, SUN to SAT, SAT#1 to SAT#5, SAT#L", 0, 7, 7, weekdays},
 };
 
 static bool has(uint64_t bits, int64_t n)
@@ -57,7 +57,7 @@ static int read_number(const char **at, int min, int max)
 /* Reads a number or a name. Returns -1 if it is invalid. */
 static int read_value(const char **at, const struct field *f)
 {
-    size_t len = strcspn(*at, "-/, ");
+    size_t len = strcspn(*at, "-/,# ");
     for (int i = 0; f->names != NULL && len >= NAME_LETTERS_MIN && i < f->n; i++) {
         if (strncasecmp(*at, f->names[i], len) == 0) {
             *at += len;
@@ -89,14 +89,24 @@ static uint64_t read_range(const char **at, const struct field *f)
     return bits;
 }
 
-static bool read_field(const char *text, const struct field *f, uint64_t *bits, char *why)
+/* Reads an element such as SAT#1. Returns its bit of cron.nth_weekdays, or 0 if it is invalid. */
+static uint64_t read_nth_weekday(const char **at)
+{
+    int weekday = read_value(at, &fields[WEEKDAY]);
+    int nth = !take(at, "#") ? -1 : take(at, "Ll") ? LAST_DAY : read_number(at, 1, WEEKS_MAX);
+    return weekday < 0 || nth < 0 ? 0 : UINT64_C(1) << (nth * WEEK_DAYS + weekday % WEEK_DAYS);
+}
+
+static bool read_field(struct cron *c, const char *text, const struct field *f, uint64_t *bits,
+                       char *why)
 {
     const char *at = text;
     size_t len = strcspn(text, " ");
     uint64_t more;
     do {
-        more = read_range(&at, f);
-        *bits |= more;
+        bool is_nth = f == &fields[WEEKDAY] && at[strcspn(at, "#, ")] == '#';
+        more = is_nth ? read_nth_weekday(&at) : read_range(&at, f);
+        *(is_nth ? &c->nth_weekdays : bits) |= more;
     } while (more != 0 && take(&at, ","));
     if (more != 0 && at == text + len)
         return true;
@@ -163,13 +173,30 @@ static bool split(const char *at, const char *starts[FIELDS_N])
     return *at == '\0';
 }
 
-/* Ignores weekdays, because every date falls on each of them within 40 years. */
+static bool matches_date(const struct cron *c, int day, int month_length)
+{
+    return has(c->days, day) || (has(c->days, LAST_DAY) && day == month_length);
+}
+
+/* Returns the weekdays that match on a day of a month, as bits. */
+static uint64_t weekdays_on(const struct cron *c, int day, int month_length)
+{
+    uint64_t nth = c->nth_weekdays >> ((day - 1) / WEEK_DAYS + 1) * WEEK_DAYS;
+    uint64_t last = day + WEEK_DAYS > month_length ? c->nth_weekdays : 0;
+    return (c->weekdays | nth | last) & ((1U << WEEK_DAYS) - 1);
+}
+
+/* Every date falls on each weekday within 40 years, so any weekday will do. */
 static bool has_a_date(const struct cron *c)
 {
     for (int month = 1; month <= 12; month++) {
-        if (has(c->months, month) &&
-            __builtin_ctzll(c->days) <= date_month_length(LEAP_YEAR, month))
-            return true;
+        for (int year = LEAP_YEAR; has(c->months, month) && year <= LEAP_YEAR + 1; year++) {
+            int length = date_month_length(year, month);
+            for (int day = 1; day <= length; day++) {
+                if (matches_date(c, day, length) && weekdays_on(c, day, length) != 0)
+                    return true;
+            }
+        }
     }
     return c->either_day;
 }
@@ -193,7 +220,7 @@ bool cron_parse(struct cron *c, const char *text, char why[CRON_WHY_BYTES])
         return false;
     }
     for (int i = 0; i < FIELDS_N; i++) {
-        if (!read_field(starts[i], &fields[i], bits[i], why))
+        if (!read_field(c, starts[i], &fields[i], bits[i], why))
             return false;
     }
     c->either_day = !take(&starts[DAY], "*?") && !take(&starts[WEEKDAY], "*?");
@@ -210,9 +237,9 @@ bool cron_parse(struct cron *c, const char *text, char why[CRON_WHY_BYTES])
 
 static bool matches_day(const struct cron *c, int64_t day, struct date d)
 {
-    bool by_date = has(c->days, d.day) ||
-                   (has(c->days, LAST_DAY) && d.day == date_month_length(d.year, d.month));
-    bool by_weekday = has(c->weekdays, date_weekday(day));
+    int length = date_month_length(d.year, d.month);
+    bool by_date = matches_date(c, d.day, length);
+    bool by_weekday = has(weekdays_on(c, d.day, length), date_weekday(day));
     return c->either_day ? by_date || by_weekday : by_date && by_weekday;
 }
 

@@ -10,7 +10,8 @@ enum { CRON_BYTES_MAX = 255, CRON_WHY_BYTES = 256 };
 struct cron {
     /* Bit n is set if the value n matches. Day 0 is a month's last, and weekday 0 is Sunday. */
     uint64_t minutes, hours, days, months, weekdays;
-    bool either_day;               /* a date needs to match only one of `days` and `weekdays` */
+    uint64_t nth_weekdays; /* bit 7n + w: the nth weekday w of a month; n is 0 for the last */
+    bool either_day;       /* a date needs to match only one of the two day fields */
     char text[CRON_BYTES_MAX + 1]; /* printable ASCII, with one space between fields */
 };
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/base/name.h"
+#include "common/os/zones.h"
 #include "inventory.pb-c.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/output.h"
@@ -399,16 +400,10 @@ static bool is_folder(const char *path)
 /* The C library takes a zone that it does not know for UTC, without a word. */
 static bool set_zone(const char *name, struct csv_zone *zone)
 {
-    char path[PATH_MAX], magic[4] = "";
-    const char *folder = getenv("TZDIR");
+    char path[1 + PATH_MAX] = ":";
     if (csv_zone_read(name, zone))
         return true;
-    snprintf(path, sizeof path, ":%s/%s", folder != NULL ? folder : "/usr/share/zoneinfo", name);
-    FILE *file = fopen(path + 1, "re");
-    bool known = file != NULL && fread(magic, 4, 1, file) == 1 && memcmp(magic, "TZif", 4) == 0;
-    if (file != NULL)
-        fclose(file);
-    if (!known || setenv("TZ", path, 1) != 0)
+    if (!zones_path(name, path + 1) || setenv("TZ", path, 1) != 0)
         return false;
     tzset();
     zone->is = CSV_ZONE_LOCAL;
