@@ -15,6 +15,7 @@ from typing import Any, TypeAlias
 
 from .compiled import maker_of, test_of, writer_of
 from .derived import Derived, doubt
+from .hidden_types import unhide_types
 from .jsontext import show
 from .models import is_field_info, with_field_info
 from .records import Hint, Lossy, Misfit, Record, Unsuitable
@@ -48,6 +49,8 @@ def _names_in(owner: Any) -> dict[str, Any] | None:
 
 def hints_of(owner: Any) -> dict[str, Any]:
     """Return the hints of a class or a function. Raises Unsuitable if a name is not defined."""
+    if isinstance(owner, type):
+        unhide_types(owner)
     try:
         return typing.get_type_hints(owner, None, _names_in(owner), include_extras=True)
     except NameError as error:
