@@ -4,6 +4,7 @@
 
 #include "common/base/utf8.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/errands/start_effects.h"
 #include "node/entities/rollback/savepoint.h"
 
 enum { LOG_BYTES_MAX = 400 };
@@ -72,18 +73,19 @@ static enum troupe_outcome reject(struct troupe_ctx *ctx, const struct worker_en
 }
 
 /* Does all effects, or none. Not 0: why says what is wrong. */
-static int run_effects(struct troupe_ctx *ctx, struct worker_entity *a, struct troupe_bytes effects,
-                       char why[WORKER_WHY_BYTES])
+static int run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
+                       const struct errand_result *r, char why[WORKER_WHY_BYTES])
 {
     struct savepoint before;
-    if (effects.len <= 2) /* [] */
+    if (r->effects.len <= 2 /* [] */ && (a->start_effects == NULL || !ctx->e->absent))
         return 0;
     int rc = savepoint_take(&before, ctx, SAVEPOINT_EFFECTS);
     if (rc != 0) {
         snprintf(why, WORKER_WHY_BYTES, "the node is out of memory");
         return rc;
     }
-    rc = errands__run_effects(ctx, a, effects, why);
+    rc = ctx->e->absent ? start_effects__run(ctx, a, r, why)
+                        : errands__run_effects(ctx, a, r->effects, why);
     if (rc != 0)
         (void)savepoint_restore(&before, ctx); /* errands__apply looks at ctx->crash */
     savepoint_release(&before);
@@ -127,7 +129,7 @@ static enum troupe_status take(struct troupe_ctx *ctx, struct worker_entity *a,
     }
     if (ctx->m != NULL) /* before the effects: one may be another answer, or a later one */
         troupe_reply(ctx, r->reply);
-    int rc = run_effects(ctx, a, r->effects, why);
+    int rc = run_effects(ctx, a, r, why);
     if (ctx->wrote) /* older code must not load an entity with newer entries */
         a->version = a->declared->kind.state_version;
     if (rc != 0 || !changes) {
@@ -163,5 +165,8 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
     if (a->undone)
         return reject(ctx, a, status, why);
     bool counts = r->state.len > 0 || r->in_batch || r->effects.len > 2 || r->keep == TROUPE_DELETE;
+    /* Fields that `start` sets must not make a removed entity count as existing. */
+    if (start_effects__is_start(a) && start_effects__was_removed(ctx->e))
+        counts = false;
     return (enum troupe_outcome)((counts ? (int)r->keep : TROUPE_UNCHANGED) | a->stops);
 }

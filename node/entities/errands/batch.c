@@ -32,11 +32,12 @@ static bool is_batchable(const struct worker_entity *a, const struct message *m)
     return from != 0 && a->state.len >= from && (flags_of(a, m) & TROUPE_METHOD_READ) == 0;
 }
 
-/* Mapped tables, deferred replies and the test kit each handle a call in ways that no trial shows.
- */
+/* Mapped tables, deferred replies, held effects of `start` and the test kit each handle a call in
+ * ways that no trial shows. */
 static bool takes_batches(const struct worker_entity *a)
 {
-    return !a->e->tabled && !a->e->owes && a->es->watch == NULL;
+    return !a->e->tabled && !a->e->owes && !(a->e->absent && a->start_effects != NULL) &&
+           a->es->watch == NULL;
 }
 
 /* Calls with different durability stay apart, so that none waits longer than it has to. */

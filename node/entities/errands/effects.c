@@ -22,6 +22,7 @@ struct reader {
     char *why;     /* WORKER_WHY_BYTES */
     bool is_trial; /* see errands__try_effects */
     bool has_nul;
+    unsigned classes; /* the effects to run; bits of enum effect_class */
 };
 
 /* ---- arguments; none is left after an error ---- */
@@ -187,13 +188,25 @@ static enum troupe_catch_up catch_up(struct reader *r)
                                        : TROUPE_CATCH_UP_ONCE;
 }
 
-/* Gives a reminder that was just set its number, unless it has kept an earlier one. */
-static void number_reminder(const struct reader *r, const char *name)
+/* Gives a reminder that was just set its number, unless it has kept an earlier one. `kept` is the
+ * earlier number, or 0. */
+static void number_reminder(const struct reader *r, const char *name, uint64_t kept)
 {
     struct plan_reminder *set =
         plans_find_reminder(entity__plans(r->ctx->e), troupe_bytes_of(name));
     if (set->tag == 0)
-        set->tag = number_for(r, name);
+        set->tag = kept != 0 ? kept : number_for(r, name);
+}
+
+/* Reads an optional last member, which older workers lack. */
+static bool is_true(struct reader *r)
+{
+    struct json_scan ahead = r->s;
+    bool flag;
+    if (!json_scan_next(&ahead, ']') || !json_scan_bool(&ahead, &flag))
+        return false;
+    r->s = ahead;
+    return flag;
 }
 
 static int run_remind(struct reader *r)
@@ -202,9 +215,22 @@ static int run_remind(struct reader *r)
     uint64_t due_ms = number(r), period_ms = number(r);
     enum troupe_catch_up how = catch_up(r);
     struct troupe_bytes payload = value(r);
-    int rc = r->s.failed ? 0 : troupe_remind(r->ctx, name, due_ms, period_ms, how, payload);
-    if (rc == 0 && !r->s.failed)
-        number_reminder(r, name);
+    bool is_fixed = is_true(r);
+    if (r->s.failed)
+        return 0;
+    /* `start` runs at each load, also at the load for this reminder. */
+    const struct plans *p = r->ctx->resumes ? entity__plans(r->ctx->e) : NULL;
+    const struct plan_reminder *old =
+        p == NULL ? NULL : plans_find_reminder(p, troupe_bytes_of(name));
+    bool continues = old != NULL && schedule_continues(old, period_ms, is_fixed,
+                                                       r->ctx->es->fx->now.wall_ms, &due_ms);
+    if (continues && old->catch_up == how && troupe_bytes_equal(old->payload, payload) &&
+        old->behalf.len == 0)
+        return 0; /* nothing to save, and failed attempts keep counting */
+    uint64_t tag = continues ? old->tag : 0;
+    int rc = troupe_remind(r->ctx, name, due_ms, period_ms, how, payload);
+    if (rc == 0)
+        number_reminder(r, name, tag);
     if (rc != 0)
         errands__why_no_reminder(r->ctx, name, due_ms, period_ms, payload, r->why);
     return rc;
@@ -220,7 +246,7 @@ static int run_schedule(struct reader *r)
         return 0;
     int rc = api__remind_cron(r->ctx, name, cron, zone, how, payload, why);
     if (rc == 0)
-        number_reminder(r, name);
+        number_reminder(r, name, 0);
     else if (why[0] == '\0')
         errands__why_no_reminder(r->ctx, name, 0, 0, payload, r->why);
     else
@@ -380,55 +406,90 @@ static int run_stop(struct reader *r)
 
 /* ---- all of them ---- */
 
+static const struct effect {
+    const char *name;
+    int (*run)(struct reader *r);
+    uint8_t of_class; /* enum effect_class */
+    uint8_t bar;      /* of enum context_bar */
+    bool in_batches;  /* a trial predicts the real run, and can be undone without a trace */
+} all_effects[] = {
+    {"send", run_send, EFFECT_SAVED, BAR_SEND, true},
+    {"cast", run_cast, EFFECT_OTHER, BAR_CAST, true},
+    {"also", run_also, EFFECT_OTHER, 0, false},
+    {"remind", run_remind, EFFECT_SAVED, BAR_REMIND, true},
+    {"schedule", run_schedule, EFFECT_SAVED, BAR_REMIND, true},
+    {"forget", run_forget, EFFECT_SAVED, 0, true},
+    {"task", run_task, EFFECT_SAVED, 0, true},
+    {"cancel_task", run_cancel_task, EFFECT_SAVED, 0, false},
+    {"timer", run_timer, EFFECT_WAKES, 0, true},
+    {"publish", run_publish, EFFECT_OTHER, BAR_PUBLISH, true},
+    {"view", run_view, EFFECT_OTHER, 0, true},
+    {"put", run_put, EFFECT_OTHER, 0, true},
+    {"remove", run_remove, EFFECT_OTHER, 0, true},
+    {"trim", run_trim, EFFECT_OTHER, 0, true},
+    {"clear", run_clear, EFFECT_OTHER, 0, true},
+    {"subscribe", run_subscribe, EFFECT_WAKES, 0, false},
+    {"later", run_later, EFFECT_OTHER, 0, false},
+    {"answer", run_answer, EFFECT_OTHER, 0, false},
+    {"refuse", run_refuse, EFFECT_OTHER, 0, false},
+    {"stop", run_stop, EFFECT_OTHER, 0, false},
+    {"unsubscribe", run_unsubscribe, EFFECT_WAKES, 0, false},
+};
+
+static const struct effect *effect_named(const char *name)
+{
+    for (size_t i = 0; i < sizeof all_effects / sizeof all_effects[0]; i++) {
+        if (strcmp(all_effects[i].name, name) == 0)
+            return &all_effects[i];
+    }
+    return NULL;
+}
+
 static int run_one(struct reader *r, const char *name)
 {
-    static const struct {
-        const char *name;
-        int (*run)(struct reader *r);
-        uint8_t bar;     /* of enum context_bar */
-        bool in_batches; /* a trial predicts the real run, and can be undone without a trace */
-    } all[] = {
-        {"send", run_send, BAR_SEND, true},
-        {"cast", run_cast, BAR_CAST, true},
-        {"also", run_also, 0, false},
-        {"remind", run_remind, BAR_REMIND, true},
-        {"schedule", run_schedule, BAR_REMIND, true},
-        {"forget", run_forget, 0, true},
-        {"task", run_task, 0, true},
-        {"cancel_task", run_cancel_task, 0, false},
-        {"timer", run_timer, 0, true},
-        {"publish", run_publish, BAR_PUBLISH, true},
-        {"view", run_view, 0, true},
-        {"put", run_put, 0, true},
-        {"remove", run_remove, 0, true},
-        {"trim", run_trim, 0, true},
-        {"clear", run_clear, 0, true},
-        {"subscribe", run_subscribe, 0, false},
-        {"later", run_later, 0, false},
-        {"answer", run_answer, 0, false},
-        {"refuse", run_refuse, 0, false},
-        {"stop", run_stop, 0, false},
-        {"unsubscribe", run_unsubscribe, 0, false},
-    };
-    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        if (strcmp(all[i].name, name) != 0)
-            continue;
-        if (r->is_trial && !all[i].in_batches)
-            return TROUPE_EINVAL;
-        if ((r->ctx->barred & all[i].bar) == 0)
-            return all[i].run(r);
-        snprintf(r->why, WORKER_WHY_BYTES, "%s", api__why_barred(r->ctx->barred));
+    const struct effect *effect = effect_named(name);
+    if (effect == NULL) {
+        snprintf(r->why, WORKER_WHY_BYTES, "unknown effect '%.60s'", name);
         return TROUPE_EMALFORMED;
     }
-    snprintf(r->why, WORKER_WHY_BYTES, "unknown effect '%.60s'", name);
+    if ((effect->of_class & r->classes) == 0)
+        return 0;
+    if (r->is_trial && !effect->in_batches)
+        return TROUPE_EINVAL;
+    if ((r->ctx->barred & effect->bar) == 0)
+        return effect->run(r);
+    snprintf(r->why, WORKER_WHY_BYTES, "%s", api__why_barred(r->ctx->barred));
     return TROUPE_EMALFORMED;
 }
 
-static int run_all(struct troupe_ctx *ctx, struct worker_entity *a, struct troupe_bytes effects,
-                   bool is_trial, char why[WORKER_WHY_BYTES])
+unsigned errands__classes_of(struct troupe_bytes effects)
 {
-    struct reader r = {
-        .ctx = ctx, .a = a, .s = json_scan(effects), .why = why, .is_trial = is_trial};
+    struct json_scan s = json_scan(effects);
+    struct troupe_bytes name, more;
+    unsigned classes = 0;
+    json_scan_enter(&s, '[');
+    while (json_scan_next(&s, ']') && json_scan_enter(&s, '[') && json_scan_next(&s, ']') &&
+           json_scan_value(&s, &name)) {
+        char bare[16] = "";
+        if (name.len > 2 && name.len - 2 < sizeof bare) /* without its quotes */
+            memcpy(bare, name.data + 1, name.len - 2);
+        const struct effect *effect = effect_named(bare);
+        classes |= effect == NULL ? EFFECT_OTHER : effect->of_class;
+        while (json_scan_next(&s, ']'))
+            json_scan_value(&s, &more);
+    }
+    return classes;
+}
+
+static int run_all(struct troupe_ctx *ctx, struct worker_entity *a, struct troupe_bytes effects,
+                   unsigned classes, bool is_trial, char why[WORKER_WHY_BYTES])
+{
+    struct reader r = {.ctx = ctx,
+                       .a = a,
+                       .s = json_scan(effects),
+                       .why = why,
+                       .is_trial = is_trial,
+                       .classes = classes};
     why[0] = '\0';
     if (!json_scan_enter(&r.s, '['))
         r.s.failed = true;
@@ -456,12 +517,19 @@ static int run_all(struct troupe_ctx *ctx, struct worker_entity *a, struct troup
 int errands__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
                          struct troupe_bytes effects, char why[WORKER_WHY_BYTES])
 {
-    return run_all(ctx, a, effects, false, why);
+    return run_all(ctx, a, effects, ~0U, false, why);
+}
+
+int errands__run_some_effects(struct troupe_ctx *ctx, struct worker_entity *a,
+                              struct troupe_bytes effects, unsigned classes,
+                              char why[WORKER_WHY_BYTES])
+{
+    return run_all(ctx, a, effects, classes, false, why);
 }
 
 bool errands__try_effects(struct troupe_ctx *ctx, struct worker_entity *a,
                           struct troupe_bytes effects)
 {
     char why[WORKER_WHY_BYTES];
-    return run_all(ctx, a, effects, true, why) == 0;
+    return run_all(ctx, a, effects, ~0U, true, why) == 0;
 }

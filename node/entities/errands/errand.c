@@ -80,6 +80,7 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
     errands__forget_offers(a);
     letter_free(a->batch_view);
     errands__drop_held(a);
+    free(a->start_effects);
     free(a->reread);
     free(a->keys);
     free(a->info);

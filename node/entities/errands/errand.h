@@ -28,6 +28,7 @@ struct worker_entity {
     bool resumes;     /* the entity started from a saved state */
     bool moved;       /* the entity came by handoff, and no timer has fired since */
     uint64_t begun;   /* random seed, drawn when the entity started */
+    struct start_effects *start_effects; /* held ones (start_effects.h); heap-allocated, or NULL */
 
     /* The next item to process. */
     bool found;                      /* the item needs the worker */
@@ -341,6 +342,18 @@ int errands__convert(const struct entities *es, struct arena *arena, struct trou
  * then undo the earlier effects. */
 int errands__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
                          struct troupe_bytes effects, char why[WORKER_WHY_BYTES]);
+
+enum effect_class {
+    EFFECT_SAVED = 1, /* changes the entity's plans, which are saved with it */
+    EFFECT_WAKES = 2, /* leads to later callbacks while the entity is in memory */
+    EFFECT_OTHER = 4,
+};
+/* Returns the classes that occur among the effects. */
+unsigned errands__classes_of(struct troupe_bytes effects);
+/* Runs only the effects of some classes, as errands__run_effects does. */
+int errands__run_some_effects(struct troupe_ctx *ctx, struct worker_entity *a,
+                              struct troupe_bytes effects, unsigned classes,
+                              char why[WORKER_WHY_BYTES]);
 
 /* Runs effects that the caller will undo. Returns whether they would work as part of a batch. */
 bool errands__try_effects(struct troupe_ctx *ctx, struct worker_entity *a,

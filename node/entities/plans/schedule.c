@@ -111,6 +111,23 @@ bool schedule_turn(const struct runtime_config *config, const struct plan_remind
     return true;
 }
 
+bool schedule_continues(const struct plan_reminder *old, uint64_t period_ms, bool is_fixed,
+                        uint64_t now_ms, uint64_t *due_ms)
+{
+    bool is_due = old->due_ms <= now_ms;
+    if (old->schedule != NULL || old->parked || old->period_ms != period_ms)
+        return false;
+    bool continues = period_ms == 0 ? (is_fixed ? *due_ms == old->due_ms : is_due)
+                                    : !is_fixed || *due_ms % period_ms == old->due_ms % period_ms;
+    if (continues) {
+        *due_ms = old->due_ms;
+    } else if (period_ms != 0 && is_due && *due_ms > now_ms) {
+        uint64_t back_ms = (*due_ms - now_ms + period_ms - 1) / period_ms * period_ms;
+        *due_ms = back_ms < *due_ms ? *due_ms - back_ms : now_ms;
+    }
+    return continues;
+}
+
 bool plans_have_schedule(const struct plans *p)
 {
     if (p == NULL)

@@ -28,6 +28,13 @@ int schedule_read(struct plan_schedule **s, struct troupe_bytes cron, struct tro
  * the schedule. */
 bool schedule_turn(const struct runtime_config *config, const struct plan_reminder *r,
                    uint64_t now_ms, struct plan_turn *turn, char why[CRON_WHY_BYTES]);
+/* Decides on a reminder without `cron` that an entity's `start` sets again, so that no load
+ * postpones or repeats a turn. `is_fixed`: *due_ms is a time of the author's, and no delay from
+ * now. Returns true if the old reminder's turn stays, and sets *due_ms to it. If the times of a
+ * repeating reminder have changed while a turn is due, moves *due_ms back to the latest of the new
+ * times. */
+bool schedule_continues(const struct plan_reminder *old, uint64_t period_ms, bool is_fixed,
+                        uint64_t now_ms, uint64_t *due_ms);
 /* Returns whether a reminder has a schedule. `p` may be NULL. */
 bool plans_have_schedule(const struct plans *p);
 
