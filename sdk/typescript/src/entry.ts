@@ -5,6 +5,7 @@ import { shared } from "./shared.ts";
 export * from "./index.ts";
 export const Entity = shared.main?.Entity ?? own.Entity;
 export const Refused = shared.main?.Refused ?? own.Refused;
+export const entriesOfVersion = shared.main?.entriesOfVersion ?? own.entriesOfVersion;
 export const log = shared.main?.log ?? own.log;
 export const table = shared.main?.table ?? own.table;
 export const task = shared.main?.task ?? own.task; // keeps this module in a bundle that has only tasks

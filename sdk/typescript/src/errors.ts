@@ -1,4 +1,6 @@
 import { type Cause, readCause } from "./causes.ts";
+import { checkOptionsIfObject } from "./options/check.ts";
+import { REFUSAL } from "./options/clients.ts";
 import { write } from "./values.ts";
 
 /** The status codes of failed calls. Newer nodes may return others. */
@@ -69,6 +71,7 @@ export class Refused extends Error {
   constructor(status: Status, text = "", options?: RefusalOptions) {
     super(text);
     this.status = status;
+    checkOptionsIfObject(REFUSAL, options);
     const { code, data } = options ?? {};
     if (code === undefined && data === undefined) return;
     if (code !== undefined && typeof code !== "string") throw new TypeError("the code of a refusal must be a string");

@@ -9,7 +9,9 @@ export {
   type Table,
   table,
   type TableEntry,
+  type TableRange,
 } from "./worker/collections/api.ts";
+export { entriesOfVersion } from "./worker/collections/moved.ts";
 export { Entity, type GivenUp, type When } from "./worker/entity.ts";
 export {
   aborted,

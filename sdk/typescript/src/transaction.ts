@@ -2,6 +2,8 @@
 import { invalidArgument } from "./errors.ts";
 import { isMethodName, newHandle } from "./handle.ts";
 import { kindName, snake } from "./names.ts";
+import { checkOptionsIfObject } from "./options/check.ts";
+import { TRANSACTION_CALL } from "./options/clients.ts";
 import type { KindClass, Transaction, TransactionCall } from "./types.ts";
 import { write } from "./values.ts";
 
@@ -21,7 +23,8 @@ const USAGE = 'troupe.transaction((t) => [t("wallet", "ann").take(…), …])';
 /** Runs an application's function, and returns the calls that it lists. Throws if they cannot be a transaction. */
 export function partsOfTransaction(build: (t: Transaction<any>) => readonly TransactionCall[]): [Part, ...Part[]] {
   const made = new Set<unknown>();
-  const call = (entity: string, method: string, request?: unknown): Part => {
+  const call = (entity: string, method: string, request?: unknown, options?: unknown): Part => {
+    checkOptionsIfObject(TRANSACTION_CALL, options);
     const part = { entity, method: snake(method), body: request === undefined ? "" : write(request, "the request") };
     made.add(part);
     return part;
@@ -29,7 +32,7 @@ export function partsOfTransaction(build: (t: Transaction<any>) => readonly Tran
   const get = (kind: KindClass | string, id: string): object => {
     const entity = `${typeof kind === "string" ? snake(kind) : kindName(kind)}/${id}`;
     const isMethod = typeof kind === "string" ? isMethodName : (name: string) => Object.hasOwn(kind.calls, name);
-    return newHandle(entity, isMethod, (method, request?: unknown) => call(entity, method, request));
+    return newHandle(entity, isMethod, (method, ...args: [unknown?, unknown?]) => call(entity, method, ...args));
   };
   const t: unknown = Object.assign(get, { call, state: (entity: string) => call(entity, "$get") });
   const listed: unknown = typeof build === "function" ? build(t as Transaction<any>) : undefined;

@@ -1,6 +1,7 @@
 # Workers: programs beside the node that run its kinds.
 troupe_script_test(workers SCRIPT workers.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_script_test(reloads SCRIPT reloads.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+troupe_script_test(release_sequences SCRIPT release_sequences.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_script_test(worker_faults SCRIPT worker_faults.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_script_test(worker_probes SCRIPT worker_probes.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_script_test(workers_doc SCRIPT workers_doc.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})

@@ -6,6 +6,7 @@ from .callers import Caller
 from .decorators import durable, read, soon, transaction, volatile
 from .entity import Entity
 from .entries.handles import Log, Table
+from .entries.moved import entries_of_version
 from .errors import (
     Aborted,
     AlreadyExists,
@@ -65,6 +66,7 @@ __all__ = [
     "Unimplemented",
     "Unknown",
     "durable",
+    "entries_of_version",
     "http_status",
     "read",
     "soon",

@@ -91,8 +91,9 @@ def _check_state(kind: Kind, state: Any, version: int) -> Iterator[Finding]:
     take_hidden(state)
     try:
         if version < kind.options.version and kind.upgrades:
-            state = read(write(kind.cls.upgrade(state, version)))
-            state, _ = move_entries(kind.fields, state, Journal(None))
+            before = read(write(state))
+            state = kind.cls.upgrade(state, version)
+            state = read(write(move_entries(kind.fields, before, version, state, Journal(None))[0]))
         state = kind.fields.without_collections(state or {})
     except Misfit as misfit:
         yield ["state_invalid", misfit.where, misfit.text]

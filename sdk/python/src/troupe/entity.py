@@ -15,6 +15,7 @@ from .added import added, prefer_mixins
 from .callers import Caller
 from .calls import Calls, NamedCalls, address
 from .durations import Duration, milliseconds
+from .ended import NO_MORE_EFFECTS, refuse_late_write
 from .entries.turn import EntriesTurn
 from .errors import BadTime, BadValue, Refused
 from .faults import caller
@@ -28,6 +29,7 @@ from .tasks.definition import TaskFunction
 from .tasks.effects import cancel_effect, start_effect
 from .tasks.outcome import Outcome
 from .turn import LATER, Call, Host, Turn
+from .values.hidden_types import unhide_types
 from .values.hints import hint_of_value
 from .values.jsontext import code, write, write_line
 from .values.records import Misfit
@@ -133,6 +135,7 @@ class Entity:
         :param upgrade_entry: the same for :meth:`upgrade_entry`
         """
         super().__init_subclass__()
+        unhide_types(cls)
         prefer_mixins(cls, Entity)
         hooks = {"on_watch": on_watch, "on_unwatch": on_unwatch}
         limits = {
@@ -238,22 +241,22 @@ class Entity:
         The message is sent once this handler's changes are committed. ``after`` delays it, in
         seconds. See docs/guarantees.md for exceptions to exactly-once delivery.
         """
-        effects, other, delay_ms = self._turn.effects, kind_of(kind), milliseconds(after)
+        other, delay_ms = kind_of(kind), milliseconds(after)
         to = address(other.name, id)
 
         def leave(method: Method, request: str) -> None:
             check_size(request, limits.MESSAGE_BYTES_MAX, "the message to", f"{other.name}/{id}")
-            effects.append(f'["send",{to},"{method.name}",{request},{delay_ms}]')
+            self._turn.effects.append(f'["send",{to},"{method.name}",{request},{delay_ms}]')
 
         return cast("type[E]", Calls(other, id, leave))
 
     def cast(self, kind: type[E], id: str) -> type[E]:
         """Send a message that arrives at most once. Cheaper than :meth:`send`."""
-        effects, other = self._turn.effects, kind_of(kind)
+        other = kind_of(kind)
         to = address(other.name, id)
 
         def leave(method: Method, request: str) -> None:
-            effects.append(f'["cast",{to},"{method.name}",{request}]')
+            self._turn.effects.append(f'["cast",{to},"{method.name}",{request}]')
 
         return cast("type[E]", Calls(other, id, leave))
 
@@ -381,7 +384,8 @@ class Entity:
             raise TypeError("missing time: specify at=…, after=…, every=… or cron=…")
         name, request = self._plan(method, label, args, kwargs)
         when = f"{due_ms},{period_ms},{write_line(catch_up)}"
-        self._turn.effects.append(f'["remind",{name},{when},{request}]')
+        fixed = ",true" if at is not None and self._turn.call.type == "start" else ""
+        self._turn.effects.append(f'["remind",{name},{when},{request}{fixed}]')
 
     def __schedule(
         self, method: Any, catch_up: str, label: str, args: tuple[Any, ...], named: dict[str, Any]
@@ -554,12 +558,17 @@ class Entity:
 
     def delete(self) -> None:
         """Delete the entity if this call succeeds. The next call starts with a new state."""
+        if self._turn.effects is NO_MORE_EFFECTS:
+            refuse_late_write()
         self._turn.ends = True
 
     # ---- methods that a class may have ----
 
     def on_start(self) -> None:
-        """Run when the entity is loaded. Start timers and call :meth:`subscribe` here."""
+        """Run when the entity is loaded. Start timers and call :meth:`subscribe` here.
+
+        The hook never creates the entity: its reminders, messages and tasks wait for the first write.
+        """
 
     def on_taken(self) -> None:
         """Run after ``troupe import`` sets the entity's state. Call :meth:`remind` here.

@@ -5,9 +5,11 @@ from __future__ import annotations
 import logging
 from asyncio import CancelledError
 from collections.abc import Awaitable, Callable, Mapping
+from sys import getrefcount
 from typing import Any, TypeAlias
 
 from .batches import Batches, has_batches
+from .ended import seal
 from .entries.turn import EntriesTurn, ReadEntries
 from .errors import Refused
 from .faults import Mistake
@@ -71,7 +73,10 @@ class Errands:
                 results = turn.end(turn.begin(call, kind.methods.get(call.name), call.request))
             except self.faults as why:
                 results = self._error(turn, why)
-        self.turn = turn.entity = None  # which refers to the turn; no need for a garbage collection
+        self.turn = turn.entity = None
+        if getrefcount(turn.made) > 2 and turn.made is not None:  # the author's code has kept it
+            seal(turn.made)
+        turn.made = None  # which refers to the turn; no need for a garbage collection
         return f"[{errand.number},[{results}]]"
 
     def _run_calls(self, turn: Turn, calls: list[ErrandCall]) -> str:
@@ -146,6 +151,9 @@ class Errands:
             if turn.has_several:
                 turn.retire()
         self.turn = turn.entity = None
+        if turn.made is not None:
+            seal(turn.made)
+        turn.made = None
         return f"[{errand.number},[{','.join(results)}]]"
 
     def _refuse(self, errand: Errand) -> str:

@@ -18,6 +18,7 @@ from typing import Any, TypeAlias
 from .callers import Caller
 from .connection import FRAME_MAX
 from .durations import seconds
+from .ended import seal
 from .entries.importing import check_entries
 from .errors import (
     Aborted,
@@ -105,7 +106,6 @@ class Turn:
         "_ended",
         "_first",
         "_loaded",
-        "_made",
         "_others",
         "_saved",
         "_scope",
@@ -119,6 +119,7 @@ class Turn:
         "has_several",
         "host",
         "kind",
+        "made",
         "method",
         "participants",
         "questions",
@@ -130,6 +131,7 @@ class Turn:
         self.errand = errand
         self.host = host
         self.entity: Any = None  # None: has to be made of the state
+        self.made: Any = None  # the entity that was loaded last
         self.call = _NO_CALL
         self.method = kind.start
         self.ends = False  # the entity is to be deleted
@@ -143,7 +145,6 @@ class Turn:
         self.has_several = len(errand.calls) > 1
         if self.has_several:
             self._first = dumps(self._state)  # for the others, if the first one does not end well
-            self._made: Any = None  # the entity that was loaded last
             self._ended: Turn | None = None  # the turn of earlier ones
         return self
 
@@ -237,7 +238,7 @@ class Turn:
             if kind.same_objects:
                 self._loaded = entity.__dict__.copy()
         entity._turn = self
-        self.entity = entity
+        self.entity = self.made = entity
         self.ends = False
         return entity
 
@@ -255,15 +256,16 @@ class Turn:
 
     def _replace_made(self, entity: Any) -> None:
         """Note the object that acts now, and give the previous one a turn that has ended."""
-        if self._made is not None:
+        if self.made is not None:
             if self._ended is None:
                 self._ended = Turn().open(
                     self.kind, local_errand(self.kind.name, self.id, 0), self.host
                 )
                 self._ended.call, self._ended.effects = self.call, []
                 self._ended.close()
-            self._made._turn = self._ended
-        self._made = entity
+            self.made._turn = self._ended
+            seal(self.made)
+        self.made = entity
 
     def retire(self) -> None:
         """Tie the entity to the call that has ended, in an errand of several calls.
@@ -271,13 +273,13 @@ class Turn:
         The next call gets a new object. Code that this call left running keeps its own caller and
         key, and cannot add effects to the next call.
         """
-        entity, self.entity, self._made = self._made, None, None
+        entity, self.entity, self.made = self.made, None, None
         if entity is not None:
             entity._turn = copy(self)
+            seal(entity)
 
     def close(self) -> None:
         """End an errand whose calls shared an entity, so that no call is known as the current one."""
-        self._made = None
         self.call = self.call.retyped(_OVER)
 
     def end(self, reply: Any) -> str:
@@ -454,16 +456,16 @@ class Turn:
         """Make a state of this class of one that an older version has saved."""
         self.call = call
         self.method = self.kind.own("upgrade") or self.method
-        hidden = take_hidden(self._state)
-        state = self.kind.cls.upgrade(self._state, self.errand.state_version)
-        if hidden:
-            state = {**state, **hidden}
-        return self._upgraded(state)
-
-    def _upgraded(self, state: Any, effects: str = "") -> str:
+        state, effects = self._upgrade(self._state)
         self._saved = f'["volatile",null,{write(state)},[{effects}]]'
         self._state = _USED
         return self._saved
+
+    def _upgrade(self, state: Any) -> tuple[Any, str]:
+        """Run the class's ``upgrade``, and return the new state and the effects."""
+        hidden = take_hidden(state)
+        state = self.kind.cls.upgrade(state, self.errand.state_version)
+        return {**state, **hidden} if hidden else state, ""
 
     # ---- states from outside ----
 

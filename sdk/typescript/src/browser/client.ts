@@ -4,6 +4,8 @@ import { isMethodName, newHandle } from "../handle.ts";
 import { snake } from "../names.ts";
 import type { Watch } from "../news.ts";
 import { allowProxies, Opaque, unwrap } from "../opaque.ts";
+import { checkOptions } from "../options/check.ts";
+import { PAGE_CALL, PAGE_CLIENT, PAGE_WATCH } from "../options/clients.ts";
 import type { TokenFunction } from "../renewal.ts";
 import { partsOfTransaction } from "../transaction.ts";
 import type { AnyKinds, Proxy as Entity, Transaction, TransactionCall, TransactionResults } from "../types.ts";
@@ -90,7 +92,11 @@ export class Client<Kinds = AnyKinds> extends Opaque {
    * `https://n1.example:7780,https://n2.example:7780`. The nodes must allow the page's origin in `http-origins`.
    * Default: the page's origin.
    */
-  constructor(addresses = "", { timeout = 10_000, token }: ClientOptions = {}) {
+  constructor(addresses = "", options: ClientOptions = {}) {
+    if (typeof addresses === "object" && addresses !== null)
+      throw new TypeError('the first argument names the nodes: `new Client("", options)` uses the page\'s origin');
+    checkOptions(PAGE_CLIENT, options);
+    const { timeout = 10_000, token } = options;
     const nodes = addresses ? parseAddresses(addresses) : [""];
     super(`Client(${nodes.map((node) => node.replace(/\/\/.*@/, "//")).join(",")})`); // without user:password@
     this.#timeout = timeout;
@@ -198,6 +204,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
    */
   watch(topic: string, options: PageWatchOptions = {}): Watch {
     if (!isWellFormed(topic)) throw new TypeError("the topic contains an unpaired surrogate");
+    checkOptions(PAGE_WATCH, options);
     return new PageWatch(this.#watching, topic, options, (entity, request, signal) =>
       this.call(entity, "$output", request, { signal }),
     );
@@ -216,6 +223,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   }
 
   #insist(attempt: Attempt, options: PageCallOptions): Promise<unknown> {
+    checkOptions(PAGE_CALL, options);
     return insist(withToken(this.#token.renewal, attempt), options.timeout ?? this.#timeout, options);
   }
 }

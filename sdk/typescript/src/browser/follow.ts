@@ -5,6 +5,8 @@
 import { Refused, Unanswered } from "../errors.ts";
 import type { ConnectionStatus, News, Watch } from "../news.ts";
 import { allowProxies, Opaque } from "../opaque.ts";
+import { checkOptions } from "../options/check.ts";
+import { FOLLOW } from "../options/clients.ts";
 import { pause } from "./pause.ts";
 import { type FollowedEntry, seqOf, Tail } from "./tail.ts";
 
@@ -81,6 +83,7 @@ export function follow<Value = any>(
   page: ReadPage<Value>,
   options: FollowOptions = {},
 ): FollowedLog<Value> {
+  checkOptions(FOLLOW, options);
   return new Follower(watch, page, options);
 }
 

@@ -5,6 +5,8 @@ import { isMethodName, newHandle } from "../handle.ts";
 import { kindName, snake } from "../names.ts";
 import type { Watch, WatchOptions } from "../news.ts";
 import { allowProxies, Opaque } from "../opaque.ts";
+import { checkOptions } from "../options/check.ts";
+import { CALL, WATCH } from "../options/clients.ts";
 import { type Part, partsOfTransaction } from "../transaction.ts";
 import type {
   AnyKinds,
@@ -112,6 +114,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
 
   // Separate from `call`, which `allowProxies` replaces: `captureStackTrace` needs the function that is on the stack.
   async #call<Reply>(entity: string, method: string, request: unknown, options: ClientCallOptions): Promise<Reply> {
+    checkOptions(CALL, options);
     const target = targetOf(entity, snake(method));
     const body = bodyOf(target, request === undefined ? "" : write(request, "the request"), ackOf(options));
     const call = await this.#make(target, body, options);
@@ -150,6 +153,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     build: (t: Transaction<Kinds>) => readonly TransactionCall[],
     options: ClientCallOptions,
   ): Promise<unknown> {
+    checkOptions(CALL, options);
     const parts = partsOfTransaction(build);
     const call = await this.#make(...encodeTransaction(parts), options, parts);
     try {
@@ -177,6 +181,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   watch(topic: string, options: WatchOptions = {}): Watch {
     this.#checkOpen();
     checkName(topic, "a topic");
+    checkOptions(WATCH, options);
     return new TopicWatch(this.#watching, topic, this.#user, options, (entity, request, signal) =>
       this.call(entity, "$output", request, { signal }),
     );

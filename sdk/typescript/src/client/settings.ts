@@ -1,4 +1,6 @@
 /** The options of a client, and what the environment says in their place. */
+import { checkOptions } from "../options/check.ts";
+import { CLIENT } from "../options/clients.ts";
 import { parseAddresses, type Address } from "./address.ts";
 import { Keys } from "./keys.ts";
 import type { ClientOptions } from "./options.ts";
@@ -14,6 +16,9 @@ export interface Settings {
 
 /** Reads the options and the environment. Throws an error that names what is bad. */
 export function settingsOf(addresses: string | undefined, options: ClientOptions): Settings {
+  if (typeof addresses === "object" && addresses !== null)
+    throw new TypeError("the first argument names the nodes: `new Client(undefined, options)` uses the default");
+  checkOptions(CLIENT, options);
   const { env } = process;
   return {
     addresses: parseAddresses(addresses ?? (env["TROUPE_NODE"] || "127.0.0.1:7700")),

@@ -3,6 +3,8 @@ import { useInsertionEffect, useMemo, useRef, useSyncExternalStore } from "react
 import type { Client } from "../browser/client.ts";
 import { snake } from "../names.ts";
 import type { ConnectionStatus, TaskOutput } from "../news.ts";
+import { checkOptions } from "../options/check.ts";
+import { USE_ENTITY } from "../options/clients.ts";
 import type { Reducer } from "./live.ts";
 import { useOwnValue, useSession } from "./session.ts";
 import { idleStore, newStore } from "./store.ts";
@@ -54,6 +56,7 @@ export function useEntity<Kinds, Name extends keyof Kinds & string>(
   id: string | null | undefined,
   options: EntityOptions<ViewOf<Kinds[Name]>> = {},
 ): LiveEntity<ViewOf<Kinds[Name]>> {
+  checkOptions(USE_ENTITY, options);
   const { reduce, tasks: withTasks = false } = options;
   const session = useSession(client);
   const owner = [client ?? undefined, client ? session : undefined, kind, id || undefined];

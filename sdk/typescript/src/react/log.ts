@@ -3,6 +3,8 @@ import { useEffect, useMemo, useState, useSyncExternalStore } from "react";
 import type { Client } from "../browser/client.ts";
 import { EMPTY_LOG, Follower, type FollowOptions, type LogPage, type LogSnapshot } from "../browser/follow.ts";
 import { snake } from "../names.ts";
+import { checkOptions } from "../options/check.ts";
+import { FOLLOW } from "../options/clients.ts";
 import type { Proxy } from "../types.ts";
 import { useSession } from "./session.ts";
 
@@ -37,8 +39,10 @@ export function useLog<Kinds, Name extends keyof Kinds & string, Method extends 
   kind: Name,
   id: string | null | undefined,
   method: Method,
-  { limit }: FollowOptions = {},
+  options: FollowOptions = {},
 ): LiveLog<ValueOf<Proxy<Kinds[Name]>[Method]>> {
+  checkOptions(FOLLOW, options);
+  const { limit } = options;
   const [attempt, setAttempt] = useState(0);
   const [element, olderRef] = useState<Element | null>(null);
   const session = useSession(client);

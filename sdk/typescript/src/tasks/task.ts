@@ -1,5 +1,7 @@
 /** Tasks as authors declare them: long work that belongs to an entity and does not block it. */
 import type { Status } from "../errors.ts";
+import { checkOptions } from "../options/check.ts";
+import { TASK } from "../options/entities.ts";
 import type { InternalProxy, KindClass } from "../types.ts";
 import type { Caller } from "../worker/caller.ts";
 
@@ -117,15 +119,13 @@ export function task(first: TaskOptions | TaskDefinition["run"], second?: TaskDe
     throw new TypeError("expected task(options, async (input, t) => { … })");
   if (run.constructor.name.includes("Generator"))
     throw new TypeError("a task cannot be a generator: use t.emit(item) instead of yield");
-  for (const [name, value] of Object.entries(options)) if (value !== undefined) checkOption(name, value);
+  checkOptions(TASK, options);
+  for (const [name, max] of Object.entries(LIMITS)) checkLimit(name, Reflect.get(options, name), max);
   return Object.defineProperty({ name: options.name, options, run }, BRAND, { value: true });
 }
 
-function checkOption(name: string, value: unknown): void {
-  if (name === "name") return;
-  if (!Object.hasOwn(LIMITS, name))
-    throw new TypeError(`unknown task option \`${name}\`: expected timeout, attempts, concurrency or name`);
-  const max = LIMITS[name as keyof typeof LIMITS];
+function checkLimit(name: string, value: number | undefined, max: number): void {
+  if (value === undefined) return;
   if (typeof value !== "number" || !Number.isInteger(value) || value < 1 || value > max)
     throw new TypeError(`the task option \`${name}\` is ${String(value)}: expected an integer from 1 to ${max}`);
 }

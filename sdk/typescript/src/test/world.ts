@@ -1,5 +1,7 @@
 /** The world of a test, and what it tells of its entities. */
 import { allowProxies, Opaque, unwrap } from "../opaque.ts";
+import { checkOptions, checkOptionsIfObject } from "../options/check.ts";
+import { WHICH_TASK, WORLD, WORLD_CALL, WORLD_CALLER, WORLD_PUT } from "../options/entities.ts";
 import { nameOf, nameTasks } from "../tasks/naming.ts";
 import type { TaskDefinition } from "../tasks/task.ts";
 import { partsOfTransaction } from "../transaction.ts";
@@ -110,7 +112,10 @@ export interface Watcher {
 }
 
 /** Returns how long a call may take, and who makes it, as JSON. */
-function wordsOf({ timeout = 5000, caller = {} }: CallTerms): string[] {
+function wordsOf(terms: CallTerms): string[] {
+  checkOptions(WORLD_CALL, terms);
+  const { timeout = 5000, caller = {} } = terms;
+  checkOptionsIfObject(WORLD_CALLER, caller);
   const { name, proof, claims, through, onBehalf } =
     typeof caller === "string" ? ({ name: caller } as Partial<Caller>) : caller;
   return [timeout, name, proof, claims, through, onBehalf].map((word) => write(word ?? null, "a caller"));
@@ -168,6 +173,7 @@ export class World extends Opaque {
   constructor(...kinds: EntityClass[]);
   constructor(options: WorldOptions, ...kinds: EntityClass[]);
   constructor(first: WorldOptions | EntityClass, ...rest: EntityClass[]) {
+    checkOptionsIfObject(WORLD, first);
     const [{ seed = 1, now, tasks = {} }, kinds] =
       typeof first === "function" ? [{} as WorldOptions, [first, ...rest]] : [first, rest];
     super(`World(${kinds.map((cls) => kindOf(cls).name).join(",")})`);
@@ -442,13 +448,14 @@ export class World extends Opaque {
   async loseAttempt(
     entity: AnyInWorld,
     task?: TaskDefinition | string,
-    { label }: { label?: string } = {},
+    options: { label?: string } = {},
   ): Promise<void> {
+    checkOptions(WHICH_TASK, options);
     await this.#do(
       "lose_attempt",
       this.#nameOf(entity),
       write(task && nameOf(task), "a name"),
-      write(label, "a label"),
+      write(options.label, "a label"),
     );
   }
 
@@ -533,7 +540,9 @@ export class World extends Opaque {
   }
 
   /** Stores a state as if the given `version` had saved it, to test `upgrade`. */
-  async put(entity: AnyInWorld, state: object, { version = 0 }: { version?: number } = {}): Promise<void> {
+  async put(entity: AnyInWorld, state: object, options: { version?: number } = {}): Promise<void> {
+    checkOptions(WORLD_PUT, options);
+    const { version = 0 } = options;
     await this.#do("put_state", this.#nameOf(entity), write(state, "a state"), String(version));
   }
 

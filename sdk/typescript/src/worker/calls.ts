@@ -3,6 +3,8 @@ import { BadValue } from "../badvalue.ts";
 import { Handle, isElementTest, isMethodName, newHandle } from "../handle.ts";
 import { NAME, snake } from "../names.ts";
 import { unwrap } from "../opaque.ts";
+import { checkOptions, checkOptionsIfObject } from "../options/check.ts";
+import { ASK, HANDLE_CALL } from "../options/entities.ts";
 import { issuesText } from "../schemas.ts";
 import type { KindClass } from "../types.ts";
 import { write } from "../values.ts";
@@ -60,6 +62,7 @@ export function askStandIn(
   options: { timeout?: number } | undefined,
   ask: (to: string, method: string, request: string, timeout: number) => Promise<unknown>,
 ): object {
+  checkOptions(ASK, options);
   const timeout = wholeMs(options?.timeout ?? 5000, "timeout");
   return standIn(of, id, (to, method, given) => {
     const request = requestOf(method, given);
@@ -76,7 +79,8 @@ export function askStandIn(
 function standInsOf(kind: Kind): typeof StandIn {
   class Others extends StandIn {}
   for (const method of kind.methods.values()) {
-    const call = function (this: StandIn, request?: unknown) {
+    const call = function (this: StandIn, request?: unknown, options?: unknown) {
+      checkOptionsIfObject(HANDLE_CALL, options);
       return !isElementTest(method.name, [request]) && StandIn.send(this, method, request);
     };
     Object.defineProperty(Others.prototype, method.name, { value: call });
@@ -87,7 +91,8 @@ function standInsOf(kind: Kind): typeof StandIn {
 /** Returns what stands for an entity of a kind of which no class is here: it has all methods that one may call. */
 function standInByName(kind: string, id: string, leave: Leave): object {
   const to = `${write(kind, "a kind")},${write(id, "an id")}`;
-  return newHandle(`${kind}/${id}`, isMethodName, (name, request?: unknown) => {
+  return newHandle(`${kind}/${id}`, isMethodName, (name, request?: unknown, options?: unknown) => {
+    checkOptionsIfObject(HANDLE_CALL, options);
     const method = { outside: snake(name), title: `${kind}.${name}`, terms: {} };
     if (!NAME.test(method.outside)) throw new TypeError(`${method.title}: invalid method name`);
     return leave(to, method, request);

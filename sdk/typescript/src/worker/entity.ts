@@ -2,6 +2,8 @@
 import { createHash } from "node:crypto";
 import { BadValue } from "../badvalue.ts";
 import type { Refused } from "../errors.ts";
+import { checkOptions, checkOptionsIfObject } from "../options/check.ts";
+import { REMIND, SEND, START_TASK, TIMER, UNDELAYED, WHICH_TASK } from "../options/entities.ts";
 import type { StandardSchema } from "../schemas.ts";
 import { nameOf } from "../tasks/naming.ts";
 import type { StartArguments, StartOptions, TaskDefinition } from "../tasks/task.ts";
@@ -181,7 +183,9 @@ export class Entity {
    */
   send<K extends KindClass>(kind: K, id: string, options?: { after?: number }): Receiver<K>;
   send<K = any>(kind: string, id: string, options?: { after?: number }): Receiver<K>;
-  send(kind: KindClass | string, id: string, { after = 0 }: { after?: number } = {}): unknown {
+  send(kind: KindClass | string, id: string, options: { after?: number } = {}): unknown {
+    checkOptions(SEND, options);
+    const { after = 0 } = options;
     const delay = wholeMs(after, "after");
     return standIn(kind, id, (to, method, request) => {
       this.#live.add(`["send",${to},"${method.outside}",${requestOf(method, request)},${delay}]`);
@@ -191,7 +195,8 @@ export class Entity {
   /** Sends a message that arrives at most once. Cheaper than {@link Entity.send}. */
   cast<K extends KindClass>(kind: K, id: string): Receiver<K>;
   cast<K = any>(kind: string, id: string): Receiver<K>;
-  cast(kind: KindClass | string, id: string): unknown {
+  cast(kind: KindClass | string, id: string, options?: unknown): unknown {
+    checkOptionsIfObject(UNDELAYED, options);
     return standIn(kind, id, (to, method, request) => {
       this.#live.add(`["cast",${to},"${method.outside}",${requestOf(method, request)}]`);
     });
@@ -232,7 +237,8 @@ export class Entity {
    */
   also<K extends KindClass>(kind: K, ...id: unknown extends K ? any[] : [id: string]): Receiver<K>;
   also<K = any, N extends string = string>(kind: N, ...id: unknown extends N ? any[] : [id: string]): Receiver<K>;
-  also(kind: KindClass | string, id: string): unknown {
+  also(kind: KindClass | string, id: string, options?: unknown): unknown {
+    checkOptionsIfObject(UNDELAYED, options);
     return standIn(kind, id, (to, method, request) => {
       this.#live.also(to, method.outside, requestOf(method, request));
     });
@@ -252,7 +258,9 @@ export class Entity {
    */
   startTask<T extends string>(name: T, ...rest: StartArguments<T>): void;
   startTask<T extends TaskDefinition>(task: T, ...rest: StartArguments<T>): void;
-  startTask(task: TaskDefinition | string, input?: unknown, { done, label = "" }: StartOptions = {}): void {
+  startTask(task: TaskDefinition | string, input?: unknown, options: StartOptions = {}): void {
+    checkOptions(START_TASK, options);
+    const { done, label = "" } = options;
     const which = `${taskName(this.#live, task)},${writeText(label, "a label")}`;
     const method = done === undefined ? "null" : planName(this, done);
     this.#live.add(`["task",${which},${write(input, "the input of a task")},${method}]`);
@@ -265,7 +273,7 @@ export class Entity {
     ...rest: unknown extends T ? any[] : [options?: { label?: string }]
   ): void;
   cancelTask(task: TaskDefinition | string, options: { label?: string } = {}): void {
-    if (typeof options !== "object") throw new TypeError('expected options, such as { label: "…" }');
+    checkOptions(WHICH_TASK, options);
     this.#live.add(`["cancel_task",${taskName(this.#live, task)},${writeText(options.label ?? "", "a label")}]`);
   }
 
@@ -286,6 +294,7 @@ export class Entity {
   remind(method: () => unknown, when: When): void;
   remind<R>(method: (request: R) => unknown, when: When, request: R): void;
   remind(method: (request: any) => unknown, when: When, request?: unknown): void {
+    checkOptions(REMIND, when);
     const name = planName(this, method, when.label);
     const rest = `${write(when.catchUp ?? "once", "`catchUp`")},${write(request, "the request of a reminder")}`;
     if (when.cron !== undefined) {
@@ -301,7 +310,8 @@ export class Entity {
       throw new TypeError("missing time: specify { at: … }, { after: … }, { every: … } or { cron: … }");
     }
     const due = when.at === undefined ? this.now + wholeMs(when.after ?? every, "after") : wholeMs(when.at, "at");
-    this.#live.add(`["remind",${name},${due},${every},${rest}]`);
+    const fixed = when.at !== undefined && this.#live.call.type === "start" ? ",true" : "";
+    this.#live.add(`["remind",${name},${due},${every},${rest}${fixed}]`);
   }
 
   /** Cancels a reminder. */
@@ -322,6 +332,7 @@ export class Entity {
   startTimer(method: () => unknown, when: { after: number; label?: string }): void;
   startTimer<R>(method: (request: R) => unknown, when: { after: number; label?: string }, request: R): void;
   startTimer(method: (request: any) => unknown, when: { after: number; label?: string }, request?: unknown): void {
+    checkOptions(TIMER, when);
     const name = planName(this, method, when.label);
     this.#live.add(`["timer",${name},${wholeMs(when.after, "after")},${write(request, "the request of a timer")}]`);
   }
@@ -397,7 +408,11 @@ export class Entity {
 
   // ---- methods that a class may have ----
 
-  /** Runs when the entity is loaded. Start timers and call {@link Entity.subscribe} here. */
+  /**
+   * Runs when the entity is loaded. Start timers and call {@link Entity.subscribe} here.
+   *
+   * The hook never creates the entity: its reminders, messages and tasks wait for the first write.
+   */
   onStart(): void {}
 
   /**
@@ -451,7 +466,7 @@ export class Entity {
    * Converts a state saved by an older `version` to the current format.
    *
    * In the result, an array under a log's name is appended to that log. An object or `Map` under a table's name sets
-   * its entries.
+   * its entries. Items that you leave unchanged then pass through `upgradeEntry`; see also {@link entriesOfVersion}.
    */
   static upgrade(state: any, _version: number): any {
     return state;
@@ -481,5 +496,7 @@ function planName(entity: Entity, method: Function, label = ""): string {
   const own = kindOf(entity.constructor as EntityClass).own(method?.name ?? "");
   if (own === undefined || Reflect.get(entity, own.name) !== method)
     throw new TypeError("expected a method of this entity, such as this.lapse");
+  if (Object(label).toString === Object.prototype.toString)
+    throw new TypeError("a label must be a string, not an object");
   return write(label === "" ? own.name : `${own.name} ${label}`, "a label");
 }

@@ -1,10 +1,13 @@
 /** Classes of entities as kinds: name, options, fields and methods, each looked at once. */
 import { kindName, NAME, snake } from "../names.ts";
+import { checkOptions } from "../options/check.ts";
+import { TERMS } from "../options/entities.ts";
 import { issuesText, type StandardSchema } from "../schemas.ts";
 import type { Keep, Terms } from "../types.ts";
 import { write } from "../values.ts";
 import { checkerOf } from "./checking.ts";
 import type { Writes } from "./collections/writes.ts";
+import { mayOutliveCall } from "./ended.ts";
 import type { Entity, EntityClass } from "./entity.ts";
 import { Mistake } from "./faults.ts";
 import { ADDED_NAMES, Fields, type State } from "./fields.ts";
@@ -58,6 +61,8 @@ export class Kind {
   readonly unwatchHook: Method | undefined;
   readonly fields: Fields;
   readonly statics: Statics;
+  /** Whether an entity has to be sealed after its call. */
+  readonly mayOutliveCall: boolean;
   /** Problems that do not prevent the class from running. */
   readonly warnings: Mistake[] = [];
   /** Whether calls fail that change a static member, as in tests. */
@@ -83,6 +88,7 @@ export class Kind {
     this.#lookAtRenames();
     this.#own.set("$check", checkerOf(this));
     this.statics = new Statics(cls, base);
+    this.mayOutliveCall = mayOutliveCall(cls, base);
     this.#lookAtMethods(change);
     this.view = this.has("view");
     if (this.own("onStart")?.isAsync) throw this.mistake(HOLDS_UP, "onStart");
@@ -176,6 +182,7 @@ export class Kind {
       const method = this.#method(name, given === undefined ? {} : termsOf(given));
       if (method === undefined || given === undefined)
         throw this.mistake(`has no method ${name}, which is listed in \`calls\``);
+      this.#checkTerms(name, method.terms);
       if (!KEEPS.includes(method.terms.keep))
         throw this.mistake(
           `is ${JSON.stringify(method.terms.keep)} in \`calls\`: expected "durable", "soon", "volatile", "read" or "transaction"`,
@@ -191,6 +198,14 @@ export class Kind {
     }
     if (this.methods.size > METHODS_MAX)
       throw this.mistake(`has ${this.methods.size} methods; the limit is ${METHODS_MAX}`);
+  }
+
+  #checkTerms(name: string, terms: Partial<Terms>): void {
+    try {
+      checkOptions(TERMS, terms);
+    } catch (error) {
+      throw this.mistake(`has an ${(error as Error).message}`, name);
+    }
   }
 
   #method(name: string, terms: Partial<Terms>): Method | undefined {
@@ -235,8 +250,12 @@ export class Kind {
 
   /** Runs `upgrade` and returns the JSON of the new state. A class with collections needs `writes` for their entries. */
   upgrade(old: State | null, version: number, writes: Writes | undefined): string {
-    const state = keepingWatchers(old, (fields) => this.cls.upgrade(fields, version));
-    return write(this.fields.collections?.migrate(state, writes!) ?? state, `${this.cls.name}.upgrade's result`);
+    const run = () => keepingWatchers(old, (fields) => this.cls.upgrade(fields, version));
+    const { collections } = this.fields;
+    return write(
+      collections ? collections.migrate(old, version, run, writes!) : run(),
+      `${this.cls.name}.upgrade's result`,
+    );
   }
 
   /** Returns why others cannot call a method of that name. */

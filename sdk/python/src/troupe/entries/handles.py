@@ -12,6 +12,7 @@ from ..limits import ENTRIES_READ_MAX
 from ..values.jsontext import code
 from .declared import Declared
 from .journal import Changes, Journal
+from .prefix import narrowed
 from .reads import read_key, read_range
 
 if TYPE_CHECKING:
@@ -73,17 +74,23 @@ class Collection(Generic[K, T]):
 
     @_must_await
     async def first(
-        self, n: int, *, after: K | None = None, before: K | None = None
+        self, n: int, *, after: K | None = None, before: K | None = None, prefix: str | None = None
     ) -> list[tuple[K, T]]:
-        """Return the first ``n`` entries between two exclusive bounds, in ascending order."""
-        return await self._range(n, after, before, reverse=False)
+        """Return the first ``n`` entries between two exclusive bounds, in ascending order.
+
+        In a table, ``prefix`` selects the keys that start with it.
+        """
+        return await self._range(n, after, before, prefix, reverse=False)
 
     @_must_await
     async def last(
-        self, n: int, *, after: K | None = None, before: K | None = None
+        self, n: int, *, after: K | None = None, before: K | None = None, prefix: str | None = None
     ) -> list[tuple[K, T]]:
-        """Return the last ``n`` entries between two exclusive bounds, in ascending order."""
-        return (await self._range(n, after, before, reverse=True))[::-1]
+        """Return the last ``n`` entries between two exclusive bounds, in ascending order.
+
+        In a table, ``prefix`` selects the keys that start with it.
+        """
+        return (await self._range(n, after, before, prefix, reverse=True))[::-1]
 
     def set(self, key: K, value: T) -> None:
         """Save a copy of the value. In a log, the key must not be trimmed or above ``next``."""
@@ -130,7 +137,9 @@ class Collection(Generic[K, T]):
         self._turn()  # raises if the call has ended meanwhile
         return page
 
-    async def _range(self, n: Any, after: Any, before: Any, reverse: bool) -> list[tuple[K, T]]:
+    async def _range(
+        self, n: Any, after: Any, before: Any, prefix: Any, reverse: bool
+    ) -> list[tuple[K, T]]:
         of, changes = self._of, self._changes()
         if type(n) is not int or n < 0:
             raise InvalidArgument(f"{of.title}: expected a number of entries, not {code(n)}")
@@ -140,6 +149,10 @@ class Collection(Generic[K, T]):
             )
         after = None if after is None else of.key(after, "`after`")
         before = None if before is None else of.key(before, "`before`")
+        if prefix is not None:
+            if of.is_log:
+                raise InvalidArgument(f"{of.title} is a log: only a table can be read by `prefix`")
+            after, before = narrowed(of.key(prefix, "`prefix`"), after, before)
         rows = await read_range(of, changes, self._fetch, n, after, before, reverse) if n else []
         return [(row.key, of.decode(row.key, row.value, row.version)) for row in rows]
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import count
 from typing import Any
 
 from ..errors import Refused
@@ -10,16 +11,26 @@ from ..values.jsontext import read, show, write
 from ..values.records import Misfit
 from .declared import Declared
 from .journal import Journal
+from .moved import Origin, VersionedItems, current_values, upgrade_all
 
 
-def move_entries(fields: Fields, state: Any, journal: Journal) -> tuple[Any, list[str]]:
-    """Return the rest of the state, and the effects that write the entries. Raises Misfit."""
+def move_entries(
+    fields: Fields, before: Any, version: int, state: Any, journal: Journal
+) -> tuple[Any, list[str]]:
+    """Return the rest of a state, and the effects that write its entries. Raises Misfit.
+
+    ``upgrade`` has made the state of ``before``, which is of ``version``.
+    """
     effects: list[str] = []
     if not issubclass(state.__class__, dict):
         return state, effects
     rest = dict(state)
+    moved = {of for name, of in fields.collection_keys.items() if name in state}
+    origin = Origin(before, version, list({*fields.collection_keys.values()} - moved))
     for name, of in fields.collection_keys.items():
-        given = read(write(rest.pop(name, None)))
+        member = rest.pop(name, None)
+        stated = member.version if isinstance(member, VersionedItems) else None
+        given = read(write(member if stated is None else member.items))
         if given in (None, [], {}):
             continue
         if name != of.name and state.get(of.name):
@@ -27,17 +38,26 @@ def move_entries(fields: Fields, state: Any, journal: Journal) -> tuple[Any, lis
                 f"also has data under its old name {of.name}: `upgrade` must return only one", name
             )
         try:
-            effects += _fill(of, given, journal)
+            effects += _fill(of, given, stated, origin, journal)
         except Refused as why:
             raise Misfit(why.text, name) from None
     return rest, effects
 
 
-def _fill(of: Declared, given: Any, journal: Journal) -> list[str]:
+def _fill(
+    of: Declared, given: Any, stated: int | None, origin: Origin, journal: Journal
+) -> list[str]:
     if not issubclass(given.__class__, list if of.is_log else dict):
         raise Misfit(f"{show(given)} is not {'a list' if of.is_log else 'a dict'}")
+    values = given if of.is_log else list(given.values())
+    if stated is None:
+        values = current_values(of, given, values, origin)
+    else:
+        values = upgrade_all(of, values, stated)
     effects: list[str] = []
-    for key, value in enumerate(given, journal.changes(of).next) if of.is_log else given.items():
+    for key, value in zip(
+        count(journal.changes(of).next) if of.is_log else given, values, strict=False
+    ):
         effects.append(journal.put(of, of.key(key), write(value)))
         try:
             of.hint.read(value)

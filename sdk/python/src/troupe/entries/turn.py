@@ -9,9 +9,10 @@ from inspect import CORO_CREATED, getcoroutinestate
 from typing import Any, TypeAlias
 
 from ..errors import Refused
-from ..frames import Errand, Page
+from ..frames import Errand, ErrandCall, Page
 from ..kinds import Kind
 from ..turn import PREPARES, Host, Turn
+from ..values import jsontext
 from ..values.records import Misfit
 from .journal import Journal
 from .migration import move_entries
@@ -132,11 +133,20 @@ class EntriesTurn(Turn):
         finally:
             self._in_view = False
 
-    def _upgraded(self, state: Any, effects: str = "") -> str:
+    def _upgrade(self, state: Any) -> tuple[Any, str]:
+        fields, version = self.kind.fields, self.errand.state_version
+        has_hook = any(of.upgrade for of in fields.collection_keys.values())
+        # `upgrade` may change its argument.
+        before = jsontext.read(jsontext.write(state)) if has_hook else None
+        state, _ = super()._upgrade(state)
         try:
-            rest, puts = move_entries(self.kind.fields, state, self.journal)
+            rest, puts = move_entries(fields, before, version, state, self.journal)
         except Misfit as why:
             raise ValueError(f"cannot upgrade {self.kind.cls.__name__}: {why}") from None
-        result = super()._upgraded(rest, ",".join(puts))
+        return rest, ",".join(puts)
+
+    def upgrade(self, call: ErrandCall) -> str:
+        """Upgrade the state, and keep the entries that have moved out of it."""
+        result = super().upgrade(call)
         self._finish(succeeded=True)
         return result

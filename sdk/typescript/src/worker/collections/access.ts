@@ -44,6 +44,10 @@ export class Access implements Host {
     this.writes.verifies = turn.kind.fields.verifies;
   }
 
+  get request(): unknown {
+    return this.#turn.request;
+  }
+
   beginCall(): void {
     this.writes.beginCall();
   }

@@ -2,10 +2,16 @@
 import type { StandardSchema } from "../../schemas.ts";
 import { LogHandle, TableHandle } from "./handle.ts";
 
-/** The exclusive bounds of a read: sequence numbers, or `Range<string>` for a table. Reads validate the range. */
+/** The exclusive bounds of a read: sequence numbers, or keys in a {@link TableRange}. Reads validate the range. */
 export interface Range<K = number> {
   after?: K | null | undefined;
   before?: K | null | undefined;
+}
+
+/** The keys to read from a table. A key must satisfy all members. */
+export interface TableRange extends Range<string> {
+  /** The text with which the keys start. */
+  prefix?: string | null | undefined;
 }
 
 /** An entry of a {@link Table}. */
@@ -32,9 +38,9 @@ export interface Collection<K, T, Entry> {
   /** Returns whether the entry exists. */
   has(key: K): Promise<boolean>;
   /** Returns the first `n` entries of the range, in ascending order. */
-  first(n: number, range?: Range<K> | null): Promise<Entry[]>;
+  first(n: number, range?: (K extends string ? TableRange : Range<K>) | null): Promise<Entry[]>;
   /** Returns the last `n` entries of the range, in ascending order. */
-  last(n: number, range?: Range<K> | null): Promise<Entry[]>;
+  last(n: number, range?: (K extends string ? TableRange : Range<K>) | null): Promise<Entry[]>;
   /** Sets an entry to a copy of the value. A log throws `OUT_OF_RANGE` for a number that is trimmed or above `next`. */
   set(key: K, value: T): void;
   /** Deletes the entry, if it exists. */

@@ -1,10 +1,12 @@
 /** The collections that a class declares, and how they are kept apart from its state. */
 import { Refused } from "../../errors.ts";
+import { read, write } from "../../values.ts";
 import type { State } from "../fields.ts";
 import { typeOf } from "../judging.ts";
 import type { Renames } from "../renames.ts";
 import type { CollectionField } from "./field.ts";
 import { type Host, inMemory, TableHandle } from "./handle.ts";
+import { currentValues, upgradeAll, VersionedItems } from "./moved.ts";
 import type { Writes } from "./writes.ts";
 
 const COLLECTIONS_MAX = 16;
@@ -68,7 +70,7 @@ export class Collections {
         if (!Object.hasOwn(rest, name) || this.#renames.fieldOf(name, rest) !== field.name) continue;
         const { [name]: data, ...others } = rest;
         rest = others;
-        if (!hasData(data)) continue;
+        if (!hasData(itemsOf(data))) continue;
         if (isTaken)
           throw new TypeError(
             `${field.title} also has data under its old name ${field.stored}: \`upgrade\` must return only one`,
@@ -99,20 +101,36 @@ export class Collections {
     });
   }
 
-  /** Writes the entries in a result of `upgrade`, and returns the remaining state. */
-  migrate<S extends State | null>(state: S, writes: Writes): S {
-    return this.#split(state, (field, data) => {
+  /** Runs `upgrade` on a state of `version`, writes the entries in its result, and returns the remaining state. */
+  migrate(old: State | null, version: number, upgrade: () => State | null, writes: Writes): State | null {
+    // `upgrade` may change its argument.
+    const before = this.all.some((field) => field.hasUpgrade) ? read(write(old, "the state")) : null;
+    const state = upgrade();
+    const others = this.all.filter(({ name, stored }) => !(name in Object(state) || stored in Object(state)));
+    return this.#split(state, (field, given) => {
+      const data = itemsOf(given);
       const pairs = field.isLog ? undefined : pairsOf(data);
-      if (pairs !== undefined) for (const [key, value] of pairs) writes.set(field, key, value);
-      else if (field.isLog && Array.isArray(data)) for (const value of data) writes.push(field, value);
-      else {
+      const values: unknown = field.isLog ? data : pairs?.map(([, value]) => value);
+      if (!Array.isArray(values)) {
         const wanted = field.isLog ? "an array" : "a plain object or a Map";
         throw new TypeError(
           `${field.title} is a ${field.type}: \`upgrade\` must return ${wanted} for it, not ${typeOf(data)}`,
         );
       }
+      const current =
+        given instanceof VersionedItems
+          ? upgradeAll(field, values, given.version)
+          : currentValues(field, data, values, { state: before, version, others });
+      for (const [i, value] of current.entries()) {
+        if (pairs === undefined) writes.push(field, value);
+        else writes.set(field, pairs[i]![0], value);
+      }
     });
   }
+}
+
+function itemsOf(given: unknown): unknown {
+  return given instanceof VersionedItems ? given.items : given;
 }
 
 /** Returns the entries of a Map or a plain object. Members that are `undefined` are left out, as in a state. */

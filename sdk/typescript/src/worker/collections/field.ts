@@ -1,10 +1,13 @@
 /** One declared table or log, and the rules for its keys and values. The limits are those of the node. */
 import { checkReadBack } from "../../difference.ts";
 import { invalidArgument, Refused, resourceExhausted } from "../../errors.ts";
+import { checkOptions, checkRequestAsOptions } from "../../options/check.ts";
+import { RANGE } from "../../options/entities.ts";
 import { issuesText, type StandardSchema } from "../../schemas.ts";
 import { isWellFormed } from "../../unicode.ts";
 import { read, write } from "../../values.ts";
 import { typeOf } from "../judging.ts";
+import { prefixBounds } from "./prefix.ts";
 
 const KEY_BYTES_MAX = 512;
 const VALUE_BYTES_MAX = 1 << 20;
@@ -65,16 +68,21 @@ export class CollectionField {
     return key;
   }
 
-  /** Returns the bounds of a range. Other members are ignored, so a whole request can serve as a range. */
-  bounds(range: unknown): Bounds {
+  /** Returns the bounds of a range. A method's whole request can serve as a range; `isRequest` says that it does. */
+  bounds(range: unknown, isRequest: boolean): Bounds {
     const given = (range ?? {}) as Record<string, unknown>;
     if (typeOf(given) !== "an object")
       throw invalidArgument(
         `${this.title}: a range must be an object with \`after\` or \`before\`, not ${shown(given)}`,
       );
+    (isRequest ? checkRequestAsOptions : checkOptions)(RANGE, given);
     const bound = (name: string) =>
       (given[name] ?? null) === null ? null : this.key(given[name], `\`${name}\``, "INVALID_ARGUMENT");
-    return { after: bound("after"), before: bound("before") };
+    const [after, before] = [bound("after"), bound("before")];
+    if ((given["prefix"] ?? null) === null) return { after, before };
+    if (this.isLog) throw invalidArgument(`${this.title} is a log: only a table can be read by \`prefix\``);
+    const within = prefixBounds(bound("prefix") as string, KEY_BYTES_MAX);
+    return { after: tighter(after, within.after, 1), before: tighter(before, within.before, -1) };
   }
 
   /** Returns the JSON of a value. With `verifies`, also reads it back and compares it. */
@@ -97,12 +105,23 @@ export class CollectionField {
     return checked?.issues && issuesText(checked.issues);
   }
 
+  /** The version of the class. */
+  get version(): number {
+    return this.#owner.version ?? 0;
+  }
+
+  /** Whether the class has the hook `upgradeEntry`. */
+  get hasUpgrade(): boolean {
+    const hook = this.#owner.upgradeEntry;
+    // A function with one parameter would not get the value, so it is the author's own member.
+    return typeof hook === "function" && hook.length !== 1 && hook.length <= 3;
+  }
+
   /** Converts a value that `version` wrote to the current format. */
   upgrade(value: unknown, version: number): unknown {
-    const { name, version: current = 0, upgradeEntry: hook } = this.#owner;
-    // A function with one parameter would not get the value, so it is the author's own member.
-    if (version >= current || typeof hook !== "function" || hook.length === 1 || hook.length > 3) return value;
-    const upgraded: unknown = hook.call(this.#owner, this.name, value, version);
+    if (version >= this.version || !this.hasUpgrade) return value;
+    const { name, upgradeEntry: hook } = this.#owner;
+    const upgraded: unknown = (hook as Function).call(this.#owner, this.name, value, version);
     if (upgraded === undefined)
       throw new TypeError(
         `${name}.upgradeEntry returned nothing for ${this.name}: return the value, even if unchanged`,
@@ -114,6 +133,11 @@ export class CollectionField {
   entry(key: Key, value: unknown): object {
     return this.isLog ? { seq: key, value } : { key, value };
   }
+}
+
+/** Returns the bound that admits fewer keys. `direction` is 1 for lower bounds, and -1 for upper ones. */
+function tighter(a: Key | null, b: Key | null, direction: number): Key | null {
+  return a === null || (b !== null && direction * compareKeys(b, a) > 0) ? b : a;
 }
 
 /** Describes an invalid argument. */

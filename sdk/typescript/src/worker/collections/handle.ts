@@ -2,6 +2,8 @@
  * The objects that `table()` and `log()` return. A field initializer knows neither its name nor its entity, so a handle is
  * bound after the constructor has run. In an entity that a test creates with `new`, it binds itself to entries in memory.
  */
+import { checkOptionsIfObject } from "../../options/check.ts";
+import { WRITE } from "../../options/entities.ts";
 import type { StandardSchema } from "../../schemas.ts";
 import { COLLECTION } from "../../values.ts";
 import type { Page } from "../protocol/messages.ts";
@@ -14,6 +16,8 @@ export type Use = "read" | "write" | "next";
 /** The place of an entity's entries. */
 export interface Host {
   readonly writes: Writes;
+  /** The request of the method that runs, if it is known. */
+  readonly request?: unknown;
   /** Throws if the entity may not use its collection in this way now. */
   allow(entity: object, field: CollectionField, use: Use): void;
   /** Reads from the node. */
@@ -87,6 +91,7 @@ export class TableHandle {
     const result = run({
       field,
       overlay: host.writes.overlay(field),
+      request: host.request,
       fetch: (...query) => host.fetch(entity, field, query),
     });
     const tracked = host.track?.(field, result) ?? result;
@@ -113,8 +118,9 @@ export class TableHandle {
     return this.#read((source) => readRange(source, n, range, true));
   }
 
-  set(key: unknown, value: unknown): void {
+  set(key: unknown, value: unknown, options?: unknown): void {
     const { field, host } = this.use("write");
+    checkOptionsIfObject(WRITE, options);
     host.writes.set(field, key, value);
   }
 
@@ -123,8 +129,9 @@ export class TableHandle {
     host.writes.delete(field, key);
   }
 
-  clear(): void {
+  clear(options?: unknown): void {
     const { field, host } = this.use("write");
+    checkOptionsIfObject(WRITE, options);
     host.writes.clear(field);
   }
 }

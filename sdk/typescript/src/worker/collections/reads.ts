@@ -15,6 +15,8 @@ const READ_BYTES_MAX = 4 << 20;
 export interface Source {
   readonly field: CollectionField;
   readonly overlay: Overlay;
+  /** The request of the method that reads. */
+  readonly request: unknown;
   /** Asks the node, with the arguments that follow the name in a `read` request. */
   readonly fetch: (...query: unknown[]) => Promise<Page>;
 }
@@ -31,7 +33,7 @@ export async function readKey({ field, overlay, fetch }: Source, key: unknown): 
 
 /** Returns the first `n` entries of a range, or with `reverse` the last, in ascending order. */
 export async function readRange(
-  { field, overlay, fetch }: Source,
+  { field, overlay, fetch, request }: Source,
   n: number,
   range: unknown,
   reverse: boolean,
@@ -40,7 +42,7 @@ export async function readRange(
     throw resourceExhausted(`${field.title}: a read is limited to 1,000 entries, not ${n}; read several ranges`);
   if (!Number.isInteger(n) || n < 0)
     throw invalidArgument(`${field.title}: the number of entries must be an integer from 0 to 1,000, not ${shown(n)}`);
-  const bounds = field.bounds(range);
+  const bounds = field.bounds(range, range === request);
   const own = overlay.changes(bounds, n, reverse);
   const deleted = own.filter(({ text }) => text === undefined).length;
   const merge = new Merge(own, n, reverse);

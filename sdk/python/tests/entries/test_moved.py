@@ -1,0 +1,79 @@
+"""The format of items that `upgrade` moves into a collection.
+
+tests/integration/workers has sequences of releases.
+"""
+
+import json
+import unittest
+from dataclasses import dataclass
+from typing import Any
+
+from troupe import Entity, Log, Table, entries_of_version
+from troupe.entity import kind_of
+from troupe.entries.journal import Journal
+from troupe.entries.migration import move_entries
+from troupe.values.records import Misfit
+
+WRAPPED = [{"n": 12}]
+
+
+@dataclass
+class N:
+    n: int
+
+
+@dataclass
+class M:
+    m: int
+
+
+def moved(items: Any, entry: Any, *, old: int = 0, version: int = 2, of: Any = Any) -> list[Any]:
+    """Return the entries if `upgrade` makes `items` of the list [12]."""
+
+    class Wallet(Entity, version=version):
+        paid: Log[of]
+        prices: Table[Any]
+
+        @classmethod
+        def upgrade_entry(cls, name: str, value: Any, version: int) -> Any:
+            return entry(value, version, name)
+
+    fields = kind_of(Wallet).fields
+    _, effects = move_entries(fields, {"paid": [12]}, old, {"paid": items}, Journal(None))
+    return [json.loads(effect)[3] for effect in effects]
+
+
+def cents(value: int, version: int, _: str) -> int:
+    return value * 100 if version < 2 else value
+
+
+class Moved(unittest.TestCase):
+    def test_items_that_upgrade_leaves_alone_get_every_conversion(self) -> None:
+        self.assertEqual([1200], moved([12], cents))
+        self.assertEqual([1200], moved([12], lambda n, v, _: n * 100 if v == 3 else n, version=4))
+        self.assertEqual([1200], moved([12], lambda n, v, _: {1: n * 100}[v]))
+        only_paid = moved([12], lambda n, _, name: n * 100 if name == "paid" else n, old=1)
+        self.assertEqual([1200], only_paid)
+        self.assertRaises(ZeroDivisionError, moved, [12], lambda n, *_: n / 0)
+
+    def test_a_move_to_version_1_converts_nothing_and_says_so(self) -> None:
+        def entry(n: int, version: int, _: str) -> int:
+            return n * 100 if version < 1 else n
+
+        with self.assertLogs("troupe", "WARNING"):
+            self.assertEqual([12], moved([12], entry, version=1))
+        self.assertEqual([12], moved([12], entry))
+        self.assertEqual([1200], moved(entries_of_version(0, [12]), entry, version=1))
+
+    def test_built_items_are_converted_if_only_that_makes_sense(self) -> None:
+        self.assertEqual([{"n": 12, "a": 0}], moved(WRAPPED, lambda item, *_: {**item, "a": 0}))
+        self.assertEqual([{"m": 12}], moved(WRAPPED, lambda item, *_: {"m": item["n"]}, of=M))
+        self.assertEqual(WRAPPED, moved(WRAPPED, lambda n, *_: {"n": n}, of=N))
+        self.assertEqual(WRAPPED, moved(WRAPPED, lambda n, *_: {"n": n}, version=1))
+
+    def test_two_possible_formats_are_refused_until_the_author_names_one(self) -> None:
+        self.assertRaisesRegex(Misfit, "cannot tell .* entries_of_version", moved, [1200], cents)
+        self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], cents, old=1)
+        self.assertEqual([1200], moved(entries_of_version(2, [1200]), cents))
+        self.assertEqual([1300], moved(entries_of_version(1, [13]), cents))
+        self.assertEqual([], moved(entries_of_version(1, None), cents))

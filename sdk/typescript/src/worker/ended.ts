@@ -1,0 +1,62 @@
+/**
+ * Makes an entity read-only once its call has ended. A callback or an unawaited promise may still refer to it, and would
+ * change an object that is never saved. Reads keep working.
+ *
+ * Sealing costs about as much as loading a small state, so it is left out for a class that cannot keep `this`.
+ */
+import { UsedTooLate } from "./faults.ts";
+
+/** Matches the start of a callback that an array calls at once. */
+const IMMEDIATE =
+  /\.(?:map|flatMap|filter|find\w*|some|every|reduce|sort|toSorted|forEach)\(\s*(?:\([^()]*\)|[\w$]+)\s*=>/g;
+/** Matches code that can run later with `this`, or that passes `this` on. */
+const MAY_KEEP_THIS = /=>|\b(?:async|function|yield)\b|\bthis\b(?!\s*[.[])/;
+
+/** Returns whether the code of a class, up to `base`, could use an entity after a method has returned. */
+export function mayOutliveCall(cls: Function, base: Function): boolean {
+  if (cls === base) return false;
+  const members = Object.values(Object.getOwnPropertyDescriptors(cls.prototype as object)); // decorators replace them
+  const sources = members.flatMap(({ value }) => (typeof value === "function" ? [String(value)] : []));
+  sources.push(String(cls).replace(/^[^{]*/, "")); // with accessors and private methods
+  return (
+    sources.some((source) => MAY_KEEP_THIS.test(source.replace(IMMEDIATE, ""))) ||
+    mayOutliveCall(Object.getPrototypeOf(cls) as Function, base)
+  );
+}
+
+/** Makes each later write to the entity's fields throw, also inside of their arrays, objects, maps and sets. */
+export function seal(entity: object): void {
+  for (const [name, value] of Object.entries(entity) as [string, unknown][]) {
+    const refuse = (): never => {
+      throw new UsedTooLate(`${entity.constructor.name}.${name}`);
+    };
+    let view: unknown;
+    Reflect.defineProperty(entity, name, { get: () => (view ??= readOnly(value, refuse, new Map())), set: refuse });
+  }
+}
+
+/** Returns a copy that cannot be changed. The value itself may be a constant of the module, or part of the next call. */
+function readOnly(value: unknown, refuse: () => never, copies: Map<unknown, unknown>): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  if (copies.has(value)) return copies.get(value);
+  const inner = (member: unknown): unknown => readOnly(member, refuse, copies);
+  if (value instanceof Map || value instanceof Set) {
+    const copy = value instanceof Map ? new Map() : new Set();
+    copies.set(value, copy);
+    for (const [key, member] of value.entries()) {
+      if (copy instanceof Map) copy.set(key, inner(member));
+      else copy.add(inner(member));
+    }
+    for (const name of ["set", "add", "delete", "clear"].filter((one) => one in copy))
+      Object.defineProperty(copy, name, { value: refuse });
+    return copy;
+  }
+  const prototype: unknown = Object.getPrototypeOf(value);
+  if (!Array.isArray(value) && prototype !== null && Object.getPrototypeOf(prototype) !== null) return value;
+  const copy: object = Array.isArray(value) ? [] : Object.create(prototype as object | null);
+  const view = new Proxy(copy, { set: refuse, deleteProperty: refuse, defineProperty: refuse });
+  copies.set(value, view);
+  for (const [key, member] of Object.entries(value))
+    Object.defineProperty(copy, key, { value: inner(member), enumerable: true, writable: true, configurable: true });
+  return view;
+}

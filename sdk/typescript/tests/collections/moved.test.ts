@@ -1,0 +1,68 @@
+/** The format of items that `upgrade` moves into a collection. tests/integration/workers has sequences of releases. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { z } from "zod";
+import { Entity, entriesOfVersion, log, table } from "../../src/index.ts";
+import { read } from "../../src/values.ts";
+import { Writes } from "../../src/worker/collections/writes.ts";
+import { kindOf } from "../../src/worker/kinds.ts";
+
+interface Release {
+  from?: number;
+  version?: number;
+  upgrade?: (state: any) => unknown;
+  entry: (value: any, version: number, name: string) => unknown;
+  schema?: z.ZodType;
+}
+
+/** Returns the entries that the release makes of the list [12]. */
+function moved({ from = 0, version = 2, upgrade = (state) => state, entry, schema }: Release): unknown[] {
+  class Wallet extends Entity {
+    static override version = version;
+    static override upgrade = upgrade;
+    static override upgradeEntry = (name: string, value: unknown, of: number) => entry(value, of, name);
+    paid = log(schema);
+    prices = table();
+  }
+  const values: unknown[] = [];
+  kindOf(Wallet).upgrade({ paid: [12] }, from, new Writes(new Map(), (effect) => values.push(read(effect)[3])));
+  return values;
+}
+
+const cents = (value: number, version: number) => (version < 2 ? value * 100 : value);
+const wrapped = ({ paid }: any) => ({ paid: paid.map((n: number) => ({ n })) });
+
+test("items that `upgrade` leaves alone get every conversion", () => {
+  assert.deepEqual(moved({ entry: cents }), [1200]);
+  assert.deepEqual(moved({ version: 4, entry: (n, version) => (version === 3 ? n * 100 : n) }), [1200]);
+  assert.deepEqual(moved({ entry: (n, version) => (version === 1 ? n * 100 : assert.fail("unknown")) }), [1200]);
+  assert.deepEqual(moved({ from: 1, entry: (n, _, name) => (name === "paid" ? n * 100 : n) }), [1200]);
+  assert.throws(() => moved({ entry: () => assert.fail("a bug") }), /a bug/);
+});
+
+test("a move to version 1 converts nothing, and says so", (t) => {
+  const warn = t.mock.method(console, "warn", () => {});
+  const entry = (n: number, version: number) => (version < 1 ? n * 100 : n);
+  assert.deepEqual([moved({ version: 1, entry }), moved({ version: 2, entry })], [[12], [12]]);
+  assert.equal(warn.mock.callCount(), 1);
+  assert.deepEqual(moved({ version: 1, entry, upgrade: ({ paid }) => ({ paid: entriesOfVersion(0, paid) }) }), [1200]);
+});
+
+test("items that `upgrade` builds are converted if only that makes sense", () => {
+  assert.deepEqual(moved({ upgrade: wrapped, entry: (item) => ({ ...item, likes: 0 }) }), [{ n: 12, likes: 0 }]);
+  const renamed = { upgrade: wrapped, entry: ({ n }: any) => ({ m: n }), schema: z.object({ m: z.number() }) };
+  assert.deepEqual(moved(renamed), [{ m: 12 }]);
+  assert.deepEqual(moved({ upgrade: wrapped, entry: (n) => ({ n }), schema: z.object({ n: z.number() }) }), [
+    { n: 12 },
+  ]);
+  assert.deepEqual(moved({ version: 1, upgrade: wrapped, entry: (n) => ({ n }) }), [{ n: 12 }]);
+});
+
+test("two possible formats are refused until the author names one", () => {
+  const inPlace = (state: any) => ((state.paid[0] *= 100), state);
+  assert.throws(() => moved({ upgrade: inPlace, entry: cents }), /Wallet.paid: cannot tell .* entriesOfVersion/);
+  assert.throws(() => moved({ from: 1, entry: cents }), /cannot tell/, "the hook may be meant for `prices`");
+  assert.deepEqual(moved({ upgrade: () => ({ paid: entriesOfVersion(2, [1200]) }), entry: cents }), [1200]);
+  assert.deepEqual(moved({ upgrade: () => ({ paid: entriesOfVersion(1, [13]) }), entry: cents }), [1300]);
+  assert.deepEqual(moved({ upgrade: () => ({ paid: entriesOfVersion(1, undefined) }), entry: cents }), []);
+});

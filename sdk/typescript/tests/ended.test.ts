@@ -1,0 +1,76 @@
+/** An entity that outlives its call can be read, but not changed. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Entity, notFound } from "../src/index.ts";
+import { World } from "../src/test/index.ts";
+import { mayOutliveCall } from "../src/worker/ended.ts";
+
+const SHARED = { n: 1 };
+const kept: Cart[] = [];
+
+class Cart extends Entity {
+  static override calls = { keep: "durable", wait: "durable", fail: "durable", look: "read" } as const;
+  total = 0;
+  items: { n: number }[] = [];
+  byName = new Map([["a", { n: 1 }]]);
+  tags = new Set<string>();
+  keep() {
+    this.total++;
+    this.items.push(SHARED);
+    kept.push(this);
+  }
+  async wait() {
+    await Promise.resolve();
+    this.keep();
+  }
+  fail() {
+    this.keep();
+    throw notFound();
+  }
+  look() {
+    kept.push(this);
+  }
+}
+
+const WRITES: ((cart: Cart) => unknown)[] = [
+  (cart) => cart.total++,
+  (cart) => (cart.items = []),
+  (cart) => cart.items.push({ n: 2 }),
+  (cart) => cart.items.pop(),
+  (cart) => cart.items[0]!.n++,
+  (cart) => cart.byName.set("b", { n: 2 }),
+  (cart) => cart.byName.get("a")!.n++,
+  (cart) => cart.tags.add("a"),
+  (cart) => cart.publish(1),
+  (cart) => cart.delete(),
+];
+
+test("each write after the call throws", async () => {
+  const world = new World(Cart);
+  const cart = world.get(Cart, "a");
+  await Promise.all([cart.keep(), cart.wait(), cart.look(), assert.rejects(cart.fail()), cart.keep()]);
+  assert.equal(kept.length, 5);
+  for (const late of kept)
+    for (const write of WRITES) assert.throws(() => write(late), /Cart.* was used after its call finished/);
+  const first = { total: 1, items: [{ n: 1 }], byName: new Map([["a", { n: 1 }]]), tags: new Set() };
+  assert.deepEqual({ ...kept[0] }, first);
+  assert.equal((await world.state(cart)).total, 3);
+  assert.equal(++SHARED.n, 2, "a constant of the module stays writable");
+  await world.close();
+});
+
+test("only classes that can keep `this` pay for it", () => {
+  const classWith = (code: string): Function =>
+    // eslint-disable-next-line @typescript-eslint/no-implied-eval -- the source text is the input
+    new Function("Entity", `return class extends (class extends Entity { ${code} }) {}`)(Entity);
+  for (const code of ["a() { this.n++; }", "a() { return this.all.filter((x) => x.n > this.n); }"])
+    assert.equal(mayOutliveCall(classWith(code), Entity), false, code);
+  for (const code of [
+    "a() { setTimeout(() => this.n++); }",
+    "a() { later(this); }",
+    "a() { this.all.forEach(async (x) => { await x; this.n++; }); }",
+    "a() { this.#b(); } #b() { setTimeout(() => this.n++); }",
+    "get a() { return keep(this); }",
+  ])
+    assert.equal(mayOutliveCall(classWith(code), Entity), true, code);
+});
