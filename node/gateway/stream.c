@@ -1,5 +1,6 @@
 /* See stream.h. The state is lines: the caller's token, the lag, how often ids come, and the user
- * in whose name he watches, if any; then TOKEN TOPIC for each topic. Names are percent-encoded. */
+ * in whose name he watches, if any; then TOKEN TOPIC for each topic, after a '!' if it is faulty.
+ * Names are percent-encoded. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -63,6 +64,7 @@ struct troupe_bytes stream__write(struct arena *arena, const struct stream *s)
     json_text_put_literal(&t, "\n");
     for (size_t i = 0; i < s->topics_n; i++) {
         const struct stream_topic *topic = &s->topics[i];
+        json_text_put_literal(&t, topic->is_faulty ? "!" : "");
         json_text_put(&t, (const char *)topic->token.data, topic->token.len);
         json_text_put_literal(&t, " ");
         gateway__encode(&t, topic->name);
@@ -85,6 +87,9 @@ bool stream__read(struct arena *arena, struct troupe_bytes state, struct stream 
     while (state.len > 0 && s->topics_n < GATEWAY_TOPICS_MAX) {
         struct troupe_bytes name = gateway__take(&state, '\n');
         struct stream_topic *topic = &s->topics[s->topics_n];
+        topic->is_faulty = name.len > 0 && name.data[0] == '!';
+        if (topic->is_faulty)
+            gateway__take(&name, '!');
         topic->token = arena_copy(arena, gateway__take(&name, ' '));
         if (topic->token.data == NULL || gateway__decode(arena, name, false, &topic->name) != NULL)
             return false;

@@ -13,6 +13,7 @@ struct stream_topic {
     struct troupe_bytes name;  /* with a zero behind it */
     struct troupe_bytes token; /* likewise; of the last event that was told. Empty: from now on */
     char hash[STREAM_HASH_BYTES + 1]; /* of the name, for ids; "": not reckoned yet */
+    bool is_faulty;                   /* the client knows that the entity is broken */
 };
 
 struct stream {
@@ -55,7 +56,7 @@ const char *stream__poll_token(const struct stream_topic *topic);
 
 /* One thing that is told. */
 struct told {
-    const char *type;         /* event, view, gap, error */
+    const char *type;         /* event, view, gap, fault, error */
     struct troupe_bytes data; /* members of a JSON object, on one line, without the braces */
 };
 

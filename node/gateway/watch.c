@@ -116,6 +116,7 @@ static bool pack_poll(struct arena *arena, const struct stream *s, struct rpc_ca
         watches[i].topic = pack_text((const char *)s->topics[i].name.data);
         watches[i].token = pack_text(stream__poll_token(&s->topics[i]));
         watches[i].lag = s->lag;
+        watches[i].faults = s->topics[i].token.len == 0 && !s->topics[i].is_faulty;
         poll.watches[i] = &watches[i];
     }
     poll.n_watches = s->topics_n;

@@ -3,19 +3,21 @@
 
 #include "node/topics/topics_impl.h"
 
-static void drop_bytes(struct topics *ts, struct topic_view *v)
+static void clear(struct topics *ts, struct topic_view *v)
 {
     ts->view_bytes -= v->len;
     free(v->data);
     v->data = NULL;
     v->len = 0;
+    v->fault = 0;
+    list_remove(&v->fault_link);
 }
 
 void view__free(struct topics *ts, struct topic *t)
 {
     if (t->view == NULL)
         return;
-    drop_bytes(ts, t->view);
+    clear(ts, t->view);
     list_remove(&t->view->link);
     free(t->view);
     t->view = NULL;
@@ -25,7 +27,7 @@ void view__forget(struct topics *ts, struct topic *t)
 {
     if (t->view == NULL)
         return;
-    drop_bytes(ts, t->view);
+    clear(ts, t->view);
     t->view->state = VIEW_UNKNOWN;
 }
 
@@ -34,8 +36,9 @@ void view__set(struct topics *ts, struct topic *t, struct troupe_bytes bytes)
     struct topic_view *v = t->view;
     if (v == NULL)
         return;
-    drop_bytes(ts, v);
+    clear(ts, v);
     v->late = false;
+    v->failing_ns = 0;
     v->data = bytes.data == NULL ? NULL : malloc(bytes.len + 1);
     v->state = bytes.data != NULL && v->data == NULL ? VIEW_UNKNOWN : VIEW_KNOWN;
     if (v->data == NULL)
@@ -67,6 +70,7 @@ struct topic_view *view__use(struct topics *ts, struct topic *t)
             return NULL;
         v->of = t;
         list_init(&v->link);
+        list_init(&v->fault_link);
     }
     v->used_ns = ts->fx->now.mono_ns;
     list_remove(&v->link); /* to the end: it was read last */

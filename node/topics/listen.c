@@ -171,6 +171,7 @@ static bool tell(struct answer *a, struct interest *i)
     if (!leaves && ready && i->view_due)
         add_view(a, out, i);
     out->view_late = !ready;
+    out->view_fault = ready ? 0 : t->view->fault;
     out->moved = leaves;
     if (leaves)
         interest__forget(i);

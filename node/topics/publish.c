@@ -142,8 +142,7 @@ static void take_view(struct topics *ts, const struct letter *l)
         return;
     struct troupe_bytes none = {NULL, 0};
     if (l->status != TROUPE_OK && l->status != TROUPE_NOT_FOUND) {
-        t->view->state = VIEW_LATER;
-        t->view->late = true;
+        view__refused(ts, t, letter_error(l));
         return;
     }
     view__set(ts, t, l->status == TROUPE_OK ? l->payload : none);

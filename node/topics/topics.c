@@ -7,8 +7,8 @@ enum { UNHEARD_MS = 3000 /* gossip has told of a topic's new owner by then */ };
 
 void topics_init(struct topics *ts)
 {
-    struct list *lists[] = {&ts->polls, &ts->ready,   &ts->news,  &ts->listeners,
-                            &ts->rings, &ts->sources, &ts->views, &ts->bursts};
+    struct list *lists[] = {&ts->polls,   &ts->ready, &ts->news,   &ts->listeners, &ts->rings,
+                            &ts->sources, &ts->views, &ts->bursts, &ts->faults};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
 }
@@ -151,6 +151,7 @@ void topics_flush(struct topics *ts)
         note_unheard(ts);
         topic__tick(ts);
         events__tick(ts);
+        view__retry_faults(ts);
         listen__tick(ts);
         watch__tick(ts);
     }

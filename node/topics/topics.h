@@ -96,6 +96,7 @@ struct topics {
     uint32_t jumps_n;      /* of that difference */
 
     struct list rings, bursts, views; /* see the limits above */
+    struct list faults;               /* views of broken entities, in the order of their retries */
     size_t ring_bytes, burst_bytes, view_bytes;
     size_t burst_share; /* bytes of a burst that one poll may get in this flush */
     uint64_t flushes_n;

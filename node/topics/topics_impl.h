@@ -66,7 +66,10 @@ struct topic_view {
     uint8_t *data;
     uint32_t len;
     uint8_t state;
-    bool late; /* the entity could not answer when it was asked last */
+    bool late;              /* the entity could not answer when it was asked last */
+    uint8_t fault;          /* the status with which the entity keeps failing to start, or 0 */
+    struct list fault_link; /* in topics.faults, until the entity is asked again at retry_ns */
+    uint64_t failing_ns, retry_ns; /* failing_ns: when its first start failed, or 0 */
     uint64_t used_ns;
     uint64_t floor_ns; /* what is older than that is not told any more */
 };
@@ -147,6 +150,7 @@ struct watch {
     struct seat *seat; /* the caller's presence, or NULL */
     struct position since;
     uint8_t lag; /* Troupe__Rpc__Lag */
+    bool wants_fault;
 };
 
 struct poll {
@@ -197,6 +201,10 @@ void view__free(struct topics *ts, struct topic *t);
 
 /* ---- view.c: seeing to it that they are known ---- */
 
+/* Notes that the entity has answered with an error instead of its view. */
+void view__refused(struct topics *ts, struct topic *t, struct rpc_error error);
+/* Asks broken entities again, when that is due. */
+void view__retry_faults(struct topics *ts);
 /* Returns whether the entity could not say what its view is: nobody is to wait for that. */
 bool view__is_late(const struct topic *t);
 /* Returns whether the topic's view is known; if not, it is asked for, and topic__wake comes later.

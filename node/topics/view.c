@@ -7,6 +7,11 @@
  * them. So a copy is never older than the topic's last event here. */
 #include "node/topics/topics_impl.h"
 
+enum {
+    FAULT_RETRY_MS = 1000,
+    FAULT_MS = 2000, /* before watchers are told; longer than a first quarantine */
+};
+
 /* The kind of the entity whose topic it is, if it runs here; else NULL. */
 static const struct kind *entity_of(const struct topics *ts, const struct topic *t,
                                     struct troupe_bytes *id)
@@ -31,6 +36,41 @@ static bool ask_entity(struct topics *ts, struct topic *t)
     l->call_id = t->epoch;
     calls_post(ts->calls, &l->m);
     return true;
+}
+
+void view__refused(struct topics *ts, struct topic *t, struct rpc_error error)
+{
+    struct topic_view *v = t->view;
+    uint64_t now_ns = ts->fx->now.mono_ns;
+    v->state = VIEW_LATER;
+    v->late = true;
+    if (cause_of(error).reason != TROUPE_REASON_FAULT)
+        return;
+    v->retry_ns = now_ns + FAULT_RETRY_MS * NS_PER_MS;
+    list_push(&ts->faults, &v->fault_link);
+    if (v->failing_ns == 0)
+        v->failing_ns = now_ns;
+    if (now_ns - v->failing_ns < FAULT_MS * NS_PER_MS)
+        return;
+    v->fault = (uint8_t)error.status;
+    topic__wake(ts, t);
+}
+
+/* Has the entity asked again, if anybody still waits for its view. */
+static void retry(struct topics *ts, struct topic *t)
+{
+    view__forget(ts, t);
+    topic__wake(ts, t);
+}
+
+void view__retry_faults(struct topics *ts)
+{
+    while (!list_is_empty(&ts->faults)) {
+        const struct topic_view *v = LIST_ENTRY(ts->faults.next, struct topic_view, fault_link);
+        if (v->retry_ns > ts->fx->now.mono_ns)
+            return;
+        retry(ts, v->of);
+    }
 }
 
 bool view__is_late(const struct topic *t)
@@ -79,10 +119,8 @@ void view__changed(struct topics *ts, struct topic *t)
 
 void view__tick(struct topics *ts, struct topic *t)
 {
-    if (t->view != NULL && t->view->state == VIEW_LATER) {
-        t->view->state = VIEW_UNKNOWN;
-        topic__wake(ts, t);
-    }
+    if (t->view != NULL && t->view->state == VIEW_LATER && list_is_empty(&t->view->fault_link))
+        retry(ts, t);
     if (t->view == NULL || ts->fx->now.mono_ns - t->view->used_ns < VIEW_UNREAD_MS * NS_PER_MS ||
         !list_is_empty(&t->watches) || is_followed(t))
         return;

@@ -74,6 +74,10 @@ static void take(struct troupe_watch *w, const Troupe__Rpc__News *news)
 
 void watch_take_news(struct troupe_watch *w, const Troupe__Rpc__News *news)
 {
+    if (news->fault != 0) {
+        watch_end(w, (enum troupe_status)news->fault, news->fault_message);
+        return;
+    }
     for (; w != NULL; w = w->next)
         take(w, news);
 }

@@ -232,6 +232,7 @@ static bool fill(struct poll *p, uint32_t wait_ms)
         troupe__rpc__watch__init(&all[i]);
         all[i].topic = p->places[i]->topic;
         all[i].token = p->places[i]->token;
+        all[i].faults = true;
         all[i].lag = (Troupe__Rpc__Lag)p->places[i]->policy;
         request.watches[request.n_watches++] = &all[i];
     }

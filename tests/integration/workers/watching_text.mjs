@@ -6,5 +6,9 @@ import { pathToFileURL } from "node:url";
 globalThis.crypto ??= webcrypto; // Node.js 18
 const [folder, client, address, topic] = process.argv.slice(2);
 const { Client } = await import(pathToFileURL(`${folder}/dist/${client === "browser" ? "browser/" : ""}index.js`));
-for await (const { event, now, task, missed } of new Client(address).watch(topic, { tasks: true }))
-  console.log(JSON.stringify({ event, view: now, task, missed }));
+try {
+  for await (const { event, now, task, missed } of new Client(address).watch(topic, { tasks: true }))
+    console.log(JSON.stringify({ event, view: now, task, missed }));
+} catch ({ status, reason }) {
+  console.log(JSON.stringify({ problem: { title: status, reason } }));
+}

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Generated Unicode text reaches every client unchanged, as a view, as events and as task output.
+"""Generated Unicode text reaches every client unchanged, as a view, as events and as task output. Every client
+also learns that an entity is broken.
 
 watching_text.py SOURCE BUILD. TEST_SEED and TEST_EXAMPLES choose other texts, and more of them.
 """
@@ -22,7 +23,7 @@ from typing import Any
 from worker_node import BUILD, DEADLINE_S, SDK, Node
 
 sys.path.insert(0, SDK)
-from troupe import Client  # noqa: E402
+from troupe import Client, Refused  # noqa: E402
 
 Updates = Iterator[dict[str, Any]]
 
@@ -55,6 +56,7 @@ class Room(Entity):
         self.start_task(speak, texts=self.texts)
 
     def view(self) -> list[str]:
+        assert self.id != "broken"
         return self.texts
 """
 TYPESCRIPT_APP = f"""
@@ -99,9 +101,12 @@ def watch_program(*command: str) -> Updates:
 
 def watch_python(node: Node, topic: str) -> Updates:
     with Client(node.address, timeout=DEADLINE_S) as troupe:
-        for news in troupe.watch(topic, tasks=True):
-            task = news.task and dataclasses.asdict(news.task)
-            yield {"event": news.event, "view": news.now, "task": task, "missed": news.missed}
+        try:
+            for news in troupe.watch(topic, tasks=True):
+                task = news.task and dataclasses.asdict(news.task)
+                yield {"event": news.event, "view": news.now, "task": task, "missed": news.missed}
+        except Refused as error:
+            yield {"problem": {"title": error.status, "reason": error.reason}}
 
 
 def watch_socket(node: Node, topic: str) -> Updates:
@@ -136,19 +141,33 @@ def read_output(updates: Updates) -> list[str]:
     return items
 
 
+def watch_all(node: Node, topic: str) -> dict[str, Updates]:
+    script = ("node", str(Path(__file__).with_suffix(".mjs")), PACKAGE)
+    cli = (f"{BUILD}/bin/troupe", "watch", topic, "--tasks", "--node", node.address, f"--timeout={DEADLINE_S}s")
+    return {
+        "browser": watch_program(*script, "browser", f"http://{node.web}", topic),
+        "Node.js": watch_program(*script, "node", node.address, topic),
+        "CLI": watch_program(*cli),
+        "Python": watch_python(node, topic),
+        "WebSocket": watch_socket(node, topic),
+    }
+
+
+def check_broken(node: Node) -> None:
+    for name, updates in watch_all(node, "room:broken").items():
+        with contextlib.closing(updates):
+            update = next(updates)
+        if name == "CLI":
+            assert update["end"] == "UNAVAILABLE", update
+        else:
+            assert (update["problem"]["title"], update["problem"]["reason"]) == ("UNAVAILABLE", "FAULT"), (name, update)
+
+
 def check(worker: str, files: dict[str, str]) -> None:
     texts, topic, entity = generate(), f"room:{ID}", f"room/{urllib.parse.quote(ID)}"
-    script = ("node", str(Path(__file__).with_suffix(".mjs")), PACKAGE)
     with Node(*PATIENT, worker=worker, files=files) as node, contextlib.ExitStack() as stack:
         node.ask(entity, "keep", {"texts": texts})
-        cli = (f"{BUILD}/bin/troupe", "watch", topic, "--tasks", "--node", node.address, f"--timeout={DEADLINE_S}s")
-        clients = {
-            "browser": watch_program(*script, "browser", f"http://{node.web}", topic),
-            "Node.js": watch_program(*script, "node", node.address, topic),
-            "CLI": watch_program(*cli),
-            "Python": watch_python(node, topic),
-            "WebSocket": watch_socket(node, topic),
-        }
+        clients = watch_all(node, topic)
         for name, updates in clients.items():
             stack.callback(updates.close)
             assert next(updates)["now" if name == "CLI" else "view"] == texts, f"seed {SEED}: the view differs in the {name} client"
@@ -158,6 +177,8 @@ def check(worker: str, files: dict[str, str]) -> None:
                 update = next(updates)
                 assert update["event"] == {"text": text} and not update.get("missed"), (SEED, name, text, update)
             assert read_output(updates) == texts, f"seed {SEED}: the task's output differs in the {name} client"
+        if "app.py" in files:
+            check_broken(node)
 
 
 if not os.path.isdir(PACKAGE):

@@ -198,6 +198,10 @@ export class Feed {
       at: (id) => this.#move(id),
       retry: (ms) => (this.#retryMs = ms),
       renew: () => this.#change(),
+      fault: (names, why) => {
+        for (const name of names) this.#topics.get(name)?.end(why);
+        this.#change();
+      },
       tell: (told) => this.#tell(told),
     };
   }

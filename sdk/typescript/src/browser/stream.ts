@@ -41,6 +41,8 @@ export interface Ear {
   retry(ms: number): void;
   /** The node wants a new stream at once. */
   renew(): void;
+  /** The entities of these topics keep failing to start. */
+  fault(topics: readonly string[], why: Refused): void;
   /** An update, or undefined for an event that cannot be read. */
   tell(told: Told | undefined): void;
 }
@@ -92,8 +94,11 @@ async function follow(body: ReadableStream<Uint8Array>, ear: Ear, signal: AbortS
       if (id !== undefined) ear.at(id);
       if (retry !== undefined) ear.retry(retry);
       if (data === undefined || event === "moved") continue;
-      if (event === "error") return refusalOf((read(data) as { problem?: Problem }).problem ?? {});
-      if (event === "renew") ear.renew();
+      if (event === "error" || event === "fault") {
+        const { topics = [], problem = {} } = read(data) as { topics?: string[]; problem?: Problem };
+        if (event === "error") return refusalOf(problem);
+        ear.fault(topics, refusalOf(problem));
+      } else if (event === "renew") ear.renew();
       else ear.tell(readTold(event, data));
     }
   }

@@ -20,6 +20,7 @@ export function pollRequest(wanted: readonly Wanted[], waitMs: number, leave = f
         .text(1, topic)
         .text(2, token)
         .number(3, latest ? 1 : 0)
+        .number(4, token ? 0 : 1)
         .finish(),
     );
   return poll.number(2, waitMs).number(3, 1).number(4, Number(leave)).finish();
@@ -39,6 +40,9 @@ export interface TopicNews {
   resync: boolean;
   missed: number;
   view: Published | undefined;
+  /** A status code and a message, if the entity keeps failing to start. */
+  fault?: number;
+  faultMessage?: string;
 }
 
 /** Reads the news of a poll. */
@@ -60,6 +64,8 @@ function readNews(message: Buffer): TopicNews {
     else if (of.field === 6 && of.number() !== 0) news.view = view;
     else if (of.field === 7) view.payload = of.bytes();
     else if (of.field === 8) view.json = of.text();
+    else if (of.field === 9) news.fault = of.number();
+    else if (of.field === 10) news.faultMessage = of.text();
   }
   return news;
 }

@@ -11,11 +11,11 @@
  * A watcher whose owner does not keep up is not polled until enough is read. The node keeps some events meanwhile, and
  * says if that was not enough.
  */
-import type { Refused } from "../errors.ts";
+import { receivedRefusal, type Refused } from "../errors.ts";
 import { Call, errorOf } from "./call.ts";
 import type { Core } from "./core.ts";
 import { pollRequest, readPollReply, type TopicNews } from "./polls.ts";
-import { callBody, Code } from "./rpc.ts";
+import { callBody, Code, statusOf } from "./rpc.ts";
 import { targetOf } from "./target.ts";
 
 /** A node takes no more in a poll. */
@@ -34,6 +34,7 @@ const ANSWER_MS = 2000;
 const REPEAT_MS = 50;
 const REPEAT_DOUBLINGS = 6;
 
+const FAULT = { reason: "FAULT", execution: "MAY_HAVE_RUN" } as const;
 const FINAL = new Set<number>([
   Code.INVALID_ARGUMENT,
   Code.UNIMPLEMENTED,
@@ -224,6 +225,7 @@ export class Watching {
       taken.delete(news.topic);
       told.set(news.topic, watchers);
       for (const watcher of watchers) {
+        if (news.fault) this.remove(watcher, receivedRefusal(statusOf(news.fault), news.faultMessage ?? "", FAULT));
         if (!this.#all.has(watcher)) continue;
         watcher.hear(news);
         watcher.token = news.token || watcher.token;

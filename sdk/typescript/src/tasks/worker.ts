@@ -139,7 +139,8 @@ export class TaskWorker extends Session implements Runner {
   }
 
   finished({ number, isRunning }: Attempt, outcome: string): void {
-    if (this.attempts.delete(number) && (isRunning || this.features.has("finishes"))) this.send("finish", `[${number},${outcome}]`);
+    if (this.attempts.delete(number) && (isRunning || this.features.has("finishes")))
+      this.send("finish", `[${number},${outcome}]`);
   }
 }
 

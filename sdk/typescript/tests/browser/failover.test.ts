@@ -48,7 +48,15 @@ test("a WebSocket moves to the next node after UNAVAILABLE", async (t) => {
 test("a watch moves to the next node when its stream ends", async () => {
   const nodes = twoNodes();
   nodes.fetch = () => Promise.resolve(new Response("event: moved\ndata: {}\n\n"));
-  const ear = { open: ignore, alive: ignore, at: ignore, retry: ignore, renew: () => {}, tell: ignore };
+  const ear = {
+    open: ignore,
+    alive: ignore,
+    at: ignore,
+    retry: ignore,
+    renew: () => {},
+    fault: () => {},
+    tell: ignore,
+  };
   assert.equal(await listen(nodes, { topics: ["a/1"], latest: false, id: "" }, ear, signal), undefined);
   assert.equal(nodes.address, "http://serving.invalid");
 });

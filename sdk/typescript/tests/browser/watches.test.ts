@@ -340,6 +340,19 @@ test("a callback that throws costs other watchers nothing", async (t) => {
   assert.deepEqual([reported.mock.callCount(), node.streams.length], [1, 1]);
 });
 
+test("a broken entity ends only its own watch", async (t) => {
+  const node = await MockNode.start(t);
+  const troupe = open(t, node);
+  const [broken, other] = [troupe.watch("a:1"), troupe.watch("b:2")];
+  await until(() => node.streams.length, "a stream");
+  node.stream.write('event: fault\ndata: {"topics":["a:1"],"problem":{"title":"DATA_LOSS","reason":"FAULT"}}\n\n');
+  await assert.rejects(broken.begun(), { status: "DATA_LOSS", reason: "FAULT" });
+  await until(() => node.streams.length === 2, "a stream without it");
+  assert.deepEqual(node.stream.topics, ["b:2"]);
+  node.stream.at("b:1");
+  await other.begun();
+});
+
 test("a stream is renewed without an interruption", async (t) => {
   const node = await MockNode.start(t);
   const { heard, states } = listen(open(t, node), "a:1");

@@ -351,7 +351,7 @@ def poll_request(
     """
     parts = [
         put_bytes(
-            1, put_bytes(1, topic.encode()) + put_bytes(2, token.encode()) + put_number(3, latest)
+            1, put_bytes(1, topic.encode()) + put_bytes(2, token.encode()) + put_number(3, latest) + put_number(4, not token)
         )
         for topic, token, latest in watches
     ]
@@ -377,6 +377,8 @@ class TopicNews(NamedTuple):
     has_view: bool
     view_json: str
     view: bytes
+    fault: Result | None = None
+    """The error of an entity that keeps failing to start."""
 
 
 def read_poll_reply(message: bytes) -> list[TopicNews]:
@@ -395,6 +397,10 @@ def _read_news(message: bytes) -> TopicNews:
             numbers[field] = value
         else:
             parts[field] = value
+    fault = None
+    if numbers.get(9):
+        cause = Cause("FAULT", "MAY_HAVE_RUN")
+        fault = Result(numbers[9], message=_text(parts.get(10, b"")), cause=cause)
     return TopicNews(
         topic=_text(parts.get(1, b"")),
         token=_text(parts.get(2, b"")),
@@ -404,6 +410,7 @@ def _read_news(message: bytes) -> TopicNews:
         has_view=bool(numbers.get(6, 0)),
         view_json=_text(parts.get(8, b"")),
         view=parts.get(7, b""),
+        fault=fault,
     )
 
 
