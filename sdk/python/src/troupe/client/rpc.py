@@ -351,7 +351,11 @@ def poll_request(
     """
     parts = [
         put_bytes(
-            1, put_bytes(1, topic.encode()) + put_bytes(2, token.encode()) + put_number(3, latest) + put_number(4, not token)
+            1,
+            put_bytes(1, topic.encode())
+            + put_bytes(2, token.encode())
+            + put_number(3, latest)
+            + put_number(4, not token),
         )
         for topic, token, latest in watches
     ]
