@@ -149,7 +149,7 @@ class Watches(unittest.IsolatedAsyncioTestCase):
             [watch] = parts_of(call.payload, 1)
             if parts_of(call.payload, 4):
                 left.put_nowait(parts_of(watch, 1)[0].decode())
-            elif parts_of(watch, 2):
+            elif any(parts_of(watch, 2)):
                 waits.set()
             return await topics(call)
 

@@ -6,7 +6,7 @@ import type { PageWatchOptions } from "../browser/watch.ts";
 import type { ClientOptions } from "../client/options.ts";
 import type { RefusalOptions } from "../errors.ts";
 import type { WatchOptions } from "../news.ts";
-import type { EntityOptions } from "../react/hook.ts";
+import type { EntityOptions } from "../react/options.ts";
 import type { CallOptions } from "../types.ts";
 import type { OptionRules } from "./check.ts";
 

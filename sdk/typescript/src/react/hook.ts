@@ -6,6 +6,7 @@ import type { ConnectionStatus, TaskOutput } from "../news.ts";
 import { checkOptions } from "../options/check.ts";
 import { USE_ENTITY } from "../options/clients.ts";
 import type { Reducer } from "./live.ts";
+import type { EntityOptions } from "./options.ts";
 import { useOwnValue, useSession } from "./session.ts";
 import { idleStore, newStore } from "./store.ts";
 
@@ -13,19 +14,6 @@ const NO_TASKS: readonly TaskOutput[] = [];
 
 /** The return type of a class's `view` method, or `any` for a kind without a class. */
 export type ViewOf<Kind> = 0 extends 1 & Kind ? any : Kind extends { prototype: { view(): infer View } } ? View : any;
-
-/** The options of `useEntity`. They need not be memoized. */
-export interface EntityOptions<View> {
-  /** Returns the view after an event, without changing its arguments. Default: the view is read again after events. */
-  reduce?: ((view: View, event: any) => View) | undefined;
-  /**
-   * The view to show on the server, and in the browser until the live view arrives. After a change of the client, the
-   * user or the id, it is ignored until its value changes too.
-   */
-  initialView?: View | undefined;
-  /** Also follows the output of the entity's tasks. */
-  tasks?: boolean | undefined;
-}
 
 /** The result of `useEntity`. */
 export interface LiveEntity<View> {
