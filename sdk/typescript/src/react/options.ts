@@ -1,0 +1,14 @@
+/** The options of the hooks, apart from React: pages without React have the SDK's types, too. */
+
+/** The options of `useEntity`. They need not be memoized. */
+export interface EntityOptions<View> {
+  /** Returns the view after an event, without changing its arguments. Default: the view is read again after events. */
+  reduce?: ((view: View, event: any) => View) | undefined;
+  /**
+   * The view to show on the server, and in the browser until the live view arrives. After a change of the client, the
+   * user or the id, it is ignored until its value changes too.
+   */
+  initialView?: View | undefined;
+  /** Also follows the output of the entity's tasks. */
+  tasks?: boolean | undefined;
+}
