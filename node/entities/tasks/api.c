@@ -63,6 +63,15 @@ static int add(struct troupe_ctx *ctx, struct plan_task *t, const char *done)
     return 0;
 }
 
+/* A parked task without `done` has failed for good, and nobody waits for it. One with `done` has an
+ * outcome that the entity has not seen, so a caller must not repeat its work by accident. It gives
+ * up its name only to work that no caller could retry, and its outcome stays parked. */
+static bool yields_name(const struct troupe_ctx *ctx, const struct plan_task *t)
+{
+    bool is_unattended = ctx->es->tasks->in_schedule || (ctx->m != NULL && ctx->m->sent);
+    return t->reminder->parked && (t->reminder->name[0] == '\0' || is_unattended);
+}
+
 int tasks__start(struct troupe_ctx *ctx, const char *name, const char *label,
                  struct troupe_bytes input, const char *done, const char **why)
 {
@@ -72,11 +81,11 @@ int tasks__start(struct troupe_ctx *ctx, const char *name, const char *label,
     if (*why != NULL)
         return TROUPE_EINVAL;
     struct plan_task *other = find(p, name, label);
-    /* A schedule does not wait for an operator, so its task replaces one that has failed. */
-    bool replaces = other != NULL && other->reminder->parked && ctx->es->tasks->in_schedule;
+    bool replaces = other != NULL && yields_name(ctx, other);
     if (other != NULL && !replaces) {
         *why = other->reminder->parked
-                   ? "a task with this name and label is parked: see `troupe tasks`"
+                   ? "a task with this name and label is parked, because its `done` method "
+                     "fails: see `troupe tasks`"
                    : "a task with this name and label has not ended: wait, cancel it, or use "
                      "another label";
         return TROUPE_EBUSY;

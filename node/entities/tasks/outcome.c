@@ -116,6 +116,19 @@ void tasks__cancel(struct plan_task *t)
         withdraw(t, t->e->version + 1);
 }
 
+/* Logs if the running callback has started a successor of a parked task. */
+static void log_replacement(const struct plans *p, const struct plan_task *old)
+{
+    struct entities *es = old->queue->es;
+    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
+        if (t->reminder->fresh && !t->cancelling && !t->released && t->queue == old->queue &&
+            troupe_bytes_equal(t->label, old->label))
+            log_add(es->fx, RUNTIME_WARN, "a new task replaces a parked one", "entity",
+                    entity__name(es, t->e), "task", t->name, "status",
+                    troupe_status_name((int)old->status), NULL);
+    }
+}
+
 void tasks__conclude(struct troupe_ctx *ctx, bool deletes)
 {
     struct planning *g = ctx->e->extra->planning;
@@ -131,6 +144,8 @@ void tasks__conclude(struct troupe_ctx *ctx, bool deletes)
             t->outlives_entity = true;
             t->reminder->name[0] = '\0'; /* `done` would create the entity again */
         }
+        if (t->cancelling && t->reminder->parked)
+            log_replacement(p, t);
         if (deletes && !t->outlives_entity)
             tasks__publish_end(t, ctx);
         else if (t->cancelling)
