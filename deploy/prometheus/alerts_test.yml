@@ -308,6 +308,20 @@ tests:
           - {labels: '{alertname="TroupeMessagesParked", severity="ticket", cluster="c"}', value: 1}
       - {expr: *firing, eval_time: 5m, exp_samples: []}
 
+  - name: an occurrence of a repeating reminder fails
+    interval: 1m
+    input_series:
+      - {series: 'up{job="t", instance="n1"}', values: "1x64"}
+      - {series: 'troupe_info{job="t", instance="n1", cluster="c"}', values: "1x64"}
+      - {series: 'troupe_reminder_occurrences_failed_total{job="t", instance="n1"}', values: "0x1 1x62"}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m, exp_samples: []}
+      - expr: *firing
+        eval_time: 60m
+        exp_samples:
+          - {labels: '{alertname="TroupeScheduleFails", severity="ticket", cluster="c"}', value: 1}
+      - {expr: *firing, eval_time: 63m, exp_samples: []}
+
   - name: a lock of a transaction lasts, first alone and then during a store outage
     interval: 30s
     input_series:

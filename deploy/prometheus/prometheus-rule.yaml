@@ -217,6 +217,18 @@ spec:
             action: "`troupe outbox` and `troupe tasks` list them. Fix the cause, then retry or drop them."
             runbook_url: "docs/reference/alerts.md#troupemessagesparked"
 
+        - alert: TroupeScheduleFails
+          expr: |
+            count by (job, namespace, cluster) (
+              troupe:node_seen:timestamp_seconds and on (job, namespace, instance) (
+                troupe_reminder_occurrences_failed_total > 0
+                unless troupe_reminder_occurrences_failed_total == troupe_reminder_occurrences_failed_total offset 1h))
+          labels: {severity: ticket}
+          annotations:
+            summary: "An occurrence of a repeating reminder in {{ $labels.cluster }} failed"
+            action: "The node's log names the entity and the error. `troupe reminders KIND/ID` counts the failures."
+            runbook_url: "docs/reference/alerts.md#troupeschedulefails"
+
         - alert: TroupeTrailFull
           expr: |
             troupe:node:trouble{cause="trail_full"}

@@ -526,6 +526,7 @@ enum troupe_catch_up {
  * The reminder completes or advances in the same commit as the changes made by `info`, so it takes
  * effect exactly once, late if necessary. If `info` crashes, it is retried with backoff starting at
  * 1 s. After 16 attempts the reminder is parked until an operator intervenes (troupe reminders).
+ * A repeating reminder continues with its next occurrence instead.
  * `info` may reschedule or cancel the reminder. Deleting the entity deletes its reminders.
  *
  * Errors, which change nothing: TROUPE_EINVAL (name not 1 to 63 bytes, period below 1,000 ms,

@@ -48,6 +48,7 @@ struct runtime_stats {
     uint64_t rows_saved, rows_loaded, saves_in_flight;
     uint64_t entities_warmed;     /* started after a failover before they were called */
     uint64_t reminders, messages; /* that were done; durable sends that were executed */
+    uint64_t occurrences_failed;  /* of repeating reminders on this node */
     uint64_t messages_parked;     /* times a durable send was parked on this node */
     uint64_t parked;              /* messages and reminders that are parked in the cluster */
     uint64_t wakes, wakes_due; /* entities that were woken for their plans, and that wait for it */

@@ -404,6 +404,10 @@ struct entities {
         uint64_t n, until_ns; /* the name is reported until until_ns */
         char name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX];
     } keys_evicted; /* see entities_evicting_keys */
+    struct {
+        uint64_t n, last_ns;
+        char last_name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX];
+    } failed_turns; /* failed occurrences of repeating reminders; the entity of the last one */
     uint64_t commit_us;
     uint64_t committed_ns; /* when the last successful commit was sent */
     uint64_t rows_per_s;   /* smoothed save rate; predicts how long the backlog will take */

@@ -159,6 +159,8 @@ const struct metric metrics_table[] = {
 
     /* Plans. */
     {"troupe_reminders_total", "Reminders executed.", COUNTER(reminders)},
+    {"troupe_reminder_occurrences_failed_total", "Occurrences of repeating reminders that failed.",
+     COUNTER(occurrences_failed)},
     {"troupe_messages_total", "Durable messages between entities that were executed.",
      COUNTER(messages)},
     {"troupe_messages_in_flight", "Durable messages in flight.", GAUGE(sends_out)},

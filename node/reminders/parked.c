@@ -1,12 +1,47 @@
 /* Counts the parked messages and reminders of the whole cluster, for status and metrics.
  *
  * Their entities are usually not in memory, so the count comes from the store, at most one page a
- * second. It needs no timer: the looks wake a serving node every ROUND_MS. */
+ * second. It needs no timer: the looks wake a serving node every ROUND_MS.
+ *
+ * Nodes before 0.5 parked repeating reminders too, and gave their entities no wake time. Such a
+ * reminder resumes when its entity is loaded. The store cannot tell it from other parked plans, so
+ * the first whole count after a partition was claimed wakes all of its entities that have any. */
 #include <stdlib.h>
 
 #include "node/reminders/reminders_impl.h"
 
 enum { RECOUNT_MS = 15000 };
+
+static void begin_count(struct reminders *rs)
+{
+    rs->parked.partial_n = 0;
+    for (store_pid pid = 0; pid < rs->self->config.partitions; pid++)
+        rs->pids[pid].counting_epoch =
+            ownership_is_owned(rs->ownership, pid) ? rs->ownership->entries[pid].epoch : 0;
+}
+
+static void wake_once(struct reminders *rs, const struct store_key *key)
+{
+    const char *why;
+    if (key->pid >= rs->self->config.partitions || name_check_kind(key->kind, &why) != 0 ||
+        name_check_id(key->id, &why) != 0)
+        return;
+    struct wake_pid *p = &rs->pids[key->pid];
+    if (p->counting_epoch == 0 || p->counting_epoch == p->counted_epoch)
+        return;
+    if (rs->due_n < DUE_MAX)
+        wake__expect(rs, key, rs->fx->now.wall_ms);
+    else
+        p->counting_epoch = 0; /* the next count tries again */
+}
+
+static void end_count(struct reminders *rs)
+{
+    for (store_pid pid = 0; pid < rs->self->config.partitions; pid++) {
+        if (rs->pids[pid].counting_epoch != 0)
+            rs->pids[pid].counted_epoch = rs->pids[pid].counting_epoch;
+    }
+}
 
 void parked__tick(struct reminders *rs)
 {
@@ -28,7 +63,7 @@ void parked__tick(struct reminders *rs)
     if (c->after != NULL)
         c->slot.request.u.planned.after = wake__key(c->after);
     else
-        c->partial_n = 0;
+        begin_count(rs);
     slot_submit(rs->fx, &c->slot, STORE_PLANNED);
 }
 
@@ -51,8 +86,12 @@ static void counted(void *owner, struct store_slot *slot)
     c->next_ns = rs->fx->now.mono_ns + RECOUNT_MS * NS_PER_MS;
     if (slot->request.error != 0)
         return;
-    for (size_t i = 0; i < page->rows_n; i++)
+    for (size_t i = 0; i < page->rows_n; i++) {
         c->partial_n += page->rows[i].wake.parked_n;
+        wake_once(rs, &page->rows[i].key);
+    }
+    if (!page->more)
+        end_count(rs);
     if (!page->more || c->partial_n > c->n)
         c->n = c->partial_n;
     free(c->after);

@@ -44,6 +44,9 @@ struct wake_pid {
     uint64_t known_ms;  /* all rows that were due until then are known; 0: none are */
     uint64_t look_ms;   /* the next look is due then */
     struct wake *after; /* the last look was cut off there; NULL: it was not */
+    /* The epochs at which the current count of parked plans began, and at which a whole count has
+     * woken their entities. See parked.c. */
+    uint64_t counting_epoch, counted_epoch;
 };
 
 /* See parked.c. */

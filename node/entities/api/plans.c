@@ -28,11 +28,31 @@ static const char *check_reminder(const struct troupe_ctx *ctx, size_t name_len,
                                                      : NULL;
 }
 
-static int remind(struct troupe_ctx *ctx, const char *function, const char *name, uint64_t due_ms,
-                  uint64_t period_ms, enum troupe_catch_up catch_up, struct troupe_bytes payload)
+/* Returns whether the reminder's pending turn stays when it is set again, and adjusts *due_ms.
+ * `start` runs at each load, also at the load for this turn, and so must not move it. Elsewhere an
+ * interval restarts, and a cron schedule keeps only a turn that is waiting to run. */
+static bool keeps_turn(const struct troupe_ctx *ctx, const struct plan_reminder *old,
+                       const struct reminder_spec *spec, uint64_t *due_ms)
 {
-    size_t name_len = strlen(name);
-    const char *why = check_reminder(ctx, name_len, due_ms, period_ms, catch_up);
+    uint64_t now_ms = ctx->es->fx->now.wall_ms;
+    if (spec->schedule == NULL)
+        return ctx->resumes &&
+               schedule_continues(old, spec->period_ms, spec->is_fixed, now_ms, due_ms);
+    if (!schedule_is_same(old, 0, spec->schedule) || (!ctx->resumes && old->due_ms > now_ms))
+        return false;
+    *due_ms = old->due_ms;
+    return true;
+}
+
+/* Sets or replaces a reminder. The same schedule keeps its count of failed and missed turns, and
+ * the same turn keeps its attempts. Sets *set to the new reminder, or to NULL if there is none. */
+static int remind(struct troupe_ctx *ctx, const char *function, const struct reminder_spec *spec,
+                  struct plan_reminder **set)
+{
+    struct troupe_bytes name = troupe_bytes_of(spec->name), behalf = context__behalf(ctx);
+    uint64_t due_ms = spec->due_ms;
+    const char *why = check_reminder(ctx, name.len, due_ms, spec->period_ms, spec->catch_up);
+    *set = NULL;
     if (!may_plan(ctx, BAR_REMIND))
         return api__refuse_here(ctx, function);
     if (why != NULL)
@@ -40,76 +60,85 @@ static int remind(struct troupe_ctx *ctx, const char *function, const char *name
     struct plans *p = planning__plans(ctx->e);
     if (p == NULL)
         return TROUPE_ENOMEM;
-    int rc = plans_remind(p, troupe_bytes(name, name_len), due_ms, period_ms, (uint8_t)catch_up,
-                          payload, context__behalf(ctx));
+    const struct plan_reminder *old = plans_find_reminder(p, name);
+    bool repeats_alike = old != NULL && schedule_is_same(old, spec->period_ms, spec->schedule);
+    bool continues = old != NULL && keeps_turn(ctx, old, spec, &due_ms);
+    if (continues && ctx->resumes && old->catch_up == spec->catch_up &&
+        troupe_bytes_equal(old->payload, spec->payload) && troupe_bytes_equal(old->behalf, behalf))
+        return 0; /* nothing to save */
+    const struct plan_reminder before = old == NULL ? (struct plan_reminder){0} : *old;
+    int rc = plans_remind(p, name, due_ms, spec->period_ms, (uint8_t)spec->catch_up, spec->payload,
+                          behalf);
     if (rc == TROUPE_ELIMIT)
         return api__refuse(ctx, rc, function,
-                           payload.len > PLAN_PAYLOAD_BYTES_MAX
+                           spec->payload.len > PLAN_PAYLOAD_BYTES_MAX
                                ? "a reminder's payload is limited to 4 KiB"
                                : "an entity is limited to 64 reminders");
-    ctx->planned |= rc == 0;
-    return rc;
+    if (rc != 0)
+        return rc;
+    struct plan_reminder *r = *set = plans_find_reminder(p, name);
+    r->schedule = spec->schedule;
+    r->tag = continues && before.tag != 0 ? before.tag : spec->tag;
+    if (repeats_alike) {
+        r->failed_turns_n = before.failed_turns_n;
+        r->missed = before.missed;
+    }
+    if (continues) {
+        r->attempts = before.attempts;
+        r->not_before_ms = before.not_before_ms;
+        r->restarts_n = before.restarts_n;
+        r->parked = before.parked;
+    }
+    ctx->planned = true;
+    return 0;
+}
+
+int api__remind(struct troupe_ctx *ctx, const struct reminder_spec *spec)
+{
+    struct plan_reminder *set;
+    INVARIANT(spec->schedule == NULL);
+    return remind(ctx, "troupe_remind", spec, &set);
 }
 
 int troupe_remind(struct troupe_ctx *ctx, const char *name, uint64_t due_ms, uint64_t period_ms,
                   enum troupe_catch_up catch_up, struct troupe_bytes payload)
 {
-    return remind(ctx, __func__, name, due_ms, period_ms, catch_up, payload);
+    return api__remind(ctx, &(struct reminder_spec){.name = name,
+                                                    .due_ms = due_ms,
+                                                    .period_ms = period_ms,
+                                                    .is_fixed = true,
+                                                    .catch_up = catch_up,
+                                                    .payload = payload});
 }
 
-/* Returns the reminder with this name and schedule if its turn is due, or else NULL. */
-static const struct plan_reminder *find_overdue(const struct troupe_ctx *ctx, const char *name,
-                                                const struct plan_schedule *s)
-{
-    const struct plans *p = entity__plans(ctx->e);
-    const struct plan_reminder *r =
-        p == NULL ? NULL : plans_find_reminder(p, troupe_bytes_of(name));
-    if (r == NULL || r->schedule == NULL || r->parked || r->due_ms > ctx->es->fx->now.wall_ms)
-        return NULL;
-    return strcmp(r->schedule->cron, s->cron) == 0 && strcmp(r->schedule->zone, s->zone) == 0
-               ? r
-               : NULL;
-}
-
-int api__remind_cron(struct troupe_ctx *ctx, const char *name, const char *cron, const char *zone,
-                     enum troupe_catch_up catch_up, struct troupe_bytes payload,
-                     char why[CRON_WHY_BYTES])
+int api__remind_cron(struct troupe_ctx *ctx, struct reminder_spec spec, const char *cron,
+                     const char *zone, char why[CRON_WHY_BYTES])
 {
     struct entities *es = ctx->es;
-    struct plan_schedule *s;
-    uint64_t due_ms;
+    struct plan_reminder *set = NULL;
     why[0] = '\0';
-    int rc = schedule_new(&s, &es->self->config, cron, zone, es->fx->now.wall_ms, &due_ms, why);
+    int rc = schedule_new(&spec.schedule, &es->self->config, cron, zone, es->fx->now.wall_ms,
+                          &spec.due_ms, why);
     if (rc != 0)
         return rc;
-    /* Setting the same schedule again must not skip a turn that is waiting to run. */
-    const struct plan_reminder *overdue = find_overdue(ctx, name, s);
-    uint64_t tag = overdue == NULL ? 0 : overdue->tag;
     if (may_plan(ctx, BAR_REMIND) && !kinds_use_feature(es->kinds, FEATURE_TASKS)) {
         snprintf(why, CRON_WHY_BYTES,
                  "schedules need version 0.4 on all nodes: finish the upgrade");
         rc = TROUPE_EVERSION;
     } else {
-        rc = remind(ctx, "troupe_remind_cron", name, overdue == NULL ? due_ms : overdue->due_ms, 0,
-                    catch_up, payload);
+        rc = remind(ctx, "troupe_remind_cron", &spec, &set);
     }
-    /* The test kit can make a refusal return 0, to find handlers that ignore errors. */
-    const struct plans *p = rc == 0 ? entity__plans(ctx->e) : NULL;
-    struct plan_reminder *r = p == NULL ? NULL : plans_find_reminder(p, troupe_bytes_of(name));
-    if (r == NULL) {
-        free(s);
-        return rc;
-    }
-    r->schedule = s;
-    r->tag = tag;
-    return 0;
+    if (set == NULL)
+        free(spec.schedule);
+    return rc;
 }
 
 int troupe_remind_cron(struct troupe_ctx *ctx, const char *name, const char *cron, const char *zone,
                        enum troupe_catch_up catch_up, struct troupe_bytes payload)
 {
     char why[CRON_WHY_BYTES];
-    int rc = api__remind_cron(ctx, name, cron, zone, catch_up, payload, why);
+    const struct reminder_spec spec = {.name = name, .catch_up = catch_up, .payload = payload};
+    int rc = api__remind_cron(ctx, spec, cron, zone, why);
     if (why[0] == '\0')
         return rc;
     troupe_log(ctx, TROUPE_LOG_WARN, "%s", why); /* api__refuse needs a static text */

@@ -188,16 +188,6 @@ static enum troupe_catch_up catch_up(struct reader *r)
                                        : TROUPE_CATCH_UP_ONCE;
 }
 
-/* Gives a reminder that was just set its number, unless it has kept an earlier one. `kept` is the
- * earlier number, or 0. */
-static void number_reminder(const struct reader *r, const char *name, uint64_t kept)
-{
-    struct plan_reminder *set =
-        plans_find_reminder(entity__plans(r->ctx->e), troupe_bytes_of(name));
-    if (set->tag == 0)
-        set->tag = kept != 0 ? kept : number_for(r, name);
-}
-
 /* Reads an optional last member, which older workers lack. */
 static bool is_true(struct reader *r)
 {
@@ -211,45 +201,31 @@ static bool is_true(struct reader *r)
 
 static int run_remind(struct reader *r)
 {
-    const char *name = text(r);
-    uint64_t due_ms = number(r), period_ms = number(r);
-    enum troupe_catch_up how = catch_up(r);
-    struct troupe_bytes payload = value(r);
-    bool is_fixed = is_true(r);
-    if (r->s.failed)
-        return 0;
-    /* `start` runs at each load, also at the load for this reminder. */
-    const struct plans *p = r->ctx->resumes ? entity__plans(r->ctx->e) : NULL;
-    const struct plan_reminder *old =
-        p == NULL ? NULL : plans_find_reminder(p, troupe_bytes_of(name));
-    bool continues = old != NULL && schedule_continues(old, period_ms, is_fixed,
-                                                       r->ctx->es->fx->now.wall_ms, &due_ms);
-    if (continues && old->catch_up == how && troupe_bytes_equal(old->payload, payload) &&
-        old->behalf.len == 0)
-        return 0; /* nothing to save, and failed attempts keep counting */
-    uint64_t tag = continues ? old->tag : 0;
-    int rc = troupe_remind(r->ctx, name, due_ms, period_ms, how, payload);
-    if (rc == 0)
-        number_reminder(r, name, tag);
+    struct reminder_spec spec = {.name = text(r)};
+    spec.due_ms = number(r);
+    spec.period_ms = number(r);
+    spec.catch_up = catch_up(r);
+    spec.payload = value(r);
+    spec.is_fixed = is_true(r);
+    spec.tag = number_for(r, spec.name);
+    int rc = r->s.failed ? 0 : api__remind(r->ctx, &spec);
     if (rc != 0)
-        errands__why_no_reminder(r->ctx, name, due_ms, period_ms, payload, r->why);
+        errands__why_no_reminder(r->ctx, spec.name, spec.due_ms, spec.period_ms, spec.payload,
+                                 r->why);
     return rc;
 }
 
 static int run_schedule(struct reader *r)
 {
     const char *name = text(r), *cron = text(r), *zone = text_or_null(r);
-    enum troupe_catch_up how = catch_up(r);
-    struct troupe_bytes payload = value(r);
+    struct reminder_spec spec = {.name = name, .tag = number_for(r, name)};
     char why[CRON_WHY_BYTES];
-    if (r->s.failed)
-        return 0;
-    int rc = api__remind_cron(r->ctx, name, cron, zone, how, payload, why);
-    if (rc == 0)
-        number_reminder(r, name, 0);
-    else if (why[0] == '\0')
-        errands__why_no_reminder(r->ctx, name, 0, 0, payload, r->why);
-    else
+    spec.catch_up = catch_up(r);
+    spec.payload = value(r);
+    int rc = r->s.failed ? 0 : api__remind_cron(r->ctx, spec, cron, zone, why);
+    if (rc != 0 && why[0] == '\0')
+        errands__why_no_reminder(r->ctx, name, 0, 0, spec.payload, r->why);
+    else if (rc != 0)
         snprintf(r->why, WORKER_WHY_BYTES, "cannot set the reminder '%.*s': %s",
                  (int)utf8_cut(troupe_bytes_of(name), PLAN_NAME_BYTES_MAX), name, why);
     return rc;

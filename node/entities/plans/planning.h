@@ -117,6 +117,8 @@ bool planning__wake(struct entities *es, struct entity *e);
 
 /* Counts a failed attempt of a reminder or of a task's `done`. The caller saves the entity. */
 void failed_turns__count(struct entities *es, struct entity *e, struct plan_reminder *r);
+/* Moves a repeating reminder that a node before 0.5 has parked to its next turn, and saves it. */
+void failed_turns__resume(struct entities *es, struct entity *e, struct plan_reminder *r);
 
 /* ---- sending.c ---- */
 

@@ -223,7 +223,9 @@ bool planning__wake(struct entities *es, struct entity *e)
         save__changed(es, e, true);
     sending__flush(es, e);
     struct plan_reminder *r = plans_due(p, now_ms);
-    if (r != NULL)
+    if (r != NULL && r->parked)
+        failed_turns__resume(es, e, r);
+    else if (r != NULL)
         remind(es, e, r, now_ms);
     return r != NULL;
 }

@@ -365,7 +365,7 @@ struct plan_reminder *plans__append_reminder(struct plans *p, struct troupe_byte
                                              struct troupe_bytes behalf);
 void plans__free_reminders(struct list *l);
 void plans__take_reminder(struct plans *p, struct plan_reminder *r);
-/* Returns when the reminder fires next; UINT64_MAX if it is parked. */
+/* Returns when the reminder fires next; UINT64_MAX if it waits for an operator. */
 uint64_t plans__reminder_next_ms(const struct plan_reminder *r);
 /* Returns whether an earlier send to the same receiver is pending and not parked. */
 bool plans__has_to_wait(const struct plans *p, const struct plan_send *s);

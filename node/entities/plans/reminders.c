@@ -100,6 +100,8 @@ int plans_remind(struct plans *p, struct troupe_bytes name, uint64_t due_ms, uin
 
 uint64_t plans__reminder_next_ms(const struct plan_reminder *r)
 {
+    if (r->parked && plans_repeats(r)) /* see failed_turns__resume */
+        return PLAN_WAKE_NOW;
     if (r->parked || (r->task != NULL && !r->task->deliverable))
         return UINT64_MAX;
     return r->due_ms > r->not_before_ms ? r->due_ms : r->not_before_ms;

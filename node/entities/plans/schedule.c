@@ -111,11 +111,20 @@ bool schedule_turn(const struct runtime_config *config, const struct plan_remind
     return true;
 }
 
+bool schedule_is_same(const struct plan_reminder *r, uint64_t period_ms,
+                      const struct plan_schedule *s)
+{
+    if (s == NULL)
+        return period_ms != 0 && r->period_ms == period_ms;
+    return r->schedule != NULL && strcmp(r->schedule->cron, s->cron) == 0 &&
+           strcmp(r->schedule->zone, s->zone) == 0;
+}
+
 bool schedule_continues(const struct plan_reminder *old, uint64_t period_ms, bool is_fixed,
                         uint64_t now_ms, uint64_t *due_ms)
 {
     bool is_due = old->due_ms <= now_ms;
-    if (old->schedule != NULL || old->parked || old->period_ms != period_ms)
+    if (old->schedule != NULL || (old->parked && period_ms == 0) || old->period_ms != period_ms)
         return false;
     bool continues = period_ms == 0 ? (is_fixed ? *due_ms == old->due_ms : is_due)
                                     : !is_fixed || *due_ms % period_ms == old->due_ms % period_ms;

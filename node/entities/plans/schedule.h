@@ -28,6 +28,9 @@ int schedule_read(struct plan_schedule **s, struct troupe_bytes cron, struct tro
  * the schedule. */
 bool schedule_turn(const struct runtime_config *config, const struct plan_reminder *r,
                    uint64_t now_ms, struct plan_turn *turn, char why[CRON_WHY_BYTES]);
+/* Returns whether the reminder repeats with this period or, unless `s` is NULL, this schedule. */
+bool schedule_is_same(const struct plan_reminder *r, uint64_t period_ms,
+                      const struct plan_schedule *s);
 /* Decides on a reminder without `cron` that an entity's `start` sets again, so that no load
  * postpones or repeats a turn. `is_fixed`: *due_ms is a time of the author's, and no delay from
  * now. Returns true if the old reminder's turn stays, and sets *due_ms to it. If the times of a
@@ -46,10 +49,22 @@ struct plan_turn plans__catch_up(const struct plan_reminder *r, uint64_t over);
 
 /* ---- api/plans.c ---- */
 
+/* A reminder to set. */
+struct reminder_spec {
+    const char *name;
+    uint64_t due_ms, period_ms;
+    bool is_fixed;                  /* see schedule_continues */
+    struct plan_schedule *schedule; /* set by api__remind_cron, like due_ms */
+    enum troupe_catch_up catch_up;
+    struct troupe_bytes payload;
+    uint64_t tag; /* ignored if the turn of an earlier reminder stays */
+};
+
+/* Is like troupe_remind. */
+int api__remind(struct troupe_ctx *ctx, const struct reminder_spec *spec);
 /* Is like troupe_remind_cron. If the schedule itself is refused, writes the reason to `why`, which
  * is otherwise empty. */
-int api__remind_cron(struct troupe_ctx *ctx, const char *name, const char *cron, const char *zone,
-                     enum troupe_catch_up catch_up, struct troupe_bytes payload,
-                     char why[CRON_WHY_BYTES]);
+int api__remind_cron(struct troupe_ctx *ctx, struct reminder_spec spec, const char *cron,
+                     const char *zone, char why[CRON_WHY_BYTES]);
 
 #endif

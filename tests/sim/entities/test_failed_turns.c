@@ -1,5 +1,6 @@
 /* A repeating reminder outlasts turns that crash its entity, and a missing time zone. */
 #include "common/os/zones.h"
+#include "node/entities/plans/schedule.h"
 #include "node/runtime/runtime_impl.h"
 
 static const struct troupe_kind bell_kind;
@@ -98,6 +99,7 @@ static void the_turn_after_a_crashing_one_runs(void **state)
     begin();
     crashes = true;
     testcluster_run(&t, 100 * MINUTE_MS);
+    assert_int_equal(stats_of(0).occurrences_failed, 1);
     crashes = false;
     testcluster_stop(&t, 0);
     assert_true(testcluster_until(&t, is_down, 0, 60000));
@@ -115,9 +117,63 @@ static void a_schedule_resumes_when_its_zone_returns(void **state)
     begin();
     has_tzdata = false;
     testcluster_run(&t, HOUR_MS);
+    assert_int_not_equal(stats_of(0).occurrences_failed, 0);
     has_tzdata = true;
     testcluster_run(&t, 6 * MINUTE_MS);
     assert_int_equal(rung_n, 1);
+}
+
+static void ignore(struct store_request *request)
+{
+}
+
+/* Stores a bell as release 0.4 left it after 16 failures, five hours before the next full hour. */
+static void store_parked(const char *id, const char *cron)
+{
+    struct arena arena;
+    struct plans *p = plans_new();
+    struct troupe_bytes name = troupe_bytes_of("ring"), none = {0};
+    plans_remind(p, name, (t.now.wall_ms / HOUR_MS - 4) * HOUR_MS, cron == NULL ? HOUR_MS : 0,
+                 TROUPE_CATCH_UP_EACH, none, none);
+    struct plan_reminder *r = plans_find_reminder(p, name);
+    if (cron != NULL)
+        schedule_read(&r->schedule, troupe_bytes_of(cron), troupe_bytes_of("UTC"));
+    r->attempts = PLAN_ATTEMPTS_MAX;
+    r->parked = true;
+    arena_init(&arena, 0, 0);
+    struct store_row row = {
+        .key = {entity_pid("bell", id), troupe_bytes_of("bell"), troupe_bytes_of(id)},
+        .epoch = 1,
+        .version = 1,
+        .plans = plans_write(p, &arena),
+        .wake = {.changed = true, .due_ms = STORE_WAKE_NEVER, .parked_n = 1}};
+    struct store_request request = {.op = STORE_SAVE, .arena = &arena, .done = ignore};
+    request.u.save = (struct store_save){
+        .name = t.nodes[0].name, .generation = stats_of(0).generation, .rows = &row, .rows_n = 1};
+    store_submit(t.store, &request);
+    store_memory_poll(t.store, SIZE_MAX);
+    assert_int_equal(request.u.save.applied, 1);
+    plans_free(p);
+    arena_close(&arena);
+}
+
+static void a_schedule_that_an_earlier_release_parked_resumes(void **state)
+{
+    crashes = false;
+    rung_n = missed_n = 0;
+    t.now.wall_ms = UINT64_C(1798761600000) - 10 * MINUTE_MS;
+    start_calm(1);
+    store_parked("a", "0 * * * *");
+    store_parked("b", NULL);
+    testcluster_stop(&t, 0);
+    assert_true(testcluster_until(&t, is_down, 0, 60000));
+    start_node(0);
+    testcluster_run(&t, 2 * MINUTE_MS);
+    assert_int_equal(stats_of(0).parked, 0);
+    assert_int_equal(rung_n, 0);
+    testcluster_run(&t, 10 * MINUTE_MS);
+    assert_int_equal(rung_n, 2);
+    assert_int_equal(missed_n, 2 * 5);
 }
 
 int main(void)
@@ -125,6 +181,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(the_turn_after_a_crashing_one_runs),
         STORY(a_schedule_resumes_when_its_zone_returns),
+        STORY(a_schedule_that_an_earlier_release_parked_resumes),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     zones_close(&zones);
