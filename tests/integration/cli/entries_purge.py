@@ -42,7 +42,7 @@ def main() -> None:
         os.environ["PYTHONPATH"] = os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../sdk/python/src")
         t.node("n1", "--partitions", "256", "--worker", f"'{sys.executable}' -m troupe {write('app.py', CODE)}", kinds=None)
         members = {"a": {"7": 1, "x": {"by": "see user/7."}, "user/7": 1, "y": "user/é"},
-                   "b": {"71": 7, "band/7": "user/71", "x": "superuser/7"}, "c": {f"{n:03}": ["7"] for n in range(MANY)}}
+                   "d": {"x": 7, "y": {"by": [1, 7]}}, "b": {"71": [71, -7, 7.5, 0.7], "band/7": "user/71", "x": "superuser/7"}, "c": {f"{n:03}": ["7"] for n in range(MANY)}}
         lines = [{"id": org, "state": {}} for org in members]
         lines += [{"id": org, "collection": "members", "key": key, "value": value}
                   for org, entries in members.items() for key, value in entries.items()]
@@ -52,14 +52,22 @@ def main() -> None:
 
         found = purge(t, "user/7", 4)
         expect(f"by name and by id: {found}", found == {("members", "name", False): (2, ["a"]), ("notes", "name", False): (1, ["b"]),
-                                                        ("members", "id", False): (MANY + 1, ["a", "c"])})
+                                                        ("members", "id", False): (MANY + 3, ["a", "c", "d"])})
         said = t.troupe("purge", "user/é", "--everywhere", "--yes", codes=(4,))
         expect(said, "1 entry of org.members with its name, in org/a" in said and "Not searched: " in said)
 
         t.sql("CREATE TABLE org (id text PRIMARY KEY, owner text)")
         t.troupe("map", "use", write("org.sql", MAP))
         found = purge(t, "user/7", 0)
-        expect(f"the owners have forgotten the key: {found}", found["members", "id", True] == (MANY, ["c"]))
+        expect(f"the owners have forgotten the key: {found}", found["members", "id", True] == (MANY + 2, ["c", "d"]))
+
+        saved = f"SELECT count(*) FROM {t.own}entity WHERE kind = 'org' AND id = 'b'"
+        t.troupe("purge", "org/b", "--record", "purged.jsonl", "--yes")
+        t.troupe("call", "org/b", "note", '{"value": "a new entity with the same id"}')
+        said = t.troupe("purge", "--again", "purged.jsonl", "--yes", codes=(1,))
+        expect(said, "org/b is not purged" in said and "--newer" in said and t.sql(saved) == "1")
+        t.troupe("purge", "--again", "purged.jsonl", "--yes", "--newer")
+        expect("--newer purges it", t.sql(saved) == "0")
 
 
 main()

@@ -236,6 +236,8 @@ static int check_order(struct purge_order *p, int entities_n)
         return usage_error("purge", "--everywhere and --record require KIND/ID");
     if ((p->store != NULL || p->cluster != NULL) && !p->entry.everywhere && p->again == NULL)
         return usage_error("purge", "--store and --cluster require --everywhere or --again");
+    if (p->newer && p->again == NULL)
+        return usage_error("purge", "--newer requires --again");
     if (p->record != NULL && strcmp(p->record, "-") == 0)
         return usage_error("purge", "--record requires a regular file");
     p->older_ms = p->older == NULL ? 0 : read_age_ms(p->older);
@@ -256,6 +258,8 @@ int purge_parse(struct purge_order *p, int argc, char **argv)
         TEXT_OPTION("record", &p->record, "FILE",
                     "append its name to FILE and sync it before purging"),
         TEXT_OPTION("again", &p->again, "FILE", "repeat all purges in a --record file"),
+        FLAG_OPTION("newer", &p->newer,
+                    "with --again: also purge entities saved after their purge"),
         TEXT_OPTION("store", &p->store, "URL",
                     "the nodes' store, for --everywhere and --again\n"
                     "(default: $TROUPE_STORE, or sqlite:troupe.db)"),

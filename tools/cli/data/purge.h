@@ -6,7 +6,7 @@
 
 struct purge_order {
     struct common common;
-    bool yes, tombstones;
+    bool yes, tombstones, newer;
     const char *older, *record, *again, *store, *cluster;
     uint64_t older_ms;
     const char *entity; /* as it was typed; NULL: none */

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/base/name.h"
@@ -22,6 +23,20 @@ enum { LINE_BYTES = 6 * INVENTORY_ID_BYTES + 256 };
 
 /* ---- reading ---- */
 
+/* Parses the time that `append` writes. Earlier releases omitted the milliseconds, so the end of
+ * that second counts. Returns 0 for any other text. */
+static uint64_t read_time_ms(const char *text)
+{
+    struct tm tm = {0};
+    const char *rest = text == NULL ? NULL : strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
+    if (rest == NULL || tm.tm_year < 70)
+        return 0;
+    uint64_t ms = (uint64_t)timegm(&tm) * 1000;
+    if (rest[0] == '.' && strspn(rest + 1, "0123456789") == 3 && strcmp(rest + 4, "Z") == 0)
+        return ms + strtoul(rest + 1, NULL, 10);
+    return strcmp(rest, "Z") == 0 ? ms + 999 : 0;
+}
+
 /* Other keys are refused, so that the lines of an export are never taken for a record. */
 static bool take_entry(json_t *object, struct purge_entry *entry, char why[CSV_WHY_BYTES])
 {
@@ -32,7 +47,8 @@ static bool take_entry(json_t *object, struct purge_entry *entry, char why[CSV_W
     if (json_unpack_ex(object, &error, JSON_STRICT, "{s:s, s:o, s:b, s?o}", "kind", &kind, "id",
                        &id, "everywhere", &everywhere, "at", &at) != 0)
         return csv_refuse(why, "%s", error.text);
-    *entry = (struct purge_entry){.everywhere = everywhere != 0};
+    *entry = (struct purge_entry){.everywhere = everywhere != 0,
+                                  .at_ms = read_time_ms(json_string_value(at))};
     if (json_is_integer(id))
         snprintf(entry->id, sizeof entry->id, "%" JSON_INTEGER_FORMAT, json_integer_value(id));
     const char *text = json_is_string(id) ? json_string_value(id) : entry->id;
@@ -62,6 +78,8 @@ static bool keep(struct purge_record *r, struct import_seen *seen, const struct 
         return false;
     if (place <= r->n) {
         r->entries[place - 1].everywhere |= entry->everywhere;
+        if (entry->at_ms > r->entries[place - 1].at_ms)
+            r->entries[place - 1].at_ms = entry->at_ms;
         return true;
     }
     if ((r->n & (r->n - 1)) == 0) {
@@ -143,9 +161,11 @@ static bool append(int fd, off_t size, const struct purge_entry *entry, char why
         return csv_refuse(why, "%s", strerror(errno));
     if (end[0] == '\0' || end[1] == '\0')
         return csv_refuse(why, "cannot append to a UTF-16 file: save it as UTF-8");
-    json_t *object =
-        json_pack("{s:s, s:s, s:b, s:s}", "kind", entry->kind, "id", entry->id, "everywhere",
-                  entry->everywhere, "at", duration_date(wall_ms(), time));
+    uint64_t at_ms = wall_ms();
+    size_t zone = strlen(duration_date(at_ms, time)) - 1;
+    snprintf(time + zone, sizeof time - zone, ".%03uZ", (unsigned)(at_ms % 1000));
+    json_t *object = json_pack("{s:s, s:s, s:b, s:s}", "kind", entry->kind, "id", entry->id,
+                               "everywhere", entry->everywhere, "at", time);
     size_t from = end[1] == '\n' ? 0 : 1;
     size_t len = json_dumpb(object, line + from, sizeof line - 2, JSON_COMPACT);
     json_decref(object);

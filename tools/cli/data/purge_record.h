@@ -1,5 +1,5 @@
 /* The file of `purge --record`, by which purges are done again after a restored backup. A line for
- * each entity: {"kind":"user","id":"7","everywhere":true,"at":"2026-11-24T03:28:30Z"} */
+ * each entity: {"kind":"user","id":"7","everywhere":true,"at":"2026-11-24T03:28:30.250Z"} */
 #ifndef TROUPE_TOOLS_CLI_DATA_PURGE_RECORD_H
 #define TROUPE_TOOLS_CLI_DATA_PURGE_RECORD_H
 
@@ -8,6 +8,7 @@
 struct purge_entry {
     char kind[INVENTORY_KIND_BYTES], id[INVENTORY_ID_BYTES];
     bool everywhere;
+    uint64_t at_ms; /* when the last recorded purge began, since 1970; 0: the record omits that */
 };
 
 struct purge_record {

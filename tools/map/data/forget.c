@@ -70,6 +70,8 @@ static void count_entries(struct forget *f)
 
 static bool run_steps(struct forget *f)
 {
+    if (f->order.again != NULL && !f->order.newer && !forget__spare_newer(f))
+        return false;
     if (!have_forgotten(f))
         return false;
     for (struct forget_subject *s = f->subjects; s < f->subjects + f->n; s++)

@@ -58,8 +58,16 @@ void forget__search_entries(struct forget *f, struct forget_subject *s, const ch
 /* Fills in s->entries. */
 void forget__count_entries(struct forget *f, struct forget_subject *s);
 
+/* ---- forget_newer.c ---- */
+
+/* Marks the subjects as pending that were saved after their recorded purge. False: see db.error. */
+bool forget__spare_newer(struct forget *f);
+
 /* ---- forget_calls.c; false: see db.error ---- */
 
+/* Records that the entity `name` has not done its part. */
+void forget__add_pending(struct forget_subject *s, const char *name, enum troupe_status status,
+                         const char *why, bool kept_by_tables);
 /* Calls the method of `-- forget:` on all that refer to the subject. */
 bool forget__call_referrers(struct forget *f, struct forget_subject *s);
 bool forget__purge(struct forget *f, struct forget_subject *s);

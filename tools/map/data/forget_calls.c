@@ -15,8 +15,8 @@ static const char *name_of(struct forget *f, const char *kind, const char *id)
     return db_printf(&f->session.db, "%s/%s", kind, id);
 }
 
-static void add_pending(struct forget_subject *s, const char *name, enum troupe_status status,
-                        const char *why, bool kept_by_tables)
+void forget__add_pending(struct forget_subject *s, const char *name, enum troupe_status status,
+                         const char *why, bool kept_by_tables)
 {
     json_object_set_new_nocheck(s->pending, name,
                                 json_pack("{s:s, s:o, s:b}", "status",
@@ -28,7 +28,7 @@ static void add_failure(struct forget *f, struct forget_subject *s, const char *
                         const struct troupe_call_result *r, bool kept_by_tables)
 {
     f->unreached |= !r->answered;
-    add_pending(
+    forget__add_pending(
         s, name, r->status,
         db_printf(&f->session.db, "%.*s", (int)r->message.len, (const char *)r->message.data),
         kept_by_tables);
@@ -205,8 +205,8 @@ static int take(struct forget *f, struct forget_subject *s)
         bool is_busy = outcome == TROUPE__RPC__KEEPER__OUTCOME__BUSY,
              is_late = now_ms() >= until_ms;
         if (is_busy && is_late)
-            add_pending(s, name_of(f, kind, id), TROUPE_UNAVAILABLE,
-                        answer == NULL ? "the reply cannot be read" : answer->why, false);
+            forget__add_pending(s, name_of(f, kind, id), TROUPE_UNAVAILABLE,
+                                answer == NULL ? "the reply cannot be read" : answer->why, false);
         troupe__rpc__keeper__free_unpacked(answer, NULL);
         if (!is_busy || is_late)
             return is_busy ? -1 : outcome;
@@ -264,13 +264,13 @@ static bool judge_behind(struct forget *f, const char *kind, const struct db_row
             json_object_get(s->pending, name) != NULL)
             continue;
         if (is_refused)
-            add_pending(s, name, TROUPE_FAILED_PRECONDITION,
-                        db_printf(&f->session.db, "the tables reject its rows: %s",
-                                  db_cell(rows, row, BEHIND_WHY)),
-                        false);
+            forget__add_pending(s, name, TROUPE_FAILED_PRECONDITION,
+                                db_printf(&f->session.db, "the tables reject its rows: %s",
+                                          db_cell(rows, row, BEHIND_WHY)),
+                                false);
         else if (is_late)
-            add_pending(s, name, TROUPE_DEADLINE_EXCEEDED,
-                        "its rows are not written yet: see `troupe map`", false);
+            forget__add_pending(s, name, TROUPE_DEADLINE_EXCEEDED,
+                                "its rows are not written yet: see `troupe map`", false);
         waits |= !is_refused && !is_late;
     }
     return waits;

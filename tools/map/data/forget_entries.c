@@ -56,13 +56,34 @@ static bool has_field(struct troupe_bytes value, struct troupe_bytes text)
     return false;
 }
 
+static bool is_integer(const char *id)
+{
+    id += id[0] == '-';
+    return id[0] != '\0' && id[strspn(id, "0123456789")] == '\0';
+}
+
+/* Skips one token that is not a string, and returns whether it is the id as a number. */
+static bool scan_number(struct search *s, struct json_scan *at)
+{
+    const uint8_t *start = (const uint8_t *)at->at;
+    while (at->at < at->end && (isalnum((unsigned char)*at->at) || strchr("+-.", *at->at) != NULL))
+        at->at++;
+    struct troupe_bytes token = troupe_bytes(start, (size_t)((const uint8_t *)at->at - start));
+    at->at += token.len == 0;
+    return troupe_bytes_equal(token, s->id) && is_integer((const char *)s->id.data);
+}
+
 static enum forget_match match_json(struct search *s, struct troupe_bytes json)
 {
     enum forget_match match = FORGET_MATCH_NONE;
     struct troupe_bytes text;
-    for (struct json_scan at = json_scan(json);
-         (at.at = memchr(at.at, '"', (size_t)(at.end - at.at))) != NULL &&
-         json_scan_string(&at, &s->scratch, &text);) {
+    for (struct json_scan at = json_scan(json); at.at < at.end;) {
+        if (*at.at != '"') {
+            match = scan_number(s, &at) ? FORGET_MATCH_ID : match;
+            continue;
+        }
+        if (!json_scan_string(&at, &s->scratch, &text))
+            break;
         if (has_word(text, s->name, true))
             return FORGET_MATCH_NAME;
         if (troupe_bytes_equal(text, s->id))
@@ -144,6 +165,9 @@ static const char *is_candidate(struct db *db, const char *id)
         blob_of(db, id), contains(db, "e.value", db_printf(db, "/%s", id)),
         contains(db, "e.value", db_printf(db, "\"%s\"", id)),
         contains(db, "e.value", db_printf(db, "%c%s", (int)(len < 0x80 ? len : len >> 7), id)));
+    for (const char *before = ":,[ \t\n"; is_integer(id) && *before != '\0'; before++)
+        all = db_printf(db, "%s OR %s", all,
+                        contains(db, "e.value", db_printf(db, "%c%s", *before, id)));
     return may_be_escaped(id) ? db_printf(db, "%s OR %s", all, contains(db, "e.value", "\\")) : all;
 }
 

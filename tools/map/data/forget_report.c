@@ -252,7 +252,7 @@ static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n
                json_string_value(json_array_get(unseen, i)), i + 1 == n ? ".\n" : "");
     printf(
         "Not searched: unmapped fields of states, and entries of collections that have neither the "
-        "name nor the id as a string.\n");
+        "name nor the id as a string or JSON number.\n");
     if (f->order.again != NULL)
         printf("%s of %s done.\n", output_number(f->n - open_n, done), output_number(f->n, all));
     if (open_n > 0)
