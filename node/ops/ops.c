@@ -44,6 +44,8 @@ static const struct method {
      &ops__list, NULL, false},
     {"export", &troupe__rpc__export_request__descriptor, &troupe__rpc__export__descriptor, NULL,
      &ops__export, NULL, false},
+    {"maps", &troupe__rpc__maps_request__descriptor, &troupe__rpc__maps__descriptor, NULL,
+     &ops__maps, NULL, false},
     {"sweep", &troupe__rpc__sweep_request__descriptor, &troupe__rpc__sweep__descriptor, NULL,
      &ops__sweep, NULL, true},
     {"release", &troupe__rpc__release_request__descriptor, &troupe__rpc__release__descriptor, NULL,

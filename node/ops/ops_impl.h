@@ -26,7 +26,7 @@ struct node_answer {
 
 extern const struct node_answer ops__history, ops__owners, ops__drain, ops__undrain,
     ops__forget_kind, ops__evict, ops__quarantine, ops__release, ops__planned, ops__forget,
-    ops__list, ops__export, ops__sweep;
+    ops__list, ops__export, ops__maps, ops__sweep;
 
 /* ---- ops.c ---- */
 

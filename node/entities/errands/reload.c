@@ -7,6 +7,7 @@
 
 #include "node/entities/admin/hot.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/tables/map_fit.h"
 #include "node/entities/tables/tables.h"
 #include "node/entities/tables/tables_in.h"
 #include "node/kinds/internal.h"
@@ -34,8 +35,8 @@ static bool has_field(const struct troupe_kind *def, const char *name)
     return false;
 }
 
-/* Returns whether the kind's map is safe with the collections that `def` adds. The node does not
- * know which fields a map reads. tools/cli/precheck/cluster.c predicts this decision. */
+/* Returns whether the kind's map can work with the collections that `def` adds. After a restart
+ * with such code, the rows are held instead. tools/cli/precheck/maps.c predicts this decision. */
 static bool suits_map(const struct entities *es, const struct troupe_kind *def,
                       char why[WORKER_WHY_BYTES])
 {
@@ -53,12 +54,11 @@ static bool suits_map(const struct entities *es, const struct troupe_kind *def,
                      def->name, name);
             return false;
         }
-        if (has_field(k->def, name)) {
-            snprintf(
-                why, WORKER_WHY_BYTES,
-                "the field '%s' becomes a collection, so its kind's map could erase it from "
-                "the tables: run `troupe map drop %s`, reload, then use a map without that field",
-                name, def->name);
+        if (has_field(k->def, name) && map_fit__may_miss(es, k, def, name)) {
+            snprintf(why, WORKER_WHY_BYTES,
+                     "the field '%s' becomes a collection, but its kind's map reads it: "
+                     "use a map without that field, or run `troupe map drop %s`",
+                     name, def->name);
             return false;
         }
     }

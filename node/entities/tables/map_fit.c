@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/section.h"
 #include "node/entities/tables/tables_in.h"
@@ -115,7 +116,8 @@ static const struct store_map *find_map(const struct map_fit *f, const struct ki
     return NULL;
 }
 
-static bool find_suspects(const struct map_fit *f, const struct kind *k, struct kind_fit *fit)
+static bool find_suspects(const struct map_fit *f, const struct kind *k,
+                          const struct troupe_kind *def, struct kind_fit *fit)
 {
     const struct store_map *stored = find_map(f, k);
     const char *collections[COLLECTIONS_MAX];
@@ -127,11 +129,11 @@ static bool find_suspects(const struct map_fit *f, const struct kind *k, struct 
     if (stored == NULL)
         return true;
     struct sqlmap *map = arena_alloc(&fit->arena, sizeof *map);
-    struct map_kind kind = {.schema = json_schema_standalone(&fit->arena, k->def->state),
-                            .version = k->def->state_version,
+    struct map_kind kind = {.schema = json_schema_standalone(&fit->arena, def->state),
+                            .version = def->state_version,
                             .collections = collections};
-    for (; kind.collections_n < k->def->collections_n; kind.collections_n++)
-        collections[kind.collections_n] = k->def->collections[kind.collections_n].name;
+    for (; kind.collections_n < def->collections_n; kind.collections_n++)
+        collections[kind.collections_n] = def->collections[kind.collections_n].name;
     if (map == NULL || kind.schema.data == NULL)
         return false;
     /* The file was valid when it was installed. If a later release has extended the format, the
@@ -164,7 +166,7 @@ int map_fit__check(struct entities *es, const struct kind *k, struct troupe_byte
         return 0;
     struct kind_fit *fit = &f->kinds[k - es->kinds->all];
     if (!fit->is_current || fit->code != k->revision) {
-        fit->is_current = find_suspects(f, k, fit);
+        fit->is_current = find_suspects(f, k, k->def, fit);
         fit->code = k->revision;
         fit->has_held = false;
     }
@@ -182,6 +184,18 @@ int map_fit__check(struct entities *es, const struct kind *k, struct troupe_byte
              misfit.is_missing ? "which the code does not declare"
                                : "which has another structure in the code");
     return TROUPE_EINVAL;
+}
+
+bool map_fit__may_miss(const struct entities *es, const struct kind *k,
+                       const struct troupe_kind *def, const char *field)
+{
+    struct kind_fit fit = {0};
+    arena_init(&fit.arena, 0, 0);
+    bool may_miss = !has_map(es, k) || !find_suspects(es->tables_in->fit, k, def, &fit);
+    for (const struct map_suspect *s = fit.suspects; s != NULL && !may_miss; s = s->next)
+        may_miss = strcmp(s->read->steps[0].name, field) == 0;
+    arena_close(&fit.arena);
+    return may_miss;
 }
 
 bool map_fit__has_held(const struct entities *es, size_t kind)

@@ -22,6 +22,10 @@ bool map_fit__is_awaited(const struct entities *es);
  * TROUPE_EUNAVAILABLE (the node has not received the map yet), TROUPE_ENOMEM. */
 int map_fit__check(struct entities *es, const struct kind *k, struct troupe_bytes json,
                    char why[JSON_WHY_BYTES]);
+/* Returns whether the kind's map reads a field that the new code `def` would not supply. Also
+ * returns true if the node cannot tell yet. */
+bool map_fit__may_miss(const struct entities *es, const struct kind *k,
+                       const struct troupe_kind *def, const char *field);
 /* Returns whether a state of kinds->all[kind] has been a misfit for its current map and code. */
 bool map_fit__has_held(const struct entities *es, size_t kind);
 

@@ -70,7 +70,9 @@ def main() -> None:
         node.ask("note/2", "rename", {"title": ""})  # a new entity waits until the node has read the map
         assert_refused(node, "troupe map drop")
 
-        troupe(node, 0, "map", "drop", "note")
+        troupe(node, 0, "map", "use", write_map(node, "lines"))
+        node.ask("note/4", "rename", {"title": ""})
+        troupe(node, 0, "reload", "--check")
         troupe(node, 0, "reload")
         for lines in ("s.state->'lines'", "json_extract(s.state, '$.lines[0]')"):
             assert "`out` reads lines" in troupe(node, 1, "map", "check", write_map(node, lines))

@@ -78,62 +78,6 @@ static void compare_kinds(struct sampling *s)
     }
 }
 
-/* ---- maps ---- */
-
-static bool has_collection(const Troupe__Rpc__Methods *kind, const char *name)
-{
-    for (size_t i = 0; i < kind->n_collections; i++)
-        if (strcmp(kind->collections[i]->name, name) == 0)
-            return true;
-    return false;
-}
-
-/* Reports the new collections for which node/entities/errands/reload.c would refuse the code. */
-static void compare_collections(struct precheck *c, const Troupe__Rpc__Methods *deployed,
-                                const json_t *collections)
-{
-    json_t *schema =
-        json_loads(deployed->state_schema, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
-    const char *map = deployed->map_direction;
-    for (size_t i = 0; map[0] != '\0' && i < json_array_size(collections); i++) {
-        const char *name =
-            json_string_value(json_object_get(json_array_get(collections, i), "name"));
-        struct precheck_finding f = {.kind = deployed->kind, .member = name};
-        if (name == NULL || has_collection(deployed, name))
-            continue;
-        if (strcmp(map, "in") == 0)
-            f.problem = "map_has_in";
-        else if (json_object_get(json_object_get(schema, "properties"), name) != NULL)
-            f.problem = "field_mapped";
-        if (f.problem != NULL)
-            precheck_report_add(&c->report, f);
-    }
-    json_decref(schema);
-}
-
-/* Returns the exit code. */
-static int check_map(struct sampling *s, const Troupe__Rpc__Kind *kind)
-{
-    struct precheck *c = s->check;
-    const struct precheck_worker *w = precheck_find(c, kind->name);
-    const json_t *collections =
-        w == NULL ? NULL : json_object_get(precheck_worker_kind(w, kind->name), "collections");
-    if (json_array_size(collections) == 0 || kind->methods == 0)
-        return EXIT_OK;
-    struct view why;
-    Troupe__Rpc__MethodsRequest request = TROUPE__RPC__METHODS_REQUEST__INIT;
-    request.kind = kind->name;
-    request.schemas = true;
-    ProtobufCMessage *deployed =
-        view_call_node(s->all.client, s->view.kinds->node, "methods", &request.base,
-                       &troupe__rpc__methods__descriptor, c->common.timeout_ms, &why);
-    if (deployed == NULL)
-        return view_show_error(&why, c->common.json, stdout, stderr);
-    compare_collections(c, (const void *)deployed, collections);
-    protobuf_c_message_free_unpacked(deployed, NULL);
-    return EXIT_OK;
-}
-
 /* ---- entities ---- */
 
 static struct troupe_bytes bytes_of(ProtobufCBinaryData data)
@@ -310,8 +254,8 @@ static int sample_all(struct sampling *s, struct connection *connection)
     int rc = check_tasks(s, connection);
     if (rc == EXIT_OK)
         rc = pending_fetch_senders(&s->all, &more, s, take_sender);
-    for (size_t i = 0; rc == EXIT_OK && i < s->view.kinds->n_kinds; i++)
-        rc = check_map(s, s->view.kinds->kinds[i]);
+    if (rc == EXIT_OK)
+        rc = precheck_maps(c, s->all.client, s->view.kinds);
     for (size_t i = 0; rc == EXIT_OK && i < s->view.kinds->n_kinds; i++)
         if (json_object_get(s->foreign, s->view.kinds->kinds[i]->name) == NULL)
             rc = sample_kind(s, s->view.kinds->kinds[i]->name);

@@ -3,6 +3,7 @@
 #ifndef TROUPE_TOOLS_CLI_PRECHECK_PRECHECK_H
 #define TROUPE_TOOLS_CLI_PRECHECK_PRECHECK_H
 
+#include "status.pb-c.h"
 #include "tools/cli/common/connect.h"
 #include "tools/cli/precheck/report.h"
 #include "tools/cli/precheck/worker.h"
@@ -65,6 +66,12 @@ void precheck_start_tasks(struct precheck *check, const char *directory, char *c
  * `owners`. Returns the exit code. */
 int precheck_tasks(struct precheck *check, struct connection *connection, json_t *replaced,
                    json_t *owners);
+
+/* ---- maps.c ---- */
+
+/* Compares the installed maps with the new code. Returns the exit code. */
+int precheck_maps(struct precheck *check, struct troupe_client *client,
+                  const Troupe__Rpc__Kinds *kinds);
 
 /* ---- cluster.c, export.c ---- */
 

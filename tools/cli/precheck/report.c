@@ -34,8 +34,9 @@ static const struct problem {
     {"map_has_in", true, "the kind cannot gain a collection while its map has `in`",
      "Take all its entities with `troupe take`, then use a map without `in`."},
     {"field_mapped", true,
-     "the field becomes a collection, so the kind's map could erase it from the tables",
-     "Run `troupe map drop KIND`, reload, then use a map without that field."},
+     "the kind's map reads the field, but the new code does not declare it in that form",
+     "Use a map that reads both forms or omits the field, or run `troupe map drop KIND`. "
+     "Otherwise Troupe holds the rows until the map fits."},
     {"entry_invalid", true, "an entry no longer loads",
      "Accept the stored value, or increase `version` and convert it in `upgradeEntry` (Python: "
      "`upgrade_entry`)."},
