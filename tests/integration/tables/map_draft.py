@@ -307,7 +307,7 @@ def maps_in_use_are_minded(t):
     t.sql(f"CREATE TABLE {t.app}places (id int PRIMARY KEY, holder text, name text); INSERT INTO {t.app}places VALUES (1, 'Ann', 'x')")
     t.troupe("call", "seat/1", "hold", '{"holder": "Bo"}')
     text = draft(t, "seat", "--table", t.app + "places")
-    t.troupe("map", "use", write("seat.sql", text))
+    t.troupe("map", "use", write("seat.sql", text), "--overwrite")
     t.refusal(f"UPDATE {t.app}places SET holder = 'Cy'")
     has(check(t, changed(text, "AS holder\n  FROM " + t.app, "|| '!' AS holder\n  FROM " + t.app), code=NOT_READY), "! (id 1)",
         "rejected by a table      0")

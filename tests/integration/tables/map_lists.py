@@ -264,7 +264,7 @@ def keys_are_stable_until_the_state_has_them(t):
 def old_drafts_are_reported(t):
     entries = "jsonb_array_elements(s.state->'lines') WITH ORDINALITY e (value, position)"
     text = OLD_DRAFT.format(entries=entries if t.postgres else "json_each(s.state->'lines') e LIMIT -1")
-    t.troupe("map", "use", write("note.sql", text))
+    t.troupe("map", "use", write("note.sql", text), "--accept-fields")
     said = t.troupe("map").replace("public.", "")
     expect(said, "note needs a new draft: new rows of line get no stable key" in said and "mark takes quadratic time" in said)
     expect(said, ("line takes quadratic time" in said) == t.postgres and "rows of mark" not in said)

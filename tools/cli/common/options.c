@@ -63,6 +63,12 @@ static void set_common(uint32_t timeout_ms)
     user = NULL;
 }
 
+struct common options_default_common(uint32_t timeout_ms)
+{
+    set_common(timeout_ms);
+    return common;
+}
+
 int options_common_words(const char *word)
 {
     size_t len = strcspn(word, "=");

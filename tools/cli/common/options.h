@@ -83,6 +83,10 @@ struct usage {
 
 enum { OPTIONS_GO_ON = -1 };
 
+/* Takes the node, TLS files and token from the environment, for a command without the common
+ * options that must ask a node. */
+struct common options_default_common(uint32_t timeout_ms);
+
 /* Parses argv[1…]. Arguments that are no options are moved to the front, and counted by *n.
  * OPTIONS_GO_ON, or the exit code when help was asked for or something is wrong; then everything
  * has been said. "--" ends the options; "-" is an argument. */

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tools/cli/common/now.h"
 #include "tools/map/common/sql_words.h"
 #include "tools/map/draft/node.h"
 #include "tools/map/install/change.h"
@@ -127,9 +128,9 @@ static bool review_store(struct check *c)
     }
     if (!change_facts(&c->session, c->map.kind, true, &former))
         return false;
-    if (former.revision > 0)
-        return c->accept_types || review_migrations(c, former.source);
-    return c->map.in.sql == NULL || c->map.out_n == 0 || find_saved(c);
+    if (former.revision > 0 && !c->accept_types && !review_migrations(c, former.source))
+        return false;
+    return former.writes || c->map.in.sql == NULL || c->map.out_n == 0 || find_saved(c);
 }
 
 /* Refuses a map that needs more than the state of a kind with these collections. */
@@ -150,6 +151,33 @@ static bool review_collections(struct check *c, const char *const *names)
         }
     }
     return true;
+}
+
+int check__try_adoption(struct check *c)
+{
+    c->has_maps = true;
+    if (!map_find_cluster(&c->session) || !find_saved(c))
+        return map_failed(&c->session, NULL);
+    if (!c->adopts)
+        return EXIT_OK;
+    for (size_t i = 0; i < c->map.out_n; i++)
+        c->out[i] = query_out(c->db, &c->map.out[i]);
+    c->lacks_grants = true; /* without a privilege nothing is compared, so that must be an error */
+    bool ok = (!c->sqlite || db_run(c->db, "PRAGMA foreign_keys = ON", DB_NO_PARAMS)) &&
+              check__begin(c) && check__find_tables(c);
+    db_rollback(c->db);
+    progress_init(&c->progress, true, now_ms());
+    int code = ok ? check__adopt_saved(c) : check__fail(c);
+    progress_wipe(&c->progress);
+    return code;
+}
+
+void check__close(struct check *c)
+{
+    for (size_t i = 0; i < TOPICS_N; i++)
+        json_decref(c->findings[i]);
+    arena_close(&c->page);
+    arena_close(&c->arena);
 }
 
 static int errors_failed(const struct check *c)
@@ -224,9 +252,6 @@ int map_check(int argc, char **argv)
     arena_init(&c.arena, 0, 0);
     arena_init(&c.page, 0, 0);
     code = command_connect(&usage, connected, &c);
-    for (size_t i = 0; i < TOPICS_N; i++)
-        json_decref(c.findings[i]);
-    arena_close(&c.page);
-    arena_close(&c.arena);
+    check__close(&c);
     return code;
 }

@@ -68,7 +68,7 @@ struct check {
     struct arena page; /* for one page of entities */
     const char *path, *errors_path;
     bool accept_types;
-    bool adopts;   /* the map is the kind's first, and `map use` would write saved states to rows */
+    bool adopts;   /* the map is the kind's first with `out`, so saved states would replace rows */
     bool adopting; /* the trip is with those states */
     struct sqlmap map;
     struct query_in in;
@@ -89,6 +89,7 @@ struct check {
     FILE *errors;
     json_t *findings[TOPICS_N]; /* by what they have in common */
     uint64_t counts[TOPICS_N], entities_n;
+    uint64_t locked_n; /* entities that were not tested because their rows were locked */
     const char *samples[CHECK_SAMPLES];
     size_t samples_n;
     struct progress progress;
@@ -98,6 +99,13 @@ struct check {
 #define TEXT(...)      catalog_printf(&c->arena, __VA_ARGS__)
 #define PAGE_TEXT(...) catalog_printf(&c->page, __VA_ARGS__)
 
+/* ---- check.c ---- */
+
+/* Does only the part of a check that finds the rows which saved states would overwrite. Returns an
+ * exit code, after saying what is wrong. */
+int check__try_adoption(struct check *c);
+void check__close(struct check *c);
+
 /* ---- report.c ---- */
 
 /* Returns the word for a topic in JSON. */
@@ -105,6 +113,7 @@ const char *check__topic_name(enum topic topic);
 void check__note(struct check *c, struct finding finding);
 /* Notes each line of a text. Returns false if the text is NULL. */
 bool check__note_lines(struct check *c, enum topic topic, const char *lines);
+void check__print_topic(struct check *c, enum topic topic);
 /* Prints the report, and returns the exit code. */
 int check__report(struct check *c);
 
@@ -162,6 +171,8 @@ int check__write_back(struct check *c, struct check_entity *all, size_t n);
 int check__fail(struct check *c);
 /* Tries all entities. Returns an exit code, after saying what is wrong. */
 int check__try_all(struct check *c);
+/* Tries the saved states against the existing rows. Returns as above. */
+int check__adopt_saved(struct check *c);
 
 /* ---- diff.c ---- */
 

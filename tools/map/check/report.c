@@ -108,7 +108,7 @@ static const char *line_of(struct check *c, const json_t *finding, uint64_t n)
                 c->map.kind, id, why);
 }
 
-static void print_topic(struct check *c, enum topic topic)
+void check__print_topic(struct check *c, enum topic topic)
 {
     char number[OUTPUT_NUMBER_BYTES];
     const char *label = TOPICS[topic].label, *group;
@@ -149,7 +149,7 @@ static void print_for_people(struct check *c, bool is_ready)
     for (size_t i = 0; i < c->samples_n; i++)
         printf("  %s\n", catalog_harmless(&c->arena, c->samples[i], SAMPLE_BYTES));
     for (enum topic topic = 0; topic < TOPICS_N; topic++)
-        print_topic(c, topic);
+        check__print_topic(c, topic);
     uint64_t rows_n = 0;
     for (enum topic topic = 0; topic <= TOPIC_OVERWRITTEN; topic++)
         rows_n += c->counts[topic];

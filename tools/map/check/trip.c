@@ -366,6 +366,7 @@ static int try_page(struct check *c, struct check_entity *all, size_t n)
                 all[left++] = all[i];
         n = left;
     }
+    c->locked_n += n;
     for (size_t i = 0; i < n; i++)
         refuse(c, TOPIC_BUSY, all[i].id, "its rows were locked or changed concurrently");
     return EXIT_OK;
@@ -467,16 +468,21 @@ static int try_saved(struct check *c)
     return code;
 }
 
+int check__adopt_saved(struct check *c)
+{
+    uint64_t entities_n = c->entities_n;
+    c->adopting = true;
+    int code = try_saved(c);
+    c->entities_n = entities_n;
+    return code;
+}
+
 int check__try_all(struct check *c)
 {
     progress_init(&c->progress, !c->connection->common->json, now_ms());
     int code = c->map.in.sql != NULL ? try_rows(c) : try_saved(c);
-    if (code == EXIT_OK && c->adopts) {
-        uint64_t entities_n = c->entities_n;
-        c->adopting = true;
-        code = try_saved(c);
-        c->entities_n = entities_n;
-    }
+    if (code == EXIT_OK && c->adopts)
+        code = check__adopt_saved(c);
     progress_wipe(&c->progress);
     return code;
 }

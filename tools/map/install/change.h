@@ -52,6 +52,8 @@ bool change_count_conflicts(struct map_session *session, const char *kind, uint6
 
 /* In a transaction: makes the cluster's kinds name this revision; 0: no map. */
 bool nodes_announce(struct map_session *session, const char *kind, uint32_t revision);
+/* Counts the nodes that run. */
+bool nodes_count(struct map_session *session, size_t *n);
 /* Checks that the nodes which run can live with a map. */
 bool nodes_check(struct map_session *session);
 /* Returns whether the cluster has the kind, or the database does not tell; else *meant is one with

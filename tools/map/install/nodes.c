@@ -111,6 +111,16 @@ static bool knows_maps(const char *told)
     return strncmp(told, "+maps", strlen("+maps")) == 0;
 }
 
+bool nodes_count(struct map_session *s, size_t *n)
+{
+    struct db_rows rows;
+    if (!read_nodes(s, &rows))
+        return false;
+    *n = rows.n;
+    db_rows_free(&rows);
+    return true;
+}
+
 bool nodes_check(struct map_session *s)
 {
     struct db_rows rows;

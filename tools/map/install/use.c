@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tools/cli/common/output.h"
+#include "tools/map/check/before_use.h"
 #include "tools/map/common/query.h"
 #include "tools/map/install/change.h"
 #include "tools/map/install/keepers.h"
@@ -16,16 +17,19 @@ static const char about[] =
     "from their rows, so you can call, show and watch them; triggers track row changes.\n"
     "With `out`, each save also writes the rows of entities owned by Troupe. Troupe\n"
     "owns the entities that are already in the store, and the application's writes to\n"
-    "their rows are rejected. Test the file with `troupe map check` first.";
+    "their rows are rejected. Test the file with `troupe map check` first.\n\n"
+    "The command asks a node, and exits with code 4 if the first map with `in` and `out`\n"
+    "would overwrite rows with saved states, or if a changed map reads a field that the\n"
+    "running code lacks.";
 
 static const char epilogue[] =
     "If privileges are missing, prints the GRANT statements to run. The command is safe\n"
     "to repeat, and restores missing triggers.";
 
 struct use {
-    const char *path;
+    const char *path, *node;
     uint32_t timeout_ms, revision;
-    bool is_same, accept_types;
+    bool is_same, accept_types, accept_fields, overwrite;
     const char *warnings;
     struct sqlmap map;
     struct maps_installed installed;
@@ -91,6 +95,21 @@ static bool review_collections(struct map_session *s, const struct sqlmap *map)
     return found != NULL && (found[0] == '\0' || change_refuse_collections(s, map->kind));
 }
 
+/* Returns the exit code. */
+static int protect_rows(struct map_session *s, const struct use *use)
+{
+    struct before_use before = {.session = s,
+                                .common = options_default_common(use->timeout_ms),
+                                .path = use->path,
+                                .map = &use->map};
+    if (use->node != NULL)
+        before.common.node = use->node;
+    if (!change_facts(s, use->map.kind, true, &before.former))
+        return map_failed(s, NULL);
+    int code = use->accept_fields ? EXIT_OK : before_use_check_fields(&before);
+    return code != EXIT_OK || use->overwrite ? code : before_use_check_rows(&before);
+}
+
 static bool install(struct map_session *s, void *data)
 {
     struct use *use = data;
@@ -149,8 +168,12 @@ static int run(struct map_session *s, void *data)
     uint64_t behind_n = 0;
     if (!map_read(s, use->path, &use->map))
         return EXIT_USAGE;
-    if (!change_open(s, true) || !nodes_check(s) || !review_collections(s, &use->map) ||
-        !change_map(s, use->map.kind, use->timeout_ms, install, use))
+    if (!change_open(s, true) || !nodes_check(s) || !review_collections(s, &use->map))
+        return map_failed(s, use->path);
+    int code = protect_rows(s, use);
+    if (code != EXIT_OK)
+        return code;
+    if (!change_map(s, use->map.kind, use->timeout_ms, install, use))
         return map_failed(s, use->path);
     tell_installed(s, use);
     if (!nodes_wait(s, use->map.kind, use->revision, use->timeout_ms, &nodes_n)) {
@@ -177,6 +200,10 @@ int map_use(int argc, char **argv)
                     "(default: the nodes' role)"),
         FLAG_OPTION("accept-types", &use.accept_types,
                     "confirm that the file fits changed column types"),
+        FLAG_OPTION("accept-fields", &use.accept_fields,
+                    "confirm that the states have the fields that `out` reads"),
+        FLAG_OPTION("overwrite", &use.overwrite, "let saved states replace rows that differ"),
+        TEXT_OPTION("node", &use.node, "ADDRESS", "the node to ask (default: $TROUPE_NODE)"),
         DURATION_OPTION("timeout", &use.timeout_ms, "how long to wait for locks and nodes"),
         {0},
     };

@@ -1,0 +1,258 @@
+/* See before_use.h. */
+#include "tools/map/check/before_use.h"
+
+#include <string.h>
+
+#include "proto/map/fit.h"
+#include "tools/cli/cluster/view.h"
+#include "tools/cli/data/fresh.h"
+#include "tools/cli/data/inventory.h"
+#include "tools/map/check/check.h"
+#include "tools/map/install/keepers.h"
+
+enum { REACH_MS = 3000 };
+
+#define OVERWRITE_ADVICE "To replace the rows with the saved states, add --overwrite"
+
+static int with_node(struct before_use *use, int (*run)(struct connection *connection, void *data))
+{
+    const struct usage usage = {.command = use->session->command, .common = &use->common};
+    return command_connect(&usage, run, use);
+}
+
+/* Asks a node of the store's cluster for its kinds. False: see db.error. Call view_close in any
+ * case. */
+static bool reach(struct before_use *use, struct connection *connection, struct view *view)
+{
+    struct db *db = &use->session->db;
+    view_ask(connection->client, VIEW_STATUS | VIEW_KINDS, REACH_MS, view);
+    if (view->status == NULL || view->kinds == NULL)
+        return db_fail(db, "cannot ask the node at %s: %s", use->common.node, view->message);
+    return keepers_is_cluster(use->session, view->status->cluster_uid) ||
+           db_fail(db, "the node at %s belongs to another cluster", use->common.node);
+}
+
+/* ---- rows ---- */
+
+/* Returns the id of a saved entity for which `in` finds rows; "": there is none. */
+static const char *find_saved_with_rows(struct before_use *use)
+{
+    struct map_session *s = use->session;
+    struct db *db = &s->db;
+    const char *saved = db_printf(
+        db, "FROM %sentity WHERE cluster_id = $1 AND kind = $2 AND NOT deleted", s->schema);
+    struct db_params params = DB_PARAMS(s->cluster_id, use->map->kind);
+    const char *found = db_value(db, db_printf(db, "SELECT 1 %s LIMIT 1", saved), params);
+    if (found == NULL || found[0] == '\0')
+        return found;
+    const char *sql = db_printf(
+        db, "SELECT q.id FROM (%s) q WHERE %s IN (SELECT id %s) LIMIT 1", use->map->in.sql,
+        db->dialect == SQL_POSTGRES ? "convert_to(q.id::text, 'UTF8')" : "CAST(q.id AS text)",
+        saved);
+    found = db_begin(db, use->map->create_n > 0) && query_create(db, use->map)
+                ? db_value(db, sql, params)
+                : NULL;
+    db_rollback(db);
+    return found;
+}
+
+/* Without a node the states cannot be read, so any entity that has rows counts. */
+static int check_rows_without_node(struct before_use *use)
+{
+    struct db *db = &use->session->db;
+    const char *why = db_printf(db, "%s", db->error), *id = find_saved_with_rows(use);
+    if (id != NULL && id[0] == '\0')
+        return EXIT_OK;
+    if (id != NULL)
+        db_fail(db,
+                "nothing was changed: %s/%s has both a saved state and rows, and only a node can "
+                "compare them: %s. Start a node or pass --node. " OVERWRITE_ADVICE,
+                use->map->kind, catalog_harmless(&db->arena, id, SIZE_MAX), why);
+    return map_failed(use->session, use->path);
+}
+
+static int try_saved(struct map_session *session, void *data)
+{
+    struct check *c = data;
+    c->db = &session->db;
+    c->sqlite = c->db->dialect == SQL_SQLITE;
+    int code = check__try_adoption(c);
+    if (code != EXIT_OK || c->counts[TOPIC_OVERWRITTEN] + c->locked_n == 0)
+        return code;
+    if (c->counts[TOPIC_OVERWRITTEN] == 0) {
+        db_fail(c->db, "nothing was changed: some rows were locked, so they could not be compared "
+                       "with the saved states. Run this command again");
+        return map_failed(session, NULL);
+    }
+    check__print_topic(c, TOPIC_OVERWRITTEN);
+    db_fail(c->db,
+            "nothing was changed: saved states would overwrite these rows. To keep the rows, run "
+            "`troupe purge %s/ID` for each entity; `troupe map check %s --errors FILE` lists them "
+            "all. " OVERWRITE_ADVICE,
+            c->map.kind, c->path);
+    map_failed(session, NULL);
+    return EXIT_DISAGREED;
+}
+
+static int compare_rows(struct before_use *use, struct connection *connection)
+{
+    const struct map_session *s = use->session;
+    struct check c = {.session = {.command = s->command, .store = s->store, .cluster = s->cluster},
+                      .connection = connection,
+                      .path = use->path,
+                      .map = *use->map};
+    arena_init(&c.arena, 0, 0);
+    arena_init(&c.page, 0, 0);
+    int code = map_connect(&c.session, try_saved, &c);
+    check__close(&c);
+    return code;
+}
+
+static int check_rows(struct connection *connection, void *data)
+{
+    struct before_use *use = data;
+    struct view view, why;
+    bool is_reached = reach(use, connection, &view);
+    bool has_kind = is_reached && inventory_has_kind(view.kinds, use->map->kind);
+    view_close(&view);
+    if (is_reached && !has_kind)
+        db_fail(&use->session->db, "no node runs the kind");
+    /* A state that is only in memory would be saved later, and then overwrite the rows. */
+    if (has_kind && !fresh_save(connection->client, use->common.timeout_ms, &why))
+        has_kind = db_fail(&use->session->db, "the nodes cannot save: %s", why.message);
+    return has_kind ? compare_rows(use, connection) : check_rows_without_node(use);
+}
+
+int before_use_check_rows(struct before_use *use)
+{
+    size_t nodes_n;
+    if (use->former.writes || use->map->in.sql == NULL || use->map->out_n == 0)
+        return EXIT_OK;
+    if (!nodes_count(use->session, &nodes_n))
+        return map_failed(use->session, NULL);
+    if (nodes_n > 0)
+        return with_node(use, check_rows);
+    db_fail(&use->session->db, "no node is running");
+    return check_rows_without_node(use);
+}
+
+/* ---- fields ---- */
+
+static struct map_read *reads_of(struct db *db, const struct sqlmap *map)
+{
+    struct map_read *reads = NULL;
+    db__must(map_reads_find(map, &db->arena, &reads) ? db : NULL);
+    return reads;
+}
+
+static const struct map_read *former_reads(struct before_use *use)
+{
+    struct db *db = &use->session->db;
+    struct sqlmap *map = catalog_alloc(&db->arena, 1, sizeof *map);
+    struct sqlmap_mistake mistake;
+    sqlmap_parse_stored(map, troupe_bytes_of(use->former.source), db->dialect, &db->arena,
+                        &mistake);
+    return reads_of(db, map);
+}
+
+static bool is_same_read(const struct map_read *a, const struct map_read *b)
+{
+    if (a->steps_n != b->steps_n || a->is_scalar != b->is_scalar)
+        return false;
+    for (unsigned i = 0; i < a->steps_n; i++)
+        if (a->steps[i].type != b->steps[i].type ||
+            (a->steps[i].type == MAP_MEMBER && strcmp(a->steps[i].name, b->steps[i].name) != 0))
+            return false;
+    return true;
+}
+
+/* A read that was one of several choices did not hold any rows by itself. */
+static bool is_additional(const struct map_read *read, const struct map_read *former)
+{
+    for (; former != NULL; former = former->next)
+        if (is_same_read(read, former) && (former->choice == 0 || read->choice != 0))
+            return false;
+    return true;
+}
+
+static bool fits_code(struct before_use *use, const Troupe__Rpc__Methods *code, uint32_t version)
+{
+    struct db *db = &use->session->db;
+    const char **collections = catalog_alloc(&db->arena, code->n_collections + 1, sizeof(char *));
+    struct map_kind kind = {troupe_bytes_of(code->state_schema), version, collections,
+                            code->n_collections};
+    const struct map_read *former = former_reads(use);
+    struct map_suspect *s = NULL;
+    char path[MAP_PATH_BYTES];
+    for (size_t i = 0; i < code->n_collections; i++)
+        collections[i] = code->collections[i]->name;
+    db__must(map_suspects_find(reads_of(db, use->map), &kind, &db->arena, &s) ? db : NULL);
+    while (s != NULL && !is_additional(s->read, former))
+        s = s->next;
+    if (s == NULL || kind.schema.len == 0)
+        return true;
+    map_read_write_path(s->read, s->read->steps_n, path);
+    return db_fail(db,
+                   "nothing was changed: `out` reads the field '%s', which the code on node %s "
+                   "does not declare in that form, so saves could erase its column. Deploy the "
+                   "code first; Troupe holds the rows until you install this map. If the states "
+                   "do have the field, add --accept-fields",
+                   path, code->node);
+}
+
+static bool fits_node(struct before_use *use, struct connection *connection,
+                      const Troupe__Rpc__KindNode *node)
+{
+    struct view why;
+    Troupe__Rpc__MethodsRequest request = TROUPE__RPC__METHODS_REQUEST__INIT;
+    request.kind = (char *)(uintptr_t)use->map->kind;
+    request.schemas = true;
+    ProtobufCMessage *code =
+        view_call_node(connection->client, node->node, "methods", &request.base,
+                       &troupe__rpc__methods__descriptor, REACH_MS, &why);
+    if (code == NULL) {
+        fprintf(stderr, "Warning: the map was not compared with the code on node %s: %s\n",
+                node->node, why.message);
+        return true;
+    }
+    bool fits = fits_code(use, (const void *)code, node->version);
+    protobuf_c_message_free_unpacked(code, NULL);
+    return fits;
+}
+
+static int check_fields(struct connection *connection, void *data)
+{
+    struct before_use *use = data;
+    struct view view;
+    bool is_reached = reach(use, connection, &view), fits = true;
+    if (!is_reached) /* earlier releases needed only the database for this command */
+        fprintf(stderr, "Warning: the map was not compared with the running code: %s\n",
+                use->session->db.error);
+    for (size_t i = 0; is_reached && i < view.kinds->n_kinds; i++) {
+        const Troupe__Rpc__Kind *kind = view.kinds->kinds[i];
+        for (size_t k = 0; strcmp(kind->name, use->map->kind) == 0 && k < kind->n_nodes; k++)
+            fits = fits && (!kind->nodes[k]->has || fits_node(use, connection, kind->nodes[k]));
+    }
+    view_close(&view);
+    if (fits)
+        return EXIT_OK;
+    map_failed(use->session, NULL);
+    return EXIT_DISAGREED;
+}
+
+/* A node sends no states to the tables before it has loaded a kind's first map. */
+int before_use_check_fields(struct before_use *use)
+{
+    size_t nodes_n;
+    if (use->former.revision == 0)
+        return EXIT_OK;
+    const struct map_read *read = reads_of(&use->session->db, use->map);
+    const struct map_read *former = former_reads(use);
+    while (read != NULL && !is_additional(read, former))
+        read = read->next;
+    if (read == NULL)
+        return EXIT_OK;
+    if (!nodes_count(use->session, &nodes_n))
+        return map_failed(use->session, NULL);
+    return nodes_n == 0 ? EXIT_OK : with_node(use, check_fields);
+}
