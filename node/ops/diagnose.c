@@ -171,6 +171,19 @@ static void diagnose_parked(const struct ops *ops, struct troubles *list)
                      n == 1 ? "message, reminder or task is" : "messages, reminders or tasks are");
 }
 
+static void diagnose_schedules(const struct ops *ops, struct troubles *list)
+{
+    const struct entities *es = ops->entities;
+    uint64_t n = es->failed_turns.n;
+    uint64_t age_ms = (ops->fx->now.mono_ns - es->failed_turns.last_ns) / NS_PER_MS;
+    if (n > 0 && age_ms / 1000 < DAY_S)
+        troubles_add(list, CAUSE_SCHEDULE_FAILS, "",
+                     "%" PRIu64 " %s failed, most recently %s ago: see `troupe reminders %s`", n,
+                     n == 1 ? "occurrence of a repeating reminder"
+                            : "occurrences of repeating reminders",
+                     span(age_ms).text, es->failed_turns.last_name);
+}
+
 static void diagnose_losses(const struct ops *ops, struct troubles *list)
 {
     const struct change_losses *l = entities_losses(ops->entities);
@@ -337,6 +350,7 @@ void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
     diagnose_losses(ops, list);
     diagnose_keys(ops, list);
     diagnose_parked(ops, list);
+    diagnose_schedules(ops, list);
     diagnose_tables(ops, list);
     diagnose_copies(ops, status->copies, list);
     diagnose_security(ops, status, list);

@@ -84,6 +84,9 @@ const struct cause_info causes[CAUSES] = {
         {"messages_parked", NOTE, "Messages, reminders or tasks are parked",
          "`troupe outbox` and `troupe tasks` list them. Fix the cause, then retry or drop them.",
          "Do not let them pile up: an entity with a full outbox cannot send."},
+    [CAUSE_SCHEDULE_FAILS] =
+        {"schedule_fails", NOTE, "Occurrences of repeating reminders failed",
+         "Fix the error that the node's log names. The next occurrences run at their times.", ""},
     [CAUSE_ENTITIES_QUARANTINED] =
         {"entities_quarantined", NOTE, "Entities are in quarantine",
          "`troupe quarantine` lists them with the reasons.",

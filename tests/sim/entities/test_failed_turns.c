@@ -82,6 +82,21 @@ static void expect_failed(uint32_t n)
     troupe__rpc__plans__free_unpacked(plans, NULL);
 }
 
+static bool status_notes_failure(void)
+{
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "$node", "self", "status", troupe_bytes(NULL, 0), 0, 5000);
+    assert_int_equal(a.status, TROUPE_OK);
+    Troupe__Rpc__NodeStatus *s =
+        troupe__rpc__node_status__unpack(NULL, a.payload.len, a.payload.data);
+    bool notes = false;
+    for (size_t i = 0; i < s->n_troubles; i++)
+        notes |= strcmp(s->troubles[i]->cause, "schedule_fails") == 0 &&
+                 strstr(s->troubles[i]->text, "bell/a") != NULL;
+    troupe__rpc__node_status__free_unpacked(s, NULL);
+    return notes;
+}
+
 /* Sets the schedule a minute before its first turn. */
 static void begin(void)
 {
@@ -98,7 +113,9 @@ static void the_turn_after_a_crashing_one_runs(void **state)
 {
     begin();
     crashes = true;
+    assert_false(status_notes_failure());
     testcluster_run(&t, 100 * MINUTE_MS);
+    assert_true(status_notes_failure());
     assert_int_equal(stats_of(0).occurrences_failed, 1);
     crashes = false;
     testcluster_stop(&t, 0);
