@@ -209,7 +209,7 @@ enum row_feature {
     /* Never opened, since rows do not change: transactions only need all nodes to know them. */
     FEATURE_TRANSACTIONS,
     /* Never opened either: the node enforces the ACL's rules for $transaction, and stores its
-     * request id in an entity that the caller writes. */
+     * request id in an entity that the caller writes. Such a node also reads `#` in a schedule. */
     FEATURE_GRANTS,
     ROW_FEATURES_N,
 };

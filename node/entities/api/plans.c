@@ -125,6 +125,11 @@ int api__remind_cron(struct troupe_ctx *ctx, struct reminder_spec spec, const ch
         snprintf(why, CRON_WHY_BYTES,
                  "schedules need version 0.4 on all nodes: finish the upgrade");
         rc = TROUPE_EVERSION;
+    } else if (strchr(spec.schedule->cron, '#') != NULL &&
+               !kinds_allow_feature(es->kinds, FEATURE_GRANTS)) {
+        snprintf(why, CRON_WHY_BYTES,
+                 "`#` in a schedule needs version 0.5 on all nodes: finish the upgrade");
+        rc = TROUPE_EVERSION;
     } else {
         rc = remind(ctx, "troupe_remind_cron", &spec, &set);
     }

@@ -188,15 +188,19 @@ static enum troupe_catch_up catch_up(struct reader *r)
                                        : TROUPE_CATCH_UP_ONCE;
 }
 
-/* Reads an optional last member, which older workers lack. */
-static bool is_true(struct reader *r)
+/* Reads the last member of `remind`. Older workers lack it, and give one period from now for a
+ * plain interval. */
+static bool is_fixed(struct reader *r, const struct reminder_spec *spec)
 {
+    enum { ERRAND_MS_MAX = 60000 };
     struct json_scan ahead = r->s;
     bool flag;
-    if (!json_scan_next(&ahead, ']') || !json_scan_bool(&ahead, &flag))
-        return false;
-    r->s = ahead;
-    return flag;
+    if (json_scan_next(&ahead, ']') && json_scan_bool(&ahead, &flag)) {
+        r->s = ahead;
+        return flag;
+    }
+    uint64_t plain_ms = r->ctx->es->fx->now.wall_ms + spec->period_ms;
+    return spec->due_ms > plain_ms || plain_ms - spec->due_ms > ERRAND_MS_MAX;
 }
 
 static int run_remind(struct reader *r)
@@ -206,7 +210,7 @@ static int run_remind(struct reader *r)
     spec.period_ms = number(r);
     spec.catch_up = catch_up(r);
     spec.payload = value(r);
-    spec.is_fixed = is_true(r);
+    spec.is_fixed = is_fixed(r, &spec);
     spec.tag = number_for(r, spec.name);
     int rc = r->s.failed ? 0 : api__remind(r->ctx, &spec);
     if (rc != 0)

@@ -39,10 +39,12 @@ static int release(struct troupe_ctx *ctx, struct worker_entity *a, char why[WOR
     struct troupe_bytes behalf = ctx->behalf;
     uint64_t random = a->random;
     char reason[WORKER_WHY_BYTES];
+    /* A volatile change leaves the entity absent, and has released the timers already. */
+    unsigned classes = a->e->transient ? s->held & ~(unsigned)EFFECT_WAKES : s->held;
     ctx->m = NULL;
     ctx->behalf = troupe_bytes(NULL, 0);
     a->random = s->random;
-    int rc = errands__run_some_effects(ctx, a, troupe_bytes(s->text, s->len), s->held, reason);
+    int rc = errands__run_some_effects(ctx, a, troupe_bytes(s->text, s->len), classes, reason);
     ctx->m = m;
     ctx->behalf = behalf;
     a->random = random;

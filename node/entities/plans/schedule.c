@@ -126,7 +126,7 @@ bool schedule_continues(const struct plan_reminder *old, uint64_t period_ms, boo
     bool is_due = old->due_ms <= now_ms;
     if (old->schedule != NULL || (old->parked && period_ms == 0) || old->period_ms != period_ms)
         return false;
-    bool continues = period_ms == 0 ? (is_fixed ? *due_ms == old->due_ms : is_due)
+    bool continues = period_ms == 0 ? is_due || (is_fixed && *due_ms == old->due_ms)
                                     : !is_fixed || *due_ms % period_ms == old->due_ms % period_ms;
     if (continues) {
         *due_ms = old->due_ms;

@@ -18,6 +18,11 @@ from troupe.frames import errands_of
 from troupe.test import World
 
 
+@dataclass(slots=True)
+class Slotted:
+    parts: list[int]
+
+
 @dataclass
 class Item:
     parts: list[int]
@@ -37,6 +42,7 @@ class Cart(Entity):
     by_name: dict[str, list[int]]
     tags: set[str]
     model: Model = Model()
+    pair: tuple[int, Slotted] = (1, Slotted([]))
 
     @durable
     def keep(self, fail: bool = False) -> None:
@@ -66,6 +72,7 @@ WRITES = (
     "cart.by_name['a'] += [2]",
     "cart.tags.add('a')",
     "cart.model.n = 2",
+    "cart.pair[1].parts.append(1)",
     "cart.publish(1)",
     "cart.remind(cart.keep, after=1)",
     "cart.delete()",
@@ -110,4 +117,5 @@ class Ended(unittest.TestCase):
         self.assertEqual('{"parts": [1]}', json.dumps(asdict(cart.items[0])))
         copy.deepcopy(cart.items)[0].parts.append(2)
         copy.copy(cart.items).clear()
+        asdict(cart.items[0])["parts"].append(2)
         self.assertIs(list, type(SHARED.parts), "a constant of the module stays as it is")

@@ -14,6 +14,8 @@ class Cart extends Entity {
   items: { n: number }[] = [];
   byName = new Map([["a", { n: 1 }]]);
   tags = new Set<string>();
+  since = new Date(0);
+  declare note?: string;
   keep() {
     this.total++;
     this.items.push(SHARED);
@@ -41,6 +43,8 @@ const WRITES: ((cart: Cart) => unknown)[] = [
   (cart) => cart.byName.set("b", { n: 2 }),
   (cart) => cart.byName.get("a")!.n++,
   (cart) => cart.tags.add("a"),
+  (cart) => cart.since.setFullYear(2030),
+  (cart) => (cart.note = "a"),
   (cart) => cart.publish(1),
   (cart) => cart.delete(),
 ];
@@ -53,7 +57,7 @@ test("each write after the call throws", async () => {
   for (const late of kept)
     for (const write of WRITES) assert.throws(() => write(late), /Cart.* was used after its call finished/);
   const first = { total: 1, items: [{ n: 1 }], byName: new Map([["a", { n: 1 }]]), tags: new Set() };
-  assert.deepEqual({ ...kept[0] }, first);
+  assert.deepEqual({ ...kept[0] }, { ...first, since: new Date(0) });
   assert.equal((await world.state(cart)).total, 3);
   assert.equal(++SHARED.n, 2, "a constant of the module stays writable");
   await world.close();

@@ -91,7 +91,7 @@ test("a transaction that is rolled back keeps the effects of onStart for the nex
 
 test("after a deletion, the timers and subscriptions of onStart wait for a write", async () => {
   class Room extends Entity {
-    static override calls = { open: "durable", erase: "durable", look: "read" } as const;
+    static override calls = { open: "durable", move: "volatile", erase: "durable", look: "read" } as const;
     loaded = false;
     heard = 0;
     override onStart() {
@@ -106,6 +106,7 @@ test("after a deletion, the timers and subscriptions of onStart wait for a write
       this.heard++;
     }
     open() {}
+    move() {}
     erase() {
       this.delete();
     }
@@ -124,6 +125,9 @@ test("after a deletion, the timers and subscriptions of onStart wait for a write
   await room.open();
   await disturb();
   assert.equal((await world.state(room)).heard, 2);
+  await room.erase();
+  for (let i = 0; i < 3; i++) await room.move().then(() => world.advance(400));
+  assert.equal((await world.state(room)).heard, 1, "later calls do not restart the timer");
   await world.close();
 });
 
@@ -167,6 +171,7 @@ test("a reminder that each load sets again runs on time", async () => {
     assert.deepEqual(await runs((now) => ({ every: 2 * HOUR, at: nextOdd(now) })), [1, 3, 5]);
   }
   assert.deepEqual(await runsOf([() => ({ after: 2 * HOUR })]), [2]);
+  assert.deepEqual(await runsOf([(now) => ({ at: nextOdd(now) })]), [1]);
   assert.deepEqual(await runsOf([(now) => ({ every: 2 * HOUR, at: now + 3 * HOUR })]), [3, 4, 5, 6]);
 });
 

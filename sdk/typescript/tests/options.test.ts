@@ -108,9 +108,10 @@ test("a method's whole request still serves as a range", async (t) => {
   const warn = t.mock.method(console, "warn", () => {});
   const world = new World(User);
   const ann = world.get(User, "ann");
-  assert.deepEqual(await ann.page({ limit: 5, from: "bob", query: "a", after: "a" }), []);
+  assert.deepEqual(await ann.page({ limit: 5, from: "bob", query: "a", after: "a", end: null }), []);
   await assert.rejects(ann.page({ limit: 5, startAfter: "a" }), { status: "INVALID_ARGUMENT", message: /`after`/ });
   assert.throws(() => world.get(User, "ann", { user: "bob" } as never).run(), /use `caller`/);
-  assert.equal(warn.mock.callCount(), 0);
+  assert.equal(warn.mock.callCount(), 1, "only `from` looks like a bound");
+  assert.deepEqual(await user.page({ limit: 5 }), [], "without a node, too");
   await world.close();
 });

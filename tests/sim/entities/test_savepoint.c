@@ -207,6 +207,7 @@ static void look(struct picture *p)
     copy->state = copy->dedup = NULL;
     clear_links(&copy->wake);
     struct entity_extra *extra = ADD(p, e->extra);
+    CLEAR(extra->ended_outputs); /* a cache, which is read only for tasks that are gone */
     CLEAR(extra->timers);
     CLEAR(extra->timers_cap);
     CLEAR(extra->subscriptions);

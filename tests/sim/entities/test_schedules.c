@@ -218,6 +218,17 @@ static void schedules_exclude_old_nodes_until_tasks_are_forgotten(void **state)
     assert_int_equal(forget_tasks(), TROUPE_OK);
 }
 
+static void nth_weekdays_wait_until_all_nodes_can_read_them(void **state)
+{
+    const struct setting first_saturday = {.cron = "0 7 * * SAT#1"};
+    start_before_spring(1);
+    assert_int_equal(set("a", first_saturday), 0);
+    struct kinds_open *opened = &t.nodes[0].rt->kinds.opened;
+    for (size_t i = 0; i < opened->rows_n; i++)
+        opened->rows[i].features &= ~(1U << FEATURE_GRANTS);
+    assert_int_equal(set("a", first_saturday), TROUPE_EVERSION);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -226,6 +237,7 @@ int main(void)
         STORY(clock_steps_repeat_no_turn),
         STORY(an_unknown_zone_is_refused_when_set_and_retried_when_due),
         STORY(schedules_exclude_old_nodes_until_tasks_are_forgotten),
+        STORY(nth_weekdays_wait_until_all_nodes_can_read_them),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     zones_close(&zones);

@@ -40,9 +40,13 @@ class _Ended:
         if name == "__class__":  # so that equality, copies and pickles use the author's class
             return type(self).__bases__[1]
         value = super().__getattribute__(name)
-        members = {} if name.startswith("__") else getattr(self, "__dict__", {})
+        if name.startswith("__"):
+            return value
+        members = getattr(self, "__dict__", {})
         if name in members:
             value = members[name] = _read_only(value)
+        elif name in getattr(self, "__dataclass_fields__", ()):  # in a slot
+            value = _read_only(value)
         return value
 
     def __reduce_ex__(self, protocol: Any) -> Any:
@@ -56,16 +60,24 @@ class _Ended:
 @cache
 def _ended_class(cls: Any) -> Any:
     names = [name for name in _MUTATORS if cls in _CONTAINERS and hasattr(cls, name)]
-    body = {
+    body: dict[str, Any] = {
         "__slots__": (),
         "__module__": cls.__module__,
         **dict.fromkeys(names, refuse_late_write),
     }
+    if cls in _CONTAINERS:  # `asdict` and others make their own copy by calling the type
+        body["__new__"] = lambda _, *items: cls(*items)
     return type(cls.__name__, (_Ended, cls), body)
 
 
+def _ended_container(cls: Any, items: Any) -> Any:
+    made = cls.__new__(_ended_class(cls))
+    cls.__init__(made, items)
+    return made
+
+
 # The effects of a turn that has ended.
-NO_MORE_EFFECTS: list[str] = _ended_class(list)()
+NO_MORE_EFFECTS: list[str] = _ended_container(list, ())
 
 
 def seal(entity: Any) -> None:
@@ -80,9 +92,10 @@ def _read_only(value: Any) -> Any:
     if issubclass(cast(Any, type(value)), _Ended):
         return value
     if cls in _CONTAINERS:
-        ended = _ended_class(cls)
         copies = map(_read_only, value.values() if cls is dict else value)
-        return ended(zip(value, copies, strict=True) if issubclass(cls, dict) else copies)
+        return _ended_container(cls, zip(value, copies, strict=True) if cls is dict else copies)
+    if cls is tuple:
+        return tuple(map(_read_only, value))
     if hasattr(cls, "__dataclass_fields__") or hasattr(cls, "model_fields"):
         return _copy_as(_ended_class(cls), value)
     return value

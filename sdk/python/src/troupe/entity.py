@@ -384,7 +384,7 @@ class Entity:
             raise TypeError("missing time: specify at=…, after=…, every=… or cron=…")
         name, request = self._plan(method, label, args, kwargs)
         when = f"{due_ms},{period_ms},{write_line(catch_up)}"
-        fixed = ",true" if at is not None and self._turn.call.type == "start" else ""
+        fixed = f",{write(at is not None)}" if self._turn.call.type == "start" else ""
         self._turn.effects.append(f'["remind",{name},{when},{request}{fixed}]')
 
     def __schedule(

@@ -27,7 +27,9 @@ class M:
     m: int
 
 
-def moved(items: Any, entry: Any, *, old: int = 0, version: int = 2, of: Any = Any) -> list[Any]:
+def moved(
+    items: Any, entry: Any, *, old: int = 0, version: int = 2, of: Any = Any, **states: Any
+) -> list[Any]:
     """Return the entries if `upgrade` makes `items` of the list [12]."""
 
     class Wallet(Entity, version=version):
@@ -39,7 +41,8 @@ def moved(items: Any, entry: Any, *, old: int = 0, version: int = 2, of: Any = A
             return entry(value, version, name)
 
     fields = kind_of(Wallet).fields
-    _, effects = move_entries(fields, {"paid": [12]}, old, {"paid": items}, Journal(None))
+    before, rest = states.get("before", {"paid": [12]}), states.get("rest", {"prices": {}})
+    _, effects = move_entries(fields, before, old, {"paid": items, **rest}, Journal(None))
     return [json.loads(effect)[3] for effect in effects]
 
 
@@ -55,6 +58,13 @@ class Moved(unittest.TestCase):
         only_paid = moved([12], lambda n, _, name: n * 100 if name == "paid" else n, old=1)
         self.assertEqual([1200], only_paid)
         self.assertRaises(ZeroDivisionError, moved, [12], lambda n, *_: n / 0)
+
+    def test_so_do_items_that_it_selects_sorts_or_takes_from_another_field(self) -> None:
+        before = {"list": {"all": [12, 0, 7]}, "kept": [3]}
+        states: Any = {"before": before, "rest": {"kept": [3], "prices": {}}}
+        for old in (0, 1):
+            self.assertEqual([700, 1200], moved([7, 12], cents, old=old, **states))
+            self.assertEqual([300], moved([3], cents, old=old, **states))
 
     def test_a_move_to_version_1_converts_nothing_and_says_so(self) -> None:
         def entry(n: int, version: int, _: str) -> int:
@@ -73,7 +83,12 @@ class Moved(unittest.TestCase):
 
     def test_two_possible_formats_are_refused_until_the_author_names_one(self) -> None:
         self.assertRaisesRegex(Misfit, "cannot tell .* entries_of_version", moved, [1200], cents)
-        self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], cents, old=1)
+        self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], cents, old=1, rest={})
+        self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], cents, version=3, rest={})
+        by_chance = {"paid": [1], "refunds": [100]}
+        self.assertRaisesRegex(Misfit, "cannot tell", moved, [100], cents, before=by_chance)
+        self.assertRaisesRegex(Misfit, "cannot tell", moved, [1200], cents, old=1)
+        self.assertEqual([1200], moved([1200], cents, old=1, rest={}))
         self.assertEqual([1200], moved(entries_of_version(2, [1200]), cents))
         self.assertEqual([1300], moved(entries_of_version(1, [13]), cents))
         self.assertEqual([], moved(entries_of_version(1, None), cents))

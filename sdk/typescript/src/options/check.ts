@@ -27,7 +27,7 @@ export function checkOptions(rules: OptionRules, options: unknown): void {
   if (typeof options !== "object")
     throw new TypeError(`${rules.title}: expected an options object, not a ${typeof options}. ${listOf(rules)}`);
   for (const key in options) {
-    if (Object.hasOwn(rules.known, key) || Reflect.get(options, key) === undefined) continue;
+    if (Object.hasOwn(rules.known, key) || (Reflect.get(options, key) ?? null) === null) continue;
     const meant = meantBy(rules, key);
     // With the right name beside it, nothing is lost.
     const advice = meant === undefined ? adviceFor(rules, key) : meant in options ? undefined : `use \`${meant}\``;
@@ -48,8 +48,10 @@ export function checkOptionsIfObject(rules: OptionRules, options: unknown): void
  */
 export function checkRequestAsOptions(rules: OptionRules, request: object): void {
   for (const key in request) {
-    const meant = Object.hasOwn(rules.known, key) ? undefined : meantBy(rules, key);
+    if (Object.hasOwn(rules.known, key) || (Reflect.get(request, key) ?? null) === null) continue;
+    const [meant, advice] = [meantBy(rules, key), adviceFor(rules, key)];
     if (meant !== undefined && !(meant in request)) throw new BadValue(unknownText(rules, key, `use \`${meant}\``));
+    if (advice !== undefined) warnOnce(`${unknownText(rules, folded(key))} in a request is ignored: ${advice}`);
   }
 }
 

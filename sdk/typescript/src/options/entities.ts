@@ -101,7 +101,6 @@ export const RANGE: OptionRules<TableRange> = {
   misplaced: [
     ["from since", "use `after`"],
     ["to until", "use `before`"],
-    ["limit take count", "the first argument is the number of entries"],
     ["reverse descending desc order", "`first` reads from the start, and `last` from the end"],
     ["offset skip", "pass the last key of the previous page as `after`"],
   ],

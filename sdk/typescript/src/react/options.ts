@@ -6,7 +6,7 @@ export interface EntityOptions<View> {
   reduce?: ((view: View, event: any) => View) | undefined;
   /**
    * The view to show on the server, and in the browser until the live view arrives. After a change of the client, the
-   * user or the id, it is ignored until its value changes too.
+   * user or the id, it is ignored until its value changes too, unless it has only empty values and zeros.
    */
   initialView?: View | undefined;
   /** Also follows the output of the entity's tasks. */

@@ -148,7 +148,7 @@ export class Attempt {
     this.#emitted += text.length + 1;
     if (this.#emitted > OUTPUT_CHARACTERS_MAX)
       throw new Refused(
-        "RESOURCE_EXHAUSTED",
+        "INVALID_ARGUMENT", // final, unlike RESOURCE_EXHAUSTED
         `${this.name}'s output is too large: the limit is 1 MiB, and 60 KiB per item`,
       );
     this.#send("emit", text);

@@ -33,6 +33,23 @@ export function seal(entity: object): void {
     let view: unknown;
     Reflect.defineProperty(entity, name, { get: () => (view ??= readOnly(value, refuse, new Map())), set: refuse });
   }
+  Reflect.setPrototypeOf(entity, guardOf(Object.getPrototypeOf(entity) as object));
+}
+
+const guards = new WeakMap<object, object>();
+
+/** Returns a prototype that refuses new fields. A non-extensible object would throw an error that ends the worker. */
+function guardOf(prototype: object): object {
+  let guard = guards.get(prototype);
+  if (guard === undefined) {
+    guard = new Proxy(Object.create(prototype) as object, {
+      set(_, name): never {
+        throw new UsedTooLate(`${prototype.constructor.name}.${String(name)}`);
+      },
+    });
+    guards.set(prototype, guard);
+  }
+  return guard;
 }
 
 /** Returns a copy that cannot be changed. The value itself may be a constant of the module, or part of the next call. */
@@ -47,10 +64,9 @@ function readOnly(value: unknown, refuse: () => never, copies: Map<unknown, unkn
       if (copy instanceof Map) copy.set(key, inner(member));
       else copy.add(inner(member));
     }
-    for (const name of ["set", "add", "delete", "clear"].filter((one) => one in copy))
-      Object.defineProperty(copy, name, { value: refuse });
-    return copy;
+    return withoutMutators(copy, refuse);
   }
+  if (value instanceof Date) return withoutMutators(new Date(value), refuse);
   const prototype: unknown = Object.getPrototypeOf(value);
   if (!Array.isArray(value) && prototype !== null && Object.getPrototypeOf(prototype) !== null) return value;
   const copy: object = Array.isArray(value) ? [] : Object.create(prototype as object | null);
@@ -59,4 +75,10 @@ function readOnly(value: unknown, refuse: () => never, copies: Map<unknown, unkn
   for (const [key, member] of Object.entries(value))
     Object.defineProperty(copy, key, { value: inner(member), enumerable: true, writable: true, configurable: true });
   return view;
+}
+
+function withoutMutators(copy: object, refuse: () => never): object {
+  for (const name of Object.getOwnPropertyNames(Object.getPrototypeOf(copy)))
+    if (/^(set|add$|delete$|clear$)/.test(name)) Object.defineProperty(copy, name, { value: refuse });
+  return copy;
 }

@@ -310,7 +310,7 @@ export class Entity {
       throw new TypeError("missing time: specify { at: … }, { after: … }, { every: … } or { cron: … }");
     }
     const due = when.at === undefined ? this.now + wholeMs(when.after ?? every, "after") : wholeMs(when.at, "at");
-    const fixed = when.at !== undefined && this.#live.call.type === "start" ? ",true" : "";
+    const fixed = this.#live.call.type === "start" ? `,${when.at !== undefined}` : "";
     this.#live.add(`["remind",${name},${due},${every},${rest}${fixed}]`);
   }
 

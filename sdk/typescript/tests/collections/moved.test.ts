@@ -8,6 +8,7 @@ import { Writes } from "../../src/worker/collections/writes.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
 
 interface Release {
+  old?: object;
   from?: number;
   version?: number;
   upgrade?: (state: any) => unknown;
@@ -16,7 +17,7 @@ interface Release {
 }
 
 /** Returns the entries that the release makes of the list [12]. */
-function moved({ from = 0, version = 2, upgrade = (state) => state, entry, schema }: Release): unknown[] {
+function moved({ old = { paid: [12], prices: {} }, from = 0, version = 2, upgrade = (state) => state, entry, schema }: Release): unknown[] {
   class Wallet extends Entity {
     static override version = version;
     static override upgrade = upgrade;
@@ -25,12 +26,12 @@ function moved({ from = 0, version = 2, upgrade = (state) => state, entry, schem
     prices = table();
   }
   const values: unknown[] = [];
-  kindOf(Wallet).upgrade({ paid: [12] }, from, new Writes(new Map(), (effect) => values.push(read(effect)[3])));
+  kindOf(Wallet).upgrade({ ...old }, from, new Writes(new Map(), (effect) => values.push(read(effect)[3])));
   return values;
 }
 
 const cents = (value: number, version: number) => (version < 2 ? value * 100 : value);
-const wrapped = ({ paid }: any) => ({ paid: paid.map((n: number) => ({ n })) });
+const wrapped = ({ paid }: any) => ({ paid: paid.map((n: number) => ({ n })), prices: {} });
 
 test("items that `upgrade` leaves alone get every conversion", () => {
   assert.deepEqual(moved({ entry: cents }), [1200]);
@@ -38,6 +39,16 @@ test("items that `upgrade` leaves alone get every conversion", () => {
   assert.deepEqual(moved({ entry: (n, version) => (version === 1 ? n * 100 : assert.fail("unknown")) }), [1200]);
   assert.deepEqual(moved({ from: 1, entry: (n, _, name) => (name === "paid" ? n * 100 : n) }), [1200]);
   assert.throws(() => moved({ entry: () => assert.fail("a bug") }), /a bug/);
+});
+
+test("so do items that it selects, sorts or takes from another field", () => {
+  const old = { list: { all: [12, 0, 7] }, kept: [3] };
+  const paid = (of: (state: any) => unknown) => (state: any) => ({ kept: state.kept, paid: of(state), prices: {} });
+  for (const from of [0, 1]) {
+    const upgrade = paid(({ list }) => list.all.filter(Boolean).reverse());
+    assert.deepEqual(moved({ old, from, upgrade, entry: cents }), [700, 1200]);
+    assert.deepEqual(moved({ old, from, upgrade: paid(({ kept }) => kept), entry: cents }), [300]);
+  }
 });
 
 test("a move to version 1 converts nothing, and says so", (t) => {
@@ -61,7 +72,12 @@ test("items that `upgrade` builds are converted if only that makes sense", () =>
 test("two possible formats are refused until the author names one", () => {
   const inPlace = (state: any) => ((state.paid[0] *= 100), state);
   assert.throws(() => moved({ upgrade: inPlace, entry: cents }), /Wallet.paid: cannot tell .* entriesOfVersion/);
-  assert.throws(() => moved({ from: 1, entry: cents }), /cannot tell/, "the hook may be meant for `prices`");
+  assert.throws(() => moved({ old: { paid: [12] }, from: 1, entry: cents }), /cannot tell/, "may be meant for `prices`");
+  assert.throws(() => moved({ old: { paid: [12] }, version: 3, entry: cents }), /cannot tell/);
+  const byChance = { old: { paid: [1], refunds: [100], prices: {} }, upgrade: inPlace, entry: cents };
+  assert.throws(() => moved(byChance), /cannot tell/);
+  assert.throws(() => moved({ from: 1, upgrade: inPlace, entry: cents }), /cannot tell/);
+  assert.deepEqual(moved({ old: { paid: [12] }, from: 1, upgrade: inPlace, entry: cents }), [1200]);
   assert.deepEqual(moved({ upgrade: () => ({ paid: entriesOfVersion(2, [1200]) }), entry: cents }), [1200]);
   assert.deepEqual(moved({ upgrade: () => ({ paid: entriesOfVersion(1, [13]) }), entry: cents }), [1300]);
   assert.deepEqual(moved({ upgrade: () => ({ paid: entriesOfVersion(1, undefined) }), entry: cents }), []);

@@ -101,7 +101,7 @@ test("an uncaught error fails the only attempt of a process, which exits on requ
 test("`emit` stops a loop at the limit", async (t) => {
   const node = await start(t, BUNDLE, ["tasks"]);
   run(node, 1, "fail", "flood");
-  assert.deepEqual((await node.receive("finish"))[0].slice(0, 2), [1, "RESOURCE_EXHAUSTED"]);
+  assert.deepEqual((await node.receive("finish"))[0].slice(0, 2), [1, "INVALID_ARGUMENT"]);
 });
 
 for (const [feature, code] of Object.entries({

@@ -9,7 +9,7 @@ leaves two possibilities, the upgrade fails until the author says.
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
 from typing import Any
@@ -40,9 +40,10 @@ def entries_of_version(version: int, items: Iterable[Any] | Mapping[str, Any] | 
 
 @dataclass(frozen=True)
 class Origin:
-    """The state before ``upgrade``, and the collections for which its result has no member."""
+    """The state before and after ``upgrade``, and the collections that the result does not name."""
 
-    state: Any
+    before: Any
+    after: dict[str, Any]
     version: int
     others: list[Declared]
 
@@ -51,9 +52,26 @@ def current_values(of: Declared, given: Any, values: list[Any], origin: Origin) 
     """Return the values of a list or dict from ``upgrade`` in the current format. Raises Misfit."""
     if of.upgrade is None:
         return values
-    if _contains(origin.state, given):
-        return _of_saved_items(of, values, origin)
-    return _of_built_items(of, values, origin.version)
+    are_saved = _are_saved_items(of, given, values, origin)
+    # Earlier releases of Troupe have moved items to version 1 without the hook, and sleeping
+    # entities must equal those.
+    if are_saved and of.version == 1 and _attempt(of, values, 0) not in (None, values):
+        _warn_unconverted(of.title)
+    for version in range(max(origin.version, 1), of.version):
+        # The hook need not know a version that had no entries, nor values that `upgrade` has built.
+        convert = upgrade_all if are_saved and version > origin.version else _attempt
+        converted = convert(of, values, version)
+        if converted is None or converted == values:
+            continue
+        if not _fit(of, values):
+            return converted
+        may_be_for_others = any(_attempt(one, values, version) == converted for one in origin.others)
+        if may_be_for_others and not are_saved and origin.version == of.version - 1:
+            return values
+        if not may_be_for_others and (are_saved or all(map(_is_part_of, values, converted))):
+            return converted
+        raise _unclear(of, origin.version)
+    return values
 
 
 def upgrade_all(of: Declared, values: list[Any], version: int) -> list[Any]:
@@ -61,39 +79,32 @@ def upgrade_all(of: Declared, values: list[Any], version: int) -> list[Any]:
     return [of.upgraded(value, version) for value in read(write(values))]
 
 
-def _of_saved_items(of: Declared, values: list[Any], origin: Origin) -> list[Any]:
-    """Convert items that are as the old version saved them, and so lack every conversion since."""
-    version = origin.version
-    first = _attempt(of, values, version)  # the hook need not know a version that had no entries
-    differs = first is not None and first != values
-    # Entities of earlier releases of Troupe have moved to version 1 without the hook, and sleeping
-    # ones must equal them.
-    if differs and version == 0:
-        if of.version == 1:
-            _warn_unconverted(of.title)
-    elif first is not None and differs:
-        if version == of.version - 1 and any(
-            _attempt(other, values, version) == first for other in origin.others
-        ):
-            raise _unclear(of, version)  # the conversion may be meant only for the other collection
-        return first
-    for later in range(version + 1, of.version):
-        converted = upgrade_all(of, values, later)
-        if converted != values:
-            return converted
-    return values
+def _are_saved_items(of: Declared, given: Any, values: list[Any], origin: Origin) -> bool:
+    """Tell whether the values are as the old version saved them, though perhaps fewer or sorted."""
+    members: dict[str, Any] = origin.before or {}
+    own = {of.name: members[of.name]} if _items_in(members.get(of.name)) else {}
+    texts = set(map(write, values))
+    for name, member in (own or members).items():
+        # A field that stays in the state could have the same values by chance, so only a whole
+        # copy counts.
+        stays = not own and origin.after.get(name) == member
+        for part in _parts_of(member):
+            if part == given if stays else texts <= set(map(write, _items_in(part))):
+                return True
+    return False
 
 
-def _of_built_items(of: Declared, values: list[Any], version: int) -> list[Any]:
-    """Convert items that ``upgrade`` has built, in the current format or an earlier release's."""
-    for later in range(version + 1, of.version):
-        converted = _attempt(of, values, later)
-        if converted is None or converted == values:
-            continue
-        if not _fit(of, values) or all(map(_is_part_of, values, converted)):
-            return converted
-        raise _unclear(of, version)
-    return values
+def _parts_of(value: Any) -> Iterator[Any]:
+    """Yield a value and its members at any depth, outside of lists."""
+    yield value
+    for member in value.values() if value.__class__ is dict else ():
+        yield from _parts_of(member)
+
+
+def _items_in(value: Any) -> list[Any]:
+    if value.__class__ is dict:
+        return list(value.values())
+    return value if value.__class__ is list else []
 
 
 def _attempt(of: Declared, values: list[Any], version: int) -> list[Any] | None:
@@ -136,9 +147,3 @@ def _is_part_of(part: Any, whole: Any) -> bool:
     if part.__class__ is not dict or whole.__class__ is not dict:
         return bool(part == whole)
     return all(name in whole and _is_part_of(member, whole[name]) for name, member in part.items())
-
-
-def _contains(state: Any, given: Any) -> bool:
-    """Tell whether a member of a state, at any depth, equals the given value."""
-    members = state.values() if state.__class__ is dict else ()
-    return any(member == given or _contains(member, given) for member in members)

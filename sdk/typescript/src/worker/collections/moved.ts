@@ -28,9 +28,10 @@ export function entriesOfVersion(version: number, items: object | null | undefin
   return new VersionedItems(version, items);
 }
 
-/** The state before `upgrade`, and what `upgrade` left alone. */
+/** The state before and after `upgrade`. */
 export interface Origin {
-  readonly state: unknown;
+  readonly before: unknown;
+  readonly after: object;
   readonly version: number;
   /** The collections for which the result has no member. */
   readonly others: readonly CollectionField[];
@@ -39,8 +40,21 @@ export interface Origin {
 /** Returns the values of `data`, which `upgrade` has returned for a collection, in the current format. */
 export function currentValues(field: CollectionField, data: unknown, values: unknown[], origin: Origin): unknown[] {
   if (!field.hasUpgrade) return values;
-  const isCopy = contains(origin.state, write(data, field.title));
-  return isCopy ? ofSavedItems(field, values, origin) : ofBuiltItems(field, values, origin.version);
+  const areSaved = areSavedItems(field, data, values, origin);
+  // Earlier releases of Troupe have moved items to version 1 without the hook, and sleeping entities must equal those.
+  if (areSaved && field.version === 1 && !areSame(attempt(field, values, 0) ?? values, values)) warnUnconverted(field);
+  for (let version = Math.max(origin.version, 1); version < field.version; version++) {
+    // The hook need not know a version that had no entries, nor values that `upgrade` has built.
+    const mustWork = areSaved && version > origin.version;
+    const converted = mustWork ? upgradeAll(field, values, version) : attempt(field, values, version);
+    if (converted === undefined || areSame(converted, values)) continue;
+    if (!fit(field, values)) return converted;
+    const mayBeForOthers = origin.others.some((other) => areSame(attempt(other, values, version), converted));
+    if (mayBeForOthers && !areSaved && origin.version === field.version - 1) return values;
+    if (!mayBeForOthers && (areSaved || values.every((value, i) => isPartOf(value, converted[i])))) return converted;
+    throw unclear(field, origin.version);
+  }
+  return values;
 }
 
 /** Returns copies of values of a version in the current format. */
@@ -48,35 +62,30 @@ export function upgradeAll(field: CollectionField, values: unknown[], version: n
   return values.map((value) => field.upgrade(read(write(value, field.title)), version));
 }
 
-/** Converts items that are as the old version saved them, so that every conversion since then is still to be done. */
-function ofSavedItems(field: CollectionField, values: unknown[], { version, others }: Origin): unknown[] {
-  const first = attempt(field, values, version); // the hook need not know a version that had no entries
-  const differs = first !== undefined && !areSame(first, values);
-  // Entities of earlier releases of Troupe have moved to version 1 without the hook, and sleeping ones must equal them.
-  if (differs && version === 0) {
-    if (field.version === 1) warnUnconverted(field);
-  } else if (differs) {
-    const mayBeForOthers =
-      version === field.version - 1 && others.some((other) => areSame(attempt(other, values, version), first));
-    if (mayBeForOthers) throw unclear(field, version);
-    return first;
-  }
-  for (let later = version + 1; later < field.version; later++) {
-    const converted = upgradeAll(field, values, later);
-    if (!areSame(converted, values)) return converted;
-  }
-  return values;
+/** Returns whether the values are as the old version saved them. `upgrade` may have selected or sorted them. */
+function areSavedItems(field: CollectionField, data: unknown, values: unknown[], { before, after }: Origin): boolean {
+  const members = Object.entries(before ?? {}) as [string, unknown][];
+  const own = members.filter(([name, member]) => name === field.stored && itemsIn(member).length > 0);
+  return (own.length > 0 ? own : members).some(([name, member]) => {
+    // A field that stays in the state could have the same values by chance, so only a whole copy counts.
+    const stays = own.length === 0 && areSame(Reflect.get(after, name), member);
+    return partsOf(member).some((part) => (stays ? areSame(part, data) : includesAll(itemsIn(part), values)));
+  });
 }
 
-/** Converts items that `upgrade` has built, in the current format or in that of the release that introduced the move. */
-function ofBuiltItems(field: CollectionField, values: unknown[], version: number): unknown[] {
-  for (let later = version + 1; later < field.version; later++) {
-    const converted = attempt(field, values, later);
-    if (converted === undefined || areSame(converted, values)) continue;
-    if (!fit(field, values) || values.every((value, i) => isPartOf(value, converted[i]))) return converted;
-    throw unclear(field, version);
-  }
-  return values;
+/** Returns a value and its members at any depth, outside of lists. */
+function partsOf(value: unknown): unknown[] {
+  return [value, ...(isRecord(value) ? Object.values(value).flatMap(partsOf) : [])];
+}
+
+function itemsIn(value: unknown): unknown[] {
+  if (value instanceof Map || value instanceof Set || Array.isArray(value)) return [...value.values()];
+  return isRecord(value) ? Object.values(value) : [];
+}
+
+function includesAll(items: unknown[], values: unknown[]): boolean {
+  const texts = new Set(items.map((item) => write(item, "an item")));
+  return values.every((value) => texts.has(write(value, "an item")));
 }
 
 /** Returns the converted values, or `undefined` if the hook cannot convert them to the declared type. */
@@ -123,9 +132,4 @@ function isRecord(value: unknown): value is Record<string, unknown> {
 function isPartOf(part: unknown, whole: unknown): boolean {
   if (!isRecord(part) || !isRecord(whole)) return areSame(whole, part);
   return Object.entries(part).every(([name, member]) => member === undefined || isPartOf(member, whole[name]));
-}
-
-/** Returns whether a member of a state, at any depth, has this JSON text. */
-function contains(state: unknown, text: string): boolean {
-  return isRecord(state) && Object.values(state).some((one) => write(one, "a state") === text || contains(one, text));
 }
