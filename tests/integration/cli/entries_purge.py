@@ -7,6 +7,7 @@ import sys
 from tables_fixture import Tables, expect, tables, write
 
 CODE = """
+import time
 from typing import Any
 from troupe import Entity, Log, Table, durable, soon
 class User(Entity):
@@ -20,6 +21,8 @@ class Org(Entity):
         self.notes.trim(self.notes.push(value))
     @durable
     def forget_user(self, kind: str, id: str) -> None:
+        if id.startswith("slow"):
+            time.sleep(0.7)
         self.members.delete(id)
 """
 MAP = """-- kind: org
@@ -35,6 +38,27 @@ def purge(t: Tables, name: str, code: int) -> dict[tuple[str, str, bool], tuple[
     report = json.loads(t.troupe("purge", name, "--everywhere", "--yes", "--json", codes=(code,)))
     expect(f"all was searched: {report}", report["entries_not_looked_at"] is None)
     return {(e["collection"], e["match"], e["cared_for"]): (e["entries"], sorted(e["examples"])) for e in report["entries"]}
+
+
+def failed_search_is_not_done(t: Tables) -> None:
+    rename = "ALTER FUNCTION pg_catalog.{0}(float8) RENAME TO {1}; ALTER FUNCTION pg_catalog.{0}(numeric) RENAME TO {1}"
+    t.sql(rename.format("sign", "missing"))  # only the search uses this function
+    report = json.loads(t.troupe("purge", "user/8", "--everywhere", "--yes", "--json", "--record", "failed.jsonl", codes=(1,)))
+    expect(f"it is not done: {report}", report["purged"] and not report["done"] and report["entries_not_looked_at"])
+    said = t.troupe("purge", "--again", "failed.jsonl", "--yes", codes=(1,))
+    expect(said, "0 of 1 done" in said and "not searched" in said)
+    t.sql(rename.format("missing", "sign"))
+    t.troupe("purge", "--again", "failed.jsonl", "--yes")
+
+
+def each_search_has_its_own_deadline(t: Tables) -> None:
+    users = [f"slow{n}" for n in range(6)]  # together, their forget calls take longer than the timeout
+    for user in users:
+        t.troupe("purge", f"user/{user}", "--everywhere", "--yes", "--record", "slow.jsonl")
+    lines = [{"id": "slow", "state": {}}, *({"id": "slow", "collection": "members", "key": user, "value": 0} for user in users)]
+    t.troupe("import", "org", write("restored.jsonl", "\n".join(map(json.dumps, lines))))
+    said = t.troupe("purge", "--again", "slow.jsonl", "--yes", "--timeout", "3s")
+    expect(said, "6 of 6 done" in said and "not searched" not in said)
 
 
 def main() -> None:
@@ -60,6 +84,7 @@ def main() -> None:
         t.troupe("map", "use", write("org.sql", MAP))
         found = purge(t, "user/7", 0)
         expect(f"the owners have forgotten the key: {found}", found["members", "id", True] == (MANY + 2, ["c", "d"]))
+        (failed_search_is_not_done if t.postgres else each_search_has_its_own_deadline)(t)
 
         saved = f"SELECT count(*) FROM {t.own}entity WHERE kind = 'org' AND id = 'b'"
         t.troupe("purge", "org/b", "--record", "purged.jsonl", "--yes")

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/data/fresh.h"
 
@@ -37,7 +36,6 @@ static bool have_forgotten(struct forget *f)
 {
     struct view why;
     bool is_saved = f->refers.maps == NULL;
-    f->search_until_ms = now_ms() + f->order.common.timeout_ms;
     for (struct forget_subject *s = f->subjects; s < f->subjects + f->n; s++) {
         if (!s->entry->everywhere || !is_clear(f, s))
             continue;
@@ -59,7 +57,6 @@ static void count_entries(struct forget *f)
             continue;
         if (!is_asked) {
             is_saved = fresh_save(f->connection->client, f->order.common.timeout_ms, &why);
-            f->search_until_ms = now_ms() + f->order.common.timeout_ms;
             is_asked = true;
         }
         if (!is_saved)

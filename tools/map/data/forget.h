@@ -26,8 +26,7 @@ struct forget {
     struct refers refers;
     struct forget_subject *subjects;
     size_t n;
-    uint64_t search_until_ms; /* the deadline of the current searches of entries */
-    bool unreached;           /* a call has had no answer: no more are made */
+    bool unreached; /* a call has had no answer: no more are made */
 };
 
 /* Returns whether the place has references to the subject, in rows of known entities. */
@@ -52,7 +51,8 @@ struct forget_entry {
 typedef void (*forget_entry_cb)(void *data, const struct forget_entry *entry);
 
 /* Calls `found` for each saved entry whose key or value mentions the subject. `kind` selects the
- * entries' owners; NULL means all. A failure only sets s->unsearched. */
+ * entries' owners; NULL means all. Each search has the whole timeout. A failure sets
+ * s->unsearched, so that the subject is not done. */
 void forget__search_entries(struct forget *f, struct forget_subject *s, const char *kind,
                             forget_entry_cb found, void *data);
 /* Fills in s->entries. */

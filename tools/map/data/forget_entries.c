@@ -18,6 +18,7 @@ struct search {
     struct forget *f;
     struct troupe_bytes id, name; /* of the subject */
     const char *sql;
+    uint64_t until_ms;
     struct arena scratch;
     forget_entry_cb found;
     void *data;
@@ -205,7 +206,7 @@ static bool search_slice(struct search *s, uint32_t from, uint32_t to)
     const char *pid = "-1", *number = "0", *key = "";
     for (size_t n = PAGE_ROWS; n == PAGE_ROWS;) {
         struct db_rows rows;
-        if (now_ms() >= s->f->search_until_ms)
+        if (now_ms() >= s->until_ms)
             return db_fail(db, "the search did not finish in time; raise --timeout");
         if (!db_query(db, s->sql, DB_PARAMS(session->cluster_id, first, end, pid, number, key),
                       &rows))
@@ -249,6 +250,7 @@ void forget__search_entries(struct forget *f, struct forget_subject *subject, co
                        .id = troupe_bytes_of(entry->id),
                        .name = troupe_bytes_of(db_printf(db, "%s/%s", entry->kind, entry->id)),
                        .sql = make_query(db, entry->id, kind),
+                       .until_ms = now_ms() + f->order.common.timeout_ms,
                        .found = found,
                        .data = data};
     arena_init(&s.scratch, 0, 0);

@@ -202,7 +202,7 @@ static void show(struct forget *f, const struct forget_subject *s)
 
 static bool is_done(const struct forget *f, const struct forget_subject *s)
 {
-    return s->purged && json_object_size(s->pending) == 0 && !f->unreached;
+    return s->purged && json_object_size(s->pending) == 0 && s->unsearched == NULL && !f->unreached;
 }
 
 static bool has_left_over(const struct forget_subject *s)
@@ -269,8 +269,7 @@ int forget__report(struct forget *f, const Troupe__Rpc__Kinds *kinds)
         left_over |= has_left_over(s);
         if (f->order.common.json)
             show_json(f, s, unseen);
-        else if (f->order.again == NULL || !is_done(f, s) || has_left_over(s) ||
-                 s->unsearched != NULL)
+        else if (f->order.again == NULL || !is_done(f, s) || has_left_over(s))
             show(f, s);
     }
     if (!f->order.common.json)
