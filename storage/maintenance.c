@@ -206,7 +206,7 @@ struct troupe_bytes maintenance_first_map(const char *kinds)
     static const char PREFIX[] = "$map.";
     const char *at = strstr(kinds, PREFIX);
     at = at == NULL ? "" : at + strlen(PREFIX);
-    return troupe_bytes(at, strcspn(at, ":,"));
+    return troupe_bytes(at, strcspn(at, "/:,"));
 }
 
 /* TROUPE_EINVAL: a map is in use, whose triggers would stay on the application's tables. */

@@ -23,6 +23,9 @@ enum {
     STORE_BEHIND_RETRY_MS_MAX = 300000, /* upper limit of the retry delay */
 };
 
+/* The cluster's kinds have `$map.KIND/changed:1` if the kind and its map may no longer match. */
+#define STORE_MAP_CHANGED "/changed"
+
 /* MAPS: lists the installed maps. It does not touch the application's tables. */
 struct store_map {
     struct troupe_bytes kind;

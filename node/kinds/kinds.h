@@ -163,6 +163,9 @@ void kinds_list_own(const struct kinds *kinds, char *text, size_t bytes);
 void kinds_serve(struct kinds *kinds, struct kind *kind, bool serves);
 /* Returns whether the kind can write states of that version. */
 bool state_version_can_write(const struct troupe_kind *def, uint32_t version);
+/* Returns whether the kind's version has been raised under a map, or its map may be ahead of its
+ * code (maps.c). Also true if the cluster's list has no room to record a raised version. */
+bool kinds_may_differ_from_map(const struct kinds *kinds, const struct kind *k);
 
 /* ---- telling the others, and hearing them ---- */
 

@@ -60,6 +60,10 @@ bool kinds__add(char text[STORE_KINDS_BYTES_MAX + 1], struct troupe_bytes name, 
 bool kinds__is_map(struct troupe_bytes name);
 /* Adds the maps of a list at the end of another. */
 void kinds__add_maps(char text[STORE_KINDS_BYTES_MAX + 1], const char *list);
+/* Returns whether the entry is the mark of a map that an earlier release has dropped. */
+bool kinds__is_stale_mark(const struct kinds *kinds, struct troupe_bytes name);
+/* Adds a mark to the proposed list for each mapped kind whose version the list raises. */
+void kinds__mark_raised(const struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1]);
 /* Gives each kind its map, as last learned. */
 void kinds__assign_maps(struct kinds *kinds);
 /* Gives each kind the map that the cluster's list names. Returns whether any map has changed. */

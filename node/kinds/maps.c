@@ -1,12 +1,21 @@
 /* Maps (storage/store_tables.h). `troupe map use` adds "$map.KIND:REVISION" to the cluster's list
  * of kinds, and each node confirms it by the same entry in its own row, whether or not it has that
- * kind. To older programs the entry is a kind that they lack, so they take no partitions. */
+ * kind. To older programs the entry is a kind that they lack, so they take no partitions.
+ *
+ * The mark "$map.KIND/changed:1" says that a mapped kind's version has been raised, or that a map
+ * may be ahead of its code. Nodes then compare the two strictly (proto/map/fit.h). The mark is
+ * stored together with the new version, so no node saves an upgraded state without knowing of it.
+ * Earlier releases take it for the map of a kind that they lack, and keep it. */
 #include <stdio.h>
 
+#include "common/base/name.h"
 #include "node/kinds/kinds_impl.h"
 
 #define MAP_PREFIX "$map."
-enum { PREFIX_BYTES = sizeof MAP_PREFIX - 1 };
+enum {
+    PREFIX_BYTES = sizeof MAP_PREFIX - 1,
+    MARK_BYTES = PREFIX_BYTES + NAME_KIND_BYTES_MAX + sizeof STORE_MAP_CHANGED,
+};
 
 bool kinds__is_map(struct troupe_bytes name)
 {
@@ -33,6 +42,50 @@ static uint32_t revision_of(const char *maps, struct troupe_bytes kind)
             return revision;
     }
     return 0;
+}
+
+static bool is_mark(struct troupe_bytes name)
+{
+    return kinds__is_map(name) && memchr(name.data, '/', name.len) != NULL;
+}
+
+static struct troupe_bytes mark_of(struct troupe_bytes kind, char text[MARK_BYTES])
+{
+    snprintf(text, MARK_BYTES, MAP_PREFIX "%.*s" STORE_MAP_CHANGED, (int)kind.len,
+             (const char *)kind.data);
+    return troupe_bytes_of(text);
+}
+
+static bool has_mark(const char *maps, struct troupe_bytes kind)
+{
+    char text[MARK_BYTES];
+    size_t len = mark_of(kind, text).len;
+    return revision_of(maps, troupe_bytes(text + PREFIX_BYTES, len - PREFIX_BYTES)) != 0;
+}
+
+bool kinds__is_stale_mark(const struct kinds *kinds, struct troupe_bytes name)
+{
+    if (!is_mark(name))
+        return false;
+    const uint8_t *kind = name.data + PREFIX_BYTES, *end = memchr(name.data, '/', name.len);
+    return revision_of(kinds->opened.maps, troupe_bytes(kind, (size_t)(end - kind))) == 0;
+}
+
+void kinds__mark_raised(const struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1])
+{
+    char text[MARK_BYTES];
+    for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
+        uint32_t was, now;
+        if (k->map != 0 && kinds_find(kinds->opened.open, k->name, &was) &&
+            kinds_find(is, k->name, &now) && now > was && !has_mark(kinds->opened.maps, k->name))
+            kinds__add(is, mark_of(k->name, text), 1);
+    }
+}
+
+bool kinds_may_differ_from_map(const struct kinds *kinds, const struct kind *k)
+{
+    bool is_full = strlen(kinds->opened.open) + MARK_BYTES + 3 > STORE_KINDS_BYTES_MAX;
+    return has_mark(kinds->opened.maps, k->name) || (is_full && k->write_version > 0);
 }
 
 static void set_map(struct kinds *kinds, struct kind *k, uint32_t revision)

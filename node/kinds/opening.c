@@ -63,6 +63,8 @@ static void propose(struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1])
     uint32_t version, all;
     is[0] = '\0';
     while (kinds__next_entry(&list, &name, &version)) {
+        if (kinds__is_stale_mark(kinds, name))
+            continue;
         struct kind *k = kinds_named(kinds, name);
         bool raised = kinds__served(kinds, name) != NULL &&
                       kinds__cover(kinds, k, &all) == KINDS_ALL && all > version;
@@ -83,6 +85,7 @@ static void propose(struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1])
         if ((o->wanted_features >> f & 1) != 0)
             kinds__add(is, kinds__feature_name(f), 0);
     }
+    kinds__mark_raised(kinds, is);
 }
 
 static void set(struct kinds *kinds)

@@ -14,8 +14,9 @@ enum { COVERED = MAP_STEPS_MAX + 1, SCHEMA_DEPTH_MAX = 64 };
 struct comparison {
     const json_t *root;
     const struct map_read *read;
-    bool trusts_untyped; /* a part of the schema without a type covers every read */
-    bool is_complete;    /* an object has only the members that the schema lists */
+    bool trusts_untyped;  /* a part of the schema without a type covers every read */
+    bool trusts_compound; /* an object or a list may be read as one value */
+    bool is_complete;     /* an object has only the members that the schema lists */
 };
 
 static const json_t *get(const json_t *schema, const char *keyword)
@@ -124,7 +125,7 @@ static unsigned count_declared(const struct comparison *c, const json_t *schema,
         if (get(schema, unions[i]) != NULL)
             return count_in_choices(c, get(schema, unions[i]), at, depth);
     if (at == c->read->steps_n)
-        return c->read->is_scalar && is_compound(schema) ? at : COVERED;
+        return c->read->is_scalar && !c->trusts_compound && is_compound(schema) ? at : COVERED;
     if (is_untyped(schema))
         return c->trusts_untyped ? COVERED : at;
     return c->read->steps[at].type == MAP_MEMBER ? count_in_member(c, schema, at, depth)
@@ -145,7 +146,11 @@ static unsigned count_for(const json_t *root, const struct map_kind *kind,
         if (strcmp(read->steps[0].name, kind->collections[i]) == 0)
             return 0;
     struct comparison c = {.root = root, .read = read, .is_complete = !is_inferred(root)};
-    c.trusts_untyped = !read->is_drafted && (c.is_complete || kind->version == 0);
+    if (kind->is_unchanged && !c.is_complete)
+        return COVERED;
+    c.trusts_compound = kind->is_unchanged;
+    c.trusts_untyped =
+        kind->is_unchanged || (!read->is_drafted && (c.is_complete || kind->version == 0));
     return count_declared(&c, root, 0, 0);
 }
 

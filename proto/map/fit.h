@@ -7,8 +7,12 @@
  * is still in the state is harmless.
  *
  * A schema that was inferred from initial values omits optional members and the contents of lists.
- * There, a missing member is a misfit only if a draft reads it, or if the kind has raised its
- * version and so may have moved the member. Pure. */
+ * There, a missing member is a misfit only if a draft reads it, or if the kind has a version and so
+ * may have moved the member.
+ *
+ * The SDKs keep undeclared fields in the state, so only an upgrade or another map separates a field
+ * from its column. Until one of these happens, a map is trusted wherever the schema leaves room for
+ * doubt: its author may know of members that the schema omits. Pure. */
 #ifndef TROUPE_PROTO_MAP_FIT_H
 #define TROUPE_PROTO_MAP_FIT_H
 
@@ -19,6 +23,8 @@ struct map_kind {
     uint32_t version;
     const char *const *collections;
     size_t collections_n;
+    /* The version has not been raised under a map, and no map was installed ahead of its code. */
+    bool is_unchanged;
 };
 
 /* A read that the kind's schema does not cover. */

@@ -86,7 +86,7 @@ static void list_maps(struct cluster *c)
     int used = 0;
     for (const char *at = c->kinds_open; *at != '\0';) {
         int len = (int)strcspn(at, ",");
-        if (strncmp(at, "$map.", 5) != 0)
+        if (strncmp(at, "$map.", 5) != 0 || memchr(at, '/', (size_t)len) != NULL) /* a mark */
             used += snprintf(list + used, sizeof list - (size_t)used, ",%.*s", len, at);
         at += len + (at[len] == ',');
         INVARIANT((size_t)used < sizeof list / 2);

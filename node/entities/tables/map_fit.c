@@ -15,8 +15,9 @@ enum { MAP_FIT_WAIT_MS = 1000 };
 struct kind_fit {
     struct arena arena;
     const struct map_suspect *suspects;
-    bool is_current; /* `suspects` are for the current maps and for `code` */
-    uint32_t code;   /* the kind's revision */
+    bool is_current;         /* `suspects` are for the current maps and for `code` */
+    uint32_t code;           /* the kind's revision */
+    uint32_t maps_changes_n; /* a raised version counts at once, before the store answers */
     bool has_held;
 };
 
@@ -116,9 +117,10 @@ static const struct store_map *find_map(const struct map_fit *f, const struct ki
     return NULL;
 }
 
-static bool find_suspects(const struct map_fit *f, const struct kind *k,
+static bool find_suspects(const struct entities *es, const struct kind *k,
                           const struct troupe_kind *def, struct kind_fit *fit)
 {
+    const struct map_fit *f = es->tables_in->fit;
     const struct store_map *stored = find_map(f, k);
     const char *collections[COLLECTIONS_MAX];
     struct sqlmap_mistake mistake;
@@ -131,7 +133,8 @@ static bool find_suspects(const struct map_fit *f, const struct kind *k,
     struct sqlmap *map = arena_alloc(&fit->arena, sizeof *map);
     struct map_kind kind = {.schema = json_schema_standalone(&fit->arena, def->state),
                             .version = def->state_version,
-                            .collections = collections};
+                            .collections = collections,
+                            .is_unchanged = !kinds_may_differ_from_map(es->kinds, k)};
     for (; kind.collections_n < def->collections_n; kind.collections_n++)
         collections[kind.collections_n] = def->collections[kind.collections_n].name;
     if (map == NULL || kind.schema.data == NULL)
@@ -165,8 +168,10 @@ int map_fit__check(struct entities *es, const struct kind *k, struct troupe_byte
     if (f->kinds == NULL)
         return 0;
     struct kind_fit *fit = &f->kinds[k - es->kinds->all];
-    if (!fit->is_current || fit->code != k->revision) {
-        fit->is_current = find_suspects(f, k, k->def, fit);
+    if (!fit->is_current || fit->code != k->revision ||
+        fit->maps_changes_n != es->kinds->maps_changes_n) {
+        fit->is_current = find_suspects(es, k, k->def, fit);
+        fit->maps_changes_n = es->kinds->maps_changes_n;
         fit->code = k->revision;
         fit->has_held = false;
     }
@@ -179,7 +184,7 @@ int map_fit__check(struct entities *es, const struct kind *k, struct troupe_byte
     fit->has_held = true;
     snprintf(why, JSON_WHY_BYTES,
              "the map reads the field '%.64s', %s. The rows are held to protect their values: "
-             "update the map, then run `troupe map use`",
+             "update `out` or `-- optional:`, then run `troupe map use`",
              misfit.path,
              misfit.is_missing ? "which the code does not declare"
                                : "which has another structure in the code");
@@ -191,7 +196,7 @@ bool map_fit__may_miss(const struct entities *es, const struct kind *k,
 {
     struct kind_fit fit = {0};
     arena_init(&fit.arena, 0, 0);
-    bool may_miss = !has_map(es, k) || !find_suspects(es->tables_in->fit, k, def, &fit);
+    bool may_miss = !has_map(es, k) || !find_suspects(es, k, def, &fit);
     for (const struct map_suspect *s = fit.suspects; s != NULL && !may_miss; s = s->next)
         may_miss = strcmp(s->read->steps[0].name, field) == 0;
     arena_close(&fit.arena);

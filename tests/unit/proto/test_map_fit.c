@@ -24,7 +24,7 @@ struct example {
     const char *out, *schema, *state;
     const char *misfit; /* the path, after ! if the structure differs; NULL: the state fits */
     uint32_t version;
-    bool sqlite;
+    bool sqlite, unchanged;
 };
 
 static struct troupe_bytes json_of(struct arena *arena, const char *text)
@@ -48,7 +48,8 @@ static void check(const struct example *x)
     const char *file = arena_printf(&arena, "-- kind: k\n-- optional: maybe\n-- out\n%s;", x->out);
     assert_true(sqlmap_parse(&map, troupe_bytes_of(file), x->sqlite ? SQL_SQLITE : SQL_POSTGRES,
                              &arena, &mistake));
-    const struct map_kind kind = {json_of(&arena, x->schema), x->version, collections, 1};
+    const struct map_kind kind = {json_of(&arena, x->schema), x->version, collections, 1,
+                                  x->unchanged};
     assert_true(map_reads_find(&map, &arena, &reads));
     assert_true(map_suspects_find(reads, &kind, &arena, &suspects));
     const char *found =
@@ -145,6 +146,15 @@ static void only_what_the_code_lacks_is_a_misfit(void **state)
         {FROM("jsonb_array_elements(s.state->'a') e", "e->'b'"), OBJECT("'a':{'type':'array'}"),
          "{'a':[{}]}", "a.b", .version = 1},
         {SET("s.state->'a'->'maybe'"), OBJECT("'a':{}"), "{'a':{}}", .version = 1},
+        /* Neither the version nor the map has changed. */
+        {FROM("jsonb_array_elements(s.state->'a') e", "e->'b'"), OBJECT("'a':{'type':'array'}"),
+         "{'a':[{}]}", .version = 1, .unchanged = true},
+        {DRAFT("s.state->'p'->>'a'"), OBJECT("'p':" OBJECT("'b':{}")), "{'p':{}}",
+         .unchanged = true},
+        {DRAFT("s.state->'p'->>'a'"), DECLARED("'p':{}"), "{'p':{}}", .unchanged = true},
+        {DRAFT("s.state->>'a'"), DECLARED("'a':" LIST(TEXT)), "{'a':[]}", .unchanged = true},
+        {DRAFT("s.state->>'a'"), DECLARED(""), "{}", "a", .unchanged = true},
+        {SET("s.state->'log'"), "{'type':'object'}", "{}", "log", .unchanged = true},
         /* A map for the old and the new code. */
         {SET("coalesce(s.state->>'new', s.state->>'old')"), DECLARED("'old':{}"), "{}",
          .misfit = NULL},

@@ -179,8 +179,10 @@ static bool fits_code(struct before_use *use, const Troupe__Rpc__Methods *code, 
 {
     struct db *db = &use->session->db;
     const char **collections = catalog_alloc(&db->arena, code->n_collections + 1, sizeof(char *));
-    struct map_kind kind = {troupe_bytes_of(code->state_schema), version, collections,
-                            code->n_collections};
+    struct map_kind kind = {.schema = troupe_bytes_of(code->state_schema),
+                            .version = version,
+                            .collections = collections,
+                            .collections_n = code->n_collections};
     const struct map_read *former = former_reads(use);
     struct map_suspect *s = NULL;
     char path[MAP_PATH_BYTES];
@@ -196,7 +198,8 @@ static bool fits_code(struct before_use *use, const Troupe__Rpc__Methods *code, 
                    "nothing was changed: `out` reads the field '%s', which the code on node %s "
                    "does not declare in that form, so saves could erase its column. Deploy the "
                    "code first; Troupe holds the rows until you install this map. If the states "
-                   "do have the field, add --accept-fields",
+                   "do have the field, add --accept-fields. If only some have it, name it in "
+                   "`-- optional:`",
                    path, code->node);
 }
 
@@ -213,6 +216,7 @@ static bool fits_node(struct before_use *use, struct connection *connection,
     if (code == NULL) {
         fprintf(stderr, "Warning: the map was not compared with the code on node %s: %s\n",
                 node->node, why.message);
+        use->is_unverified = true;
         return true;
     }
     bool fits = fits_code(use, (const void *)code, node->version);
@@ -225,6 +229,7 @@ static int check_fields(struct connection *connection, void *data)
     struct before_use *use = data;
     struct view view;
     bool is_reached = reach(use, connection, &view), fits = true;
+    use->is_unverified = !is_reached;
     if (!is_reached) /* earlier releases needed only the database for this command */
         fprintf(stderr, "Warning: the map was not compared with the running code: %s\n",
                 use->session->db.error);
@@ -254,5 +259,6 @@ int before_use_check_fields(struct before_use *use)
         return EXIT_OK;
     if (!nodes_count(use->session, &nodes_n))
         return map_failed(use->session, NULL);
-    return nodes_n == 0 ? EXIT_OK : with_node(use, check_fields);
+    use->is_unverified = true;
+    return nodes_n == 0 || use->accepts_fields ? EXIT_OK : with_node(use, check_fields);
 }

@@ -11,6 +11,8 @@ struct before_use {
     const char *path;
     const struct sqlmap *map;
     struct map_facts former; /* with its source */
+    bool accepts_fields;     /* --accept-fields */
+    bool is_unverified;      /* out: the map reads additional fields that the code may lack */
 };
 
 /* Refuses a kind's first map with `in` and `out` if saved states would update or delete rows. */

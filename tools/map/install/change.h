@@ -52,6 +52,9 @@ bool change_count_conflicts(struct map_session *session, const char *kind, uint6
 
 /* In a transaction: makes the cluster's kinds name this revision; 0: no map. */
 bool nodes_announce(struct map_session *session, const char *kind, uint32_t revision);
+/* In a transaction: tells the nodes that the map may be ahead of the kind's code
+ * (node/kinds/maps.c). The mark stays until the map is dropped. */
+bool nodes_announce_change(struct map_session *session, const char *kind);
 /* Counts the nodes that run. */
 bool nodes_count(struct map_session *session, size_t *n);
 /* Checks that the nodes which run can live with a map. */

@@ -43,7 +43,8 @@ static const char *read_kinds(struct map_session *s, bool locked)
                     DB_PARAMS(s->cluster_id));
 }
 
-bool nodes_announce(struct map_session *s, const char *kind, uint32_t revision)
+/* Sets the entry "$map.KIND:REVISION", or removes it if the revision is 0. */
+static bool set_entry(struct map_session *s, const char *kind, uint32_t revision)
 {
     struct db *db = &s->db;
     const char *was = read_kinds(s, true);
@@ -64,6 +65,21 @@ bool nodes_announce(struct map_session *s, const char *kind, uint32_t revision)
     return db_run(db,
                   db_printf(db, "UPDATE %scluster_meta SET kinds = $2 WHERE id = $1", s->schema),
                   DB_PARAMS(s->cluster_id, is + (is[0] == ',')));
+}
+
+static const char *change_mark(struct map_session *s, const char *kind)
+{
+    return db_printf(&s->db, "%s" STORE_MAP_CHANGED, kind);
+}
+
+bool nodes_announce(struct map_session *s, const char *kind, uint32_t revision)
+{
+    return set_entry(s, kind, revision) && (revision != 0 || set_entry(s, change_mark(s, kind), 0));
+}
+
+bool nodes_announce_change(struct map_session *s, const char *kind)
+{
+    return set_entry(s, change_mark(s, kind), 1);
 }
 
 bool nodes_have_kind(struct map_session *s, const char *kind, const char **meant)

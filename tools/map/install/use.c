@@ -30,6 +30,7 @@ struct use {
     const char *path, *node;
     uint32_t timeout_ms, revision;
     bool is_same, accept_types, accept_fields, overwrite;
+    bool may_be_ahead; /* of the code */
     const char *warnings;
     struct sqlmap map;
     struct maps_installed installed;
@@ -96,17 +97,19 @@ static bool review_collections(struct map_session *s, const struct sqlmap *map)
 }
 
 /* Returns the exit code. */
-static int protect_rows(struct map_session *s, const struct use *use)
+static int protect_rows(struct map_session *s, struct use *use)
 {
     struct before_use before = {.session = s,
                                 .common = options_default_common(use->timeout_ms),
                                 .path = use->path,
-                                .map = &use->map};
+                                .map = &use->map,
+                                .accepts_fields = use->accept_fields};
     if (use->node != NULL)
         before.common.node = use->node;
     if (!change_facts(s, use->map.kind, true, &before.former))
         return map_failed(s, NULL);
-    int code = use->accept_fields ? EXIT_OK : before_use_check_fields(&before);
+    int code = before_use_check_fields(&before);
+    use->may_be_ahead = before.is_unverified;
     return code != EXIT_OK || use->overwrite ? code : before_use_check_rows(&before);
 }
 
@@ -124,7 +127,8 @@ static bool install(struct map_session *s, void *data)
            review_changes(s, use, former.source) &&
            change_ops(s)->install(s, &use->map, use->revision, &use->installed) &&
            schema_record(s, &use->map) && review_casts(s, use, upgraded) &&
-           nodes_announce(s, use->map.kind, use->revision);
+           nodes_announce(s, use->map.kind, use->revision) &&
+           (!use->may_be_ahead || nodes_announce_change(s, use->map.kind));
 }
 
 static void tell_installed(struct map_session *s, const struct use *use)

@@ -390,6 +390,22 @@ static void maps_are_learned_and_confirmed(void **state)
     node_parts_close(&p);
 }
 
+static void a_version_raised_under_a_map_is_marked(void **state)
+{
+    (void)state;
+    struct node_parts p;
+    open_venue(&p);
+    renewed(&p, "venue:2,$map.venue:3", NULL, 1);
+    assert_false(kinds_may_differ_from_map(&p.kinds, &p.kinds.all[0]));
+    renewed(&p, "venue:1,$map.venue:3", NULL, 1);
+    expect_opening(&p, "venue:1,$map.venue:3", "venue:2,$map.venue:3,$map.venue/changed:1");
+    assert_true(kinds_may_differ_from_map(&p.kinds, &p.kinds.all[0]));
+    assert_int_equal(p.kinds.all[0].map, 3);
+    renewed(&p, "venue:2,$map.venue/changed:1", NULL, 1); /* an earlier release drops the map */
+    expect_opening(&p, "venue:2,$map.venue/changed:1", "venue:2");
+    node_parts_close(&p);
+}
+
 /* Somebody who drains takes no partitions; who has not told yet may have everything. */
 static void a_node_that_drains_is_no_better(void **state)
 {
@@ -527,6 +543,7 @@ int main(void)
         cmocka_unit_test(a_kind_that_nobody_has_stops_no_other),
         cmocka_unit_test(of_two_that_lack_something_one_serves),
         cmocka_unit_test(maps_are_learned_and_confirmed),
+        cmocka_unit_test(a_version_raised_under_a_map_is_marked),
         cmocka_unit_test(a_node_that_drains_is_no_better),
         cmocka_unit_test(what_a_program_must_know_is_strict),
         cmocka_unit_test(a_kind_may_cease_to_be_served),
