@@ -221,11 +221,13 @@ static void schedules_exclude_old_nodes_until_tasks_are_forgotten(void **state)
 static void nth_weekdays_wait_until_all_nodes_can_read_them(void **state)
 {
     const struct setting first_saturday = {.cron = "0 7 * * SAT#1"};
-    start_before_spring(1);
+    start_before_spring(2);
     assert_int_equal(set("a", first_saturday), 0);
-    struct kinds_open *opened = &t.nodes[0].rt->kinds.opened;
-    for (size_t i = 0; i < opened->rows_n; i++)
-        opened->rows[i].features &= ~(1U << FEATURE_GRANTS);
+    for (uint32_t n = 0; n < 2; n++) {
+        struct kinds_open *opened = &t.nodes[n].rt->kinds.opened;
+        for (size_t i = 0; i < opened->rows_n; i++)
+            opened->rows[i].features &= ~(1U << FEATURE_GRANTS);
+    }
     assert_int_equal(set("a", first_saturday), TROUPE_EVERSION);
 }
 

@@ -56,6 +56,7 @@ T = TypeVar("T")
 # Parameters of `remind` itself, which can therefore not be those of the method.
 _PLAN_WORDS = frozenset(("at", "after", "every", "catch_up", "label"))
 _SCHEDULE_WORDS = frozenset(("cron", "zone"))
+_ZONE_WORDS = frozenset(("timezone", "time_zone", "tz", "tzinfo"))  # other libraries' names
 
 
 def _confirmed(entity: Entity, detail: _T) -> _T:
@@ -438,6 +439,8 @@ class Entity:
                 f"{own.title} has no parameter {word}; for a schedule, use remind with cron=… "
                 "and without at, after or every"
             )
+        for word in (_ZONE_WORDS & named.keys()) - own.request.members.keys():
+            raise TypeError(f"{own.title} has no parameter {word}; a schedule's option is zone=…")
         request = own.bind(args, named)
         check_size(request, limits.PLAN_BYTES_MAX, "the request to", own.title)
         return name, request

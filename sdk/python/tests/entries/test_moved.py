@@ -82,7 +82,7 @@ class Moved(unittest.TestCase):
         self.assertEqual(WRAPPED, moved(WRAPPED, lambda n, *_: {"n": n}, version=1))
 
     def test_two_possible_formats_are_refused_until_the_author_names_one(self) -> None:
-        self.assertRaisesRegex(Misfit, "cannot tell .* entries_of_version", moved, [1200], cents)
+        self.assertRaisesRegex(Misfit, "entries_of_version.* cannot tell", moved, [1200], cents)
         self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], cents, old=1, rest={})
         self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], cents, version=3, rest={})
         by_chance = {"paid": [1], "refunds": [100]}

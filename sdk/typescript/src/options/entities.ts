@@ -96,7 +96,7 @@ export const RANGE: OptionRules<TableRange> = {
   known: {
     after: "start startafter startkey gt gte cursor",
     before: "end endbefore endkey lt lte",
-    prefix: "startswith beginswith",
+    prefix: "startswith beginswith keyprefix startingwith match pattern like glob",
   },
   misplaced: [
     ["from since", "use `after`"],

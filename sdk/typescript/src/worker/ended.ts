@@ -12,6 +12,8 @@ const IMMEDIATE =
 /** Matches code that can run later with `this`, or that passes `this` on. */
 const MAY_KEEP_THIS = /=>|\b(?:async|function|yield)\b|\bthis\b(?!\s*[.[])/;
 
+const LATE_WRITE = { cause: "the change would be lost; await all work in the method, or use a timer or a task" };
+
 /** Returns whether the code of a class, up to `base`, could use an entity after a method has returned. */
 export function mayOutliveCall(cls: Function, base: Function): boolean {
   if (cls === base) return false;
@@ -28,7 +30,7 @@ export function mayOutliveCall(cls: Function, base: Function): boolean {
 export function seal(entity: object): void {
   for (const [name, value] of Object.entries(entity) as [string, unknown][]) {
     const refuse = (): never => {
-      throw new UsedTooLate(`${entity.constructor.name}.${name}`);
+      throw new UsedTooLate(`${entity.constructor.name}.${name}`, LATE_WRITE);
     };
     let view: unknown;
     Reflect.defineProperty(entity, name, { get: () => (view ??= readOnly(value, refuse, new Map())), set: refuse });
@@ -44,7 +46,7 @@ function guardOf(prototype: object): object {
   if (guard === undefined) {
     guard = new Proxy(Object.create(prototype) as object, {
       set(_, name): never {
-        throw new UsedTooLate(`${prototype.constructor.name}.${String(name)}`);
+        throw new UsedTooLate(`${prototype.constructor.name}.${String(name)}`, LATE_WRITE);
       },
     });
     guards.set(prototype, guard);

@@ -23,8 +23,8 @@ export class UsedTooLate extends Error {
   /** Whether the worker exits if nothing catches this error. False for entities with collections. */
   readonly isFatal: boolean;
 
-  constructor(what: string, { isFatal = false } = {}) {
-    super(`${what} was used after its call finished: an \`await\` is missing`);
+  constructor(what: string, { isFatal = false, cause = "an `await` is missing" } = {}) {
+    super(`${what} was used after its call finished: ${cause}`);
     this.isFatal = isFatal;
   }
 }

@@ -127,9 +127,9 @@ def _warn_unconverted(title: str) -> None:
 
 def _unclear(of: Declared, version: int) -> Misfit:
     return Misfit(
-        f"cannot tell whether the items of a version {version} state still need `upgrade_entry`. "
-        "In `upgrade`, return entries_of_version(N, items), where N is the version whose format "
-        f"they have ({of.version} if it is the current one)"
+        "`upgrade` must return entries_of_version(N, items). Troupe cannot tell whether the items "
+        f"of a version {version} state still need `upgrade_entry`. N is the version whose format "
+        f"they have; {of.version} is the current one"
     )
 
 

@@ -111,8 +111,8 @@ function warnUnconverted(field: CollectionField): void {
 
 function unclear({ title, version: current }: CollectionField, version: number): TypeError {
   return new TypeError(
-    `${title}: cannot tell whether the items of a version ${version} state still need \`upgradeEntry\`. In \`upgrade\`, ` +
-      `return entriesOfVersion(N, items), where N is the version whose format they have (${current} if it is the current one)`,
+    `${title}: \`upgrade\` must return entriesOfVersion(N, items). Troupe cannot tell whether the items of a version ` +
+      `${version} state still need \`upgradeEntry\`. N is the version whose format they have; ${current} is the current one`,
   );
 }
 
