@@ -47,11 +47,12 @@ void watchers__request(struct entities *es, struct entity *e, bool is_new)
 }
 
 /* Returns whether the callback could undo a removal. A new watcher may recreate a deleted entity,
- * as a call may, but not a purged one. */
+ * as a call may, but not a purged one. In a partial list, a user who seems new may only have
+ * reconnected after a move or a restart. */
 static bool would_recreate(const struct entity *e, const struct letter *list)
 {
-    return e->absent && !e->transient &&
-           (e->purged || (e->version > 0 && (list->status & WATCHERS_JOINED) == 0));
+    bool has_joined = (list->status & (WATCHERS_JOINED | WATCHERS_PARTIAL)) == WATCHERS_JOINED;
+    return e->absent && !e->transient && (e->purged || (e->version > 0 && !has_joined));
 }
 
 static void deliver_to_active(struct entities *es, struct entity *e, struct message *m)

@@ -252,6 +252,23 @@ static void a_departure_does_not_reach_a_deleted_entity(void **state)
     assert_lists(0, "[ann cy]");
 }
 
+static void a_reconnect_after_a_restart_does_not_recreate_a_deleted_entity(void **state)
+{
+    start(1);
+    call("open");
+    open_tab(0, "ann", 0);
+    assert_int_equal(call("close"), TROUPE_OK);
+    assert_lists(1000, "[ann]");
+    close_tab(0);
+    testcluster_crash(&t, 0);
+    t.nodes[0].believes = STORE_FATE_BURIED;
+    start_calm(1);
+    open_tab(0, "ann", 0);
+    assert_lists(EXPIRY_MS + 5000, "");
+    open_tab(1, "bob", 0);
+    assert_lists(0, "[ann bob]");
+}
+
 static void a_slow_worker_gets_the_newest_list(void **state)
 {
     start(1);
@@ -340,6 +357,7 @@ int main(void)
         BOTH(a_departure_during_a_store_outage_is_noticed),
         BOTH(only_a_call_recreates_a_purged_entity),
         BOTH(a_departure_does_not_reach_a_deleted_entity),
+        BOTH(a_reconnect_after_a_restart_does_not_recreate_a_deleted_entity),
         BOTH(a_user_beyond_the_limit_waits_for_a_place),
         CASE(in_worker, a_slow_worker_gets_the_newest_list),
         CASE(in_c, only_valid_reports_of_nodes_count),

@@ -66,7 +66,11 @@ def _ended_class(cls: Any) -> Any:
         **dict.fromkeys(names, refuse_late_write),
     }
     if cls in _CONTAINERS:  # `asdict` and others make their own copy by calling the type
-        body["__new__"] = lambda _, *items: cls(*items)
+
+        def writable(_: object, *items: Any) -> Any:
+            return cls(*items)
+
+        body["__new__"] = writable
     return type(cls.__name__, (_Ended, cls), body)
 
 

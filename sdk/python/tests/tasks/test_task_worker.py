@@ -17,6 +17,23 @@ from node import PATIENCE, Node
 JOBS = Path(__file__).with_name("jobs.py")
 WELCOME = {"welcome": {"features": ["tasks", "internal", "reload", "finishes"]}}
 HEAD = "import asyncio\nfrom troupe import *\n"
+OFFLOADING = """
+import os, time
+def work(t, gate):
+    t.emit(1)
+    while not os.path.exists(gate): time.sleep(0.02)
+@task
+async def render(t, gate: str): await asyncio.to_thread(work, t, gate)
+@task
+async def nothing(t): await asyncio.sleep(0.01)
+"""
+EXITING = """
+async def child(): raise SystemExit(2)
+@task
+async def innocent(t): await asyncio.sleep(999)
+@task
+async def culprit(t): await asyncio.gather(child())
+"""
 ASYNC_KIND = """
 class Loop(Entity):
     @read
@@ -119,6 +136,25 @@ class TaskWorker(unittest.TestCase):
             self.assertIn(text, finish[2])
         hang_up(tasks)
         self.assertEqual(0, node.process.wait(PATIENCE))
+
+    def test_an_aborted_attempt_waits_for_its_offloaded_work(self) -> None:
+        node = self.start(self.file(OFFLOADING))
+        tasks = self.accept(node)
+        run(tasks, 1, "render", gate=str(self.gate))
+        tasks.receive("emit")
+        tasks.send({"cancel": [1]})
+        run(tasks, 2, "nothing")
+        self.assertEqual([2], [finish[0] for finish in tasks.receive("finish")])
+        self.gate.touch()
+        self.assertEqual([1, "CANCELLED"], tasks.receive("finish")[0][:2])
+
+    def test_an_exit_in_a_child_coroutine_blames_no_attempt(self) -> None:
+        node = self.start(self.file(EXITING))
+        tasks = self.accept(node)
+        for n in range(20):  # the loop cancels them in no particular order
+            run(tasks, n, "innocent")
+        run(tasks, 20, "culprit")
+        self.assertRaises((EOFError, ConnectionError), tasks.receive, "finish")
 
     def test_a_stuck_thread_ends_only_with_the_process(self) -> None:
         node = self.start(self.file("import time\n@task\ndef stuck(t): t.emit(1); time.sleep(999)"))

@@ -29,5 +29,7 @@ export function useOwnValue<Value>(value: Value | undefined, owner: readonly unk
 /** Returns whether a value has no data, so that it is a placeholder: `[]`, or `{ count: 0, names: [] }`. */
 function isBlank(value: unknown): boolean {
   if (typeof value !== "object" || value === null || value instanceof Date) return !value;
-  return Symbol.iterator in value ? [...(value as Iterable<unknown>)].length === 0 : Object.values(value).every(isBlank);
+  return Symbol.iterator in value
+    ? [...(value as Iterable<unknown>)].length === 0
+    : Object.values(value).every(isBlank);
 }

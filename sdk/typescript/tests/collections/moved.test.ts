@@ -17,7 +17,14 @@ interface Release {
 }
 
 /** Returns the entries that the release makes of the list [12]. */
-function moved({ old = { paid: [12], prices: {} }, from = 0, version = 2, upgrade = (state) => state, entry, schema }: Release): unknown[] {
+function moved({
+  old = { paid: [12], prices: {} },
+  from = 0,
+  version = 2,
+  upgrade = (state) => state,
+  entry,
+  schema,
+}: Release): unknown[] {
   class Wallet extends Entity {
     static override version = version;
     static override upgrade = upgrade;
@@ -72,7 +79,11 @@ test("items that `upgrade` builds are converted if only that makes sense", () =>
 test("two possible formats are refused until the author names one", () => {
   const inPlace = (state: any) => ((state.paid[0] *= 100), state);
   assert.throws(() => moved({ upgrade: inPlace, entry: cents }), /Wallet.paid: .* entriesOfVersion.* cannot tell/);
-  assert.throws(() => moved({ old: { paid: [12] }, from: 1, entry: cents }), /cannot tell/, "may be meant for `prices`");
+  assert.throws(
+    () => moved({ old: { paid: [12] }, from: 1, entry: cents }),
+    /cannot tell/,
+    "may be meant for `prices`",
+  );
   assert.throws(() => moved({ old: { paid: [12] }, version: 3, entry: cents }), /cannot tell/);
   const byChance = { old: { paid: [1], refunds: [100], prices: {} }, upgrade: inPlace, entry: cents };
   assert.throws(() => moved(byChance), /cannot tell/);

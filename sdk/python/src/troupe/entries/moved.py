@@ -65,7 +65,9 @@ def current_values(of: Declared, given: Any, values: list[Any], origin: Origin) 
             continue
         if not _fit(of, values):
             return converted
-        may_be_for_others = any(_attempt(one, values, version) == converted for one in origin.others)
+        may_be_for_others = any(
+            _attempt(one, values, version) == converted for one in origin.others
+        )
         if may_be_for_others and not are_saved and origin.version == of.version - 1:
             return values
         if not may_be_for_others and (are_saved or all(map(_is_part_of, values, converted))):

@@ -29,6 +29,7 @@ from ..values.conversions import UNFIT, Use, prepare, storage
 from ..values.jsontext import code, write, write_public
 from ..values.records import Hint, Misfit
 from ..values.untyped import check_depth, unwritable
+from . import offloaded
 from .context import BlockingTask, Task
 from .definition import TaskFunction
 
@@ -102,13 +103,19 @@ class Attempt:
 
     async def _run(self) -> None:
         logs.attempt_log.set(self._log)
+        offloaded.track()
         try:
             ending = f'"OK",{await self._result()}'
         except self._runner.faults as why:
             if isinstance(why, GeneratorExit) and asyncio.current_task(self._loop) is not self.work:
                 raise  # the garbage collector is closing this coroutine
+            if self._runner.is_loop_ending:  # as by another task's `sys.exit`: this attempt is lost
+                self._runner.close()
+                return
             ending = self._write_error(why)
-        if not self.is_over:
+        if self.is_over:
+            await offloaded.wait()
+        else:
             self._end()
             self.finish(ending)
 
