@@ -77,4 +77,5 @@ test("only classes that can keep `this` pay for it", () => {
     "get a() { return keep(this); }",
   ])
     assert.equal(mayOutliveCall(classWith(code), Entity), true, code);
+  assert.equal(mayOutliveCall(class extends Cart {}, Entity), true, "an inherited method");
 });

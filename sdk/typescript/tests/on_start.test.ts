@@ -78,6 +78,14 @@ test("a read or a failed call stores nothing, and the first write has the effect
   await world.close();
 });
 
+test("deleting an entity that does not exist has none of the effects of onStart", async () => {
+  const world = new World(User, Directory);
+  await world.get(User, "ann").erase();
+  await world.advance(48 * HOUR);
+  assert.equal(await world.exists(world.get(Directory, "all")), false);
+  await world.close();
+});
+
 test("a transaction that is rolled back keeps the effects of onStart for the next write", async () => {
   const world = new World(User, Directory);
   const [ann, directory] = [world.get(User, "ann"), world.get(Directory, "all")];
@@ -179,4 +187,10 @@ test("new code can change the reminder", async () => {
   const before = () => ({ every: 2 * HOUR });
   assert.deepEqual(await runsOf([before, () => ({ every: 3 * HOUR })]), [2, 4, 6, 11]);
   assert.deepEqual(await runsOf([before, (now) => ({ every: 2 * HOUR, at: nextOdd(now) })]), [2, 4, 6, 8, 9, 11, 13]);
+});
+
+test("new code can change the time zone of a schedule", async () => {
+  const evenHoursIn = (zone: string) => () => ({ cron: "0 */2 * * *", zone });
+  const runs = await runsOf([evenHoursIn("UTC"), evenHoursIn("Asia/Karachi")], { isVisited: true });
+  assert.deepEqual(runs, [2, 4, 6, 7, 9, 11, 13]);
 });

@@ -108,6 +108,8 @@ def lines_may_be_apart(node: Node) -> None:
     expect([why for why in ("line 10: not JSON", "line 15: unknown key", "line 17: a second state") if why not in errors], [])
     expect([messages(node, id) for id in "pq"], [{1: "m1", 2: "m2", 3: "m3"}, {}])
     load(node, [line for line in lines if line not in (lines[9], lines[14])][:-1], same=1, created=3)
+    load(node, [line for pair in zip(chat("t", range(1, 3)), chat("u", range(1, 3)), strict=True) for line in pair], created=2)
+    expect([messages(node, id) for id in "tu"], [{1: "m1", 2: "m2"}] * 2)
 
 
 def values_are_checked(node: Node) -> None:

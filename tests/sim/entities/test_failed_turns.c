@@ -12,13 +12,15 @@ static const struct troupe_kind bell_kind;
 
 static struct zones zones;
 static bool crashes, has_tzdata;
+static const char *bell_cron;
+static enum troupe_catch_up bell_catch_up;
 static uint64_t rung_n, missed_n;
 
 static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t method,
                                 struct troupe_bytes payload)
 {
-    assert_int_equal(troupe_remind_cron(ctx, "ring", "0 */2 * * *", "Europe/London",
-                                        TROUPE_CATCH_UP_ONCE, troupe_bytes(NULL, 0)),
+    assert_int_equal(troupe_remind_cron(ctx, "ring", bell_cron, "Europe/London", bell_catch_up,
+                                        troupe_bytes(NULL, 0)),
                      0);
     return TROUPE_DURABLE;
 }
@@ -98,8 +100,10 @@ static bool status_notes_failure(void)
 }
 
 /* Sets the schedule a minute before its first turn. */
-static void begin(void)
+static void begin(const char *cron, enum troupe_catch_up catch_up)
 {
+    bell_cron = cron;
+    bell_catch_up = catch_up;
     has_tzdata = true;
     crashes = false;
     rung_n = missed_n = 0;
@@ -111,7 +115,7 @@ static void begin(void)
 
 static void the_turn_after_a_crashing_one_runs(void **state)
 {
-    begin();
+    begin("0 */2 * * *", TROUPE_CATCH_UP_ONCE);
     crashes = true;
     assert_false(status_notes_failure());
     testcluster_run(&t, 100 * MINUTE_MS);
@@ -129,9 +133,21 @@ static void the_turn_after_a_crashing_one_runs(void **state)
     expect_failed(0);
 }
 
+static void a_reminder_that_asks_for_each_turn_loses_none(void **state)
+{
+    begin("*/2 * * * *", TROUPE_CATCH_UP_EACH);
+    crashes = true;
+    testcluster_run(&t, 6 * MINUTE_MS);
+    crashes = false;
+    testcluster_run(&t, 14 * MINUTE_MS);
+    assert_int_equal(stats_of(0).occurrences_failed, 0);
+    assert_int_equal(rung_n, 10);
+    assert_int_equal(missed_n, 0);
+}
+
 static void a_schedule_resumes_when_its_zone_returns(void **state)
 {
-    begin();
+    begin("0 */2 * * *", TROUPE_CATCH_UP_ONCE);
     has_tzdata = false;
     testcluster_run(&t, HOUR_MS);
     assert_int_not_equal(stats_of(0).occurrences_failed, 0);
@@ -197,6 +213,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(the_turn_after_a_crashing_one_runs),
+        STORY(a_reminder_that_asks_for_each_turn_loses_none),
         STORY(a_schedule_resumes_when_its_zone_returns),
         STORY(a_schedule_that_an_earlier_release_parked_resumes),
     };

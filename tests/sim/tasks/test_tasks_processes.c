@@ -180,6 +180,29 @@ static void culprits_are_found_in_a_crowd(void **state)
     finish_good(40, 4);
 }
 
+/* A finished neighbour may have left a callback that kills the process. */
+static void the_last_of_a_group_is_not_blamed(void **state)
+{
+    enum { N = 20 };
+    start_good(0, N);
+    end_process(runs[0].worker);
+    await_run(2 * N - 1, 15000);
+    uint32_t last = last_run(good(0)), neighbours_n = 0;
+    for (uint32_t i = N; i < 2 * N; i++) {
+        if (i == last)
+            continue;
+        neighbours_n += runs[i].worker == runs[last].worker;
+        say(i, "finish", "\"OK\",1");
+    }
+    assert_int_not_equal(neighbours_n, 0);
+    for (uint32_t i = 0; i < 3; i++) {
+        end_process(runs[last_run(good(0))].worker);
+        await_run(2 * N + i, 15000);
+    }
+    say(runs_n - 1, "finish", "\"OK\",1");
+    assert_outcomes(good(0), "OK(1)[];");
+}
+
 static void a_task_with_one_attempt_is_not_tried_apart(void **state)
 {
     call("good", "start", "once");
@@ -309,6 +332,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         BOTH(the_culprit_uses_up_its_own_attempts),
         OWN(culprits_are_found_in_a_crowd),
+        OWN(the_last_of_a_group_is_not_blamed),
         OWN(a_task_with_one_attempt_is_not_tried_apart),
         OWN(a_suspect_stays_one_when_its_entity_reloads),
         OWN(a_suspect_that_only_fails_returns_to_the_regular_process),

@@ -142,6 +142,12 @@ class Watches(unittest.IsolatedAsyncioTestCase):
             (news,) = await take(watch, 1)
         self.assertEqual((news.event, news.missed), (None, -1))
 
+    async def test_an_unreadable_view_is_a_gap(self) -> None:
+        self.topics.views["chat:a"] = "{"
+        async with self.troupe.watch("chat:a") as watch:
+            (news,) = await take(watch, 1)
+        self.assertEqual((news.now, news.missed), (None, -1))
+
     async def test_only_the_latest_event(self) -> None:
         await self.topics.publish("price", "1", "2", "3")
         async with self.troupe.watch("price", after="0", latest=True) as watch:

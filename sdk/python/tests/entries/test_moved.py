@@ -87,6 +87,9 @@ class Moved(unittest.TestCase):
         self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], cents, version=3, rest={})
         by_chance = {"paid": [1], "refunds": [100]}
         self.assertRaisesRegex(Misfit, "cannot tell", moved, [100], cents, before=by_chance)
+        kept = {"kept": [100, 3], "prices": {}}
+        self.assertRaisesRegex(Misfit, "cannot tell", moved, [100], cents, before=kept, rest=kept)
+        self.assertRaisesRegex(Misfit, "cannot tell", moved, [1200], cents, rest={})
         self.assertRaisesRegex(Misfit, "cannot tell", moved, [1200], cents, old=1)
         self.assertEqual([1200], moved([1200], cents, old=1, rest={}))
         self.assertEqual([1200], moved(entries_of_version(2, [1200]), cents))

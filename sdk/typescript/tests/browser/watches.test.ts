@@ -326,6 +326,9 @@ test("an unreadable event is a gap in every topic, and the stream goes on", asyn
     unreadable.map(() => ["b:2", undefined, -1]),
   );
   assert.equal(node.streams.length, 1);
+  listen(troupe, "b:2");
+  await until(() => node.streams.length === 2, "a stream from the start, for a later watcher's view");
+  assert.deepEqual([node.stream.topics, node.stream.after], [["b:2"], ""]);
 });
 
 test("a callback that throws costs other watchers nothing", async (t) => {
@@ -396,4 +399,8 @@ test("a renewed token keeps the session, and another user's token ends it", asyn
     sessions,
     [0, 0, 0, 1].map((session) => [session, session]),
   );
+  for (const [i, iss] of ["a", "b"].entries()) {
+    withSetter.token = signed({ iss, sub: "bob" });
+    assert.equal(sessionOf(withSetter), 2 + i, "another issuer's bob is another user");
+  }
 });

@@ -87,6 +87,9 @@ test("two possible formats are refused until the author names one", () => {
   assert.throws(() => moved({ old: { paid: [12] }, version: 3, entry: cents }), /cannot tell/);
   const byChance = { old: { paid: [1], refunds: [100], prices: {} }, upgrade: inPlace, entry: cents };
   assert.throws(() => moved(byChance), /cannot tell/);
+  const besideKept = { old: { kept: [100, 3] }, upgrade: ({ kept }: any) => ({ kept, paid: [100], prices: {} }) };
+  assert.throws(() => moved({ ...besideKept, entry: cents }), /cannot tell/);
+  assert.throws(() => moved({ old: { paid: [12] }, upgrade: inPlace, entry: cents }), /cannot tell/);
   assert.throws(() => moved({ from: 1, upgrade: inPlace, entry: cents }), /cannot tell/);
   assert.deepEqual(moved({ old: { paid: [12] }, from: 1, upgrade: inPlace, entry: cents }), [1200]);
   assert.deepEqual(moved({ upgrade: () => ({ paid: entriesOfVersion(2, [1200]) }), entry: cents }), [1200]);

@@ -6,6 +6,7 @@ import { type Client, type PageWatchOptions, Refused, Unanswered } from "../../s
 import type { useEntity } from "../../src/react/index.ts";
 import type { Reducer } from "../../src/react/live.ts";
 import { newStore } from "../../src/react/store.ts";
+import { MockNode, open, until } from "../browser/mock_node.ts";
 
 function start(reduce?: Reducer) {
   const watches: PageWatchOptions[] = [];
@@ -39,6 +40,20 @@ test("a burst of events costs two reads, and a late reply does not replace a new
   reads[1]!.resolve(3);
   await expect("live", 9);
   assert.equal(reads.length, 2);
+});
+
+test("the next user does not share the previous user's subscription", async (t) => {
+  const node = await MockNode.start(t);
+  const client = open(t, node, { token: "ann" });
+  const ann = newStore(client, "room", "1");
+  t.after(ann.subscribe(() => {}));
+  await until(() => node.streams.length, "a stream");
+  node.stream.tell("view", "a:1", { topic: "room:1", view: "for ann" });
+  await until(() => ann.snapshot().view === "for ann", "the view");
+  client.token = "bob";
+  const bob = newStore(client, "room", "1");
+  t.after(bob.subscribe(() => {}));
+  assert.equal(bob.snapshot().view, undefined);
 });
 
 test("a replayed view is not shown", async () => {

@@ -98,6 +98,14 @@ test("an uncaught error fails the only attempt of a process, which exits on requ
   assert.equal(await node.exit(), 1);
 });
 
+test("an uncaught error fails no attempt in a process that has finished another one", async (t) => {
+  const node = await start(t, BUNDLE, ["tasks", "finishes"]);
+  run(node, 1, "fail", "refuse");
+  await node.receive("finish");
+  run(node, 2, "fail", "timer");
+  assert.deepEqual(await node.receive("uncaught"), []);
+});
+
 test("`emit` stops a loop at the limit", async (t) => {
   const node = await start(t, BUNDLE, ["tasks"]);
   run(node, 1, "fail", "flood");

@@ -1,0 +1,1 @@
+troupe_test(test_imported_entries LABELS sim SOURCES test_imported_entries.c LIBS sim_fake_worker)
