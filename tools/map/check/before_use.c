@@ -1,5 +1,6 @@
-/* See before_use.h. */
-#include "tools/map/check/before_use.h"
+/* The parts of `troupe map check` that `troupe map use` repeats, because the application's data
+ * depends on them. They need a node. Each returns an exit code, after saying what is wrong. */
+#include "tools/map/install/use.h"
 
 #include <string.h>
 
@@ -123,7 +124,8 @@ static int check_rows(struct connection *connection, void *data)
     return has_kind ? compare_rows(use, connection) : check_rows_without_node(use);
 }
 
-int before_use_check_rows(struct before_use *use)
+/* Refuses a kind's first map with `in` and `out` if saved states would update or delete rows. */
+static int guard_rows(struct before_use *use)
 {
     size_t nodes_n;
     if (use->former.writes || use->map->in.sql == NULL || use->map->out_n == 0)
@@ -245,8 +247,11 @@ static int check_fields(struct connection *connection, void *data)
     return EXIT_DISAGREED;
 }
 
-/* A node sends no states to the tables before it has loaded a kind's first map. */
-int before_use_check_fields(struct before_use *use)
+/* Refuses to replace a map by one that reads additional fields which the running code lacks. A node
+ * compares states with the former map until it has loaded the new one (proto/map/fit.h), but the
+ * store runs the new `out` at once. Before a kind's first map, a node sends no states to the
+ * tables. */
+static int guard_fields(struct before_use *use)
 {
     size_t nodes_n;
     if (use->former.revision == 0)
@@ -261,4 +266,15 @@ int before_use_check_fields(struct before_use *use)
         return map_failed(use->session, NULL);
     use->is_unverified = true;
     return nodes_n == 0 || use->accepts_fields ? EXIT_OK : with_node(use, check_fields);
+}
+
+static int check_all(struct before_use *use)
+{
+    int code = guard_fields(use);
+    return code != EXIT_OK || use->overwrites ? code : guard_rows(use);
+}
+
+int map_use(int argc, char **argv)
+{
+    return use_run(argc, argv, check_all);
 }

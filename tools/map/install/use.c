@@ -6,11 +6,11 @@
 #include <string.h>
 
 #include "tools/cli/common/output.h"
-#include "tools/map/check/before_use.h"
 #include "tools/map/common/query.h"
 #include "tools/map/install/change.h"
 #include "tools/map/install/keepers.h"
 #include "tools/map/install/schema.h"
+#include "tools/map/install/use.h"
 
 static const char about[] =
     "Installs a map, replacing the kind's previous one. With `in`, entities are loaded\n"
@@ -27,6 +27,7 @@ static const char epilogue[] =
     "to repeat, and restores missing triggers.";
 
 struct use {
+    use_check_fn *check;
     const char *path, *node;
     uint32_t timeout_ms, revision;
     bool is_same, accept_types, accept_fields, overwrite;
@@ -103,14 +104,15 @@ static int protect_rows(struct map_session *s, struct use *use)
                                 .common = options_default_common(use->timeout_ms),
                                 .path = use->path,
                                 .map = &use->map,
-                                .accepts_fields = use->accept_fields};
+                                .accepts_fields = use->accept_fields,
+                                .overwrites = use->overwrite};
     if (use->node != NULL)
         before.common.node = use->node;
     if (!change_facts(s, use->map.kind, true, &before.former))
         return map_failed(s, NULL);
-    int code = before_use_check_fields(&before);
+    int code = use->check(&before);
     use->may_be_ahead = before.is_unverified;
-    return code != EXIT_OK || use->overwrite ? code : before_use_check_rows(&before);
+    return code;
 }
 
 static bool install(struct map_session *s, void *data)
@@ -193,10 +195,10 @@ static int run(struct map_session *s, void *data)
     return EXIT_OK;
 }
 
-int map_use(int argc, char **argv)
+int use_run(int argc, char **argv, use_check_fn *check)
 {
     struct map_session session = {.command = "map use"};
-    struct use use = {.timeout_ms = 60000};
+    struct use use = {.check = check, .timeout_ms = 60000};
     const struct option options[] = {
         MAP_OPTIONS(&session),
         TEXT_OPTION("node-role", &session.node_role, "NAME",
