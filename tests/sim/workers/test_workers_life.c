@@ -184,8 +184,14 @@ static void a_reminder_that_cannot_take_effect_is_tried_again(void **state)
     assert_int_equal(fakes.ran_n - ran_n, 10);
     expect_in("a", "[]");
     expect_in("b", "[]");
+    ran_n = fakes.ran_n;
+    testcluster_run(&t, 120000); /* the repeating one keeps trying each occurrence */
+    expect(call("b", "gone", "{}"), TROUPE_OK, NULL);
+    assert_true(fakes.ran_n - ran_n > 12);
     testcluster_run(&t, 3600000);
-    assert_int_equal(fakes.ran_n - ran_n, 2 + 2 * 16 + 2); /* then they are parked */
+    ran_n = fakes.ran_n;
+    testcluster_run(&t, 3600000);
+    assert_int_equal(fakes.ran_n, ran_n); /* the one-time reminder is parked */
 }
 
 static void a_send_that_is_refused_is_told(void **state)
