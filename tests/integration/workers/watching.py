@@ -109,11 +109,13 @@ def main():
             for updates in with_tasks:
                 output, end = (next(updates)["event"]["$task"] for _ in range(2))
                 assert (output["items"], end["ended"]) == (["hello"], "ok"), (output, end)
-            node.ask("room/1", "burst", {"events": EVENTS})
-            for updates in watchers:
-                for event in EVENTS:
-                    update = next(updates)
-                    assert update.get("event") == event, (update, event)
+            # EVENTS fills the buffer, so the watcher without tasks must first get past the task's events.
+            for events in (["first"], EVENTS):
+                node.ask("room/1", "burst", {"events": events})
+                for updates in watchers:
+                    for event in events:
+                        update = next(updates)
+                        assert update.get("event") == event, (update, event)
         wait("all users have left", lambda: node.call("room/1", "$view") == [])
         output = node.get(f"/v1/call/room/1/$output?timeout_ms={DEADLINE_S * 1000}")
         assert json.loads(output) == {"tasks": []}, output
