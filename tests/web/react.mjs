@@ -48,7 +48,11 @@ const browser = `${common}
       root.render(app({ user, client: clients.shared, id: "a", initialView: initialView() }));
     });
   };
-  Object.assign(window, { clients, renders, root, show, signIn });`;
+  const showBlank = (id) => {
+    flushSync(() => root.render(app({ user: "ann", client: clients.ann, id, initialView: { id: "", total: 0 } })));
+    return document.querySelector("p").textContent;
+  };
+  Object.assign(window, { clients, renders, root, show, showBlank, signIn });`;
 
 let node, page, html;
 const streams = new Set();
@@ -124,6 +128,12 @@ test("no_render_has_the_data_of_the_user_before_a_token_change", async () => {
   assert.deepEqual(renders.filter(({ user, view, reader }) => (view && user === "bob") || (reader && reader !== user)), []);
   await page.evaluate(() => (window.clients.shared.token = "")); // the hooks have to notice this by themselves
   await expect("failed UNAUTHENTICATED");
+  await show("ann", "a");
+  await expect("live 11");
+});
+
+test("a_blank_initial_view_is_shown_for_every_id", async () => {
+  for (const id of ["d", "e"]) assert.equal(await page.evaluate((id) => window.showBlank(id), id), "read connecting 0");
   await show("ann", "a");
   await expect("live 11");
 });
