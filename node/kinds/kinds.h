@@ -171,8 +171,8 @@ bool kinds_may_differ_from_map(const struct kinds *kinds, const struct kind *k);
 
 /* Notes that the node has registered: with its next renewal it tells what it has. */
 void kinds_registered(struct kinds *kinds);
-/* Returns what the next renewal has to write into this node's row; NULL: nothing new. Valid until
- * the next one. */
+/* Returns what the next renewal has to write into this node's row, or NULL if the row is sure
+ * to stay current. The result is valid until the next call. */
 const char *kinds_to_tell(struct kinds *kinds);
 /* Reads the rows of the other active nodes, which a renewal has brought. */
 void kinds_renewed(struct kinds *kinds, const struct store_renew *renew);
@@ -278,6 +278,8 @@ struct kinds_open {
     char maps[STORE_KINDS_BYTES_MAX + 1];                               /* the maps in `open` */
     bool known;               /* a renewal has told what is open */
     bool told, telling;       /* `mine` is in our row; it is on its way there */
+    bool unanswered;          /* the last renewal has a new list, and has not succeeded */
+    bool repeats;             /* such a renewal has failed, so each renewal writes `mine` */
     uint64_t read_ns;         /* when the rows were read last */
     bool wanted;              /* calls wait for the rows to be read again */
     unsigned features;        /* bits of enum row_feature that are open */

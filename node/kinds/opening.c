@@ -33,6 +33,7 @@ static void tell_anew(struct kinds *kinds)
 void kinds_registered(struct kinds *kinds)
 {
     kinds->opened.told = kinds->opened.telling = false;
+    kinds->opened.unanswered = kinds->opened.repeats = false;
 }
 
 bool kinds_are_settled(const struct kinds *kinds)
@@ -49,7 +50,10 @@ const char *kinds_to_tell(struct kinds *kinds)
     o->telling = !o->told;
     if (o->telling) /* the store may still read what an earlier renewal had to write */
         write_mine(kinds);
-    return o->telling ? o->mine : NULL;
+    /* A failed renewal may still reach the store, and replace a newer list with its own. */
+    o->repeats |= o->unanswered;
+    o->unanswered = o->telling;
+    return o->telling || o->repeats ? o->mine : NULL;
 }
 
 /* ---- opening ---- */
@@ -208,6 +212,7 @@ void kinds_renewed(struct kinds *kinds, const struct store_renew *renew)
 {
     struct kinds_open *o = &kinds->opened;
     o->told |= o->telling;
+    o->unanswered = false;
     if (!o->told) /* the kinds changed during this renewal, whose end has postponed the next */
         tell_anew(kinds);
     if (renew->kinds_open == NULL || strlen(renew->kinds_open) > STORE_KINDS_BYTES_MAX ||

@@ -195,15 +195,37 @@ static void a_node_tells_its_kinds_until_a_renewal_took_them(void **state)
     open_venue(&p);
     assert_string_equal(kinds_to_tell(&p.kinds),
                         "1;+maps+tasks+entries+transactions+grants,venue:2");
-    assert_string_equal(
-        kinds_to_tell(&p.kinds),
-        "1;+maps+tasks+entries+transactions+grants,venue:2"); /* the first renewal has failed */
     renewed(&p, "venue:2", NULL, 0);
     assert_null(kinds_to_tell(&p.kinds));
     p.self.generation = 2;
     kinds_registered(&p.kinds);
     assert_string_equal(kinds_to_tell(&p.kinds),
                         "2;+maps+tasks+entries+transactions+grants,venue:2");
+    node_parts_close(&p);
+}
+
+/* A failed renewal may reach the store at any later time, with its old list. */
+static void a_node_repeats_its_kinds_after_a_failed_renewal(void **state)
+{
+    (void)state;
+    struct node_parts p;
+    open_venue(&p);
+    for (int attempt = 0; attempt < 2; attempt++) /* the first fails */
+        assert_string_equal(kinds_to_tell(&p.kinds),
+                            "1;+maps+tasks+entries+transactions+grants,venue:2");
+    renewed(&p, "venue:2", NULL, 0);
+    kinds_serve(&p.kinds, &p.kinds.all[0], false);
+    for (int renewal = 0; renewal < 3; renewal++) {
+        const char *list = kinds_to_tell(&p.kinds);
+        assert_non_null(list);
+        assert_string_equal(list, "1;+maps+tasks+entries+transactions+grants");
+        renewed(&p, "venue:2", NULL, 0);
+    }
+    p.self.generation = 2; /* the store refuses renewals of an earlier generation */
+    kinds_registered(&p.kinds);
+    assert_non_null(kinds_to_tell(&p.kinds));
+    renewed(&p, "venue:2", NULL, 0);
+    assert_null(kinds_to_tell(&p.kinds));
     node_parts_close(&p);
 }
 
@@ -534,6 +556,7 @@ int main(void)
         cmocka_unit_test(kinds_and_methods_are_found_by_name),
         cmocka_unit_test(lists_skip_what_makes_no_sense),
         cmocka_unit_test(a_node_tells_its_kinds_until_a_renewal_took_them),
+        cmocka_unit_test(a_node_repeats_its_kinds_after_a_failed_renewal),
         cmocka_unit_test(a_kind_opens_when_every_node_has_it),
         cmocka_unit_test(a_row_that_does_not_tell_yet_holds_up),
         cmocka_unit_test(who_is_too_late_looks_again),
