@@ -10,7 +10,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 SKIPPED = 77  # the exit code that tells ctest so
 CLUSTERS = ("sqlite-dev", "postgres", "ha")
 CHART = os.path.join(ROOT, "deploy/helm/troupe")
-FIELDS = {"status.podIP": "10.1.2.3", "metadata.uid": "7e57", "metadata.labels['topology.kubernetes.io/zone']": ""}
+FIELDS = {"status.podIP": "10.1.2.3", "metadata.uid": "7e57", "metadata.name": "troupe-0",
+          "metadata.labels['topology.kubernetes.io/zone']": ""}
 
 
 def skip(why):
@@ -79,19 +80,24 @@ def named(found, kind, name):
 
 
 def environment(found, secrets, kind="StatefulSet"):
-    """Returns the variables of the first container, as the kubelet would put them together. secrets: their URLs by name."""
+    """Returns the variables of the first container, as the kubelet would put them together. secrets: by name, their URLs or
+    all their keys."""
     container, env = pod_of(found, kind)["containers"][0], {}
     for source in container.get("envFrom", []):
-        env.update(named(found, "ConfigMap", source["configMapRef"]["name"])["data"])
+        if "secretRef" in source:
+            env.update(secrets[source["secretRef"]["name"]])
+        else:
+            env.update(named(found, "ConfigMap", source["configMapRef"]["name"])["data"])
     for variable in container["env"]:
         source = variable.get("valueFrom", {})
         secret = source.get("secretKeyRef")
         if "fieldRef" in source:
             env[variable["name"]] = FIELDS[source["fieldRef"]["fieldPath"]]
         elif secret is None:
-            env[variable["name"]] = re.sub(r"\$\((\w+)\)", lambda m: env[m.group(1)], variable["value"])
+            env[variable["name"]] = re.sub(r"\$\$|\$\((\w+)\)", lambda m: env[m[1]] if m[1] else "$", variable["value"])
         elif secret["name"] in secrets or not secret.get("optional"):
-            env[variable["name"]] = secrets[secret["name"]]
+            value = secrets[secret["name"]]
+            env[variable["name"]] = value if isinstance(value, str) else value[secret["key"]]
     return env
 
 

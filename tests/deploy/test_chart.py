@@ -5,15 +5,20 @@ of another name has nothing in common with it; values reach the node, and wrong 
     test_chart.py TROUPE_NODE
 """
 import json
+import re
 import subprocess
 import sys
 
-from manifests import CHART, CLUSTERS, environment, find_kubectl, find_program, named, objects, only, overlay, pod_of, run, skip
+from manifests import (CHART, CLUSTERS, environment, example, find_kubectl, find_program, named, objects, only, overlay, page,
+                       pod_of, run, skip)
 
 NODE = sys.argv[1]
 KUBECTL, HELM = find_kubectl(), find_program("helm")
 URL = "postgres://troupe@db/troupe"
 SECRETS = {"troupe-store": URL, "shop-troupe-store": URL}
+START_S = 15  # from a pod's end until its successor is ready
+APP = {"image": "shop:1"}
+APP_SECRETS = {"shop-troupe": {"DATABASE_URL": URL, "TROUPE_SECRET": "s" * 32, "API_KEY": "k"}}
 # The oldest Kubernetes that the chart takes.
 TEMPLATE = ("template", "--kube-version", "1.27.0", "--values", "-")
 
@@ -62,6 +67,7 @@ def check_worker():
     check(worker == theirs["containers"][1], "the chart has another worker than the component: run deploy/helm/make-chart")
     check(worker["volumeMounts"][0] in node["volumeMounts"] and theirs["volumes"][0] in pod_of(found)["volumes"] and
           environment(found, SECRETS)["TROUPE_WORKER_LISTEN"] == worker["env"][0]["value"], "node and worker do not meet")
+    check("/tmp" in mounts(worker) and theirs["volumes"][1] in pod_of(found)["volumes"], "the worker has no /tmp")
 
 
 def check_worker_probes():
@@ -105,12 +111,78 @@ def check_values():
     check(named(found, "ConfigMap", "shop-troupe-access")["data"] == {"acl": "bind read alice"}, "another ACL")
 
 
+def mounts(container):
+    return {mount["mountPath"]: mount["name"] for mount in container["volumeMounts"]}
+
+
+def check_app():
+    """Each overlay runs the one image with the one Secret, and leaves the rest to the defaults of `troupe start`."""
+    for name in CLUSTERS:
+        found = release("shop", overlay=name, app={**APP, "env": {"GREETING": "$$5 $(POD_IP)"}})
+        pod, env = pod_of(found), environment(found, APP_SECRETS)
+        (node,) = pod["containers"]
+        check(node["image"] == "shop:1" and "command" not in node and "/tmp" in mounts(node), "%s: %s" % (name, node))
+        check({v["secret"]["secretName"] for v in pod["volumes"] if "secret" in v} <= {"shop-troupe"}, "other secrets are needed")
+        check([env[key] for key in ("TROUPE_NAME", "API_KEY", "GREETING")] == ["troupe-0", "k", "$$5 $(POD_IP)"], str(env))
+        check(not [key for key in env if re.match("TROUPE_(KINDS|ACL|HTTP_|INSECURE|STOP_[LT]|DRAIN|CLUSTER_)", key)], str(env))
+        check({"name": "http", "containerPort": int(env["PORT"])} in node["ports"], "the pod has another HTTP port")
+        check({"name": "http", "port": 8080, "targetPort": "http"} in named(found, "Service", "shop-troupe")["spec"]["ports"] and
+              {"ports": [{"port": "http"}]} in only(found, "NetworkPolicy")["spec"]["ingress"], "the HTTP port is closed")
+        check(not [o for o in found if o["kind"] in ("ConfigMap", "Ingress")], "objects that nobody asked for")
+        if name != "sqlite-dev":
+            check(pod_of(found, "Job")["containers"][0]["image"] == "shop:1", "the job has another image")
+            check(env["TROUPE_STORE"] == environment(found, APP_SECRETS, "Job")["TROUPE_STORE"] == URL, "another database")
+        found = release("shop", overlay=name, app=APP, acl="bind read alice")
+        folder, _, file = environment(found, APP_SECRETS)["TROUPE_ACL"].rpartition("/")
+        (volume,) = [v for v in pod_of(found)["volumes"] if v["name"] == mounts(pod_of(found)["containers"][0])[folder]]
+        check(named(found, "ConfigMap", volume["configMap"]["name"])["data"][file] == "bind read alice", "another ACL")
+
+
+def check_manual():
+    """The values of the manual make an Ingress, and its commands wait until all pods have used their grace period."""
+    found = objects(KUBECTL, run(HELM, *TEMPLATE, "shop", CHART, input=example("values.yaml")))
+    spec = only(found, "Ingress")["spec"]
+    check(spec["tls"] == [{"hosts": [spec["rules"][0]["host"]], "secretName": "shop-tls"}] and spec["ingressClassName"] == "nginx" and
+          spec["rules"][0]["http"]["paths"][0]["backend"]["service"]["name"] == "shop-troupe", "another Ingress: %s" % spec)
+    commands = re.findall(r"^helm upgrade .*--values (\S+) .*--wait(?: --timeout (\d+)m)?$", page(), re.M)
+    check(len(commands) == page().count("helm upgrade "), "the manual has other commands than %s" % commands)
+    for file, minutes in commands:
+        spec = only(objects(KUBECTL, run(HELM, *TEMPLATE, "shop", CHART, input=example(file))), "StatefulSet")["spec"]
+        each = spec["template"]["spec"]["terminationGracePeriodSeconds"] + spec["minReadySeconds"] + START_S
+        check(spec["replicas"] * each <= 60 * int(minutes or 5), "helm upgrade with %s can time out" % file)
+
+
+def check_exact_values():
+    """YAML changes unquoted values before the chart sees them. What may have changed is refused."""
+    settings = run(NODE, "--help")
+    with open(CHART + "/overlays/text-settings.yaml", encoding="utf-8") as file:
+        lacking = set(re.findall(r"^ +--([\w-]+) (?:TEXT|NAME|COMMAND)\b", settings, re.M)) ^ set(re.findall(r"^- (.*)", file.read(), re.M))
+    check(not lacking, "the chart has other text settings than the node, %s: run deploy/helm/make-chart" % lacking)
+    for text in ("jwt-audience: 123456789012345678", "memory-max: 123456789012345678", "jwt-audience: 0123", "zone: no",
+                 "cluster: 1e3", "zone: 1.0", "zone: 0x10"):
+        check_refused("a", "settings: {%s}" % text, "put it in quotes")
+    for text in ("1.10", "yes", "123456789012345678", "[a]"):
+        check_refused("a", "app: {image: a, env: {A: %s}}" % text, "app.env.A: expected text")
+    digits = "123456789012345678"
+    for options, text in ((["--set", "settings.jwt-audience=" + digits], ""), ([], 'settings: {jwt-audience: "%s"}' % digits)):
+        found = objects(KUBECTL, run(HELM, *TEMPLATE, "shop", CHART, *options, input=text))
+        check(environment(found, SECRETS)["TROUPE_JWT_AUDIENCE"] == digits, "the number has changed")
+
+
 def check_grace():
     for values, seconds in (({"settings": {"task-grace": "10m"}}, 720), ({"settings": {"task-grace": 0}}, 120),
                             ({"settings": {"task-grace": "1.5h", "stop-timeout": "100001ms", "stop-linger": "0s"}}, 5516),
+                            ({"settings": {"stop-budget": "1m"}}, 70), ({"app": APP}, 35),
+                            ({"app": APP, "settings": {"stop-budget": "8s", "task-grace": "1m"}}, 78),
                             ({"settings": {"task-grace": "10m"}, "pod": {"terminationGracePeriodSeconds": 7}}, 7)):
         found = pod_of(release("shop", **values))["terminationGracePeriodSeconds"]
         check(found == seconds, "%s gives a grace period of %s s" % (values, found))
+
+
+def check_refused(name, values, words):
+    done = subprocess.run([HELM, *TEMPLATE, name, CHART], input=values, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                          text=True, check=False)
+    check(done.returncode != 0 and words in done.stderr, "%s is not refused as it should be: %s" % (values, done.stderr))
 
 
 def check_refusals():
@@ -119,10 +191,14 @@ def check_refusals():
                                 ("a", {"replicaCount": 2}, "replicaCount"),
                                 ("a", {"settings": {"TROUPE_KINDS": "a.so"}}, "TROUPE_KINDS"),
                                 ("a", {"settings": {"task-grace": 300}}, "expected a duration"),
+                                ("a", {"app": APP, "worker": APP}, "remove worker.image"),
+                                ("a", {"ingress": {"enabled": True, "host": "a.example"}}, "need app.image"),
+                                ("a", {"app": APP, "ingress": {"enabled": True}}, "ingress.host: expected"),
+                                ("a", {"app": APP, "ingress": {"enabled": True, "host": "https://a.example/"}}, "without scheme"),
+                                ("a", {"app": {**APP, "env": {"PORT": "80"}}}, "always 8080"),
+                                ("a", {"app": {**APP, "env": {"TROUPE_STOP_BUDGET": "1m"}}}, "set settings.stop-budget"),
                                 ("a" * 50, {}, "too long")):
-        done = subprocess.run([HELM, *TEMPLATE, name, CHART], input=json.dumps(values), stdout=subprocess.DEVNULL,
-                              stderr=subprocess.PIPE, text=True, check=False)
-        check(done.returncode != 0 and words in done.stderr, "%s is not refused as it should be: %s" % (values, done.stderr))
+        check_refused(name, json.dumps(values), words)
 
 
 def main():
@@ -134,6 +210,9 @@ def main():
     check_worker_probes()
     check_names()
     check_values()
+    check_app()
+    check_manual()
+    check_exact_values()
     check_grace()
     check_refusals()
 

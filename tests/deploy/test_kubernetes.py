@@ -64,7 +64,7 @@ def as_typed(plane, bin, namespace, command, folder):
 
 def secrets_are_made(plane, bin, name):
     """By the commands of docs/operations/kubernetes.md."""
-    commands = re.findall(r"^kubectl (create secret .*)$", page(), re.M)
+    commands = re.findall(r"^kubectl (create secret generic troupe-.*)$", page(), re.M)
     with tempfile.TemporaryDirectory() as folder:
         write(folder, "db-ca.pem", "a certificate")
         for command in commands:
@@ -167,6 +167,8 @@ def releases_are_installed(plane, helm, name):
     with tempfile.TemporaryDirectory() as folder:
         write(folder, "shop.yaml", example("shop.yaml"))
         install(plane, helm, name, "shop", "--values", folder + "/shop.yaml")
+        write(folder, "values.yaml", example("values.yaml"))
+        install(plane, helm, name, "app", "--values", folder + "/values.yaml")
     install(plane, helm, name, "mail", "--set", "worker.image=mail:1,settings.worker-kinds=mail")
 
 

@@ -10,7 +10,7 @@ that selects its pods, too; the suffix keeps that apart from the labels of the a
 
 {{/* Returns the cluster's name. Releases that share a database must not have the same. */}}
 {{- define "troupe.cluster" -}}
-  {{- .Values.settings.cluster | default (include "troupe.name" .) -}}
+  {{- include "troupe.setting" (list . "cluster") | default (include "troupe.name" .) -}}
 {{- end -}}
 
 {{/* Returns a file of the folder overlays, with the names of this release. Takes: the root context, the file's name. */}}
@@ -60,12 +60,33 @@ name. Other items replace theirs and go to the end, where a variable can refer t
   {{- $_ := set $into $key ($merged | ternary $items (append $items (deepCopy $item))) -}}
 {{- end -}}
 
-{{/* Sets a variable. Takes: the container, the name, the value. YAML has made booleans of on and off, and floats of numbers. */}}
+{{/* Sets a variable. Takes: the container, the name, the text. */}}
 {{- define "troupe.setVariable" -}}
-  {{- $value := index . 2 -}}
-  {{- if kindIs "bool" $value }}{{ $value = $value | ternary "on" "off" }}{{ end -}}
-  {{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end -}}
-  {{- include "troupe.patchItem" (list (index . 0) "env" (dict "name" (index . 1) "value" (toString $value))) -}}
+  {{- include "troupe.patchItem" (list (index . 0) "env" (dict "name" (index . 1) "value" (index . 2))) -}}
+{{- end -}}
+
+{{/* Returns a value that has to be text. YAML reads 007 as 7 and no as false, and the original is lost. Only an integer
+from --set is exact. Takes: the value's path, the value. */}}
+{{- define "troupe.text" -}}
+  {{- $value := index . 1 -}}
+  {{- if not (or (kindIs "string" $value) (kindIs "int64" $value)) -}}
+    {{- fail (printf "%s: expected text, but YAML read the value as %s; put it in quotes, or use --set-string" (index . 0) (toJson $value)) -}}
+  {{- end -}}
+  {{- $value -}}
+{{- end -}}
+
+{{/* Returns a setting as the node reads it. YAML has made booleans of on and off, and floats of numbers, which are exact
+below 2^53. Takes: the root context, the setting's name. */}}
+{{- define "troupe.setting" -}}
+  {{- $root := index . 0 }}{{ $name := index . 1 }}{{ $value := get $root.Values.settings $name -}}
+  {{- $isText := has $name ($root.Files.Get "overlays/text-settings.yaml" | fromYamlArray) -}}
+  {{- if and (not $isText) (kindIs "bool" $value) -}}
+    {{- $value | ternary "on" "off" -}}
+  {{- else if and (not $isText) (kindIs "float64" $value) (lt (maxf $value (mulf $value -1)) 9007199254740992.0) -}}
+    {{- int64 $value -}}
+  {{- else -}}
+    {{- include "troupe.text" (list (print "settings." $name) $value) -}}
+  {{- end -}}
 {{- end -}}
 
 {{/* Returns a duration in whole seconds, rounded up. Takes: the setting's name, its value. */}}
@@ -81,10 +102,11 @@ name. Other items replace theirs and go to the end, where a variable can refer t
 {{/* Gives a pod what nodes and the job have in common. Takes: the root context, the pod's spec. */}}
 {{- define "troupe.setCommon" -}}
   {{- $values := (index . 0).Values }}{{ $pod := index . 1 -}}
-  {{- $_ := set (first $pod.containers) "image" $values.image -}}
+  {{- $_ := set (first $pod.containers) "image" (($values.app).image | default $values.image) -}}
   {{- with $values.imagePullSecrets }}{{ $_ := set $pod "imagePullSecrets" . }}{{ end -}}
   {{- if ne $values.overlay "sqlite-dev" -}}
     {{- include "troupe.setVariable" (list (first $pod.containers) "PGSSLMODE" $values.sslmode) -}}
+    {{- if ($values.app).image }}{{ include "troupe.app.setStore" . }}{{ end -}}
   {{- end -}}
 {{- end -}}
 

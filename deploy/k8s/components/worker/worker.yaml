@@ -42,13 +42,14 @@ spec:
             failureThreshold: 12
             # Cuts the preStop hook short, as the node is not stopping.
             terminationGracePeriodSeconds: 1
-          # The smaller the memory request, the higher the OOM score. Keep it below the node's.
+          # For two processes, one with the methods and one with the tasks. The smaller the memory request, the higher the
+          # OOM score. Keep it below the node's.
           resources:
             requests:
               cpu: 250m
-              memory: 256Mi
+              memory: 512Mi
             limits:
-              memory: 256Mi
+              memory: 512Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -58,9 +59,13 @@ spec:
           volumeMounts:
             - name: workers
               mountPath: /run/troupe
+            - name: worker-tmp
+              mountPath: /tmp
       volumes:
         # Only the two containers reach the socket in it.
         - name: workers
           emptyDir:
             medium: Memory
             sizeLimit: 1Mi
+        - name: worker-tmp
+          emptyDir: {}
