@@ -135,6 +135,13 @@ static void put_head(struct text *t, const struct http_server *s, const struct h
     put(t, "\r\n", 2);
 }
 
+/* Returns whether the answer has to wait, instead of the next request: see http_hold. */
+static bool is_delayed(const struct http_conn *c)
+{
+    return c->phase == HTTP_ANSWERS && http__now_ms(c->server) < c->held_until_ms &&
+           (c->source != HTTP_DIRECT || c->server->options.behind_proxy);
+}
+
 static void send_head(struct http_conn *c, const struct http_answer *a,
                       const struct framing *framing, struct troupe_bytes body)
 {
@@ -150,7 +157,12 @@ static void send_head(struct http_conn *c, const struct http_answer *a,
         put(&t, body.data, body.len);
         body.len = 0;
     }
-    http__send(c, troupe_bytes(to, (size_t)(t.at - to)), body);
+    struct troupe_bytes head = troupe_bytes(to, (size_t)(t.at - to));
+    if (!is_delayed(c))
+        http__send(c, head, body);
+    else if (!http__append(c, &c->delayed, head.data, head.len) ||
+             !http__append(c, &c->delayed, body.data, body.len))
+        http__close(c);
     if (to != small)
         free(to);
 }
@@ -159,7 +171,16 @@ static void send_head(struct http_conn *c, const struct http_answer *a,
 
 void http__next(struct http_conn *c)
 {
-    if (atomic_load(&c->left) || c->server->stops) {
+    bool ends = atomic_load(&c->left) || c->server->stops;
+    if (c->delayed.len > 0) {
+        if (!ends && is_delayed(c))
+            return;
+        struct http_buffer answer = c->delayed;
+        c->delayed = (struct http_buffer){0};
+        http__send(c, troupe_bytes(answer.data, answer.len), troupe_bytes(NULL, 0));
+        http__free_buffer(c->server, &answer);
+    }
+    if (ends || c->is_last) {
         http__end(c);
         return;
     }
@@ -182,10 +203,9 @@ void http_answer(struct http_request *request, const struct http_answer *a)
     if (!http__settle(c))
         return;
     send_head(c, a, &framing, a->head || bare ? troupe_bytes(NULL, 0) : a->body);
-    if (!c->closing && keeps)
+    c->is_last = !keeps;
+    if (!c->closing)
         http__next(c);
-    else
-        http__end(c);
 }
 
 void http_hold(struct http_request *request, uint32_t ms)

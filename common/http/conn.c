@@ -14,6 +14,7 @@ static void free_conn(struct http_conn *c)
     tls_session_free(c->tls); /* the request knows who the peer was */
     http__free_buffer(s, &c->in);
     http__free_buffer(s, &c->ahead);
+    http__free_buffer(s, &c->delayed);
     free(c);
     http__handle_closed(s);
 }
@@ -214,25 +215,26 @@ void http__rest(struct http_conn *c)
 {
     c->phase = HTTP_READS;
     c->since_ms = http__now_ms(c->server);
-    slots_rest(&c->server->slots, &c->slot, c->since_ms);
+    http__slot_rest(c);
 }
 
-static void peer_host(const uv_tcp_t *tcp, uint8_t host[SLOTS_HOST_BYTES])
+/* Leaves the zeros if the system does not tell. */
+static void peer_address(const uv_tcp_t *tcp, uint8_t address[HTTP_HOST_BYTES])
 {
     struct sockaddr_storage from = {0};
     int len = sizeof from;
-    bool told = uv_tcp_getpeername(tcp, (struct sockaddr *)&from, &len) == 0;
-    bool v6 = from.ss_family == AF_INET6;
-    if (told)
-        slots_host(host, v6,
-                   v6 ? (void *)&((struct sockaddr_in6 *)&from)->sin6_addr
-                      : &((struct sockaddr_in *)&from)->sin_addr);
+    if (uv_tcp_getpeername(tcp, (struct sockaddr *)&from, &len) != 0)
+        return;
+    if (from.ss_family == AF_INET6)
+        memcpy(address, &((struct sockaddr_in6 *)&from)->sin6_addr, HTTP_HOST_BYTES);
+    else
+        slots_host(address, false, &((struct sockaddr_in *)&from)->sin_addr);
 }
 
 static bool begin(struct http_conn *c)
 {
     struct http_server *s = c->server;
-    peer_host(&c->tcp, c->slot.host);
+    peer_address(&c->tcp, c->address);
     if (!http__slot_take(s, c)) {
         http__say(c, "too many connections, and none is idle");
         return false;

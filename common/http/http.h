@@ -15,7 +15,8 @@
  * - Bad or oversized heads and bodies: an answer with a status of 4xx, then the connection closes.
  * - A head or a body that comes too slowly, or a client that does not read: it closes.
  * - Too many connections: the one that was idle for longest closes, or the newcomer if none is
- *   idle. One address gets a part of the slots only; this machine is excepted.
+ *   idle. One address gets a part of the slots only; this machine and proxies are excepted. A
+ *   trusted proxy's connection counts for the client whose request it carries.
  *
  * Everything here happens on the thread of the loop that the server was opened on. */
 #ifndef TROUPE_COMMON_HTTP_HTTP_H
@@ -35,12 +36,19 @@ enum {
     HTTP_HOST_BYTES = 16, /* an IPv6 address, or a mapped IPv4 one */
 };
 
+struct networks;
 struct http_server;
 struct tls_context;
 struct tls_identity;
 
 struct http_field {
     struct troupe_bytes name, value;
+};
+
+/* Where a request comes from, for limits and the audit log. */
+struct http_client {
+    uint8_t host[HTTP_HOST_BYTES]; /* of IPv6 the network */
+    bool hidden;                   /* the host is a proxy's, and stands for many clients */
 };
 
 /* A whole request. All of it is valid until it is answered. */
@@ -52,8 +60,8 @@ struct http_request {
     const struct http_field *fields; /* names in lower case */
     size_t fields_n;
     const struct tls_identity *peer; /* who the other end has proved to be */
-    const uint8_t *host;             /* HTTP_HOST_BYTES: its address; of IPv6 the network */
-    const atomic_bool *left;         /* the client has gone; valid as long as the request */
+    struct http_client client;
+    const atomic_bool *left; /* the client has gone; valid as long as the request */
     bool tls;
     void *data; /* the user's */
 };
@@ -91,6 +99,13 @@ struct http_options {
     uint32_t stalled_ms; /* for a body, or without any progress of a reader; 0 = 30 s. A body may
                             take longer if it is faster than 16 KiB/s */
     struct tls_context *tls; /* NULL: without TLS; lives longer than the server */
+    /* The proxies whose X-Forwarded-For is trusted, or NULL. Lives longer than the server. */
+    const struct networks *proxies;
+    /* Any connection may carry the requests of many clients. If no proxies are listed, private
+     * addresses are taken for proxies, but their headers are not trusted. */
+    bool behind_proxy;
+    /* Comes once, when an address that is not in `proxies` sends X-Forwarded-For. May be NULL. */
+    void (*on_unlisted_proxy)(void *data, const uint8_t address[HTTP_HOST_BYTES]);
     /* Gets a request. One of the functions below follows exactly once, now or later, also when the
      * client has left meanwhile. */
     void (*on_request)(void *data, struct http_request *request);
@@ -146,7 +161,8 @@ void http_answer(struct http_request *request, const struct http_answer *answer)
 bool http_has_room(const struct http_server *server, size_t bytes);
 
 /* Before the answer: makes the client wait so long, or a second more, until its next request is
- * taken from the connection. */
+ * taken from the connection. A proxy's next request is another client's, so there the answer itself
+ * is delayed. */
 void http_hold(struct http_request *request, uint32_t ms);
 
 /* An answer without an end, or a WebSocket. */

@@ -49,6 +49,12 @@ enum http_phase {
     HTTP_GONE,
 };
 
+enum http_source {
+    HTTP_DIRECT,
+    HTTP_PRESUMED_PROXY, /* see http_options.behind_proxy */
+    HTTP_TRUSTED_PROXY,
+};
+
 /* A request that the user has. */
 struct http_exchange {
     struct http_request request; /* first, so that it can be found */
@@ -61,7 +67,9 @@ struct http_conn {
     uv_tcp_t tcp; /* first, so that it can be found */
     struct http_server *server;
     struct list link; /* server.conns */
-    struct slot slot;
+    struct slot slot; /* during a trusted proxy's request, slot.host is the client's */
+    uint8_t address[HTTP_HOST_BYTES]; /* of the other end, in full */
+    enum http_source source;
     struct tls_session *tls;
     enum http_phase phase;
     atomic_bool left;
@@ -82,6 +90,8 @@ struct http_conn {
     uint64_t since_ms; /* when the phase, the head or the body began; last heard of a WebSocket */
     uint64_t out_bytes, unsent_mark, unsent_ms; /* see sweep.c */
     uint64_t held_until_ms;                     /* see http_hold */
+    struct http_buffer delayed;                 /* the answer that http_hold keeps from a proxy */
+    bool is_last;                               /* the connection ends after this answer */
     size_t tls_unread;  /* bytes of TLS itself, since the client has read all */
     struct list writes; /* queued in libuv; see out.c */
 
@@ -114,6 +124,7 @@ struct http_server {
     struct http_figures figures;
     char date[HTTP_DATE_BYTES];
     bool shares, stops, closes;
+    bool has_reported_proxy; /* on_unlisted_proxy has been called */
     bool owes; /* there was no memory for a connection: until it is taken, no other one comes */
     unsigned handles; /* that are not closed yet */
     void (*on_closed)(void *data);
@@ -148,9 +159,15 @@ void http__say(const struct http_conn *c, const char *why);
 /* ---- slots.c ---- */
 
 void http__slots_init(struct http_server *s);
-/* Takes a slot for a connection from slot.host, and closes an idle connection if necessary. Returns
- * false if there is no slot. */
+/* Takes a slot for a connection from c->address, and closes an idle connection if necessary.
+ * Returns false if there is no slot. */
 bool http__slot_take(struct http_server *s, struct http_conn *c);
+/* Finds the client of a request, and counts the connection for it until http__slot_rest. Returns
+ * false if that client has all the slots that one address may have. */
+bool http__slot_assign(struct http_conn *c, const struct http_head *head,
+                       struct http_client *client);
+/* Marks the connection as idle. */
+void http__slot_rest(struct http_conn *c);
 
 /* ---- conn.c ---- */
 

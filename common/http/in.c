@@ -109,6 +109,12 @@ static void dispatch(struct http_conn *c, struct http_exchange *e)
 {
     static const struct tls_identity nobody = {0};
     struct http_server *s = c->server;
+    struct http_client client;
+    if (!http__slot_assign(c, &e->head, &client)) {
+        give_back(s, e);
+        http__refuse(c, 429, "too many requests and streams from this address: close some");
+        return;
+    }
     if (s->stops)
         e->head.keeps = false;
     e->conn = c;
@@ -120,7 +126,7 @@ static void dispatch(struct http_conn *c, struct http_exchange *e)
         .fields = e->head.fields,
         .fields_n = e->head.fields_n,
         .peer = c->tls != NULL ? tls_session_peer(c->tls) : &nobody,
-        .host = c->slot.host,
+        .client = client,
         .left = &c->left,
         .tls = c->tls != NULL,
     };

@@ -76,6 +76,21 @@ static struct http_server *new_server(uv_loop_t *loop, const struct http_options
     return s;
 }
 
+/* [::] means all addresses, so on a system without IPv6 it becomes 0.0.0.0. */
+static int open_socket(struct sockaddr_storage *at)
+{
+    const int type = SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
+    struct sockaddr_in6 six;
+    memcpy(&six, at, sizeof six);
+    int s = socket(at->ss_family, type, 0);
+    if (s >= 0 || errno != EAFNOSUPPORT || at->ss_family != AF_INET6 ||
+        !IN6_IS_ADDR_UNSPECIFIED(&six.sin6_addr))
+        return s;
+    const struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = six.sin6_port};
+    memcpy(at, &four, sizeof four);
+    return socket(AF_INET, type, 0);
+}
+
 int http_bind(int *fd, const char *address, char bound[HTTP_ADDRESS_BYTES],
               char errmsg[HTTP_ERRMSG_BYTES])
 {
@@ -84,9 +99,9 @@ int http_bind(int *fd, const char *address, char bound[HTTP_ADDRESS_BYTES],
     int rc = resolve(address, &at, errmsg);
     if (rc != 0)
         return rc;
+    int s = open_socket(&at);
     bool v6 = at.ss_family == AF_INET6;
     socklen_t len = v6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
-    int s = socket(at.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (s >= 0 && setsockopt(s, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
         (!v6 || setsockopt(s, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) == 0) &&
         bind(s, (struct sockaddr *)&at, len) == 0 && listen(s, BACKLOG) == 0) {

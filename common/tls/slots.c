@@ -243,6 +243,28 @@ void slots_leave(struct slots *ps, struct slot *p)
     INVARIANT(ps->strangers_n <= ps->n);
 }
 
+void slots_move(struct slots *ps, struct slot *p, const uint8_t host[SLOTS_HOST_BYTES])
+{
+    if (!has_slot(p))
+        return;
+    memcpy(p->host, host, sizeof p->host);
+    list_remove(&p->by_host);
+    list_push(&ps->hosts[bucket_of(host)], &p->by_host);
+}
+
+bool slots_host_is_full(const struct slots *ps, const uint8_t host[SLOTS_HOST_BYTES])
+{
+    uint32_t n = 0;
+    const struct list *bucket = &ps->hosts[bucket_of(host)];
+    if (ps->n - ps->strangers_n < ps->limits.host_max)
+        return false;
+    for (struct list *node = bucket->next; node != bucket; node = node->next) {
+        const struct slot *p = LIST_ENTRY(node, struct slot, by_host);
+        n += p->spoke && slots_is_same(p->host, host);
+    }
+    return n >= ps->limits.host_max;
+}
+
 void slots_met(struct slots *ps, const uint8_t host[SLOTS_HOST_BYTES])
 {
     struct list *bucket = &ps->hosts[bucket_of(host)];

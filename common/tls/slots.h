@@ -78,6 +78,10 @@ void slots_rest(struct slots *ps, struct slot *p, uint64_t now_ms);
 /* Releases the slot, if the connection has one. Afterwards the caller may use `link` for other
  * lists. */
 void slots_leave(struct slots *ps, struct slot *p);
+/* Counts the connection for another host. Harmless without a slot. */
+void slots_move(struct slots *ps, struct slot *p, const uint8_t host[SLOTS_HOST_BYTES]);
+/* Returns whether the host has host_max speakers. */
+bool slots_host_is_full(const struct slots *ps, const uint8_t host[SLOTS_HOST_BYTES]);
 /* Notes that the address is known, also for connections that are there already. */
 void slots_met(struct slots *ps, const uint8_t host[SLOTS_HOST_BYTES]);
 

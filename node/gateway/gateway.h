@@ -40,6 +40,8 @@ struct gateway_config {
     /* Only this machine reaches the node, and so it asks nobody who he is. Then what comes under
      * another name than localhost is a page's trick; see origin.c. */
     bool trusts_machine;
+    bool has_acl;  /* errors that depend on the kinds are only for callers whom the ACL allows */
+    bool web_root; /* the application's files are at / too, instead of the dashboard */
     const char *version; /* of the program, for openapi.json */
     /* runtime_method: the messages of a method. */
     bool (*method)(const void *data, struct troupe_bytes kind, struct troupe_bytes method,
@@ -106,9 +108,12 @@ struct gateway_route {
     bool renews; /* WATCH: the client accepts gateway_watch_renew */
 
     /* FILE: below that folder, in UTF-8 with a zero behind it: no "..", no empty part, no leading
-     * slash or dot. "" or a slash at the end: the folder's index.html. */
+     * slash, and no part that begins with a dot but a leading .well-known/. "" or a slash at the
+     * end: the folder's index.html. */
     enum gateway_folder folder;
     const char *file;
+    const char *other_file; /* to try if `file` is missing, or NULL */
+    bool may_be_route;      /* if both are missing, the folder's own index.html is the answer */
 
     int64_t token_ends_ms; /* LOOK: the driver sets it, since 1970; 0: never */
     bool openmetrics;      /* METRICS */
@@ -144,6 +149,11 @@ void gateway_problem(const struct gateway_config *config, struct arena *arena,
 /* Returns whether a method of `$node` only tells something. Those that are not known here count as
  * acting. */
 bool gateway_node_reads(struct troupe_bytes method);
+/* Redirects a request for a folder to its path with a final slash, where relative links work. */
+void gateway_add_slash(struct arena *arena, const struct gateway_request *request,
+                       struct gateway_response *response);
+/* Returns the text of the answer to a path without a file. Static storage. */
+const char *gateway_no_such_page(const struct gateway_config *config);
 /* Returns "text/html; charset=utf-8" for "x/index.html". Static storage. */
 const char *gateway_content_type(const char *file);
 

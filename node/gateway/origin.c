@@ -49,7 +49,7 @@ static struct troupe_bytes find_allowed(const struct gateway_config *config,
 }
 
 /* The host and port of "https://host:port" are those of the Host header. The scheme may differ, for
- * something before the node may end TLS. */
+ * something before the node may end TLS. Some proxies add the scheme's default port to Host. */
 static bool is_own(const struct gateway_request *request)
 {
     struct troupe_bytes host = request->origin;
@@ -57,7 +57,14 @@ static bool is_own(const struct gateway_request *request)
     if (at == NULL)
         return false;
     host = troupe_bytes(at + 3, host.len - (size_t)(at + 3 - host.data));
-    return host.len > 0 && is_same(host, request->host);
+    if (host.len == 0 || request->host.len < host.len ||
+        !is_same(host, troupe_bytes(request->host.data, host.len)))
+        return false;
+    struct troupe_bytes port =
+        troupe_bytes(request->host.data + host.len, request->host.len - host.len);
+    bool https = is_same(troupe_bytes(request->origin.data, (size_t)(at - request->origin.data)),
+                         troupe_bytes_of("https"));
+    return port.len == 0 || is_same(port, troupe_bytes_of(https ? ":443" : ":80"));
 }
 
 bool gateway__is_welcome(const struct gateway_config *config, const struct gateway_request *request)

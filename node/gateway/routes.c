@@ -154,6 +154,23 @@ static bool check_encoding(struct work *w)
     return false;
 }
 
+/* Shows a refusal only to callers who may make the call. Otherwise a stranger could tell from the
+ * status which kinds, methods and fields exist. */
+static void authorize_refusal(struct work *w, const struct endpoint *endpoint)
+{
+    struct gateway_response refusal = w->route->response;
+    bool is_call = endpoint->route == gateway__route_call;
+    if (!is_call && endpoint->route != gateway__route_publish)
+        return;
+    w->params_n = 0;
+    if (gateway__begin_call(w, is_call ? w->parts[2] : troupe_bytes_of("$topic"),
+                            w->parts[is_call ? 3 : 2],
+                            is_call ? w->parts[4] : troupe_bytes_of("publish")) == NULL)
+        return;
+    w->route->what = GATEWAY_LOOK;
+    w->route->response = refusal;
+}
+
 static void route_api(struct work *w)
 {
     struct troupe_bytes path = w->request->path;
@@ -162,10 +179,13 @@ static void route_api(struct work *w)
     if (endpoint == NULL)
         return;
     unsigned methods = endpoint->methods;
-    if (endpoint->reads != NULL && !endpoint->reads(w))
+    bool hides = w->config->has_acl, asks_options = method_is(w, "OPTIONS");
+    if (endpoint->reads != NULL && !(hides && asks_options) && !endpoint->reads(w))
         methods = POST;
     if (check_method(w, methods) && check_body(w) && check_encoding(w) && gateway__read_params(w))
         endpoint->route(w);
+    if (hides && !asks_options && w->route->what == GATEWAY_ANSWER)
+        authorize_refusal(w, endpoint);
 }
 
 /* ---- all requests ---- */

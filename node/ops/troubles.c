@@ -117,7 +117,7 @@ const struct cause_info causes[CAUSES] = {
                             "Check the entities that the node's log names. Use ack level replica "
                             "or durable for changes that must survive.",
                             ""},
-    [CAUSE_SECURITY] = {"security", NOTE, "A node has a security problem",
+    [CAUSE_SECURITY] = {"security", NOTE, "A node has an unsafe setting or an unusable file",
                         "Fix the reported setting or file.", ""},
     [CAUSE_CERTIFICATE_ENDS] =
         {"certificate_ends", NOTE, "A certificate expires soon",

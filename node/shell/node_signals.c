@@ -65,13 +65,13 @@ void node__look_at_tokens(struct node *n)
 {
     enum { KEYS_TICKS = 5 };
     uint64_t refused, checked;
+    if (n->ticks % KEYS_TICKS == 0 && security_has_news(&n->security))
+        node__look_at_security(n, false);
     if (n->security.auth == NULL)
         return;
     auth_count(n->security.auth, &refused, &checked);
     atomic_store(&n->figures.tokens_refused, refused);
     atomic_store(&n->figures.tokens_checked, checked);
-    if (n->ticks % KEYS_TICKS == 0 && security_has_news(&n->security))
-        node__look_at_security(n, false);
 }
 
 void node__reload(void *data)

@@ -77,7 +77,7 @@ function Bar({ route, cluster }: { route: Route; cluster: Cluster }) {
     <header class="bar">
       <div>
         <a class="brand" href={href("")}>
-          <img src="/dashboard/icon.svg" alt="" width="20" height="20" />
+          <img src="dashboard/icon.svg" alt="" width="20" height="20" />
           Troupe
         </a>
         <nav aria-label="Pages">

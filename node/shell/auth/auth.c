@@ -53,6 +53,19 @@ static bool would_lock_out(const struct auth *g, const struct acl *acl)
     return old != NULL && !acl_is_empty(old->acl) && acl_is_empty(acl);
 }
 
+static int check_public(const struct auth *g, const struct acl *acl, char errmsg[AUTH_ERRMSG_BYTES])
+{
+    struct acl_standing has = acl_standing(acl, ACL_ANYBODY, ACL_HIMSELF, troupe_bytes(NULL, 0));
+    if (!g->is_public || acl_is_anonymous_end_user(acl, &has, true))
+        return 0;
+    snprintf(errmsg, AUTH_ERRMSG_BYTES,
+             "%.200s: " ACL_ANYBODY " has a privileged role, such as operate or observe, which "
+             "every visitor would get with http-tls = proxy. Bind it to a token instead (troupe "
+             "token create)",
+             g->path);
+    return TROUPE_EINVAL;
+}
+
 static int take_file(struct auth *g, const char *text, char errmsg[AUTH_ERRMSG_BYTES])
 {
     char why[ACL_ERRMSG_BYTES], warnings[AUTH_ERRMSG_BYTES];
@@ -78,6 +91,10 @@ static int take_file(struct auth *g, const char *text, char errmsg[AUTH_ERRMSG_B
                  rc == TROUPE_ENOMEM ? "out of memory" : why);
         free_rules(rules);
         return rc;
+    }
+    if (check_public(g, rules->acl, errmsg) != 0) {
+        free_rules(rules);
+        return TROUPE_EINVAL;
     }
     memcpy(g->warnings, warnings, sizeof warnings);
     put_in_force(g, rules);
@@ -147,6 +164,12 @@ int auth_open(struct auth **auth, const char *path, const struct auth_signed *to
     else
         auth_close(g);
     return rc;
+}
+
+int auth_make_public(struct auth *g, char errmsg[AUTH_ERRMSG_BYTES])
+{
+    g->is_public = true;
+    return check_public(g, g->rules->acl, errmsg);
 }
 
 void auth_close(struct auth *g)

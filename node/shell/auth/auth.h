@@ -38,6 +38,9 @@ struct auth_signed {
  * errmsg says what is wrong with a file. kinds lives longer. */
 int auth_open(struct auth **auth, const char *path, const struct auth_signed *tokens,
               const struct catalog_slot *kinds, char errmsg[AUTH_ERRMSG_BYTES]);
+/* Refuses, now and at each reload, an ACL that gives anonymous callers a privileged role. Returns 0
+ * or TROUPE_EINVAL. */
+int auth_make_public(struct auth *auth, char errmsg[AUTH_ERRMSG_BYTES]);
 /* Frees `auth`. All its sessions must be closed first. NULL is fine. */
 void auth_close(struct auth *auth);
 /* Reads the file again. *changed: another one is in force. After an error, as of auth_open, the
@@ -61,6 +64,8 @@ struct auth_keys_news {
 /* Reloads the keys if they are in a file, and reports on them. `auth` must have been opened with
  * keys. Any thread. */
 void auth_reload_keys(struct auth *auth, struct auth_keys_news *news);
+/* Returns whether the keys come from a provider, and none has been downloaded yet. Any thread. */
+bool auth_awaits_keys(const struct auth *auth);
 /* Asks for a download of the keys, unless they are in a file. Does not wait. Any thread. */
 void auth_download_keys(struct auth *auth);
 

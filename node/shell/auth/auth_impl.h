@@ -61,6 +61,8 @@ struct auth {
     bool accepts_jwts;
     struct jwt_policy policy;
     struct auth_keys *keys; /* NULL: no signed tokens */
+    bool is_public;         /* see auth_make_public */
+    atomic_bool awaits_keys;
     atomic_ullong refused_n, checked_n;
     pthread_mutex_t lock; /* for what follows; version may be read without it */
     struct auth_rules *rules;

@@ -96,11 +96,14 @@ static bool on_fetched(void *data, char *text, const char *why)
     snprintf(k->news.bad, sizeof k->news.bad, "%s", why);
     bool is_valid = text != NULL && (!auth_text_replace(&k->text, text) ||
                                      install(g, k->text.bytes, k->news.bad) == 0);
+    if (k->news.keys_n > 0)
+        atomic_store(&g->awaits_keys, false);
     pthread_mutex_unlock(&k->reading);
     return is_valid;
 }
 
-/* Starts without keys, so that an outage of the provider cannot keep the node from starting. */
+/* Starts without keys, so that an outage of the provider cannot keep the node from starting. Only
+ * /readyz waits for them. */
 static int open_remote(struct auth *g, const struct auth_signed *tokens,
                        char errmsg[AUTH_ERRMSG_BYTES])
 {
@@ -108,6 +111,7 @@ static int open_remote(struct auth *g, const struct auth_signed *tokens,
     const struct jwt_source source = {tokens->keys, tokens->policy.issuers, tokens->ca};
     int rc = install(g, troupe_bytes_of("[]"), errmsg);
     k->news = (struct auth_keys_news){.pending = true};
+    atomic_store(&g->awaits_keys, true);
     return rc != 0 ? rc : key_fetcher_open(&k->fetcher, &source, g, on_fetched, errmsg);
 }
 
@@ -150,6 +154,11 @@ void auth_reload_keys(struct auth *g, struct auth_keys_news *news)
     *news = k->news;
     k->news.changed = false;
     pthread_mutex_unlock(&k->reading);
+}
+
+bool auth_awaits_keys(const struct auth *g)
+{
+    return atomic_load(&g->awaits_keys);
 }
 
 void auth_download_keys(struct auth *g)

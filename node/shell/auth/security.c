@@ -1,9 +1,12 @@
 /* See security.h. */
 #include "node/shell/auth/security.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "common/jwt/download.h"
 #include "node/shell/log/log.h"
@@ -49,7 +52,9 @@ static int open_auth(struct security *s, const struct catalog_slot *kinds,
                                                   .required = c->jwt_require,
                                                   .trusts_email = c->jwt_trust_email},
                                        .ca = c->jwt_ca};
-    return auth_open(&s->auth, c->acl, c->jwt_keys[0] != '\0' ? &tokens : NULL, kinds, errmsg);
+    int rc = auth_open(&s->auth, c->acl, c->jwt_keys[0] != '\0' ? &tokens : NULL, kinds, errmsg);
+    bool is_public = config_is_behind_proxy(c) && c->http_listen[0] != '\0';
+    return rc == 0 && is_public ? auth_make_public(s->auth, errmsg) : rc;
 }
 
 static uint64_t now_ms(void)
@@ -232,9 +237,43 @@ static bool has_keys(const struct security *s)
     return s->auth != NULL && s->config->jwt_keys[0] != '\0';
 }
 
+/* Returns 0, or the errno that says why the folder of the setting `web` cannot be served. */
+static int check_web_folder(const struct config *c)
+{
+    struct stat about;
+    if (c->web[0] == '\0' || c->http_listen[0] == '\0')
+        return 0;
+    if (stat(c->web, &about) != 0)
+        return errno;
+    if (!S_ISDIR(about.st_mode))
+        return ENOTDIR;
+    return access(c->web, X_OK) == 0 ? 0 : errno;
+}
+
+/* The node runs without the folder, which a deployment may create later. */
+static void look_at_web_folder(struct security *s, char notice[RUNTIME_SECURITY_BYTES])
+{
+    char text[NOTICE_BYTES_MAX];
+    const char *folder = s->config->web;
+    int error = check_web_folder(s->config);
+    if (error != 0 && error != s->web_error)
+        log_line(LOG_LEVEL_WARN, "cannot read the web directory; pages are not served", "directory",
+                 folder, "why", strerror(error), NULL);
+    else if (error == 0 && s->web_error != 0)
+        log_line(LOG_LEVEL_INFO, "the web directory is readable now", "directory", folder, NULL);
+    s->web_error = error;
+    if (error == 0)
+        return;
+    snprintf(text, sizeof text, "cannot read the web directory %.200s: %s", folder,
+             strerror(error));
+    add(notice, text);
+}
+
 bool security_has_news(struct security *s)
 {
     struct auth_keys_news news;
+    if (check_web_folder(s->config) != s->web_error)
+        return true;
     if (!has_keys(s))
         return false;
     auth_reload_keys(s->auth, &news);
@@ -319,6 +358,7 @@ const char *security_look(struct security *s, bool asked)
         look_at_rules(s, asked, notice);
     if (has_keys(s))
         look_at_keys(s, asked, notice);
+    look_at_web_folder(s, notice);
     if (strcmp(notice, s->told) == 0)
         return NULL;
     memcpy(s->told, notice, sizeof s->told);

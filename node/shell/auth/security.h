@@ -1,6 +1,6 @@
 /* The node's certificates, secrets and ACL while it runs: read at the start, looked at each minute
- * and when SIGHUP comes. What is not as safe as it should be is logged, and told in `troupe
- * status`. */
+ * and when SIGHUP comes. What is not as safe as it should be, and a file or folder that cannot be
+ * read, is logged, and told in `troupe status`. */
 #ifndef TROUPE_NODE_SHELL_AUTH_SECURITY_H
 #define TROUPE_NODE_SHELL_AUTH_SECURITY_H
 
@@ -24,6 +24,7 @@ struct security {
     bool keys_changed;                /* since the last look */
     char warnings[AUTH_ERRMSG_BYTES]; /* about the rules, as they were logged */
     bool notices_logged;
+    int web_error;              /* the errno of the folder `web` at the last look */
     char bad[TLS_ERRMSG_BYTES]; /* a file that could not be read again; "" = all are good */
     bool changed;       /* by the last look: who is connected already is to be looked at again */
     uint64_t warned_ns; /* when it was last logged that the node is open; 0 = not yet */
@@ -44,7 +45,8 @@ int security_open_tls(struct tls_context **tls, const struct config *c,
 /* Reads files that have changed. Returns the text for status, if it is another one than before;
  * else NULL. asked: by SIGHUP, so it also logs that all is well. */
 const char *security_look(struct security *s, bool asked);
-/* Reads the keys of signed tokens. Returns whether security_look has something to say of them. */
+/* Checks the keys of signed tokens and the folder `web`. Returns whether security_look has
+ * something to say of them. */
 bool security_has_news(struct security *s);
 /* Returns when the certificate or the CA in force ends, in s since 1970; 0: there is none. */
 uint64_t security_ends_s(const struct security *s);

@@ -27,9 +27,10 @@ enum { ZONE_FILE_BYTES_MAX = 64 << 10 };
 /* Variables of other programs of the family, and of the tests. */
 static bool is_others(const char *name)
 {
-    static const char *const others[] = {"CONFIG",    "NODE",          "POD_UID",
-                                         "TEST_SEED", "TEST_LOG",      "SIM_LOG",
-                                         "TIMEOUT",   "WORKER_SOCKET", "WORKER_ROLE"};
+    static const char *const others[] = {
+        "CONFIG",           "NODE",    "POD_UID",       "TEST_SEED",   "TEST_LOG",
+        "SIM_LOG",          "TIMEOUT", "WORKER_SOCKET", "WORKER_ROLE", "WORKER_SPARE",
+        "WORKER_SUCCESSOR", "KEEPER",  "DEV_TERMINAL",  "TOKEN_FILE"};
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
         if (strcmp(name, others[i]) == 0)
             return true;

@@ -12,7 +12,7 @@
 enum {
     CONFIG_TEXT_BYTES = 1024,
     CONFIG_ERRMSG_BYTES = 1024,
-    CONFIG_OPTIONS_MAX = 96,
+    CONFIG_OPTIONS_MAX = 128,
     CONFIG_AUTO = 0, /* the value of a count whose `choices` is "auto" */
     CONFIG_ZONE_BYTES_MAX = 63
 };
@@ -66,7 +66,9 @@ struct config {
     uint64_t rpc_inflight_max, rpc_connections_max, rpc_connections_per_address, rpc_memory_max;
     uint64_t rpc_idle_ms;
     char http_listen[CONFIG_TEXT_BYTES], probe_listen[CONFIG_TEXT_BYTES];
-    bool http_tls;
+    char http_tls[CONFIG_TEXT_BYTES]; /* "on", "off" or "proxy" */
+    char http_proxies[CONFIG_TEXT_BYTES];
+    bool web_root;
     char web[CONFIG_TEXT_BYTES], http_origins[CONFIG_TEXT_BYTES];
     uint64_t http_streams_max, http_idle_ms;
     uint64_t user_calls_max, user_connections_max;
@@ -109,7 +111,11 @@ bool config_is_alone(const struct config *config);
 uint32_t config_count_commands(const char *lines);
 /* Only this machine reaches that address. */
 bool config_is_local(const char *address);
-/* The first setting whose address other machines can reach, or NULL. */
+/* Returns whether http-listen uses TLS if the other ports do. */
+bool config_has_https(const struct config *config);
+bool config_is_behind_proxy(const struct config *config);
+/* The first setting whose address other machines can reach, or NULL. Leaves out http-listen behind
+ * a proxy, which the ACL protects. */
 const char *config_open_address(const struct config *config);
 
 extern const struct config_option CONFIG_OPTIONS[];

@@ -3,6 +3,7 @@
  * that he wants it otherwise. */
 #include <string.h>
 
+#include "common/tls/networks.h"
 #include "node/shell/config/config_impl.h"
 #include "troupe/error.h"
 
@@ -20,11 +21,27 @@ bool config_is_local(const char *address)
     return false;
 }
 
+bool config_has_https(const struct config *config)
+{
+    return strcmp(config->http_tls, "on") == 0;
+}
+
+bool config_is_behind_proxy(const struct config *config)
+{
+    return strcmp(config->http_tls, "proxy") == 0;
+}
+
+static bool is_web_reachable(const struct config *config)
+{
+    return config->http_listen[0] != '\0' && !config_is_local(config->http_listen) &&
+           !config_is_behind_proxy(config);
+}
+
 const char *config_open_address(const struct config *config)
 {
     if (!config_is_local(config->listen))
         return "listen";
-    if (config->http_listen[0] != '\0' && !config_is_local(config->http_listen))
+    if (is_web_reachable(config))
         return "http-listen";
     if (config_is_alone(config))
         return NULL;
@@ -36,8 +53,19 @@ const char *config_open_address(const struct config *config)
 /* The other ports may be safe, and this one open all the same. */
 static bool is_web_open(const struct config *config)
 {
-    return config->http_listen[0] != '\0' && !config->http_tls &&
-           !config_is_local(config->http_listen);
+    return is_web_reachable(config) && !config_has_https(config);
+}
+
+static int check_proxy(const struct config *c, char errmsg[CONFIG_ERRMSG_BYTES])
+{
+    struct networks proxies;
+    char why[NETWORKS_ERRMSG_BYTES];
+    if (networks_parse(&proxies, c->http_proxies, why) != 0)
+        return config__fail(errmsg, "http-proxies: %s", why);
+    if (config_is_behind_proxy(c) && c->http_listen[0] != '\0' && c->acl[0] == '\0')
+        return config__fail(errmsg, "http-tls = proxy needs acl: without an ACL, every visitor "
+                                    "could read or change all data (docs/operations/security.md)");
+    return 0;
 }
 
 static int check_signed_tokens(const struct config *c, char errmsg[CONFIG_ERRMSG_BYTES])
@@ -64,7 +92,8 @@ static int check_signed_tokens(const struct config *c, char errmsg[CONFIG_ERRMSG
 
 int config__check_security(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES])
 {
-    if (config__check_origins(config, errmsg) != 0 || check_signed_tokens(config, errmsg) != 0)
+    if (config__check_origins(config, errmsg) != 0 || check_signed_tokens(config, errmsg) != 0 ||
+        check_proxy(config, errmsg) != 0)
         return TROUPE_EINVAL;
     bool proof = config->tls_cert[0] != '\0' || config->secret_file[0] != '\0';
     const char *open = config_open_address(config);
@@ -81,7 +110,8 @@ int config__check_security(struct config *config, char errmsg[CONFIG_ERRMSG_BYTE
         return config__fail(
             errmsg,
             "http-tls = off: other machines could reach http-listen without TLS and read tokens in "
-            "transit. Listen on 127.0.0.1, or set insecure = on if the whole network is trusted");
+            "transit. Listen on 127.0.0.1, set http-tls = proxy if a proxy terminates TLS, or set "
+            "insecure = on if the whole network is trusted");
     if (!off || open == NULL)
         return 0;
     return config__fail(

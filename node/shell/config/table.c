@@ -223,14 +223,21 @@ const struct config_option CONFIG_OPTIONS[] = {
      "HTTP bodies, calls and unread responses each have a budget of the same size"},
     {"http-listen", CONFIG_ADDRESS, AT(http_listen), "", 0, 255, NULL,
      "address for browsers and other HTTP clients, such as 127.0.0.1:7780. An address that other "
-     "machines can reach requires TLS or insecure = on (default: none)"},
-    {"http-tls", CONFIG_BOOL, AT(http_tls), "on", 0, 0, NULL,
-     "off: serve plain HTTP even if the other ports use TLS, for local browsers, kubectl "
-     "port-forward or a TLS-terminating proxy. HTTP clients then need no certificate, so set an "
-     "ACL"},
+     "machines can reach requires TLS, http-tls = proxy or insecure = on. [::]:PORT serves both "
+     "IPv4 and IPv6 (default: none)"},
+    {"http-tls", CONFIG_CHOICE, AT(http_tls), "on", 0, 0, "on|off|proxy",
+     "on: use TLS if the other ports do. proxy: serve plain HTTP on any address, behind a proxy "
+     "that terminates TLS; requires acl. off: serve plain HTTP on loopback, for local browsers or "
+     "kubectl port-forward; HTTP clients then need no certificate, so set an ACL"},
+    {"http-proxies", CONFIG_LIST, AT(http_proxies), "", 0, 1000, NULL,
+     "comma-separated addresses or networks of your proxies, such as 10.0.0.0/8, or `private` for "
+     "all private and loopback ranges. For their requests, limits and the audit log use the client "
+     "address in X-Forwarded-For (default: none)"},
     {"web", CONFIG_TEXT, AT(web), "", 0, 1000, NULL,
      "directory of static files to serve under /app/ on http-listen. If NAME.gz exists next to "
      "NAME, it is sent to clients that accept gzip"},
+    {"web-root", CONFIG_BOOL, AT(web_root), "off", 0, 0, NULL,
+     "on: also serve the files of `web` at /. The dashboard is then only at /_troupe/"},
     {"http-origins", CONFIG_TEXT, AT(http_origins), "", 0, 1000, NULL,
      "comma-separated origins allowed to make cross-origin (CORS) requests, such as "
      "https://example.org: scheme, host and port, without a path. Use * for all (default: none)"},

@@ -328,9 +328,14 @@ static bool is_choice(const char *choices, const char *text)
     return false;
 }
 
+static const char ON[] = "on|true|yes|1", OFF[] = "off|false|no|0";
+
+/* A choice that has both on and off takes all spellings of a switch. */
 static int set_choice(struct config *config, const struct config_option *o, const char *text,
                       char errmsg[CONFIG_ERRMSG_BYTES])
 {
+    if (is_choice(o->choices, "on") && is_choice(o->choices, "off"))
+        text = is_choice(ON, text) ? "on" : is_choice(OFF, text) ? "off" : text;
     if (!is_choice(o->choices, text))
         return config__fail(errmsg, "%s: '%.80s' is not one of %s", o->name, text, o->choices);
     memcpy(field(config, o), text, strlen(text) + 1);
@@ -340,8 +345,8 @@ static int set_choice(struct config *config, const struct config_option *o, cons
 static int set_bool(struct config *config, const struct config_option *o, const char *text,
                     char errmsg[CONFIG_ERRMSG_BYTES])
 {
-    bool on = is_choice("on|true|yes|1", text);
-    if (!on && !is_choice("off|false|no|0", text))
+    bool on = is_choice(ON, text);
+    if (!on && !is_choice(OFF, text))
         return config__fail(errmsg, "%s: '%.80s' is neither on nor off", o->name, text);
     *(bool *)field(config, o) = on;
     return 0;

@@ -26,14 +26,14 @@ static struct auth_session **session_for(struct web *w, const char *caller)
 
 /* For auditors. caller: the connection's. */
 static void record(const struct web *w, const struct runtime_request *r, const char *caller,
-                   const uint8_t *host)
+                   const struct http_client *client)
 {
     struct audit *audit = w->security->audit;
-    if (audit == NULL || host == NULL || !audit_wants(audit, r))
+    if (audit == NULL || client == NULL || !audit_wants(audit, r))
         return;
     const struct audit_who who = {
         .caller = r->rpc->caller.len > 0 ? (const char *)r->rpc->caller.data : caller,
-        .host = host,
+        .host = client->host,
     };
     audit_request(audit, &who, r);
 }
@@ -43,19 +43,20 @@ static void finish(struct web *w, struct web_job *e)
     atomic_fetch_sub(&w->jobs_n, 1);
     shares_give_calls(&e->counted, &e->request);
     json_calls_out(w->core->rt, &e->request);
-    record(w, &e->request, e->caller, e->host);
+    record(w, &e->request, e->caller, e->client);
     e->on_done(e);
 }
 
 /* Throttles a client that authorization refuses repeatedly, as on the RPC port (rpc/throttle.c),
- * and says so in the reply. Returns how long the client has to wait. */
-static uint32_t wait_for(struct web *w, struct runtime_request *r, const uint8_t *host)
+ * and says so in the reply. Returns how long the client has to wait. A proxy's own address is never
+ * throttled, or one of its clients could slow down all others. */
+static uint32_t wait_for(struct web *w, struct runtime_request *r, const struct http_client *client)
 {
     struct rpc_result *result = &r->reply.results[0];
-    if (host == NULL ||
+    if (client == NULL || client->hidden ||
         (result->status != TROUPE_UNAUTHENTICATED && result->status != TROUPE_PERMISSION_DENIED))
         return 0;
-    uint32_t wait_ms = throttle_spend(&w->refused, host, 1, uv_now(&w->loop));
+    uint32_t wait_ms = throttle_spend(&w->refused, client->host, 1, uv_now(&w->loop));
     const char *text =
         wait_ms == 0
             ? NULL
@@ -103,7 +104,7 @@ void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
     json_calls_in(w->core->rt, &e->request, e->rpc);
     if (auth != NULL)
         auth_check_topics(w->session, &e->request, e->rpc);
-    e->wait_ms = auth == NULL ? 0 : wait_for(w, &e->request, e->host);
+    e->wait_ms = auth == NULL ? 0 : wait_for(w, &e->request, e->client);
     if (auth != NULL || e->has_dev_login)
         gateway_bind(e->rpc);
     core_push_request(w->core, &e->request);
@@ -125,9 +126,9 @@ void web__look(struct web_call *c)
     if (c->route.rpc.token.len > 0)
         c->route.token_ends_ms = auth_token_ends_ms(w->session);
     if (c->route.rpc.user.len > 0) /* he may not call in that name */
-        record(w, r, c->caller, c->http->host);
+        record(w, r, c->caller, &c->http->client);
     if (r->reply.results[0].status == TROUPE_UNAUTHENTICATED) /* others may ask what they may do */
-        c->job.wait_ms = wait_for(w, r, c->http->host);
+        c->job.wait_ms = wait_for(w, r, &c->http->client);
     gateway_answer_look(&w->gateway, &c->arena, &c->route, &r->reply, &response);
     web__finish(c, &response);
 }
@@ -143,10 +144,10 @@ bool web__may_watch(struct web_call *c)
     r->from_web = true;
     look(w, c->caller, c->job.has_dev_login, r, rpc);
     auth_check_topics(w->session, r, rpc);
-    record(w, r, c->caller, c->http->host);
+    record(w, r, c->caller, &c->http->client);
     if (r->reply.results[0].status == TROUPE_OK)
         return true;
-    http_hold(c->http, wait_for(w, r, c->http->host));
+    http_hold(c->http, wait_for(w, r, &c->http->client));
     gateway_answer(&w->gateway, &c->arena, &c->route, &r->reply, &c->route.response);
     return false;
 }
@@ -166,7 +167,7 @@ void web__look_at_socket(struct web_call *c)
     r->from_web = true;
     look(w, c->caller, c->job.has_dev_login, r, rpc);
     c->route.token_ends_ms = auth_token_ends_ms(w->session);
-    http_hold(c->http, wait_for(w, r, c->http->host));
+    http_hold(c->http, wait_for(w, r, &c->http->client));
 }
 
 bool web__has_lost_token(struct web *w, struct web_origin *o)

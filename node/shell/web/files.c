@@ -1,6 +1,7 @@
 /* Pages: those that the node brings with it, and the application's out of the folder that the
  * setting `web` names. A file is read anew each time; browsers ask whether it has changed, by its
- * ETag. Beside FILE there may be FILE.gz, for those who take that. */
+ * ETag. Beside FILE there may be FILE.gz, for those who take that. A browser that navigates to a
+ * path without a file gets index.html, whose script has the route. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -38,11 +39,11 @@ static const uint8_t *read_file(struct arena *arena, const char *path, struct st
     return n == (size_t)about->st_size ? bytes : NULL; /* else it is being written */
 }
 
-static bool find_file(struct web_call *c, bool gzip)
+static bool find_encoded(struct web_call *c, const char *file, bool gzip)
 {
     struct gateway_response *r = &c->route.response;
     struct stat about = {0};
-    const char *file = c->route.file, *folder = c->job.web->config->web;
+    const char *folder = c->job.web->config->web;
     size_t len = strlen(file);
     bool index = len == 0 || file[len - 1] == '/';
     char *path = arena_printf(&c->arena, "%s/%s%s%s", folder, file, index ? "index.html" : "",
@@ -52,16 +53,30 @@ static bool find_file(struct web_call *c, bool gzip)
     if (bytes == NULL)
         return false;
     r->body = troupe_bytes(bytes, (size_t)about.st_size);
-    char *tag = arena_printf(&c->arena, "\"%llx-%llx%s\"",
-                             (unsigned long long)about.st_mtim.tv_sec * 1000000000 +
-                                 (unsigned long long)about.st_mtim.tv_nsec,
-                             (unsigned long long)about.st_size, gzip ? "-gz" : "");
+    /* Not the file's time: it differs between machines, and some image builders never change it. */
+    char *tag = arena_printf(&c->arena, "\"%lx-%zx%s\"", crc32_z(0, bytes, r->body.len),
+                             r->body.len, gzip ? "-gz" : "");
     add(r, "ETag", tag == NULL ? "\"\"" : tag);
     add(r, "Content-Type", gateway_content_type(file));
     add(r, "Vary", "Accept-Encoding");
     if (gzip)
         add(r, "Content-Encoding", "gzip");
     return true;
+}
+
+static bool find_file(struct web_call *c, const char *file)
+{
+    return file != NULL && ((web__takes_gzip(c->http) && find_encoded(c, file, true)) ||
+                            find_encoded(c, file, false));
+}
+
+/* Returns whether the name is that of a folder with an index.html, without the final slash. */
+static bool lacks_slash(struct web_call *c)
+{
+    const char *folder = c->job.web->config->web;
+    const char *index = arena_printf(&c->arena, "%s/%s/index.html", folder, c->route.file);
+    return folder[0] != '\0' && c->asked.path.data[c->asked.path.len - 1] != '/' && index != NULL &&
+           access(index, R_OK) == 0;
 }
 
 /* The browser has it already. */
@@ -81,7 +96,7 @@ static void spare_body(const struct web_call *c, struct gateway_response *r)
 static bool find_asset(struct web_call *c)
 {
     struct gateway_response *r = &c->route.response;
-    const struct web_asset *asset = web_asset_find(c->asked.path);
+    const struct web_asset *asset = web_asset_find(troupe_bytes_of(c->route.file));
     if (asset == NULL)
         return false;
     bool gzip = asset->gzip.len > 0 && web__takes_gzip(c->http);
@@ -95,25 +110,43 @@ static bool find_asset(struct web_call *c)
     return true;
 }
 
-void web__send_file(struct web_call *c)
+static void send_found(struct web_call *c)
+{
+    struct gateway_response *r = &c->route.response;
+    r->status = 200;
+    add(r, "Cache-Control", "no-cache");
+    add(r, "X-Content-Type-Options", "nosniff");
+    spare_body(c, r);
+    web__finish(c, r);
+}
+
+static void send_missing(struct web_call *c)
 {
     struct web *w = c->job.web;
     struct gateway_response *r = &c->route.response;
-    bool found = c->route.folder == GATEWAY_DASHBOARD
-                     ? find_asset(c)
-                     : (web__takes_gzip(c->http) && find_file(c, true)) || find_file(c, false);
-    if (found) {
-        r->status = 200;
-        add(r, "Cache-Control", "no-cache");
-        add(r, "X-Content-Type-Options", "nosniff");
-        spare_body(c, r);
-    } else {
-        gateway_problem(
-            &w->gateway, &c->arena, &c->asked, TROUPE_NOT_FOUND,
-            c->route.folder == GATEWAY_APP && w->config->web[0] == '\0'
-                ? "this node serves no application files: set `web` to their directory"
-                : "no such page: the dashboard is at /, and the application is under /app/",
-            r);
+    if (c->route.may_be_route && find_file(c, "")) {
+        add(r, "Vary", "Accept");
+        send_found(c);
+        return;
     }
+    gateway_problem(&w->gateway, &c->arena, &c->asked, TROUPE_NOT_FOUND,
+                    c->route.folder == GATEWAY_APP && w->config->web[0] == '\0'
+                        ? "this node serves no application files: set `web` to their directory"
+                        : gateway_no_such_page(&w->gateway),
+                    r);
+    add(r, "Vary", "Accept");
     web__finish(c, r);
+}
+
+void web__send_file(struct web_call *c)
+{
+    bool of_app = c->route.folder == GATEWAY_APP;
+    if (of_app ? find_file(c, c->route.file) || find_file(c, c->route.other_file) : find_asset(c)) {
+        send_found(c);
+    } else if (of_app && lacks_slash(c)) {
+        gateway_add_slash(&c->arena, &c->asked, &c->route.response);
+        web__finish(c, &c->route.response);
+    } else {
+        send_missing(c);
+    }
 }

@@ -17,13 +17,14 @@ static const char *probe_failure(const struct web *w, enum gateway_probe probe)
                    : NULL;
     uint64_t age_ns = clock_now().mono_ns - atomic_load(&w->beat_ns);
     bool alive = age_ns / 1000000 < WEB_DRY_MS;
-    bool serves = atomic_load(&w->serves) && !atomic_load(&w->shunned);
+    bool serves = web__is_ready(w);
     bool good = probe == GATEWAY_LIVEZ      ? alive
                 : probe == GATEWAY_STARTUPZ ? atomic_load(&w->started)
                                             : alive && serves;
     return good     ? NULL
            : !alive ? "the node's event loop is stalled\n"
-                    : "the node is not serving: it is starting, stopping, or missing workers or a "
+                    : "the node is not serving: it is starting, stopping, or missing workers, JWT "
+                      "keys or a "
                       "certificate; see its log\n";
 }
 

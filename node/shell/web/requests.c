@@ -65,7 +65,7 @@ static struct web_call *begin(struct web *w, struct http_request *http,
     atomic_fetch_add(&w->busy, 1);
     c->http = http;
     c->stream = NULL;
-    c->job.host = http->host;
+    c->job.client = &http->client;
     c->job.caller = c->caller;
     c->job.has_dev_login = has_dev_login;
     c->job.on_done = on_called;

@@ -30,7 +30,7 @@ struct web_origin *web__new_origin(const struct web_call *c)
     o->asked.has_dev_login = c->asked.has_dev_login;
     o->token_ends_ms = c->route.token_ends_ms;
     memcpy(o->caller, c->caller, sizeof o->caller);
-    memcpy(o->host, c->http->host, sizeof o->host);
+    o->client = c->http->client;
     list_init(&o->calls);
     return o;
 }
@@ -102,8 +102,8 @@ static void call(struct web_stream *s, struct web_call *c)
     c->job.rpc = &c->said.call.rpc;
     c->job.caller = c->caller;
     c->job.has_dev_login = s->has_dev_login;
-    memcpy(c->host, o->host, sizeof c->host);
-    c->job.host = c->host;
+    c->client = o->client;
+    c->job.client = &c->client;
     c->job.on_done = on_called;
     atomic_fetch_add(&s->web->busy, 1);
     o->calls_n++;

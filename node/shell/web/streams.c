@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "node/shell/web/web_impl.h"
+#include "troupe/caller.h"
 
 enum {
     MOVED_MS = 1000, /* a client that is sent elsewhere comes there within that time */
@@ -113,6 +114,15 @@ static void begin(struct web_call *c, struct web_stream *s)
     arena_reset(&w->scratch);
 }
 
+/* No limit per address applies to clients that a proxy hides. So that one of them cannot take all
+ * streams, the last quarter is kept for authenticated callers, who have limits of their own. */
+static bool is_kept_from(const struct web_call *c)
+{
+    const struct web *w = c->job.web;
+    return c->http->client.hidden && c->route.rpc.proof == TROUPE_PROOF_NONE &&
+           w->streams_n >= w->streams_max - w->streams_max / 4;
+}
+
 void web__begin_stream(struct web_call *c)
 {
     struct web *w = c->job.web;
@@ -126,6 +136,9 @@ void web__begin_stream(struct web_call *c)
                    "stream, or use another node");
     } else if (c->route.what == GATEWAY_WATCH && !web__may_watch(c)) {
         web__respond(c->http, &c->route.response);
+    } else if (is_kept_from(c)) {
+        put_off(c, "too many anonymous streams on this node (http-streams-max): log in, or try "
+                   "again later");
     } else if ((why = shares_connect(w->security->shares, &c->arena, &c->route.rpc, &seat)) !=
                NULL) {
         put_off(c, why);

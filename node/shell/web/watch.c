@@ -199,8 +199,8 @@ void web__watch(struct web_stream *s, struct troupe_bytes state, const char *cal
     }
     g->poll.has_dev_login = s->has_dev_login;
     if (sockets) { /* of others it was asked before whether they may watch */
-        memcpy(g->host, s->origin->host, sizeof g->host);
-        g->poll.host = g->host;
+        g->client = s->origin->client;
+        g->poll.client = &g->client;
     }
     put_in(w, g, hash);
     join(g, s);

@@ -45,6 +45,16 @@ static void on_refused(void *data, const char *why, const uint8_t host[HTTP_HOST
              NULL);
 }
 
+static void on_unlisted_proxy(void *data, const uint8_t address[HTTP_HOST_BYTES])
+{
+    char text[SLOTS_TEXT_BYTES];
+    (void)data;
+    slots_host_text(address, text);
+    log_line(LOG_LEVEL_WARN,
+             "ignoring X-Forwarded-For; if this address is your proxy, add it to http-proxies",
+             "address", text, NULL);
+}
+
 void web__expect_more(struct web *w, uint64_t ms)
 {
     uint64_t until_ns = clock_now().mono_ns + ms * NS_PER_MS;
@@ -58,7 +68,7 @@ static enum sibling_rank rank_of(const struct web *w)
         return SIBLING_ABSENT;
     if (!atomic_load(&w->started) || atomic_load(&w->leave_ms) != 0)
         return SIBLING_STARTING_OR_STOPPING;
-    if (!atomic_load(&w->serves) || atomic_load(&w->shunned))
+    if (!web__is_ready(w))
         return SIBLING_UNREADY;
     return atomic_load(&w->drained) ? SIBLING_DRAINED : SIBLING_READY;
 }
@@ -129,6 +139,9 @@ static int open_ports(struct web *w, const struct web_options *o, char bound[HTT
 {
     char unused[HTTP_ADDRESS_BYTES];
     uint64_t backlog_bytes = o->config->rpc_memory_max / BACKLOG_SHARE;
+    bool behind_proxy = config_is_behind_proxy(o->config);
+    if (networks_parse(&w->proxies, o->config->http_proxies, errmsg) != 0)
+        return TROUPE_EINVAL;
     struct http_options options = {
         .address = o->config->http_listen,
         .connections_max = o->connections_max,
@@ -138,7 +151,10 @@ static int open_ports(struct web *w, const struct web_options *o, char bound[HTT
         .memory_max = o->config->rpc_memory_max,
         .backlog_bytes_max = backlog_bytes > BACKLOG_BYTES_MIN ? backlog_bytes : BACKLOG_BYTES_MIN,
         .idle_ms = (uint32_t)o->config->http_idle_ms,
-        .tls = o->config->http_tls ? o->security->tls : NULL,
+        .tls = config_has_https(o->config) ? o->security->tls : NULL,
+        .proxies = &w->proxies,
+        .behind_proxy = behind_proxy,
+        .on_unlisted_proxy = behind_proxy || w->proxies.n > 0 ? on_unlisted_proxy : NULL,
         .on_request = web__request,
         .on_refused = on_refused,
         .may_accept = w->siblings == NULL ? NULL : may_accept,
@@ -155,6 +171,9 @@ static int open_ports(struct web *w, const struct web_options *o, char bound[HTT
     options.body_bytes_max = PROBE_BODY_BYTES_MAX;
     options.connections_max = PROBE_CONNECTIONS_MAX;
     options.tls = NULL;
+    options.proxies = NULL;
+    options.behind_proxy = false;
+    options.on_unlisted_proxy = NULL;
     options.may_accept = NULL;
     options.on_request = web__probe;
     return options.address[0] == '\0' ? 0
@@ -178,6 +197,8 @@ static int init(struct web *w, const struct web_options *o, char errmsg[HTTP_ERR
         .kinds = o->kinds,
         .cors = o->config->http_origins,
         .trusts_machine = o->security->auth == NULL && config_is_local(o->config->http_listen),
+        .has_acl = o->security->auth != NULL,
+        .web_root = o->config->web_root,
         .version = o->version,
         .method = find_method,
         .method_data = w,

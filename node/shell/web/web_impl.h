@@ -5,6 +5,7 @@
 #include <zlib.h>
 
 #include "common/base/list.h"
+#include "common/tls/networks.h"
 #include "node/gateway/gateway.h"
 #include "node/shell/auth/throttle.h"
 #include "node/shell/system/shared_loop.h"
@@ -35,13 +36,13 @@ struct web_job {
     struct runtime_request request; /* first, so that it can be found */
     struct web *web;
     struct rpc_request *rpc;
-    const char *caller;  /* the connection's, as in common/acl/acl.h */
-    bool has_dev_login;  /* see development.h */
-    bool trusted;        /* needs no authorization */
-    const uint8_t *host; /* for auditors; NULL: it concerns none */
-    bool of_streams;     /* a poll: the caller's share counts its streams instead */
-    uint64_t arrived_ns; /* for the next request: see runtime_request.arrived_ns */
-    bool is_http_call;   /* the job is a web_call, and on_done only answers its HTTP request */
+    const char *caller;               /* the connection's, as in common/acl/acl.h */
+    bool has_dev_login;               /* see development.h */
+    bool trusted;                     /* needs no authorization */
+    const struct http_client *client; /* for the audit log and the throttle; NULL: neither */
+    bool of_streams;                  /* a poll: the caller's share counts its streams instead */
+    uint64_t arrived_ns;              /* for the next request: see runtime_request.arrived_ns */
+    bool is_http_call; /* the job is a web_call, and on_done only answers its HTTP request */
     struct share_calls counted;
     void (*on_done)(struct web_job *job);
     uint32_t wait_ms; /* its client has been refused too often, see throttle.h */
@@ -58,7 +59,7 @@ struct web_call {
     char caller[ACL_CALLER_BYTES];
     bool waits; /* it is among web.waiting_n */
     /* Of a WebSocket. */
-    uint8_t host[HTTP_HOST_BYTES]; /* it may close before the reply comes */
+    struct http_client client; /* a copy, which outlives the socket */
     struct gateway_socket_message said;
     struct web_stream *stream; /* NULL: it has closed */
     struct list link;          /* its calls */
@@ -81,7 +82,7 @@ struct web_group {
     uint64_t hash;
     struct troupe_bytes state;
     char caller[ACL_CALLER_BYTES];
-    uint8_t host[HTTP_HOST_BYTES]; /* for auditors: where the first of the sockets comes from */
+    struct http_client client; /* for auditors: where the first of the sockets comes from */
 };
 
 struct web_stream {
@@ -102,7 +103,7 @@ struct web_stream {
 struct web_origin {
     struct gateway_request asked; /* who asked, that is; the texts follow this struct */
     char caller[ACL_CALLER_BYTES];
-    uint8_t host[HTTP_HOST_BYTES];
+    struct http_client client;
     struct troupe_bytes token; /* in texts */
     int64_t token_ends_ms;     /* since 1970; 0: never */
     unsigned rules;            /* auth_version when the token was last checked */
@@ -120,6 +121,7 @@ struct web {
     struct figures *figures;
     struct gateway_config gateway;
     struct gateway_config open; /* the same for probe-listen, which answers anybody */
+    struct networks proxies;
     struct core *core;
     uv_loop_t loop;
     uv_thread_t thread;
@@ -165,6 +167,15 @@ struct web {
     pthread_cond_t ended;
     bool has_ended; /* under lock */
 };
+
+/* Returns whether a load balancer should send requests here. A node that has no JWT keys yet would
+ * refuse every user. */
+static inline bool web__is_ready(const struct web *w)
+{
+    const struct auth *auth = w->security->auth;
+    return atomic_load(&w->serves) && !atomic_load(&w->shunned) &&
+           (auth == NULL || !auth_awaits_keys(auth));
+}
 
 /* ---- answer.c ---- */
 

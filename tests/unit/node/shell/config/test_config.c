@@ -70,6 +70,28 @@ static void idle_connections_outlast_those_of_balancers(void **state)
     assert_true(config.http_idle_ms > 600000);
 }
 
+static void a_proxy_needs_an_acl(void **state)
+{
+    (void)state;
+    take("--http-listen [::]:8080 --http-tls proxy --acl acl --http-proxies private", "");
+    assert_null(config_open_address(&config));
+    refuse("--http-listen [::]:8080 --http-tls proxy --insecure on", "needs acl");
+    refuse("--http-listen [::]:8080 --http-tls proxy --acl acl --listen 0.0.0.0:7700", "listen: ");
+    refuse("--http-listen [::]:8080 --http-tls no --acl acl", "http-tls = off");
+    refuse("--http-proxies 10.0.0.1 --http-proxies nginx", "http-proxies: 'nginx'");
+    take("", "TROUPE_HTTP_TLS=false");
+    assert_false(config_has_https(&config));
+    take("--http-tls 1", "");
+    assert_true(config_has_https(&config));
+}
+
+static void variables_of_clients_are_ignored(void **state)
+{
+    (void)state;
+    take("", "TROUPE_TOKEN_FILE=ann.token TROUPE_NODE=a:1 TROUPE_TIMEOUT=1s");
+    assert_int_not_equal(read_config("", "TROUPE_TOKEN_FIL=ann.token"), 0);
+}
+
 /* ---- addresses ---- */
 
 static void addresses_follow_listen(void **state)
@@ -623,6 +645,8 @@ int main(void)
         cmocka_unit_test(nodes_derive_their_settings),
         cmocka_unit_test(addresses_follow_listen),
         cmocka_unit_test(idle_connections_outlast_those_of_balancers),
+        cmocka_unit_test(a_proxy_needs_an_acl),
+        cmocka_unit_test(variables_of_clients_are_ignored),
         cmocka_unit_test(addresses_are_checked),
         cmocka_unit_test(strangers_are_kept_out),
         cmocka_unit_test(joins_add_up),
