@@ -1,0 +1,77 @@
+import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, table } from "troupe";
+import { z } from "zod";
+import { Order } from "./order.ts";
+import { BATCH, internal, newId } from "./shared.ts";
+import { Site } from "./site.ts";
+
+export type Listing = { id: string; org: string; by: string; title: string; startsAt: number; cents: number };
+type Seat = "free" | "held" | "sold";
+
+/** A gig and its seats. It handles one call at a time, so no two buyers get the same seat. */
+export class Gig extends Entity {
+  static override kind = "gig";
+  static override calls = {
+    checkout: ["durable", z.object({ seat: z.int().positive() })],
+    open: internal,
+    mark: internal,
+    callOff: internal,
+  } satisfies Calls<Gig>;
+
+  listing: Listing | null = null;
+  isOff = false;
+  seats: Seat[] = []; // seat 1 comes first
+  orders = table<string>(); // the order of each seat that is not free
+
+  open({ listing, seats }: { listing: Listing; seats: number }): void {
+    this.listing = listing;
+    this.seats = new Array<Seat>(seats).fill("free");
+    this.send(Site, "main").list(listing);
+    this.remind(this.unlist, { at: listing.startsAt });
+  }
+
+  /** Holds a seat for the caller, and returns the id of the new order. */
+  checkout({ seat }: { seat: number }): string {
+    const gig = this.listing;
+    if (!gig || seat > this.seats.length) throw notFound("There is no such seat.");
+    if (this.isOff || this.now >= gig.startsAt) throw failedPrecondition("This gig is no longer on sale.");
+    if (this.seats[seat - 1] !== "free") throw alreadyExists(`Seat ${seat} is taken. Please choose another.`);
+
+    const order = newId(this.now);
+    this.orders.set(String(seat), order);
+    this.mark({ seat, as: "held" });
+    this.also(Order, order).open({ gig, seat }); // one transaction: there is no held seat without an order
+    return order;
+  }
+
+  mark({ seat, as }: { seat: number; as: Seat }): void {
+    this.seats[seat - 1] = as;
+    if (as === "free") this.orders.delete(String(seat));
+    this.publish({ seat, as });
+  }
+
+  callOff(): void {
+    this.isOff = true;
+    this.unlist();
+    this.remind(this.tellOrders, { every: 1000 });
+    this.publish({ isOff: true });
+  }
+
+  async tellOrders(): Promise<void> {
+    const batch = await this.orders.first(BATCH);
+    for (const { key, value: order } of batch) {
+      this.send(Order, order).callOff();
+      this.orders.delete(key);
+    }
+    if (batch.length < BATCH) this.forget(this.tellOrders);
+  }
+
+  unlist(): void {
+    if (this.listing) this.send(Site, "main").unlist(this.listing);
+    this.forget(this.unlist);
+  }
+
+  /** Everybody can read the view, so it names no buyer and no order. */
+  override view() {
+    return { listing: this.listing, isOff: this.isOff, seats: this.seats };
+  }
+}

@@ -1,0 +1,30 @@
+import { type Calls, Entity, log } from "troupe";
+import { internal } from "./shared.ts";
+
+export type Booking = {
+  type: "sale" | "refund";
+  order: string;
+  payment: string;
+  title: string;
+  seat: number;
+  cents: number;
+  at: number;
+};
+
+/** An organisation's books, under the organisation's id. A message takes effect once, so nothing is booked twice. */
+export class Ledger extends Entity {
+  static override kind = "ledger";
+  static override calls = { record: internal, page: { keep: "read", internal: true } } satisfies Calls<Ledger>;
+
+  cents = { sale: 0, refund: 0 };
+  bookings = log<Booking>();
+
+  record(booking: Booking) {
+    this.bookings.push(booking);
+    this.cents[booking.type] += booking.cents;
+  }
+
+  async page(range: { before?: number }) {
+    return { cents: this.cents, bookings: await this.bookings.last(25, range) };
+  }
+}

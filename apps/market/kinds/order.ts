@@ -1,0 +1,139 @@
+import { type Calls, Entity, failedPrecondition, type GivenUp, notFound, type Outcome } from "troupe";
+import { Gig, type Listing } from "./gig.ts";
+import { Ledger } from "./ledger.ts";
+import { createPayment, refundPayment, type Signed, signed, verify } from "./payments.ts";
+import { settings } from "./settings.ts";
+import { internal } from "./shared.ts";
+import { User } from "./user.ts";
+
+export type Ticket = {
+  order: string;
+  gig: Listing;
+  seat: number;
+  status: "held" | "paid" | "released" | "refunding" | "refunded";
+  reason?: "expired" | "cancelled" | "declined" | "unavailable" | "called_off"; // why the seat was given up
+  heldUntil: number;
+  payUrl?: string;
+};
+
+/**
+ * The purchase of one seat. The order decides every race between the buyer, the clock, the provider and the organiser.
+ *
+ *     held ─── payment ──▶ paid ─── gig called off ──▶ refunding ──▶ refunded
+ *       └──▶ released ─── late payment ───────────────────┘
+ */
+export class Order extends Entity {
+  static override kind = "order";
+  static override calls = {
+    cancel: "durable",
+    webhook: ["durable", signed],
+    open: internal,
+    callOff: internal,
+    forgetBuyer: internal,
+  } satisfies Calls<Order>;
+
+  saved: Ticket | null = null;
+  buyer: string | null = null;
+  payment: string | null = null; // the provider's id, once the buyer has been charged
+
+  open({ gig, seat }: { gig: Listing; seat: number }): void {
+    const heldUntil = this.now + settings.HOLD_SECONDS * 1000;
+    this.saved = { order: this.id, gig, seat, status: "held", heldUntil };
+    this.buyer = this.caller.name;
+    this.also(User, this.buyer).addTicket(this.saved);
+    this.remind(this.release, { at: heldUntil }, { reason: "expired" });
+    this.startTask(createPayment, { order: this.id, cents: gig.cents, title: gig.title }, { done: this.created });
+  }
+
+  created(outcome: Outcome<typeof createPayment>): void {
+    if (this.ticket.status !== "held") return; // the webhook or the clock was faster
+    if (outcome.status === "ok") this.update({ payUrl: outcome.result.url });
+    else this.release({ reason: "unavailable" });
+  }
+
+  /** Receives the provider's verdict, which can come early, late or several times. */
+  webhook(request: Signed): void {
+    const { payment, status } = verify(request, this.id);
+    if (this.payment) return;
+    if (status === "declined") {
+      this.release({ reason: "declined" });
+      return;
+    }
+    this.payment = payment;
+    this.book("sale", payment);
+    if (this.ticket.status === "held") {
+      this.forget(this.release);
+      this.send(Gig, this.ticket.gig.id).mark({ seat: this.ticket.seat, as: "sold" });
+      this.update({ status: "paid" });
+    } else {
+      this.refund({ payment }); // somebody else may have the seat by now
+    }
+  }
+
+  cancel(): void {
+    if (this.caller.name !== this.buyer) throw notFound("There is no such order.");
+    if (this.ticket.status === "paid") throw failedPrecondition("This ticket is already paid for.");
+    this.release({ reason: "cancelled" });
+  }
+
+  callOff(): void {
+    if (this.ticket.status === "paid" && this.payment) {
+      this.freeSeat("called_off");
+      this.refund({ payment: this.payment });
+    } else {
+      this.release({ reason: "called_off" });
+    }
+  }
+
+  /** A paid seat stays sold, and a later refund still reaches the card. */
+  forgetBuyer(): void {
+    this.buyer = null;
+    this.release({ reason: "cancelled" });
+  }
+
+  release({ reason }: { reason: Ticket["reason"] }): void {
+    if (this.ticket.status !== "held") return;
+    this.forget(this.release);
+    this.freeSeat(reason);
+    this.update({ status: "released" });
+  }
+
+  refund({ payment }: { payment: string }): void {
+    this.update({ status: "refunding" });
+    this.startTask(refundPayment, { payment }, { done: this.refunded });
+  }
+
+  refunded({ status, input }: Outcome<typeof refundPayment>): void {
+    if (status === "ok") {
+      this.book("refund", input.payment);
+      this.update({ status: "refunded" });
+    } else {
+      this.remind(this.refund, { after: 3_600_000 }, input); // the money is owed, so never give up
+    }
+  }
+
+  /** A deleted account refuses updates. Any other refused message stays parked, for an operator to see. */
+  override onGivenUp({ kind, method, status }: GivenUp): void {
+    if (kind !== User.kind || status !== "NOT_FOUND") throw new Error(`${kind} refused ${method}: ${status}`);
+  }
+
+  private get ticket(): Ticket {
+    if (!this.saved) throw notFound("There is no such order.");
+    return this.saved;
+  }
+
+  private update(change: Partial<Ticket>): void {
+    this.saved = { ...this.ticket, ...change };
+    if (this.buyer) this.send(User, this.buyer).updateTicket(this.saved);
+  }
+
+  private freeSeat(reason: Ticket["reason"]): void {
+    this.ticket.reason = reason;
+    this.send(Gig, this.ticket.gig.id).mark({ seat: this.ticket.seat, as: "free" });
+  }
+
+  private book(type: "sale" | "refund", payment: string): void {
+    const { order, gig, seat } = this.ticket;
+    this.send(Ledger, gig.org).record({ type, order, payment, title: gig.title, seat, cents: gig.cents, at: this.now });
+  }
+}

@@ -1,0 +1,108 @@
+import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, permissionDenied } from "troupe";
+import { z } from "zod";
+import { Gig, type Listing } from "./gig.ts";
+import { Ledger } from "./ledger.ts";
+import { id, internal, line, newId } from "./shared.ts";
+import { User } from "./user.ts";
+
+const MEMBERS_MAX = 50;
+const GIGS_MAX = 50;
+
+const announcement = z.object({
+  title: line,
+  startsAt: z.int().max(Date.UTC(2200, 0)),
+  cents: z.int().min(100).max(1_000_000),
+  seats: z.int().min(1).max(1000),
+});
+
+/** An organisation that puts on gigs. All members have the same rights. */
+export class Org extends Entity {
+  static override kind = "org";
+  static override calls = {
+    create: ["durable", z.object({ name: line })],
+    join: ["durable", z.object({ invitation: id })],
+    remove: ["durable", z.object({ user: id })],
+    announce: ["durable", announcement],
+    callOff: ["durable", z.object({ gig: id })],
+    show: "read",
+    books: ["read", z.object({ before: z.int().positive().optional() })],
+    drop: internal,
+  } satisfies Calls<Org>;
+
+  name = "";
+  members = new Map<string, string>(); // the name to show, by user
+  invitation: string | null = null; // admits one person
+  gigs: Listing[] = [];
+
+  create({ name }: { name: string }): void {
+    if (this.name) throw alreadyExists("This organisation exists already.");
+    this.name = name;
+    this.admitCaller();
+  }
+
+  join({ invitation }: { invitation: string }): void {
+    if (this.members.has(this.caller.name)) return;
+    if (invitation !== this.invitation) throw permissionDenied("This invitation is not valid. Ask for a new one.");
+    if (this.members.size >= MEMBERS_MAX) throw failedPrecondition(`${this.name} already has ${MEMBERS_MAX} members.`);
+    this.admitCaller();
+  }
+
+  remove({ user }: { user: string }): void {
+    this.requireMember();
+    if (!this.members.has(user)) throw notFound("There is no such member.");
+    this.drop({ user });
+    this.also(User, user).left({ org: this.id });
+  }
+
+  drop({ user }: { user: string }): void {
+    this.members.delete(user);
+    if (this.members.size === 0 && this.upcoming().length > 0) {
+      throw failedPrecondition(`${this.name} needs a member while it has gigs. Invite somebody, or call them off.`);
+    }
+    this.invitation = this.members.size > 0 ? newId(this.now) : null; // the former member knows the old one
+  }
+
+  /** Puts a gig on sale, and returns its id. */
+  announce({ seats, ...details }: z.infer<typeof announcement>): string {
+    this.requireMember();
+    if (details.startsAt <= this.now) throw failedPrecondition("The gig must start in the future.");
+    if (this.upcoming().length >= GIGS_MAX) throw failedPrecondition(`You already have ${GIGS_MAX} gigs on sale.`);
+    const listing = { ...details, id: newId(this.now), org: this.id, by: this.name };
+    this.gigs = [...this.upcoming(), listing];
+    this.also(Gig, listing.id).open({ listing, seats });
+    return listing.id;
+  }
+
+  callOff({ gig }: { gig: string }): void {
+    this.requireMember();
+    if (!this.upcoming().some((each) => each.id === gig)) throw notFound("This gig is not on sale.");
+    this.gigs = this.gigs.filter((each) => each.id !== gig);
+    this.also(Gig, gig).callOff();
+  }
+
+  show() {
+    this.requireMember();
+    const members = [...this.members].map(([user, name]) => ({ user, name }));
+    return { name: this.name, members, invitation: this.invitation, gigs: this.upcoming() };
+  }
+
+  async books(range: { before?: number }): ReturnType<Ledger["page"]> {
+    this.requireMember();
+    return this.ask(Ledger, this.id).page(range);
+  }
+
+  private requireMember(): void {
+    if (!this.members.has(this.caller.name)) throw permissionDenied("You are not a member of this organisation.");
+  }
+
+  private admitCaller(): void {
+    const { name: user, claims } = this.caller;
+    this.members.set(user, line.safeParse(claims.name).data ?? user);
+    this.invitation = newId(this.now);
+    this.also(User, user).joined({ org: this.id, name: this.name });
+  }
+
+  private upcoming(): Listing[] {
+    return this.gigs.filter((gig) => gig.startsAt > this.now).sort((a, b) => a.startsAt - b.startsAt);
+  }
+}

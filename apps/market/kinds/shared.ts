@@ -1,0 +1,29 @@
+import { randomBytes } from "node:crypto";
+import { z } from "zod";
+
+/** Declares a method that only other entities can call. */
+export const internal = { keep: "durable", internal: true } as const;
+
+/** An entity can have 64 pending messages. One that writes to more recipients sends this many each second. */
+export const BATCH = 32;
+
+export const line = z
+  .string()
+  .trim()
+  .regex(/^\P{Cc}{1,80}$/u, "expected one line of 1 to 80 characters");
+
+export const id = z.string().min(1).max(255);
+
+/** Returns an id that cannot be guessed, and that sorts by time. */
+export function newId(now: number): string {
+  return Math.floor(now).toString(36).padStart(9, "0") + randomBytes(12).toString("hex");
+}
+
+/** Posts to an external service. Throws unless it succeeds, so that the calling task is retried. */
+export async function post(url: string, body: object, options: { secret: string; key: string; signal: AbortSignal }) {
+  const { secret, key, signal } = options;
+  const headers = { "Content-Type": "application/json", Authorization: `Bearer ${secret}`, "Idempotency-Key": key };
+  const response = await fetch(url, { method: "POST", headers, body: JSON.stringify(body), signal });
+  if (!response.ok) throw new Error(`${url} answered ${response.status}: ${await response.text()}`);
+  return (await response.json()) as unknown;
+}
