@@ -70,7 +70,7 @@ export class Gig extends Entity {
     this.forget(this.unlist);
   }
 
-  /** Everybody can read the view, so it names no buyer and no order. */
+  /** The view is public, so it names no buyer and no order. */
   override view() {
     return { listing: this.listing, isOff: this.isOff, seats: this.seats };
   }

@@ -66,7 +66,7 @@ export class Order extends Entity {
       this.send(Gig, this.ticket.gig.id).mark({ seat: this.ticket.seat, as: "sold" });
       this.update({ status: "paid" });
     } else {
-      this.refund({ payment }); // somebody else may have the seat by now
+      this.refund({ payment }); // another buyer may have the seat by now
     }
   }
 

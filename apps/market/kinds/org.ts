@@ -57,7 +57,7 @@ export class Org extends Entity {
   drop({ user }: { user: string }): void {
     this.members.delete(user);
     if (this.members.size === 0 && this.upcoming().length > 0) {
-      throw failedPrecondition(`${this.name} needs a member while it has gigs. Invite somebody, or call them off.`);
+      throw failedPrecondition(`${this.name} needs a member while it has gigs. Invite one, or call them off.`);
     }
     this.invitation = this.members.size > 0 ? newId(this.now) : null; // the former member knows the old one
   }

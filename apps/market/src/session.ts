@@ -1,4 +1,4 @@
-/** Who is logged in. Logging in or out loads the page again, so a client never changes its user. */
+/** The login. Logging in or out loads the page again, so a client never changes its user. */
 import { UserManager } from "oidc-client-ts";
 import { createContext, use } from "react";
 import { Client, Refused } from "troupe/browser";

@@ -1,4 +1,4 @@
-/** What the stand-ins share: routes, replies and plain pages. */
+/** Routes, replies and plain pages for the stand-ins. */
 import type { IncomingHttpHeaders } from "node:http";
 
 /** `fields` has the query, and the members of a form or JSON body. */
