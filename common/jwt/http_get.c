@@ -8,6 +8,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "common/base/system_ca.h"
 #include "common/jwt/jwt_impl.h"
 
 #define LIBRARY "libcurl.so.4"
@@ -82,13 +83,10 @@ static int on_progress(void *transfer, curl_off_t to_receive, curl_off_t receive
     return atomic_load(((struct transfer *)transfer)->cancel);
 }
 
-/* Returns the file of the system's CA certificates, or NULL. A bundled libcurl knows only the path
- * of the distribution that built it. */
+/* Returns the file of the system's CA certificates, or NULL. */
 static const char *system_ca(void)
 {
-    const char *const paths[] = {getenv("SSL_CERT_FILE"), "/etc/ssl/certs/ca-certificates.crt",
-                                 "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-                                 "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"};
+    const char *const paths[] = {getenv("SSL_CERT_FILE"), SYSTEM_CA_FILES};
     for (size_t i = 0; i < sizeof paths / sizeof *paths; i++)
         if (paths[i] != NULL && access(paths[i], R_OK) == 0)
             return paths[i];

@@ -1,6 +1,7 @@
 /* Connecting while the caller waits, for what operators do. libpq goes through the addresses of a
  * host, with a deadline for each; of several hosts the one that takes writes is meant. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "storage/postgres/postgres.h"
@@ -30,18 +31,14 @@ static void note(const char *why, char errmsg[STORE_ERRMSG_BYTES])
              len == 0 ? "cannot connect to the database: " : "; ", (int)strcspn(why, "\n"), why);
 }
 
-int pg_connect_now(PGconn **pg, const char *url, const char *application,
-                   char errmsg[STORE_ERRMSG_BYTES])
+static int connect_to_any(PGconn **pg, const struct pg_url *url, const char *application,
+                          char errmsg[STORE_ERRMSG_BYTES])
 {
     struct pg_hosts hosts;
-    *pg = NULL;
-    int rc = pg_url_check(url, errmsg);
-    if (rc != 0)
-        return rc;
     pg_hosts_read(&hosts, url);
     errmsg[0] = '\0';
     for (unsigned i = 0; i < hosts.n; i++) {
-        *pg = connect_to(url, &hosts.all[i], application);
+        *pg = connect_to(url->text, &hosts.all[i], application);
         bool is_there = PQstatus(*pg) == CONNECTION_OK;
         if (is_there && (hosts.n == 1 || takes_writes(*pg)))
             return 0;
@@ -50,4 +47,16 @@ int pg_connect_now(PGconn **pg, const char *url, const char *application,
     }
     *pg = NULL;
     return TROUPE_EUNAVAILABLE;
+}
+
+int pg_connect_now(PGconn **pg, const char *url, const char *application,
+                   char errmsg[STORE_ERRMSG_BYTES])
+{
+    struct pg_url adapted;
+    *pg = NULL;
+    int rc = pg_url_read(&adapted, url, errmsg);
+    if (rc == 0)
+        rc = connect_to_any(pg, &adapted, application, errmsg);
+    free(adapted.text);
+    return rc;
 }

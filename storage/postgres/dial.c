@@ -74,7 +74,7 @@ static PGconn *start(const struct pg_conn *c)
 {
     const struct pg_host *h = host_of(&c->dial);
     bool as_it_is = pg_host_name(h)[0] == '\0';
-    PQconninfoOption *options = PQconninfoParse(c->store->url, NULL);
+    PQconninfoOption *options = PQconninfoParse(c->store->url.text, NULL);
     struct values v = {0};
     add(&v, "fallback_application_name", "troupe");
     if (!c->dial.hosts.keepalives_set)
@@ -179,7 +179,7 @@ static void go_on(struct pg_conn *c)
 void pg_dial(struct pg_conn *c)
 {
     struct pg_dial *d = &c->dial;
-    pg_hosts_read(&d->hosts, c->store->url);
+    pg_hosts_read(&d->hosts, &c->store->url);
     pg_hosts_put_silent_last(c->store, &d->hosts);
     d->host_at = d->address_at = 0;
     d->found = false;

@@ -94,9 +94,9 @@ static void swap(struct pg_host *a, struct pg_host *b)
     *b = was;
 }
 
-void pg_hosts_read(struct pg_hosts *hosts, const char *url)
+void pg_hosts_read(struct pg_hosts *hosts, const struct pg_url *url)
 {
-    PQconninfoOption *options = options_in_force(url);
+    PQconninfoOption *options = options_in_force(url->text);
     if (!read_lists(options, hosts)) { /* libpq makes of it what it can, or says what is wrong */
         hosts->n = 1;
         hosts->all[0] = (struct pg_host){0};
@@ -106,7 +106,7 @@ void pg_hosts_read(struct pg_hosts *hosts, const char *url)
                         : timeout_s > 86400 ? 86400000
                                             : (uint32_t)timeout_s * 1000;
     hosts->keepalives_set = sets_keepalives(options);
-    hosts->random = strcmp(value_of(options, "load_balance_hosts"), "random") == 0;
+    hosts->random = url->random || strcmp(value_of(options, "load_balance_hosts"), "random") == 0;
     for (unsigned i = hosts->n; hosts->random && i > 1; i--)
         swap(&hosts->all[i - 1], &hosts->all[uv_hrtime() / 1000 % i]);
     PQconninfoFree(options);

@@ -158,7 +158,7 @@ static void migrate_work(uv_work_t *work)
 {
     struct pg_store *s = work->data;
     char errmsg[STORE_ERRMSG_BYTES] = "";
-    s->migrate_rc = store_postgres_migrate_if_empty(s->url, report, s, errmsg);
+    s->migrate_rc = store_postgres_migrate_if_empty(s->url.text, report, s, errmsg);
     memcpy(s->migrate_error, errmsg, sizeof errmsg);
 }
 
@@ -213,7 +213,7 @@ static void on_tick_closed(uv_handle_t *handle)
     arena_close(&s->params);
     pg_held_free(s->held);
     free(s->conns);
-    free(s->url);
+    free(s->url.text);
     free(s->cluster);
     free(s);
     closed(data);
@@ -267,23 +267,27 @@ int store_postgres_open(struct store **store, const struct store_options *option
                         char errmsg[STORE_ERRMSG_BYTES])
 {
     int rc = store__check_options(options, errmsg);
+    struct pg_url url;
     if (rc == 0)
-        rc = pg_url_check(options->url, errmsg);
+        rc = pg_url_read(&url, options->url, errmsg);
     if (rc != 0)
         return rc;
     if (options->loop == NULL || options->connections > PG_CONNECTIONS_MAX) {
+        free(url.text);
         snprintf(errmsg, STORE_ERRMSG_BYTES,
                  "the PostgreSQL store needs an event loop and at most 64 connections");
         return TROUPE_EINVAL;
     }
     struct pg_store *s = calloc(1, sizeof *s);
     snprintf(errmsg, STORE_ERRMSG_BYTES, "out of memory");
-    if (s == NULL)
+    if (s == NULL) {
+        free(url.text);
         return TROUPE_ENOMEM;
+    }
     *s = (struct pg_store){
         .base.ops = &POSTGRES_OPS,
         .loop = options->loop,
-        .url = strdup(options->url),
+        .url = url,
         .cluster = strdup(options->cluster),
         .partitions = store__partitions(options),
         .create_never = options->create_never,
@@ -291,7 +295,7 @@ int store_postgres_open(struct store **store, const struct store_options *option
         .timeout_ms = options->statement_timeout_ms == 0 ? 5000 : options->statement_timeout_ms,
         .tables_limit_ms = PG_TABLES_LIMIT_MS,
         .lease_ttl_ms = UINT32_MAX,
-        .prepare = options->prepared_statements,
+        .prepare = options->prepared_statements && !url.pooled,
         .timeline_none = options->timeline_none,
         .log = options->log,
         .log_data = options->log_data,
@@ -305,11 +309,11 @@ int store_postgres_open(struct store **store, const struct store_options *option
     arena_init(&s->params, 1 << 20, 0);
     s->conns = calloc(s->conns_n, sizeof *s->conns);
     s->held = pg_held_new(s->partitions);
-    if (s->url == NULL || s->cluster == NULL || s->held == NULL || s->conns == NULL ||
+    if (s->cluster == NULL || s->held == NULL || s->conns == NULL ||
         uv_timer_init(s->loop, &s->tick) != 0) {
         pg_held_free(s->held);
         free(s->conns);
-        free(s->url);
+        free(s->url.text);
         free(s->cluster);
         free(s);
         return TROUPE_ENOMEM;

@@ -7,6 +7,7 @@
  *   connect_now.c   blocking connects, for operators' commands
  *   hosts.c         which hosts there are
  *   url.c           whether the url makes sense
+ *   url_adapt.c     parameters of other drivers, and of a newer libpq
  *   server.c        which server a connection leads to
  *   advice.c        whether the server's settings are fit for a cluster
  *   hang.c          whether a connection hangs
@@ -184,6 +185,13 @@ struct pg_host {
     char name[PG_HOST_BYTES], address[PG_ADDRESS_BYTES], port[PG_PORT_BYTES];
 };
 
+/* A URL that has been checked, and adapted to the installed libpq. */
+struct pg_url {
+    char *text;
+    bool random; /* load_balance_hosts=random */
+    bool pooled; /* pgbouncer=true */
+};
+
 struct pg_hosts {
     struct pg_host all[PG_HOSTS_MAX];
     unsigned n;          /* at least 1 */
@@ -240,7 +248,8 @@ struct pg_store {
     struct store base;
     uv_loop_t *loop;
     uv_timer_t tick;
-    char *url, *cluster;
+    struct pg_url url;
+    char *cluster;
     char settings[PG_SETTINGS_BYTES], settings_save[PG_SETTINGS_BYTES];
     uint32_t partitions, timeout_ms;
     uint32_t tables_limit_ms; /* PG_TABLES_LIMIT_MS, unless a test raises it */
@@ -543,7 +552,7 @@ bool pg_redial_arrived(struct pg_conn *c);
 
 /* ---- hosts.c ---- */
 /* Never fails: if they make no sense, there is one that leaves it all to libpq. */
-void pg_hosts_read(struct pg_hosts *hosts, const char *url);
+void pg_hosts_read(struct pg_hosts *hosts, const struct pg_url *url);
 /* The host's name in errors. */
 const char *pg_host_name(const struct pg_host *h);
 /* Whether the host has a name that leads to addresses. */
@@ -573,8 +582,18 @@ bool pg_dial_is_unreachable(const struct pg_store *s);
 void pg_dial_tick(struct pg_conn *c, uint64_t now_ms);
 
 /* ---- url.c ---- */
-/* 0, or TROUPE_EINVAL: errmsg says what is wrong, without any of the url. */
-int pg_url_check(const char *url, char errmsg[STORE_ERRMSG_BYTES]);
+/* Returns 0, and the caller frees url->text; or TROUPE_EINVAL, and errmsg says what is wrong,
+ * without anything that could be part of the password. */
+int pg_url_read(struct pg_url *url, const char *given, char errmsg[STORE_ERRMSG_BYTES]);
+
+/* ---- url_adapt.c ---- */
+/* Returns what follows the question mark, or NULL. */
+const char *pg_url_query(const char *url);
+/* Applies the parameters that are not for libpq. Returns false without memory. */
+bool pg_url_adapt(struct pg_url *url, const char *given);
+/* Gives sslrootcert=system the meaning that it has in libpq 16. options: of url->text. Returns what
+ * is wrong, or NULL. */
+const char *pg_url_resolve_system_ca(struct pg_url *url, const PQconninfoOption *options);
 
 /* ---- connect_now.c ---- */
 /* Connects while the caller waits, for what operators do; else *pg is NULL. */

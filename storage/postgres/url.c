@@ -2,6 +2,7 @@
  * it, and so perhaps of the password: none of that is passed on. */
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "storage/postgres/postgres.h"
@@ -23,9 +24,43 @@ static int refuse(const char *url, const char *why, int len, char errmsg[STORE_E
     return TROUPE_EINVAL;
 }
 
+/* Names a parameter that libpq does not know. Returns false if there is none, or if it could be a
+ * part of a password that was not encoded. */
+static bool name_unknown_parameter(const char *url, char errmsg[STORE_ERRMSG_BYTES])
+{
+    static const char letters[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_-";
+    const char *at = pg_url_query(url);
+    if (at == NULL || strchr(at, '@') != NULL)
+        return false;
+    for (; *at != '\0'; at += strcspn(at, "&"), at += *at == '&') {
+        char trial[96];
+        int len = (int)strspn(at, letters);
+        if (at[len] != '=' || len > 40 || memmem(at, (size_t)len, "password", 8) != NULL)
+            return false;
+        snprintf(trial, sizeof trial, "postgres://?%.*s=true", len, at);
+        PQconninfoOption *known = PQconninfoParse(trial, NULL);
+        PQconninfoFree(known);
+        if (known != NULL)
+            continue;
+        snprintf(
+            errmsg, STORE_ERRMSG_BYTES,
+            "invalid PostgreSQL URL: invalid URI query parameter '%.*s', or a value of it that "
+            "is not supported with libpq %d; %s",
+            len, at, PQlibVersion() / 10000,
+            strncmp(at, "schema=", 7) == 0
+                ? "Troupe always uses the schema troupe: remove the parameter, and separate "
+                  "applications with the setting cluster"
+                : "correct or remove it (docs/operations/postgresql.md)");
+        return true;
+    }
+    return false;
+}
+
 /* Behind ': "' it quotes the url. */
 static int refuse_unread(const char *url, const char *error, char errmsg[STORE_ERRMSG_BYTES])
 {
+    if (error != NULL && name_unknown_parameter(url, errmsg))
+        return TROUPE_EINVAL;
     const char *quote = error == NULL ? NULL : strstr(error, ": \"");
     size_t len =
         quote != NULL ? (size_t)(quote - error) : strcspn(error == NULL ? "" : error, "\n");
@@ -60,20 +95,37 @@ static bool is_database_astray(const PQconninfoOption *options)
     return false;
 }
 
-int pg_url_check(const char *url, char errmsg[STORE_ERRMSG_BYTES])
+static int check(struct pg_url *url, const PQconninfoOption *options,
+                 char errmsg[STORE_ERRMSG_BYTES])
 {
-    char *error = NULL;
-    PQconninfoOption *options = PQconninfoParse(url, &error);
-    int rc = options == NULL ? refuse_unread(url, error, errmsg) : 0;
-    for (const PQconninfoOption *o = options; rc == 0 && o != NULL && o->keyword != NULL; o++) {
+    for (const PQconninfoOption *o = options; o->keyword != NULL; o++) {
         const char *stray = find_stray(o);
         if (stray != NULL)
-            rc = refuse(url, stray, (int)strlen(stray), errmsg);
+            return refuse(url->text, stray, (int)strlen(stray), errmsg);
     }
     static const char astray[] = "its database has an @ and a /";
-    if (rc == 0 && is_database_astray(options))
-        rc = refuse(url, astray, sizeof astray - 1, errmsg);
+    if (is_database_astray(options))
+        return refuse(url->text, astray, sizeof astray - 1, errmsg);
+    const char *fault = pg_url_resolve_system_ca(url, options);
+    if (fault == NULL)
+        return 0;
+    snprintf(errmsg, STORE_ERRMSG_BYTES, "invalid PostgreSQL URL: %s", fault);
+    return TROUPE_EINVAL;
+}
+
+int pg_url_read(struct pg_url *url, const char *given, char errmsg[STORE_ERRMSG_BYTES])
+{
+    char *error = NULL;
+    if (!pg_url_adapt(url, given))
+        return refuse_unread(given, NULL, errmsg);
+    PQconninfoOption *options = PQconninfoParse(url->text, &error);
+    int rc =
+        options == NULL ? refuse_unread(url->text, error, errmsg) : check(url, options, errmsg);
     PQconninfoFree(options);
     PQfreemem(error);
+    if (rc != 0) {
+        free(url->text);
+        url->text = NULL;
+    }
     return rc;
 }

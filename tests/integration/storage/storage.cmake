@@ -45,3 +45,5 @@ foreach(name store_server store_entries store_transactions migrate server_settin
 endforeach()
 troupe_test_options(newer_restore newer_store_server newer_store_entries newer_store_transactions newer_migrate
   newer_server_settings newer_cli_verdict GROUP versions NEEDS extra_programs)
+
+troupe_script_test(provider_urls SCRIPT provider_urls.py ${CMAKE_BINARY_DIR})
