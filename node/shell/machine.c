@@ -15,6 +15,7 @@
 
 #include "node/shell/config/nodes.h"
 #include "node/shell/connections_check.h"
+#include "node/shell/external_workers.h"
 #include "node/shell/guardian/guardian.h"
 #include "node/shell/log/log.h"
 #include "node/shell/log/sink.h"
@@ -47,6 +48,7 @@ struct machine {
     sigset_t signals, before;
     int http_fd;
     char http_bound[HTTP_ADDRESS_BYTES];
+    struct worker_socket unnumbered; /* worker-listen itself, while the nodes start */
     bool ready, stopping;
     int code;
 };
@@ -80,6 +82,8 @@ static int be_child(struct machine *m, unsigned index, pid_t parent)
         return NODE_EXIT_FAULT;
     sigprocmask(SIG_SETMASK, &m->before, NULL);
     log_sink_forget();
+    if (m->unnumbered.fd >= 0)
+        close(m->unnumbered.fd);
     if (index != UNNUMBERED && (retired ? nodes_identify : nodes_derive)(c, index, errmsg) != 0) {
         fprintf(stderr, "troupe-node: %s\n", errmsg);
         return NODE_EXIT_USAGE;
@@ -236,13 +240,29 @@ static void look_at_readiness(struct machine *m)
     node__notify_ready();
 }
 
+static void refuse_shared_worker(struct machine *m)
+{
+    log_line(LOG_LEVEL_ERROR,
+             "a worker connected to worker-listen, but each node needs its own worker; set nodes = "
+             "auto, or start one for each numbered address",
+             "address", m->config->worker_listen, NULL);
+    note_code(m, NODE_EXIT_USAGE);
+    begin_stop(m);
+    signal_all(m, SIGTERM);
+}
+
 static void supervise(struct machine *m)
 {
     bool announces = m->config->nodes > 1; /* a single node announces itself */
+    external_workers_listen(m->config, &m->unnumbered);
     while (has_children(m)) {
         siginfo_t info = {0};
         bool starting = announces && !m->ready && !m->stopping;
-        if (starting)
+        if (!starting)
+            worker_socket_close(&m->unnumbered);
+        else if (external_workers_has_come(&m->unnumbered))
+            refuse_shared_worker(m);
+        else
             look_at_readiness(m);
         long ms = start_due(m) || starting ? POLL_MS : IDLE_MS;
         int signum =
@@ -254,6 +274,7 @@ static void supervise(struct machine *m)
             pass_on(m, &info);
         log_flush(false);
     }
+    worker_socket_close(&m->unnumbered);
     if (m->ready)
         ready_file_remove(m->config->ready_file);
 }

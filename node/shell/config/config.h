@@ -19,7 +19,8 @@ enum {
 
 struct config {
     char name[CONFIG_TEXT_BYTES];
-    uint64_t nodes; /* config_read resolves `auto` */
+    uint64_t nodes;                          /* config_read resolves `auto` */
+    bool nodes_auto, store_connections_auto; /* no settings: the values were chosen by default */
     char cluster[CONFIG_TEXT_BYTES];
     char store[CONFIG_TEXT_BYTES];
     char listen[CONFIG_TEXT_BYTES];

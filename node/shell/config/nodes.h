@@ -17,5 +17,7 @@ int nodes_identify(struct config *config, unsigned index, char errmsg[CONFIG_ERR
 int nodes_derive(struct config *config, unsigned index, char errmsg[CONFIG_ERRMSG_BYTES]);
 /* Prints the nodes' names and addresses as comments of a settings file. */
 void nodes_print(const struct config *config, FILE *out);
+/* Changes the settings to those of a single node. */
+void nodes_use_one(struct config *config);
 
 #endif

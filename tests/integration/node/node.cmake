@@ -31,6 +31,13 @@ troupe_test_paths(test_run_folder TEST_FAULTY faulty)
 # One command that runs four nodes.
 troupe_script_test(several_nodes SCRIPT several_nodes.py ${CMAKE_BINARY_DIR})
 
+add_library(four_cores MODULE ${CMAKE_CURRENT_LIST_DIR}/four_cores.c)
+target_compile_options(four_cores PRIVATE -fno-sanitize=all)
+target_link_options(four_cores PRIVATE -fno-sanitize=all)
+troupe_script_test(nodes_and_workers SCRIPT nodes_and_workers.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}
+  $<TARGET_FILE:four_cores>)
+add_custom_target(nodes_and_workers DEPENDS product four_cores)
+
 # Request ids against a real node: with a kind that can be deleted, and a command whose clock is a day ahead.
 add_executable(troupe_tomorrow ${CMAKE_SOURCE_DIR}/tools/cli/main.c ${CMAKE_CURRENT_LIST_DIR}/../fixtures/tomorrow.c)
 target_link_libraries(troupe_tomorrow PRIVATE troupe_os troupe_revision troupe_cli_parts)

@@ -128,7 +128,13 @@ def a_node_follows_the_provider(provider, node, web):
     def log_has(words):
         wait(words, lambda: words in Path("log").read_text())
 
+    def probe(path):
+        with contextlib.closing(http.client.HTTPConnection(web, timeout=DEADLINE_S)) as connection:
+            connection.request("GET", path)
+            return connection.getresponse().status
+
     old, new = sign("old"), sign("new")
+    assert [probe(path) for path in ("/readyz", "/livez", "/startupz")] == [503, 200, 200]
     assert status(old) == 503, "the node starts while the provider is down"
     old_key, new_key = public_key("old"), public_key("new")
     provider.pages["/keys"] = 200, json.dumps({"keys": [new_key | {"kid": old_key["kid"]}]})
@@ -148,6 +154,7 @@ def a_node_follows_the_provider(provider, node, web):
     node.send_signal(signal.SIGHUP)
     log_has("is a web page")
     assert status(sign("old")) == 200, "the last good keys stay"
+    assert probe("/readyz") == 200
     provider.publish("new")
     wait("the old key is withdrawn", lambda: status(old) == 401)
 
