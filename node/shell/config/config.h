@@ -20,7 +20,7 @@ enum {
 struct config {
     char name[CONFIG_TEXT_BYTES];
     uint64_t nodes;                          /* config_read resolves `auto` */
-    bool nodes_auto, store_connections_auto; /* no settings: the values were chosen by default */
+    bool nodes_auto, store_connections_auto; /* no settings: derived from nodes = auto */
     char cluster[CONFIG_TEXT_BYTES];
     char store[CONFIG_TEXT_BYTES];
     char listen[CONFIG_TEXT_BYTES];

@@ -151,16 +151,16 @@ static int check_last(const struct config *config, char errmsg[CONFIG_ERRMSG_BYT
     return fault == NULL ? rc : config__fail(errmsg, "worker-listen: '%.200s' %s", listen, fault);
 }
 
-static void choose_store_connections(struct config *config)
+static uint64_t default_store_connections(const struct config *config)
 {
-    if (config->store_connections_auto)
-        config->store_connections = config->nodes > 1 ? 1 : 3;
+    return config->nodes > 1 ? 1 : 3;
 }
 
 void nodes_use_one(struct config *config)
 {
     config->nodes = 1;
-    choose_store_connections(config);
+    if (config->store_connections_auto)
+        config->store_connections = default_store_connections(config);
 }
 
 int config__settle_nodes(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES])
@@ -169,12 +169,13 @@ int config__settle_nodes(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES]
         return config__fail(errmsg, "nodes cannot be combined with --instance; use the service "
                                     "troupe-node instead of troupe-node@N, or remove the setting");
     config->nodes_auto = config->nodes == CONFIG_AUTO;
-    config->store_connections_auto = config->store_connections == 0;
+    config->store_connections_auto = config->nodes_auto && config->store_connections == 0;
     if (config->nodes_auto)
         config->nodes = config_is_alone(config) || begins(config->store, "sqlite:")
                             ? 1
                             : nodes_for(procfs_cores(), procfs_memory_limit(""));
-    choose_store_connections(config);
+    if (config->store_connections == 0)
+        config->store_connections = default_store_connections(config);
     if (config->nodes == 1)
         return 0;
     if (config_is_alone(config))

@@ -143,7 +143,7 @@ def check_without_list(work: Path, user: dict[str, str]) -> None:
 
 
 def check_with_list(work: Path, user: dict[str, str]) -> None:
-    with serve(work, "listed", "--http-proxies=127.0.0.1", "--http-streams-max=2000") as node:
+    with serve(work, "listed", "--http-proxies=127.0.0.1", "--http-streams-max=400") as node:
         proxy = connect()
         for _ in range(1000):
             began = time.monotonic()
@@ -155,6 +155,10 @@ def check_with_list(work: Path, user: dict[str, str]) -> None:
         assert time.monotonic() - began >= (delay_ms - 5) / 1000
         assert "too often" not in ask(proxy, READ, forwarded("[2001:db8::7]:4711"))[1]
         assert ask(proxy, READ, {**user, **forwarded("192.0.2.1")})[0] == 200
+        with contextlib.ExitStack() as stack:
+            statuses = (open_socket(stack, forwarded("127.0.0.1")) for _ in range(400))
+            assert next(each for each in statuses if each != 101) == 429
+            assert open_socket(stack, forwarded("192.0.2.2")) == 101
         assert UNLISTED not in node.read_log()
 
         other = http.client.HTTPConnection("127.0.0.1", PORT, source_address=("127.0.0.2", 0))

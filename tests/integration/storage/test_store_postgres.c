@@ -704,8 +704,8 @@ static void a_refused_connection_is_called_that(void **state)
     (void)state;
     struct pg_store *pg = open_connected(&s, url);
     uint64_t deadline = uv_hrtime() + (uint64_t)CONTRACT_DEADLINE_MS * 1000000;
-    free(pg->url);
-    pg->url = strdup("postgres://a@127.0.0.1:1/b"); /* nobody listens on tcpmux */
+    free(pg->url.text);
+    pg->url.text = strdup("postgres://a@127.0.0.1:1/b"); /* nobody listens on tcpmux */
     for (unsigned i = 0; i < pg->conns_n; i++)
         pg_conn_break(&pg->conns[i], "of the test");
     while (strcmp(pg->last_error, "of the test") == 0) {
@@ -756,7 +756,7 @@ static void hang_in_lookup(struct pg_conn *c, const char *known)
     c->resolving = true;
     c->started_ms = 0;
     struct pg_dial *d = &c->dial;
-    pg_hosts_read(&d->hosts, c->store->url);
+    pg_hosts_read(&d->hosts, &c->store->url);
     d->host_at = d->address_at = 0;
     d->found = false;
     d->why[0] = '\0';
@@ -783,8 +783,8 @@ static void a_lookup_that_hangs_is_given_up(void **state)
     (void)state;
     struct pg_store *pg = open_connected(&s, url);
     struct pg_conn *lease = &pg->conns[0];
-    free(pg->url);
-    pg->url = strdup("postgres://a@database.invalid:1/b"); /* nobody listens on tcpmux */
+    free(pg->url.text);
+    pg->url.text = strdup("postgres://a@database.invalid:1/b"); /* nobody listens on tcpmux */
     hang_in_lookup(lease, "");
     wait_for_error(&s, "timed out");
     assert_int_equal(lease->state, PG_DOWN);
@@ -802,8 +802,8 @@ static void a_resolver_that_fails_is_called_that(void **state)
     (void)state;
     struct pg_store *pg = open_connected(&s, url);
     struct pg_conn *lease = &pg->conns[0];
-    free(pg->url);
-    pg->url = strdup("postgres://a@database.invalid:1/b");
+    free(pg->url.text);
+    pg->url.text = strdup("postgres://a@database.invalid:1/b");
     pg_conn_break(lease, "of the test");
     wait_for_error(&s, "host cannot be found: ");
     while (lease->resolving) /* the next lookup may have begun: it is a real one */

@@ -70,6 +70,29 @@ static void write_hosts(const struct pg_hosts *hosts, char *text, size_t bytes)
                                 hosts->all[i].name, hosts->all[i].address, hosts->all[i].port);
 }
 
+static void read_hosts(struct pg_hosts *hosts, const char *given)
+{
+    struct pg_url url;
+    assert_true(pg_url_adapt(&url, given));
+    pg_hosts_read(hosts, &url);
+    free(url.text);
+}
+
+static void hosts_are_shuffled_on_request(void **state)
+{
+    static struct pg_hosts hosts;
+    bool swapped = false;
+    (void)state;
+    for (int i = 0; i < 1000 && !swapped; i++) {
+        read_hosts(&hosts, "postgres://a,b/d?load_balance_hosts=random");
+        assert_int_equal(hosts.n, 2);
+        swapped = strcmp(hosts.all[0].name, "b") == 0;
+    }
+    assert_true(swapped);
+    read_hosts(&hosts, "postgres://a,b/d?load_balance_hosts=disable");
+    assert_false(hosts.random);
+}
+
 static void hosts_are_those_of_libpq(void **state)
 {
     static struct pg_hosts hosts;
@@ -78,7 +101,7 @@ static void hosts_are_those_of_libpq(void **state)
     for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
         if (CASES[i].variable != NULL)
             setenv(CASES[i].variable, CASES[i].value, 1);
-        pg_hosts_read(&hosts, CASES[i].url);
+        read_hosts(&hosts, CASES[i].url);
         if (CASES[i].variable != NULL)
             unsetenv(CASES[i].variable);
         write_hosts(&hosts, text, sizeof text);
@@ -95,7 +118,7 @@ static void silent_hosts_are_tried_last(void **state)
     (void)state;
     pg_silent_note(&s, "a");
     pg_silent_note(&s, "c");
-    pg_hosts_read(&hosts, "postgres://a,b,c,d/e");
+    read_hosts(&hosts, "postgres://a,b,c,d/e");
     pg_hosts_put_silent_last(&s, &hosts);
     write_hosts(&hosts, text, sizeof text);
     assert_string_equal(text, "b//5432 d//5432 a//5432 c//5432");
@@ -112,6 +135,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(hosts_are_those_of_libpq),
+        cmocka_unit_test(hosts_are_shuffled_on_request),
         cmocka_unit_test(silent_hosts_are_tried_last),
     };
     return cmocka_run_group_tests_name("hosts", tests, set_up, tear_down);
