@@ -47,7 +47,7 @@ static void sent(struct lease *l, uint64_t now_ns, uint64_t wall_ms, uint64_t tt
     l->sent_ns = now_ns;
     l->sent_clocks_ms = clocks_ms(now_ns, wall_ms);
     l->sent_ttl_ns = ttl_ns;
-    l->void_in_flight = false;
+    l->void_in_flight = l->shortened_in_flight = false;
 }
 
 /* Takes what the statement sent last gives, once it is known to have been applied, if it asked for
@@ -100,13 +100,28 @@ bool lease_renewed(struct lease *l, uint64_t now_ns, uint64_t wall_ms, uint32_t 
         return false;
     }
     l->alone = others == 0;
-    /* With company at last: whatever the row says, stop at the short TTL. */
-    uint64_t ttl_ns = l->alone ? l->sent_ttl_ns : l->config.ttl_ns;
+    /* With company at last, or shortened meanwhile: whatever the row says, stop at the short TTL.
+     */
+    bool may_be_long = l->alone && !l->config.outage_fence;
     bool row_is_long = l->sent_ttl_ns > l->config.ttl_ns;
-    extend(l, ttl_ns);
-    if (!l->alone && row_is_long) /* nobody could evict us before that is over: say so at once */
+    extend(l, may_be_long ? l->sent_ttl_ns : l->config.ttl_ns);
+    /* Nobody could evict this node before the row's time is over, so correct the row at once. */
+    if ((!may_be_long && row_is_long) || l->shortened_in_flight)
         l->next_ns = now_ns;
     return true;
+}
+
+void lease_shorten(struct lease *l, uint64_t now_ns)
+{
+    if (l->config.outage_fence)
+        return;
+    /* The next renewal can shorten the row even if its answer is lost. */
+    uint64_t end_ns = now_ns + l->config.ttl_ns - (uint64_t)LEASE_MARGIN_MS * NS_PER_MS;
+    if (l->deadline_ns > end_ns)
+        l->deadline_ns = end_ns;
+    l->config.outage_fence = true;
+    l->shortened_in_flight = true;
+    l->next_ns = now_ns;
 }
 
 void lease_company(struct lease *l, uint64_t now_ns)

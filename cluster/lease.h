@@ -34,15 +34,16 @@ _Static_assert((int)LEASE_CLOCK_JUMP_MS < (int)LEASE_MARGIN_MS,
 struct lease_config {
     uint64_t ttl_ns, renew_ns;
     uint64_t outage_grace_ns; /* the TTL to ask for while no other node is registered */
-    bool outage_fence;        /* ask for ttl_ns in any case */
+    bool outage_fence;        /* ask for ttl_ns in any case, and count no promise */
 };
 
 struct lease {
     struct lease_config config;
-    bool held;           /* granted, and not known to be lost */
-    bool alone;          /* the last renewal saw no other active node */
-    bool in_flight;      /* a renewal is on its way */
-    bool void_in_flight; /* that renewal counts for nothing: the clocks have jumped since */
+    bool held;                /* granted, and not known to be lost */
+    bool alone;               /* the last renewal saw no other active node */
+    bool in_flight;           /* a renewal is on its way */
+    bool void_in_flight;      /* the clocks have jumped since the renewal was sent */
+    bool shortened_in_flight; /* lease_shorten came after the last request was sent */
     bool jumped; /* the clocks jumped, or the store failed over, since the last valid renewal */
     uint64_t sent_ns;       /* when the renewal or registration on its way was sent */
     int64_t sent_clocks_ms; /* wall - mono at that moment */
@@ -74,6 +75,9 @@ bool lease_renewed(struct lease *l, uint64_t now_ns, uint64_t wall_ms, uint32_t 
  * end a long lease that this node has because it was alone; if it crashed, nobody could take over
  * for as long. */
 void lease_company(struct lease *l, uint64_t now_ns);
+/* Gives up long leases and promises for good, and has a renewal say so at once. A stopping node may
+ * be killed at any moment, and its successor then waits only for the TTL. */
+void lease_shorten(struct lease *l, uint64_t now_ns);
 /* Ends the lease until the new server answers a renewal: the store has failed over to another copy
  * of the data. in_flight_counts: the renewal on its way went to the new server. */
 void lease_void(struct lease *l, uint64_t now_ns, bool in_flight_counts);

@@ -233,7 +233,7 @@ static swim_id sender(struct swim *s, const struct gossip_frame *frame, struct s
 {
     if (troupe_bytes_equal(frame->from, intern_bytes(s->names, s->self))) {
         swim__heard_of_run(s, frame->from_generation);
-        s->stats.conflicts += frame->from_generation == s->members[s->self].generation;
+        s->stats.echoes += frame->from_generation == s->members[s->self].generation;
         return SWIM_NOBODY;
     }
     s->misjudged = false;

@@ -159,6 +159,7 @@ struct swim_stats {
     uint64_t foreign;   /* frames of another cluster */
     uint64_t malformed; /* frames that could not be read */
     uint64_t stale;     /* frames of a run that is over, acks that came too late */
+    uint64_t echoes;    /* frames that this run has sent to itself */
     uint64_t conflicts; /* somebody else says to be us, or one run says two things */
     uint64_t unknown;   /* frames of members that we have not heard of */
     uint64_t refused;   /* members that found no room in the table */

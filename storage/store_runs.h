@@ -126,6 +126,8 @@ struct store_renew {
     uint32_t ttl_ms;   /* the row's new TTL; a node that is alone asks for a longer one */
     const char *kinds; /* the kinds to advertise to other nodes; NULL or "": unchanged */
     uint64_t seen;     /* `joins` from the last renewal whose answer this run has read, or 0 */
+    bool
+        ends_outage; /* sets the row's outage_ms to 0: the run no longer serves without the store */
     /* The caller is not the run itself, but is saving the changes that the dead run left behind.
      * Until the caller's store is closed, the store does not report the run as
      * STORE_FATE_BURIED. */

@@ -103,6 +103,8 @@ void acl_expect_claims(struct acl *acl);
 /* Says that users log in with signed tokens. An anonymous client may then be a user who has left
  * out the token, and counts as an end user. Call it before acl_standing. */
 void acl_expect_logins(struct acl *acl);
+/* Gives clients with the cluster secret the role `operate`. Call it before acl_standing. */
+void acl_let_secret_operate(struct acl *acl);
 
 /* ---- decisions ---- */
 

@@ -62,12 +62,13 @@ struct acl {
     uint64_t anybody;                         /* roles that all have */
     struct acl_patterns signed_users, claims; /* bound as jwt:NAME, and as role:NAME */
     struct acl_patterns token_owners;
-    uint64_t all_users;   /* roles that are bound to "*"; not in `users` */
-    uint64_t all_signed;  /* roles that are bound to "jwt:*"; not in `signed_users` */
-    uint64_t ready_made;  /* the built-in roles */
-    uint64_t impersonate; /* 0: the role is not bound, or is the file's own */
-    uint64_t mighty;      /* see users.c */
-    uint64_t unclaimable; /* roles that a claim does not give by their name */
+    uint64_t all_users;    /* roles that are bound to "*"; not in `users` */
+    uint64_t all_signed;   /* roles that are bound to "jwt:*"; not in `signed_users` */
+    uint64_t ready_made;   /* the built-in roles */
+    uint64_t impersonate;  /* 0: the role is not bound, or is the file's own */
+    uint64_t mighty;       /* see users.c */
+    uint64_t secret_roles; /* of @secret, besides those that are bound */
+    uint64_t unclaimable;  /* roles that a claim does not give by their name */
     bool expects_claims, expects_logins;
     bool is_strict; /* the file starts with `version 2` */
     const char *roles[ACL_ROLES_MAX];

@@ -102,6 +102,11 @@ void acl_expect_logins(struct acl *acl)
     acl->expects_logins = true;
 }
 
+void acl_let_secret_operate(struct acl *acl)
+{
+    acl->secret_roles = role_named(acl, troupe_bytes_of("operate"));
+}
+
 /* ---- roles ---- */
 
 uint64_t acl_claimed(const struct acl *acl, struct troupe_bytes role)
@@ -127,6 +132,8 @@ static uint64_t all_claimed(const struct acl *acl, struct troupe_bytes names)
 static struct acl_standing own_standing(const struct acl *acl, const char *caller)
 {
     struct acl_standing has = {.roles = acl_roles(acl, caller)};
+    if (strcmp(caller, ACL_SECRET) == 0)
+        has.roles |= acl->secret_roles;
     /* With logins, an anonymous caller may be a user who has left out the token. */
     if ((acl->expects_logins || acl->is_strict) && strcmp(caller, ACL_ANYBODY) == 0)
         has.end_user = has.roles & ~acl->mighty & ~(acl->expects_logins ? 0 : acl->ready_made);

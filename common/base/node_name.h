@@ -1,4 +1,4 @@
-/* The nodes of a machine called NAME are NAME-0 to NAME-99. */
+/* Conventions for the names of nodes. The nodes of a machine called NAME are NAME-0 to NAME-99. */
 #ifndef TROUPE_COMMON_BASE_NODE_NAME_H
 #define TROUPE_COMMON_BASE_NODE_NAME_H
 
@@ -30,6 +30,19 @@ static inline int node_name_index(const char *machine, struct troupe_bytes node)
     if (node.len <= len || memcmp(node.data, machine, len) != 0 || node.data[len] != '-')
         return -1;
     return node_name_number(troupe_bytes(node.data + len + 1, node.len - len - 1));
+}
+
+/* `troupe start` generates names from this prefix, six hexadecimal digits, a hyphen and the host.
+ */
+#define NODE_NAME_GENERATED "auto-"
+
+/* Returns whether the name was generated. A replaced container gets another one, so nobody waits
+ * for such a name to return. */
+static inline bool node_name_is_generated(const char *name)
+{
+    size_t len = sizeof NODE_NAME_GENERATED - 1;
+    return strncmp(name, NODE_NAME_GENERATED, len) == 0 &&
+           strspn(name + len, "0123456789abcdef") == 6 && name[len + 6] == '-';
 }
 
 /* Returns whether a certificate issued for `subject` is valid for the node. */

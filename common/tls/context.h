@@ -28,6 +28,10 @@ enum tls_policy {
     TLS_REQUIRE, /* TLS only */
 };
 
+/* Instead of the path of the secrets: they are the lines of this environment variable. */
+#define TLS_SECRET_VARIABLE    "TROUPE_SECRET"
+#define TLS_SECRET_IN_VARIABLE "$" TLS_SECRET_VARIABLE
+
 /* Paths of PEM files and of the secrets; NULL or "" = none. */
 struct tls_options {
     enum tls_policy policy;

@@ -63,13 +63,28 @@ static int take_line(struct tls_keys *keys, char *line, bool marked, const char 
     return 0;
 }
 
+static int read_variable(char **text, char errmsg[TLS_ERRMSG_BYTES])
+{
+    const char *value = getenv(TLS_SECRET_VARIABLE);
+    *text = strdup(value == NULL ? "" : value);
+    if (*text == NULL)
+        return tls__fail(errmsg, "out of memory for the cluster secret");
+    for (char *c = *text; (c = strchr(c, '\r')) != NULL; c++)
+        *c = '\n';
+    return 0;
+}
+
+static int read_file(const char *path, char **text, bool *marked, char errmsg[TLS_ERRMSG_BYTES])
+{
+    int rc = text_file_check_private(path, errmsg);
+    return rc != 0 ? rc : text_file_read_marked(path, FILE_BYTES_MAX, text, marked, errmsg);
+}
+
 int tls__read_secrets(struct tls_keys *keys, const char *path, char errmsg[TLS_ERRMSG_BYTES])
 {
     char *text, *rest, *line;
-    bool marked;
-    int rc = text_file_check_private(path, errmsg);
-    if (rc == 0)
-        rc = text_file_read_marked(path, FILE_BYTES_MAX, &text, &marked, errmsg);
+    bool marked = false, in_variable = strcmp(path, TLS_SECRET_IN_VARIABLE) == 0;
+    int rc = in_variable ? read_variable(&text, errmsg) : read_file(path, &text, &marked, errmsg);
     if (rc != 0)
         return rc;
     size_t len = strlen(text);
@@ -78,6 +93,8 @@ int tls__read_secrets(struct tls_keys *keys, const char *path, char errmsg[TLS_E
         rc = take_line(keys, line, marked && number == 1, path, number, errmsg);
     OPENSSL_cleanse(text, len);
     free(text);
+    if (rc == 0 && keys->secrets_n == 0 && in_variable)
+        return tls__fail(errmsg, "%s contains no secret; generate one: openssl rand -hex 32", path);
     if (rc == 0 && keys->secrets_n == 0)
         return tls__fail(errmsg,
                          "%.200s: the file contains no secret; run: openssl rand -hex 32 >%.200s",

@@ -23,6 +23,9 @@ void members__report(struct members *m)
                "received invalid gossip: the sender is incompatible or is not a node");
     report_one(m, s.conflicts, &m->told.conflicts,
                "another node has this node's name: give one of them a different --name");
+    report_one(
+        m, s.echoes, &m->told.echoes,
+        "this node reached itself at a peer's address: check join, and advertise on all nodes");
     report_one(m, s.refused, &m->told.refused,
                "the member table is full: node names must be stable across restarts");
 }

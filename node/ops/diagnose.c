@@ -313,7 +313,7 @@ static void diagnose_cluster(const struct ops *ops, const Troupe__Rpc__NodeStatu
     const struct members *m = ops->members;
     for (uint32_t i = 0; i < m->nodes.n; i++) {
         const struct node_info *n = m->nodes.all[i];
-        if (i == m->me || n->forgotten_generation == n->generation + 1)
+        if (i == m->me || ops__is_forgotten(n))
             continue;
         if (n->row_active && n->link.cut)
             diagnose_link(ops, n, list);

@@ -3,8 +3,15 @@
  * asks all of them. A node that was not asked shows the name for another hour at most. */
 #include <string.h>
 
+#include "common/base/node_name.h"
 #include "node/ops/ops_impl.h"
 #include "proto/unpack.h"
+
+bool ops__is_forgotten(const struct node_info *n)
+{
+    return n->forgotten_generation == n->generation + 1 ||
+           (node_name_is_generated(n->name) && !n->row_active && !node_is_live(n));
+}
 
 static bool begin_forget(struct ops *ops, struct message *m, struct store_request *request)
 {

@@ -30,6 +30,10 @@ extern const struct node_answer ops__history, ops__owners, ops__drain, ops__undr
 
 /* ---- ops.c ---- */
 
+/* Returns whether people need not hear of the node: an operator has said so, or its name was
+ * generated and its lease is over. */
+bool ops__is_forgotten(const struct node_info *n);
+
 /* Forgets kept answers: an operator has changed something, which is to show at once. */
 static inline void ops__changed(struct ops *ops)
 {

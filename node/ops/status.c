@@ -141,7 +141,7 @@ struct troupe_bytes ops__members(struct ops *ops, struct arena *arena)
         const struct node_info *n = m->nodes.all[i];
         if (i != m->me && n->state == 0 && !n->row_active)
             continue; /* a name that is remembered, and no more */
-        if (n->forgotten_generation == n->generation + 1 && !node_is_live(n))
+        if (ops__is_forgotten(n) && !node_is_live(n))
             continue;
         by_node[i] = all.members[all.n_members++] = &members[i];
         fill_member(ops, i, &members[i]);

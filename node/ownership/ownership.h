@@ -251,6 +251,13 @@ bool failover_is_gone(const struct ownership_part *st, const struct node_info *n
 /* Notes that this run is over, as the store has written down. */
 void failover_given_up(struct ownership_part *st, uint32_t node, uint64_t generation);
 
+/* ---- another node with this node's address ---- */
+
+enum shared_address { SHARED_ADDRESS_NO, SHARED_ADDRESS_MAYBE, SHARED_ADDRESS_YES };
+
+/* Returns whether another running node announces this node's gossip address, and sets its name. */
+enum shared_address shared_address_find(const struct ownership_part *st, const char **name);
+
 /* ---- nodes that are waited for: what people are told ---- */
 
 /* Returns whether the node may have partitions, and neither renews its lease nor answers other

@@ -31,7 +31,7 @@ void register_tick(struct ownership_part *st)
         .gossip = st->self->config.gossip_address,
         .proof = about == NULL ? st->self->config.proof : about,
         .ttl_ms = st->self->config.lease_ttl_ms,
-        .outage_ms = st->self->config.outage_fence ? 0 : st->self->config.outage_grace_ms,
+        .outage_ms = st->lease->config.outage_fence ? 0 : st->self->config.outage_grace_ms,
         .draining = st->self->drain_asked,
         .supersede = st->supersede,
         .former_gone = st->former_gone,

@@ -16,6 +16,7 @@ void renew_tick(struct ownership_part *st)
         .ttl_ms = (uint32_t)(ttl_ns / NS_PER_MS),
         .kinds = kinds_to_tell(st->kinds),
         .seen = st->joins_seen,
+        .ends_outage = st->lease->config.outage_fence,
     };
     slot_submit(st->fx, &st->renew, STORE_RENEW);
 }

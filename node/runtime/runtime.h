@@ -49,6 +49,7 @@ enum runtime_event_type {
     RUNTIME_REQUEST,    /* a request came in */
     RUNTIME_STORE_DONE, /* a store request is finished */
     RUNTIME_STOP,       /* stop taking calls, persist, leave */
+    RUNTIME_STOP_SOON,  /* RUNTIME_STOP will follow, or a kill: hold only short leases */
     RUNTIME_FRAME,      /* gossip came in */
     RUNTIME_CONTACT,    /* some node may take gossip at this address: --join */
     RUNTIME_EVIDENCE,   /* the connection to a gossip address was refused or reset */

@@ -123,7 +123,7 @@ uint64_t isolation__next_life_ns(const struct runtime *rt);
  * partitions. */
 void stop__ask(struct runtime *rt);
 /* Begins to stop for a fault of the node's own: nothing moves to the others first. */
-void stop__escalated(struct runtime *rt, const char *why);
+void stop__give_up(struct runtime *rt, int code, const char *why);
 /* Returns whether the drain is over: everything has moved, or the time is up. */
 bool stop__is_due(const struct runtime *rt);
 /* Returns when the time is up; UINT64_MAX: the node does not drain. */

@@ -56,11 +56,11 @@ static bool awaits_tasks(const struct runtime *rt)
     return rt->fx.now.mono_ns < rt->tasks_until_ns && tasks_attempts(&rt->entities) > 0;
 }
 
-void stop__escalated(struct runtime *rt, const char *why)
+void stop__give_up(struct runtime *rt, int code, const char *why)
 {
     if (rt->self.phase >= RUNTIME_STOPPING)
         return;
-    rt->self.failure_code = TROUPE_EREJECTED;
+    rt->self.failure_code = code;
     snprintf(rt->self.failure, sizeof rt->self.failure, "%s", why);
     rt->self.draining = true;
     rt->drain_until_ns = rt->tasks_until_ns = rt->fx.now.mono_ns;
@@ -70,6 +70,7 @@ void stop__ask(struct runtime *rt)
 {
     if (rt->self.phase >= RUNTIME_STOPPING || rt->self.draining)
         return;
+    lease_shorten(&rt->lease, rt->fx.now.mono_ns);
     rt->self.draining = true;
     rt->drain_until_ns = rt->fx.now.mono_ns + rt->self.config.drain_ms * NS_PER_MS;
     rt->tasks_until_ns = tasks_begin_grace(&rt->entities);

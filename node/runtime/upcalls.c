@@ -20,7 +20,7 @@ static void failed(void *node, int code, const char *text)
 
 static void escalated(void *node, const char *text)
 {
-    stop__escalated(node, text);
+    stop__give_up(node, TROUPE_EREJECTED, text);
 }
 
 static void failed_over(void *node)

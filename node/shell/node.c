@@ -28,6 +28,7 @@ enum {
     REPLIES_OUT_MS = 2000, /* at the end: for replies to leave, and for connections to close */
     WORKERS_OUT_MS = 3000, /* at the end: for workers to end by themselves */
     STORE_CLOSE_MS = 10000,
+    EXIT_MS = 300, /* the end of stop-budget, for the process and its guardian to exit */
     POLL_MS = 5,
     STORE_WAIT_POLL_MS = 1000,
     TICK_MS = 1000,
@@ -87,24 +88,33 @@ static void on_store_late(uv_timer_t *timer)
     leave(timer->data, LOG_LEVEL_WARN, "the store did not close in time; exiting anyway");
 }
 
+/* Returns how long a step of closing may take: `ms`, or the rest of stop-budget. */
+static uint32_t closing_ms(const struct node *n, uint32_t ms)
+{
+    uint64_t now_ns = clock_now().mono_ns + (uint64_t)EXIT_MS * NS_PER_MS;
+    if (n->budget_ends_ns == 0 || now_ns + ms * NS_PER_MS <= n->budget_ends_ns)
+        return ms;
+    return now_ns < n->budget_ends_ns ? (uint32_t)((n->budget_ends_ns - now_ns) / NS_PER_MS) : 0;
+}
+
 static void close_all(struct node *n)
 {
     if (n->closing)
         return;
     n->closing = true;
-    if (!rpc_close(n->rpc, REPLIES_OUT_MS))
+    if (!rpc_close(n->rpc, closing_ms(n, REPLIES_OUT_MS)))
         leave(n, LOG_LEVEL_WARN, "client connections did not close in time; exiting anyway");
     n->rpc = NULL;
     n->cluster.peer_rpc = NULL;
-    if (!rpc_close(n->peer_rpc, REPLIES_OUT_MS))
+    if (!rpc_close(n->peer_rpc, closing_ms(n, REPLIES_OUT_MS)))
         leave(n, LOG_LEVEL_WARN, "peer connections did not close in time; exiting anyway");
     n->peer_rpc = NULL;
-    if (!web_close(n->web, REPLIES_OUT_MS))
+    if (!web_close(n->web, closing_ms(n, REPLIES_OUT_MS)))
         leave(n, LOG_LEVEL_WARN, "HTTP connections did not close in time; exiting anyway");
     n->web = NULL;
-    if (!worker_pool_close(n->workers, WORKERS_OUT_MS))
+    if (!worker_pool_close(n->workers, closing_ms(n, WORKERS_OUT_MS)))
         leave(n, LOG_LEVEL_WARN, "workers did not stop in time; exiting anyway");
-    uv_timer_start(&n->watch, on_store_late, STORE_CLOSE_MS, 0);
+    uv_timer_start(&n->watch, on_store_late, closing_ms(n, STORE_CLOSE_MS), 0);
     cluster_close(&n->cluster, on_cluster_closed, n);
 }
 
@@ -112,7 +122,7 @@ static void close_all(struct node *n)
 static void on_last_replies(uv_timer_t *timer)
 {
     struct node *n = timer->data;
-    bool late = clock_now().mono_ns - n->ended_ns > REPLIES_OUT_MS * UINT64_C(1000000);
+    bool late = clock_now().mono_ns - n->ended_ns > closing_ms(n, REPLIES_OUT_MS) * NS_PER_MS;
     bool quiet = rpc_is_quiet(n->rpc) && (n->peer_rpc == NULL || rpc_is_quiet(n->peer_rpc)) &&
                  web_is_quiet(n->web);
     if (quiet || late)
@@ -239,6 +249,8 @@ static bool linger(struct node *n)
     web_serves(n->web, false);
     log_line(LOG_LEVEL_INFO, "no longer ready; still serving until load balancers notice", NULL);
     uv_timer_start(&n->tick, on_tick, TICK_MS, TICK_MS);
+    core_push_address(&n->core, RUNTIME_STOP_SOON, "");
+    core_run(&n->core);
     return true;
 }
 
@@ -246,6 +258,8 @@ static void on_signal(uv_signal_t *handle, int signum)
 {
     struct node *n = handle->data;
     log_line(LOG_LEVEL_INFO, "signal", "name", signum == SIGTERM ? "SIGTERM" : "SIGINT", NULL);
+    if (n->budget_ends_ns == 0 && n->config->stop_budget_ms != 0)
+        n->budget_ends_ns = clock_now().mono_ns + n->config->stop_budget_ms * NS_PER_MS;
     if (signum == SIGINT && n->stopping && !n->ended &&
         clock_now().mono_ns - n->stop_began_ns >= SAME_SIGNAL_MS * NS_PER_MS)
         worker_pool_abort_tasks(n->workers);
@@ -259,6 +273,7 @@ static enum node_exit exit_code(int failure_code)
 {
     return failure_code == TROUPE_EBUSY      ? NODE_EXIT_NAME_TAKEN
            : failure_code == TROUPE_EVERSION ? NODE_EXIT_STORE
+           : failure_code == TROUPE_EINVAL   ? NODE_EXIT_USAGE
                                              : NODE_EXIT_FAULT;
 }
 
@@ -316,11 +331,13 @@ static void on_phase(void *data, enum runtime_phase phase, int failure_code, con
         break;
     case RUNTIME_STOPPED:
         on_drained(n); /* one turn can pass through both phases */
-        if (failure_code != 0) {
+        if (failure_code == TROUPE_EREJECTED)
             log_line(LOG_LEVEL_ERROR, "a kind escalated its crashes; the node is exiting", "why",
                      failure, NULL);
-            n->code = NODE_EXIT_FAULT;
-        }
+        else if (failure_code != 0)
+            log_line(LOG_LEVEL_ERROR, "fatal error; the node is exiting", "why", failure, NULL);
+        if (failure_code != 0)
+            n->code = exit_code(failure_code);
         end(n);
         break;
     case RUNTIME_STOPPING:

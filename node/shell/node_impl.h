@@ -55,7 +55,8 @@ struct node {
     char store_masked[CONFIG_TEXT_BYTES + 8];
     uint64_t busy_until_ns; /* for so long an address in use is tried again; 0: none was met */
     uint64_t stop_began_ns, ended_ns;
-    uint64_t linger_ticks; /* after SIGTERM: until the stop begins, at most */
+    uint64_t budget_ends_ns; /* set by the first signal if there is a stop-budget; otherwise 0 */
+    uint64_t linger_ticks;   /* after SIGTERM: until the stop begins, at most */
     struct own_call own_call;
     bool had_expired, drains_for_expiry; /* the certificate, at the last tick */
     unsigned ticks;

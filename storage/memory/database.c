@@ -440,6 +440,8 @@ static int run_renew(struct database *db, struct cluster *c, struct store_reques
         snprintf(own->kinds, sizeof own->kinds, "%s", renew->kinds);
     own->ttl_ms = renew->ttl_ms;
     own->seen = renew->seen;
+    if (renew->ends_outage)
+        own->outage_ms = 0;
     renew->renew_seq = own->renew_seq;
     renew->joins = c->joins;
     return 0;

@@ -158,7 +158,10 @@ static void migrate_work(uv_work_t *work)
 {
     struct pg_store *s = work->data;
     char errmsg[STORE_ERRMSG_BYTES] = "";
-    s->migrate_rc = store_postgres_migrate_if_empty(s->url.text, report, s, errmsg);
+    s->migrate_rc =
+        s->upgrades ? store_postgres_migrate_if_older(s->url.text, report, s, errmsg) : 0;
+    if (s->migrate_rc == 0 && !s->create_never)
+        s->migrate_rc = store_postgres_migrate_if_empty(s->url.text, report, s, errmsg);
     memcpy(s->migrate_error, errmsg, sizeof errmsg);
 }
 
@@ -179,8 +182,8 @@ static void migrate_done(uv_work_t *work, int status)
 }
 
 /* Before the first connection: an empty database gets its schema, so that a new cluster just works.
- * An old schema is left alone: bringing that up to date is the operator's decision (troupe-node
- * migrate). Until then all requests fail. */
+ * Upgrading an old schema is the operator's decision (`upgrades`, or troupe-node migrate). Until
+ * then all requests fail. */
 static void look_for_schema(struct pg_store *s)
 {
     s->migrate.data = s;
@@ -291,7 +294,8 @@ int store_postgres_open(struct store **store, const struct store_options *option
         .cluster = strdup(options->cluster),
         .partitions = store__partitions(options),
         .create_never = options->create_never,
-        .migrated = options->create_never, /* nor is the schema made */
+        .upgrades = options->upgrades,
+        .migrated = options->create_never && !options->upgrades, /* nor is the schema made */
         .timeout_ms = options->statement_timeout_ms == 0 ? 5000 : options->statement_timeout_ms,
         .tables_limit_ms = PG_TABLES_LIMIT_MS,
         .lease_ttl_ms = UINT32_MAX,

@@ -256,6 +256,7 @@ struct pg_store {
     uint32_t lease_ttl_ms;    /* as the last request for the lease says */
     bool prepare;
     bool timeline_none;      /* servers are not asked who they are */
+    bool upgrades;           /* see store_options */
     bool create_never;       /* a cluster that is not there is an error */
     bool narrow;             /* the database's encoding does not have all characters */
     struct pg_server server; /* the latest */
@@ -604,6 +605,9 @@ int pg_connect_now(PGconn **pg, const char *url, const char *application,
 /* Makes the schema where there is none of ours, leaves any other alone. TROUPE_EVERSION: that is
  * older than this program needs. */
 int store_postgres_migrate_if_empty(const char *url, void (*report)(void *data, const char *line),
+                                    void *data, char errmsg[STORE_ERRMSG_BYTES]);
+/* Upgrades an existing, older schema, and leaves a missing or newer one alone. */
+int store_postgres_migrate_if_older(const char *url, void (*report)(void *data, const char *line),
                                     void *data, char errmsg[STORE_ERRMSG_BYTES]);
 /* Returns TROUPE_EVERSION unless the schema has exactly this program's version. With may_create, an
  * empty database gets the schema first. */

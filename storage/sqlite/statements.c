@@ -66,6 +66,7 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
 
     [SQL_RENEW_NODE] =
         "UPDATE node_lease SET renew_seq = renew_seq + 1, ttl_ms = ?4,"
+        " outage_ms = CASE WHEN ?8 THEN 0 ELSE outage_ms END,"
         " renewed_at = ?5, seen = ?7, kinds = coalesce(nullif(?6, ''), kinds) WHERE cluster_id "
         "= ?1 AND name = ?2 AND generation = ?3"
         " AND state = 0 RETURNING renew_seq",

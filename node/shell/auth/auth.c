@@ -84,6 +84,8 @@ static int take_file(struct auth *g, const char *text, char errmsg[AUTH_ERRMSG_B
         acl_expect_claims(rules->acl);
     if (rc == 0 && g->accepts_jwts)
         acl_expect_logins(rules->acl);
+    if (rc == 0 && g->secret_operates)
+        acl_let_secret_operate(rules->acl);
     if (rc == 0)
         rc = auth_compile(rules->acl, rules->catalog, warnings);
     if (rc != 0) {
@@ -141,8 +143,9 @@ int auth_reload(struct auth *g, bool *changed, char errmsg[AUTH_ERRMSG_BYTES])
     return rc;
 }
 
-int auth_open(struct auth **auth, const char *path, const struct auth_signed *tokens,
-              const struct catalog_slot *kinds, char errmsg[AUTH_ERRMSG_BYTES])
+int auth_open(struct auth **auth, const char *path, bool secret_operates,
+              const struct auth_signed *tokens, const struct catalog_slot *kinds,
+              char errmsg[AUTH_ERRMSG_BYTES])
 {
     bool changed;
     struct auth *g = calloc(1, sizeof *g);
@@ -152,6 +155,7 @@ int auth_open(struct auth **auth, const char *path, const struct auth_signed *to
     }
     g->path = path;
     g->kinds = kinds;
+    g->secret_operates = secret_operates;
     pthread_mutex_init(&g->lock, NULL);
     g->accepts_jwts = tokens != NULL;
     if (tokens != NULL)

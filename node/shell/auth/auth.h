@@ -36,8 +36,9 @@ struct auth_signed {
 
 /* Reads the ACL, and the keys unless tokens is NULL. Returns TROUPE_EINVAL or TROUPE_ENOMEM, and
  * errmsg says what is wrong with a file. kinds lives longer. */
-int auth_open(struct auth **auth, const char *path, const struct auth_signed *tokens,
-              const struct catalog_slot *kinds, char errmsg[AUTH_ERRMSG_BYTES]);
+int auth_open(struct auth **auth, const char *path, bool secret_operates,
+              const struct auth_signed *tokens, const struct catalog_slot *kinds,
+              char errmsg[AUTH_ERRMSG_BYTES]);
 /* Refuses, now and at each reload, an ACL that gives anonymous callers a privileged role. Returns 0
  * or TROUPE_EINVAL. */
 int auth_make_public(struct auth *auth, char errmsg[AUTH_ERRMSG_BYTES]);

@@ -58,7 +58,7 @@ struct auth {
     const struct catalog_slot *kinds;
     struct auth_text text; /* the file as it was last read, good or bad */
     char warnings[AUTH_ERRMSG_BYTES];
-    bool accepts_jwts;
+    bool accepts_jwts, secret_operates;
     struct jwt_policy policy;
     struct auth_keys *keys; /* NULL: no signed tokens */
     bool is_public;         /* see auth_make_public */

@@ -52,7 +52,8 @@ static int open_auth(struct security *s, const struct catalog_slot *kinds,
                                                   .required = c->jwt_require,
                                                   .trusts_email = c->jwt_trust_email},
                                        .ca = c->jwt_ca};
-    int rc = auth_open(&s->auth, c->acl, c->jwt_keys[0] != '\0' ? &tokens : NULL, kinds, errmsg);
+    int rc = auth_open(&s->auth, c->acl, strcmp(c->secret_role, "operate") == 0,
+                       c->jwt_keys[0] != '\0' ? &tokens : NULL, kinds, errmsg);
     bool is_public = config_is_behind_proxy(c) && c->http_listen[0] != '\0';
     return rc == 0 && is_public ? auth_make_public(s->auth, errmsg) : rc;
 }

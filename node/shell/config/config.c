@@ -12,6 +12,7 @@
 #include "common/base/text.h"
 #include "common/base/utf8.h"
 #include "common/os/text_file.h"
+#include "common/tls/context.h"
 #include "node/shell/config/config_impl.h"
 #include "node/shell/peers/discover.h"
 #include "node/shell/workers/socket.h"
@@ -73,6 +74,11 @@ int config__read_env(struct config *config, char **env, char errmsg[CONFIG_ERRMS
         const char *value;
         if (!split(*env, name, &value))
             continue;
+        if (strcmp(name, "SECRET") == 0) { /* the value stays out of the settings */
+            if (config->secret_file[0] == '\0')
+                snprintf(config->secret_file, CONFIG_TEXT_BYTES, "%s", TLS_SECRET_IN_VARIABLE);
+            continue;
+        }
         const struct config_option *o = config__find(name);
         int rc = o == NULL ? config__unknown("setting", name, errmsg)
                            : config__set(config, o, value, false, errmsg);
@@ -219,6 +225,7 @@ static int set_defaults(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES])
             return rc;
     }
     config->handler_timeout_ms = UINT64_MAX; /* as long as the lease allows */
+    config__unset_stop_times(config);
     return 0;
 }
 
@@ -317,11 +324,6 @@ static int check_cluster(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES]
         default_listen(config, "gossip-listen", config->gossip_listen, 2, errmsg) != 0 ||
         check_network(config, errmsg) != 0)
         return TROUPE_EINVAL;
-    if (config->drain_timeout_ms >= config->stop_timeout_ms)
-        return config__fail(errmsg,
-                            "drain-timeout (%" PRIu64 " ms) must be less than stop-timeout "
-                            "(%" PRIu64 " ms)",
-                            (uint64_t)config->drain_timeout_ms, (uint64_t)config->stop_timeout_ms);
     if (discover_check(config->join, why) != 0)
         return config__fail(errmsg, "%s", why);
     int rc = read_zone(config, errmsg);
@@ -376,6 +378,8 @@ static int check(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES])
                             config->partitions);
     limit_handler_timeout(config);
     int rc = check_cluster(config, errmsg);
+    if (rc == 0)
+        rc = config__settle_stop_times(config, errmsg);
     if (rc == 0)
         rc = check_workers(config, errmsg);
     if (rc == 0)

@@ -33,6 +33,7 @@ struct config {
     char tls[CONFIG_TEXT_BYTES]; /* "off", "accept" or "require" */
     char tls_cert[CONFIG_TEXT_BYTES], tls_key[CONFIG_TEXT_BYTES], tls_ca[CONFIG_TEXT_BYTES];
     char tls_crl[CONFIG_TEXT_BYTES], secret_file[CONFIG_TEXT_BYTES];
+    char secret_role[CONFIG_TEXT_BYTES]; /* "none" or "operate" */
     char acl[CONFIG_TEXT_BYTES], audit[CONFIG_TEXT_BYTES], audit_file[CONFIG_TEXT_BYTES];
     char jwt_keys[CONFIG_TEXT_BYTES], jwt_issuer[CONFIG_TEXT_BYTES],
         jwt_audience[CONFIG_TEXT_BYTES];
@@ -54,9 +55,9 @@ struct config {
     char log_format[CONFIG_TEXT_BYTES];
     char store_outage[CONFIG_TEXT_BYTES];
     uint64_t partitions;
-    char create[CONFIG_TEXT_BYTES]; /* "auto" or "never" */
+    char create[CONFIG_TEXT_BYTES], migrate[CONFIG_TEXT_BYTES]; /* "auto" or "never" */
     uint64_t lease_ttl_ms, lease_renew_ms, outage_grace_ms, store_wait_ms, stop_timeout_ms;
-    uint64_t stop_linger_ms;
+    uint64_t stop_linger_ms, stop_budget_ms;
     uint64_t handler_timeout_ms;
     uint64_t lock_wait_ms;
     uint64_t store_connections;

@@ -27,6 +27,11 @@ int config__read_env(struct config *config, char **env, char errmsg[CONFIG_ERRMS
  * is where it is not given. */
 int config__check_security(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES]);
 
+/* Marks the times of a stop as not set; after all sources are read, gives those that are still
+ * unset their default or their share of stop-budget. */
+void config__unset_stop_times(struct config *config);
+int config__settle_stop_times(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES]);
+
 /* Resolves `nodes` and the defaults that depend on it, and checks the derived settings. */
 int config__settle_nodes(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES]);
 /* Derives the settings of the node that --instance names. */

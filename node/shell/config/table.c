@@ -98,7 +98,12 @@ const struct config_option CONFIG_OPTIONS[] = {
      "accept TLS clients that have no certificate or cluster secret"},
     {"cluster-secret-file", CONFIG_TEXT, AT(secret_file), "", 0, 1000, NULL,
      "file with a secret shared by all nodes and clients, instead of or in addition to "
-     "certificates. The node presents the secret on the first line and accepts those on all lines"},
+     "certificates. The node presents the secret on the first line and accepts those on all lines. "
+     "Without a file, the lines can be in the variable TROUPE_SECRET, which workers do not "
+     "inherit"},
+    {"secret-role", CONFIG_CHOICE, AT(secret_role), "none", 0, 0, "none|operate",
+     "role of clients that have the cluster secret, in addition to the roles that the ACL binds to "
+     "@secret"},
     {"acl", CONFIG_TEXT, AT(acl), "", 0, 1000, NULL,
      "access control list file; without one, every client that can connect has full access"},
     {"jwt-keys", CONFIG_TEXT, AT(jwt_keys), "", 0, 1000, NULL,
@@ -164,6 +169,9 @@ const struct config_option CONFIG_OPTIONS[] = {
     {"create", CONFIG_CHOICE, AT(create), "auto", 0, 0, "auto|never",
      "auto: create the cluster if the store does not contain it; never: exit with code 3 instead, "
      "and create no SQLite file or schema"},
+    {"migrate", CONFIG_CHOICE, AT(migrate), "never", 0, 0, "auto|never",
+     "PostgreSQL: auto upgrades an older schema at startup, within store-wait; the role must own "
+     "the tables. With never, run `troupe-node migrate` before an upgrade"},
     {"lease-ttl", CONFIG_DURATION, AT(lease_ttl_ms), "5s", 1000, MS_MAX, NULL,
      "how long the node owns its partitions after each lease renewal"},
     {"lease-renew", CONFIG_DURATION, AT(lease_renew_ms), "1s", 50, MS_MAX, NULL,
@@ -249,6 +257,10 @@ const struct config_option CONFIG_OPTIONS[] = {
     {"probe-listen", CONFIG_ADDRESS, AT(probe_listen), "", 0, 255, NULL,
      "address of an extra port, without TLS or authentication, that serves only /livez, /readyz, "
      "/startupz, /stoppedz and /metrics (default: none)"},
+    {"stop-budget", CONFIG_DURATION, AT(stop_budget_ms), "0s", 0, MS_MAX, NULL,
+     "total time from SIGTERM to the exit, at least 2s; keep it below the time that your platform "
+     "allows. It replaces the defaults of stop-linger, task-grace, drain-timeout and stop-timeout "
+     "(0: no budget)"},
     {"stop-linger", CONFIG_DURATION, AT(stop_linger_ms), "5s", 0, MS_MAX, NULL,
      "how long to keep serving after SIGTERM while reporting not ready, in whole seconds. Applies "
      "if the cluster has other nodes and a load balancer is detected"},

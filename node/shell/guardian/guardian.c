@@ -324,6 +324,13 @@ static bool ended(struct guardian *g, int status, int *code)
 
 /* ---- the guard ---- */
 
+/* Returns how long after stop-timeout a node may take to end by itself. */
+static uint64_t stop_extra_ms(const struct config *c)
+{
+    return c->stop_budget_ms == 0 ? STOP_EXTRA_MS
+                                  : c->stop_budget_ms - c->stop_linger_ms - c->stop_timeout_ms;
+}
+
 static bool pass_on(struct guardian *g, const siginfo_t *info)
 {
     if (info->si_signo == SIGHUP) { /* it looks at its certificates again */
@@ -332,9 +339,9 @@ static bool pass_on(struct guardian *g, const siginfo_t *info)
         return false;
     }
     if (g->stop_ns == 0)
-        g->stop_ns =
-            now_ns() +
-            (g->config->stop_linger_ms + g->config->stop_timeout_ms + STOP_EXTRA_MS) * NS_PER_MS;
+        g->stop_ns = now_ns() + (g->config->stop_linger_ms + g->config->stop_timeout_ms +
+                                 stop_extra_ms(g->config)) *
+                                    NS_PER_MS;
     if (g->child == 0) /* the last run's changes are persisted, or in its trail */
         return true;
     if (info->si_signo == SIGINT && info->si_code == SI_KERNEL && !g->early)
@@ -402,8 +409,8 @@ static void look_at_child(struct guardian *g, uint64_t now)
         g->stuck_ms = stuck_ms;
         end_child(g, now);
     } else if (g->stop_ns != 0 && now >= g->stop_ns &&
-               now >=
-                   atomic_load(&g->recovery.board->stop_delayed_ns) + STOP_EXTRA_MS * NS_PER_MS) {
+               now >= atomic_load(&g->recovery.board->stop_delayed_ns) +
+                          stop_extra_ms(g->config) * NS_PER_MS) {
         g->late = true;
         end_child(g, now);
     }
@@ -434,7 +441,9 @@ static uint64_t trail_until_ns(const struct guardian *g)
     uint64_t last_ns = g->over_ns + CRASH_RECOVERY_LAST_MS * NS_PER_MS;
     uint64_t until_ns = g->over_ns + g->config->stop_timeout_ms * NS_PER_MS;
     if (g->stop_ns != 0)
-        until_ns = g->stop_ns - (g->config->stop_linger_ms + STOP_EXTRA_MS) * NS_PER_MS;
+        until_ns = g->stop_ns - (g->config->stop_linger_ms + stop_extra_ms(g->config)) * NS_PER_MS;
+    if (g->config->stop_budget_ms != 0 && g->over_ns < g->stop_ns && g->stop_ns < last_ns)
+        last_ns = g->stop_ns;
     uint64_t delayed_ns = atomic_load(&board->stop_delayed_ns);
     if (delayed_ns > until_ns)
         until_ns = delayed_ns;

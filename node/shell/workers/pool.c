@@ -214,7 +214,8 @@ static bool make_env(struct worker_pool *p)
     for (size_t i = 0; i < n; i++) {
         if (strncmp(environ[i], "NOTIFY_SOCKET=", 14) != 0 && strncmp(environ[i], "PWD=", 4) != 0 &&
             strncmp(environ[i], "TROUPE_WORKER_SOCKET=", 21) != 0 &&
-            strncmp(environ[i], "TROUPE_WORKER_ROLE=", 19) != 0)
+            strncmp(environ[i], "TROUPE_WORKER_ROLE=", 19) != 0 &&
+            strncmp(environ[i], "TROUPE_SECRET=", 14) != 0)
             p->env[to++] = environ[i];
     }
     snprintf(p->socket_variable, sizeof p->socket_variable, "TROUPE_WORKER_SOCKET=%s",

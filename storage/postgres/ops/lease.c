@@ -131,6 +131,7 @@ void pg_renew_params(const struct pg_store *s, const struct store_request *r, st
     pg_add_text(p, r->u.renew.kinds == NULL ? "" : r->u.renew.kinds);
     pg_add_int8(p, r->u.renew.seen);
     pg_restored_params(s, r, p);
+    pg_add_bool(p, r->u.renew.ends_outage);
 }
 
 /* Of the renewal's rows: the cluster's in our own, theirs in others'. */

@@ -55,7 +55,8 @@ static const struct pg_op OPS[PG_OPS] = {
         {.name = "troupe_renew",
          .sql = "WITH me AS ("
                 " UPDATE troupe.node_lease SET renewed_at = clock_timestamp(), renew_seq = "
-                "renew_seq + 1, ttl_ms = $4, seen = $6, kinds = coalesce(nullif($5, ''), kinds)"
+                "renew_seq + 1, ttl_ms = $4, seen = $6, kinds = coalesce(nullif($5, ''), kinds),"
+                " outage_ms = CASE WHEN $10 THEN 0 ELSE outage_ms END"
                 " WHERE cluster_id = (SELECT id FROM troupe.cluster_meta WHERE name = $1)"
                 " AND name = $2 AND generation = $3 AND state = 0 RETURNING renew_seq) "
                 "SELECT true, ''::text, troupe.epoch_floor(), troupe.cluster_turn($1, $7,"

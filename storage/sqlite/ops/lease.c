@@ -285,7 +285,8 @@ static int renew_row(struct sqlite_connection *c, struct store_request *r)
     sqlite3_stmt *s = sqlite__bind(c, r, SQL_RENEW_NODE,
                                    SQLITE_VALUES(VALUE(renew->name), VALUE(renew->generation),
                                                  VALUE(renew->ttl_ms), VALUE(sqlite__now_ms()),
-                                                 VALUE(renew->kinds), VALUE(renew->seen)));
+                                                 VALUE(renew->kinds), VALUE(renew->seen),
+                                                 VALUE(renew->ends_outage)));
     if (s == NULL)
         return r->error;
     int step = sqlite3_step(s);

@@ -195,6 +195,60 @@ static void who_cannot_know_is_waited_for(void **state)
     }
 }
 
+/* A container engine kills what does not stop in time, and starts a node with another name. */
+static void a_node_killed_while_it_stops_is_waited_for_briefly(void **state)
+{
+    (void)state;
+    for (int lingers = 0; lingers < 2; lingers++) {
+        start_known(1);
+        testcluster_run(&t, 3000);
+        t.fault.op = STORE_LEAVE; /* the node never leaves */
+        t.fault.n = 100;
+        t.fault.fate = (struct testcluster_fate){.lost = true, .back_ns = TESTCLUSTER_NEVER};
+        runtime_step(t.nodes[0].rt, t.now,
+                     &(struct runtime_event){.type = lingers ? RUNTIME_STOP_SOON : RUNTIME_STOP});
+        testcluster_collect(&t, 0);
+        testcluster_run(&t, 100);
+        testcluster_crash(&t, 0);
+        assert_in_range(takes_all_ms(1, 700000), TTL_MS, 2 * TTL_MS);
+        begin_anew();
+    }
+}
+
+static bool is_ready(struct testcluster *tc, uint32_t n)
+{
+    return tc->nodes[n].rt != NULL && tc->nodes[n].rt->served;
+}
+
+static bool is_ready_or_down(struct testcluster *tc, uint32_t n)
+{
+    return is_ready(tc, n) || is_down(tc, n);
+}
+
+/* Two containers listen on their own loopback. */
+static void the_second_node_at_an_address_leaves(void **state)
+{
+    (void)state;
+    start_known(1);
+    memcpy(t.nodes[1].gossip, t.nodes[0].gossip, sizeof t.nodes[1].gossip);
+    t.nodes[1].cut = true;
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_ready_or_down, 1, 5000));
+    assert_true(is_down(&t, 1));
+    assert_true(has_all(&t, 0) && is_ready(&t, 0));
+}
+
+static void the_address_of_a_dead_node_can_be_used(void **state)
+{
+    (void)state;
+    start_known(2);
+    testcluster_crash(&t, 1);
+    memcpy(t.nodes[1].name, "renamed", sizeof "renamed");
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_ready, 1, 4000));
+    assert_true(testcluster_until(&t, has_some, 1, 20000));
+}
+
 static bool refuses_evict(uint32_t n, const char *name, char state[16])
 {
     Troupe__Rpc__EvictRequest r = TROUPE__RPC__EVICT_REQUEST__INIT;
@@ -316,6 +370,9 @@ int main(void)
         STORY(an_outage_makes_no_proof_right),
         STORY(one_of_a_dead_cluster_is_enough),
         STORY(who_cannot_know_is_waited_for),
+        STORY(a_node_killed_while_it_stops_is_waited_for_briefly),
+        STORY(the_second_node_at_an_address_leaves),
+        STORY(the_address_of_a_dead_node_can_be_used),
         STORY(who_waits_says_for_whom),
         STORY(a_lost_run_of_the_own_name_is_evicted),
         STORY(who_was_evicted_and_lives_is_not_called_gone),

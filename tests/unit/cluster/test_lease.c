@@ -137,6 +137,29 @@ static void company_ends_the_long_lease(void **state)
     assert_false(lease_renewal_is_due(&l, 2300 * MS));
 }
 
+static void a_shortened_lease_stays_short(void **state)
+{
+    (void)state;
+    for (int in_flight = 0; in_flight < 2; in_flight++) {
+        struct lease l = lease_new(false);
+        grant(&l, 0, 0);
+        send(&l, 1000 * MS);
+        assert_true(renewed(&l, 1000 * MS, 0));
+        assert_int_equal(send(&l, 2000 * MS), 600000 * MS);
+        if (!in_flight)
+            assert_true(renewed(&l, 2000 * MS, 0));
+        lease_shorten(&l, 2100 * MS);
+        if (in_flight)
+            assert_true(renewed(&l, 2200 * MS, 0));
+        assert_true(lease_renewal_is_due(&l, 2200 * MS));
+        assert_int_equal(send(&l, 2200 * MS), 5000 * MS);
+        lease_failed(&l, 2300 * MS); /* the row may be short by now */
+        lease_promised(&l, 6000 * MS);
+        assert_true(valid(&l, 6400));
+        assert_false(valid(&l, 6600));
+    }
+}
+
 static void fence_never_asks_for_long(void **state)
 {
     (void)state;
@@ -428,6 +451,7 @@ int main(void)
         cmocka_unit_test(alone_it_outlives_the_store),
         cmocka_unit_test(company_ends_the_long_lease),
         cmocka_unit_test(fence_never_asks_for_long),
+        cmocka_unit_test(a_shortened_lease_stays_short),
         cmocka_unit_test(a_clock_jump_is_a_loss_until_renewed),
         cmocka_unit_test(a_renewal_from_before_a_jump_counts_for_nothing),
         cmocka_unit_test(standing_still_adds_up),

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/node_name.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/duration.h"
 #include "tools/cli/common/output.h"
@@ -437,7 +438,7 @@ static bool is_live(const struct cluster_view *v, const char *name)
 
 /* A node is missing when its lease is over and nobody has said that it is gone for good: whoever
  * stops leaves, whoever is given up is evicted. So it is to be looked after, whoever has its
- * partitions by now. */
+ * partitions by now. A generated name is not expected back. */
 static void judge_missing(struct review *c)
 {
     const struct cluster_view *v = c->view;
@@ -446,7 +447,8 @@ static void judge_missing(struct review *c)
         const char *death = v->store->nodes[i]->death;
         char age[DURATION_TEXT_BYTES] = "";
         const Troupe__Rpc__Member *m = view_find(v->members, name);
-        if (strcmp(state, "dead") != 0 || is_live(v, name))
+        if (strcmp(state, "dead") != 0 || is_live(v, name) ||
+            (node_name_is_generated(name) && !awaits_records(v)))
             continue;
         if (m != NULL && strcmp(m->state, "dead") == 0)
             duration_text(m->state_age_ms, age);
@@ -461,15 +463,16 @@ static void judge_missing(struct review *c)
     }
 }
 
-/* Notes deaths of nodes that live again: whoever looks for the reason of something need not read
- * their logs. */
+/* Notes deaths of nodes that are not missing: whoever looks for the reason of something need not
+ * read their logs. */
 static void note_deaths(struct review *c)
 {
     const struct cluster_view *v = c->view;
     char age[DURATION_TEXT_BYTES];
     for (size_t i = 0; v->store != NULL && i < v->store->n_nodes; i++) {
         const Troupe__Rpc__OwnerNode *n = v->store->nodes[i];
-        if (n->death[0] != '\0' && n->death_age_ms < DEATH_NOTED_MS && is_live(v, n->name))
+        if (n->death[0] != '\0' && n->death_age_ms < DEATH_NOTED_MS &&
+            (is_live(v, n->name) || node_name_is_generated(n->name)))
             note(c, "%s: its process died %s ago: %s", n->name, duration_text(n->death_age_ms, age),
                  n->death);
     }

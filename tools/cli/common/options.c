@@ -1,5 +1,6 @@
 /* See options.h. */
 #include "tools/cli/common/options.h"
+#include "common/tls/context.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -31,7 +32,7 @@ static const struct option common_options[] = {
     TEXT_OPTION("tls-key", &tls.key, "FILE", "TLS client key ($TROUPE_TLS_KEY)"),
     TEXT_OPTION("cluster-secret-file", &tls.secret, "FILE",
                 "cluster secret, instead of certificates\n"
-                "($TROUPE_CLUSTER_SECRET_FILE)"),
+                "($TROUPE_CLUSTER_SECRET_FILE; or the secret itself in $TROUPE_SECRET)"),
     TEXT_OPTION("token-file", &token_file, "FILE",
                 "token or JWT, for nodes with an ACL ($TROUPE_TOKEN_FILE)"),
     TEXT_OPTION("user", &user, "NAME", "impersonate this user; requires the impersonate role"),
@@ -86,6 +87,8 @@ static bool is_given(const char *path)
 
 struct troupe_client_options options_client(const char *addresses)
 {
+    if (!is_given(tls.ca) && tls.secret == NULL && is_given(getenv(TLS_SECRET_VARIABLE)))
+        tls.secret = TLS_SECRET_IN_VARIABLE;
     bool any =
         is_given(tls.ca) || is_given(tls.certificate) || is_given(tls.key) || is_given(tls.secret);
     return (struct troupe_client_options){

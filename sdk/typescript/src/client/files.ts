@@ -1,6 +1,9 @@
 /** Reads files that only their owner may read, with errors that name the file and say what to do. */
 import { readFileSync, statSync } from "node:fs";
 
+/** Instead of the path of the cluster secret: its lines are in this environment variable. */
+export const SECRET_IN_VARIABLE = "$TROUPE_SECRET";
+
 /** Throws what is wrong with a file that the caller has named. */
 export function fault(path: string, text: string): never {
   throw new TypeError(`${path}: ${text}`);
@@ -26,7 +29,7 @@ export function readPrivate(path: string): Buffer {
 
 /** Returns the lines of a file with a secret, whatever system has written it. */
 export function readLines(path: string): Buffer[] {
-  const bytes = readPrivate(path);
+  const bytes = path === SECRET_IN_VARIABLE ? Buffer.from(process.env["TROUPE_SECRET"] ?? "") : readPrivate(path);
   if (bytes.includes(0)) fault(path, "the file is binary or UTF-16; save it as UTF-8");
   return bytes
     .toString("latin1")

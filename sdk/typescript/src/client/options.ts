@@ -15,7 +15,7 @@ export interface ClientOptions {
   tlsCert?: string;
   /** The certificate's private key file. Default: `$TROUPE_TLS_KEY`. */
   tlsKey?: string;
-  /** The cluster secret file, used instead of certificates. Default: `$TROUPE_CLUSTER_SECRET_FILE`. */
+  /** The cluster secret file, used instead of certificates. Default: `$TROUPE_CLUSTER_SECRET_FILE`, or the secret in `$TROUPE_SECRET`. */
   clusterSecretFile?: string;
   /** A file with the token for nodes that have an ACL. Another program may renew it. Default: `$TROUPE_TOKEN_FILE`. */
   tokenFile?: string;

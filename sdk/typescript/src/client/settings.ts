@@ -2,6 +2,7 @@
 import { checkOptions } from "../options/check.ts";
 import { CLIENT } from "../options/clients.ts";
 import { parseAddresses, type Address } from "./address.ts";
+import { SECRET_IN_VARIABLE } from "./files.ts";
 import { Keys } from "./keys.ts";
 import type { ClientOptions } from "./options.ts";
 import { TIMEOUT_MS_MAX } from "./rpc.ts";
@@ -20,14 +21,16 @@ export function settingsOf(addresses: string | undefined, options: ClientOptions
     throw new TypeError("the first argument names the nodes: `new Client(undefined, options)` uses the default");
   checkOptions(CLIENT, options);
   const { env } = process;
+  const ca = options.tlsCa ?? env["TROUPE_TLS_CA"] ?? "";
+  const inVariable = !ca && env["TROUPE_SECRET"] ? SECRET_IN_VARIABLE : "";
   return {
     addresses: parseAddresses(addresses ?? (env["TROUPE_NODE"] || "127.0.0.1:7700")),
     keys: new Keys(
       {
-        ca: options.tlsCa ?? env["TROUPE_TLS_CA"] ?? "",
+        ca,
         certificate: options.tlsCert ?? env["TROUPE_TLS_CERT"] ?? "",
         key: options.tlsKey ?? env["TROUPE_TLS_KEY"] ?? "",
-        secret: options.clusterSecretFile ?? env["TROUPE_CLUSTER_SECRET_FILE"] ?? "",
+        secret: options.clusterSecretFile ?? (env["TROUPE_CLUSTER_SECRET_FILE"] || inVariable),
         token: options.tokenFile ?? (options.token === undefined ? env["TROUPE_TOKEN_FILE"] : "") ?? "",
       },
       options.token,

@@ -138,6 +138,26 @@ static void rows_tell_of_outages(void **state)
     contract_close(&s);
 }
 
+static void a_renewal_can_end_the_outage_limit(void **state)
+{
+    struct contract_store s;
+    struct contract_request q;
+    struct store_node a;
+    bed_open(&s, *state);
+    assert_int_equal(registers(&s, &q, 7, 12000, false), 0);
+    contract_free(&q);
+    for (int round = 0; round < 3; round++) { /* only the second ends it, and for good */
+        contract_init(&q, STORE_RENEW);
+        q.r.u.renew = (struct store_renew){
+            .name = "a", .generation = 1, .ttl_ms = CONTRACT_TTL_MS, .ends_outage = round == 1};
+        assert_int_equal(contract_do(&s, &q), 0);
+        contract_free(&q);
+        assert_true(contract_find_node(&s, "a", &a));
+        assert_int_equal(a.outage_ms, round == 0 ? 12000 : 0);
+    }
+    contract_close(&s);
+}
+
 /* The row of b was written when the clock was a day ahead. */
 static void a_clock_that_was_ahead_keeps_no_lease(void **state)
 {
@@ -173,6 +193,7 @@ static void a_clock_that_was_ahead_keeps_no_lease(void **state)
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(the_last_one_does_not_drain),
     cmocka_unit_test(only_active_runs_drain),
+    cmocka_unit_test(a_renewal_can_end_the_outage_limit),
     cmocka_unit_test(all_drain_at_the_same_moment),
     cmocka_unit_test(rows_tell_of_outages),
     cmocka_unit_test(a_clock_that_was_ahead_keeps_no_lease),

@@ -376,6 +376,10 @@ static void the_missing_degrade(void **state)
     row.death_age_ms = 5000000; /* of no interest any more */
     expect(HEALTHY, NULL);
     assert_int_equal(verdict.notes_n, 0);
+    row.name = cli_text("auto-0a1b2c-3f2a9c"); /* a container that was replaced */
+    expect(HEALTHY, NULL);
+    row.name = cli_text("auto-parts-1");
+    expect(DEGRADED, "auto-parts-1: it is missing");
     row.name = cli_text("node-9"); /* nobody but the store has known it */
     expect(DEGRADED, "node-9: it is missing; it died: exit(3) in start of venue/42: restart it");
     row.death = cli_text("");

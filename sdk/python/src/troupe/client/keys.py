@@ -23,6 +23,7 @@ from typing import NamedTuple, cast
 from .rpc import TOKEN_BYTES_MAX
 
 ALPN = "troupe-rpc"
+SECRET_IN_VARIABLE = "$TROUPE_SECRET"  # instead of a path: the secret is in this variable
 _SECRET_BYTES_MIN, _SECRET_BYTES_MAX = 32, 1023
 _TOKEN_BYTES_MIN = 32
 _TOKEN_LOOK_S = 1.0
@@ -212,6 +213,8 @@ def _first_word(line: bytes) -> str:
 
 def _read_lines(path: str) -> list[bytes]:
     """Return the lines of a file with a secret, whatever system has written it."""
+    if path == SECRET_IN_VARIABLE:
+        return os.fsencode(os.environ.get("TROUPE_SECRET", "")).splitlines()
     _check_private(path)
     try:
         with open(path, "rb") as file:

@@ -10,7 +10,7 @@ from ..durations import Duration, seconds
 from . import rpc
 from .address import parse_addresses
 from .call import check_user
-from .keys import KeyFiles, Keys, TokenFunction
+from .keys import SECRET_IN_VARIABLE, KeyFiles, Keys, TokenFunction
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -68,7 +68,8 @@ class Options(Uncopied):
 
         Omitted options come from the same environment variables as for the ``troupe`` command:
         ``TROUPE_NODE`` (default 127.0.0.1:7700), ``TROUPE_TLS_CA``, ``TROUPE_TLS_CERT``,
-        ``TROUPE_TLS_KEY``, ``TROUPE_CLUSTER_SECRET_FILE`` and ``TROUPE_TOKEN_FILE``.
+        ``TROUPE_TLS_KEY``, ``TROUPE_CLUSTER_SECRET_FILE`` and ``TROUPE_TOKEN_FILE``. Without a CA or
+        a secret file, the client uses the secret in ``TROUPE_SECRET``.
 
         ``token`` replaces the token file. Pass a string, or a plain or ``async`` function that is
         called for a new token before expiry and when a node rejects the current one.
@@ -82,11 +83,15 @@ class Options(Uncopied):
         self._has_timeout = timeout is not None
         if token is not None and token_file is None:
             token_file = ""
+        ca = _or_variable(tls_ca, "TROUPE_TLS_CA")
+        secret = _or_variable(cluster_secret_file, "TROUPE_CLUSTER_SECRET_FILE")
+        if cluster_secret_file is None and not (ca or secret) and os.environ.get("TROUPE_SECRET"):
+            secret = SECRET_IN_VARIABLE
         files = KeyFiles(
-            ca=_or_variable(tls_ca, "TROUPE_TLS_CA"),
+            ca=ca,
             certificate=_or_variable(tls_cert, "TROUPE_TLS_CERT"),
             key=_or_variable(tls_key, "TROUPE_TLS_KEY"),
-            secret=_or_variable(cluster_secret_file, "TROUPE_CLUSTER_SECRET_FILE"),
+            secret=secret,
             token=_or_variable(token_file, "TROUPE_TOKEN_FILE"),
         )
         self._keys = Keys(files, token or "")

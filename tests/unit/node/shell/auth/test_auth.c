@@ -72,7 +72,7 @@ static int set_up(void **state)
     close(mkstemp(path));
     memset(long_token, 'x', LONG);
     write_rules("bind write alice\nbind read bob\nbind view @anybody\n");
-    if (auth_open(&auth, path, NULL, &kinds, errmsg) != 0)
+    if (auth_open(&auth, path, false, NULL, &kinds, errmsg) != 0)
         fail_msg("%s", errmsg);
     session = NULL;
     return 0;

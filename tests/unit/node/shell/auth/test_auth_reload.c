@@ -72,7 +72,7 @@ static int set_up(void **state)
     write_file(keys_path, pair.public_key);
     write_file(rules_path, RULES);
     session = NULL;
-    return auth_open(&auth, rules_path, &tokens, &kinds, errmsg);
+    return auth_open(&auth, rules_path, false, &tokens, &kinds, errmsg);
 }
 
 static int tear_down(void **state)

@@ -65,7 +65,7 @@ static int set_up(void **state)
     write_file(rules_path, "allow user venue ${sub} *\nallow seller venue *\nbind user *\n"
                            "bind impersonate shop\nbind operate olga\nbind seller role:team-*\n"
                            "allow held $node log\ndeny held venue *\nbind held hal\n");
-    if (auth_open(&auth, rules_path, &tokens, &kinds, errmsg) != 0)
+    if (auth_open(&auth, rules_path, false, &tokens, &kinds, errmsg) != 0)
         fail_msg("%s", errmsg);
     session = NULL;
     return 0;

@@ -80,7 +80,7 @@ static void a_token_is_taken_back(void **state)
     bool changed;
     close(mkstemp(path));
     write_rules(path, true);
-    assert_int_equal(auth_open(&auth, path, NULL, &none, errmsg), 0);
+    assert_int_equal(auth_open(&auth, path, false, NULL, &none, errmsg), 0);
     shell_start(&node, (struct rpc_options){.auth = auth, .connections_max = 2 * CROWD});
     for (int i = 0; i < CROWD; i++)
         expect_ok(alices[i] = shell_dial(&node), "token-of-alice");

@@ -129,7 +129,7 @@ static void one_bad_client_harms_no_other(void **state)
     int file = mkstemp(path), bad, good;
     assert_int_equal(write(file, rules, sizeof rules - 1), sizeof rules - 1);
     close(file);
-    assert_int_equal(auth_open(&auth, path, NULL, &none, errmsg), 0);
+    assert_int_equal(auth_open(&auth, path, false, NULL, &none, errmsg), 0);
     shell_start(&node, (struct rpc_options){.auth = auth});
     bad = shell_dial(&node);
     good = shell_dial(&node);

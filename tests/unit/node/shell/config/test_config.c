@@ -552,6 +552,50 @@ static void handlers_end_before_the_lease(void **state)
     }
 }
 
+static void a_budget_is_shared_among_the_times_of_a_stop(void **state)
+{
+    static const struct {
+        const char *flags;
+        uint64_t linger, grace, drain, timeout;
+    } cases[] = {
+        {"", 5000, 120000, 30000, 60000},
+        {"--stop-budget 2s", 0, 900, 900, 1500},
+        {"--stop-budget 8s", 2000, 3000, 3000, 5000},
+        {"--stop-budget 25s", 5000, 11400, 11400, 19000},
+        {"--stop-budget 5m", 5000, 264000, 264000, 294000},
+        {"--stop-budget 8s --stop-linger 0s", 0, 4200, 4200, 7000},
+        {"--stop-budget 8s --task-grace 0s", 2000, 0, 3000, 5000},
+        {"--stop-budget 5m --stop-timeout 60s --drain-timeout 30s", 5000, 264000, 30000, 60000},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        take(cases[i].flags, "");
+        assert_int_equal(config.stop_linger_ms, cases[i].linger);
+        assert_int_equal(config.task_grace_ms, cases[i].grace);
+        assert_int_equal(config.drain_timeout_ms, cases[i].drain);
+        assert_int_equal(config.stop_timeout_ms, cases[i].timeout);
+    }
+    refuse("--stop-budget 1s", "at least 2s");
+    refuse("--stop-budget 8s --stop-linger 6500ms", "stop-linger does not fit");
+    refuse("--stop-budget 8s --task-grace 3001ms", "task-grace does not fit");
+    refuse("--stop-budget 8s --drain-timeout 5s", "drain-timeout does not fit");
+    refuse("--stop-budget 8s --stop-timeout 5001ms", "stop-timeout does not fit");
+}
+
+static void the_secret_can_be_in_a_variable(void **state)
+{
+    (void)state;
+    take("--listen 0.0.0.0:7700", "TROUPE_SECRET=abc");
+    assert_string_equal(config.tls, "require");
+    assert_string_equal(config.secret_file, "$TROUPE_SECRET");
+    take("", "TROUPE_SECRET=abc TROUPE_CLUSTER_SECRET_FILE=file");
+    assert_string_equal(config.secret_file, "file");
+    take("", "TROUPE_CLUSTER_SECRET_FILE=file TROUPE_SECRET=abc");
+    assert_string_equal(config.secret_file, "file");
+    take("", "TROUPE_SECRET=");
+    assert_string_equal(config.tls, "off");
+}
+
 static void draining_ends_before_stopping(void **state)
 {
     (void)state;
@@ -666,6 +710,8 @@ int main(void)
         cmocka_unit_test(what_is_printed_can_be_read),
         cmocka_unit_test(handlers_end_before_the_lease),
         cmocka_unit_test(draining_ends_before_stopping),
+        cmocka_unit_test(a_budget_is_shared_among_the_times_of_a_stop),
+        cmocka_unit_test(the_secret_can_be_in_a_variable),
         cmocka_unit_test(commands_have_their_words),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
