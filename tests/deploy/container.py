@@ -27,7 +27,7 @@ def bundle(folder, name, root, image, env, volumes, hostname="troupe-0"):
         "root": {"path": root, "readonly": True},
         "process": {
             "user": {"uid": uid, "gid": gid},
-            "args": image["Entrypoint"],
+            "args": (image.get("Entrypoint") or []) + (image.get("Cmd") or []),
             "cwd": image["WorkingDir"],
             "env": image["Env"] + ["%s=%s" % variable for variable in env.items()],
             "capabilities": {name: [] for name in ("bounding", "effective", "inheritable", "permitted", "ambient")},

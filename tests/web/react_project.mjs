@@ -7,7 +7,6 @@ import os from "node:os";
 import path from "node:path";
 import { freePort } from "../../sdk/typescript/tests/ports.mjs";
 import { open, picture } from "./browser.mjs";
-import { startCluster } from "./cluster.mjs";
 import { cleanup, run, test, until } from "./harness.mjs";
 
 const bin = path.resolve(process.env.TROUPE_BUILD ?? "build/release", "bin");
@@ -82,12 +81,16 @@ test("two_users_share_a_board_in_development", async () => {
 
 test("the_built_page_needs_a_signed_token", async () => {
   sh("npm run build && troupe token key");
-  const [node] = await startCluster({ nodes: 1, plugins: [], web: file("dist"), settings: [
-    "--worker", `${file("node_modules/.bin/troupe-worker")} ${file("app.ts")}`, "--acl", file("acl"),
-    "--jwt-keys", file("jwks.json"), "--jwt-issuer", "troupe", "--jwt-audience", "troupe",
-  ] });
-  assert.equal((await fetch(`${node.url}/v1/view/board/1`)).status, 401);
-  const page = await visit(`${node.url}/app/`);
+  const [http, rpc] = [await freePort(), await freePort()];
+  const url = `http://127.0.0.1:${http}`;
+  const settings = ["jwt-keys=jwks.json", "jwt-issuer=troupe", "jwt-audience=troupe", "worker-wait=3m",
+    `http-listen=127.0.0.1:${http}`, `listen=127.0.0.1:${rpc}`];
+  const node = spawn("troupe", ["start", "app.ts", ...settings.flatMap((each) => ["--set", each])], { cwd, env, stdio: "ignore" });
+  const closed = once(node, "close");
+  cleanup(() => (node.kill(), closed));
+  await until(() => fetch(`${url}/readyz`).then((reply) => reply.ok, () => false), "troupe start is ready", 120000);
+  assert.equal((await fetch(`${url}/v1/view/board/1`)).status, 401);
+  const page = await visit(`${url}/boards/1`);
   await submit(page, "Access token", "dev:ann", "Log in");
   await page.getByRole("alert").getByText("token").waitFor();
   await submit(page, "Access token", sh("troupe token sign --for ann --valid 12h").trim(), "Log in");

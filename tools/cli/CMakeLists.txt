@@ -22,6 +22,9 @@ embed(embedded_typescript apps/new-kind/typescript .gitignore .npmrc README.md.i
 embed(embedded_react apps/new-kind/react .gitignore .npmrc README.md.in acl app.test.ts app.ts dev.js index.html
   package.json.in src/App.tsx src/Board.tsx src/Login.tsx src/main.tsx src/session.ts src/style.css tsconfig.json.in
   vite.config.ts)
+embed(embedded_deploy deploy/project Dockerfile.in compose.yaml.in dockerignore.in service.in values.yaml.in)
+file(GLOB_RECURSE chart CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/deploy/helm/troupe ${CMAKE_SOURCE_DIR}/deploy/helm/troupe/*)
+embed(embedded_chart deploy/helm/troupe ${chart})
 embed(embedded_messages docs/reference log-messages.md)
 embed(embedded_former_messages tools/cli/admin former_messages.tsv)
 

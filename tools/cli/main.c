@@ -10,10 +10,11 @@
 #include "tools/cli/common/options.h"
 #include "tools/cli/common/terminal.h"
 
-enum group { DEVELOP, CALL, DATA, TABLES, MONITOR, NODES, TROUBLESHOOT, ACCESS, GROUPS_N };
+enum group { DEVELOP, DEPLOY, CALL, DATA, TABLES, MONITOR, NODES, TROUBLESHOOT, ACCESS, GROUPS_N };
 
 static const char *const group_titles[GROUPS_N] = {
     [DEVELOP] = "Develop",
+    [DEPLOY] = "Deploy",
     [CALL] = "Call entities",
     [DATA] = "Manage data",
     [TABLES] = "Work with SQL tables",
@@ -41,6 +42,9 @@ static const struct {
     {DEVELOP, "new-kind", command_new_kind, "create a project with a new kind"},
     {DEVELOP, "dev", command_dev, "run kinds locally and reload them on changes"},
     {DEVELOP, "types", command_types, "generate TypeScript client types"},
+
+    {DEPLOY, "start", command_start, "run a project in production"},
+    {DEPLOY, "init-deploy", command_init_deploy, "write a Dockerfile and other deployment files"},
 
     {CALL, "methods", command_methods, "list the methods of a kind"},
     {CALL, "call", command_call, "call a method of an entity"},

@@ -3,7 +3,6 @@ import { defineConfig } from "vite";
 
 export default defineConfig({
   plugins: [react()],
-  base: "./", // nodes serve the built page at /app/
   resolve: { dedupe: ["react"] }, // the troupe package is linked, and must use this project's React
   server: { host: "127.0.0.1", port: Number(process.env.PORT ?? 5173), watch: { ignored: ["**/.troupe/**"] } },
 });

@@ -27,6 +27,8 @@ int command_call(int argc, char **argv);
 int command_cert(int argc, char **argv);
 int command_check(int argc, char **argv);
 int command_dev(int argc, char **argv);
+int command_start(int argc, char **argv);
+int command_init_deploy(int argc, char **argv);
 int command_drain(int argc, char **argv);
 int command_abandon(int argc, char **argv);
 int command_evict(int argc, char **argv);

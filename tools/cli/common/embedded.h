@@ -15,5 +15,7 @@ extern const struct embedded_file embedded_messages[];   /* docs/reference/log-m
 
 /* tools/cli/admin/former_messages.tsv alone */
 extern const struct embedded_file embedded_former_messages[];
+/* The templates of `troupe init-deploy`, and the Helm chart. */
+extern const struct embedded_file embedded_deploy[], embedded_chart[];
 
 #endif

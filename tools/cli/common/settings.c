@@ -11,57 +11,45 @@
 #include "common/os/settings_file.h"
 #include "troupe/error.h"
 
-enum { VALUE_BYTES = 1024 };
+enum { VARIABLE_BYTES = 80, VALUE_BYTES = 1024, SETTINGS_MAX = 128 };
 
-/* The names are the node's (docs/reference/settings.md). */
+/* The file's settings, each under the name of its variable. */
 static struct setting {
-    const char *variable, *key;
-    char value[VALUE_BYTES];
-} settings[] = {
-    {"TROUPE_LISTEN", "listen", ""},
-    {"TROUPE_STORE", "store", ""},
-    {"TROUPE_CLUSTER", "cluster", ""},
-    {"TROUPE_TLS_CA", "tls-ca", ""},
-    {"TROUPE_TLS_CERT", "tls-cert", ""},
-    {"TROUPE_TLS_KEY", "tls-key", ""},
-    {"TROUPE_CLUSTER_SECRET_FILE", "cluster-secret-file", ""},
-    {"TROUPE_ACL", "acl", ""},
-    {"TROUPE_JWT_KEYS", "jwt-keys", ""},
-    {"TROUPE_JWT_ISSUER", "jwt-issuer", ""},
-    {"TROUPE_JWT_AUDIENCE", "jwt-audience", ""},
-    {"TROUPE_JWT_NAME_CLAIM", "jwt-name-claim", ""},
-    {"TROUPE_JWT_ROLES_CLAIM", "jwt-roles-claim", ""},
-    {"TROUPE_JWT_CLAIMS", "jwt-claims", ""},
-    {"TROUPE_JWT_AUDIENCE_CLAIM", "jwt-audience-claim", ""},
-    {"TROUPE_JWT_REQUIRE", "jwt-require", ""},
-    {"TROUPE_JWT_TRUST_EMAIL", "jwt-trust-email", ""},
-    {"TROUPE_JWT_CA", "jwt-ca", ""},
-};
+    char variable[VARIABLE_BYTES], value[VALUE_BYTES];
+} settings[SETTINGS_MAX];
+static size_t settings_n;
 
-enum { SETTINGS_N = sizeof settings / sizeof settings[0] };
-
-static bool is_key(const char *key, const char *name)
+static void name_variable(char variable[VARIABLE_BYTES], const char *name)
 {
-    for (; *key != '\0' && *name != '\0'; key++, name++)
-        if (*key != (*name == '_' ? '-' : tolower((unsigned char)*name)))
-            return false;
-    return *key == *name;
+    snprintf(variable, VARIABLE_BYTES, "TROUPE_%s", name);
+    for (char *c = variable; *c != '\0'; c++)
+        *c = (char)(*c == '-' ? '_' : toupper((unsigned char)*c));
+}
+
+static size_t find(const char *variable)
+{
+    size_t i = 0;
+    while (i < settings_n && strcmp(settings[i].variable, variable) != 0)
+        i++;
+    return i;
 }
 
 static int take(void *data, const struct settings_line *line, char why[SETTINGS_ERRMSG_BYTES])
 {
+    char variable[VARIABLE_BYTES];
     (void)data;
-    size_t i = 0;
-    while (i < SETTINGS_N && !is_key(settings[i].key, line->name))
-        i++;
-    if (i == SETTINGS_N || (line->section[0] != '\0' && strcmp(line->section, "node") != 0))
+    name_variable(variable, line->name);
+    size_t i = find(variable);
+    if (i == SETTINGS_MAX || (line->section[0] != '\0' && strcmp(line->section, "node") != 0))
         return 0;
-    if (strlen(line->value) < VALUE_BYTES) {
-        memcpy(settings[i].value, line->value, strlen(line->value) + 1);
-        return 0;
+    if (strlen(line->value) >= VALUE_BYTES) {
+        snprintf(why, SETTINGS_ERRMSG_BYTES, "the value has more than %d bytes", VALUE_BYTES - 1);
+        return TROUPE_EINVAL;
     }
-    snprintf(why, SETTINGS_ERRMSG_BYTES, "the value has more than %d bytes", VALUE_BYTES - 1);
-    return TROUPE_EINVAL;
+    memcpy(settings[i].variable, variable, sizeof variable);
+    memcpy(settings[i].value, line->value, strlen(line->value) + 1);
+    settings_n += i == settings_n;
+    return 0;
 }
 
 static void read_file(void)
@@ -75,8 +63,7 @@ static void read_file(void)
     if (settings_file_read(path, take, NULL, errmsg) == 0)
         return;
     fprintf(stderr, "troupe: TROUPE_CONFIG: %s; continuing without it\n", errmsg);
-    for (size_t i = 0; i < SETTINGS_N; i++)
-        settings[i].value[0] = '\0';
+    settings_n = 0;
 }
 
 const char *setting_of(const char *variable)
@@ -85,8 +72,13 @@ const char *setting_of(const char *variable)
     if (value != NULL && value[0] != '\0')
         return value;
     read_file();
-    for (size_t i = 0; i < SETTINGS_N; i++)
-        if (strcmp(settings[i].variable, variable) == 0 && settings[i].value[0] != '\0')
-            return settings[i].value;
-    return NULL;
+    size_t i = find(variable);
+    return i < settings_n && settings[i].value[0] != '\0' ? settings[i].value : NULL;
+}
+
+const char *setting_named(const char *name)
+{
+    char variable[VARIABLE_BYTES];
+    name_variable(variable, name);
+    return setting_of(variable);
 }

@@ -4,5 +4,7 @@
 
 /* variable: TROUPE_NODE, TROUPE_TLS_CA, TROUPE_ACL and so on. NULL: neither says anything. */
 const char *setting_of(const char *variable);
+/* Returns the same for a setting with the node's name, such as "http-listen". */
+const char *setting_named(const char *name);
 
 #endif

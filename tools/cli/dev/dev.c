@@ -14,7 +14,6 @@
 #include <sys/file.h>
 #include <sys/random.h>
 #include <sys/signalfd.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -43,14 +42,13 @@ enum state {
 
 struct dev {
     struct dev_options options;
-    const struct dev_language *language;
+    struct project project;
     const char *data;
-    char folder[4096]; /* where the file is, with a slash; "": the present one */
     enum state state;
-    uint64_t renews_ms;   /* when a new worker was asked for; 0: none is on its way */
-    bool is_accepted;     /* the node has accepted that worker */
-    uint64_t files;       /* their version */
-    char pages[4096 + 8]; /* the author's; "": there are none */
+    uint64_t renews_ms;             /* when a new worker was asked for; 0: none is on its way */
+    bool is_accepted;               /* the node has accepted that worker */
+    uint64_t files;                 /* their version */
+    char pages[PROJECT_PATH_BYTES]; /* the author's; "": there are none */
     uint64_t pages_files;
     uint64_t plugins, plugins_seen; /* their versions at the node's start, and at the last look */
     int terminal;                   /* from dev_terminal_open; -1: none */
@@ -160,14 +158,14 @@ static void stop_node(struct dev *d, enum state state)
 static uint64_t files_version(const struct dev *d)
 {
     uint64_t acl = d->options.acl == NULL ? 0 : dev_file_version(d->options.acl);
-    return acl + dev_files_version(d->folder[0] == '\0' ? "." : d->folder, d->options.file,
-                                   d->language->endings);
+    return acl + dev_files_version(d->project.folder[0] == '\0' ? "." : d->project.folder,
+                                   d->options.file, d->project.language->endings);
 }
 
 /* Returns whether the author's pages have changed, and are not shown as they are. */
 static bool look_at_pages(struct dev *d)
 {
-    if (d->pages[0] == '\0' || d->language->make_pages == NULL)
+    if (d->pages[0] == '\0' || d->project.language->make_pages == NULL)
         return false;
     uint64_t before = d->pages_files;
     d->pages_files = dev_files_version(d->pages, NULL, NULL);
@@ -176,7 +174,7 @@ static bool look_at_pages(struct dev *d)
 
 static void make_pages(const struct dev *d)
 {
-    d->language->make_pages(d->options.file, d->pages, d->node.web, d->node.http);
+    d->project.language->make_pages(d->options.file, d->pages, d->node.web, d->node.http);
 }
 
 static int start_node(struct dev *d)
@@ -364,17 +362,9 @@ static int run(struct dev *d, int signals)
  * same file. The lock ends with this process. */
 static bool open_data(struct dev *d)
 {
-    char path[4096];
-    if (mkdir(d->data, 0777) != 0 && errno != EEXIST) {
-        usage_error("dev", "cannot create the directory %s: %s", d->data, strerror(errno));
+    int fd = project_open_data(&d->project, d->data, 0777);
+    if (fd < 0)
         return false;
-    }
-    snprintf(path, sizeof path, "%s/.gitignore", d->data);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
-    if (fd < 0 || write(fd, "*\n", 2) != 2) {
-        usage_error("dev", "cannot write to %s: %s", d->data, strerror(errno));
-        return false;
-    }
     if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
         usage_error("dev", "another `troupe dev` is using %s; choose another directory with --data",
                     d->data);
@@ -440,12 +430,11 @@ static void print_welcome(const struct dev *d)
 /* The folder `page` beside the file, if it has pages. */
 static void find_pages(struct dev *d)
 {
-    char index[sizeof d->pages + 16];
-    snprintf(index, sizeof index, "%spage/index.html", d->folder);
-    if (access(index, R_OK) != 0)
+    if (!project_has_pages(&d->project, "page", d->pages)) {
+        d->pages[0] = '\0';
         return;
-    snprintf(d->pages, sizeof d->pages, "%spage", d->folder);
-    if (d->language->make_pages == NULL)
+    }
+    if (d->project.language->make_pages == NULL)
         snprintf(d->node.web, sizeof d->node.web, "%s", d->pages);
     else
         snprintf(d->node.web, sizeof d->node.web, "%s/page", d->data);
@@ -460,8 +449,6 @@ static void forget_settings(void)
         if (strncmp(name, "TROUPE_", 7) != 0 || unsetenv(name) != 0)
             e++;
     }
-    /* Python knows old code by the second in which the file was saved, and its size. */
-    setenv("PYTHONDONTWRITEBYTECODE", "1", 1);
 }
 
 static int block_signals(void)
@@ -476,27 +463,6 @@ static int block_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-static bool check_file(struct dev *d)
-{
-    static const struct dev_language *const languages[] = {&dev_python, &dev_typescript};
-    const char *slash = strrchr(d->options.file, '/');
-    for (size_t i = 0; i < sizeof languages / sizeof languages[0]; i++)
-        if (dev_has_ending(d->options.file, languages[i]->endings))
-            d->language = languages[i];
-    if (d->language == NULL)
-        usage_error("dev", "%s is not a TypeScript, JavaScript or Python file", d->options.file);
-    else if (access(d->options.file, R_OK) != 0)
-        usage_error("dev", "%s: %s", d->options.file, strerror(errno));
-    else if (d->language->find(d->options.file)) {
-        snprintf(d->folder, sizeof d->folder, "%.*s",
-                 slash == NULL ? 0 : (int)(slash - d->options.file) + 1, d->options.file);
-        if (d->language->command(d->node.command, sizeof d->node.command, d->options.file))
-            return true;
-        usage_error("dev", "the file name is too long");
-    }
-    return false;
-}
-
 int command_dev(int argc, char **argv)
 {
     static struct dev d;
@@ -506,14 +472,15 @@ int command_dev(int argc, char **argv)
         return rc;
     d.node.options = &d.options;
     d.node.log = -1;
-    if (!check_file(&d))
+    d.node.project = &d.project;
+    if (!project_open(&d.project, "dev", d.options.file) || !project_find_worker(&d.project, true))
         return EXIT_USAGE;
-    snprintf(data, sizeof data, "%s.troupe", d.folder);
+    snprintf(data, sizeof data, "%s.troupe", d.project.folder);
     d.data = d.options.data == NULL ? data : d.options.data;
-    if (!open_data(&d) || !choose_store(&d) || !dev_node_find_ports(&d.node, d.language))
+    if (!open_data(&d) || !choose_store(&d) || !dev_node_find_ports(&d.node))
         return EXIT_USAGE;
     d.is_usual = strcmp(options_node(), d.node.address) == 0;
-    d.terminal = d.language->borrows_terminal ? dev_terminal_open(d.node.terminal) : -1;
+    d.terminal = d.project.language->borrows_terminal ? dev_terminal_open(d.node.terminal) : -1;
     forget_settings();
     setenv("TROUPE_NODE", d.node.address, 1); /* for clients in the worker */
     find_pages(&d);

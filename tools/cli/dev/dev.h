@@ -13,15 +13,10 @@
 #include <sys/types.h>
 
 #include "tools/cli/common/options.h"
+#include "tools/cli/dev/node_command.h"
+#include "tools/cli/dev/project.h"
 
 /* ---- dev_options.c ---- */
-
-enum { DEV_FLAG_BYTES = 64 };
-
-struct dev_setting {
-    char flag[DEV_FLAG_BYTES]; /* of troupe-node, with its dashes */
-    const char *value;
-};
 
 /* The command line. NULL or 0: not given. */
 struct dev_options {
@@ -29,8 +24,7 @@ struct dev_options {
     uint32_t port, http_port, inspect_port;
     bool no_login, inspect;
     struct option_texts kinds;
-    struct dev_setting settings[OPTION_TEXTS_MAX]; /* settings without their own field */
-    size_t settings_n;
+    struct node_command settings; /* settings without their own field */
 };
 
 /* Fills zero-initialized options, which then point into argv. Returns as options_parse does. */
@@ -61,23 +55,6 @@ uint64_t dev_plugins_version(const struct option_texts *kinds);
 bool dev_has_ending(const char *name, const char *const *endings);
 
 /* ---- dev_python.c, dev_typescript.c ---- */
-
-/* A language in which kinds are written. */
-struct dev_language {
-    const char *const *endings; /* of its files */
-    uint32_t inspect_port;      /* the debugger's usual port */
-    bool borrows_terminal;      /* see dev_terminal.c */
-    /* Returns whether all is there that runs the file, after saying what to install. The
-     * environment may say more from now on. */
-    bool (*find)(const char *file);
-    /* Writes the command for a shell that runs the file's kinds. Returns whether it fits. */
-    bool (*command)(char *command, size_t size, const char *file);
-    /* Makes what browsers can show in the folder `to` out of the author's pages in `from`, and
-     * tells those that are open of it. Returns whether it has worked, after saying what is wrong.
-     * NULL: pages are shown as they are. */
-    bool (*make_pages)(const char *file, const char *from, const char *to, const char *http);
-};
-extern const struct dev_language dev_python, dev_typescript;
 
 /* Returns whether there is a python3 that does not find the package troupe by itself. */
 bool dev_python_lacks_package(void);
@@ -123,12 +100,12 @@ enum { DEV_LOG_BYTES = 64 << 10, DEV_ADDRESS_BYTES = 272 };
 
 struct dev_node {
     const struct dev_options *options;
+    const struct project *project;
     char store[4096]; /* a url */
     char cluster[128];
     uint32_t inspect_port;             /* 0: no debugger */
     char terminal[DEV_TERMINAL_BYTES]; /* from dev_terminal_open; "": none */
     char address[DEV_ADDRESS_BYTES], http[DEV_ADDRESS_BYTES];
-    char command[1024]; /* of the worker */
     char web[4096 + 8]; /* the folder with the pages; "": none */
     pid_t pid;          /* 0: it does not run */
     int log;            /* -1: none */
@@ -138,7 +115,7 @@ struct dev_node {
 
 /* Reserves the ports of the options, or else free ones. Returns false after saying which is taken.
  */
-bool dev_node_find_ports(struct dev_node *node, const struct dev_language *language);
+bool dev_node_find_ports(struct dev_node *node);
 /* Starts the process. Returns false after saying why it cannot be started. */
 bool dev_node_start(struct dev_node *node);
 /* Returns a line of the log without its end, valid until the next call; NULL: there is none now. */

@@ -23,7 +23,7 @@ static void run(const struct dev_node *node, int output)
     if (nothing >= 0 && dup2(output, STDOUT_FILENO) >= 0 && dup2(nothing, STDERR_FILENO) >= 0)
         dev_run("/proc/self/exe",
                 (const char *const[]){"troupe", "reload", "--check", "--json", "--fresh", "--node",
-                                      node->address, "--worker", node->command, NULL});
+                                      node->address, "--worker", node->project->worker, NULL});
     _exit(DEV_MISSING);
 }
 

@@ -2,64 +2,27 @@
  * alone, which then stops the node. It ends with this command, however that ends. */
 #include <errno.h>
 #include <fcntl.h>
-#include <netinet/in.h>
 #include <signal.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "tools/cli/dev/dev.h"
+#include "tools/cli/dev/ports.h"
 
-enum { PORT = 7700, HTTP_PORT = 7780, STEP = 10, STEPS = 100 };
-enum { ARGUMENTS_MAX = 64 + 4 * OPTION_TEXTS_MAX };
-
-static bool can_listen(int port)
-{
-    static const int one = 1;
-    struct sockaddr_in address = {.sin_family = AF_INET,
-                                  .sin_port = htons((uint16_t)port),
-                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-        return false;
-    /* As servers do: a port whose last connections are fading away is free. */
-    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
-    bool free = bind(fd, (struct sockaddr *)&address, sizeof address) == 0 && listen(fd, 1) == 0;
-    close(fd);
-    return free;
-}
-
-/* The node listens later than this command looks, and not at all while it starts anew. Another
- * `troupe dev` sees by an abstract socket, which has the scope of the port and ends with this
- * process, that the port is taken. */
-static bool reserve(int port)
-{
-    struct sockaddr_un name = {.sun_family = AF_UNIX};
-    int len = snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "troupe-dev-%d", port);
-    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-        return false;
-    socklen_t size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)len);
-    if (bind(fd, (struct sockaddr *)&name, size) == 0 && can_listen(port))
-        return true;
-    close(fd);
-    return false;
-}
+enum { HTTP_PORT = 7780 };
 
 /* Reserves the wanted port, or if that is 0, the first free one from `usual` on. Returns the port,
  * or 0 after saying why there is none. */
 static uint32_t find_port(const char *option, uint32_t wanted, uint32_t usual)
 {
     uint32_t first = wanted != 0 ? wanted : usual,
-             last = wanted != 0 ? wanted : usual + STEPS * STEP;
-    for (uint32_t port = first; port <= last; port += STEP) {
-        if (!reserve((int)port))
+             last = wanted != 0 ? wanted : usual + PORT_STEPS * PORT_STEP;
+    for (uint32_t port = first; port <= last; port += PORT_STEP) {
+        if (port_reserve(port, false) < 0)
             continue;
         if (port != first)
             printf("dev: port %u is in use; using --%s %u\n", first, option, port);
@@ -82,14 +45,15 @@ static bool find_address(char address[DEV_ADDRESS_BYTES], const char *setting, c
     return port != 0;
 }
 
-bool dev_node_find_ports(struct dev_node *n, const struct dev_language *language)
+bool dev_node_find_ports(struct dev_node *n)
 {
     const struct dev_options *o = n->options;
-    if (!find_address(n->address, o->listen, "port", o->port, PORT) ||
+    if (!find_address(n->address, o->listen, "port", o->port, PORT_USUAL) ||
         !find_address(n->http, o->http_listen, "http-port", o->http_port, HTTP_PORT))
         return false;
     if (o->inspect)
-        n->inspect_port = find_port("inspect-port", o->inspect_port, language->inspect_port);
+        n->inspect_port =
+            find_port("inspect-port", o->inspect_port, n->project->language->inspect_port);
     return !o->inspect || n->inspect_port != 0;
 }
 
@@ -97,50 +61,40 @@ bool dev_node_find_ports(struct dev_node *n, const struct dev_language *language
  * SDKs ignore. */
 static const char *worker_command(const struct dev_node *n)
 {
-    static char command[sizeof n->command + 64];
+    static char command[PROJECT_COMMAND_BYTES + 64];
     if (n->inspect_port != 0)
-        snprintf(command, sizeof command, "%s --inspect %u", n->command, n->inspect_port);
+        snprintf(command, sizeof command, "%s --inspect %u", n->project->worker, n->inspect_port);
     else if (n->terminal[0] != '\0')
         snprintf(command, sizeof command, "/usr/bin/env TROUPE_DEV_TERMINAL=%s %s", n->terminal,
-                 n->command);
+                 n->project->worker);
     else
-        return n->command;
+        return n->project->worker;
     return command;
 }
 
-static void add(const char ***end, const char *flag, const char *value)
-{
-    *(*end)++ = flag;
-    *(*end)++ = value;
-}
-
-/* Writes the node's arguments. A later flag overrides an earlier one, and any settings file. */
-static void write_arguments(const struct dev_node *n, const char **end)
+static void write_command(const struct dev_node *n, struct node_command *c)
 {
     const struct dev_options *o = n->options;
-    if (!o->no_login)
-        *end++ = "dev";
-    add(&end, "--name", "dev");
-    add(&end, "--cluster", n->cluster);
-    add(&end, "--store", n->store);
-    add(&end, "--listen", n->address);
-    add(&end, "--http-listen", n->http);
-    add(&end, "--worker", worker_command(n));
-    add(&end, "--task-grace", "0s"); /* the next run retries the tasks */
-    add(&end, "--gossip", "off");
-    add(&end, "--log-format", "json");
-    add(&end, "--log-level", "info");
-    add(&end, "--log-file", "");
+    node_command_add(c, "name", "dev");
+    node_command_add(c, "cluster", n->cluster);
+    node_command_add(c, "store", n->store);
+    node_command_add(c, "listen", n->address);
+    node_command_add(c, "http-listen", n->http);
+    node_command_add(c, "worker", worker_command(n));
+    node_command_add(c, "task-grace", "0s"); /* the next run retries the tasks */
+    node_command_add(c, "gossip", "off");
+    node_command_add(c, "log-format", "json");
+    node_command_add(c, "log-level", "info");
+    node_command_add(c, "log-file", "");
     if (n->web[0] != '\0')
-        add(&end, "--web", n->web);
+        node_command_add(c, "web", n->web);
     if (o->acl != NULL)
-        add(&end, "--acl", o->acl);
+        node_command_add(c, "acl", o->acl);
     for (size_t i = 0; i < o->kinds.n; i++)
-        add(&end, "--kinds", o->kinds.all[i]);
-    for (size_t i = 0; i < o->settings_n; i++)
-        add(&end, o->settings[i].flag, o->settings[i].value);
+        node_command_add(c, "kinds", o->kinds.all[i]);
+    node_command_append(c, &o->settings);
     if (o->inspect) /* only one process can have the port */
-        add(&end, "--worker-copies", "1");
+        node_command_add(c, "worker-copies", "1");
 }
 
 /* Returns a pipe with the greeting that node/shell/config/development.h requires, or -1. */
@@ -153,25 +107,10 @@ static int open_greeting(void)
     return ends[0];
 }
 
-/* Runs the program that is beside this one, or else on the PATH. */
-static void run(const struct dev_node *n)
-{
-    char path[4096 + 16];
-    const char *argv[ARGUMENTS_MAX] = {"troupe-node"};
-    write_arguments(n, argv + 1);
-    ssize_t len = readlink("/proc/self/exe", path, 4096);
-    path[len > 0 ? len : 0] = '\0';
-    char *name = strrchr(path, '/');
-    if (name != NULL) {
-        snprintf(name + 1, sizeof path - (size_t)(name + 1 - path), "%s", argv[0]);
-        dev_run(path, argv);
-    }
-    dev_run(argv[0], argv);
-}
-
 /* Runs in the child. `told`: gets the error if there is no program to run. */
 static void begin(const struct dev_node *n, pid_t parent, int log, int told)
 {
+    static struct node_command command;
     sigset_t none;
     int input = open_greeting();
     sigemptyset(&none);
@@ -181,7 +120,8 @@ static void begin(const struct dev_node *n, pid_t parent, int log, int told)
         getppid() != parent)
         _exit(1);
     sigprocmask(SIG_SETMASK, &none, NULL);
-    run(n);
+    write_command(n, &command);
+    node_command_run(&command, n->options->no_login ? NULL : "dev");
     if (write(told, &errno, sizeof errno) < 0)
         _exit(2);
     _exit(1);
@@ -212,8 +152,7 @@ bool dev_node_start(struct dev_node *n)
         waitpid(n->pid, NULL, 0);
     close(told[0]);
     if (error != 0)
-        fprintf(stderr, "troupe dev: cannot run troupe-node: %s%s\n", strerror(error),
-                error == ENOENT ? ". On Debian: apt-get install troupe-node" : "");
+        node_command_explain("dev", error);
     return error == 0;
 }
 

@@ -1,9 +1,7 @@
 /* The command line of `troupe dev`. */
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "common/base/text.h"
 #include "tools/cli/dev/dev.h"
 
 static const char about[] =
@@ -50,18 +48,13 @@ static bool hides_log(const char *name, const char *value)
             strcmp(value, "info") != 0);
 }
 
-/* Takes NAME=VALUE. The node checks both. */
 static int add_setting(struct dev_options *o, const char *text)
 {
-    char written[DEV_FLAG_BYTES - 2];
-    const char *value = strchr(text, '=');
-    if (value == NULL || value == text)
-        return usage_error("dev", "--set needs NAME=VALUE, such as --set memory-max=1GiB");
-    snprintf(written, sizeof written, "%.*s", (int)(value - text), text);
-    value += 1 + strspn(value + 1, " ");
-    for (char *c = written; *c != '\0'; c++)
-        *c = (char)(*c == '_' ? '-' : tolower((unsigned char)*c));
-    const char *name = text_trim(written), **field = field_of(o, name);
+    struct node_setting setting;
+    int rc = node_setting_parse(&setting, "dev", text);
+    if (rc != OPTIONS_GO_ON)
+        return rc;
+    const char *name = setting.flag + 2, *value = setting.value, **field = field_of(o, name);
     if (hides_log(name, value))
         return usage_error("dev", "cannot set %s to this value: the command reads the node's log",
                            name);
@@ -74,9 +67,7 @@ static int add_setting(struct dev_options *o, const char *text)
     } else if (strcmp(name, "kinds") == 0 && o->kinds.n < OPTION_TEXTS_MAX) {
         o->kinds.all[o->kinds.n++] = value;
     } else {
-        struct dev_setting *s = &o->settings[o->settings_n++];
-        snprintf(s->flag, sizeof s->flag, "--%s", name);
-        s->value = value;
+        node_command_add(&o->settings, name, value);
     }
     return OPTIONS_GO_ON;
 }
@@ -85,7 +76,7 @@ static int add_setting(struct dev_options *o, const char *text)
 static void expand_inspect(int argc, char **argv)
 {
     static const char prefix[] = "--inspect=";
-    static char expanded[DEV_FLAG_BYTES];
+    static char expanded[NODE_FLAG_BYTES];
     for (int i = 1; i < argc; i++) {
         if (strncmp(argv[i], prefix, sizeof prefix - 1) != 0)
             continue;

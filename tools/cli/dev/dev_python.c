@@ -37,15 +37,14 @@ static bool add_own_package(void)
     return n > 0 && (size_t)n < sizeof path && setenv("PYTHONPATH", path, 1) == 0;
 }
 
-static bool find(const char *file)
+static bool find(const struct project *p)
 {
     int found = look_for_package();
-    (void)file;
     if (found == PACKAGE_MISSING && add_own_package())
         found = look_for_package();
     if (found == 0)
         return true;
-    fprintf(stderr, "troupe dev: %s\n",
+    fprintf(stderr, "troupe %s: %s\n", p->user,
             found == DEV_MISSING ? "there is no python3 on the PATH. On Debian: "
                                    "apt-get install python3"
             : found == TOO_OLD   ? "python3 is too old: version 3.10 or later is needed"
@@ -56,14 +55,13 @@ static bool find(const char *file)
     return false;
 }
 
-/* An author wants to be told of all mistakes, whatever time it takes to find them. */
-static bool write_command(char *command, size_t size, const char *file)
+static bool write_command(struct project *p, bool strict)
 {
-    snprintf(command, size, "python3 -m troupe --strict");
-    return dev_add_word(command, size, file);
+    snprintf(p->worker, sizeof p->worker, "python3 -m troupe%s", strict ? " --strict" : "");
+    return dev_add_word(p->worker, sizeof p->worker, p->file);
 }
 
-const struct dev_language dev_python = {
+const struct project_language dev_python = {
     .endings = (const char *const[]){".py", NULL},
     .inspect_port = 5678,
     .borrows_terminal = true,

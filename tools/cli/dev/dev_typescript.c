@@ -14,15 +14,15 @@ enum { TSX_MISSING = 3, TOO_OLD = 4, LEVELS_MAX = 40 };
 
 /* Tells by the exit code whether this Node.js can run the file. */
 static const char look[] =
-    "const [file, [major, minor]] = [process.argv[1], process.versions.node.split('.')];\n"
+    "const [[, file, user], [major, minor]] = [process.argv, process.versions.node.split('.')];\n"
     "if (major < 18 || (major == 18 && minor < 19)) {\n"
-    "  console.error(`troupe dev: this is Node.js ${process.versions.node}; version 18.19 is "
+    "  console.error(`troupe ${user}: this is Node.js ${process.versions.node}; version 18.19 is "
     "needed (22.18 or later recommended): get it from https://nodejs.org`);\n"
     "  process.exit(4);\n"
     "}\n"
     "if (file.endsWith('ts') && !process.features.typescript)\n"
     "  try { require('module').createRequire(file).resolve('tsx'); } catch {\n"
-    "    console.error(`troupe dev: Node.js ${process.versions.node} cannot run TypeScript "
+    "    console.error(`troupe ${user}: Node.js ${process.versions.node} cannot run TypeScript "
     "natively. Run \\`npm install\\` in the file's directory to get tsx, or use Node.js 22.18 or "
     "later`);\n"
     "    process.exit(3);\n"
@@ -53,39 +53,44 @@ static bool find_program(char path[SHARE_PATH_BYTES], const char *file, const ch
            access(path, R_OK) == 0;
 }
 
-static bool find_package(const char *file)
+static bool find_package(const struct project *p)
 {
     char path[SHARE_PATH_BYTES];
-    if (find_program(path, file, "worker/main.js"))
+    if (find_program(path, p->file, "worker/main.js"))
         return true;
-    fprintf(stderr, "troupe dev: Node.js cannot find the troupe package. On Debian, install "
-                    "node-troupe; otherwise see docs/install.md\n");
+    fprintf(stderr,
+            "troupe %s: Node.js cannot find the troupe package. On Debian, install "
+            "node-troupe; otherwise see docs/install.md\n",
+            p->user);
     return false;
 }
 
-static bool find(const char *file)
+static bool find(const struct project *p)
 {
-    char *path = realpath(file, NULL);
-    int found =
-        dev_run_to_end((const char *const[]){"node", "-e", look, path == NULL ? file : path, NULL});
+    char *path = realpath(p->file, NULL);
+    int found = dev_run_to_end(
+        (const char *const[]){"node", "-e", look, path == NULL ? p->file : path, p->user, NULL});
     free(path);
     if (found == 0)
-        return find_package(file);
+        return find_package(p);
     if (found == DEV_MISSING)
-        fprintf(stderr, "troupe dev: `node` is not on the PATH. Get Node.js 22.18 or later from "
-                        "https://nodejs.org\n");
+        fprintf(stderr,
+                "troupe %s: `node` is not on the PATH. Get Node.js 22.18 or later from "
+                "https://nodejs.org\n",
+                p->user);
     else if (found != TSX_MISSING && found != TOO_OLD)
-        fprintf(stderr, "troupe dev: Node.js failed; see above\n");
+        fprintf(stderr, "troupe %s: Node.js failed; see above\n", p->user);
     return false;
 }
 
-/* As in Python, mistakes are told whatever time it takes to find them. */
-static bool write_command(char *command, size_t size, const char *file)
+static bool write_command(struct project *p, bool strict)
 {
     char program[SHARE_PATH_BYTES];
-    snprintf(command, size, "node");
-    return find_program(program, file, "worker/main.js") && dev_add_word(command, size, program) &&
-           dev_add_word(command, size, "--strict") && dev_add_word(command, size, file);
+    snprintf(p->worker, sizeof p->worker, "node");
+    return find_program(program, p->file, "worker/main.js") &&
+           dev_add_word(p->worker, sizeof p->worker, program) &&
+           (!strict || dev_add_word(p->worker, sizeof p->worker, "--strict")) &&
+           dev_add_word(p->worker, sizeof p->worker, p->file);
 }
 
 static bool make_pages(const char *file, const char *from, const char *to, const char *http)
@@ -96,7 +101,7 @@ static bool make_pages(const char *file, const char *from, const char *to, const
                (const char *const[]){"node", "--no-warnings", program, from, to, http, NULL}) == 0;
 }
 
-const struct dev_language dev_typescript = {
+const struct project_language dev_typescript = {
     .endings = (const char *const[]){".ts", ".mts", ".js", ".mjs", NULL},
     .inspect_port = 9229,
     .find = find,

@@ -1,8 +1,8 @@
 /**
- * Makes what browsers can show out of an author's pages, for `troupe dev`: `pages.js FROM TO NODE`.
+ * Makes what browsers can show out of an author's pages, for `troupe dev` and `troupe start`: `pages.js FROM TO [NODE]`.
  *
  * The folder TO has the same files, as links. Only modules of TypeScript become JavaScript, and pages learn by an import
- * map where those and `troupe/browser` are, and to load themselves again when they have changed. A bundler takes the
+ * map where those and `troupe/browser` are, and with NODE to reload when they have changed. A bundler takes the
  * author's folder as it is. Pages with a mistake leave those from before in place.
  */
 import {
@@ -23,6 +23,7 @@ import { Mistake } from "../worker/faults.ts";
 import { stripper } from "../worker/typescript.ts";
 import { lostImports, lostScripts } from "./imports.ts";
 
+const [from, to, node] = process.argv.slice(2) as [string, string, string?];
 const PACKAGE = fileURLToPath(new URL("../..", import.meta.url));
 const TOPIC = "dev:pages"; // hears of each change
 
@@ -51,11 +52,12 @@ function showOnError(problems: string[]): string {
 
 /** Returns a page with what it needs before its own first script, on the same line, so that no line gets another number. */
 function prepare(page: string, imports: object, problems: string[]): string {
-  const head = `<script type="importmap">${JSON.stringify({ imports })}</script><script>${RELOAD}</script>`;
+  const head = `<script type="importmap">${JSON.stringify({ imports })}</script>`;
+  const development = node ? `<script>${RELOAD}</script>${showOnError(problems)}` : "";
   const text = page.replace(SCRIPT, "$1.js");
   const last = [...text.matchAll(HEAD)].at(-1);
   const end = last === undefined ? 0 : last.index + last[0].length;
-  return text.slice(0, end) + head + showOnError(problems) + text.slice(end);
+  return text.slice(0, end) + head + development + text.slice(end);
 }
 
 /** Returns the names of the author's files below a folder. */
@@ -129,13 +131,12 @@ async function tell(node: string): Promise<void> {
   }
 }
 
-const [from, to, node] = process.argv.slice(2) as [string, string, string];
 const next = `${resolve(to)}.next`;
 try {
   rmSync(next, { recursive: true, force: true });
   await make(realpathSync(from), next);
   replace(next, to);
-  await tell(node);
+  if (node) await tell(node);
 } catch (error) {
   if (!(error instanceof Mistake) && (error as NodeJS.ErrnoException).code === undefined) throw error; // a file may have gone meanwhile
   process.stderr.write(`${(error as Error).message}\n`);

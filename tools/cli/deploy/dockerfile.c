@@ -1,0 +1,102 @@
+/* See dockerfile.h. The SDK in the image is the one in the archive. A project's own reference to it
+ * leads to a path on the author's machine, or to a stranger's package in a registry. */
+#include "tools/cli/deploy/dockerfile.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+#include "tools/cli/dev/dev.h"
+
+enum { NODE_MIN = 22, PYTHON_MINOR_MIN = 11 };
+
+static const char with_npm[] =
+    "# Troupe's packages come from the archive. All others keep the versions in the lock file.\n"
+    "RUN for list in dependencies devDependencies optionalDependencies; do \\\n"
+    "      npm pkg delete $list.troupe $list.troupe-server-linux-x64 "
+    "$list.troupe-server-linux-arm64; \\\n"
+    "    done \\\n"
+    " && npm install --include=dev --install-links --no-audit --no-fund --cache /tmp/npm \\\n"
+    "    /opt/troupe/share/troupe/typescript \\\n"
+    " && npm run build --if-present \\\n"
+    " && chmod -R a+rX . && rm -rf /tmp/npm .npmrc\n";
+
+static const char from_uv[] =
+    "RUN pip install --no-cache-dir uv \\\n"
+    " && uv export --quiet --frozen --no-dev --no-hashes --no-emit-project -o requirements.txt\n";
+
+static const char from_pyproject[] = "RUN python3 -c 'import sys, tomllib; project = "
+                                     "tomllib.load(sys.stdin.buffer).get(\"project\", {}); \\\n"
+                                     "    print(*project.get(\"dependencies\", []), sep=\"\\n\")' "
+                                     "<pyproject.toml >requirements.txt\n";
+
+static const char with_pip[] =
+    "# Troupe's packages come from the archive, never from a registry.\n"
+    "ENV PYTHONPATH=/opt/troupe/share/troupe/python\n"
+    "RUN touch requirements.txt \\\n"
+    " && sed -Ei '/troupe[-_.](py|server)|^troupe *($|[<=>~!;[\\r])/Id' requirements.txt \\\n"
+    " && pip install --no-cache-dir -r requirements.txt \\\n"
+    " && chmod -R a+rX .\n";
+
+static bool exists(const char *name)
+{
+    return access(name, F_OK) == 0;
+}
+
+static const char *first_of(const char *const *names)
+{
+    while (*names != NULL && !exists(*names))
+        names++;
+    return *names;
+}
+
+/* Returns the version that the command exits with, so that production runs what the author runs. */
+static int local_version(const char *const *argv, int least)
+{
+    int version = dev_run_to_end(argv);
+    return version > least && version != DEV_MISSING ? version : least;
+}
+
+static void choose_node(struct dockerfile *d, const struct archive *a)
+{
+    static const char ask[] = "process.exit(parseInt(process.versions.node))";
+    snprintf(d->base, sizeof d->base, "node:%d-%s-slim",
+             local_version((const char *const[]){"node", "-e", ask, NULL}, NODE_MIN), a->debian);
+    snprintf(d->install, sizeof d->install, "%s",
+             exists("package.json") ? with_npm : "RUN chmod -R a+rX .\n");
+    d->probe = "node -e \"fetch('http://127.0.0.1:${PORT:-8080}/readyz').then((r) => "
+               "process.exit(r.ok ? 0 : 1))\"";
+    d->unused_lock =
+        first_of((const char *const[]){"pnpm-lock.yaml", "yarn.lock", "bun.lock", NULL});
+}
+
+static void choose_python(struct dockerfile *d, const struct archive *a)
+{
+    static const char ask[] = "import sys; sys.exit(sys.version_info.minor)";
+    snprintf(d->base, sizeof d->base, "python:3.%d-slim-%s",
+             local_version((const char *const[]){"python3", "-c", ask, NULL}, PYTHON_MINOR_MIN),
+             a->debian);
+    const char *list = exists("uv.lock")            ? from_uv
+                       : exists("requirements.txt") ? ""
+                       : exists("pyproject.toml")   ? from_pyproject
+                                                    : "";
+    snprintf(d->install, sizeof d->install, "%s%s", list, with_pip);
+    d->probe = "python3 -c \"import urllib.request as r; "
+               "r.urlopen('http://127.0.0.1:${PORT:-8080}/readyz')\"";
+    d->unused_lock =
+        first_of((const char *const[]){"poetry.lock", "Pipfile.lock", "pdm.lock", NULL});
+}
+
+void dockerfile_choose(struct dockerfile *d, const struct project *p, const struct archive *a)
+{
+    *d = (struct dockerfile){0};
+    /* The certificates are for the database and the identity provider. */
+    snprintf(d->libraries, sizeof d->libraries,
+             "RUN apt-get update \\\n"
+             " && apt-get install -y --no-install-recommends ca-certificates%s%s \\\n"
+             " && rm -rf /var/lib/apt/lists/*\n",
+             a->libraries == NULL ? "" : " \\\n    ", a->libraries == NULL ? "" : a->libraries);
+    if (p->language == &dev_python)
+        choose_python(d, a);
+    else
+        choose_node(d, a);
+}
