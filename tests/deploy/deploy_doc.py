@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows docs/operations/deploy.md, releases.md and backups.md with three nodes and their workers on PostgreSQL.
+"""Follows docs/operations/services.md, releases.md and backups.md with three nodes and their workers on PostgreSQL.
 Shell functions replace ssh and systemd; test_packages.py covers the real units.
 
     deploy_doc.py BUILD python|typescript
@@ -69,11 +69,11 @@ def section(name, heading, language="sh"):
 
 def start(host):
     """Returns the commands that configure and start one machine."""
-    (files,), (settings,) = (section("deploy.md", "Start the nodes", label) for label in ("sh files", "ini"))
+    (files,), (settings,) = (section("services.md", "Start the nodes", label) for label in ("sh files", "ini"))
     settings = re.sub(r"node-1|0\.0\.0\.0", host, settings).replace("127.0.0.1:7780", free_address())
     settings += f"\npeer-listen = {free_address()}\ngossip-listen = {free_address()}\nslow-call = 0\nslow-commit = 0"
     steps = [f"HOST={host}; mkdir $HOST", files.replace("-o troupe ", ""), f"cat >/etc/troupe/node.conf <<END\n{settings}\nEND"]
-    return re.sub("/(etc|run)/troupe/", "$PWD/$HOST/", "\n".join(steps + section("deploy.md", "Start the nodes")))
+    return re.sub("/(etc|run)/troupe/", "$PWD/$HOST/", "\n".join(steps + section("services.md", "Start the nodes")))
 
 
 def release():
@@ -103,7 +103,7 @@ def restores():
 
 def certificates():
     """Returns the commands that add certificates to the running cluster and call it from Python."""
-    (create, use), (settings,) = (section("deploy.md", "Connect clients", label) for label in ("sh", "ini"))
+    (create, use), (settings,) = (section("services.md", "Connect clients", label) for label in ("sh", "ini"))
     settings = settings.replace("/etc/troupe/", "").replace("node-1", "$HOST")
     return [create, "for HOST in {}; do".format(" ".join(HOSTS)), f'echo "{settings}" >>$HOST/node.conf',
             "systemctl restart troupe-node", "until troupe status --expect-nodes 3; do sleep 1; done", "done", use,
@@ -112,9 +112,9 @@ def certificates():
 
 def script(database):
     text = "\n".join([
-        PRELUDE, *section("deploy.md", "Set up an administration shell"), *section("deploy.md", "Prepare the database"),
-        *section("deploy.md", "Install the application", "sh " + LANGUAGE), *map(start, HOSTS),
-        *section("deploy.md", "Check the cluster"), *section("backups.md", "Back up PostgreSQL"), *restores(), *release(),
+        PRELUDE, *section("services.md", "Set up an administration shell"), *section("services.md", "Prepare the database"),
+        *section("services.md", "Install the application", "sh " + LANGUAGE), *map(start, HOSTS),
+        *section("services.md", "Check the cluster"), *section("backups.md", "Back up PostgreSQL"), *restores(), *release(),
         *certificates()])
     for host in HOSTS:
         text = text.replace(host + ":7700", free_address())

@@ -60,6 +60,7 @@ nav:
       - operations/machines.md
       - operations/releases.md
       - operations/kubernetes.md
+      - operations/services.md
       - operations/postgresql.md
       - operations/sqlite.md
       - operations/security.md
