@@ -661,7 +661,7 @@ static void recover_leaves_no_backup(void **state)
     sql(A_PAIRS_5 "UPDATE troupe.node_lease SET state = 2 WHERE cluster_id = t.id()");
     assert_int_equal(sql(NAMED), 1);
     assert_int_equal(
-        store_recover(pg_of(&w.a)->url, pg_of(&w.a)->cluster, say_nothing, NULL, errmsg), 0);
+        store_recover(pg_of(&w.a)->url.text, pg_of(&w.a)->cluster, say_nothing, NULL, errmsg), 0);
     assert_int_equal(sql(NAMED), 0);
     end();
 }
