@@ -48,6 +48,8 @@ static void welcome(struct workers *ws, struct worker *w)
     json_text_put_string(&t, troupe_bytes_of(c->cluster));
     json_text_put_literal(&t, ",\"ping_ms\":");
     json_text_put_uint(&t, workers__ping_ms(ws));
+    json_text_put_literal(&t, ",\"timeout_ms\":");
+    json_text_put_uint(&t, c->worker_timeout_ms);
     json_text_put_literal(&t, ",\"state_max\":");
     json_text_put_uint(&t, c->state_bytes_max);
     json_text_put_literal(&t, ",\"features\":" FEATURES "}}");

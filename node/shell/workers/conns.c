@@ -93,8 +93,11 @@ static void take_hello(struct pool_conn *c, struct worker_frame *frame, struct t
     c->due_ms = 0;
     pool__read_hello(c, text);
     pool__hear_hello(c->pool, c, text);
-    if (process == NULL)
+    if (process == NULL) {
+        if (!c->is_supervised)
+            atomic_store(&c->pool->has_hung, false);
         return;
+    }
     process->abort_ms = 0;
     frame->program = process->command + 1;
     frame->is_spare = process->is_spare;
@@ -241,7 +244,6 @@ static void add_conn(struct worker_pool *p, int fd, struct pool_process *process
         process->conn = c;
     } else {
         c->due_ms = pool__now(p) + p->options->wait_ms;
-        atomic_store(&p->has_hung, false);
     }
     list_push(&p->conns, &c->link);
     p->conns_n++;
@@ -355,7 +357,7 @@ static void end_worker(struct pool_conn *c)
 {
     if (c->process != NULL)
         pool__abort(c->process);
-    else if (!c->is_spare) /* the worker that has started a spare also kills it */
+    else if (!c->is_supervised)
         atomic_store(&c->pool->has_hung, true);
     pool__end_conn(c);
 }

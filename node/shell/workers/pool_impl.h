@@ -40,7 +40,8 @@ struct pool_conn {
     /* From the hello. */
     char program[RELOAD_PROGRAM_BYTES];
     uint64_t code_hash;
-    bool runs_tasks, has_tasks, reloads, is_spare;
+    bool runs_tasks, has_tasks, reloads;
+    bool is_supervised; /* an external worker has started this one, and kills it if it hangs */
 
     /* Of an external worker. */
     bool is_replaced;

@@ -95,8 +95,9 @@ void pool__read_hello(struct pool_conn *c, struct troupe_bytes hello)
             c->reloads = troupe_bytes_equal(value, troupe_bytes_of("true"));
         else if (troupe_bytes_equal(name, troupe_bytes_of("has_tasks")))
             c->has_tasks = troupe_bytes_equal(value, troupe_bytes_of("true"));
-        else if (troupe_bytes_equal(name, troupe_bytes_of("spare")))
-            c->is_spare = troupe_bytes_equal(value, troupe_bytes_of("true"));
+        else if (troupe_bytes_equal(name, troupe_bytes_of("spare")) ||
+                 troupe_bytes_equal(name, troupe_bytes_of("supervised")))
+            c->is_supervised |= troupe_bytes_equal(value, troupe_bytes_of("true"));
         else if (troupe_bytes_equal(name, troupe_bytes_of("code")))
             c->code_hash = worker_hash(0, value);
     }
@@ -140,7 +141,7 @@ static void list_external(struct worker_pool *p)
 {
     for (struct list *l = p->conns.next; l != &p->conns; l = l->next) {
         struct pool_conn *c = LIST_ENTRY(l, struct pool_conn, link);
-        if (c->process != NULL || !c->welcome || c->closes || c->is_replaced || c->is_spare ||
+        if (c->process != NULL || !c->welcome || c->closes || c->is_replaced || c->is_supervised ||
             is_second_connection(c))
             continue;
         struct outside_worker *w = &p->outcomes[p->outcomes_n++];

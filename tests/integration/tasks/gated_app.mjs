@@ -13,6 +13,7 @@ export const gated = task({ timeout: 600_000, attempts: 2 }, async ({ name }, t)
   writeFileSync(`${name}.${t.attempt}`, String(process.pid));
   if (name === "deadly") process.kill(process.pid, "SIGKILL");
   if (name === "uncaught") void Promise.reject(new Error("not awaited"));
+  while (name.startsWith("blocking") && t.attempt === 1);
   while (!existsSync(`${name}.end`)) await setTimeout(20, null, { signal: t.signal });
   t.emit("last");
   return [RELEASE, t.resumed ?? null];

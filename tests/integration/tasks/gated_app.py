@@ -23,6 +23,8 @@ if RELEASE != NO_TASKS:
         Path(f"{name}.{t.attempt}").write_text(str(os.getpid()))
         if name == "deadly":
             os.kill(os.getpid(), signal.SIGKILL)
+        while name.startswith("blocking") and t.attempt == 1:
+            pass
         while not Path(f"{name}.end").exists():
             await asyncio.sleep(0.02)
         t.emit("last")

@@ -243,6 +243,58 @@ def external_javascript(t: Tables) -> None:
     external_worker(t, JAVASCRIPT)
 
 
+def has_ended(pid: int) -> bool:
+    """Tell whether a process is gone or a zombie. Nothing may reap an orphan here."""
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "Z"
+    except OSError:
+        return True
+
+
+def external_tasks_run_apart(t: Tables, command: str) -> None:
+    socket, probes = f"{t.work}/socket", free_address()
+    options = ("--worker-listen", socket, "--worker-kinds", "job", "--probe-listen", probes, "--worker-timeout", "3s")
+
+    def is_live() -> bool:
+        with urllib.request.urlopen(f"http://{probes}/livez?workers", timeout=DEADLINE_S):
+            return True
+
+    with running([*shlex.split(command), "--reconnect"], TROUPE_WORKER_SOCKET=socket) as worker:
+        start(t, "n1", *options, worker=None)
+        first = begin(t, "a")
+        assert first != worker.pid
+        finish(t, "a")
+        assert t.stop("n1") == 0
+        start(t, "n1", *options, worker=None)
+        assert begin(t, "blocking") == first, "the task process did not outlive its connection"
+        wait("the blocked process is killed", lambda: results(t, "a") and is_live() and has_ended(first))
+        spare = pid_of("blocking", 2)
+        second = begin(t, "blocking-again")
+        assert len({worker.pid, first, second, spare}) == 4
+        worker.release()
+        worker.kill()
+        wait("no process is left", lambda: has_ended(second) and has_ended(spare))
+
+
+def external_python_tasks_run_apart(t: Tables) -> None:
+    external_tasks_run_apart(t, PYTHON)
+
+
+def external_javascript_tasks_run_apart(t: Tables) -> None:
+    external_tasks_run_apart(t, JAVASCRIPT)
+
+
+def an_external_worker_keeps_its_code_if_the_new_tasks_fail(t: Tables) -> None:
+    socket = f"{t.work}/socket"
+    with running([*shlex.split(PYTHON), "--reconnect"], TROUPE_WORKER_SOCKET=socket):
+        start(t, "n1", "--worker-listen", socket, "--worker-kinds", "job", worker=None)
+        old = begin(t, "a")
+        assert "the process for tasks ended with status 1" in reload(t, BROKEN_TASKS, code=1)
+        assert begin(t, "b") == old
+        finish(t, "a")
+        finish(t, "b")
+
+
 def a_rolling_restart_restarts_no_task(t: Tables) -> None:
     start(t, "n1")
     for old, new in (("n1", "n2"), ("n2", "n1")):
@@ -309,7 +361,8 @@ TESTS = {
     "workers": [a_dead_task_process_is_replaced, a_c_kind_uses_a_task_worker, a_c_kind_uses_an_external_worker,
                 a_program_in_the_wrong_role_is_refused, external_python, external_javascript],
     "crashes": [a_deadly_task_is_retried_apart, external_workers_start_their_own_spares,
-                an_uncaught_error_replaces_the_process_and_fails_no_task],
+                an_uncaught_error_replaces_the_process_and_fails_no_task, external_python_tasks_run_apart,
+                external_javascript_tasks_run_apart, an_external_worker_keeps_its_code_if_the_new_tasks_fail],
     "stops": [a_rolling_restart_restarts_no_task, a_lone_node_serves_beyond_stop_timeout,
               an_aborted_task_resumes_after_the_restart, dev_reloads_and_stops_without_waiting],
 }

@@ -15,10 +15,11 @@ from . import debugging
 from .faults import Mistake
 from .forks import handle_signals
 from .loading import load
-from .program import Program, say
+from .program import Program, Relatives, say
 from .sources import Sources
 from .succession import Succession
-from .tasks.spares import Spares
+from .tasks.parent import Parent
+from .tasks.processes import TaskProcesses
 
 ADDRESS = "TROUPE_WORKER_SOCKET"
 _ROLE = "TROUPE_WORKER_ROLE"
@@ -82,8 +83,12 @@ def main() -> int:
     _prepare_abort()
     files: list[str] = arguments.files
     succession = Succession()
-    spares = Spares()
-    role = os.environ.get(_ROLE, "")
+    parent = Parent.find()
+    children = TaskProcesses(say)
+    role = os.environ.get(_ROLE, "").strip().lower()
+    if role not in ("", "kinds", "tasks"):
+        say(f'{_ROLE} is "{role}": expected kinds, tasks or nothing')
+        return 1
     debugging.prepare(arguments.inspect and arguments.inspect + (role == "tasks"))
     sources = Sources(files, succession.directory)
     sources.record_imports()
@@ -109,9 +114,9 @@ def main() -> int:
         )
         return 2
     _tune_memory()
-    program = Program(files, app, role, sources, succession, spares)
+    program = Program(files, app, role, sources, Relatives(succession, parent, children))
     handle_signals((signal.SIGTERM, signal.SIGINT), program.leave)
-    return program.run(address, reconnect=arguments.reconnect and not spares.is_spare)
+    return program.run(address, reconnect=not parent.is_spare if parent else arguments.reconnect)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""A worker process with loaded kinds and tasks: its connections, its reloads and its end."""
+"""A worker process with loaded kinds and tasks: its connection, its reloads and its end."""
 
 from __future__ import annotations
 
@@ -6,10 +6,11 @@ import os
 import signal
 import sys
 import time
-from collections.abc import Generator, Mapping
+from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from functools import partial
 from threading import Lock, Thread
+from typing import NamedTuple
 
 from .connection import Connection, connect
 from .features import NodeTooOld
@@ -17,9 +18,9 @@ from .loading import Application
 from .session import Session, TurnedAway
 from .sources import Sources
 from .succession import Succession
-from .tasks.combined import CombinedWorker
+from .tasks.parent import Parent
+from .tasks.processes import TaskProcesses
 from .tasks.runner import Runner
-from .tasks.spares import Spares
 from .watchdog import unwatch
 from .worker import Worker
 
@@ -36,27 +37,29 @@ class _Stopped(BaseException):
     """The process was asked to end while it had no connection."""
 
 
+class Relatives(NamedTuple):
+    """The other processes of a worker."""
+
+    succession: Succession
+    parent: Parent | None  # the worker that has started this process to run its tasks
+    children: TaskProcesses
+
+
 class Program:
     """Connects, and works, once or again and again."""
 
     def __init__(
-        self,
-        files: list[str],
-        app: Application,
-        role: str,
-        sources: Sources,
-        succession: Succession,
-        spares: Spares,
+        self, files: list[str], app: Application, role: str, sources: Sources, relatives: Relatives
     ) -> None:
         """Serve what was loaded from these files. ``role`` is "kinds", "tasks", or "" for both."""
+        self._succession, self._parent, self._children = relatives
         code = self._code = sources.version(app.files)
-        self._about = {"program": " ".join(files), "code": code, "reloads": succession.is_possible}
-        self._about["checks"] = True
-        if succession.replaces:
-            self._about["replaces"] = succession.replaces
+        reloads = self._succession.is_possible and not self._parent
+        self._about = {"program": " ".join(files), "code": code, "reloads": reloads, "checks": True}
+        if self._succession.replaces:
+            self._about["replaces"] = self._succession.replaces
         self._sources = sources
-        self._succession = succession
-        self._spares = spares
+        self._has_task_process = bool(not role and app.kinds and app.tasks)
         self._reloading = Lock()
         self._app = app
         self._role = role
@@ -76,7 +79,14 @@ class Program:
     def _leave_if_over(self) -> None:
         """Have the session leave. Call this after setting either the session or a reason to end."""
         if (worker := self._worker) and self._is_over():
-            Thread(target=worker.leave, name="troupe-leave", daemon=True).start()
+            Thread(target=self._finish, args=(worker,), name="troupe-leave", daemon=True).start()
+
+    def _finish(self, worker: Session) -> None:
+        """Leave the node. Without a successor, the kinds stay for the attempts that call them."""
+        if self._has_task_process and not self._succession.is_replaced:
+            self._children.leave()
+            self._children.wait()
+        worker.leave()
 
     @contextmanager
     def _interruptible(self) -> Generator[None]:
@@ -92,12 +102,27 @@ class Program:
     def run(self, address: str, *, reconnect: bool) -> int:
         """Serve until the process has to end, and return its exit code."""
         self._succession.follow_keeper(self._leave_with_keeper)
+        if self._parent:
+            self._parent.follow(self._leave_with_parent)
         is_well = True
         with suppress(_Stopped):
+            if self._has_task_process:
+                self._start_task_process()
             is_well = self._work_on(address) if reconnect else self._work(address)
-        self._spares.wait()
+        if self._has_task_process:
+            unwatch()  # the attempts may take hours, which is no hang
+        self._children.leave()
+        self._children.wait()
         self._succession.finish(lambda: self._leaves)
         return 0 if is_well else 1
+
+    def _start_task_process(self) -> None:
+        """Load the tasks first, so that new methods do not start the tasks of a predecessor."""
+        self._children.on_connect = self._succession.report
+        with self._interruptible():
+            why = self._children.start()
+        if why is not None:
+            self._fail(why, fatal=True)
 
     def _leave_with_keeper(self) -> None:
         was_leaving, self._leaves = self._leaves, True
@@ -105,9 +130,19 @@ class Program:
         if self._is_interruptible and not was_leaving:
             os.kill(os.getpid(), signal.SIGTERM)
 
+    def _leave_with_parent(self) -> None:
+        if isinstance(runner := self._worker, Runner):
+            runner.ask_to_leave()  # now, because the parent reports a reload next
+        self._leave_with_keeper()
+
     def _welcomed(self, worker: Session) -> None:
-        self._succession.report(None)
-        if "stale" in worker.features:
+        if self._has_task_process:
+            self._children.set_serving(True)
+        else:
+            self._succession.report(None)
+        if self._parent:
+            self._parent.tell("connected", None)
+        elif "stale" in worker.features:
             Thread(target=self._watch, args=(worker,), name="troupe-sources", daemon=True).start()
 
     def _watch(self, worker: Session) -> None:
@@ -130,11 +165,13 @@ class Program:
             if why is not None:
                 worker.tell("reloaded", why.encode(errors="replace").decode())
                 return
-            worker.report_replaced()
+            self._children.leave()  # first, so that later tasks cannot get the old code
+            worker.tell("reloaded")
             current = self._worker or worker
             self._leave_if_over()
             # Long attempts must not hide the death of the successor from the service manager.
             if self._app.tasks and self._succession.await_successors() and not self._leaves:
+                self._children.abort()
                 current.abort()
 
         Thread(target=replace, name="troupe-reload", daemon=True).start()
@@ -145,36 +182,34 @@ class Program:
     def _fail(self, why: str, *, fatal: bool = False) -> None:
         """Print why a connection has failed. A successor on trial does not try again."""
         say(why)
+        if self._parent:
+            self._parent.tell("connected", why)
         if fatal or self._succession.is_on_trial:
             self._succession.report(why)
             raise SystemExit(1)
 
-    def _session(self, address: str, node: Connection) -> Session:
-        kinds, tasks = self._app.kinds, self._app.tasks
-        if self._role == "tasks" or not kinds:
-            return self._runner(self._about, node)
-        about = {**self._about, "has_tasks": True} if tasks else self._about
-        if self._role == "kinds" or not tasks:
-            return Worker(about, kinds, node)
-        second = {name: about[name] for name in ("program", "code")}
-        return CombinedWorker(about, kinds, node, lambda: self._runner(second, connect(address)))
-
-    def _runner(self, about: Mapping[str, object], node: Connection) -> Runner:
-        role = "spare" if self._spares.is_spare else "spares"
-        runner = Runner({**about, role: True}, self._app.tasks, node)
-        runner.on_spare = self._spares.start
+    def _session(self, node: Connection) -> Session:
+        kinds, tasks, parent = self._app.kinds, self._app.tasks, self._parent
+        if self._role != "tasks" and kinds:
+            return Worker({**self._about, "has_tasks": True} if tasks else self._about, kinds, node)
+        is_spare = parent and parent.is_spare
+        role = {"spare": True} if is_spare else {"spares": True, "supervised": bool(parent)}
+        runner = Runner({**self._about, **role}, tasks, node)
+        runner.on_spare = partial(parent.tell, "spare") if parent else self._children.start_spare
         return runner
 
     def _work(self, address: str) -> bool:
         """Serve a node until the connection ends. Returns whether that was as it should be."""
         try:
             with self._interruptible():
+                if self._parent:
+                    self._parent.await_turn()
                 node = connect(address)
         except OSError as error:
             self._fail(f"cannot connect to the node at {address}: {error}")
             return False
         try:
-            worker = self._session(address, node)
+            worker = self._session(node)
             worker.on_welcome = partial(self._welcomed, worker)
             worker.on_reload = partial(self._reload, worker)
             worker.greet()
@@ -188,6 +223,7 @@ class Program:
             self._fail(str(error), fatal=True)
         finally:
             self._worker = None
+            self._children.set_serving(False)
             node.close()
         return True
 

@@ -35,11 +35,12 @@ async def innocent(t): await asyncio.sleep(999)
 async def culprit(t): await asyncio.gather(child())
 """
 ASYNC_KIND = """
+import os
 class Loop(Entity):
     @read
-    async def which(self) -> int: return id(asyncio.get_running_loop())
+    async def which(self) -> int: return os.getpid()
 @task
-async def which(t): return id(asyncio.get_running_loop())
+async def which(t): return os.getpid()
 """
 
 
@@ -180,11 +181,12 @@ class TaskWorker(unittest.TestCase):
         self.finish(tasks, 1)
         self.assertEqual(0, node.process.wait(PATIENCE))
 
-    def test_a_reload_finishes_attempts_on_the_shared_loop(self) -> None:
+    def test_a_reload_finishes_attempts_in_their_own_process(self) -> None:
         node = self.start(JOBS, self.file(ASYNC_KIND))
         kinds, tasks = self.accept(node), self.accept(node)
         run(tasks, 1, "which")
-        self.assertEqual(kinds.call("loop/1", "which"), tasks.receive("finish")[0][2])
+        self.assertEqual(node.process.pid, kinds.call("loop/1", "which"))
+        self.assertNotEqual(node.process.pid, tasks.receive("finish")[0][2])
         self.begin(tasks, 2, "waiting")
         kinds.send({"reload": [600_000]})
         _, new_tasks = self.accept(node), self.accept(node)
@@ -202,15 +204,32 @@ class TaskWorker(unittest.TestCase):
         self.finish(new_tasks, 3)
         node.process.wait(PATIENCE)
 
-    def test_reconnects_both_when_either_connection_closes(self) -> None:
+    def test_each_process_reconnects_by_itself(self) -> None:
         node = self.start(JOBS, "--reconnect")
-        for i in range(2):
-            both = self.accept(node), self.accept(node)
-            self.begin(both[1], 1, "waiting")
-            hang_up(both[i])
-            self.assertRaises((EOFError, ConnectionError), both[1 - i].receive, "finish")
-        self.accept(node)
-        wait("both aborts", lambda: node.printed.count("aborted=True") == 2)
+        kinds, tasks = self.accept(node), self.accept(node)
+        self.begin(tasks, 1, "waiting")
+        hang_up(kinds)
+        kinds = self.accept(node)
+        self.finish(tasks, 1)
+        self.assertEqual([[1, "last"]], tasks.receive("emit"))
+        self.begin(tasks, 2, "waiting")
+        hang_up(tasks)
+        wait("the abort", lambda: "aborted=True" in node.printed)
+        self.assertTrue(self.accept(node).hello["supervised"])
+        self.assertEqual("1.50", kinds.call("job/1", "price"))
+
+    def test_code_that_loads_only_once_is_refused(self) -> None:
+        node = self.start(self.file(f"{ASYNC_KIND}open({str(self.gate)!r}, 'x').close()"))
+        self.ends_with(node, "must check that TROUPE_WORKER_ROLE")
+
+    def test_a_role_or_a_lack_of_tasks_means_one_process(self) -> None:
+        self.ends_with(self.start(JOBS, role="kind"), "expected kinds, tasks or nothing")
+        for text, role in (ASYNC_KIND, " Kinds"), (ASYNC_KIND.partition("@task")[0], ""):
+            node = self.start(
+                self.file(f"{text}\nopen({str(self.gate)!r}, 'x').close()"), role=role
+            )
+            self.assertEqual(node.process.pid, self.accept(node).call("loop/1", "which"))
+            self.gate.unlink()
 
     def ends_with(self, node: Node, text: str) -> None:
         self.assertEqual(1, node.process.wait(PATIENCE))

@@ -51,9 +51,9 @@ export class TaskWorker extends Session implements Runner {
    * Reports an uncaught exception or unhandled rejection. The attempts continue, and the node replaces the process if it can.
    * The error may be from any attempt that the process has run, so it fails one only if there has been no other.
    */
-  uncaught(thrown: unknown, hasOtherWork: boolean): void {
+  uncaught(thrown: unknown): void {
     const attempt = currentAttempt();
-    if (attempt?.isRunning && started === 1 && !hasOtherWork) {
+    if (attempt?.isRunning && started === 1) {
       const outcome = `[${attempt.number},${attempt.blame(thrown)}]`;
       this.send(this.features.has("finishes") ? "uncaught" : "finish", outcome);
       attempt.end("the attempt has failed");

@@ -2,7 +2,8 @@
 /** Runs authors' kinds: `troupe-worker app.ts`. A node starts this, and finds it connected. */
 import { parseArgs } from "node:util";
 import { refuseStoredSubclasses } from "../difference.ts";
-import { Spares } from "../tasks/spares.ts";
+import { Parent } from "../tasks/parent.ts";
+import { TaskProcesses } from "../tasks/processes.ts";
 import { Mistake, UsedTooLate, whole } from "./faults.ts";
 import { InspectedTaskWorker, InspectedWorker, openInspector } from "./inspecting.ts";
 import { load } from "./loading.ts";
@@ -13,6 +14,7 @@ import { strict } from "./strict.ts";
 import { joinSuccession, type Succession } from "./succession.ts";
 
 const ADDRESS = "TROUPE_WORKER_SOCKET";
+const ROLE = "TROUPE_WORKER_ROLE";
 
 const USAGE = `Usage: troupe-worker [--reconnect] [--strict] [--inspect PORT] FILE…
 
@@ -54,10 +56,13 @@ async function main(): Promise<number> {
   const other = otherWorker(files[0]!);
   if (other !== undefined) await import(other); // which ends this program
   process.setSourceMapsEnabled(true);
-  const role = process.env["TROUPE_WORKER_ROLE"];
+  const role = process.env[ROLE]?.trim().toLowerCase() ?? "";
+  if (!["", "kinds", "tasks"].includes(role))
+    throw new Mistake(`${ROLE} is "${role}": expected kinds, tasks or nothing`);
   if (values.inspect !== undefined) await openInspector(Number(values.inspect) + (role === "tasks" ? 1 : 0));
   succession = joinSuccession();
-  const spares = new Spares();
+  const parent = Parent.find();
+  const children = new TaskProcesses(say);
   const sources = new Sources(files, succession.directory);
   const { kinds, tasks } = await load(files);
   if (role === "tasks") kinds.clear();
@@ -81,10 +86,10 @@ async function main(): Promise<number> {
     return 2;
   }
   process.on("uncaughtException", giveUp);
-  program = new Program(files, { kinds, tasks }, sources, succession, spares);
+  program = new Program(files, { kinds, tasks }, sources, { succession, parent, children });
   if (role === "kinds") program.runsTasks = false;
   if (values.inspect !== undefined) program.classes = { Worker: InspectedWorker, TaskWorker: InspectedTaskWorker };
-  return program.run(address, values.reconnect === true && !spares.isSpare);
+  return program.run(address, parent === undefined ? values.reconnect === true : !parent.isSpare);
 }
 
 try {

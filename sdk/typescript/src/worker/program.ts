@@ -1,7 +1,8 @@
-/** A worker process with loaded kinds and tasks: its connections, its reloads and its end. */
+/** A worker process with loaded kinds and tasks: its connection, its reloads and its end. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { currentAttempt } from "../tasks/attempt.ts";
-import type { Spares } from "../tasks/spares.ts";
+import type { Parent } from "../tasks/parent.ts";
+import type { TaskProcesses } from "../tasks/processes.ts";
 import { TaskWorker } from "../tasks/worker.ts";
 import { connect, type Connection } from "./protocol/connection.ts";
 import { Mistake, whole } from "./faults.ts";
@@ -21,48 +22,70 @@ export function say(text: string): void {
   process.stderr.write(`troupe: ${text}\n`);
 }
 
+/** The other processes of a worker. */
+export interface Relatives {
+  succession: Succession;
+  /** The worker that has started this process to run its tasks. */
+  parent: Parent | undefined;
+  children: TaskProcesses;
+}
+
 /** Connects, and works, once or again and again. */
 export class Program {
   /** The classes that serve connections. */
   classes = { Worker, TaskWorker };
-  /** False if the node starts another process for the tasks. */
+  /** False if the node or the operator starts the process for the tasks. */
   runsTasks = true;
-  readonly #about: { program: string; code: string; reloads: true; replaces: string | undefined };
+  readonly #about: { program: string; code: string; reloads?: true; replaces?: string | undefined };
   readonly #application: Application;
   readonly #sources: Sources;
   readonly #succession: Succession;
-  readonly #spares: Spares;
-  readonly #runningSpares = new Set<Promise<unknown>>();
-  readonly #taskWorkers = new Set<TaskWorker>(); // includes earlier ones that are finishing their attempts
+  readonly #parent: Parent | undefined;
+  readonly #children: TaskProcesses;
+  readonly #leaving = new AbortController();
   #worker: Session | undefined; // serves the kinds, or the tasks if there are no kinds
-  #companion: TaskWorker | undefined; // serves the tasks next to the kinds
-  readonly #companions = new Set<Promise<unknown>>(); // includes earlier ones that are finishing their attempts
-  #leaves = false;
   #reloads = false;
   #isReplaced = false;
 
-  constructor(files: string[], application: Application, sources: Sources, succession: Succession, spares: Spares) {
-    this.#about = { program: files.join(" "), code: sources.record(), reloads: true, replaces: succession.replaces };
+  constructor(
+    files: string[],
+    application: Application,
+    sources: Sources,
+    { succession, parent, children }: Relatives,
+  ) {
+    const reloading = parent === undefined ? ({ reloads: true, replaces: succession.replaces } as const) : {};
+    this.#about = { program: files.join(" "), code: sources.record(), ...reloading };
     this.#application = application;
     this.#sources = sources;
     this.#succession = succession;
-    this.#spares = spares;
+    this.#parent = parent;
+    this.#children = children;
+  }
+
+  get #leaves(): boolean {
+    return this.#leaving.signal.aborted;
+  }
+
+  get #hasTaskProcess(): boolean {
+    return this.runsTasks && this.#application.kinds.size > 0 && this.#application.tasks.size > 0;
   }
 
   /** Serves until the process has to end. Returns its exit code, or throws a Mistake. */
   async run(address: string, reconnect: boolean): Promise<number> {
-    this.#succession.onStop(() => {
-      if (this.#worker === undefined && this.#companions.size === 0) process.exit(0);
-      this.#leave();
-    });
+    const stop = () => {
+      if (this.#worker === undefined && !this.#children.areRunning) process.exit(0);
+      void this.#leave();
+    };
+    this.#succession.onStop(stop);
     // A wrapper such as npm forwards the signal that the whole process group has already got.
     if (this.runsTasks && this.#application.tasks.size > 0) process.on("SIGTERM", () => {});
-    this.#spares.beat();
+    this.#parent?.follow(stop);
+    if (this.#hasTaskProcess) await this.#startTaskProcess();
     let code = 0;
     if (reconnect) await this.#workOn(address);
-    else if (!(await this.#work(address))) code = 1;
-    await Promise.all(this.#companions);
-    await Promise.all(this.#runningSpares);
+    else if (!this.#leaves && !(await this.#work(address))) code = 1;
+    await this.#children.leave();
+    await this.#children.ended();
     return this.#isReplaced ? this.#succession.finish() : code;
   }
 
@@ -70,37 +93,41 @@ export class Program {
   survives(error: unknown): boolean {
     const attempt = currentAttempt();
     if (attempt?.isRunning === false && (error as Error | undefined)?.name === "AbortError") return true;
-    const hasKinds = this.#application.kinds.size > 0;
-    const workers = [...this.#taskWorkers];
+    const worker = this.#worker instanceof TaskWorker ? this.#worker : undefined;
     const isHandled = process.listenerCount("uncaughtException") > 1; // by the application
-    if (attempt === undefined && (hasKinds || isHandled || !workers.some((worker) => worker.isBusy))) return false;
-    if (workers.length === 0) say(`uncaught error after the attempts have ended\n${whole(error)}`);
-    workers.at(-1)?.uncaught(error, hasKinds);
+    if (attempt === undefined && (isHandled || !worker?.isBusy)) return false;
+    if (worker === undefined) say(`uncaught error after the attempts have ended\n${whole(error)}`);
+    worker?.uncaught(error);
     return true;
   }
 
+  /** Loads the tasks before the kinds connect, so that new methods do not start the tasks of a predecessor. */
+  async #startTaskProcess(): Promise<void> {
+    this.#children.onConnect = (why) => this.#succession.report(why);
+    const why = await this.#children.start();
+    if (why !== undefined) throw new Mistake(why);
+  }
+
   /** Returns a worker for a connection for tasks. */
-  #serveTasks(about: object, node: Connection): TaskWorker {
-    const role = this.#spares.isSpare ? { spare: true } : { spares: true };
-    const worker = new this.classes.TaskWorker({ ...about, ...role }, this.#application.tasks, node);
-    worker.onSpare = (timeout) => {
-      const spare = this.#spares.run(timeout).then((why) => {
-        this.#runningSpares.delete(spare);
-        if (why !== undefined) say(`cannot start a spare task process: ${why}`);
-      });
-      this.#runningSpares.add(spare);
-    };
-    this.#taskWorkers.add(worker);
-    void node.ended.then(() => this.#taskWorkers.delete(worker));
+  #serveTasks(node: Connection): TaskWorker {
+    const parent = this.#parent;
+    const role = parent?.isSpare ? { spare: true } : { spares: true, supervised: parent && true };
+    const worker = new this.classes.TaskWorker({ ...this.#about, ...role }, this.#application.tasks, node);
+    worker.onSpare = (timeout) =>
+      parent ? parent.tell({ troupe: "spare", timeout }) : this.#children.startSpare(timeout);
     return worker;
   }
 
-  /** Finishes the current work. Without a successor, the kinds stay until the attempts end, which may need them. */
-  #leave(): void {
+  /**
+   * Finishes the current work, and resolves when no more attempts are accepted. Without a successor, the kinds stay until the
+   * attempts end, which may need them.
+   */
+  async #leave(): Promise<void> {
     if (this.#leaves) return;
-    this.#leaves = true;
-    this.#companion?.leave();
-    void Promise.all(this.#isReplaced ? [] : [...this.#companions]).then(() => this.#worker?.leave());
+    this.#leaving.abort();
+    if (this.#hasTaskProcess) await this.#children.leave();
+    if (this.#hasTaskProcess && !this.#isReplaced) await this.#children.ended();
+    this.#worker?.leave();
   }
 
   /** Tells the node whenever the code on disk begins or ceases to differ. */
@@ -123,7 +150,7 @@ export class Program {
     }
     if (why === undefined) {
       this.#isReplaced = true;
-      this.#leave(); // first, so that a task started after the reload cannot get the old code
+      await this.#leave(); // first, so that a task started after the reload cannot get the old code
     }
     node.send(`{"reloaded":[${why === undefined ? "" : writeLine(why.replace(/\s*\n\s*/g, " "))}]}`);
   }
@@ -132,6 +159,7 @@ export class Program {
   #fail(why: string): false {
     if (this.#succession.isOnTrial) throw new Mistake(why);
     say(why);
+    this.#parent?.tell({ troupe: "failed", why });
     return false;
   }
 
@@ -150,45 +178,20 @@ export class Program {
     const { kinds, tasks } = this.#application;
     const worker = (this.#worker =
       kinds.size === 0
-        ? this.#serveTasks(this.#about, node)
+        ? this.#serveTasks(node)
         : new this.classes.Worker({ ...this.#about, has_tasks: tasks.size > 0 || undefined }, kinds, node));
-    let whyNoTasks: string | undefined;
     worker.onReload = (timeout) => void this.#reload(node, timeout);
-    worker.onWelcome = () => {
-      if (worker.features.has("stale")) void this.#watch(worker, node);
-      if (!this.runsTasks || kinds.size === 0 || tasks.size === 0) return this.#succession.report();
-      const companion = this.#accompany(worker, address).then((why) => {
-        this.#companions.delete(companion);
-        whyNoTasks = why;
-      });
-      this.#companions.add(companion);
+    worker.onWelcome = (timeout) => {
+      if (this.#parent === undefined && worker.features.has("stale")) void this.#watch(worker, node);
+      const isInspected = this.classes.TaskWorker !== TaskWorker;
+      this.#parent?.tell({ troupe: "welcome", timeout: isInspected ? undefined : timeout });
+      if (this.#hasTaskProcess) this.#children.setServing(true);
+      else this.#succession.report();
     };
-    const why = (await worker.run()) ?? whyNoTasks;
-    this.#companion?.leave();
-    this.#worker = this.#companion = undefined;
+    const why = await worker.run();
+    this.#children.setServing(false);
+    this.#worker = undefined;
     return why === undefined || this.#fail(`the node at ${address} closed the connection: ${why}`);
-  }
-
-  /** Serves the tasks on a second connection. If that breaks, ends the first one too, and returns the error, if any. */
-  async #accompany(worker: Session, address: string): Promise<string | undefined> {
-    const isWanted = () => this.#worker === worker && !this.#leaves;
-    let why: string | undefined;
-    try {
-      const node = await connect(address);
-      if (!isWanted()) {
-        node.end();
-        return undefined;
-      }
-      const { program, code } = this.#about;
-      const companion = (this.#companion = this.#serveTasks({ program, code }, node));
-      companion.onWelcome = () => this.#succession.report();
-      why = await companion.run();
-      if (companion.isDismissed) return undefined;
-    } catch (error) {
-      why = (error as Error).message;
-    }
-    if (isWanted()) worker.leave();
-    return why;
   }
 
   /** Connects again whenever the connection ends, with growing pauses. */
@@ -196,9 +199,10 @@ export class Program {
     let pause = PAUSE_MIN;
     while (!this.#leaves) {
       const began = performance.now();
+      await this.#parent?.awaitTurn();
       await this.#work(address);
       if (performance.now() - began > PAUSE_MAX) pause = PAUSE_MIN;
-      if (!this.#leaves) await sleep(pause);
+      await sleep(pause, undefined, { signal: this.#leaving.signal }).catch(() => {});
       pause = Math.min(2 * pause, PAUSE_MAX);
     }
   }

@@ -1,4 +1,4 @@
-/** A worker that the node did not start runs kinds and tasks in one process. */
+/** A worker that the node did not start starts a process for its tasks. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";

@@ -127,6 +127,29 @@ for (const [feature, code] of Object.entries({
   });
 }
 
+test("only a worker with kinds and tasks and without a role loads its files twice", async (t) => {
+  const kinds = `
+    import { writeFileSync } from "node:fs";
+    import { Entity, task } from "troupe";
+    export class Desk extends Entity {}
+    writeFileSync(new URL("loaded", import.meta.url), "", { flag: "wx" });`;
+  const both = `${kinds} export const job = task(() => {});`;
+  assert.equal((await start(t, kinds)).hello.has_tasks, undefined);
+  assert.equal((await start(t, both, ["tasks"], " Kinds")).hello.has_tasks, true);
+  for (const [role, message] of [
+    ["", /must check that TROUPE_WORKER_ROLE/],
+    ["kind", /expected kinds, tasks/],
+  ] as const) {
+    const node = new Node();
+    await node.listen();
+    writeFileSync(join(node.folder, "app.mjs"), both);
+    node.launch([join(node.folder, "app.mjs")], { TROUPE_WORKER_ROLE: role });
+    t.after(() => node.close());
+    assert.equal(await node.exit(), 1);
+    assert.match(node.printed, message);
+  }
+});
+
 test("rejects invalid options and ambiguous names", () => {
   const empty = () => {};
   assert.throws(() => task({ attempts: 0 }, empty), /`attempts` is 0: expected an integer from 1/);

@@ -55,6 +55,7 @@ class Runner(Session):
         self.ended = Event()
         self._outbox: deque[tuple[str, str]] = deque()
         self._flushes = False
+        self._asking, self._has_asked = threading.Lock(), False
         self._cleanup: asyncio.TimerHandle | None = None
         self._forever: asyncio.Future[None] | None = None
 
@@ -93,8 +94,15 @@ class Runner(Session):
 
     def leave(self) -> None:
         """Ask for no more attempts, and block until the running ones have finished."""
-        self.tell("leave")
+        self.ask_to_leave()
         self.ended.wait()
+
+    def ask_to_leave(self) -> None:
+        """Ask for no more attempts, once. Any thread may call this."""
+        with self._asking:
+            if not self._has_asked:
+                self.tell("leave")
+            self._has_asked = True
 
     def handle(self, message: Message) -> None:
         """Handle a message from the node."""

@@ -13,7 +13,7 @@ import type { State } from "../fields.ts";
 
 /** A message from a node, or from the world of a test (sdk/testkit/remote.h). */
 export type Message =
-  | { type: "welcome"; features: ReadonlySet<string> }
+  | { type: "welcome"; features: ReadonlySet<string>; timeout?: number }
   | { type: "refused"; reason: string }
   | { type: "ping" | "leave" }
   | { type: "reload" | "spare"; timeout: number }
@@ -193,7 +193,7 @@ function decodeMessage(type: string, body: any, mayOverflow: boolean): Message |
     case "leave":
       return { type };
     case "welcome":
-      return { type, features: new Set(body.features) };
+      return { type, features: new Set(body.features), ...(body.timeout_ms && { timeout: body.timeout_ms }) };
     case "refused":
       return { type, reason: typeof body === "string" ? body : JSON.stringify(body) };
     case "reload":

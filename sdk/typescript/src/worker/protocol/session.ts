@@ -19,7 +19,8 @@ export abstract class Session {
   features: ReadonlySet<string> = new Set();
   /** Whether the node has sent `leave`. */
   isDismissed = false;
-  onWelcome: () => void = () => {};
+  /** Gets the time for which the node lets a worker be silent, in ms. Nodes before 0.5 do not tell it. */
+  onWelcome: (timeout: number | undefined) => void = () => {};
   onReload: (timeout: number) => void = () => {};
   protected readonly node: Channel;
   readonly #hello: object;
@@ -83,7 +84,7 @@ export abstract class Session {
         this.features = message.features;
         this.#tooOld = whyTooOld(this.features);
         if (this.#tooOld !== undefined) this.node.end();
-        else this.onWelcome();
+        else this.onWelcome(message.timeout);
         break;
       case "reload":
         this.onReload(message.timeout);

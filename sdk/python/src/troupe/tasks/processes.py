@@ -1,0 +1,170 @@
+"""Runs the tasks of a worker that the node did not start.
+
+The task process and the spares run this process's command with the role ``tasks``
+(docs/reference/worker-protocol.md#task-processes). The task process connects while its parent is
+connected, and outlives the connection, so that it keeps its code. Each one's own guard kills it if
+it hangs.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+import socket
+import subprocess
+import sys
+from collections.abc import Callable
+from contextlib import suppress
+from threading import Event, RLock, Thread
+
+from ..connection import WAKE_S
+from .parent import PARENT, SPARE, Link
+
+_PAUSE_MIN, _PAUSE_MAX = 0.1, 10.0  # s, between two starts of the task process
+_LEAVING_S = 2.0  # for a task process to confirm that it leaves
+
+
+def _end_group(leader: int) -> None:
+    """Kill what an ended process has left. In a container, only this process can reap it."""
+    with suppress(OSError):
+        os.killpg(leader, signal.SIGKILL)
+        while True:
+            os.waitpid(-leader, 0)
+
+
+class TaskProcesses:
+    """The processes that this worker has started. A thread waits for each."""
+
+    def __init__(self, say: Callable[[str], None]) -> None:
+        """Note how this process was started, before the application can change that."""
+        self.on_connect: Callable[[str | None], None] = lambda _: None
+        """Gets the result of each attempt of the task process to connect: why it has failed."""
+        self._say = say
+        self._environment = {**os.environ, "TROUPE_WORKER_ROLE": "tasks"}
+        self._directory = os.getcwd()
+        self._lock = RLock()
+        self._threads: list[Thread] = []
+        self._links: set[Link] = set()
+        self._regular: Link | None = None  # to the newest task process
+        self._order = "wait"
+        self._leaves, self._has_left, self._started = Event(), Event(), Event()
+        self._has_loaded = False
+        self._failure: str | None = None
+
+    def start(self) -> str | None:
+        """Start the task process, and wait until it has loaded the files. Returns why it has not."""
+        self._start_thread(self._keep)
+        while not self._started.wait(WAKE_S):
+            pass
+        return self._failure
+
+    def start_spare(self) -> None:
+        """Start a spare, without waiting for it."""
+        self._start_thread(self._run_spare)
+
+    def set_serving(self, serves: bool) -> None:
+        """Tell the task process whether it should be connected."""
+        self._give_order("serve" if serves else "wait")
+
+    def leave(self) -> None:
+        """Have the task process finish and exit. Returns when it has told the node, or is blocked."""
+        self._leaves.set()
+        self._give_order("leave")
+        if self._regular:
+            self._has_left.wait(_LEAVING_S)
+
+    def abort(self) -> None:
+        """End the processes without finishing their attempts."""
+        self._leaves.set()
+        for link in self._links.copy():
+            with suppress(OSError):
+                link.end.shutdown(socket.SHUT_WR)
+
+    def wait(self) -> None:
+        """Block until all processes have exited."""
+        while thread := next(filter(Thread.is_alive, self._threads), None):
+            thread.join(WAKE_S)
+
+    def _give_order(self, order: str) -> None:
+        with self._lock:
+            self._order = "leave" if self._leaves.is_set() else order
+            if self._regular:
+                self._regular.send(self._order)
+
+    def _start_thread(self, target: Callable[[], None]) -> None:
+        thread = Thread(target=target, name="troupe-tasks", daemon=True)
+        with self._lock:
+            thread.start()
+            self._threads = [*filter(Thread.is_alive, self._threads), thread]
+
+    def _spawn(self, variables: dict[str, str], *tie: int) -> subprocess.Popen[bytes]:
+        return subprocess.Popen(
+            [sys.executable, *sys.orig_argv[1:]],
+            stdin=subprocess.DEVNULL,
+            cwd=self._directory,
+            env={**self._environment, **variables},
+            pass_fds=tie,
+            start_new_session=bool(tie),
+        )
+
+    def _run_tied(self, variables: dict[str, str], attend: Callable[[Link], None]) -> int:
+        """Run a process that ends with this thread, and return its exit code."""
+        ours, theirs = socket.socketpair()
+        with ours:
+            link = Link(ours)
+            with theirs:
+                process = self._spawn({**variables, PARENT: str(theirs.fileno())}, theirs.fileno())
+            self._links.add(link)
+            attend(link)
+            code = process.wait()
+            self._links.discard(link)
+        _end_group(process.pid)
+        return code
+
+    def _run_spare(self) -> None:
+        try:
+            if self._regular:
+                self._run_tied({SPARE: "1"}, lambda _: None)
+            else:  # this process runs tasks itself, whose crash must not end the spare's attempts
+                self._spawn({SPARE: "1"}).wait()
+        except OSError as error:
+            self._say(f"cannot start a spare task process: {error}")
+
+    def _attend(self, link: Link) -> None:
+        """Handle the reports of a task process until it has ended."""
+        with self._lock:
+            self._regular = link
+            self._give_order(self._order)
+        for name, *values in link:
+            if name == "loaded":
+                self._has_loaded = True
+                self._started.set()
+            elif name == "connected":
+                self.on_connect(*values)
+            elif name == "spare":
+                self.start_spare()
+            elif name == "leaving":
+                self._has_left.set()
+
+    def _keep(self) -> None:
+        """Replace the task process whenever it ends. The pauses grow only while it fails to load."""
+        pause = 0.0
+        while not self._leaves.wait(pause):
+            self._has_loaded = False
+            try:
+                why = f"the process for tasks ended with status {self._run_tied({}, self._attend)}"
+            except OSError as error:
+                why = f"the process for tasks could not start ({error})"
+            if self._leaves.is_set():
+                break
+            if not self._started.is_set():
+                self._failure = (
+                    f"{why} while loading the same files; code that can run only once, such as "
+                    'opening a port, must check that TROUPE_WORKER_ROLE is not "tasks"'
+                )
+                break
+            self._say(f"{why}; starting another")
+            self.on_connect(why)
+            pause = _PAUSE_MIN if self._has_loaded else min(2 * pause, _PAUSE_MAX)
+        self._started.set()
+        self._has_left.set()

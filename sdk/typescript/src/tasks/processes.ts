@@ -1,0 +1,162 @@
+/**
+ * Runs the tasks of a worker that the node did not start (docs/reference/worker-protocol.md#task-processes). The task process
+ * and the spares run this process's command with the role `tasks`.
+ *
+ * The task process connects while its parent is connected, and outlives the connection, so that it keeps its code. The node
+ * cannot kill a process whose event loop is blocked, so each sends heartbeats to its parent, which can.
+ */
+import { type ChildProcess, spawn } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { HEARTBEAT, type Order, PARENT, type Report, SPARE } from "./parent.ts";
+
+const PAUSE_MIN = 100; // ms, between two starts of the task process
+const PAUSE_MAX = 10_000;
+const SILENCE_MARGIN = 1000; // ms beyond the node's timeout
+const LEAVING_MAX = 2000; // ms for a task process to confirm that it leaves
+
+function ignore(): void {}
+
+/** A process that runs tasks. */
+class Child {
+  /** Resolves when the process has ended, with a description of how. */
+  readonly ended: Promise<string>;
+  /** The time for which the process may be silent after its first heartbeat, in ms. */
+  timeout = Infinity;
+  readonly process: ChildProcess;
+
+  constructor(child: ChildProcess) {
+    this.process = child;
+    let missed: number | undefined; // counted, so that a pause of this process is not held against the child
+    const timer = setInterval(() => {
+      if (missed !== undefined && ++missed * HEARTBEAT > this.timeout) child.kill("SIGKILL");
+    }, HEARTBEAT);
+    this.on("alive", () => (missed = 0));
+    this.ended = new Promise<string>((resolve) => {
+      child.on("error", (error) => resolve(`could not start (${error.message})`));
+      child.on("exit", (code, signal) => {
+        const isBlocked = (missed ?? 0) * HEARTBEAT > this.timeout;
+        resolve(isBlocked ? "was killed, because a task blocked it" : `ended with status ${signal ?? code}`);
+      });
+    }).finally(() => {
+      clearInterval(timer);
+      try {
+        process.kill(-child.pid!, "SIGKILL"); // the programs that its tasks have started
+      } catch {
+        // There are none.
+      }
+    });
+  }
+
+  on<T extends Report["troupe"]>(name: T, hear: (report: Report & { troupe: T }) => void): void {
+    this.process.on("message", (report: Report | null) => {
+      if (report?.troupe === name) hear(report as Report & { troupe: T });
+    });
+  }
+
+  /** Waits for a report. Returns how the process has ended, if it ends first. */
+  expect(name: Report["troupe"]): Promise<string | undefined> {
+    return Promise.race([this.ended, new Promise<undefined>((resolve) => this.on(name, () => resolve(undefined)))]);
+  }
+
+  order(troupe: Order["troupe"]): void {
+    if (this.process.connected) this.process.send({ troupe } satisfies Order, ignore);
+  }
+}
+
+export class TaskProcesses {
+  /** Gets the result of each of the task process's attempts to connect: why it has failed, if so. */
+  onConnect: (why?: string) => void = ignore;
+  readonly #arguments = [...process.execArgv, ...process.argv.slice(1)];
+  readonly #cwd = process.cwd();
+  readonly #env = { ...process.env, TROUPE_WORKER_ROLE: "tasks" };
+  readonly #say: (text: string) => void;
+  readonly #children = new Set<Child>();
+  #regular: Child | undefined; // the newest task process
+  #order: Order["troupe"] = "wait";
+
+  /** Notes how this process was started. Call this before the application can change that. */
+  constructor(say: (text: string) => void) {
+    this.#say = say;
+  }
+
+  get areRunning(): boolean {
+    return this.#children.size > 0;
+  }
+
+  /** Starts the task process, and waits until it has loaded the application. Returns why it has not. */
+  async start(): Promise<string | undefined> {
+    const how = await this.#startRegular().expect("alive");
+    if (how === undefined || this.#order === "leave") return void this.#keep();
+    return (
+      `the process for tasks ${how} while loading the same files; ` +
+      'code that can run only once, such as opening a port, must check that TROUPE_WORKER_ROLE is not "tasks"'
+    );
+  }
+
+  /** Tells the task process whether it should be connected. */
+  setServing(serves: boolean): void {
+    if (this.#order === "leave") return;
+    this.#order = serves ? "serve" : "wait";
+    this.#regular?.order(this.#order);
+  }
+
+  /** Has the task process finish its attempts and exit. Resolves when it has told the node, unless it is blocked. */
+  async leave(): Promise<void> {
+    this.#order = "leave";
+    this.#regular?.order("leave");
+    await Promise.race([this.#regular?.expect("leaving"), sleep(LEAVING_MAX)]);
+  }
+
+  /** Waits until all processes have ended. */
+  async ended(): Promise<void> {
+    for (const child of this.#children) await child.ended;
+  }
+
+  /** Starts a spare. If this process runs tasks itself, the spare outlives it: another task's crash must not end its attempts. */
+  startSpare(timeout: number): void {
+    const spare = this.#spawn({ [SPARE]: "1", ...(this.#regular && { [PARENT]: String(process.pid) }) });
+    spare.timeout = timeout;
+    spare.process.on("error", (error) => this.#say(`cannot start a spare task process: ${error.message}`));
+  }
+
+  #spawn(variables: NodeJS.ProcessEnv): Child {
+    const child = new Child(
+      spawn(process.execPath, this.#arguments, {
+        cwd: this.#cwd,
+        env: { ...this.#env, ...variables },
+        stdio: ["ignore", "inherit", "inherit", "ipc"],
+        detached: PARENT in variables && process.platform !== "win32", // in a process group of its own
+      }),
+    );
+    this.#children.add(child);
+    void child.ended.then(() => this.#children.delete(child));
+    return child;
+  }
+
+  #startRegular(): Child {
+    const child = (this.#regular = this.#spawn({ [PARENT]: String(process.pid) }));
+    child.on("spare", ({ timeout }) => this.startSpare(timeout));
+    child.on("failed", ({ why }) => this.onConnect(why));
+    child.on("welcome", ({ timeout }) => {
+      child.timeout = (timeout ?? Infinity) + SILENCE_MARGIN;
+      this.onConnect();
+    });
+    child.order(this.#order);
+    return child;
+  }
+
+  /** Replaces the task process whenever it ends. The pauses grow only while it fails to load. */
+  async #keep(): Promise<void> {
+    const leaves = () => this.#order === "leave";
+    for (let pause = PAUSE_MIN; ;) {
+      const how = await this.#regular!.ended;
+      if (leaves()) return;
+      this.#say(`the process for tasks ${how}; starting another`);
+      this.onConnect(`the process for tasks ${how}`);
+      await sleep(pause);
+      if (leaves()) return;
+      const hasLoaded = (await this.#startRegular().expect("alive")) === undefined;
+      pause = hasLoaded ? PAUSE_MIN : Math.min(2 * pause, PAUSE_MAX);
+    }
+  }
+}
