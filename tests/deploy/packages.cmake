@@ -8,6 +8,11 @@ add_test(NAME service_exposure COMMAND sh -c "command -v systemd-analyze >/dev/n
   systemd-analyze security --no-pager --offline=true --threshold=25 ${CMAKE_SOURCE_DIR}/debian/troupe-node.service")
 set_tests_properties(service_exposure PROPERTIES LABELS integration SKIP_RETURN_CODE 77)
 
+# The images that `troupe init-deploy` describes, from those packages.
+troupe_script_test(app_image TIMEOUT 1200 SCRIPT test_app_image.py ${CMAKE_BINARY_DIR})
+set_tests_properties(app_image PROPERTIES SKIP_RETURN_CODE 77)
+troupe_test_options(app_image GROUP packages LABELS release NEEDS extra_programs LOCKS build/image SLOTS BUSY COST 1000)
+
 # The server's wheel, npm package and tarball, made from this build.
 add_test(NAME server_packages COMMAND ${TROUPE_PYTHON3} ${CMAKE_CURRENT_LIST_DIR}/test_bundles.py ${CMAKE_BINARY_DIR})
 set_tests_properties(server_packages PROPERTIES LABELS integration TIMEOUT 3600 SKIP_RETURN_CODE 77)

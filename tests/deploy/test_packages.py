@@ -94,7 +94,7 @@ def test(machine):
     install = ("apt-get", "install", "-qq", "--no-install-recommends")
     machine.run(*install, debs["python3-troupe"], debs["troupe"], debs["troupe-node"])
     exposure = check_exposure(machine)
-    for name in ("instances", "workers"):
+    for name in ("instances", "workers", "project"):
         machine.run("sh", "/srv/tests/" + name)
     if "node-troupe" in debs:
         check_node(machine, debs["node-troupe"])
