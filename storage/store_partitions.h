@@ -183,7 +183,9 @@ struct store_owner {
 };
 
 /* OWNERS: returns one snapshot of all partitions' owners and of all lease rows, in any state. If
- * the cluster does not exist, there are no owners and no nodes, and the uid is "". */
+ * the cluster does not exist, there are no owners and no nodes, and the uid is "". PostgreSQL omits
+ * generated names that have been gone for a day and that no partition mentions: each release of a
+ * container adds one. */
 struct store_owners {
     char cluster_uid[STORE_UID_BYTES + 1];
     struct store_owner *owners; /* one per pid, in the arena */

@@ -74,6 +74,8 @@ struct runtime_config {
     uint64_t slow_call_ms;        /* calls that take longer are logged; 0: none */
     uint64_t slow_commit_ms;      /* commits that take longer, on average, are slow; 0: none */
     uint32_t drain_ms;            /* [30,000] at the stop: for partitions to move to other nodes */
+    uint32_t
+        stop_waits_ms; /* limits the waits for calls in flight at the stop; 0: no further limit */
     uint32_t task_grace_ms; /* how long a stopping node waits for running tasks; 0: not at all */
     /* Returns the TZif data of a time zone, valid until the end of the step, or no bytes if the
      * zone is unknown. NULL: only UTC is known. */

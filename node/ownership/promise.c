@@ -134,7 +134,7 @@ static void ask(struct ownership_part *st, uint32_t node)
 
 static bool wants(const struct ownership_part *st)
 {
-    return members_is_on(st->members) && !st->self->config.outage_fence &&
+    return members_is_on(st->members) && !st->lease->config.outage_fence &&
            promise__is_in_doubt(st) && st->self->phase == RUNTIME_SERVING && !st->lease->alone;
 }
 
@@ -155,7 +155,7 @@ uint64_t promise_next_ns(const struct ownership_part *st)
 {
     const struct lease *l = st->lease;
     if (!members_is_on(st->members) || st->self->phase != RUNTIME_SERVING || st->lease->alone ||
-        st->self->config.outage_fence)
+        st->lease->config.outage_fence)
         return UINT64_MAX;
     if (wants(st))
         return st->promise_ask_ns > st->fx->now.mono_ns ? st->promise_ask_ns : st->fx->now.mono_ns;

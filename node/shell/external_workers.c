@@ -13,7 +13,7 @@
 enum {
     POLL_MS = 20,
     HELLO_MS = 1000,
-    SHORT_WAIT_MS = 5000, /* for a worker that the node can start without */
+    SHORT_WAIT_MS = 12000, /* for an optional worker; the SDKs reconnect at least every 10 s */
 };
 
 static bool is_path(const char *address)

@@ -22,6 +22,12 @@ struct own_call {
     atomic_bool out; /* not answered yet */
 };
 
+enum {
+    NODE_TICK_MS = 1000,
+    NODE_REPLIES_OUT_MS = 2000, /* at the end: for replies to leave, and for connections to close */
+    NODE_WORKERS_OUT_MS = 3000, /* at the end: for workers to end by themselves */
+};
+
 struct node {
     const struct config *config;
     uv_loop_t loop;
@@ -64,6 +70,7 @@ struct node {
     bool ready, stopping, ended, closing;
     bool drained; /* the stop no longer waits for partitions to move or for tasks to end */
     enum node_exit code;
+    char failure[STORE_ERRMSG_BYTES + 256]; /* why the runtime has given up; "": it has not */
 };
 
 /* Opens kinds, the listener's address, runtime and store, in that order; logs what is wrong. What
@@ -105,5 +112,19 @@ void node__on_hangup(uv_signal_t *handle, int signum);
 /* Callbacks of the core, around each request to the store; data: the node. */
 bool node__store_asked(void *data, struct store_request *request);
 void node__store_answered(void *data, struct store_request *request);
+
+/* ---- node_stop.c ---- */
+
+/* Handles SIGTERM and SIGINT. */
+void node__on_signal(uv_signal_t *handle, int signum);
+/* Begins the stop once stop-linger is over. Call it every NODE_TICK_MS. */
+void node__tick_linger(struct node *n);
+void node__begin_stop(struct node *n);
+/* Notes that partitions have moved and tasks have ended. */
+void node__on_drained(struct node *n);
+/* Closes everything after the runtime has ended. */
+void node__end(struct node *n);
+void node__remove_ready_file(const struct node *n);
+void node__log_failure(const struct node *n);
 
 #endif

@@ -28,7 +28,8 @@ enum {
     STOP_EXTRA_MS = 5000, /* after stop-timeout, when it should end by itself */
     STARVED_LOOK_MS = 5000,
     CRASH_RECOVERY_LOOK_MS = 50,
-    CRASH_RECOVERY_LAST_MS = 2000, /* at the end: for a trail to begin to be written */
+    CRASH_RECOVERY_OVERTIME_MS = 60000, /* beyond stop-budget, for a store that is unreachable */
+    CRASH_RECOVERY_LAST_MS = 2000,      /* at the end: for a trail to begin to be written */
 };
 
 struct guardian {
@@ -271,7 +272,8 @@ static bool ended_by_itself(struct guardian *g, int code)
         plan_next(g);
         return false;
     }
-    if (code != NODE_EXIT_OK)
+    bool has_left = code == NODE_EXIT_OK || (code == NODE_EXIT_USAGE && g->registered);
+    if (!has_left)
         recover(g); /* the node may not have left the cluster; if it has, this does nothing */
     return true;
 }
@@ -442,8 +444,8 @@ static uint64_t trail_until_ns(const struct guardian *g)
     uint64_t until_ns = g->over_ns + g->config->stop_timeout_ms * NS_PER_MS;
     if (g->stop_ns != 0)
         until_ns = g->stop_ns - (g->config->stop_linger_ms + stop_extra_ms(g->config)) * NS_PER_MS;
-    if (g->config->stop_budget_ms != 0 && g->over_ns < g->stop_ns && g->stop_ns < last_ns)
-        last_ns = g->stop_ns;
+    if (g->config->stop_budget_ms != 0) /* acknowledged changes matter more than the budget */
+        until_ns = g->over_ns + CRASH_RECOVERY_OVERTIME_MS * NS_PER_MS;
     uint64_t delayed_ns = atomic_load(&board->stop_delayed_ns);
     if (delayed_ns > until_ns)
         until_ns = delayed_ns;

@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/os/worker_environment.h"
 #include "node/shell/log/log.h"
 #include "node/shell/system/clock.h"
 #include "node/shell/workers/pool_impl.h"
@@ -212,10 +213,7 @@ static bool make_env(struct worker_pool *p)
     if (p->env == NULL)
         return false;
     for (size_t i = 0; i < n; i++) {
-        if (strncmp(environ[i], "NOTIFY_SOCKET=", 14) != 0 && strncmp(environ[i], "PWD=", 4) != 0 &&
-            strncmp(environ[i], "TROUPE_WORKER_SOCKET=", 21) != 0 &&
-            strncmp(environ[i], "TROUPE_WORKER_ROLE=", 19) != 0 &&
-            strncmp(environ[i], "TROUPE_SECRET=", 14) != 0)
+        if (worker_inherits(environ[i]) && strncmp(environ[i], "PWD=", 4) != 0)
             p->env[to++] = environ[i];
     }
     snprintf(p->socket_variable, sizeof p->socket_variable, "TROUPE_WORKER_SOCKET=%s",

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/node_name.h"
 #include "storage/postgres/ops/backup_sql.h"
 #include "storage/postgres/ops/entries.h"
 #include "storage/postgres/ops/tables.h"
@@ -229,7 +230,11 @@ static const struct pg_op OPS[PG_OPS] = {
                 "l.ttl_ms, l.state,"
                 " " EXPIRED_AND_AGE ", "
                 "l.proof, l.gossip, l.outage_ms, l.draining FROM troupe.node_lease l" OF_ONE_MOMENT
-                " WHERE l.cluster_id = (SELECT id FROM c) "
+                " WHERE l.cluster_id = (SELECT id FROM c) AND (l.state = 0"
+                " OR l.name !~ '^" NODE_NAME_GENERATED "[0-9a-f]{6}-'"
+                " OR l.renewed_at > now() - interval '1 day'"
+                " OR l.name IN (SELECT unnest(ARRAY[owner, backup]) FROM troupe.partition"
+                " WHERE cluster_id = (SELECT id FROM c))) "
                 "UNION ALL "
                 "SELECT 2, 0, 0, 0, d.name, d.why, 0, 0, false,"
                 " greatest(0, extract(epoch FROM clock_timestamp() - d.at) * 1000)::int8, NULL, "

@@ -4,6 +4,7 @@ start.py BUILD alone|cluster
 """
 
 import contextlib
+import json
 import os
 import re
 import signal
@@ -25,12 +26,14 @@ SECRET = "s" * 32
 OWN = "10.1.2.3"
 APP = """
 import os, time
-from troupe import BlockingTask, Entity, durable, read, task
+from troupe import BlockingTask, Entity, durable, task
+
+if "TROUPE_SECRET" in os.environ:
+    raise RuntimeError("the worker has TROUPE_SECRET")
 
 @task
 def block(t: BlockingTask[None]) -> None:
-    with open("attempts", "a") as file:
-        file.write(os.environ.get("TROUPE_SECRET", "x"))
+    open("task-runs", "w").close()
     time.sleep(600)
 
 class Shop(Entity):
@@ -44,10 +47,6 @@ class Shop(Entity):
     @durable
     def work(self) -> None:
         self.start_task(block)
-
-    @read
-    def secret(self) -> str:
-        return os.environ.get("TROUPE_SECRET", "none")
 """
 ACL = "version 2\nbind visitor @anybody\nallow visitor shop add\n"
 
@@ -118,6 +117,7 @@ class Started(Child):
 
 def mistakes_are_named():
     url = "postgres://shop:hunter2@127.0.0.1:1/shop"
+    Path("node.conf").write_text(f"Store = {url}\n")
     for options, variables, cause in [
         ([], {"DATABASE_URL": url}, "TROUPE_SECRET is not set"),
         ([], {"DATABASE_URL": url, "TROUPE_SECRET": "short"}, "$TROUPE_SECRET: line 1 has 5"),
@@ -126,6 +126,7 @@ def mistakes_are_named():
         ([], {"PORT": "65536"}, "PORT must be a number"),
         ([], {"TROUPE_TASK_GRACE": "1m"}, "task-grace does not fit into stop-budget"),
         (["--volume", "."], {}, "is not a volume"),
+        (["--set", "config=node.conf"], {}, "TROUPE_SECRET is not set"),
         (["--acl", "absent"], {}, "absent"),
     ]:
         code, said = run("start", "app.py", *options, **variables)
@@ -159,9 +160,9 @@ def it_serves_the_project():
         assert app.call("shop/1/work")[0] == 401
         for path in ("/", "/app/", "/gigs/7"):
             assert app.http(path, Accept="text/html") == (200, "the page"), path
-        assert app.operate("call", "shop/1", "secret") == '"none"'
+        app.operate("reload", "--check")
         app.operate("call", "shop/1", "work")
-        assert wait("the task runs", lambda: read_if_exists(Path("attempts"))) == "x"
+        wait("the task runs", Path("task-runs").exists)
         app.stop()  # the default of task-grace would outlast the deadline
 
 
@@ -171,7 +172,7 @@ def it_converts_typescript_pages():
     with Started(file="board/app.ts", TROUPE_SECRET=SECRET) as app:
         status, page = app.ready().http("/")
         assert status == 200 and "importmap" in page and "WebSocket" not in page, page
-        assert app.http("/page.ts.js")[0] == 200
+        assert '"/page.ts":"/page.ts.js"' in page and app.http("/page.ts.js")[0] == 200
         client = """import { Client } from "troupe";
             const troupe = new Client();
             await troupe.call("board/1", "write", { text: "hello" });
@@ -193,6 +194,11 @@ def install_older_schema(database):
         script += [step.read_text(), f";INSERT INTO troupe.schema_version VALUES ({number}, '');"]
     database.sql("\n".join([*script, "COMMIT;"]))
     return len(steps)
+
+
+def names_in_store(app):
+    owners = json.loads(app.operate("call", "$node/self", "owners", "--json"))
+    return [node["name"] for node in owners["reply"]["nodes"]]
 
 
 def cluster(database):
@@ -224,6 +230,9 @@ def cluster(database):
     with Started(TROUPE_LISTEN="0.0.0.0:7800", **variables) as third:
         assert third.ready().operate("call", "shop/1", "add") == "3"
         wait("replaced nodes are not missed", lambda: is_healthy(third, 1))
+        assert len(names_in_store(third)) == 3
+        database.sql("UPDATE troupe.node_lease SET renewed_at = '2000-01-01' WHERE state <> 0")
+        wait("old names are omitted", lambda: len(names_in_store(third)) == 1)
 
 
 def enter_own_network():

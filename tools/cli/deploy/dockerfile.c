@@ -10,15 +10,21 @@
 enum { NODE_MIN = 22, PYTHON_MINOR_MIN = 11 };
 
 static const char with_npm[] =
+    "\n# A separate stage keeps .npmrc, which may contain a registry token, out of the image.\n"
+    "FROM base AS build\n"
+    "COPY . .\n"
     "# Troupe's packages come from the archive. All others keep the versions in the lock file.\n"
     "RUN for list in dependencies devDependencies optionalDependencies; do \\\n"
     "      npm pkg delete $list.troupe $list.troupe-server-linux-x64 "
     "$list.troupe-server-linux-arm64; \\\n"
     "    done \\\n"
-    " && npm install --include=dev --install-links --no-audit --no-fund --cache /tmp/npm \\\n"
+    " && npm install --include=dev --install-links --no-audit --no-fund \\\n"
     "    /opt/troupe/share/troupe/typescript \\\n"
     " && npm run build --if-present \\\n"
-    " && chmod -R a+rX . && rm -rf /tmp/npm .npmrc\n";
+    " && chmod -R a+rX . && rm -f .npmrc vendor/troupe.tar.gz\n"
+    "\n"
+    "FROM base\n"
+    "COPY --from=build /app .\n";
 
 static const char from_uv[] =
     "RUN pip install --no-cache-dir uv \\\n"
@@ -62,7 +68,7 @@ static void choose_node(struct dockerfile *d, const struct archive *a)
     snprintf(d->base, sizeof d->base, "node:%d-%s-slim",
              local_version((const char *const[]){"node", "-e", ask, NULL}, NODE_MIN), a->debian);
     snprintf(d->install, sizeof d->install, "%s",
-             exists("package.json") ? with_npm : "RUN chmod -R a+rX .\n");
+             exists("package.json") ? with_npm : "COPY . .\nRUN chmod -R a+rX .\n");
     d->probe = "node -e \"fetch('http://127.0.0.1:${PORT:-8080}/readyz').then((r) => "
                "process.exit(r.ok ? 0 : 1))\"";
     d->unused_lock =
@@ -79,7 +85,7 @@ static void choose_python(struct dockerfile *d, const struct archive *a)
                        : exists("requirements.txt") ? ""
                        : exists("pyproject.toml")   ? from_pyproject
                                                     : "";
-    snprintf(d->install, sizeof d->install, "%s%s", list, with_pip);
+    snprintf(d->install, sizeof d->install, "COPY . .\n%s%s", list, with_pip);
     d->probe = "python3 -c \"import urllib.request as r; "
                "r.urlopen('http://127.0.0.1:${PORT:-8080}/readyz')\"";
     d->unused_lock =

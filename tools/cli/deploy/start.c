@@ -163,6 +163,9 @@ static int read_options(struct start *s, int argc, char **argv)
         return rc;
     if (!project_open(&s->project, "start", file))
         return EXIT_USAGE;
+    const char *config = node_command_get(&s->given, "config");
+    if (config != NULL) /* start_given reads that file */
+        setenv("TROUPE_CONFIG", config, 1);
     if (acl != NULL)
         node_command_add(&s->given, "acl", acl);
     project_has(&s->project, "troupe-data", s->default_data);

@@ -21,6 +21,7 @@
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/connect.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/common/settings.h"
 #include "tools/cli/dev/dev.h"
 
 enum {
@@ -481,6 +482,8 @@ int command_dev(int argc, char **argv)
         return EXIT_USAGE;
     d.is_usual = strcmp(options_node(), d.node.address) == 0;
     d.terminal = d.project.language->borrows_terminal ? dev_terminal_open(d.node.terminal) : -1;
+    if (setting_of("TROUPE_SECRET") != NULL)
+        say("this node has no secret, so run `unset TROUPE_SECRET` before you call it", "");
     forget_settings();
     setenv("TROUPE_NODE", d.node.address, 1); /* for clients in the worker */
     find_pages(&d);

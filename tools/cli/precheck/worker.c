@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/os/worker_environment.h"
 #include "tools/cli/common/now.h"
 
 enum { FRAME_BYTES_MAX = 16 << 20, POLL_MS = 50, CANNOT_RUN = 127, TMPDIR_BYTES_MAX = 70 };
@@ -88,9 +89,7 @@ static char **make_environment(const struct precheck_worker *w, char *socket_ent
     all[used++] = no_bytecode;
     all[used++] = w->runs_tasks ? tasks : kinds;
     for (size_t i = 0; i < n; i++)
-        if (strncmp(given[i], "TROUPE_WORKER_SOCKET=", 21) != 0 &&
-            strncmp(given[i], "TROUPE_WORKER_ROLE=", 19) != 0 &&
-            strncmp(given[i], "NOTIFY_SOCKET=", 14) != 0)
+        if (worker_inherits(given[i]))
             all[used++] = given[i];
     return all;
 }

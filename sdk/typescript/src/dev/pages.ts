@@ -73,7 +73,10 @@ async function make(from: string, to: string): Promise<void> {
   const files = filesOf(from);
   const modules = files.filter((name) => /\.m?ts$/.test(name));
   const strip = modules.length > 0 ? await stripper(join(from, modules[0]!)) : String;
-  const imports = Object.fromEntries(modules.map((name) => [`/app/${name}`, `/app/${name}.js`]));
+  const imports = Object.fromEntries(
+    // `troupe start` also serves the pages at the root.
+    modules.flatMap((name) => ["/app", ""].map((root) => [`${root}/${name}`, `${root}/${name}.js`])),
+  );
   imports["troupe/browser"] = "/app/node_modules/troupe/dist/browser/index.js";
   const pages = new Map<string, string>();
   const problems: string[] = [];
