@@ -31,10 +31,13 @@ test("an organisation cannot call off another's gig", async () => {
   await assert.rejects(rival.callOff({ gig }), { status: "NOT_FOUND" });
 });
 
-test("the digest goes to a verified address on Mondays, until it is stopped", async () => {
+test("the digest goes to a verified address on Mondays, until it is stopped", async (t) => {
   const { world, user } = await openMarket();
-  const mails: string[] = [];
-  world.stubTask(app.mailDigest, ({ to }) => Promise.resolve(void mails.push(to)));
+  const mails: { to: string; text: string }[] = [];
+  t.mock.method(globalThis, "fetch", (_url: string, { body }: { body: string }) => {
+    mails.push(JSON.parse(body));
+    return Promise.resolve({ ok: true, json: () => Promise.resolve({}) });
+  });
   const login = (email_verified: boolean) =>
     world.get(app.User, "ann", { caller: { name: "ann", claims: { email: "ann@example.org", email_verified } } });
   await assert.rejects(login(false).startDigest({ zone: "Europe/Berlin" }), /verified/);
@@ -43,7 +46,9 @@ test("the digest goes to a verified address on Mondays, until it is stopped", as
   await world.advance(14 * DAY);
   await user("ann").stopDigest();
   await world.advance(14 * DAY);
-  assert.deepEqual(mails, ["ann@example.org", "ann@example.org"]);
+  assert.equal(mails.length, 2);
+  assert.equal(mails[0]!.to, "ann@example.org");
+  assert.match(mails[0]!.text, /Jazz, Thursday,? 31 January 2030 at 13:00/);
 });
 
 test("a deleted account leaves no name behind, and its tickets are still refunded", async () => {

@@ -9,7 +9,7 @@ export function Programme() {
   const [after, setAfter] = useState<string>();
   const { value: gigs, problem } = useRead(after, () => site.programme({ after }), "site:main");
   return (
-    <Page title="Live, and close enough to touch" lead="Pick a gig, choose your seat, and you are in.">
+    <Page title="Gigs coming up" lead="Pick a gig, choose your seat, and you are in.">
       {!gigs && <Waiting problem={problem} />}
       {gigs?.length === 0 && (
         <p className="empty">

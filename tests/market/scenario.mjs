@@ -1,0 +1,218 @@
+// The market on three nodes and PostgreSQL, with a browser and many buyers, under kills, a cut link and a release.
+// scenario.py starts the database. The faults repeat until MARKET_SECONDS have passed, and happen at least once.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { randomBytes, randomInt } from "node:crypto";
+import fs from "node:fs";
+import path from "node:path";
+import { checkAccessible, open } from "../web/browser.mjs";
+import { run, test, until } from "../web/harness.mjs";
+import { Crowd, request } from "./buyers.mjs";
+import { disagreements } from "./checker.mjs";
+import { Deployment } from "./deployment.mjs";
+import { copyMarket, env, startStandIns, work } from "./project.mjs";
+import { announce, click, createOrg, follow, hold, pay, see } from "./steps.mjs";
+
+const seconds = Number(process.env.MARKET_SECONDS ?? 0);
+const BUYERS = seconds > 0 ? 40 : 16;
+const PROVIDER_MS = 700; // slow enough that tasks are always running
+let deployment, variables, folder, crowd, page;
+let release = 1;
+
+async function deploy() {
+  folder = copyMarket("release-1");
+  execFileSync("npm", ["run", "--silent", "build"], { cwd: folder, env });
+  deployment = await Deployment.open();
+  variables = {
+    ...(await startStandIns(folder, deployment.url, PROVIDER_MS)),
+    DATABASE_URL: process.env.DATABASE_URL,
+    TROUPE_SECRET: randomBytes(32).toString("hex"),
+  };
+  await Promise.all([1, 2, 3].map(() => deployment.add(folder, variables))); // all three find an empty database
+}
+
+// The next release has another field in each order, and marks its payments. Its holds expire within the test.
+function makeRelease() {
+  const next = path.join(work, `release-${++release}`);
+  fs.cpSync(path.join(work, "release-1"), next, { recursive: true, verbatimSymlinks: true });
+  for (const [file, before, after] of [
+    ["kinds/order.ts", "  buyer: string", `  since${release} = true;\n  buyer: string`],
+    ["kinds/payments.ts", "cents, title, callbackUrl", `cents, title: "release ${release}: " + title, callbackUrl`],
+  ]) {
+    const text = fs.readFileSync(path.join(next, file), "utf8");
+    assert.ok(text.includes(before), `${file} has no "${before}"`);
+    fs.writeFileSync(path.join(next, file), text.replace(before, after));
+  }
+  folder = next;
+  variables.HOLD_SECONDS = "4";
+}
+
+async function untilTasksRun(node) {
+  await until(() => node.metric("troupe_tasks_running"), `${node.name} runs a task`);
+}
+
+async function ownAll(nodes) {
+  const owned = await Promise.all(nodes.map((node) => node.metric("troupe_partitions_owned")));
+  return owned.every((n) => n > 0) && owned.reduce((a, b) => a + b) === (await nodes[0].metric("troupe_partitions"));
+}
+
+const anyNode = () => deployment.nodes[randomInt(deployment.nodes.length)];
+
+async function killWorkers() {
+  const node = anyNode();
+  await untilTasksRun(node);
+  node.killWorkers();
+}
+
+// The node dies while it runs tasks, and a gig is called off before the others have taken over.
+// Its replacement already has the next release.
+async function killNode() {
+  makeRelease();
+  const node = anyNode();
+  await untilTasksRun(node);
+  await node.kill();
+  deployment.remove(node);
+  await Promise.all([deployment.add(folder, variables), crowd.callOff()]);
+}
+
+// The link stays cut until the node has lost its lease, and the others serve without it.
+async function cutLink() {
+  const node = anyNode();
+  await untilTasksRun(node);
+  node.isCut = true;
+  await until(() => ownAll(deployment.nodes.filter((each) => each !== node)), `the others take over from ${node.name}`);
+  await crowd.progress(BUYERS);
+  node.isCut = false;
+  await node.program.until(() => ownAll(deployment.nodes), `${node.name} serves again`);
+}
+
+// Each new node starts before an old one stops, as on most platforms.
+async function rollOut() {
+  const stopping = [];
+  for (const old of deployment.nodes.filter((node) => node.folder !== folder)) {
+    await Promise.all([deployment.add(folder, variables), stopping.at(-1)]);
+    await untilTasksRun(old);
+    stopping.push(old.program.stop().then((code) => (deployment.remove(old), code)));
+  }
+  assert.deepEqual(await Promise.all(stopping), [0, 0]);
+}
+
+test("a_browser_logs_in_sells_and_buys", async () => {
+  page = await open(`${deployment.url}/orgs`);
+  await click(page, "Log in");
+  await page.getByLabel("Your name").fill("Olga Petrova");
+  await click(page, "Continue");
+  await createOrg(page, "Blue Cellar");
+  await announce(page, "Midnight Jazz");
+  await follow(page, "Midnight Jazz");
+  await hold(page, 7);
+  await pay(page);
+  await page.evaluate(() => {
+    const key = Object.keys(window.sessionStorage).find((name) => name.startsWith("oidc.user:"));
+    window.sessionStorage[key] = JSON.stringify({ ...JSON.parse(window.sessionStorage[key]), access_token: "old", expires_at: 1 });
+  });
+  await page.reload(); // a deep link, with a token that must be renewed
+  await see(page, "The seat is yours");
+  await checkAccessible(page);
+});
+
+test("strangers_reach_nothing_private", async () => {
+  crowd = await Crowd.gather(variables, { buyers: BUYERS });
+  const order = new URL(page.url()).pathname.split("/").at(-1);
+  const bob = crowd.person("bob");
+  assert.deepEqual(await bob.call("user/bob", "history"), []);
+  const gig = crowd.gigs[0].id;
+  const entities = ["user/olga-petrova", `order/${order}`, crowd.org, crowd.org.replace("org", "ledger")];
+  const reads = [
+    ...entities.flatMap((entity) => [`view/${entity}`, `state/${entity}`, `watch?topic=${entity.replace("/", ":")}`]),
+    `state/gig/${gig}`, "cluster/members",
+  ];
+  const calls = [
+    [`call/gig/${gig}/$entries`, {}],
+    [`call/${crowd.org}/show`, {}],
+    [`call/${crowd.org}/books`, {}],
+    [`call/${entities[3]}/page`, {}],
+    ["call/user/olga-petrova/history", {}],
+    ["call/user/olga-petrova/close", {}],
+    ["call/user/bob/joined", { org: "any", name: "Any" }],
+    [`call/order/${order}/cancel`, {}],
+    [`call/order/${order}/call_off`, {}],
+    [`call/order/${order}/webhook`, { event: "{}", signature: "0".repeat(64) }],
+    [`call/gig/${gig}/mark`, { seat: 1, as: "sold" }],
+    [`call/${crowd.org}/call_off`, { gig }],
+    [`call/${crowd.org}/drop`, { user: crowd.organiser.name }],
+    [`topic/gig:${gig}`, { isOff: true }],
+  ];
+  for (const [route, body] of [...reads.map((route) => [route]), ...calls]) {
+    for (const token of [bob.token, undefined]) {
+      const outcome = await request(`${deployment.url}/v1/${route}`, { body, token }).then(() => "allowed", String);
+      assert.match(outcome, /PERMISSION_DENIED|UNAUTHENTICATED|There is no such order/, `${route}: ${outcome}`);
+    }
+  }
+  const unauthenticated = { status: "UNAUTHENTICATED" };
+  await assert.rejects(request(`${deployment.url}/v1/call/gig/${gig}/checkout`, { body: { seat: 1 } }), unauthenticated);
+  await assert.rejects(request(`${deployment.url}/v1/call/user/bob/history`, { body: {}, token: () => "dev:bob" }), unauthenticated);
+});
+
+test("seats_ledger_and_provider_agree_after_faults", async () => {
+  const end = Date.now() + seconds * 1000;
+  crowd.start();
+  await crowd.progress(2 * BUYERS);
+  do {
+    for (const fault of [killWorkers, cutLink, killNode, rollOut]) {
+      const began = Date.now();
+      await fault();
+      await crowd.progress(BUYERS);
+      console.log(`${fault.name}: ${Date.now() - began} ms, ${crowd.acknowledged.length} checkouts so far`);
+    }
+  } while (Date.now() < end);
+  const figures = await crowd.finish();
+  console.log(JSON.stringify(figures));
+  for (const outcome of ["refunded (called_off)", "refunded (cancelled)", "released (declined)"]) {
+    assert.ok(figures.outcomes[outcome] > 0, `no order was ${outcome}`);
+  }
+  assert.ok(crowd.records.payments.some(({ title }) => title.startsWith(`release ${release}:`)), "the new code has run");
+  await until(async () => (await anyNode().troupe("outbox")).startsWith("no pending"), "no message is left or parked");
+}, { timeoutMs: (seconds + 400) * 1000 });
+
+// The page has stayed open while all nodes were replaced.
+test("the_open_page_sees_its_refund", async () => {
+  const gig = (await crowd.person("olga-petrova").call("user/olga-petrova", "history"))[0].value.gig;
+  await crowd.person("olga-petrova").call(`org/${gig.org}`, "call_off", { gig: gig.id });
+  await see(page, "Your payment was refunded");
+  await follow(page, "Account");
+  await click(page, "Log out");
+  await page.getByRole("link", { name: "Log in" }).waitFor();
+  assert.deepEqual(page.complaints, []);
+});
+
+test("the_checker_finds_planted_faults", () => {
+  const ticket = ({ tickets }, status = "paid") => tickets.find((each) => each.status === status);
+  const payment = (records, status) => records.payments.find(({ reference }) => reference === ticket(records, status).order);
+  const seats = (records) => records.gigs.find(({ id }) => id === ticket(records).gig.id).seats;
+  const faults = [
+    [/has no ticket/, (r) => r.tickets.pop()],
+    [/never acknowledged/, (r) => r.acknowledged.pop()],
+    [/sold 2 times/, (r) => r.tickets.push({ ...ticket(r), order: "second" })],
+    [/is free, with 1 paid/, (r) => (seats(r)[ticket(r).seat - 1] = "free")],
+    [/is held, with 0 paid/, (r) => (seats(r)[seats(r).indexOf("free")] = "held")],
+    [/though the gig is off/, (r) => r.gigs.forEach((gig) => (gig.isOff = true))],
+    [/still refunding/, (r) => (ticket(r, "refunded").status = "refunding")],
+    [/several payments/, (r) => r.payments.push({ ...payment(r), id: "second" })],
+    [/but no ticket/, (r) => r.payments.push({ ...payment(r), reference: "unknown" })],
+    [/the provider has/, (r) => payment(r, "refunded").refunds++],
+    [/the provider has/, (r) => payment(r, "refunded").refunds--],
+    [/the provider has/, (r) => payment(r).cents++],
+    [/both webhooks/, (r) => (payment(r).deliveries = 1)],
+    [/the ledger has/, (r) => r.bookings.pop()],
+    [/the ledger has/, (r) => r.bookings.push(r.bookings[0])],
+    [/totals/, (r) => r.totals.refund++],
+  ];
+  for (const [finding, plant] of faults) {
+    const records = JSON.parse(JSON.stringify(crowd.records));
+    plant(records);
+    assert.match(disagreements(records).join("\n"), finding);
+  }
+});
+
+await run({ before: deploy });
