@@ -13,6 +13,8 @@ add_test(NAME image COMMAND ${TROUPE_PYTHON3} ${deploy_dir}/test_image.py ${CMAK
 add_test(NAME kubernetes_pods COMMAND ${TROUPE_PYTHON3} ${deploy_dir}/test_pods.py ${CMAKE_BINARY_DIR})
 add_test(NAME kubernetes_versions COMMAND ${TROUPE_PYTHON3} ${deploy_dir}/test_versions.py ${CMAKE_BINARY_DIR})
 add_test(NAME kubernetes_releases COMMAND ${TROUPE_PYTHON3} -B ${deploy_dir}/test_releases.py ${CMAKE_BINARY_DIR})
+add_test(NAME kubernetes_market COMMAND ${TROUPE_PYTHON3} -B ${deploy_dir}/test_market.py ${CMAKE_BINARY_DIR})
+set_tests_properties(kubernetes_market PROPERTIES LABELS integration TIMEOUT 1500 SKIP_RETURN_CODE 77)
 set_tests_properties(kubernetes_releases PROPERTIES LABELS integration TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tests/integration/deploys)
 set_tests_properties(prometheus_rule PROPERTIES LABELS unit)
@@ -24,7 +26,7 @@ set_tests_properties(kubernetes_versions PROPERTIES
 troupe_test_options(kubernetes_settings kubernetes_chart kubernetes_database kubernetes_server
   GROUP kubernetes NEEDS extra_programs)
 troupe_test_options(image GROUP packages LABELS release LOCKS build/image SLOTS BUSY COST 1000)
-troupe_test_options(kubernetes_pods kubernetes_releases
+troupe_test_options(kubernetes_pods kubernetes_releases kubernetes_market
   GROUP kubernetes LABELS release NEEDS extra_programs LOCKS build/image clusters SLOTS BUSY COST 1000)
 troupe_test_options(kubernetes_versions
   GROUP kubernetes LABELS release NEEDS extra_programs old_releases LOCKS build/image clusters SLOTS BUSY COST 1000)

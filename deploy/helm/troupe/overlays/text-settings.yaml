@@ -29,6 +29,7 @@
 - user-unlimited
 - audit-file
 - run-folder
+- http-proxies
 - web
 - http-origins
 - ready-file
