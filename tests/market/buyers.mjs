@@ -194,6 +194,12 @@ export class Crowd {
     await Promise.all(this.#running);
   }
 
+  // Reads all records again, and returns their disagreements.
+  async compare() {
+    this.records = await this.#collect();
+    return disagreements(this.records);
+  }
+
   // Stops the buyers, and waits until everything agrees. Returns figures of the run; `this.records` has the details.
   async finish({ timeoutMs = 120_000 } = {}) {
     await this.stop();
@@ -201,8 +207,7 @@ export class Crowd {
     await Promise.all([...this.#abandoned.values()].map((payment) => this.#pay(payment)));
     const deadline = Date.now() + timeoutMs;
     for (;;) {
-      this.records = await this.#collect();
-      const found = disagreements(this.records);
+      const found = await this.compare();
       if (found.length === 0) break;
       assert.ok(Date.now() < deadline, `${found.length} disagreements:\n${found.slice(0, 20).join("\n")}`);
       await sleep(500);

@@ -168,11 +168,12 @@ test("seats_ledger_and_provider_agree_after_faults", async () => {
   } while (Date.now() < end);
   const figures = await crowd.finish();
   console.log(JSON.stringify(figures));
-  for (const outcome of ["refunded (called_off)", "refunded (cancelled)", "released (declined)"]) {
+  for (const outcome of ["refunded (called_off)", "refunded (cancelled)", "released (declined)", ...(seconds ? ["refunded (expired)"] : [])]) {
     assert.ok(figures.outcomes[outcome] > 0, `no order was ${outcome}`);
   }
   assert.ok(crowd.records.payments.some(({ title }) => title.startsWith(`release ${release}:`)), "the new code has run");
   await until(async () => (await anyNode().troupe("outbox")).startsWith("no pending"), "no message is left or parked");
+  assert.deepEqual(await crowd.compare(), [], "a late message has changed the books");
 }, { timeoutMs: (seconds + 400) * 1000 });
 
 // The page has stayed open while all nodes were replaced.

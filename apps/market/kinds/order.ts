@@ -54,11 +54,13 @@ export class Order extends Entity {
   /** Receives the provider's verdict, which can come early, late or several times. */
   webhook(request: Signed): void {
     const { payment, status } = verify(request, this.id);
-    if (this.payment) return;
+    if (payment === this.payment) return;
     if (status === "declined") {
       this.release({ reason: "declined" });
       return;
     }
+    // The provider shows a refused webhook to its customer, who has to refund this charge.
+    if (this.payment) throw failedPrecondition(`This order was already paid with ${this.payment}.`);
     this.payment = payment;
     this.book("sale", payment);
     if (this.ticket.status === "held") {

@@ -12,6 +12,8 @@ test("a paid seat is sold once and booked once, whatever is repeated", async () 
   await pay(order);
   await world.crash();
   await pay(order);
+  const second = webhookOf(order, "paid", undefined, "another-payment");
+  await assert.rejects(world.get(app.Order, order).webhook(second), { status: "FAILED_PRECONDITION" });
   await world.advance(60 * MINUTE);
   assert.equal((await user("ann").ticket({ order })).status, "paid");
   assert.equal(await seat(7), "sold");

@@ -14,8 +14,8 @@ const { Gig, Ledger, Order, Org, Site, User } = app;
 export const MINUTE = 60_000;
 export const DAY = 24 * 60 * MINUTE;
 
-export function webhookOf(order: string, status = "paid", secret = SECRET) {
-  const event = JSON.stringify({ payment: `pay-${order}`, reference: order, status });
+export function webhookOf(order: string, status = "paid", secret = SECRET, payment = `pay-${order}`) {
+  const event = JSON.stringify({ payment, reference: order, status });
   return { event, signature: createHmac("sha256", secret).update(event).digest("hex") };
 }
 
