@@ -32,7 +32,7 @@ static inline int node_name_index(const char *machine, struct troupe_bytes node)
     return node_name_number(troupe_bytes(node.data + len + 1, node.len - len - 1));
 }
 
-/* `troupe start` generates names from this prefix, six hexadecimal digits, a hyphen and the host.
+/* `troupe start` generates names from this prefix, 12 hexadecimal digits, a hyphen and the host.
  */
 #define NODE_NAME_GENERATED "auto-"
 
@@ -42,7 +42,7 @@ static inline bool node_name_is_generated(const char *name)
 {
     size_t len = sizeof NODE_NAME_GENERATED - 1;
     return strncmp(name, NODE_NAME_GENERATED, len) == 0 &&
-           strspn(name + len, "0123456789abcdef") == 6 && name[len + 6] == '-';
+           strspn(name + len, "0123456789abcdef") == 12 && name[len + 12] == '-';
 }
 
 /* Returns whether a certificate issued for `subject` is valid for the node. */

@@ -164,4 +164,11 @@ const char *runtime_phase_name(enum runtime_phase phase);
 /* Returns a setting, or its default when it is 0. */
 uint32_t or_default(uint32_t value, uint32_t fallback);
 
+/* Returns how long a stopping node waits for something that usually gets `ms`. */
+static inline uint32_t self_stop_wait_ms(const struct self *self, uint32_t ms)
+{
+    uint32_t most_ms = self->config.stop_waits_ms;
+    return most_ms != 0 && most_ms < ms ? most_ms : ms;
+}
+
 #endif

@@ -23,12 +23,6 @@ static void drop_lost(struct runtime *rt)
     }
 }
 
-static uint64_t wait_until_ns(const struct runtime *rt, uint32_t ms)
-{
-    uint32_t most_ms = rt->self.config.stop_waits_ms;
-    return rt->fx.now.mono_ns + (most_ms != 0 && most_ms < ms ? most_ms : ms) * NS_PER_MS;
-}
-
 void stop__begin(struct runtime *rt)
 {
     char dirty[LOG_NUMBER_BYTES], resident[LOG_NUMBER_BYTES];
@@ -39,8 +33,10 @@ void stop__begin(struct runtime *rt)
     handoff_abort_all(&rt->handoffs);
     incoming_forget_partial(&rt->handoffs);
     life__move(rt, RUNTIME_STOPPING);
-    rt->self.answers_until_ns = rt->incoming_until_ns = wait_until_ns(rt, ANSWERS_MS);
-    rt->self.letters_until_ns = wait_until_ns(rt, LETTERS_MS);
+    rt->self.answers_until_ns = rt->incoming_until_ns =
+        rt->fx.now.mono_ns + self_stop_wait_ms(&rt->self, ANSWERS_MS) * NS_PER_MS;
+    rt->self.letters_until_ns =
+        rt->fx.now.mono_ns + self_stop_wait_ms(&rt->self, LETTERS_MS) * NS_PER_MS;
     claims_stop(&rt->ownership_part);
     topics_stop(&rt->topics);
     drop_lost(rt);

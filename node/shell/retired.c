@@ -44,7 +44,7 @@ enum node_exit retired_run(const struct config *config, const struct guardian_li
     sigprocmask(SIG_BLOCK, NULL, &signals);
     const struct crash_recovery recovery = {.config = config, .signals = &signals};
     uint64_t generation = atomic_load(&link->recovery->buried);
-    if (generation != 0 && !crash_recovery_mark_dead(&recovery, generation, link->former))
+    if (generation != 0 && !crash_recovery_mark_dead(&recovery, generation, link->former, 0))
         log_line(LOG_LEVEL_WARN, "the node's lease could not be marked as dead; it will expire",
                  "name", config->name, NULL);
     siblings_finish_recovery(siblings_link());

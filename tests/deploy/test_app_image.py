@@ -51,7 +51,7 @@ class Shop(Entity):
         return [six.__version__, *os.listdir()]
 """
 PYTHON_LISTS = {
-    "requirements.txt": "six==1.16.0\r\ntroupe_py @ file:///home/ann/troupe_py.whl\r\ntroupe\r\n",
+    "requirements.txt": "six==1.16.0 # for troupe-py\r\ntroupe_py @ file:///a.whl\r\ntroupe\r\n",
     "pyproject.toml": """[project]
 name = "shop"
 version = "1"
@@ -176,6 +176,7 @@ def react_project(work, packages):
     troupe, project = f"{work}/npm/node_modules/.bin/troupe", Path(work, "board")
     run(troupe, "new-kind", "board", "--react", "--dir", str(project))
     run("npm", "install", "--prefix", str(project))
+    run("npm", "pkg", "set", "--prefix", str(project), "scripts.postinstall=touch generated")
     subprocess.run([troupe, "token", "key"], cwd=project, check=True)
     token = run(troupe, "token", "sign", "--for", "ann", "--key", f"{project}/jwt.key").split()[-1]
     make_app_image(troupe, project, "app-react")
@@ -186,6 +187,7 @@ def react_project(work, packages):
     env["TROUPE_JWT_AUDIENCE"] = "troupe"
     with mounted("app-react") as root:
         assert not any(Path(root, "app", name).exists() for name in ("jwt.key", ".npmrc"))
+        assert Path(root, "app/generated").exists()
         locks = [Path(folder, "package-lock.json") for folder in (project, f"{root}/app")]
         ours, theirs = (json.loads(lock.read_text())["packages"] for lock in locks)
         assert ours["node_modules/react"]["version"] == theirs["node_modules/react"]["version"]

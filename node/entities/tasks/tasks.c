@@ -88,5 +88,5 @@ uint64_t tasks_begin_grace(struct entities *es)
         log_add(es->fx, RUNTIME_INFO, "waiting for running tasks before stopping", "tasks",
                 log_number(count, ts->attempts_n), "task_grace_ms",
                 log_number(grace, es->self->config.task_grace_ms), NULL);
-    return ts->grace_until_ns + REPORT_TIMEOUT_MS * NS_PER_MS;
+    return ts->grace_until_ns + self_stop_wait_ms(es->self, REPORT_TIMEOUT_MS) * NS_PER_MS;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -220,12 +221,14 @@ bool crash_recovery_give_up(struct crash_recovery *b)
 }
 
 bool crash_recovery_mark_dead(const struct crash_recovery *b, uint64_t generation,
-                              const struct store_death *death)
+                              const struct store_death *death, uint64_t limit_ms)
 {
     int status = 0;
     pid_t pid = fork();
     if (pid == 0) {
         sigprocmask(SIG_SETMASK, b->signals, NULL);
+        struct timeval limit = {(time_t)(limit_ms / 1000), (suseconds_t)(limit_ms % 1000 * 1000)};
+        setitimer(ITIMER_REAL, &(struct itimerval){.it_value = limit}, NULL);
         crash_recovery__mark_dead(b->config, generation, death);
     }
     if (pid > 0)

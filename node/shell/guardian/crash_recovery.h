@@ -79,8 +79,8 @@ static inline bool crash_recovery_is_pending(const struct crash_recovery *b)
 }
 
 /* Marks the run's lease as dead, and waits for that a few seconds at most. Returns whether it was
- * done. death: how the run ended, or NULL. */
+ * done. death: how the run ended, or NULL. limit_ms: a shorter wait, or 0. */
 bool crash_recovery_mark_dead(const struct crash_recovery *b, uint64_t generation,
-                              const struct store_death *death);
+                              const struct store_death *death, uint64_t limit_ms);
 
 #endif

@@ -24,8 +24,9 @@
 #include "node/shell/system/ready_file.h"
 
 enum {
-    ABORT_MS = 2000,      /* for a child to die of SIGABRT, or to begin to write its memory */
-    STOP_EXTRA_MS = 5000, /* after stop-timeout, when it should end by itself */
+    ABORT_MS = 2000,       /* for a child to die of SIGABRT, or to begin to write its memory */
+    STOP_EXTRA_MS = 5000,  /* after stop-timeout, when it should end by itself */
+    LAST_REQUEST_MS = 100, /* the least time for a request within stop-budget */
     STARVED_LOOK_MS = 5000,
     CRASH_RECOVERY_LOOK_MS = 50,
     CRASH_RECOVERY_OVERTIME_MS = 60000, /* beyond stop-budget, for a store that is unreachable */
@@ -170,6 +171,15 @@ static void write_trail(struct guardian *g, struct death_signs signs)
     crash_recovery_after_run(&g->recovery, &untold);
 }
 
+/* Returns what remains of stop-budget for a request to the store, or 0 for no limit. */
+static uint64_t budget_left_ms(const struct guardian *g)
+{
+    uint64_t now = now_ns() + 2 * LAST_REQUEST_MS * NS_PER_MS;
+    if (g->config->stop_budget_ms == 0 || g->stop_ns == 0)
+        return 0;
+    return LAST_REQUEST_MS + (g->stop_ns > now ? (g->stop_ns - now) / NS_PER_MS : 0);
+}
+
 /* Tells the store that the last run is dead, and how it died, as soon as its trail is written. */
 static void recover(struct guardian *g)
 {
@@ -178,7 +188,7 @@ static void recover(struct guardian *g)
         return;
     struct store_death death = untold_for_store(g);
     bool done = crash_recovery_mark_dead(&g->recovery, g->generation,
-                                         death.generation != 0 ? &death : NULL);
+                                         death.generation != 0 ? &death : NULL, budget_left_ms(g));
     if (done)
         g->untold.generation = 0;
     log_line(done ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
@@ -444,6 +454,8 @@ static uint64_t trail_until_ns(const struct guardian *g)
     uint64_t until_ns = g->over_ns + g->config->stop_timeout_ms * NS_PER_MS;
     if (g->stop_ns != 0)
         until_ns = g->stop_ns - (g->config->stop_linger_ms + stop_extra_ms(g->config)) * NS_PER_MS;
+    if (atomic_load(&board->records_n) == 0 && budget_left_ms(g) == LAST_REQUEST_MS)
+        return 0;
     if (g->config->stop_budget_ms != 0) /* acknowledged changes matter more than the budget */
         until_ns = g->over_ns + CRASH_RECOVERY_OVERTIME_MS * NS_PER_MS;
     uint64_t delayed_ns = atomic_load(&board->stop_delayed_ns);

@@ -231,7 +231,7 @@ static const struct pg_op OPS[PG_OPS] = {
                 " " EXPIRED_AND_AGE ", "
                 "l.proof, l.gossip, l.outage_ms, l.draining FROM troupe.node_lease l" OF_ONE_MOMENT
                 " WHERE l.cluster_id = (SELECT id FROM c) AND (l.state = 0"
-                " OR l.name !~ '^" NODE_NAME_GENERATED "[0-9a-f]{6}-'"
+                " OR l.name !~ '^" NODE_NAME_GENERATED "[0-9a-f]{12}-'"
                 " OR l.renewed_at > now() - interval '1 day'"
                 " OR l.name IN (SELECT unnest(ARRAY[owner, backup]) FROM troupe.partition"
                 " WHERE cluster_id = (SELECT id FROM c))) "

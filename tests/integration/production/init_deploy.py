@@ -67,10 +67,11 @@ def it_writes_all_files(troupe):
 def a_second_run_replaces_only_the_archive(troupe):
     archive = ARCHIVE.read_bytes()
     ARCHIVE.write_text("old")
-    for name in ("Dockerfile", "chart/values.yaml"):
+    for name in ("Dockerfile", ".dockerignore", "chart/values.yaml"):
         Path(name).write_text("mine")
     troupe.touch()
-    assert "kept   Dockerfile" in init(troupe, "--helm")
+    said = init(troupe, "--helm")
+    assert "kept   Dockerfile" in said and "Add .env" in said, said
     assert Path("Dockerfile").read_text() == Path("chart/values.yaml").read_text() == "mine"
     assert ARCHIVE.read_bytes() == archive
 

@@ -154,8 +154,9 @@ def it_serves_the_project():
     Path("acl").write_text(ACL)
     Path("dist").mkdir()
     Path("dist/index.html").write_text("the page")
-    with Started("--set", "Stop_Budget=3s", TROUPE_SECRET=SECRET + "\r\n") as app:
+    with Started("--set", "Stop_Budget=3s", TROUPE_SECRET=f'"{SECRET}"\r\n') as app:
         app.ready()
+        assert SECRET not in Path(f"/proc/{app.pid}/environ").read_text()
         assert app.call("shop/1/add") == (200, "2"), "the data of the last start is missing"
         assert app.call("shop/1/work")[0] == 401
         for path in ("/", "/app/", "/gigs/7"):
@@ -177,7 +178,7 @@ def it_converts_typescript_pages():
             const troupe = new Client();
             await troupe.call("board/1", "write", { text: "hello" });
             await troupe.close();"""
-        env = {**os.environ, "TROUPE_NODE": app.node, "TROUPE_SECRET": SECRET}
+        env = {**os.environ, "TROUPE_NODE": app.node, "TROUPE_SECRET": f"'{SECRET}'"}
         command = ["node", "--input-type=module", "-e", client]
         subprocess.run(command, cwd="board", env=env, check=True, timeout=DEADLINE_S)
         assert app.operate("call", "board/1", "show") == '"hello"'

@@ -92,7 +92,7 @@ void address_find(const char *url, char address[ADDRESS_BYTES])
     /* No network has the addresses that are reserved for examples, so they take the default route.
      */
     if (!find_route(host, address) && !find_route("203.0.113.1", address) &&
-        !find_interface(AF_INET, address) && !find_route("2001:db8::1", address) &&
+        !find_route("2001:db8::1", address) && !find_interface(AF_INET, address) &&
         !find_interface(AF_INET6, address))
         snprintf(address, ADDRESS_BYTES, "127.0.0.1");
 }

@@ -3,11 +3,14 @@
 #include "tools/cli/deploy/dockerfile.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
+#include "common/os/text_file.h"
 #include "tools/cli/dev/dev.h"
 
-enum { NODE_MIN = 22, PYTHON_MINOR_MIN = 11 };
+enum { NODE_MIN = 22, PYTHON_MINOR_MIN = 11, FILE_BYTES_MAX = 1 << 20 };
 
 static const char with_npm[] =
     "\n# A separate stage keeps .npmrc, which may contain a registry token, out of the image.\n"
@@ -18,8 +21,8 @@ static const char with_npm[] =
     "      npm pkg delete $list.troupe $list.troupe-server-linux-x64 "
     "$list.troupe-server-linux-arm64; \\\n"
     "    done \\\n"
+    " && npm pkg set dependencies.troupe=file:/opt/troupe/share/troupe/typescript \\\n"
     " && npm install --include=dev --install-links --no-audit --no-fund \\\n"
-    "    /opt/troupe/share/troupe/typescript \\\n"
     " && npm run build --if-present \\\n"
     " && chmod -R a+rX . && rm -f .npmrc vendor/troupe.tar.gz\n"
     "\n"
@@ -39,13 +42,25 @@ static const char with_pip[] =
     "# Troupe's packages come from the archive, never from a registry.\n"
     "ENV PYTHONPATH=/opt/troupe/share/troupe/python\n"
     "RUN touch requirements.txt \\\n"
-    " && sed -Ei '/troupe[-_.](py|server)|^troupe *($|[<=>~!;[\\r])/Id' requirements.txt \\\n"
-    " && pip install --no-cache-dir -r requirements.txt \\\n"
+    " && sed -Ei '/^[^#]*troupe[-_.](py|server)|^troupe *($|[@<=>~!;#[\\r])/Id' requirements.txt "
+    "\\\n"
+    " && printf '%s<0\\n' troupe troupe-py troupe-server >/tmp/never.txt \\\n"
+    " && pip install --no-cache-dir -r requirements.txt -c /tmp/never.txt \\\n"
     " && chmod -R a+rX .\n";
 
 static bool exists(const char *name)
 {
     return access(name, F_OK) == 0;
+}
+
+static bool mentions(const char *name, const char *what)
+{
+    char *text, errmsg[TEXT_FILE_ERRMSG_BYTES];
+    if (text_file_read(name, FILE_BYTES_MAX, &text, errmsg) != 0)
+        return false;
+    bool found = strstr(text, what) != NULL;
+    free(text);
+    return found;
 }
 
 static const char *first_of(const char *const *names)
@@ -86,15 +101,19 @@ static void choose_python(struct dockerfile *d, const struct archive *a)
                        : exists("pyproject.toml")   ? from_pyproject
                                                     : "";
     snprintf(d->install, sizeof d->install, "COPY . .\n%s%s", list, with_pip);
-    d->probe = "python3 -c \"import urllib.request as r; "
-               "r.urlopen('http://127.0.0.1:${PORT:-8080}/readyz')\"";
+    d->probe = "python3 -c \"import http.client as h; c = h.HTTPConnection('127.0.0.1', "
+               "${PORT:-8080}); \\\n"
+               "    c.request('GET', '/readyz'); exit(c.getresponse().status != 200)\"";
     d->unused_lock =
         first_of((const char *const[]){"poetry.lock", "Pipfile.lock", "pdm.lock", NULL});
+    if (d->unused_lock == NULL && mentions("pyproject.toml", "[tool.poetry.dependencies]"))
+        d->unused_lock = "[tool.poetry.dependencies]";
 }
 
 void dockerfile_choose(struct dockerfile *d, const struct project *p, const struct archive *a)
 {
-    *d = (struct dockerfile){0};
+    *d = (struct dockerfile){.copies_env =
+                                 exists(".dockerignore") && !mentions(".dockerignore", ".env")};
     /* The certificates are for the database and the identity provider. */
     snprintf(d->libraries, sizeof d->libraries,
              "RUN apt-get update \\\n"

@@ -187,6 +187,9 @@ static void print_steps(const struct project *p, const struct dockerfile *d, con
         printf("\nThere is no file %s, so the application denies all calls from browsers. "
                "See docs/guides/authentication.md.\n",
                acl);
+    if (d->copies_env)
+        printf("\nAdd .env and your other secrets to .dockerignore, or the image will contain "
+               "them.\n");
     if (d->unused_lock != NULL)
         printf("\nThe Dockerfile does not follow %s. Change its installation step to use your "
                "package manager.\n",

@@ -101,8 +101,8 @@ static bool choose_converted_pages(struct start *s)
 {
     const char *temporary = getenv("TMPDIR");
     if ((mkdir(s->data, 0700) == 0 || errno == EEXIST) && access(s->data, W_OK) == 0) {
-        snprintf(s->web, sizeof s->web, "%s/page%s%s", s->data, s->name[0] == '\0' ? "" : "-",
-                 s->name);
+        const char *port = strrchr(s->listen, ':'); /* nodes can share the directory */
+        snprintf(s->web, sizeof s->web, "%s/page-%.5s", s->data, port == NULL ? "0" : port + 1);
         int fd = project_open_data(&s->project, s->data, 0700);
         return fd >= 0 && close(fd) == 0;
     }
@@ -208,6 +208,8 @@ int command_start(int argc, char **argv)
         note("TROUPE_SECRET is not set. To use the troupe command: export "
              "TROUPE_CLUSTER_SECRET_FILE=",
              anchor(s.secret_file, sizeof s.secret_file));
+    if (s.project.language == &dev_typescript)
+        setenv("NODE_ENV", "production", 0);
     node_command_add(&s.node, "worker", s.project.worker);
     start_default(&s, "http-tls", "proxy");
     start_default(&s, "secret-role", "operate");

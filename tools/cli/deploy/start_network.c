@@ -5,9 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
+#include <time.h>
 #include <unistd.h>
 
-#include "common/base/name.h"
 #include "common/base/node_name.h"
 #include "tools/cli/deploy/start.h"
 #include "tools/cli/dev/ports.h"
@@ -78,20 +79,22 @@ static const char *port_of_wildcard(const char *listen)
     return is_wildcard && strcmp(colon, ":0") != 0 ? colon : NULL;
 }
 
-/* Containers can share a host name, but no two nodes share an address. A node that restarts in
- * place keeps its name. */
-static void name_after_address(struct start *s, const char *address)
+/* Containers can share a host name. The start time comes first, because of two nodes that cannot
+ * reach each other, the one with the lower name keeps serving. */
+static void generate_name(struct start *s)
 {
     char host[256] = "";
+    uint16_t random;
+    if (getrandom(&random, sizeof random, 0) != sizeof random)
+        random = (uint16_t)getpid();
     if (gethostname(host, sizeof host - 1) != 0)
         host[0] = '\0';
     size_t len = 0;
     while (len < HOST_SHOWN_BYTES &&
            (isalnum((unsigned char)host[len]) || (len > 0 && host[len] == '-')))
         len++;
-    uint64_t hash = name_hash(troupe_bytes_of("node"), troupe_bytes_of(address));
-    snprintf(s->name, sizeof s->name, NODE_NAME_GENERATED "%06x-%.*s", (unsigned)(hash & 0xFFFFFF),
-             len == 0 ? 4 : (int)len, len == 0 ? "node" : host);
+    snprintf(s->name, sizeof s->name, NODE_NAME_GENERATED "%08x%04x-%.*s", (uint32_t)time(NULL),
+             random, len == 0 ? 4 : (int)len, len == 0 ? "node" : host);
     start_default(s, "name", s->name);
 }
 
@@ -111,10 +114,10 @@ bool start_choose_network(struct start *s)
     const char *port = port_of_wildcard(listen);
     if (advertise == NULL && port != NULL) {
         snprintf(s->advertise, sizeof s->advertise, "%s%.6s", address, port);
-        node_command_add(&s->node, "advertise", advertise = s->advertise);
+        node_command_add(&s->node, "advertise", s->advertise);
     }
     if (start_is_shared(s)) {
-        name_after_address(s, advertise != NULL ? advertise : listen);
+        generate_name(s);
     } else { /* a second process on the same file is then refused */
         start_default(s, "name", "main");
         start_default(s, "gossip", "off");

@@ -27,9 +27,14 @@ export function readPrivate(path: string): Buffer {
   return bytes;
 }
 
+/** Some readers of .env files remove quotes, and others do not. */
+function readSecretVariable(): Buffer {
+  return Buffer.from((process.env["TROUPE_SECRET"] ?? "").replace(/^(["'])(.*)\1[ \t\r\n]*$/s, "$2"));
+}
+
 /** Returns the lines of a file with a secret, whatever system has written it. */
 export function readLines(path: string): Buffer[] {
-  const bytes = path === SECRET_IN_VARIABLE ? Buffer.from(process.env["TROUPE_SECRET"] ?? "") : readPrivate(path);
+  const bytes = path === SECRET_IN_VARIABLE ? readSecretVariable() : readPrivate(path);
   if (bytes.includes(0)) fault(path, "the file is binary or UTF-16; save it as UTF-8");
   return bytes
     .toString("latin1")

@@ -376,7 +376,7 @@ static void the_missing_degrade(void **state)
     row.death_age_ms = 5000000; /* of no interest any more */
     expect(HEALTHY, NULL);
     assert_int_equal(verdict.notes_n, 0);
-    row.name = cli_text("auto-0a1b2c-3f2a9c"); /* a container that was replaced */
+    row.name = cli_text("auto-6b35a1f2c4e1-3f2a9c"); /* a container that was replaced */
     expect(HEALTHY, NULL);
     row.name = cli_text("auto-parts-1");
     expect(DEGRADED, "auto-parts-1: it is missing");

@@ -214,7 +214,9 @@ def _first_word(line: bytes) -> str:
 def _read_lines(path: str) -> list[bytes]:
     """Return the lines of a file with a secret, whatever system has written it."""
     if path == SECRET_IN_VARIABLE:
-        return os.fsencode(os.environ.get("TROUPE_SECRET", "")).splitlines()
+        # Some readers of .env files remove quotes, and others do not.
+        value = re.sub(r"""(?s)\A(["'])(.*)\1[ \t\r\n]*\Z""", r"\2", os.getenv("TROUPE_SECRET", ""))
+        return os.fsencode(value).splitlines()
     _check_private(path)
     try:
         with open(path, "rb") as file:
