@@ -1,4 +1,4 @@
-/* What the processes that run an application's code inherit from a node. */
+/* The variables that an application's processes inherit from a node. */
 #ifndef TROUPE_COMMON_OS_WORKER_ENVIRONMENT_H
 #define TROUPE_COMMON_OS_WORKER_ENVIRONMENT_H
 

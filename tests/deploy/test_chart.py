@@ -154,12 +154,9 @@ def check_manual():
 
 def check_exact_values():
     """YAML changes unquoted values before the chart sees them. What may have changed is refused."""
-    settings = run(NODE, "--help")
-    with open(CHART + "/overlays/text-settings.yaml", encoding="utf-8") as file:
-        lacking = set(re.findall(r"^ +--([\w-]+) (?:TEXT|NAME|COMMAND)\b", settings, re.M)) ^ set(re.findall(r"^- (.*)", file.read(), re.M))
-    check(not lacking, "the chart has other text settings than the node, %s: run deploy/helm/make-chart" % lacking)
-    for text in ("jwt-audience: 123456789012345678", "memory-max: 123456789012345678", "jwt-audience: 0123", "zone: no",
-                 "cluster: 1e3", "zone: 1.0", "zone: 0x10"):
+    found = objects(KUBECTL, run(HELM, *TEMPLATE, "shop", CHART, input="settings: {zone: 1, cluster: 2024}"))
+    check([environment(found, SECRETS)[name] for name in ("TROUPE_ZONE", "TROUPE_CLUSTER")] == ["1", "2024"], "a short number has changed")
+    for text in ("jwt-audience: 123456789012345678", "memory-max: 123456789012345678", "zone: -9007199254740993"):
         check_refused("a", "settings: {%s}" % text, "put it in quotes")
     for text in ("1.10", "yes", "123456789012345678", "[a]"):
         check_refused("a", "app: {image: a, env: {A: %s}}" % text, "app.env.A: expected text")
@@ -173,7 +170,8 @@ def check_grace():
     for values, seconds in (({"settings": {"task-grace": "10m"}}, 720), ({"settings": {"task-grace": 0}}, 120),
                             ({"settings": {"task-grace": "1.5h", "stop-timeout": "100001ms", "stop-linger": "0s"}}, 5516),
                             ({"settings": {"stop-budget": "1m"}}, 70), ({"app": APP}, 35),
-                            ({"app": APP, "settings": {"stop-budget": "8s", "task-grace": "1m"}}, 78),
+                            ({"app": APP, "settings": {"stop-budget": "2m", "task-grace": "1m"}}, 130),
+                            ({"app": APP, "settings": {"stop-budget": 0}}, 240),
                             ({"settings": {"task-grace": "10m"}, "pod": {"terminationGracePeriodSeconds": 7}}, 7)):
         found = pod_of(release("shop", **values))["terminationGracePeriodSeconds"]
         check(found == seconds, "%s gives a grace period of %s s" % (values, found))

@@ -41,10 +41,6 @@ def make_releases(build: str, work: Path) -> None:
     run(f"{ROOT}/tools/dev/npm-packages", str(SOURCE))  # for the stand-ins
     project = work / "market"
     shutil.copytree(SOURCE, project, ignore=shutil.ignore_patterns("node_modules", "dist"))
-    lock = json.loads((project / "package-lock.json").read_text())
-    for link in ("node_modules/troupe", "../../sdk/typescript"):  # the copy is outside the checkout
-        del lock["packages"][link]
-    (project / "package-lock.json").write_text(json.dumps(lock))
     troupe = install(build, work / "prefix")
     make_app_image(troupe, project, "market:1", "--helm")
     payments = project / "kinds/payments.ts"

@@ -79,10 +79,9 @@ from --set is exact. Takes: the value's path, the value. */}}
 below 2^53. Takes: the root context, the setting's name. */}}
 {{- define "troupe.setting" -}}
   {{- $root := index . 0 }}{{ $name := index . 1 }}{{ $value := get $root.Values.settings $name -}}
-  {{- $isText := has $name ($root.Files.Get "overlays/text-settings.yaml" | fromYamlArray) -}}
-  {{- if and (not $isText) (kindIs "bool" $value) -}}
+  {{- if kindIs "bool" $value -}}
     {{- $value | ternary "on" "off" -}}
-  {{- else if and (not $isText) (kindIs "float64" $value) (lt (maxf $value (mulf $value -1)) 9007199254740992.0) -}}
+  {{- else if and (kindIs "float64" $value) (lt (maxf $value (mulf $value -1)) 9007199254740992.0) -}}
     {{- int64 $value -}}
   {{- else -}}
     {{- include "troupe.text" (list (print "settings." $name) $value) -}}

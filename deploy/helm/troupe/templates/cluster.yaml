@@ -17,12 +17,12 @@
 {{- end -}}
 
 {{- /* Adjusts the pod's grace period to the settings. Takes: the root context, the pod's spec, the overlay's settings.
-With stop-budget, the three times lie within it unless they are set. The guardian needs 5 s more, and 5 s are to spare. */ -}}
+With stop-budget, the three times lie within it. The guardian needs 5 s more, and 5 s are to spare. */ -}}
 {{- define "troupe.setGrace" -}}
   {{- $settings := (index . 0).Values.settings }}{{ $pod := index . 1 }}{{ $overlay := index . 2 -}}
   {{- $times := dict "stop-linger" $overlay.TROUPE_STOP_LINGER "task-grace" "120s" "stop-timeout" $overlay.TROUPE_STOP_TIMEOUT -}}
   {{- if hasKey $overlay "TROUPE_STOP_BUDGET" -}}
-    {{- $times = dict "stop-linger" 0 "task-grace" 0 "stop-timeout" 0 -}}
+    {{- $times = dict -}}
     {{- $_ := set $pod "terminationGracePeriodSeconds" (add 10 (include "troupe.seconds" (list "stop-budget" $overlay.TROUPE_STOP_BUDGET))) -}}
   {{- end -}}
   {{- range $name, $old := $times -}}
@@ -85,7 +85,9 @@ would not start again with a setting that it does not know. */ -}}
 {{- end -}}
 {{- /* 25 s let Helm replace five pods with running tasks within its default timeout of five minutes. */ -}}
 {{- with include "troupe.setting" (list . "stop-budget") | default (empty (.Values.app).image | ternary "" "25s") -}}
-  {{- $settings = set (omit $settings "TROUPE_STOP_LINGER" "TROUPE_STOP_TIMEOUT" "TROUPE_DRAIN_TIMEOUT") "TROUPE_STOP_BUDGET" . -}}
+  {{- if ne (include "troupe.seconds" (list "stop-budget" .)) "0" -}}
+    {{- $settings = set (omit $settings "TROUPE_STOP_LINGER" "TROUPE_STOP_TIMEOUT" "TROUPE_DRAIN_TIMEOUT") "TROUPE_STOP_BUDGET" . -}}
+  {{- end -}}
 {{- end -}}
 
 {{- range $objects -}}

@@ -47,7 +47,7 @@ spec:
           resources:
             requests:
               cpu: 250m
-              memory: 512Mi
+              memory: 256Mi
             limits:
               memory: 512Mi
           securityContext:
