@@ -1,14 +1,35 @@
 // The JavaScript version of gated_app.py, without its special releases.
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { spawn } from "node:child_process";
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { Entity, task } from "troupe";
 
 const RELEASE = Number(readFileSync("release", "utf8"));
 
+const FLAW = process.env.TROUPE_WORKER_ROLE === "tasks" && process.env.FLAW; // of a task process
+
+async function failLater() {
+  await setTimeout(100);
+  while (FLAW === "connected" && !existsSync("fail")) await setTimeout(20);
+  if (FLAW === "killed") process.kill(process.pid, "SIGKILL");
+  throw new Error("the port is taken");
+}
+
+if (FLAW) {
+  appendFileSync("starts", `${Date.now() / 1000}\n`);
+  if (FLAW === "loading") throw new Error("the port is taken");
+  void failLater();
+}
+
 export const gated = task({ timeout: 600_000, attempts: 2 }, async ({ name }, t) => {
   if (!t.resumed) {
     t.emit("first");
     await t.checkpoint("saved");
+  }
+  if (["blocking-again", "starting"].includes(name)) {
+    const program = spawn("sleep", ["60"], { stdio: "ignore" });
+    program.unref();
+    writeFileSync(`${name}-program.${t.attempt}`, String(program.pid));
   }
   writeFileSync(`${name}.${t.attempt}`, String(process.pid));
   if (name === "deadly") process.kill(process.pid, "SIGKILL");

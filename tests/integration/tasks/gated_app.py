@@ -2,6 +2,9 @@
 import asyncio
 import os
 import signal
+import subprocess
+import threading
+import time
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +16,25 @@ NO_TASKS, BROKEN_TASKS = 0, -1  # special releases
 if RELEASE == BROKEN_TASKS and os.environ.get("TROUPE_WORKER_ROLE") == "tasks":
     raise SystemExit("this release cannot run tasks")
 
+FLAW = os.environ.get("TROUPE_WORKER_ROLE") == "tasks" and os.environ.get("FLAW")  # of a task process
+
+
+def fail_later() -> None:
+    time.sleep(0.05)
+    while FLAW == "connected" and not Path("fail").exists():
+        time.sleep(0.02)
+    if FLAW == "killed":
+        os.kill(os.getpid(), signal.SIGKILL)
+    os._exit(1)
+
+
+if FLAW:
+    with open("starts", "a", encoding="utf-8") as starts:
+        starts.write(f"{time.time()}\n")
+    if FLAW == "loading":
+        raise OSError("the port is taken")
+    threading.Thread(target=fail_later, daemon=True).start()
+
 if RELEASE != NO_TASKS:
 
     @task(timeout=600, attempts=2)
@@ -20,6 +42,8 @@ if RELEASE != NO_TASKS:
         if t.resumed is None:
             t.emit("first")
             await t.checkpoint("saved")
+        if name in ("blocking-again", "starting"):
+            Path(f"{name}-program.{t.attempt}").write_text(str(subprocess.Popen(["sleep", "60"]).pid))  # noqa: ASYNC220
         Path(f"{name}.{t.attempt}").write_text(str(os.getpid()))
         if name == "deadly":
             os.kill(os.getpid(), signal.SIGKILL)

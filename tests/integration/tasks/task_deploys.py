@@ -3,6 +3,8 @@
     task_deploys.py BUILD reloads|workers|crashes|stops [TEST ...]
 """
 import contextlib
+import functools
+import itertools
 import json
 import os
 import shlex
@@ -273,7 +275,7 @@ def external_tasks_run_apart(t: Tables, command: str) -> None:
         assert len({worker.pid, first, second, spare}) == 4
         worker.release()
         worker.kill()
-        wait("no process is left", lambda: has_ended(second) and has_ended(spare))
+        wait("no process is left", lambda: all(map(has_ended, (second, spare, pid_of("blocking-again-program")))))
 
 
 def external_python_tasks_run_apart(t: Tables) -> None:
@@ -284,15 +286,72 @@ def external_javascript_tasks_run_apart(t: Tables) -> None:
     external_tasks_run_apart(t, JAVASCRIPT)
 
 
-def an_external_worker_keeps_its_code_if_the_new_tasks_fail(t: Tables) -> None:
+def an_idle_task_process_leaves_no_programs(t: Tables) -> None:
+    socket = f"{t.work}/socket"
+    for command in (PYTHON, JAVASCRIPT):
+        with running([*shlex.split(command), "--reconnect"], TROUPE_WORKER_SOCKET=socket) as worker:
+            start(t, "n1", "--worker-listen", socket, "--worker-kinds", "job", worker=None)
+            begin(t, "starting")
+            program = pid_of("starting-program")
+            finish(t, "starting")
+            t.troupe("purge", "job/starting", "--yes", *PATIENT)
+            assert t.stop("n1") == 0
+            worker.release()
+            worker.kill()
+            wait("the task's program ends", functools.partial(has_ended, program))
+        for file in Path().glob("starting*"):
+            file.unlink()
+
+
+def tasks_move_to_the_first_process(t: Tables, command: str, flaw: str, name: str) -> None:
+    socket = f"{t.work}/socket"
+    write("starts", "")
+    with running([*shlex.split(command), "--reconnect"], TROUPE_WORKER_SOCKET=socket, FLAW=flaw) as worker:
+        start(t, "n1", "--worker-listen", socket, "--worker-kinds", "job", worker=None)
+        if flaw == "connected":
+            wait("the kinds", lambda: results(t, name) == [])
+            write("fail", "")
+            wait("the warning", lambda: "WARNING" in read("other.log"))
+            os.remove("fail")
+        assert begin(t, name) == worker.pid
+        finish(t, name)
+        assert t.stop("n1") == 0
+        start(t, "n1", "--worker-listen", socket, "--worker-kinds", "job", worker=None)
+        assert begin(t, f"{name}-last") == worker.pid
+        worker.release()
+        worker.terminate()
+        write(f"{name}-last.end", "")
+        assert worker.wait(DEADLINE_S) == 0
+        assert read("other.log").count('when the variable TROUPE_WORKER_ROLE is "tasks"') == 1
+        assert len(read("starts").split()) == 1
+        assert t.stop("n1") == 0
+
+
+def files_that_load_only_once_share_a_process(t: Tables) -> None:
+    for n, (command, flaw) in enumerate(itertools.product((PYTHON, JAVASCRIPT), ("loading", "loaded", "connected"))):
+        tasks_move_to_the_first_process(t, command, flaw, f"{flaw}{n}")
+
+
+def a_reload_can_bring_files_that_load_only_once(t: Tables) -> None:
     socket = f"{t.work}/socket"
     with running([*shlex.split(PYTHON), "--reconnect"], TROUPE_WORKER_SOCKET=socket):
         start(t, "n1", "--worker-listen", socket, "--worker-kinds", "job", worker=None)
-        old = begin(t, "a")
-        assert "the process for tasks ended with status 1" in reload(t, BROKEN_TASKS, code=1)
-        assert begin(t, "b") == old
-        finish(t, "a")
-        finish(t, "b")
+        begin(t, "a")
+        for name, number in (("b", BROKEN_TASKS), ("c", 2)):
+            assert "cannot reload" not in reload(t, number)
+            begin(t, name)
+        assert read("other.log").count("runs its tasks in the process of its methods") == 1
+        for name, number in (("a", 1), ("b", BROKEN_TASKS), ("c", 2)):
+            finish(t, name, number)
+
+
+def the_pauses_grow_while_task_processes_die_young(t: Tables) -> None:
+    for command in (PYTHON, JAVASCRIPT):
+        write("starts", "")
+        with running([*shlex.split(command), "--reconnect"], TROUPE_WORKER_SOCKET=f"{t.work}/socket", FLAW="killed"):
+            wait("six starts", lambda: read("starts").count("\n") >= 6)
+        fifth, sixth = map(float, read("starts").split()[4:6])
+        assert sixth - fifth >= 1.6
 
 
 def a_rolling_restart_restarts_no_task(t: Tables) -> None:
@@ -362,7 +421,9 @@ TESTS = {
                 a_program_in_the_wrong_role_is_refused, external_python, external_javascript],
     "crashes": [a_deadly_task_is_retried_apart, external_workers_start_their_own_spares,
                 an_uncaught_error_replaces_the_process_and_fails_no_task, external_python_tasks_run_apart,
-                external_javascript_tasks_run_apart, an_external_worker_keeps_its_code_if_the_new_tasks_fail],
+                external_javascript_tasks_run_apart, an_idle_task_process_leaves_no_programs,
+                files_that_load_only_once_share_a_process, a_reload_can_bring_files_that_load_only_once,
+                the_pauses_grow_while_task_processes_die_young],
     "stops": [a_rolling_restart_restarts_no_task, a_lone_node_serves_beyond_stop_timeout,
               an_aborted_task_resumes_after_the_restart, dev_reloads_and_stops_without_waiting],
 }

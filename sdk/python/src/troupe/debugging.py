@@ -32,14 +32,14 @@ class _Pauses:
         self.is_inspected = False
         self.are_reported = False
         self._last = -math.inf
-        self._node: Connection | None = None
-        self._told = False
+        self._told: dict[Connection, bool] = {}
         self._lock = threading.Lock()
 
     def report_to(self, node: Connection) -> None:
         """Begin a connection, after its ``hello``."""
         with self._lock:
-            self._node, self._told = node, False
+            self._told = {old: told for old, told in self._told.items() if old.link.fileno() >= 0}
+            self._told[node] = False
         self.note(paused=False)
 
     def seconds_ago(self) -> float:
@@ -54,10 +54,10 @@ class _Pauses:
             return
         with self._lock:
             holds = paused or self.seconds_ago() < _STEP_S
-            if self._node and self._told != holds:
-                self._told = holds
+            for node in [node for node, told in self._told.items() if told != holds]:
+                self._told[node] = holds
                 with suppress(OSError):
-                    self._node.send('{"debug":[true]}' if holds else '{"debug":[false]}')
+                    node.send('{"debug":[true]}' if holds else '{"debug":[false]}')
 
 
 pauses = _Pauses()

@@ -18,6 +18,7 @@ from .loading import Application
 from .session import Session, TurnedAway
 from .sources import Sources
 from .succession import Succession
+from .tasks.combined import CombinedWorker
 from .tasks.parent import Parent
 from .tasks.processes import TaskProcesses
 from .tasks.runner import Runner
@@ -60,6 +61,7 @@ class Program:
             self._about["replaces"] = self._succession.replaces
         self._sources = sources
         self._has_task_process = bool(not role and app.kinds and app.tasks)
+        self._shares = False  # the task process has failed, so the tasks run here
         self._reloading = Lock()
         self._app = app
         self._role = role
@@ -119,10 +121,14 @@ class Program:
     def _start_task_process(self) -> None:
         """Load the tasks first, so that new methods do not start the tasks of a predecessor."""
         self._children.on_connect = self._succession.report
+        self._children.on_unfit = self._take_tasks
         with self._interruptible():
-            why = self._children.start()
-        if why is not None:
-            self._fail(why, fatal=True)
+            self._children.start()
+
+    def _take_tasks(self) -> None:
+        self._shares = True
+        if isinstance(worker := self._worker, CombinedWorker):
+            worker.take_tasks()
 
     def _leave_with_keeper(self) -> None:
         was_leaving, self._leaves = self._leaves, True
@@ -136,7 +142,9 @@ class Program:
         self._leave_with_keeper()
 
     def _welcomed(self, worker: Session) -> None:
-        if self._has_task_process:
+        if self._shares:
+            self._take_tasks()
+        elif self._has_task_process:
             self._children.set_serving(True)
         else:
             self._succession.report(None)
@@ -166,7 +174,7 @@ class Program:
                 worker.tell("reloaded", why.encode(errors="replace").decode())
                 return
             self._children.leave()  # first, so that later tasks cannot get the old code
-            worker.tell("reloaded")
+            worker.report_replaced()
             current = self._worker or worker
             self._leave_if_over()
             # Long attempts must not hide the death of the successor from the service manager.
@@ -188,14 +196,26 @@ class Program:
             self._succession.report(why)
             raise SystemExit(1)
 
-    def _session(self, node: Connection) -> Session:
+    def _session(self, address: str, node: Connection) -> Session:
         kinds, tasks, parent = self._app.kinds, self._app.tasks, self._parent
+        if self._has_task_process:
+            about = {**self._about, "has_tasks": True}
+            return CombinedWorker(about, kinds, node, partial(self._connect_tasks, address))
         if self._role != "tasks" and kinds:
             return Worker({**self._about, "has_tasks": True} if tasks else self._about, kinds, node)
         is_spare = parent and parent.is_spare
         role = {"spare": True} if is_spare else {"spares": True, "supervised": bool(parent)}
         runner = Runner({**self._about, **role}, tasks, node)
         runner.on_spare = partial(parent.tell, "spare") if parent else self._children.start_spare
+        if parent:
+            runner.on_first_attempt = partial(parent.tell, "working")
+        return runner
+
+    def _connect_tasks(self, address: str) -> Runner:
+        """Open a connection for tasks beside the kinds. It offers no spares, which would fail too."""
+        about = {name: self._about[name] for name in ("program", "code")}
+        runner = Runner(about, self._app.tasks, connect(address))
+        runner.on_welcome = partial(self._succession.report, None)
         return runner
 
     def _work(self, address: str) -> bool:
@@ -209,7 +229,7 @@ class Program:
             self._fail(f"cannot connect to the node at {address}: {error}")
             return False
         try:
-            worker = self._session(node)
+            worker = self._session(address, node)
             worker.on_welcome = partial(self._welcomed, worker)
             worker.on_reload = partial(self._reload, worker)
             worker.greet()

@@ -71,6 +71,10 @@ class Session(ABC):
         """Send ``hello``."""
         self.node.send(write({"hello": {"protocol": 1, "causes": True, **self._hello}}))
 
+    def report_replaced(self) -> None:
+        """Tell the node that a successor serves."""
+        self.tell("reloaded")
+
     def tell(self, name: str, *values: object) -> None:
         """Send a message, unless the connection has ended. Any thread may call this."""
         with suppress(OSError):

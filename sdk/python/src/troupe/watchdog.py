@@ -83,24 +83,27 @@ class _Guard:
             running[1].close()
 
 
-_guard = _Guard()
+_watched: dict[Connection, _Guard] = {}
 
 
-def _watch(node: Connection, errands: Errands | None) -> None:
+def watch(node: Connection, errands: Errands | None) -> None:
     """Report pauses on a connection, and guard it if the node cannot kill this process."""
     pauses.report_to(node)
+    _watched[node] = _Guard()
     try:
         if guard.is_needed(node.link):
-            _guard.start(node, _longest_timeout(errands))
+            _watched[node].start(node, _longest_timeout(errands))
     except OSError as error:
         print(
             f"troupe: cannot start the watchdog process for hung workers: {error}", file=sys.stderr
         )
 
 
-def unwatch() -> None:
-    """Let the process outlive its connection."""
-    _guard.stop()
+def unwatch(node: Connection | None = None) -> None:
+    """Let the process outlive a connection, or all of them."""
+    for one in [node] if node else list(_watched):
+        if its_guard := _watched.pop(one, None):
+            its_guard.stop()
 
 
 atexit.register(unwatch)  # runs after the application's exit functions
@@ -159,13 +162,16 @@ def watched(
                 call, since = turn and turn.call, time.monotonic()
             late = turn and time.monotonic() - since >= seconds(turn.method.terms.timeout)
             if turn or paused:
-                _guard.tell(guard.LATE if late else guard.ALIVE)
+                for its_guard in list(_watched.values()):
+                    its_guard.tell(guard.LATE if late else guard.ALIVE)
             with suppress(OSError):  # the thread that receives finds out that the node has gone
                 if turn:
                     send()
                 if turn and errand == before and not late:
                     node.send('{"pong":[]}', f'{{"busy":[{errand}]}}')
                     told = True
+                    for other in set(_watched) - {node}:  # the method may block the tasks' loop
+                        other.send('{"pong":[]}')
                 elif told and errand != before:
                     node.send('{"busy":[]}')
                     told = False
@@ -174,7 +180,7 @@ def watched(
                 signal.pthread_kill(here, signal.SIGURG)
 
     signal.signal(signal.SIGURG, _interrupt)
-    _watch(node, errands)
+    watch(node, errands)
     thread = threading.Thread(target=look, name="troupe-watchdog", daemon=True)
     vars(thread)["pydev_do_not_trace"] = True  # VS Code and PyCharm pause all other threads
     thread.start()

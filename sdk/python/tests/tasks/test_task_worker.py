@@ -218,9 +218,14 @@ class TaskWorker(unittest.TestCase):
         self.assertTrue(self.accept(node).hello["supervised"])
         self.assertEqual("1.50", kinds.call("job/1", "price"))
 
-    def test_code_that_loads_only_once_is_refused(self) -> None:
-        node = self.start(self.file(f"{ASYNC_KIND}open({str(self.gate)!r}, 'x').close()"))
-        self.ends_with(node, "must check that TROUPE_WORKER_ROLE")
+    def test_code_that_loads_only_once_runs_its_tasks_on_the_loop_of_its_methods(self) -> None:
+        text = ASYNC_KIND.replace("os.getpid()", "id(asyncio.get_running_loop())")
+        node = self.start(self.file(f"{text}open({str(self.gate)!r}, 'x').close()"))
+        kinds, tasks = self.accept(node), self.accept(node)
+        self.assertNotIn("spares", tasks.hello)
+        run(tasks, 1, "which")
+        self.assertEqual(kinds.call("loop/1", "which"), tasks.receive("finish")[0][2])
+        wait("the warning", lambda: "when the variable TROUPE_WORKER_ROLE" in node.printed)
 
     def test_a_role_or_a_lack_of_tasks_means_one_process(self) -> None:
         self.ends_with(self.start(JOBS, role="kind"), "expected kinds, tasks or nothing")

@@ -14,7 +14,7 @@ export interface Order {
 
 /** From a task process. `timeout` is in ms. */
 export type Report =
-  | { troupe: "alive" | "leaving" }
+  | { troupe: "alive" | "working" | "leaving" }
   | { troupe: "welcome"; timeout: number | undefined }
   | { troupe: "failed"; why: string }
   | { troupe: "spare"; timeout: number };
@@ -26,6 +26,15 @@ const END_WITH_PARENT = `
     if (process.ppid === parent) return;
     try { process.kill(-process.pid, "SIGKILL"); } finally { process.kill(process.pid, "SIGKILL"); }
   }, 200);`;
+
+/** Ends this process and the programs that its tasks have started. */
+function killGroup(): void {
+  try {
+    process.kill(-process.pid, "SIGKILL");
+  } finally {
+    process.kill(process.pid, "SIGKILL");
+  }
+}
 
 function take(name: string): string | undefined {
   const value = process.env[name];
@@ -52,8 +61,9 @@ export class Parent {
     this.#order = isSpare ? "serve" : "wait";
     if (pid === undefined) return;
     new Thread(END_WITH_PARENT, { eval: true, execArgv: [], env: {}, workerData: Number(pid) })
-      .on("error", () => process.once("disconnect", () => process.exit(1))) // a runtime without such threads
+      .on("error", () => {}) // a runtime without such threads
       .unref();
+    process.once("disconnect", killGroup); // or an idle process would exit before the thread looks
     process.on("message", ({ troupe }: Order) => {
       this.#order = troupe;
       this.#ordered();

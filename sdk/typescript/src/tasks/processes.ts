@@ -4,6 +4,9 @@
  *
  * The task process connects while its parent is connected, and outlives the connection, so that it keeps its code. The node
  * cannot kill a process whose event loop is blocked, so each sends heartbeats to its parent, which can.
+ *
+ * Files that open a port, for example, cannot be loaded twice. If the task process fails before one has ever worked, it is not
+ * replaced, and the worker runs the tasks itself.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -13,6 +16,12 @@ const PAUSE_MIN = 100; // ms, between two starts of the task process
 const PAUSE_MAX = 10_000;
 const SILENCE_MARGIN = 1000; // ms beyond the node's timeout
 const LEAVING_MAX = 2000; // ms for a task process to confirm that it leaves
+const SETTLING = 500; // ms after loading, in which the first task process gets no attempt to lose
+const STEADY = 10_000; // ms after loading, from which a task process counts as working
+const SHARING =
+  "so this worker runs its tasks in the process of its methods. A task that blocks or crashes now stops the methods and " +
+  "the other tasks too. To avoid that, skip code that can run only once, such as opening a port, when the variable " +
+  'TROUPE_WORKER_ROLE is "tasks"';
 
 function ignore(): void {}
 
@@ -23,6 +32,8 @@ class Child {
   /** The time for which the process may be silent after its first heartbeat, in ms. */
   timeout = Infinity;
   readonly process: ChildProcess;
+  #loadedAt: number | undefined;
+  #hasHadAttempt = false;
 
   constructor(child: ChildProcess) {
     this.process = child;
@@ -30,7 +41,11 @@ class Child {
     const timer = setInterval(() => {
       if (missed !== undefined && ++missed * HEARTBEAT > this.timeout) child.kill("SIGKILL");
     }, HEARTBEAT);
-    this.on("alive", () => (missed = 0));
+    this.on("alive", () => {
+      missed = 0;
+      this.#loadedAt ??= performance.now();
+    });
+    this.on("working", () => (this.#hasHadAttempt = true));
     this.ended = new Promise<string>((resolve) => {
       child.on("error", (error) => resolve(`could not start (${error.message})`));
       child.on("exit", (code, signal) => {
@@ -45,6 +60,15 @@ class Child {
         // There are none.
       }
     });
+  }
+
+  get hasLoaded(): boolean {
+    return this.#loadedAt !== undefined;
+  }
+
+  /** Whether the process has been given an attempt, or has lived for a while. */
+  get hasWorked(): boolean {
+    return this.#hasHadAttempt || performance.now() - (this.#loadedAt ?? Infinity) > STEADY;
   }
 
   on<T extends Report["troupe"]>(name: T, hear: (report: Report & { troupe: T }) => void): void {
@@ -66,6 +90,8 @@ class Child {
 export class TaskProcesses {
   /** Gets the result of each of the task process's attempts to connect: why it has failed, if so. */
   onConnect: (why?: string) => void = ignore;
+  /** Called if the tasks cannot have a process of their own. */
+  onUnfit: () => void = ignore;
   readonly #arguments = [...process.execArgv, ...process.argv.slice(1)];
   readonly #cwd = process.cwd();
   readonly #env = { ...process.env, TROUPE_WORKER_ROLE: "tasks" };
@@ -83,14 +109,12 @@ export class TaskProcesses {
     return this.#children.size > 0;
   }
 
-  /** Starts the task process, and waits until it has loaded the application. Returns why it has not. */
-  async start(): Promise<string | undefined> {
-    const how = await this.#startRegular().expect("alive");
-    if (how === undefined || this.#order === "leave") return void this.#keep();
-    return (
-      `the process for tasks ${how} while loading the same files; ` +
-      'code that can run only once, such as opening a port, must check that TROUPE_WORKER_ROLE is not "tasks"'
-    );
+  /** Starts the task process, and waits until it has loaded the application and settled, or is unfit. */
+  async start(): Promise<void> {
+    const settled = this.#startRegular()
+      .expect("alive")
+      .then(() => sleep(SETTLING));
+    await Promise.race([this.#keep(), settled]);
   }
 
   /** Tells the task process whether it should be connected. */
@@ -145,18 +169,27 @@ export class TaskProcesses {
     return child;
   }
 
-  /** Replaces the task process whenever it ends. The pauses grow only while it fails to load. */
+  /** Replaces the task process whenever it ends. The pauses grow until one works. */
   async #keep(): Promise<void> {
     const leaves = () => this.#order === "leave";
-    for (let pause = PAUSE_MIN; ;) {
-      const how = await this.#regular!.ended;
+    let isProven = false;
+    for (let pause = PAUSE_MIN; ; pause = Math.min(2 * pause, PAUSE_MAX)) {
+      const child = this.#regular!;
+      const why = `the process for tasks ${await child.ended}`;
       if (leaves()) return;
-      this.#say(`the process for tasks ${how}; starting another`);
-      this.onConnect(`the process for tasks ${how}`);
+      if (child.hasWorked) {
+        isProven = true;
+        pause = PAUSE_MIN;
+      } else if (!isProven && (!child.hasLoaded || child.process.signalCode !== "SIGKILL")) {
+        this.#say(`WARNING: ${why} ${child.hasLoaded ? "just after" : "while"} loading the same files, ${SHARING}`);
+        this.onUnfit();
+        return;
+      }
+      this.#say(`${why}; starting another`);
+      this.onConnect(why);
       await sleep(pause);
       if (leaves()) return;
-      const hasLoaded = (await this.#startRegular().expect("alive")) === undefined;
-      pause = hasLoaded ? PAUSE_MIN : Math.min(2 * pause, PAUSE_MAX);
+      this.#startRegular();
     }
   }
 }

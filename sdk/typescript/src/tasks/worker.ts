@@ -15,6 +15,8 @@ let started = 0; // attempts in this process
 export class TaskWorker extends Session implements Runner {
   /** Starts a process for attempts that have to run apart. `timeout` is the time for which it may be silent. */
   onSpare: (timeout: number) => void = () => {};
+  /** Called before this process begins its first attempt. */
+  onFirstAttempt: () => void = () => {};
   protected readonly attempts = new Map<number, Attempt>(); // includes aborted ones whose function still runs
   protected readonly questions = new Questions();
   readonly #tasks: Tasks;
@@ -51,9 +53,9 @@ export class TaskWorker extends Session implements Runner {
    * Reports an uncaught exception or unhandled rejection. The attempts continue, and the node replaces the process if it can.
    * The error may be from any attempt that the process has run, so it fails one only if there has been no other.
    */
-  uncaught(thrown: unknown): void {
+  uncaught(thrown: unknown, hasOtherWork: boolean): void {
     const attempt = currentAttempt();
-    if (attempt?.isRunning && started === 1) {
+    if (attempt?.isRunning && started === 1 && !hasOtherWork) {
       const outcome = `[${attempt.number},${attempt.blame(thrown)}]`;
       this.send(this.features.has("finishes") ? "uncaught" : "finish", outcome);
       attempt.end("the attempt has failed");
@@ -107,7 +109,7 @@ export class TaskWorker extends Session implements Runner {
   protected start(order: Run, run: TaskDefinition["run"]): void {
     const attempt = new Attempt(order, run, this);
     this.attempts.set(attempt.number, attempt);
-    started++;
+    if (++started === 1) this.onFirstAttempt();
     void attempt.start();
   }
 

@@ -33,7 +33,8 @@ function giveUp(error: unknown): void {
   if (program?.survives(error)) return;
   if (process.listenerCount("uncaughtException") > 1) return; // an author sees to it
   process.stderr.write(`${whole(error)}\n`);
-  if (!(error instanceof UsedTooLate) || error.isFatal) process.exit(1);
+  if (error instanceof UsedTooLate && !error.isFatal) return;
+  if (!program?.resign()) process.exit(1);
 }
 
 let succession: Succession | undefined;

@@ -1,6 +1,7 @@
 /** A worker process with loaded kinds and tasks: its connection, its reloads and its end. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { currentAttempt } from "../tasks/attempt.ts";
+import { Companion } from "../tasks/companion.ts";
 import type { Parent } from "../tasks/parent.ts";
 import type { TaskProcesses } from "../tasks/processes.ts";
 import { TaskWorker } from "../tasks/worker.ts";
@@ -44,6 +45,9 @@ export class Program {
   readonly #children: TaskProcesses;
   readonly #leaving = new AbortController();
   #worker: Session | undefined; // serves the kinds, or the tasks if there are no kinds
+  #companion: Companion | undefined; // serves the tasks beside the kinds, if the task process is unfit
+  #welcomed: { worker: Session; address: string } | undefined;
+  #hasResigned = false;
   #reloads = false;
   #isReplaced = false;
 
@@ -73,7 +77,7 @@ export class Program {
   /** Serves until the process has to end. Returns its exit code, or throws a Mistake. */
   async run(address: string, reconnect: boolean): Promise<number> {
     const stop = () => {
-      if (this.#worker === undefined && !this.#children.areRunning) process.exit(0);
+      if (this.#worker === undefined && !this.#children.areRunning && !this.#companion?.worker) process.exit(0);
       void this.#leave();
     };
     this.#succession.onStop(stop);
@@ -86,6 +90,8 @@ export class Program {
     else if (!this.#leaves && !(await this.#work(address))) code = 1;
     await this.#children.leave();
     await this.#children.ended();
+    await this.#companion?.ended();
+    if (this.#hasResigned) return 1;
     return this.#isReplaced ? this.#succession.finish() : code;
   }
 
@@ -93,19 +99,46 @@ export class Program {
   survives(error: unknown): boolean {
     const attempt = currentAttempt();
     if (attempt?.isRunning === false && (error as Error | undefined)?.name === "AbortError") return true;
-    const worker = this.#worker instanceof TaskWorker ? this.#worker : undefined;
+    const worker = this.#worker instanceof TaskWorker ? this.#worker : this.#companion?.worker;
+    const hasKinds = this.#application.kinds.size > 0;
     const isHandled = process.listenerCount("uncaughtException") > 1; // by the application
-    if (attempt === undefined && (isHandled || !worker?.isBusy)) return false;
+    if (attempt === undefined && (hasKinds || isHandled || !worker?.isBusy)) return false;
     if (worker === undefined) say(`uncaught error after the attempts have ended\n${whole(error)}`);
-    worker?.uncaught(error);
+    worker?.uncaught(error, hasKinds);
+    return true;
+  }
+
+  /**
+   * After a fatal error, has a connected task process leave the node and then exit, so that an attempt on its way is not lost.
+   * Returns false in any other process.
+   */
+  resign(): boolean {
+    if (this.#parent?.isSpare !== false || this.#worker === undefined) return false;
+    this.#hasResigned = true;
+    void this.#leave();
     return true;
   }
 
   /** Loads the tasks before the kinds connect, so that new methods do not start the tasks of a predecessor. */
   async #startTaskProcess(): Promise<void> {
     this.#children.onConnect = (why) => this.#succession.report(why);
-    const why = await this.#children.start();
-    if (why !== undefined) throw new Mistake(why);
+    this.#children.onUnfit = () => {
+      const { program, code } = this.#about; // without spares, which would fail too
+      this.#companion = new Companion((node) => {
+        const worker = new this.classes.TaskWorker({ program, code }, this.#application.tasks, node);
+        worker.onWelcome = () => this.#succession.report();
+        return worker;
+      });
+      this.#offerTasks();
+    };
+    await this.#children.start();
+  }
+
+  /** Has the tasks connect, if the node has welcomed the kinds. */
+  #offerTasks(): void {
+    if (this.#welcomed === undefined || this.#leaves) return;
+    if (this.#companion) this.#companion.accompany(this.#welcomed.worker, this.#welcomed.address);
+    else this.#children.setServing(true);
   }
 
   /** Returns a worker for a connection for tasks. */
@@ -115,6 +148,9 @@ export class Program {
     const worker = new this.classes.TaskWorker({ ...this.#about, ...role }, this.#application.tasks, node);
     worker.onSpare = (timeout) =>
       parent ? parent.tell({ troupe: "spare", timeout }) : this.#children.startSpare(timeout);
+    worker.onFirstAttempt = () => {
+      if (!this.#hasResigned) parent?.tell({ troupe: "working" });
+    };
     return worker;
   }
 
@@ -125,8 +161,10 @@ export class Program {
   async #leave(): Promise<void> {
     if (this.#leaves) return;
     this.#leaving.abort();
+    this.#companion?.leave();
     if (this.#hasTaskProcess) await this.#children.leave();
-    if (this.#hasTaskProcess && !this.#isReplaced) await this.#children.ended();
+    if (this.#hasTaskProcess && !this.#isReplaced)
+      await Promise.all([this.#children.ended(), this.#companion?.ended()]);
     this.#worker?.leave();
   }
 
@@ -185,12 +223,14 @@ export class Program {
       if (this.#parent === undefined && worker.features.has("stale")) void this.#watch(worker, node);
       const isInspected = this.classes.TaskWorker !== TaskWorker;
       this.#parent?.tell({ troupe: "welcome", timeout: isInspected ? undefined : timeout });
-      if (this.#hasTaskProcess) this.#children.setServing(true);
+      this.#welcomed = { worker, address };
+      if (this.#hasTaskProcess) this.#offerTasks();
       else this.#succession.report();
     };
-    const why = await worker.run();
+    const why = (await worker.run()) ?? this.#companion?.failure;
+    this.#companion?.leave();
     this.#children.setServing(false);
-    this.#worker = undefined;
+    this.#worker = this.#welcomed = undefined;
     return why === undefined || this.#fail(`the node at ${address} closed the connection: ${why}`);
   }
 

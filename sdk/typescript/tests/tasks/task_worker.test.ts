@@ -136,18 +136,41 @@ test("only a worker with kinds and tasks and without a role loads its files twic
   const both = `${kinds} export const job = task(() => {});`;
   assert.equal((await start(t, kinds)).hello.has_tasks, undefined);
   assert.equal((await start(t, both, ["tasks"], " Kinds")).hello.has_tasks, true);
-  for (const [role, message] of [
-    ["", /must check that TROUPE_WORKER_ROLE/],
-    ["kind", /expected kinds, tasks/],
-  ] as const) {
-    const node = new Node();
-    await node.listen();
-    writeFileSync(join(node.folder, "app.mjs"), both);
-    node.launch([join(node.folder, "app.mjs")], { TROUPE_WORKER_ROLE: role });
-    t.after(() => node.close());
-    assert.equal(await node.exit(), 1);
-    assert.match(node.printed, message);
-  }
+  const shared = await start(t, both, ["tasks"]);
+  await shared.accept(["tasks"]);
+  assert.deepEqual([shared.hello.tasks, shared.hello.spares], [[{ name: "job" }], undefined]);
+  await until(() => shared.printed.includes("when the variable TROUPE_WORKER_ROLE"), "the warning");
+  shared.process.kill("SIGKILL");
+
+  const node = new Node();
+  await node.listen();
+  writeFileSync(join(node.folder, "app.mjs"), both);
+  node.launch([join(node.folder, "app.mjs")], { TROUPE_WORKER_ROLE: "kind" });
+  t.after(() => node.close());
+  assert.equal(await node.exit(), 1);
+  assert.match(node.printed, /expected kinds, tasks/);
+});
+
+test("a task process that fails after connecting finishes the attempt that is on its way", async (t) => {
+  const code = `
+    import { existsSync } from "node:fs";
+    import { Entity, task } from "troupe";
+    export class Desk extends Entity {}
+    export const job = task(() => process.pid);
+    setInterval(() => {
+      if (process.env.TROUPE_WORKER_ROLE && existsSync(new URL("fail", import.meta.url))) throw new Error("late");
+    }, 50);`;
+  const node = await start(t, code, ["tasks"]);
+  await node.accept(["tasks"]);
+  writeFileSync(join(node.folder, "fail"), "");
+  await node.receive("leave");
+  run(node, 1, "job");
+  assert.equal((await node.receive("finish"))[0][1], "OK");
+  node.send({ leave: [] });
+  await node.accept(["tasks"]);
+  run(node, 2, "job");
+  assert.deepEqual(await node.receive("finish"), [[2, "OK", node.process.pid]]);
+  node.process.kill("SIGKILL");
 });
 
 test("rejects invalid options and ambiguous names", () => {

@@ -4,24 +4,55 @@ The task process and the spares run this process's command with the role ``tasks
 (docs/reference/worker-protocol.md#task-processes). The task process connects while its parent is
 connected, and outlives the connection, so that it keeps its code. Each one's own guard kills it if
 it hangs.
+
+Files that open a port, for example, cannot be loaded twice. If the task process fails before one has
+ever worked, it is not replaced, and the worker runs the tasks itself.
 """
 
 from __future__ import annotations
 
+import fcntl
 import os
 import signal
 import socket
 import subprocess
 import sys
-from collections.abc import Callable
-from contextlib import suppress
+import time
+from collections.abc import Callable, Generator
+from contextlib import contextmanager, suppress
 from threading import Event, RLock, Thread
 
 from ..connection import WAKE_S
+from ..forks import keep_private
 from .parent import PARENT, SPARE, Link
 
 _PAUSE_MIN, _PAUSE_MAX = 0.1, 10.0  # s, between two starts of the task process
 _LEAVING_S = 2.0  # for a task process to confirm that it leaves
+_SETTLING_S = 0.5  # after loading, in which the first task process gets no attempt to lose
+_STEADY_S = 10.0  # after loading, from which a task process counts as working
+_SHARING = (
+    "so this worker runs its tasks in the process of its methods. A task that blocks or crashes now "
+    "stops the methods and the other tasks too. To avoid that, skip code that can run only once, "
+    'such as opening a port, when the variable TROUPE_WORKER_ROLE is "tasks"'
+)
+
+
+@contextmanager
+def _tied_group(leader: int) -> Generator[None]:
+    """Have Linux kill a process group when this process dies, even if the group's leader hangs.
+
+    When one end of a pipe closes, the kernel signals the owner of the other. Both ends are armed,
+    because they close in no particular order.
+    """
+    reading, writing = os.pipe()
+    with open(reading, "rb", 0) as first, open(writing, "wb", 0) as second:
+        for end in first, second:
+            keep_private(end)
+            with suppress(AttributeError, OSError):  # elsewhere, the leader kills its group
+                fcntl.fcntl(end, fcntl.F_SETSIG, signal.SIGKILL)
+                fcntl.fcntl(end, fcntl.F_SETOWN, -leader)
+                fcntl.fcntl(end, fcntl.F_SETFL, os.O_ASYNC)
+        yield
 
 
 def _end_group(leader: int) -> None:
@@ -39,6 +70,8 @@ class TaskProcesses:
         """Note how this process was started, before the application can change that."""
         self.on_connect: Callable[[str | None], None] = lambda _: None
         """Gets the result of each attempt of the task process to connect: why it has failed."""
+        self.on_unfit: Callable[[], None] = lambda: None
+        """Called if the tasks cannot have a process of their own."""
         self._say = say
         self._environment = {**os.environ, "TROUPE_WORKER_ROLE": "tasks"}
         self._directory = os.getcwd()
@@ -47,16 +80,17 @@ class TaskProcesses:
         self._links: set[Link] = set()
         self._regular: Link | None = None  # to the newest task process
         self._order = "wait"
-        self._leaves, self._has_left, self._started = Event(), Event(), Event()
-        self._has_loaded = False
-        self._failure: str | None = None
+        self._leaves, self._has_left = Event(), Event()
+        self._loaded = Event()  # or given up
+        self._loaded_at: float | None = None  # of the newest task process
+        self._has_worked = False  # the newest task process has been given an attempt
 
-    def start(self) -> str | None:
-        """Start the task process, and wait until it has loaded the files. Returns why it has not."""
+    def start(self) -> None:
+        """Start the task process, and wait until it has loaded the files and settled, or is unfit."""
         self._start_thread(self._keep)
-        while not self._started.wait(WAKE_S):
+        while not self._loaded.wait(WAKE_S):
             pass
-        return self._failure
+        self._has_left.wait(_SETTLING_S)
 
     def start_spare(self) -> None:
         """Start a spare, without waiting for it."""
@@ -115,8 +149,9 @@ class TaskProcesses:
             with theirs:
                 process = self._spawn({**variables, PARENT: str(theirs.fileno())}, theirs.fileno())
             self._links.add(link)
-            attend(link)
-            code = process.wait()
+            with _tied_group(process.pid):
+                attend(link)
+                code = process.wait()
             self._links.discard(link)
         _end_group(process.pid)
         return code
@@ -137,8 +172,10 @@ class TaskProcesses:
             self._give_order(self._order)
         for name, *values in link:
             if name == "loaded":
-                self._has_loaded = True
-                self._started.set()
+                self._loaded_at = time.monotonic()
+                self._loaded.set()
+            elif name == "working":
+                self._has_worked = True
             elif name == "connected":
                 self.on_connect(*values)
             elif name == "spare":
@@ -147,24 +184,31 @@ class TaskProcesses:
                 self._has_left.set()
 
     def _keep(self) -> None:
-        """Replace the task process whenever it ends. The pauses grow only while it fails to load."""
-        pause = 0.0
+        """Replace the task process whenever it ends. The pauses grow until one works."""
+        pause, is_proven = 0.0, False
         while not self._leaves.wait(pause):
-            self._has_loaded = False
-            try:
-                why = f"the process for tasks ended with status {self._run_tied({}, self._attend)}"
-            except OSError as error:
-                why = f"the process for tasks could not start ({error})"
+            code, how = self._run_regular()
             if self._leaves.is_set():
                 break
-            if not self._started.is_set():
-                self._failure = (
-                    f"{why} while loading the same files; code that can run only once, such as "
-                    'opening a port, must check that TROUPE_WORKER_ROLE is not "tasks"'
-                )
+            why, loaded_at = f"the process for tasks {how}", self._loaded_at
+            if self._has_worked or (loaded_at and time.monotonic() - loaded_at > _STEADY_S):
+                pause, is_proven = 0.0, True
+            elif not is_proven and (loaded_at is None or code != -signal.SIGKILL):
+                when = "just after" if loaded_at else "while"
+                self._say(f"WARNING: {why} {when} loading the same files, {_SHARING}")
+                self.on_unfit()
                 break
             self._say(f"{why}; starting another")
             self.on_connect(why)
-            pause = _PAUSE_MIN if self._has_loaded else min(2 * pause, _PAUSE_MAX)
-        self._started.set()
+            pause = min(max(2 * pause, _PAUSE_MIN), _PAUSE_MAX)
+        self._loaded.set()
         self._has_left.set()
+
+    def _run_regular(self) -> tuple[int | None, str]:
+        """Run one task process. Returns its exit code, and a description of its end."""
+        self._loaded_at, self._has_worked = None, False
+        try:
+            code = self._run_tied({}, self._attend)
+        except OSError as error:
+            return None, f"could not start ({error})"
+        return code, f"ended with status {code}"

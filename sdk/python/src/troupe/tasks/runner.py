@@ -48,6 +48,8 @@ class Runner(Session):
         declarations = [task.declaration for task in tasks.values()]
         super().__init__({**about, "finishes": True, "tasks": declarations}, node)
         self.on_spare: Callable[[], None] = lambda: None
+        self.on_first_attempt: Callable[[], None] = lambda: None
+        self._has_worked = False
         self.tasks = dict(tasks)
         self.attempts: dict[int, Attempt] = {}
         self.threads = Threads()
@@ -108,6 +110,9 @@ class Runner(Session):
         """Handle a message from the node."""
         if isinstance(message, Runs):
             self._loop, self._thread = asyncio.get_running_loop(), threading.get_ident()
+            if not self._has_worked:
+                self._has_worked = True
+                self.on_first_attempt()
             for run in message.runs:
                 self._start(run)
         elif isinstance(message, (Saved, Cancel)):
