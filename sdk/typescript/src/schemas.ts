@@ -20,6 +20,29 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
+/**
+ * Validates a method's request. A missing request counts as `{}` unless the schema accepts `undefined`, because a GET
+ * without parameters cannot say which of the two it means.
+ */
+export function validateRequest(
+  schema: StandardSchema,
+  request: unknown,
+): Validated<unknown> | Promise<Validated<unknown>> {
+  const given = schema["~standard"].validate(request);
+  if (request !== undefined) return given;
+  return andThen(given, (missing) => {
+    if (missing.issues === undefined) return missing;
+    // An issue without a path may say that the schema wants no object, which the caller has not sent.
+    return andThen(schema["~standard"].validate({}), (empty) =>
+      empty.issues?.some(({ path }) => !path?.length) ? missing : empty,
+    );
+  });
+}
+
+function andThen<T>(value: T | Promise<T>, next: (value: T) => T | Promise<T>): T | Promise<T> {
+  return value instanceof Promise ? value.then(next) : next(value);
+}
+
 /** Returns in a line what is wrong with a value: `seat: expected number, received string`. */
 export function issuesText(issues: readonly Issue[]): string {
   const texts = issues.map(({ path, message }) => {

@@ -5,7 +5,7 @@ import { NAME, snake } from "../names.ts";
 import { unwrap } from "../opaque.ts";
 import { checkOptions, checkOptionsIfObject } from "../options/check.ts";
 import { ASK, HANDLE_CALL } from "../options/entities.ts";
-import { issuesText } from "../schemas.ts";
+import { issuesText, validateRequest } from "../schemas.ts";
 import type { KindClass } from "../types.ts";
 import { write } from "../values.ts";
 import { isTooLarge, wholeMs } from "./frames.ts";
@@ -101,7 +101,7 @@ function standInByName(kind: string, id: string, leave: Leave): object {
 
 /** Returns a request as JSON. It is checked where it is made, so that a fault names the line of whoever is wrong. */
 export function requestOf(method: Called, request: unknown): string {
-  const checked = method.terms.request?.["~standard"].validate(request);
+  const checked = method.terms.request && validateRequest(method.terms.request, request);
   if (checked !== undefined && "issues" in checked && checked.issues !== undefined) {
     throw new TypeError(`${method.title}: ${issuesText(checked.issues)}`);
   }

@@ -2,7 +2,7 @@
  * Answers `troupe reload --check`: does a stored state, entry, reminder or message still fit its class? No method runs except
  * `upgrade` and `upgradeEntry`. docs/reference/worker-protocol.md describes the `check` call.
  */
-import { issuesText } from "../schemas.ts";
+import { issuesText, validateRequest } from "../schemas.ts";
 import { put, read } from "../values.ts";
 import { Writes } from "./collections/writes.ts";
 import type { State } from "./fields.ts";
@@ -36,7 +36,7 @@ async function checkCall(kind: Kind, { item, name, json }: Request): Promise<Fin
   const method = item === "reminder" ? kind.own(name) : kind.methods.get(name);
   if (method === undefined) return [[`${item}_gone`, name, ""]];
   if (json === "" || item === "reminder") return []; // a reminder's request is not validated when it fires
-  const checked = await method.terms.request?.["~standard"].validate(read(json) ?? undefined);
+  const checked = method.terms.request && (await validateRequest(method.terms.request, read(json) ?? undefined));
   return checked?.issues === undefined ? [] : [["message_invalid", name, issuesText(checked.issues)]];
 }
 
