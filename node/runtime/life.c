@@ -17,7 +17,8 @@
  * over while the store is away (node/routing/forward.c); finished replies are held. State stays in
  * memory. If the epochs turn out unchanged, nobody else can have written in between, and all goes
  * on; what was lost is dropped. If the store is unreachable and there are other nodes, callers
- * are told to retry instead of waiting. */
+ * are told to retry instead of waiting. Watchers get no events, so they are sent away once other
+ * nodes are known to serve. */
 #include <stdio.h>
 
 #include "node/runtime/runtime_impl.h"
@@ -26,6 +27,7 @@ enum {
     HELD_POLL_MS = 50,
     STRANDED_POLL_MS = 100,
     TAKEOVER_MS = 3000, /* after a lease has ended, gossip normally names the new owners by then */
+    NO_LEASE_TOLD_MS = 2000, /* after a node's lease has ended, gossip says so by then */
 };
 
 void life__move(struct runtime *rt, enum runtime_phase to)
@@ -46,6 +48,7 @@ static void serve(struct runtime *rt)
 {
     char owned[LOG_NUMBER_BYTES], generation[LOG_NUMBER_BYTES];
     life__move(rt, RUNTIME_SERVING);
+    rt->topics.left_behind = false;
     log_add(&rt->fx, RUNTIME_INFO, "serving", "name", rt->self.config.name, "generation",
             log_number(generation, rt->self.generation), "partitions",
             log_number(owned, ownership_held(&rt->ownership)), NULL);
@@ -135,6 +138,41 @@ static void expire_stranded(struct runtime *rt)
                             now_ns >= lease_end_ns(&rt->lease) + TAKEOVER_MS * NS_PER_MS);
 }
 
+/* Returns the shortest lease time among the other nodes that gossip calls active, or UINT32_MAX if
+ * there are none. A node without a lease calls itself draining. */
+static uint32_t active_ttl_ms(const struct members *m)
+{
+    uint32_t ttl_ms = UINT32_MAX;
+    for (uint32_t i = 0; i < m->nodes.n; i++) {
+        const struct node_info *n = m->nodes.all[i];
+        if (i != m->me && n->state == GOSSIP_ACTIVE && !n->suspect && n->row_ttl_ms < ttl_ms)
+            ttl_ms = n->row_ttl_ms;
+    }
+    return ttl_ms;
+}
+
+/* Makes a stranded node unready and ends its watches, until it serves again, if another node stays
+ * active for longer than one lease lasts. That node has renewed its lease since this one's ended.
+ * If the store is down for all nodes, clients have no better place to go, and stay. */
+static void check_left_behind(struct runtime *rt)
+{
+    uint64_t now_ns = rt->fx.now.mono_ns;
+    bool stranded = ownership_part_is_stranded(&rt->ownership_part);
+    uint32_t ttl_ms =
+        stranded && !rt->topics.left_behind ? active_ttl_ms(&rt->members) : UINT32_MAX;
+    if (ttl_ms == UINT32_MAX) {
+        rt->behind_ns = 0;
+    } else if (rt->behind_ns == 0) {
+        rt->behind_ns = now_ns;
+    } else if (now_ns - rt->behind_ns >= ((uint64_t)ttl_ms + NO_LEASE_TOLD_MS) * NS_PER_MS) {
+        log_add(&rt->fx, RUNTIME_WARN,
+                "cut off from the store while other nodes serve: not ready, and ending watches",
+                "store_error", health_error(&rt->view), NULL);
+        rt->topics.left_behind = true;
+        topics_isolate(&rt->topics);
+    }
+}
+
 void life__tick(struct runtime *rt)
 {
     if (rt->self.phase == RUNTIME_FAILED || rt->self.phase == RUNTIME_STOPPED)
@@ -149,6 +187,7 @@ void life__tick(struct runtime *rt)
         return;
     }
     expire_stranded(rt);
+    check_left_behind(rt);
     if (rt->self.phase != RUNTIME_SERVING)
         request_expire_held(&rt->calls);
     /* A recheck that a refused transfer has asked for meanwhile must not be ended unread. */

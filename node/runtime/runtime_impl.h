@@ -70,6 +70,7 @@ struct runtime {
     bool stepped;       /* since the last collect */
 
     uint64_t stranded_poll_ns; /* when life.c next looks for calls that cannot be served */
+    uint64_t behind_ns; /* since when it is stranded while another node is active; 0: it is not */
 };
 
 /* ---- wire.c, upcalls.c, config.c: opening ---- */

@@ -70,22 +70,23 @@ static struct rpc_error stopping(void)
                       "the node is stopping: use another node, with the same tokens");
 }
 
-static struct rpc_error isolated(char room[ERROR_TEXT_BYTES])
+static struct rpc_error isolated(const struct topics *ts, char room[ERROR_TEXT_BYTES])
 {
-    return error_format(
-        room, TROUPE_UNAVAILABLE, NOT_STARTED(ISOLATED),
-        "the node is cut off from the other nodes. Use another node, with the same tokens");
+    return error_format(room, TROUPE_UNAVAILABLE, NOT_STARTED(ISOLATED),
+                        "the node is cut off from the %s. Use another node, with the same tokens",
+                        ts->left_behind ? "store" : "other nodes");
 }
 
 void topics_call(struct topics *ts, struct message *m)
 {
     const struct rpc_call *call = &m->request->rpc->calls[m->index];
     char room[ERROR_TEXT_BYTES];
+    bool polls = troupe_bytes_equal(call->method, troupe_bytes_of("poll"));
     if (ts->self->phase >= RUNTIME_STOPPING)
         request_fail_with(ts->calls, m, stopping());
-    else if (ts->members->isolated)
-        request_fail_with(ts->calls, m, isolated(room));
-    else if (troupe_bytes_equal(call->method, troupe_bytes_of("poll")))
+    else if (ts->members->isolated || (polls && ts->left_behind))
+        request_fail_with(ts->calls, m, isolated(ts, room));
+    else if (polls)
         watch__poll(ts, m);
     else if (troupe_bytes_equal(call->method, troupe_bytes_of("publish")))
         send_to_owner(ts, m);
@@ -183,7 +184,7 @@ void topics_fire(struct topics *ts, struct timer *timer)
 void topics_isolate(struct topics *ts)
 {
     char room[ERROR_TEXT_BYTES];
-    watch__stop(ts, isolated(room));
+    watch__stop(ts, isolated(ts, room));
 }
 
 void topics_stop(struct topics *ts)

@@ -66,6 +66,9 @@ struct topics {
     struct members *members;
     const struct ownership *ownership;
 
+    /* Set by node/runtime/life.c: other nodes serve and this one cannot, so it refuses polls. */
+    bool left_behind;
+
     /* Of this part. */
     struct topic **buckets; /* by hash; a power of two; NULL: no topic was ever known */
     uint32_t buckets_n, topics_n, owned_n;

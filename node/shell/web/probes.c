@@ -23,9 +23,8 @@ static const char *probe_failure(const struct web *w, enum gateway_probe probe)
                                             : alive && serves;
     return good     ? NULL
            : !alive ? "the node's event loop is stalled\n"
-                    : "the node is not serving: it is starting, stopping, or missing workers, JWT "
-                      "keys or a "
-                      "certificate; see its log\n";
+                    : "the node is not serving: it is starting, stopping, cut off, or missing "
+                      "workers, JWT keys or a certificate; see its log\n";
 }
 
 void web__answer_probe(struct web_call *c)

@@ -1,4 +1,4 @@
-/* Network cuts between nodes that all reach the store. */
+/* Network cuts between nodes, and between a node and the store. */
 #define STORIES_KINDS &bag_kind, &board_kind, &diary_kind
 #include "node/runtime/runtime_impl.h"
 #include "peer.pb-c.h"
@@ -469,6 +469,88 @@ static void a_relay_does_not_lend_its_name(void **state)
         assert_int_equal(relay("n1", refused[i]), TROUPE_FAILED_PRECONDITION);
 }
 
+static bool is_ready(uint32_t n)
+{
+    testcluster_wake(&t, n);
+    return t.fx.serves;
+}
+
+static void start_with_fence(bool fence)
+{
+    begin_anew();
+    for (uint32_t n = 0; n < 3; n++)
+        t.nodes[n].outage_fence = fence;
+    start_calm(3);
+    testcluster_run(&t, 3000);
+}
+
+static void a_node_without_the_store_sends_its_watchers_away(void **state)
+{
+    for (uint32_t i = 0; i < 8; i++) {
+        char id[16], topic[32];
+        bool is_unreachable = i & 1;
+        start_with_fence(i & 2);
+        board_on(2, i & 4 ? "n0" : "n1", id);
+        snprintf(topic, sizeof topic, "board:%s", id);
+        struct watcher w = watcher_of(topic);
+        assert_int_equal(tell_board(1, id, "put_safe", "a").status, TROUPE_OK);
+        assert_sees(&w, 0, "![a]");
+        testcluster_run(&t, 3000);
+        watch_begin(&w, 0, 25000);
+        t.nodes[0].store_cut = true;
+        t.nodes[1].blocked_to = t.nodes[2].blocked_to = is_unreachable ? 0x1 : 0;
+        testcluster_run(&t, 12000);
+        assert_true(watch_read(&w));
+        assert_int_equal(w.status, TROUPE_UNAVAILABLE);
+        assert_non_null(strstr(w.message, "cut off from the store"));
+        assert_true(!is_ready(0) && is_ready(1) && is_ready(2));
+
+        t.nodes[0].cut = true; /* losing gossip as well does not make it ready */
+        testcluster_run(&t, 10000);
+        watch_begin(&w, 0, 25000);
+        testcluster_run(&t, 10);
+        assert_true(watch_read(&w));
+        assert_int_equal(w.status, TROUPE_UNAVAILABLE);
+        assert_false(is_ready(0));
+
+        t.nodes[0].cut = t.nodes[0].store_cut = false;
+        heal(3);
+        assert_true(is_ready(0));
+        put(1, id, "b");
+        w = watcher_of(topic);
+        assert_sees(&w, 0, "![ab]");
+    }
+}
+
+static void an_outage_of_all_nodes_keeps_them_ready(void **state)
+{
+    for (uint32_t i = 0; i < 8; i++) {
+        char id[16], topic[32];
+        bool crashes = i & 1;
+        start_with_fence(i & 2);
+        board_on(0, "n1", id);
+        snprintf(topic, sizeof topic, "board:%s", id);
+        struct watcher w = watcher_of(topic);
+        put(1, id, "a");
+        assert_sees(&w, 0, "![a]");
+        t.nodes[0].store_cut = true; /* the others' leases may end later than its own */
+        testcluster_run(&t, i & 4 ? 3000 : 0);
+        t.nodes[0].store_cut = false;
+        t.store_down = true;
+        if (crashes)
+            testcluster_crash(&t, 2);
+        for (uint32_t second = 0; second < 50; second++) {
+            t.store_down = second < 30;
+            assert_false(watch_until(&w, 0, "", 1000));
+            assert_int_equal(w.status, TROUPE_OK);
+            assert_true(is_ready(0) && is_ready(1));
+        }
+        w.seen[0] = '\0'; /* the outage may have caused a gap */
+        put(1, id, "b");
+        assert_sees(&w, 0, "b");
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -491,6 +573,8 @@ int main(void)
         STORY(messages_keep_their_order_when_the_route_changes),
         STORY(a_relayed_call_with_a_lost_reply_is_not_repeated),
         STORY(a_relay_does_not_lend_its_name),
+        STORY(a_node_without_the_store_sends_its_watchers_away),
+        STORY(an_outage_of_all_nodes_keeps_them_ready),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
