@@ -24,6 +24,14 @@ test("an invitation admits one person, and a former member can do nothing", asyn
   await assert.rejects(ann.create({ name: "Mine" }), { status: "ALREADY_EXISTS" });
 });
 
+test("users cannot write their own tickets, or mark a seat", async () => {
+  const { world, gig, checkout, user } = await openMarket();
+  const ticket = await user("ann").ticket({ order: await checkout("ann", 1) });
+  await assert.rejects(user("ann").addTicket({ ...ticket, order: "mine", status: "paid" }), denied);
+  await assert.rejects(user("ann").updateTicket({ ...ticket, status: "paid" }), denied);
+  await assert.rejects(world.get(app.Gig, gig, { caller: "ann" }).mark({ seat: 1, as: "sold" }), denied);
+});
+
 test("an organisation cannot call off another's gig", async () => {
   const { gig, world } = await openMarket();
   const rival = world.get(app.Org, "rival", { caller: "bob" });

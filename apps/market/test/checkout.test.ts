@@ -79,6 +79,25 @@ test("only the buyer can cancel, and only before paying", async () => {
   assert.deepEqual([await seat(1), await seat(2)], ["free", "sold"]);
 });
 
+test("a released order cannot free the seat of the next buyer", async () => {
+  const { world, checkout, buy, seat } = await openMarket();
+  const id = await checkout("ann", 7);
+  const order = world.get(app.Order, id, { caller: "ann" });
+  await order.cancel();
+  await buy("bob", 7);
+  await order.cancel();
+  await order.webhook(webhookOf(id, "declined"));
+  assert.equal(await seat(7), "sold");
+});
+
+test("expired holds do not count against the buyer", async () => {
+  const { world, checkout, seat } = await openMarket();
+  for (const number of [1, 2, 3, 4]) await checkout("ann", number);
+  await world.advance(16 * MINUTE);
+  await checkout("ann", 5);
+  assert.equal(await seat(5), "held");
+});
+
 test("a checkout happens whole or not at all", async () => {
   const { world, checkout, user, seat } = await openMarket();
   await world.failEachParticipant(
@@ -118,6 +137,20 @@ test("a refund outlasts a day without the provider", async () => {
   world.stubTask(app.refundPayment, () => Promise.resolve());
   await world.advance(120 * MINUTE);
   assert.deepEqual(await totals(), { sale: 2500, refund: 2500 });
+});
+
+test("all requests for one refund have the same idempotency key", async (t) => {
+  const { world, gig, org, buy } = await openMarket({ stubsRefunds: false });
+  const keys: (string | undefined)[] = [];
+  t.mock.method(globalThis, "fetch", (_url: string, { headers }: { headers: Record<string, string> }) => {
+    keys.push(headers["Idempotency-Key"]);
+    return Promise.reject(new Error("the reply was lost"));
+  });
+  const order = await buy("ann", 1);
+  await org().callOff({ gig });
+  await world.advance(180 * MINUTE);
+  assert.ok(keys.length > 10, "a second task has started");
+  assert.deepEqual(new Set(keys), new Set([`refund-pay-${order}`]));
 });
 
 test("sales close when the gig starts", async () => {

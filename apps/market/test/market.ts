@@ -20,11 +20,11 @@ export function webhookOf(order: string, status = "paid", secret = SECRET, payme
 }
 
 /** Olga's organisation has put a gig on sale, at 25 euros a seat. It starts in 30 days. */
-export async function openMarket({ seats = 10 } = {}) {
+export async function openMarket({ seats = 10, stubsRefunds = true } = {}) {
   const world = new World({ tasks: app, now: new Date("2030-01-01T12:00Z") }, Gig, Ledger, Order, Org, Site, User);
   const refunds: string[] = [];
   world.stubTask(app.createPayment, ({ order }) => Promise.resolve({ url: `${NOWHERE}/pay/${order}` }));
-  world.stubTask(app.refundPayment, ({ payment }) => Promise.resolve(void refunds.push(payment)));
+  if (stubsRefunds) world.stubTask(app.refundPayment, ({ payment }) => Promise.resolve(void refunds.push(payment)));
 
   const org = (caller = "olga") => world.get(Org, "club", { caller });
   await org().create({ name: "The Club" });
