@@ -117,6 +117,15 @@ test("files as editors save them", () => {
     assert.deepEqual(shown(text), shown(word));
 });
 
+test("the secret can be in a variable, and a file takes precedence", (t) => {
+  const { env } = process;
+  t.after(() => void (process.env = env));
+  process.env = { TROUPE_SECRET: '"abc"\r\n', TROUPE_CLUSTER_SECRET_FILE: "" };
+  assert.throws(() => new Client("n1"), /TROUPE_SECRET: line 1 has 3 characters/);
+  process.env["TROUPE_CLUSTER_SECRET_FILE"] = write("text", "hello\n");
+  assert.throws(() => new Client("n1"), /text: line 1 has 5 characters/);
+});
+
 test("a bad file is named", () => {
   const text = write("text", "hello\n");
   const none = join(folder, "none");

@@ -40,6 +40,8 @@ def check_files(mount: str) -> None:
     for route in ("", "gigs/7", "users/ann.smith/", "dashboard"):
         status, text, headers = get(mount + route, NAVIGATION)
         assert (status, text, headers.get_content_type()) == (200, "index.html", "text/html"), route
+    # A cache must not give the page to a script that asks for the same path.
+    assert "Accept" in get(mount + "gigs/7", NAVIGATION)[2].get_all("Vary", [])
     assert get(mount + "absent.js")[0] == 404
     assert get(mount + "absent.png", "image/avif,image/*,*/*;q=0.8")[0] == 404
     assert get(mount + "docs?a=1", NAVIGATION)[2]["Location"] == mount + "docs/?a=1"

@@ -66,3 +66,5 @@ add_dependencies(test_earlier_mains troupe_cli troupe_shared_0)
 target_compile_definitions(test_earlier_mains PRIVATE
   TEST_LIBRARIES="$<TARGET_FILE_DIR:troupe_shared>" TEST_OLD_RELEASES="${PROJECT_SOURCE_DIR}/build/old-release")
 troupe_test_options(test_earlier_mains GROUP versions NEEDS old_releases)
+
+troupe_script_test(stop_budget SCRIPT stop_budget.py ${CMAKE_BINARY_DIR})

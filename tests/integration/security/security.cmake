@@ -21,3 +21,5 @@ add_custom_target(ports_fuzz_soak DEPENDS test_ports_fuzz)
 set_tests_properties(ports_fuzz_soak PROPERTIES LABELS integration ENVIRONMENT FUZZ_PORTS_SECONDS=60)
 troupe_test_options(test_ports_fuzz LABELS sanitized COST 100)
 troupe_test_options(ports_fuzz_soak GROUP soak COST 100)
+
+troupe_script_test(secret_role SCRIPT secret_role.py ${CMAKE_BINARY_DIR})

@@ -147,6 +147,17 @@ class Files(unittest.TestCase):
             with self.subTest(why), self.assertRaisesRegex(ValueError, why):
                 Client("n1", **files)
 
+    def test_the_secret_can_be_in_a_variable(self) -> None:
+        file = str(self.write("text", "hello\n"))
+        for variables, why in (
+            ({}, "TROUPE_SECRET: line 1 has 3 characters"),
+            ({"TROUPE_CLUSTER_SECRET_FILE": ""}, "TROUPE_SECRET: line 1 has 3 characters"),
+            ({"TROUPE_CLUSTER_SECRET_FILE": file}, "text: line 1 has 5 characters"),
+        ):
+            env = {"TROUPE_SECRET": '"abc"\r\n', **variables}
+            with mock.patch.dict(os.environ, env), self.assertRaisesRegex(ValueError, why):
+                Client("n1")
+
 
 if __name__ == "__main__":
     unittest.main()
