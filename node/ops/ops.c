@@ -171,6 +171,8 @@ static void call(void *owner, struct message *m)
     const struct method *method = find_method(name);
     struct troupe_bytes id = m->request->rpc->calls[m->index].id;
     bool acts = method != NULL && method->acts;
+    /* Every role may call `status`, but its details are not for the application's users. */
+    bool is_limited = m->request->from_end_user && method != NULL && method->answer == ops__status;
     if (m->request->from_peer && acts) /* who has a node's key must not operate others */
         message_decline(ops->calls, m, TROUPE_PERMISSION_DENIED,
                         "this method is available only on the client port");
@@ -179,6 +181,11 @@ static void call(void *owner, struct message *m)
                         "at most %d calls to $node in one batch: send the others in "
                         "the next one",
                         NODE_CALLS_MAX);
+    else if (is_limited && ops__is_for_us(ops, id))
+        request_finish_packed(ops->calls, m, ops__identity(ops, m->request->arena));
+    else if (is_limited)
+        message_decline(ops->calls, m, TROUPE_PERMISSION_DENIED,
+                        "the status of another node needs the role observe");
     else if (!ops__is_for_us(ops, id))
         ops__pass_on(ops, m, acts);
     else if (method == NULL)

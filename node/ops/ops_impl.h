@@ -113,6 +113,8 @@ uint64_t ops__why_next_ns(const struct ops *ops);
 
 /* Pack their answers in the arena; NULL data: out of memory. */
 struct troupe_bytes ops__status(struct ops *ops, struct arena *arena);
+/* Returns the part of the status that clients need to recognize the node. */
+struct troupe_bytes ops__identity(const struct ops *ops, struct arena *arena);
 struct troupe_bytes ops__members(struct ops *ops, struct arena *arena);
 struct troupe_bytes ops__ring(struct ops *ops, struct arena *arena);
 /* Adds all that is wrong now. */

@@ -420,6 +420,15 @@ static void fill_topics(const struct ops *ops, Troupe__Rpc__NodeTopics *out)
     out->memory_bytes = s.ring_bytes + s.view_bytes;
 }
 
+struct troupe_bytes ops__identity(const struct ops *ops, struct arena *arena)
+{
+    Troupe__Rpc__NodeStatus status = TROUPE__RPC__NODE_STATUS__INIT;
+    status.name = pack_text(ops->self->config.name);
+    status.cluster_uid = pack_text(ops->self->cluster_uid);
+    status.state = pack_text(phase_name(ops));
+    return pack_message(arena, &status.base);
+}
+
 struct troupe_bytes ops__status(struct ops *ops, struct arena *arena)
 {
     struct runtime_stats stats;
