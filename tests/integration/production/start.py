@@ -26,7 +26,7 @@ SECRET = "s" * 32
 OWN = "10.1.2.3"
 APP = """
 import os, time
-from troupe import BlockingTask, Entity, durable, task
+from troupe import BlockingTask, Entity, durable, soon, task
 
 if "TROUPE_SECRET" in os.environ:
     raise RuntimeError("the worker has TROUPE_SECRET")
@@ -41,6 +41,11 @@ class Shop(Entity):
 
     @durable
     def add(self) -> int:
+        self.n += 1
+        return self.n
+
+    @soon
+    def hurry(self) -> int:
         self.n += 1
         return self.n
 
@@ -122,6 +127,7 @@ def mistakes_are_named():
         ([], {"DATABASE_URL": url}, "TROUPE_SECRET is not set"),
         ([], {"DATABASE_URL": url, "TROUPE_SECRET": "short"}, "$TROUPE_SECRET: line 1 has 5"),
         ([], {"DATABASE_URL": "mysql://shop:hunter2@db/shop"}, "DATABASE_URL must look like"),
+        ([], {"DATABASE_URL": ""}, "DATABASE_URL must look like"),
         ([], {"PORT": "http"}, "PORT must be a number"),
         ([], {"PORT": "65536"}, "PORT must be a number"),
         ([], {"TROUPE_TASK_GRACE": "1m"}, "task-grace does not fit into stop-budget"),
@@ -159,6 +165,9 @@ def it_serves_the_project():
         assert SECRET not in Path(f"/proc/{app.pid}/environ").read_text()
         assert app.call("shop/1/add") == (200, "2"), "the data of the last start is missing"
         assert app.call("shop/1/work")[0] == 401
+        status, text = app.http("/v1/cluster/status")
+        assert status == 200 and '"serving"' in text and "troupe.db" not in text, text
+        assert app.http("/v1/nodes/other/status")[0] in (401, 403)
         for path in ("/", "/app/", "/gigs/7"):
             assert app.http(path, Accept="text/html") == (200, "the page"), path
         app.operate("reload", "--check")
@@ -228,12 +237,16 @@ def cluster(database):
     # As after a rollback of Troupe, and in a container that cannot see the old process.
     database.sql(f"INSERT INTO troupe.schema_version VALUES ({newest + 1}, 'future')")
     database.sql("UPDATE troupe.node_lease SET proof = ''")
-    with Started(TROUPE_LISTEN="0.0.0.0:7800", **variables) as third:
+    variables.update(TROUPE_LISTEN="0.0.0.0:7800", TROUPE_RUN_FOLDER="run")
+    with Started(**variables) as third:
         assert third.ready().operate("call", "shop/1", "add") == "3"
         wait("replaced nodes are not missed", lambda: is_healthy(third, 1))
         assert len(names_in_store(third)) == 3
         database.sql("UPDATE troupe.node_lease SET renewed_at = '2000-01-01' WHERE state <> 0")
         wait("old names are omitted", lambda: len(names_in_store(third)) == 1)
+        assert third.operate("call", "shop/1", "hurry") == "4"
+    with Started(**variables) as again:
+        assert again.ready().operate("call", "shop/1", "add") == "5", "the trail is lost"
 
 
 def enter_own_network():

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -95,7 +96,35 @@ static void generate_name(struct start *s)
         len++;
     snprintf(s->name, sizeof s->name, NODE_NAME_GENERATED "%08x%04x-%.*s", (uint32_t)time(NULL),
              random, len == 0 ? 4 : (int)len, len == 0 ? "node" : host);
-    start_default(s, "name", s->name);
+}
+
+/* A node recovers only the trail of its own name, so the name lasts as long as its run-folder. If
+ * that directory cannot be used, the node says so and keeps no trail in it. */
+static void keep_name(struct start *s, const char *folder)
+{
+    char path[PROJECT_PATH_BYTES], kept[sizeof s->name] = "";
+    snprintf(path, sizeof path, "%s/name", folder);
+    mkdir(folder, 0700);
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return;
+    if (read(fd, kept, sizeof kept - 1) > 0 && node_name_is_generated(kept))
+        memcpy(s->name, kept, sizeof kept);
+    else if (pwrite(fd, s->name, strlen(s->name), 0) < 0 ||
+             ftruncate(fd, (off_t)strlen(s->name)) != 0)
+        unlink(path);
+    close(fd);
+}
+
+static void choose_name(struct start *s)
+{
+    const char *folder = start_given(s, "run-folder");
+    if (start_given(s, "name") != NULL)
+        return;
+    generate_name(s);
+    if (folder != NULL && folder[0] != '\0')
+        keep_name(s, folder);
+    node_command_add(&s->node, "name", s->name);
 }
 
 bool start_choose_network(struct start *s)
@@ -117,7 +146,7 @@ bool start_choose_network(struct start *s)
         node_command_add(&s->node, "advertise", s->advertise);
     }
     if (start_is_shared(s)) {
-        generate_name(s);
+        choose_name(s);
     } else { /* a second process on the same file is then refused */
         start_default(s, "name", "main");
         start_default(s, "gossip", "off");

@@ -116,8 +116,9 @@ bool start_choose_store(struct start *s)
         snprintf(s->store, sizeof s->store, "%s", given);
         return choose_secret(s);
     }
+    /* An empty value is a mistake in a script, and on SQLite each node would have its own data. */
     if (!start_read_variable("DATABASE_URL", url, sizeof url) ||
-        !(url[0] == '\0' ? choose_sqlite(s) : take_url(s, url)))
+        !(getenv("DATABASE_URL") == NULL ? choose_sqlite(s) : take_url(s, url)))
         return false;
     setenv("TROUPE_STORE", s->store, 1); /* a flag would show the password in the process list */
     return choose_secret(s);
