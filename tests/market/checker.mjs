@@ -8,12 +8,15 @@ function group(items, keyOf) {
 
 const sum = (items, centsOf) => items.reduce((total, item) => total + centsOf(item), 0);
 
-// Every answered checkout has its ticket, and there is no other ticket: a retry must not make a second order.
-function* checkTickets({ acknowledged, tickets }) {
+// Every answered checkout has its ticket, and a retry must not make a second order. The only other tickets are those of
+// attempts that a cut link delayed until their retry had been refused: see "Rejected calls" in docs/guarantees.md.
+function* checkTickets({ acknowledged, overtaken, tickets }) {
+  const delayed = group(overtaken, ({ user, gig, seat }) => `${user} ${gig} ${seat}`);
   const name = (user, order, gig, seat) => `order ${order} of ${user} for seat ${seat} of ${gig}`;
   const promised = new Set(acknowledged.map(({ user, order, gig, seat }) => name(user, order, gig, seat)));
   for (const { user, order, gig, seat, status } of tickets) {
-    if (!promised.delete(name(user, order, gig.id, seat))) yield `order ${order} was never acknowledged`;
+    const isExpected = promised.delete(name(user, order, gig.id, seat)) || delayed(`${user} ${gig.id} ${seat}`).pop();
+    if (!isExpected) yield `order ${order} was never acknowledged`;
     if (status === "held" || status === "refunding") yield `order ${order} is still ${status}`;
   }
   for (const lost of promised) yield `${lost} was acknowledged, but has no ticket`;
