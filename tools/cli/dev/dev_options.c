@@ -62,13 +62,12 @@ static int add_setting(struct dev_options *o, const char *text)
         dev_has_ending(value, (const char *const[]){":0", NULL}))
         return usage_error("dev", "%s cannot have port 0; omit the setting to get a free port",
                            name);
-    if (field != NULL) {
-        *field = value;
-    } else if (strcmp(name, "kinds") == 0 && o->kinds.n < OPTION_TEXTS_MAX) {
+    if (strcmp(name, "kinds") == 0 && o->kinds.n < OPTION_TEXTS_MAX)
         o->kinds.all[o->kinds.n++] = value;
-    } else {
+    else if (field != NULL)
+        *field = value;
+    else
         node_command_add(&o->settings, name, value);
-    }
     return OPTIONS_GO_ON;
 }
 
