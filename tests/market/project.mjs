@@ -5,16 +5,14 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
-import { cleanup, until } from "../web/harness.mjs";
+import { cleanup, inherited, until } from "../web/harness.mjs";
 import { readEnvironment } from "./buyers.mjs";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 const source = path.join(root, "apps/market");
 const bin = path.resolve(process.env.TROUPE_BUILD ?? "build/release", "bin");
 
-// A node takes TROUPE_… for its settings.
-const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("TROUPE_"));
-export const env = { ...Object.fromEntries(inherited), PATH: `${bin}:${process.env.PATH}` };
+export const env = { ...inherited, PATH: `${bin}:${process.env.PATH}` };
 
 export const work = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-market-"));
 cleanup(() => fs.rmSync(work, { recursive: true }));

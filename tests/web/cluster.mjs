@@ -4,12 +4,11 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { freePort } from "../../sdk/typescript/tests/ports.mjs";
-import { abort, cleanup, until } from "./harness.mjs";
+import { abort, cleanup, inherited, until } from "./harness.mjs";
 
 const build = path.resolve(process.env.TROUPE_BUILD ?? "build/release");
-// A node takes TROUPE_… for its settings.
 const env = {
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("TROUPE_"))),
+  ...inherited,
   TROUPE_SLOW_CALL: "0", // on a machine that does much else, a cluster is slow without being ill
   TROUPE_SLOW_COMMIT: "0",
   TROUPE_WORKER_WAIT: "1m",

@@ -5,6 +5,9 @@
 //     await run()
 import { performance } from "node:perf_hooks";
 
+// The environment for programs that tests start. A node refuses TROUPE_BUILD and other variables that are no settings.
+export const inherited = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("TROUPE_")));
+
 const tests = [];
 const cleanups = [];
 

@@ -7,10 +7,10 @@ import os from "node:os";
 import path from "node:path";
 import { freePort } from "../../sdk/typescript/tests/ports.mjs";
 import { open, picture } from "./browser.mjs";
-import { cleanup, run, test, until } from "./harness.mjs";
+import { cleanup, inherited, run, test, until } from "./harness.mjs";
 
 const bin = path.resolve(process.env.TROUPE_BUILD ?? "build/release", "bin");
-const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` };
+const env = { ...inherited, PATH: `${bin}:${process.env.PATH}` };
 const cwd = fs.mkdtempSync(path.join(os.tmpdir(), "troupe-react-"));
 cleanup(() => fs.rmSync(cwd, { recursive: true }));
 const file = (name) => path.join(cwd, name);
@@ -85,10 +85,13 @@ test("the_built_page_needs_a_signed_token", async () => {
   const url = `http://127.0.0.1:${http}`;
   const settings = ["jwt-keys=jwks.json", "jwt-issuer=troupe", "jwt-audience=troupe", "worker-wait=3m",
     `http-listen=127.0.0.1:${http}`, `listen=127.0.0.1:${rpc}`];
-  const node = spawn("troupe", ["start", "app.ts", ...settings.flatMap((each) => ["--set", each])], { cwd, env, stdio: "ignore" });
+  const args = ["start", "app.ts", ...settings.flatMap((each) => ["--set", each])];
+  const node = spawn("troupe", args, { cwd, env, stdio: ["ignore", "inherit", "inherit"] });
   const closed = once(node, "close");
   cleanup(() => (node.kill(), closed));
-  await until(() => fetch(`${url}/readyz`).then((reply) => reply.ok, () => false), "troupe start is ready", 120000);
+  const isReady = () => fetch(`${url}/readyz`).then((reply) => reply.ok, () => false);
+  await until(() => node.exitCode !== null || isReady(), "troupe start is ready", 120000);
+  assert.equal(node.exitCode, null, "troupe start has exited");
   assert.equal((await fetch(`${url}/v1/view/board/1`)).status, 401);
   const page = await visit(`${url}/boards/1`);
   await submit(page, "Access token", "dev:ann", "Log in");
