@@ -14,6 +14,8 @@ enum {
     DEPLOY_MS_MAX = 3000,
     GRACE_MS = 2 * PROJECT_TIMEOUT_MS,
     SETTLE_S = 400, /* more than the longest backoff */
+    STUCK_S = 600,  /* the node replaces a process whose aborted function runs for this long */
+    STUCK_MARGIN_S = 30,
     LOOK_MS = 500,
 };
 
@@ -147,10 +149,16 @@ static bool is_settled(struct world *w, char *why, size_t size)
             what = "a task has not ended, or the schedule is overdue";
         }
     }
-    if (late != NULL) {
+    if (late != NULL)
         snprintf(why, size, "project/%s: %s", late->id.text, what);
+    return late == NULL;
+}
+
+/* Also requires that no node holds an attempt or a slot. */
+static bool is_idle(struct world *w, char *why, size_t size)
+{
+    if (!is_settled(w, why, size))
         return false;
-    }
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         snprintf(why, size, "%s has leaked an attempt or a slot", w->nodes[i].client);
         if (w->nodes[i].run != NULL && peek_has_tasks(w->nodes[i].run->rt))
@@ -159,16 +167,22 @@ static bool is_settled(struct world *w, char *why, size_t size)
     return true;
 }
 
-void projects_settle(struct world *w)
+static void wait_for(struct world *w, bool (*holds)(struct world *, char *, size_t), int seconds)
 {
     char why[128];
-    uint64_t end_ns = w->now_ns + SETTLE_S * WORLD_S;
-    while (w->projects != NULL && !w->failed && !is_settled(w, why, sizeof why)) {
+    uint64_t end_ns = w->now_ns + (uint64_t)seconds * WORLD_S;
+    while (w->projects != NULL && !w->failed && !holds(w, why, sizeof why)) {
         if (w->now_ns >= end_ns)
-            world_fail(w, "%d s after all was calm: %s", SETTLE_S, why);
+            world_fail(w, "%d s after all was calm: %s", seconds, why);
         world_run(w, w->now_ns + LOOK_MS * WORLD_MS);
         faults_restart(w);
     }
+}
+
+void projects_settle(struct world *w)
+{
+    wait_for(w, is_settled, SETTLE_S);
+    wait_for(w, is_idle, STUCK_S + STUCK_MARGIN_S);
 }
 
 /* ---- setup ---- */
