@@ -75,8 +75,8 @@ bool lease_renewed(struct lease *l, uint64_t now_ns, uint64_t wall_ms, uint32_t 
  * end a long lease that this node has because it was alone; if it crashed, nobody could take over
  * for as long. */
 void lease_company(struct lease *l, uint64_t now_ns);
-/* Gives up long leases and promises for good, and has a renewal say so at once. A stopping node may
- * be killed at any moment, and its successor then waits only for the TTL. */
+/* Permanently gives up long leases and promises, and has a renewal say so at once. A stopping node
+ * may be killed at any moment, and its successor then waits only for the TTL. */
 void lease_shorten(struct lease *l, uint64_t now_ns);
 /* Ends the lease until the new server answers a renewal: the store has failed over to another copy
  * of the data. in_flight_counts: the renewal on its way went to the new server. */

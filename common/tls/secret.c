@@ -9,6 +9,7 @@
 
 #include "common/base/text.h"
 #include "common/os/text_file.h"
+#include "common/os/variable.h"
 #include "common/tls/keys.h"
 
 enum { FILE_BYTES_MAX = 64 << 10 };
@@ -65,13 +66,9 @@ static int take_line(struct tls_keys *keys, char *line, bool marked, const char 
 
 static int read_variable(char **text, char errmsg[TLS_ERRMSG_BYTES])
 {
-    const char *value = getenv(TLS_SECRET_VARIABLE);
-    size_t len = value == NULL ? 0 : strlen(value);
-    while (len > 0 && strchr(" \t\r\n", value[len - 1]) != NULL)
-        len--;
-    /* Some readers of .env files remove quotes, and others do not. */
-    size_t quoted = len >= 2 && strchr("\"'", value[0]) != NULL && value[len - 1] == value[0];
-    *text = strndup(len == 0 ? "" : value + quoted, len - 2 * quoted);
+    size_t len;
+    const char *value = variable_read(TLS_SECRET_VARIABLE, &len);
+    *text = strndup(value, len);
     if (*text == NULL)
         return tls__fail(errmsg, "out of memory for the cluster secret");
     for (char *c = *text; (c = strchr(c, '\r')) != NULL; c++)

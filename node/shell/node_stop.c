@@ -27,15 +27,14 @@ void node__remove_ready_file(const struct node *n)
         ready_file_remove(n->config->ready_file);
 }
 
-/* Whoever looks at a node that has exited reads its last line, so the cause comes after the rest.
- */
+/* Logs the cause of the exit last, where an operator looks first. */
 void node__log_failure(const struct node *n)
 {
     if (n->failure[0] != '\0')
         log_line(LOG_LEVEL_ERROR, "fatal error; the node is exiting", "why", n->failure, NULL);
 }
 
-/* Not the orderly end, but there is nothing more to lose by it. */
+/* Exits at once, when waiting can save nothing more. */
 static void leave(struct node *n, enum log_level level, const char *why)
 {
     log_line(level, why, NULL);
@@ -69,11 +68,6 @@ static void on_cluster_closed(void *data)
     store_close(n->store, on_store_closed, n);
 }
 
-static void on_store_late(uv_timer_t *timer)
-{
-    leave(timer->data, LOG_LEVEL_WARN, "the store did not close in time; exiting anyway");
-}
-
 /* Returns how long a step of closing may take: `ms`, or the rest of stop-budget. */
 static uint32_t closing_ms(const struct node *n, uint32_t ms)
 {
@@ -81,6 +75,14 @@ static uint32_t closing_ms(const struct node *n, uint32_t ms)
     if (n->budget_ends_ns == 0 || now_ns + ms * NS_PER_MS <= n->budget_ends_ns)
         return ms;
     return now_ns < n->budget_ends_ns ? (uint32_t)((n->budget_ends_ns - now_ns) / NS_PER_MS) : 0;
+}
+
+static void on_store_late(uv_timer_t *timer)
+{
+    struct node *n = timer->data;
+    if (closing_ms(n, STORE_CLOSE_MS) < POLL_MS) /* an earlier step may have taken the time */
+        leave(n, LOG_LEVEL_WARN, "stop-budget is used up; exiting before the store has closed");
+    leave(n, LOG_LEVEL_WARN, "the store did not close in time; exiting anyway");
 }
 
 static void close_all(struct node *n)
@@ -142,8 +144,8 @@ static uint64_t saving_ms(const struct node *n)
     return n->config->stop_timeout_ms - n->config->drain_timeout_ms;
 }
 
-/* Changes that are not persisted by now are left to the trail, or lost; or only the store does not
- * let us leave, and that is no fault: it costs the others the rest of the lease. */
+/* Changes that are not persisted by now are left to the trail, or lost. If only the lease could not
+ * be released, the exit code stays 0, and the other nodes wait until the lease expires. */
 static void on_stop_timeout(uv_timer_t *timer)
 {
     struct node *n = timer->data;

@@ -34,7 +34,7 @@ function* checkSeats({ gigs, tickets }) {
   }
 }
 
-// The provider, the ticket and the ledger tell the same story about each order.
+// The provider, the ticket and the ledger agree about each order.
 function* checkOrders({ gigs, tickets, payments, bookings }) {
   const ticketsOf = group(tickets, ({ order }) => order);
   const paymentsOf = group(payments, ({ reference }) => reference);

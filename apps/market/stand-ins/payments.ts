@@ -1,6 +1,6 @@
 /**
  * A payment provider. The shop creates a payment, the buyer confirms it on a page here, and a signed webhook follows.
- * It protects a careless shop from nothing: a request with a new idempotency key charges or refunds again.
+ * As with a real provider, a request with a new idempotency key charges or refunds again.
  */
 import { createHmac, randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -45,7 +45,7 @@ int security_open_tls(struct tls_context **tls, const struct config *c,
 /* Reads files that have changed. Returns the text for status, if it is another one than before;
  * else NULL. asked: by SIGHUP, so it also logs that all is well. */
 const char *security_look(struct security *s, bool asked);
-/* Checks the keys of signed tokens and the folder `web`. Returns whether security_look has
+/* Checks the JWT keys and the folder `web`. Returns whether security_look has
  * something to say of them. */
 bool security_has_news(struct security *s);
 /* Returns when the certificate or the CA in force ends, in s since 1970; 0: there is none. */

@@ -25,7 +25,7 @@
 
 enum {
     ABORT_MS = 2000,       /* for a child to die of SIGABRT, or to begin to write its memory */
-    STOP_EXTRA_MS = 5000,  /* after stop-timeout, when it should end by itself */
+    STOP_EXTRA_MS = 5000,  /* after stop-timeout, when the node should have exited */
     LAST_REQUEST_MS = 100, /* the least time for a request within stop-budget */
     STARVED_LOOK_MS = 5000,
     CRASH_RECOVERY_LOOK_MS = 50,
@@ -336,7 +336,7 @@ static bool ended(struct guardian *g, int status, int *code)
 
 /* ---- the guard ---- */
 
-/* Returns how long after stop-timeout a node may take to end by itself. */
+/* Returns how long after stop-timeout a node may take to exit before it is killed. */
 static uint64_t stop_extra_ms(const struct config *c)
 {
     return c->stop_budget_ms == 0 ? STOP_EXTRA_MS

@@ -36,7 +36,7 @@ def block(t: BlockingTask[None]) -> None:
     open("task-runs", "w").close()
     time.sleep(600)
 
-class Shop(Entity):
+class Shop(Entity, persist_interval=600):
     n: int
 
     @durable
@@ -54,6 +54,7 @@ class Shop(Entity):
         self.start_task(block)
 """
 ACL = "version 2\nbind visitor @anybody\nallow visitor shop add\n"
+VERSION_OF_SHOP = "SELECT version FROM troupe.entity WHERE kind = 'shop' AND id = '1'"
 
 
 def run(*words, **variables):
@@ -160,7 +161,7 @@ def it_serves_the_project():
     Path("acl").write_text(ACL)
     Path("dist").mkdir()
     Path("dist/index.html").write_text("the page")
-    with Started("--set", "Stop_Budget=3s", TROUPE_SECRET=f'"{SECRET}"\r\n') as app:
+    with Started("--set", "Stop_Budget=3s", TROUPE_SECRET=f' "{SECRET}"\r\n') as app:
         app.ready()
         assert SECRET not in Path(f"/proc/{app.pid}/environ").read_text()
         assert app.call("shop/1/add") == (200, "2"), "the data of the last start is missing"
@@ -187,7 +188,7 @@ def it_converts_typescript_pages():
             const troupe = new Client();
             await troupe.call("board/1", "write", { text: "hello" });
             await troupe.close();"""
-        env = {**os.environ, "TROUPE_NODE": app.node, "TROUPE_SECRET": f"'{SECRET}'"}
+        env = {**os.environ, "TROUPE_NODE": app.node, "TROUPE_SECRET": f" '{SECRET}'"}
         command = ["node", "--input-type=module", "-e", client]
         subprocess.run(command, cwd="board", env=env, check=True, timeout=DEADLINE_S)
         assert app.operate("call", "board/1", "show") == '"hello"'
@@ -244,7 +245,9 @@ def cluster(database):
         assert len(names_in_store(third)) == 3
         database.sql("UPDATE troupe.node_lease SET renewed_at = '2000-01-01' WHERE state <> 0")
         wait("old names are omitted", lambda: len(names_in_store(third)) == 1)
+        saved = database.sql(VERSION_OF_SHOP)
         assert third.operate("call", "shop/1", "hurry") == "4"
+    assert database.sql(VERSION_OF_SHOP) == saved != "", "the change must be in the trail only"
     with Started(**variables) as again:
         assert again.ready().operate("call", "shop/1", "add") == "5", "the trail is lost"
 

@@ -463,8 +463,7 @@ static void judge_missing(struct review *c)
     }
 }
 
-/* Notes deaths of nodes that are not missing: whoever looks for the reason of something need not
- * read their logs. */
+/* Reports recent crashes of nodes that are running again, so that their logs need not be read. */
 static void note_deaths(struct review *c)
 {
     const struct cluster_view *v = c->view;

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/os/variable.h"
 #include "tools/cli/common/cli.h"
 #include "tools/cli/common/settings.h"
 
@@ -49,15 +50,8 @@ void start_default(struct start *s, const char *name, const char *value)
 
 bool start_read_variable(const char *name, char *value, size_t size)
 {
-    const char *text = getenv(name);
-    text = text == NULL ? "" : text + strspn(text, " \t\r\n");
-    size_t len = strlen(text);
-    while (len > 0 && strchr(" \t\r\n", text[len - 1]) != NULL)
-        len--;
-    if (len >= 2 && (text[0] == '"' || text[0] == '\'') && text[len - 1] == text[0]) {
-        text++;
-        len -= 2;
-    }
+    size_t len;
+    const char *text = variable_read(name, &len);
     if (len >= size) {
         usage_error("start", "%s has more than %zu characters", name, size - 1);
         return false;

@@ -154,7 +154,7 @@ class Files(unittest.TestCase):
             ({"TROUPE_CLUSTER_SECRET_FILE": ""}, "TROUPE_SECRET: line 1 has 3 characters"),
             ({"TROUPE_CLUSTER_SECRET_FILE": file}, "text: line 1 has 5 characters"),
         ):
-            env = {"TROUPE_SECRET": '"abc"\r\n', **variables}
+            env = {"TROUPE_SECRET": ' "abc"\r\n', **variables}
             with mock.patch.dict(os.environ, env), self.assertRaisesRegex(ValueError, why):
                 Client("n1")
 

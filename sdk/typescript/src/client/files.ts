@@ -29,7 +29,7 @@ export function readPrivate(path: string): Buffer {
 
 /** Some readers of .env files remove quotes, and others do not. */
 function readSecretVariable(): Buffer {
-  return Buffer.from((process.env["TROUPE_SECRET"] ?? "").replace(/^(["'])(.*)\1[ \t\r\n]*$/s, "$2"));
+  return Buffer.from((process.env["TROUPE_SECRET"] ?? "").replace(/^[ \t\r\n]*(["'])(.*)\1[ \t\r\n]*$/s, "$2"));
 }
 
 /** Returns the lines of a file with a secret, whatever system has written it. */

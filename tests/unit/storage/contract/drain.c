@@ -146,7 +146,7 @@ static void a_renewal_can_end_the_outage_limit(void **state)
     bed_open(&s, *state);
     assert_int_equal(registers(&s, &q, 7, 12000, false), 0);
     contract_free(&q);
-    for (int round = 0; round < 3; round++) { /* only the second ends it, and for good */
+    for (int round = 0; round < 3; round++) { /* only the second ends it, permanently */
         contract_init(&q, STORE_RENEW);
         q.r.u.renew = (struct store_renew){
             .name = "a", .generation = 1, .ttl_ms = CONTRACT_TTL_MS, .ends_outage = round == 1};

@@ -215,7 +215,8 @@ def _read_lines(path: str) -> list[bytes]:
     """Return the lines of a file with a secret, whatever system has written it."""
     if path == SECRET_IN_VARIABLE:
         # Some readers of .env files remove quotes, and others do not.
-        value = re.sub(r"""(?s)\A(["'])(.*)\1[ \t\r\n]*\Z""", r"\2", os.getenv("TROUPE_SECRET", ""))
+        value = os.getenv("TROUPE_SECRET", "").strip(" \t\r\n")
+        value = re.sub(r"""(?s)\A(["'])(.*)\1\Z""", r"\2", value)
         return os.fsencode(value).splitlines()
     _check_private(path)
     try:
