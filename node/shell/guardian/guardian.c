@@ -457,7 +457,8 @@ static uint64_t trail_until_ns(const struct guardian *g)
     if (atomic_load(&board->records_n) == 0 && budget_left_ms(g) == LAST_REQUEST_MS)
         return 0;
     if (g->config->stop_budget_ms != 0) /* acknowledged changes matter more than the budget */
-        until_ns = g->over_ns + CRASH_RECOVERY_OVERTIME_MS * NS_PER_MS;
+        until_ns = (g->stop_ns > g->over_ns ? g->stop_ns : g->over_ns) +
+                   CRASH_RECOVERY_OVERTIME_MS * NS_PER_MS;
     uint64_t delayed_ns = atomic_load(&board->stop_delayed_ns);
     if (delayed_ns > until_ns)
         until_ns = delayed_ns;
