@@ -250,6 +250,9 @@ def cluster(database):
     assert database.sql(VERSION_OF_SHOP) == saved != "", "the change must be in the trail only"
     with Started(**variables) as again:
         assert again.ready().operate("call", "shop/1", "add") == "5", "the trail is lost"
+        with Started(**{**variables, "TROUPE_LISTEN": "0.0.0.0:7810"}) as beside:
+            assert "another node uses run" in beside.ready().log.read_text()
+            wait("a node that finds its run-folder in use joins", lambda: is_healthy(beside, 2))
 
 
 def enter_own_network():

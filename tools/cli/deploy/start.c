@@ -90,12 +90,14 @@ static void choose_acl(struct start *s)
     node_command_add(&s->given, "acl", found ? anchor(s->acl, sizeof s->acl) : "/dev/null");
 }
 
-/* A container's files may be read-only, except for /tmp. */
+/* A container uses its own /tmp, because its other files may be read-only or shared. */
 static bool choose_converted_pages(struct start *s)
 {
     const char *temporary = getenv("TMPDIR");
-    if ((mkdir(s->data, 0700) == 0 || errno == EEXIST) && access(s->data, W_OK) == 0) {
-        const char *port = strrchr(s->listen, ':'); /* nodes can share the directory */
+    const char *listen = start_given(s, "listen");
+    if (!s->needs_volume && (mkdir(s->data, 0700) == 0 || errno == EEXIST) &&
+        access(s->data, W_OK) == 0) { /* nodes can share the directory */
+        const char *port = strrchr(listen != NULL ? listen : s->listen, ':');
         snprintf(s->web, sizeof s->web, "%s/page-%.5s", s->data, port == NULL ? "0" : port + 1);
         int fd = project_open_data(&s->project, s->data, 0700);
         return fd >= 0 && close(fd) == 0;
@@ -103,8 +105,7 @@ static bool choose_converted_pages(struct start *s)
     snprintf(s->web, sizeof s->web, "%s/troupe-page-XXXXXX",
              temporary == NULL || temporary[0] == '\0' ? "/tmp" : temporary);
     if (mkdtemp(s->web) == NULL) {
-        usage_error("start", "cannot write the pages to %s or %s: %s", s->data, s->web,
-                    strerror(errno));
+        usage_error("start", "cannot write the pages to %s: %s", s->web, strerror(errno));
         return false;
     }
     strncat(s->web, "/page", sizeof s->web - strlen(s->web) - 1);

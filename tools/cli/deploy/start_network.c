@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -18,6 +19,8 @@ enum {
     HTTP_PORT = 8080,
     NODE_PORTS = 3, /* for clients, peers and gossip */
     HOST_SHOWN_BYTES = 40,
+    LOCK_TRIES = 100,
+    LOCK_PAUSE_MS = 20,
 };
 
 static bool choose_http(struct start *s, unsigned long *port)
@@ -80,7 +83,7 @@ static const char *port_of_wildcard(const char *listen)
     return is_wildcard && strcmp(colon, ":0") != 0 ? colon : NULL;
 }
 
-/* Containers can share a host name. The start time comes first, because of two nodes that cannot
+/* Containers can share a host name. The start time comes first, because when two nodes cannot
  * reach each other, the one with the lower name keeps serving. */
 static void generate_name(struct start *s)
 {
@@ -98,22 +101,40 @@ static void generate_name(struct start *s)
              random, len == 0 ? 4 : (int)len, len == 0 ? "node" : host);
 }
 
+/* A node that was killed has the lock until the kernel has removed its process. */
+static bool is_in_use(int fd)
+{
+    for (int tries = 1; flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; tries++) {
+        if (tries == LOCK_TRIES)
+            return true;
+        nanosleep(&(struct timespec){.tv_nsec = LOCK_PAUSE_MS * 1000000L}, NULL);
+    }
+    return false;
+}
+
 /* A node recovers only the trail of its own name, so the name lasts as long as its run-folder. If
- * that directory cannot be used, the node says so and keeps no trail in it. */
+ * that directory cannot be used, the node says so and keeps no trail in it. The node inherits the
+ * lock on the name. */
 static void keep_name(struct start *s, const char *folder)
 {
     char path[PROJECT_PATH_BYTES], kept[sizeof s->name] = "";
     snprintf(path, sizeof path, "%s/name", folder);
     mkdir(folder, 0700);
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int fd = open(path, O_RDWR | O_CREAT, 0600);
     if (fd < 0)
         return;
+    if (is_in_use(fd)) {
+        fprintf(stderr, "troupe start: running without run-folder, because another node uses %s\n",
+                folder);
+        node_command_add(&s->given, "run-folder", "");
+        close(fd);
+        return;
+    }
     if (read(fd, kept, sizeof kept - 1) > 0 && node_name_is_generated(kept))
         memcpy(s->name, kept, sizeof kept);
     else if (pwrite(fd, s->name, strlen(s->name), 0) < 0 ||
              ftruncate(fd, (off_t)strlen(s->name)) != 0)
         unlink(path);
-    close(fd);
 }
 
 static void choose_name(struct start *s)
