@@ -92,6 +92,15 @@ static void clusters_that_are_well_are_healthy(void **state)
     }
 }
 
+static void a_limited_status_names_the_missing_role(void **state)
+{
+    (void)state;
+    make(1);
+    cluster.status[0].version = cli_text("");
+    cluster.status[0].store_ok = cluster.status[0].diagnoses = false;
+    expect(DEGRADED, "checking its health needs the role observe");
+}
+
 static void a_node_that_is_away_degrades(void **state)
 {
     (void)state;
@@ -548,6 +557,7 @@ int main(void)
 #define JUDGED(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         JUDGED(clusters_that_are_well_are_healthy),
+        JUDGED(a_limited_status_names_the_missing_role),
         JUDGED(a_node_that_is_away_degrades),
         JUDGED(a_suspect_that_answers_degrades),
         JUDGED(a_node_that_does_not_serve_degrades),
