@@ -151,10 +151,12 @@ def python_project(work, packages):
     troupe = f"{work}/venv/bin/troupe"
     for name in ("uv.lock", *reversed(PYTHON_LISTS)):
         project = Path(tempfile.mkdtemp(dir=work))
-        files = {"app.py": PYTHON_APP, ".env": "PASSWORD=1"}
+        secrets = [".env", ".npmrc", "web/.npmrc", "config/secret", "src/secret/.env"]
+        files = {"app.py": PYTHON_APP, "src/secret/page.py": ""} | dict.fromkeys(secrets, "PASSWORD=1")
         files["acl"] = "version 2\nbind visitor @anybody\nallow visitor shop add\n"
         listed = "pyproject.toml" if name == "uv.lock" else name
         for file, text in {**files, listed: PYTHON_LISTS[listed]}.items():
+            (project / file).parent.mkdir(parents=True, exist_ok=True)
             (project / file).touch(0o600)
             (project / file).write_text(text)
         if name == "uv.lock":
@@ -163,6 +165,8 @@ def python_project(work, packages):
         make_app_image(troupe, project, "app-python")
         with mounted("app-python") as root:
             assert list(Path(root).glob("opt/python/lib/*/site-packages/six-1.16.0*")), name
+            assert not [file for file in secrets if Path(root, "app", file).exists()]
+            assert Path(root, "app/src/secret/page.py").exists()
     with (
         tempfile.TemporaryDirectory() as folder,
         Postgres(folder, host="", trust=True) as database,
@@ -179,6 +183,8 @@ def react_project(work, packages):
     run("npm", "pkg", "set", "--prefix", str(project), "scripts.postinstall=touch generated")
     subprocess.run([troupe, "token", "key"], cwd=project, check=True)
     token = run(troupe, "token", "sign", "--for", "ann", "--key", f"{project}/jwt.key").split()[-1]
+    for file in (".npmrc", "src/.npmrc"):
+        (project / file).write_text("fund=false\n")
     make_app_image(troupe, project, "app-react")
     image, data = settings("app-react"), Path(work, "data")
     data.mkdir()
@@ -186,7 +192,7 @@ def react_project(work, packages):
     env = {"TROUPE_JWT_KEYS": "jwks.json", "TROUPE_JWT_ISSUER": "troupe"}
     env["TROUPE_JWT_AUDIENCE"] = "troupe"
     with mounted("app-react") as root:
-        assert not any(Path(root, "app", name).exists() for name in ("jwt.key", ".npmrc"))
+        assert not any(Path(root, "app", name).exists() for name in ("jwt.key", ".npmrc", "src/.npmrc"))
         assert Path(root, "app/generated").exists()
         locks = [Path(folder, "package-lock.json") for folder in (project, f"{root}/app")]
         ours, theirs = (json.loads(lock.read_text())["packages"] for lock in locks)

@@ -78,8 +78,9 @@ static void choose_node(struct dockerfile *d, const struct archive *a)
     static const char ask[] = "process.exit(parseInt(process.versions.node))";
     snprintf(d->base, sizeof d->base, "node:%d-%s-slim",
              local_version((const char *const[]){"node", "-e", ask, NULL}, NODE_MIN), a->debian);
+    d->reads_npmrc = exists("package.json");
     snprintf(d->install, sizeof d->install, "%s",
-             exists("package.json") ? with_npm : "COPY . .\nRUN chmod -R a+rX .\n");
+             d->reads_npmrc ? with_npm : "COPY . .\nRUN chmod -R a+rX .\n");
     d->probe = "node -e \"fetch('http://127.0.0.1:${PORT:-8080}/readyz').then((r) => "
                "process.exit(r.ok ? 0 : 1))\"";
     d->unused_lock =

@@ -7,6 +7,7 @@
 struct dockerfile {
     char base[64], libraries[512], install[1024];
     const char *probe;
+    bool reads_npmrc;        /* a build stage needs the project's .npmrc, and removes it */
     bool copies_env;         /* the author's own .dockerignore does not mention .env */
     const char *unused_lock; /* a lock file that the Dockerfile does not follow, or NULL */
 };

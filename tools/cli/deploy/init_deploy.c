@@ -217,6 +217,7 @@ static int write_all(const struct project *p, bool systemd, bool helm)
         {"@libraries@", d.libraries},
         {"@probe@", d.probe},
         {"@install@", d.install},
+        {"@npmrc@", d.reads_npmrc ? "*/**/.npmrc" : "**/.npmrc"},
         {0},
     };
     if (!write_template("Dockerfile", "Dockerfile", all) ||
