@@ -17,8 +17,10 @@ async function failLater() {
 
 if (FLAW) {
   appendFileSync("starts", `${Date.now() / 1000}\n`);
-  if (FLAW === "loading") throw new Error("the port is taken");
-  void failLater();
+  const isFirst = readFileSync("starts", "utf8").split("\n").length === 2;
+  if (FLAW === "loading" || (FLAW === "once" && isFirst)) throw new Error("the port is taken");
+  if (FLAW === "hanging") await setTimeout(600_000);
+  if (FLAW !== "once") void failLater();
 }
 
 export const gated = task({ timeout: 600_000, attempts: 2 }, async ({ name }, t) => {

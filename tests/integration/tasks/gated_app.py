@@ -31,9 +31,12 @@ def fail_later() -> None:
 if FLAW:
     with open("starts", "a", encoding="utf-8") as starts:
         starts.write(f"{time.time()}\n")
-    if FLAW == "loading":
+    if FLAW == "loading" or (FLAW == "once" and Path("starts").read_text().count("\n") == 1):
         raise OSError("the port is taken")
-    threading.Thread(target=fail_later, daemon=True).start()
+    if FLAW == "hanging":
+        time.sleep(600)
+    if FLAW != "once":
+        threading.Thread(target=fail_later, daemon=True).start()
 
 if RELEASE != NO_TASKS:
 

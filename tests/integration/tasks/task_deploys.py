@@ -323,13 +323,25 @@ def tasks_move_to_the_first_process(t: Tables, command: str, flaw: str, name: st
         write(f"{name}-last.end", "")
         assert worker.wait(DEADLINE_S) == 0
         assert read("other.log").count('when the variable TROUPE_WORKER_ROLE is "tasks"') == 1
-        assert len(read("starts").split()) == 1
+        assert len(read("starts").split()) == (1 if flaw in ("connected", "hanging") else 2)
         assert t.stop("n1") == 0
 
 
 def files_that_load_only_once_share_a_process(t: Tables) -> None:
-    for n, (command, flaw) in enumerate(itertools.product((PYTHON, JAVASCRIPT), ("loading", "loaded", "connected"))):
+    for n, (command, flaw) in enumerate(itertools.product((PYTHON, JAVASCRIPT), ("loading", "loaded", "connected", "hanging"))):
         tasks_move_to_the_first_process(t, command, flaw, f"{flaw}{n}")
+
+
+def one_failed_start_does_not_share_a_process(t: Tables) -> None:
+    socket = f"{t.work}/socket"
+    for n, command in enumerate((PYTHON, JAVASCRIPT)):
+        write("starts", "")
+        with running([*shlex.split(command), "--reconnect"], TROUPE_WORKER_SOCKET=socket, FLAW="once") as worker:
+            start(t, "n1", "--worker-listen", socket, "--worker-kinds", "job", worker=None)
+            assert begin(t, f"once{n}") != worker.pid
+            finish(t, f"once{n}")
+            assert len(read("starts").split()) == 2 and "WARNING" not in read("other.log")
+            assert t.stop("n1") == 0
 
 
 def a_reload_can_bring_files_that_load_only_once(t: Tables) -> None:
@@ -349,9 +361,9 @@ def the_pauses_grow_while_task_processes_die_young(t: Tables) -> None:
     for command in (PYTHON, JAVASCRIPT):
         write("starts", "")
         with running([*shlex.split(command), "--reconnect"], TROUPE_WORKER_SOCKET=f"{t.work}/socket", FLAW="killed"):
-            wait("six starts", lambda: read("starts").count("\n") >= 6)
-        fifth, sixth = map(float, read("starts").split()[4:6])
-        assert sixth - fifth >= 1.6
+            wait("seven starts", lambda: read("starts").count("\n") >= 7)
+        sixth, seventh = map(float, read("starts").split()[5:7])  # the second start follows at once
+        assert seventh - sixth >= 1.6
 
 
 def a_rolling_restart_restarts_no_task(t: Tables) -> None:
@@ -423,7 +435,7 @@ TESTS = {
                 an_uncaught_error_replaces_the_process_and_fails_no_task, external_python_tasks_run_apart,
                 external_javascript_tasks_run_apart, an_idle_task_process_leaves_no_programs,
                 files_that_load_only_once_share_a_process, a_reload_can_bring_files_that_load_only_once,
-                the_pauses_grow_while_task_processes_die_young],
+                one_failed_start_does_not_share_a_process, the_pauses_grow_while_task_processes_die_young],
     "stops": [a_rolling_restart_restarts_no_task, a_lone_node_serves_beyond_stop_timeout,
               an_aborted_task_resumes_after_the_restart, dev_reloads_and_stops_without_waiting],
 }

@@ -5,8 +5,8 @@
  * The task process connects while its parent is connected, and outlives the connection, so that it keeps its code. The node
  * cannot kill a process whose event loop is blocked, so each sends heartbeats to its parent, which can.
  *
- * Files that open a port, for example, cannot be loaded twice. If the task process fails before one has ever worked, it is not
- * replaced, and the worker runs the tasks itself.
+ * Files that open a port, for example, cannot be loaded twice. If the task process fails before one has ever worked, the
+ * worker runs the tasks itself. A failure at the start can be chance, so it gets a second try.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -17,6 +17,7 @@ const PAUSE_MAX = 10_000;
 const SILENCE_MARGIN = 1000; // ms beyond the node's timeout
 const LEAVING_MAX = 2000; // ms for a task process to confirm that it leaves
 const SETTLING = 500; // ms after loading, in which the first task process gets no attempt to lose
+const LOADING_MAX = 20_000; // ms for the first task process to load, plus five times what its parent took
 const STEADY = 10_000; // ms after loading, from which a task process counts as working
 const SHARING =
   "so this worker runs its tasks in the process of its methods. A task that blocks or crashes now stops the methods and " +
@@ -31,6 +32,8 @@ class Child {
   readonly ended: Promise<string>;
   /** The time for which the process may be silent after its first heartbeat, in ms. */
   timeout = Infinity;
+  /** Whether the process was killed because it did not finish loading. */
+  isStuck = false;
   readonly process: ChildProcess;
   #loadedAt: number | undefined;
   #hasHadAttempt = false;
@@ -50,7 +53,8 @@ class Child {
       child.on("error", (error) => resolve(`could not start (${error.message})`));
       child.on("exit", (code, signal) => {
         const isBlocked = (missed ?? 0) * HEARTBEAT > this.timeout;
-        resolve(isBlocked ? "was killed, because a task blocked it" : `ended with status ${signal ?? code}`);
+        if (this.isStuck) resolve("hung");
+        else resolve(isBlocked ? "was killed, because a task blocked it" : `ended with status ${signal ?? code}`);
       });
     }).finally(() => {
       clearInterval(timer);
@@ -82,6 +86,14 @@ class Child {
     return Promise.race([this.ended, new Promise<undefined>((resolve) => this.on(name, () => resolve(undefined)))]);
   }
 
+  /** Waits until the process has loaded the files and settled. Returns how it has ended, if it ends first. */
+  async settle(limit: number): Promise<string | undefined> {
+    const timer = setTimeout(() => (this.isStuck = this.process.kill("SIGKILL")), limit);
+    await this.expect("alive");
+    clearTimeout(timer);
+    return Promise.race([this.ended, sleep(SETTLING, undefined)]);
+  }
+
   order(troupe: Order["troupe"]): void {
     if (this.process.connected) this.process.send({ troupe } satisfies Order, ignore);
   }
@@ -95,6 +107,7 @@ export class TaskProcesses {
   readonly #arguments = [...process.execArgv, ...process.argv.slice(1)];
   readonly #cwd = process.cwd();
   readonly #env = { ...process.env, TROUPE_WORKER_ROLE: "tasks" };
+  readonly #beganAt = performance.now();
   readonly #say: (text: string) => void;
   readonly #children = new Set<Child>();
   #regular: Child | undefined; // the newest task process
@@ -111,10 +124,15 @@ export class TaskProcesses {
 
   /** Starts the task process, and waits until it has loaded the application and settled, or is unfit. */
   async start(): Promise<void> {
-    const settled = this.#startRegular()
-      .expect("alive")
-      .then(() => sleep(SETTLING));
-    await Promise.race([this.#keep(), settled]);
+    const limit = LOADING_MAX + 5 * (performance.now() - this.#beganAt);
+    const first = this.#startRegular();
+    let how = await first.settle(limit);
+    if (how !== undefined && !first.isStuck && this.#order !== "leave") {
+      this.#say(`the process for tasks ${how}; starting another`);
+      how = await this.#startRegular().settle(limit);
+    }
+    const kept = this.#keep();
+    if (how !== undefined) await Promise.race([kept, sleep(SETTLING)]);
   }
 
   /** Tells the task process whether it should be connected. */

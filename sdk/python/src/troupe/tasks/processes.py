@@ -6,7 +6,8 @@ connected, and outlives the connection, so that it keeps its code. Each one's ow
 it hangs.
 
 Files that open a port, for example, cannot be loaded twice. If the task process fails before one has
-ever worked, it is not replaced, and the worker runs the tasks itself.
+ever worked, the worker runs the tasks itself. A failure at the start can be chance, so it gets a
+second try.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ import sys
 import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
-from threading import Event, RLock, Thread
+from threading import Event, RLock, Thread, Timer
 
 from ..connection import WAKE_S
 from ..forks import keep_private
@@ -29,6 +30,7 @@ from .parent import PARENT, SPARE, Link
 _PAUSE_MIN, _PAUSE_MAX = 0.1, 10.0  # s, between two starts of the task process
 _LEAVING_S = 2.0  # for a task process to confirm that it leaves
 _SETTLING_S = 0.5  # after loading, in which the first task process gets no attempt to lose
+_LOADING_S = 20.0  # for the first task process to load, plus five times what its parent took
 _STEADY_S = 10.0  # after loading, from which a task process counts as working
 _SHARING = (
     "so this worker runs its tasks in the process of its methods. A task that blocks or crashes now "
@@ -81,16 +83,19 @@ class TaskProcesses:
         self._regular: Link | None = None  # to the newest task process
         self._order = "wait"
         self._leaves, self._has_left = Event(), Event()
-        self._loaded = Event()  # or given up
+        self._began_at, self._loading_s = time.monotonic(), _LOADING_S
+        self._settled = Event()  # or given up
+        self._timer: Timer | None = None  # ends the loading or the settling of a first task process
+        self._is_stuck = False  # the newest task process was killed because it did not finish loading
         self._loaded_at: float | None = None  # of the newest task process
         self._has_worked = False  # the newest task process has been given an attempt
 
     def start(self) -> None:
         """Start the task process, and wait until it has loaded the files and settled, or is unfit."""
+        self._loading_s += 5 * (time.monotonic() - self._began_at)
         self._start_thread(self._keep)
-        while not self._loaded.wait(WAKE_S):
+        while not self._settled.wait(WAKE_S):
             pass
-        self._has_left.wait(_SETTLING_S)
 
     def start_spare(self) -> None:
         """Start a spare, without waiting for it."""
@@ -141,7 +146,7 @@ class TaskProcesses:
             start_new_session=bool(tie),
         )
 
-    def _run_tied(self, variables: dict[str, str], attend: Callable[[Link], None]) -> int:
+    def _run_tied(self, variables: dict[str, str], attend: Callable[[Link, int], None]) -> int:
         """Run a process that ends with this thread, and return its exit code."""
         ours, theirs = socket.socketpair()
         with ours:
@@ -150,7 +155,7 @@ class TaskProcesses:
                 process = self._spawn({**variables, PARENT: str(theirs.fileno())}, theirs.fileno())
             self._links.add(link)
             with _tied_group(process.pid):
-                attend(link)
+                attend(link, process.pid)
                 code = process.wait()
             self._links.discard(link)
         _end_group(process.pid)
@@ -159,21 +164,38 @@ class TaskProcesses:
     def _run_spare(self) -> None:
         try:
             if self._regular:
-                self._run_tied({SPARE: "1"}, lambda _: None)
+                self._run_tied({SPARE: "1"}, lambda *_: None)
             else:  # this process runs tasks itself, whose crash must not end the spare's attempts
                 self._spawn({SPARE: "1"}).wait()
         except OSError as error:
             self._say(f"cannot start a spare task process: {error}")
 
-    def _attend(self, link: Link) -> None:
+    def _set_timer(self, seconds: float = 0, action: Callable[[], None] | None = None) -> None:
+        """Replace the timer. There is none once the start is over."""
+        if self._timer:
+            self._timer.cancel()
+            self._timer.join()
+            self._timer = None
+        if action and not self._settled.is_set():
+            self._timer = Timer(seconds, action)
+            self._timer.daemon = True
+            self._timer.start()
+
+    def _kill_stuck(self, pid: int) -> None:
+        self._is_stuck = True
+        with suppress(OSError):
+            os.killpg(pid, signal.SIGKILL)
+
+    def _attend(self, link: Link, pid: int) -> None:
         """Handle the reports of a task process until it has ended."""
         with self._lock:
             self._regular = link
             self._give_order(self._order)
+        self._set_timer(self._loading_s, lambda: self._kill_stuck(pid))
         for name, *values in link:
             if name == "loaded":
                 self._loaded_at = time.monotonic()
-                self._loaded.set()
+                self._set_timer(_SETTLING_S, self._settled.set)
             elif name == "working":
                 self._has_worked = True
             elif name == "connected":
@@ -185,12 +207,16 @@ class TaskProcesses:
 
     def _keep(self) -> None:
         """Replace the task process whenever it ends. The pauses grow until one works."""
-        pause, is_proven = 0.0, False
+        pause, is_proven, is_first = 0.0, False, True
         while not self._leaves.wait(pause):
             code, how = self._run_regular()
             if self._leaves.is_set():
                 break
             why, loaded_at = f"the process for tasks {how}", self._loaded_at
+            if is_first and not self._is_stuck and not self._settled.is_set():
+                is_first = False
+                self._say(f"{why}; starting another")
+                continue
             if self._has_worked or (loaded_at and time.monotonic() - loaded_at > _STEADY_S):
                 pause, is_proven = 0.0, True
             elif not is_proven and (loaded_at is None or code != -signal.SIGKILL):
@@ -199,9 +225,10 @@ class TaskProcesses:
                 self.on_unfit()
                 break
             self._say(f"{why}; starting another")
+            self._settled.set()
             self.on_connect(why)
             pause = min(max(2 * pause, _PAUSE_MIN), _PAUSE_MAX)
-        self._loaded.set()
+        self._settled.set()
         self._has_left.set()
 
     def _run_regular(self) -> tuple[int | None, str]:
@@ -211,4 +238,6 @@ class TaskProcesses:
             code = self._run_tied({}, self._attend)
         except OSError as error:
             return None, f"could not start ({error})"
-        return code, f"ended with status {code}"
+        finally:
+            self._set_timer()
+        return code, "hung" if self._is_stuck else f"ended with status {code}"
