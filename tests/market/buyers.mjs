@@ -34,6 +34,7 @@ export async function request(url, { body, token } = {}) {
   const headers = { "Content-Type": "application/json", "Idempotency-Key": randomUUID() };
   const deadline = Date.now() + CALL_MS;
   for (let isRetry = false; ; isRetry = true) {
+    const sentAt = Date.now();
     let problem;
     try {
       if (token) headers.Authorization = `Bearer ${await token()}`;
@@ -46,7 +47,7 @@ export async function request(url, { body, token } = {}) {
     }
     if (!RETRIED.includes(problem.title) || Date.now() > deadline) {
       const { title: status, reason, detail } = problem;
-      throw Object.assign(new Error(`${url}: ${status}: ${detail}`), { status, reason, isRetry });
+      throw Object.assign(new Error(`${url}: ${status}: ${detail}`), { status, reason, isRetry, sentAt });
     }
     await sleep(randomInt(100, 400));
   }
@@ -56,7 +57,7 @@ export class Crowd {
   run = randomUUID().slice(0, 8); // tells this crowd's users and payments from others
   gigs = []; // { id, cents, isOff, sold }
   acknowledged = []; // { user, order, gig, seat }: the checkouts that were answered
-  overtaken = []; // { user, gig, seat }: checkouts whose retry was refused, while an earlier attempt may be on its way
+  overtaken = []; // { user, gig, seat, sentAt }: checkouts whose retry was refused, while an earlier attempt may be on its way
   #abandoned = new Map(); // a payment, by buyer
   #running = [];
   #isBuying = false;
@@ -133,7 +134,7 @@ export class Crowd {
     const seat = randomInt(SEATS) + 1;
     const order = await buyer.call(`gig/${gig.id}`, "checkout", { seat }).catch((error) => {
       ignoreRefusal(error);
-      if (error.isRetry) this.overtaken.push({ user: buyer.name, gig: gig.id, seat });
+      if (error.isRetry) this.overtaken.push({ user: buyer.name, gig: gig.id, seat, sentAt: error.sentAt });
     });
     if (!order) return;
     this.acknowledged.push({ user: buyer.name, order, gig: gig.id, seat });
