@@ -68,3 +68,5 @@ target_compile_definitions(test_earlier_mains PRIVATE
 troupe_test_options(test_earlier_mains GROUP versions NEEDS old_releases)
 
 troupe_script_test(stop_budget SCRIPT stop_budget.py ${CMAKE_BINARY_DIR})
+troupe_script_test(stop_budget_long SCRIPT stop_budget.py ${CMAKE_BINARY_DIR} long)
+troupe_test_options(stop_budget_long GROUP failover)

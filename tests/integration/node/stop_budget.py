@@ -1,6 +1,6 @@
 """stop-budget: a stop fits into it, unless that would lose acknowledged changes.
 
-stop_budget.py BUILD
+stop_budget.py BUILD [long]
 """
 
 from __future__ import annotations
@@ -120,6 +120,25 @@ def changes_are_written_after_the_budget(database: Postgres) -> None:
         assert call(address, "counter/a", "read") == acknowledged
 
 
+def a_crash_does_not_shorten_a_long_budget(database: Postgres) -> None:
+    with start(database, "crashed", "--stop-budget=5m") as node:
+        address = node.wait_ready()
+        call(address, "counter/a", "incr_durable")
+        database.stop()
+        acknowledged = call(address, "counter/a", "incr")
+        node.terminate()
+        wait("the node stops", lambda: "SIGTERM" in node.read_log())
+        child = Path(f"/proc/{node.pid}/task/{node.pid}/children").read_text().split()[0]
+        os.kill(int(child), signal.SIGKILL)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            node.wait(65)  # longer than the guardian waits after the budget
+        assert node.poll() is None, "the guardian has ended with unsaved changes"
+        database.start()
+        node.wait(DEADLINE_S)
+    with start(database, "crashed", name="n2").serving() as address:
+        assert call(address, "counter/a", "read") == acknowledged
+
+
 def a_lingering_node_has_a_short_lease(database: Postgres) -> None:
     probes = free_address()
     query = """SELECT outage_ms FROM troupe.node_lease WHERE name = 'lingers'"""
@@ -141,6 +160,9 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as work:
         os.chdir(work)
         with Postgres(work) as database:
+            if sys.argv[2:] == ["long"]:
+                a_crash_does_not_shorten_a_long_budget(database)
+                return
             a_frozen_task_and_database_do_not_delay_the_stop(database)
             changes_are_written_after_the_budget(database)
             a_lingering_node_has_a_short_lease(database)
