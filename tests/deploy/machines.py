@@ -103,8 +103,9 @@ class Kubelet:
 
     def start_container(self, one, pod, spec, pod_folder):
         root, image = self.images[spec["image"]]
-        command = spec.get("command") or image.get("Entrypoint") or image["Cmd"]
-        image = dict(image, Entrypoint=command, User="%(runAsUser)d:%(runAsGroup)d" % pod["spec"]["securityContext"])
+        if "command" in spec:
+            image = dict(image, Entrypoint=spec["command"], Cmd=[])
+        image = dict(image, User="%(runAsUser)d:%(runAsGroup)d" % pod["spec"]["securityContext"])
         volumes = {m["mountPath"]: os.path.join(pod_folder, m["name"]) for m in spec.get("volumeMounts", [])}
         folder = os.path.join(pod_folder, spec["name"] + ".container")
         os.mkdir(folder)
