@@ -151,7 +151,7 @@ def python_project(work, packages):
     troupe = f"{work}/venv/bin/troupe"
     for name in ("uv.lock", *reversed(PYTHON_LISTS)):
         project = Path(tempfile.mkdtemp(dir=work))
-        secrets = [".env", ".npmrc", "web/.npmrc", "config/secret", "src/secret/.env"]
+        secrets = [".env", ".npmrc", "web/.npmrc", "config/secret", "secret/password", "src/secret/.env"]
         files = {"app.py": PYTHON_APP, "src/secret/page.py": ""} | dict.fromkeys(secrets, "PASSWORD=1")
         files["acl"] = "version 2\nbind visitor @anybody\nallow visitor shop add\n"
         listed = "pyproject.toml" if name == "uv.lock" else name
