@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -101,10 +100,12 @@ static void generate_name(struct start *s)
              random, len == 0 ? 4 : (int)len, len == 0 ? "node" : host);
 }
 
-/* A node that was killed has the lock until the kernel has removed its process. */
+/* The guardian keeps this kind of lock, but its children do not get it: a large node that was
+ * killed takes seconds to die. */
 static bool is_in_use(int fd)
 {
-    for (int tries = 1; flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK; tries++) {
+    for (int tries = 1; lockf(fd, F_TLOCK, 0) != 0 && (errno == EAGAIN || errno == EACCES);
+         tries++) {
         if (tries == LOCK_TRIES)
             return true;
         nanosleep(&(struct timespec){.tv_nsec = LOCK_PAUSE_MS * 1000000L}, NULL);
@@ -113,8 +114,8 @@ static bool is_in_use(int fd)
 }
 
 /* A node recovers only the trail of its own name, so the name lasts as long as its run-folder. If
- * that directory cannot be used, the node says so and keeps no trail in it. The node inherits the
- * lock on the name. */
+ * that directory cannot be used, the node says so and keeps no trail in it. The file stays open,
+ * for its lock. */
 static void keep_name(struct start *s, const char *folder)
 {
     char path[PROJECT_PATH_BYTES], kept[sizeof s->name] = "";
