@@ -14,8 +14,6 @@ enum {
     DEPLOY_MS_MAX = 3000,
     GRACE_MS = 2 * PROJECT_TIMEOUT_MS,
     SETTLE_S = 400, /* more than the longest backoff */
-    STUCK_S = 600,  /* the node replaces a process whose aborted function runs for this long */
-    STUCK_MARGIN_S = 30,
     LOOK_MS = 500,
 };
 
@@ -167,13 +165,13 @@ static bool is_idle(struct world *w, char *why, size_t size)
     return true;
 }
 
-static void wait_for(struct world *w, bool (*holds)(struct world *, char *, size_t), int seconds)
+static void wait_for(struct world *w, bool (*holds)(struct world *, char *, size_t),
+                     uint64_t end_ns)
 {
     char why[128];
-    uint64_t end_ns = w->now_ns + (uint64_t)seconds * WORLD_S;
-    while (w->projects != NULL && !w->failed && !holds(w, why, sizeof why)) {
+    while (!w->failed && !holds(w, why, sizeof why)) {
         if (w->now_ns >= end_ns)
-            world_fail(w, "%d s after all was calm: %s", seconds, why);
+            world_fail(w, "%d s or more after all was calm: %s", SETTLE_S, why);
         world_run(w, w->now_ns + LOOK_MS * WORLD_MS);
         faults_restart(w);
     }
@@ -181,8 +179,12 @@ static void wait_for(struct world *w, bool (*holds)(struct world *, char *, size
 
 void projects_settle(struct world *w)
 {
-    wait_for(w, is_settled, SETTLE_S);
-    wait_for(w, is_idle, STUCK_S + STUCK_MARGIN_S);
+    uint64_t end_ns = w->now_ns + SETTLE_S * WORLD_S;
+    if (w->projects == NULL)
+        return;
+    wait_for(w, is_settled, end_ns);
+    wait_for(w, is_idle,
+             w->projects->stuck_until_ns > end_ns ? w->projects->stuck_until_ns : end_ns);
 }
 
 /* ---- setup ---- */

@@ -8,6 +8,7 @@
 #include "tools/sim/workers/processes.h"
 
 enum { SLOTS_MAX = 8, STEP_MS_MAX = 400, ASK_TIMEOUT_MS = 1000, LINGER_MS_MAX = 3000 };
+enum { STUCK_S = 630 }; /* the node replaces a process with a stuck function after ten minutes */
 
 struct task_script {
     struct world *w;
@@ -232,6 +233,8 @@ static void read_cancel(struct task_script *s, struct troupe_bytes element)
     if (choice > 0 || w->quiet)
         world_at(w, w->now_ns + 1 + (a->stopped ? 0 : projects__draw(w, LINGER_MS_MAX) * WORLD_MS),
                  end_aborted, a);
+    else
+        w->projects->stuck_until_ns = w->now_ns + STUCK_S * WORLD_S;
     exit_if_done(s);
 }
 

@@ -80,6 +80,7 @@ struct projects {
     struct arena arena; /* freed at the end of the run */
     struct project *all, *active[PROJECTS_ACTIVE];
     uint32_t made_n;
+    uint64_t stuck_until_ns; /* a function that ignores `cancel` can hold its slot until then */
     struct task_watcher *watchers;
 };
 
