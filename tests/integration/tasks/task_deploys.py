@@ -332,6 +332,12 @@ def files_that_load_only_once_share_a_process(t: Tables) -> None:
         tasks_move_to_the_first_process(t, command, flaw, f"{flaw}{n}")
 
 
+def the_time_for_loading_can_be_set(t: Tables) -> None:
+    for n, command in enumerate((PYTHON, JAVASCRIPT)):
+        tasks_move_to_the_first_process(t, f"{command} --task-load-timeout 5", "hanging", f"set{n}")
+        assert "exceeded --task-load-timeout (5 s) while loading" in read("other.log")
+
+
 def one_failed_start_does_not_share_a_process(t: Tables) -> None:
     socket = f"{t.work}/socket"
     for n, command in enumerate((PYTHON, JAVASCRIPT)):
@@ -435,7 +441,8 @@ TESTS = {
                 an_uncaught_error_replaces_the_process_and_fails_no_task, external_python_tasks_run_apart,
                 external_javascript_tasks_run_apart, an_idle_task_process_leaves_no_programs,
                 files_that_load_only_once_share_a_process, a_reload_can_bring_files_that_load_only_once,
-                one_failed_start_does_not_share_a_process, the_pauses_grow_while_task_processes_die_young],
+                the_time_for_loading_can_be_set, one_failed_start_does_not_share_a_process,
+                the_pauses_grow_while_task_processes_die_young],
     "stops": [a_rolling_restart_restarts_no_task, a_lone_node_serves_beyond_stop_timeout,
               an_aborted_task_resumes_after_the_restart, dev_reloads_and_stops_without_waiting],
 }

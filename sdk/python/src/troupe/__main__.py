@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import faulthandler
 import gc
+import math
 import os
 import signal
 import sys
@@ -49,7 +50,17 @@ def _arguments() -> argparse.Namespace:
         metavar="PORT",
         help="let debugpy listen on this loopback port (a task process: on the next), and disable timeouts",
     )
-    return parser.parse_args()
+    parser.add_argument(
+        "--task-load-timeout",
+        type=float,
+        metavar="SECONDS",
+        help="time for the task process of an external worker to load the files "
+        "(default: 20 s, plus five times the worker's own loading time)",
+    )
+    arguments = parser.parse_args()
+    if arguments.task_load_timeout is not None and not arguments.task_load_timeout > 0:
+        parser.error("--task-load-timeout: expected a positive number of seconds")
+    return arguments
 
 
 def _tune_memory() -> None:
@@ -84,7 +95,7 @@ def main() -> int:
     files: list[str] = arguments.files
     succession = Succession()
     parent = Parent.find()
-    children = TaskProcesses(say)
+    children = TaskProcesses(say, math.inf if arguments.inspect else arguments.task_load_timeout)
     role = os.environ.get(_ROLE, "").strip().lower()
     if role not in ("", "kinds", "tasks"):
         say(f'{_ROLE} is "{role}": expected kinds, tasks or nothing')

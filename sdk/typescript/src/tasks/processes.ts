@@ -18,6 +18,7 @@ const SILENCE_MARGIN = 1000; // ms beyond the node's timeout
 const LEAVING_MAX = 2000; // ms for a task process to confirm that it leaves
 const SETTLING = 500; // ms after loading, in which the first task process gets no attempt to lose
 const LOADING_MAX = 20_000; // ms for the first task process to load, plus five times what its parent took
+const TIMER_MAX = 2 ** 31 - 1;
 const STEADY = 10_000; // ms after loading, from which a task process counts as working
 const SHARING =
   "so this worker runs its tasks in the process of its methods. A task that blocks or crashes now stops the methods and " +
@@ -32,8 +33,8 @@ class Child {
   readonly ended: Promise<string>;
   /** The time for which the process may be silent after its first heartbeat, in ms. */
   timeout = Infinity;
-  /** Whether the process was killed because it did not finish loading. */
-  isStuck = false;
+  /** The time after which the process was killed because it had not loaded the files, in ms. */
+  stuckAfter: number | undefined;
   readonly process: ChildProcess;
   #loadedAt: number | undefined;
   #hasHadAttempt = false;
@@ -53,7 +54,7 @@ class Child {
       child.on("error", (error) => resolve(`could not start (${error.message})`));
       child.on("exit", (code, signal) => {
         const isBlocked = (missed ?? 0) * HEARTBEAT > this.timeout;
-        if (this.isStuck) resolve("hung");
+        if (this.stuckAfter) resolve(`exceeded --task-load-timeout (${Math.round(this.stuckAfter / 1000)} s)`);
         else resolve(isBlocked ? "was killed, because a task blocked it" : `ended with status ${signal ?? code}`);
       });
     }).finally(() => {
@@ -88,7 +89,13 @@ class Child {
 
   /** Waits until the process has loaded the files and settled. Returns how it has ended, if it ends first. */
   async settle(limit: number): Promise<string | undefined> {
-    const timer = setTimeout(() => (this.isStuck = this.process.kill("SIGKILL")), limit);
+    const timer = setTimeout(
+      () => {
+        this.stuckAfter = limit;
+        this.process.kill("SIGKILL");
+      },
+      Math.min(limit, TIMER_MAX),
+    );
     await this.expect("alive");
     clearTimeout(timer);
     return Promise.race([this.ended, sleep(SETTLING, undefined)]);
@@ -109,12 +116,14 @@ export class TaskProcesses {
   readonly #env = { ...process.env, TROUPE_WORKER_ROLE: "tasks" };
   readonly #beganAt = performance.now();
   readonly #say: (text: string) => void;
+  readonly #loadTimeout: number | undefined;
   readonly #children = new Set<Child>();
   #regular: Child | undefined; // the newest task process
   #order: Order["troupe"] = "wait";
 
-  /** Notes how this process was started. Call this before the application can change that. */
-  constructor(say: (text: string) => void) {
+  /** Notes how this process was started. Call this before the application can change that. `loadTimeout` is in ms. */
+  constructor(say: (text: string) => void, loadTimeout?: number) {
+    this.#loadTimeout = loadTimeout;
     this.#say = say;
   }
 
@@ -124,10 +133,10 @@ export class TaskProcesses {
 
   /** Starts the task process, and waits until it has loaded the application and settled, or is unfit. */
   async start(): Promise<void> {
-    const limit = LOADING_MAX + 5 * (performance.now() - this.#beganAt);
+    const limit = this.#loadTimeout ?? LOADING_MAX + 5 * (performance.now() - this.#beganAt);
     const first = this.#startRegular();
     let how = await first.settle(limit);
-    if (how !== undefined && !first.isStuck && this.#order !== "leave") {
+    if (how !== undefined && !first.stuckAfter && this.#order !== "leave") {
       this.#say(`the process for tasks ${how}; starting another`);
       how = await this.#startRegular().settle(limit);
     }

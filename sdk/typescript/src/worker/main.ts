@@ -16,13 +16,16 @@ import { joinSuccession, type Succession } from "./succession.ts";
 const ADDRESS = "TROUPE_WORKER_SOCKET";
 const ROLE = "TROUPE_WORKER_ROLE";
 
-const USAGE = `Usage: troupe-worker [--reconnect] [--strict] [--inspect PORT] FILE…
+const USAGE = `Usage: troupe-worker [--reconnect] [--strict] [--inspect PORT] [--task-load-timeout SECONDS] FILE…
 
 Runs the kinds and tasks exported by TypeScript or JavaScript files as a worker for a Troupe node.
 
   --reconnect   reconnect when the connection closes; for workers not started by a node
   --strict      enable the checks used in tests: read each state back, and fail calls whose changes would be lost
   --inspect     accept a debugger on this loopback port, and disable timeouts; a task process uses the next port
+  --task-load-timeout
+                time for the task process of an external worker to load the files (default: 20 s, plus five times
+                the worker's own loading time)
   --help
 
 Reads the node's address from ${ADDRESS}: a Unix socket path or HOST:PORT.
@@ -37,6 +40,13 @@ function giveUp(error: unknown): void {
   if (!program?.resign()) process.exit(1);
 }
 
+/** Returns the value of --task-load-timeout in ms. */
+function readLoadTimeout(seconds: string | undefined): number | undefined {
+  if (seconds === undefined) return undefined;
+  if (!(Number(seconds) > 0)) throw new Mistake(`--task-load-timeout is "${seconds}": expected a positive number of seconds`);
+  return Number(seconds) * 1000;
+}
+
 let succession: Succession | undefined;
 let program: Program | undefined;
 
@@ -47,6 +57,7 @@ async function main(): Promise<number> {
       reconnect: { type: "boolean" },
       strict: { type: "boolean" },
       inspect: { type: "string" },
+      "task-load-timeout": { type: "string" },
       help: { type: "boolean", short: "h" },
     },
   });
@@ -63,7 +74,7 @@ async function main(): Promise<number> {
   if (values.inspect !== undefined) await openInspector(Number(values.inspect) + (role === "tasks" ? 1 : 0));
   succession = joinSuccession();
   const parent = Parent.find();
-  const children = new TaskProcesses(say);
+  const children = new TaskProcesses(say, values.inspect === undefined ? readLoadTimeout(values["task-load-timeout"]) : Infinity);
   const sources = new Sources(files, succession.directory);
   const { kinds, tasks } = await load(files);
   if (role === "tasks") kinds.clear();

@@ -21,7 +21,7 @@ import sys
 import time
 from collections.abc import Callable, Generator
 from contextlib import contextmanager, suppress
-from threading import Event, RLock, Thread, Timer
+from threading import TIMEOUT_MAX, Event, RLock, Thread, Timer
 
 from ..connection import WAKE_S
 from ..forks import keep_private
@@ -68,7 +68,7 @@ def _end_group(leader: int) -> None:
 class TaskProcesses:
     """The processes that this worker has started. A thread waits for each."""
 
-    def __init__(self, say: Callable[[str], None]) -> None:
+    def __init__(self, say: Callable[[str], None], load_timeout: float | None = None) -> None:
         """Note how this process was started, before the application can change that."""
         self.on_connect: Callable[[str | None], None] = lambda _: None
         """Gets the result of each attempt of the task process to connect: why it has failed."""
@@ -83,7 +83,7 @@ class TaskProcesses:
         self._regular: Link | None = None  # to the newest task process
         self._order = "wait"
         self._leaves, self._has_left = Event(), Event()
-        self._began_at, self._loading_s = time.monotonic(), _LOADING_S
+        self._began_at, self._loading_s = time.monotonic(), load_timeout or 0.0
         self._settled = Event()  # or given up
         self._timer: Timer | None = None  # ends the loading or the settling of a first task process
         self._is_stuck = False  # the newest task process was killed because it did not finish loading
@@ -92,7 +92,7 @@ class TaskProcesses:
 
     def start(self) -> None:
         """Start the task process, and wait until it has loaded the files and settled, or is unfit."""
-        self._loading_s += 5 * (time.monotonic() - self._began_at)
+        self._loading_s = self._loading_s or _LOADING_S + 5 * (time.monotonic() - self._began_at)
         self._start_thread(self._keep)
         while not self._settled.wait(WAKE_S):
             pass
@@ -177,7 +177,7 @@ class TaskProcesses:
             self._timer.join()
             self._timer = None
         if action and not self._settled.is_set():
-            self._timer = Timer(seconds, action)
+            self._timer = Timer(min(seconds, TIMEOUT_MAX), action)
             self._timer.daemon = True
             self._timer.start()
 
@@ -233,11 +233,16 @@ class TaskProcesses:
 
     def _run_regular(self) -> tuple[int | None, str]:
         """Run one task process. Returns its exit code, and a description of its end."""
-        self._loaded_at, self._has_worked = None, False
+        self._loaded_at, self._has_worked, self._is_stuck = None, False, False
         try:
             code = self._run_tied({}, self._attend)
         except OSError as error:
             return None, f"could not start ({error})"
         finally:
             self._set_timer()
-        return code, "hung" if self._is_stuck else f"ended with status {code}"
+        return code, self._describe_end(code)
+
+    def _describe_end(self, code: int) -> str:
+        if self._is_stuck:
+            return f"exceeded --task-load-timeout ({self._loading_s:.0f} s)"
+        return f"ended with status {code}"
