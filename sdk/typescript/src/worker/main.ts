@@ -43,7 +43,8 @@ function giveUp(error: unknown): void {
 /** Returns the value of --task-load-timeout in ms. */
 function readLoadTimeout(seconds: string | undefined): number | undefined {
   if (seconds === undefined) return undefined;
-  if (!(Number(seconds) > 0)) throw new Mistake(`--task-load-timeout is "${seconds}": expected a positive number of seconds`);
+  if (!(Number(seconds) > 0))
+    throw new Mistake(`--task-load-timeout is "${seconds}": expected a positive number of seconds`);
   return Number(seconds) * 1000;
 }
 
@@ -74,7 +75,10 @@ async function main(): Promise<number> {
   if (values.inspect !== undefined) await openInspector(Number(values.inspect) + (role === "tasks" ? 1 : 0));
   succession = joinSuccession();
   const parent = Parent.find();
-  const children = new TaskProcesses(say, values.inspect === undefined ? readLoadTimeout(values["task-load-timeout"]) : Infinity);
+  const children = new TaskProcesses(
+    say,
+    values.inspect === undefined ? readLoadTimeout(values["task-load-timeout"]) : Infinity,
+  );
   const sources = new Sources(files, succession.directory);
   const { kinds, tasks } = await load(files);
   if (role === "tasks") kinds.clear();

@@ -86,7 +86,7 @@ class TaskProcesses:
         self._began_at, self._loading_s = time.monotonic(), load_timeout or 0.0
         self._settled = Event()  # or given up
         self._timer: Timer | None = None  # ends the loading or the settling of a first task process
-        self._is_stuck = False  # the newest task process was killed because it did not finish loading
+        self._is_stuck = False  # the newest task process was killed while loading
         self._loaded_at: float | None = None  # of the newest task process
         self._has_worked = False  # the newest task process has been given an attempt
 
@@ -164,7 +164,7 @@ class TaskProcesses:
     def _run_spare(self) -> None:
         try:
             if self._regular:
-                self._run_tied({SPARE: "1"}, lambda *_: None)
+                self._run_tied({SPARE: "1"}, lambda _link, _pid: None)
             else:  # this process runs tasks itself, whose crash must not end the spare's attempts
                 self._spawn({SPARE: "1"}).wait()
         except OSError as error:
