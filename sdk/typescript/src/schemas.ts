@@ -21,7 +21,7 @@ interface Issue {
 }
 
 /**
- * Validates a method's request. A missing request counts as `{}` unless the schema accepts `undefined`, because a GET
+ * Validates a method's request. A missing request counts as `{}` if the schema accepts only that, because a GET
  * without parameters cannot say which of the two it means.
  */
 export function validateRequest(
@@ -32,10 +32,7 @@ export function validateRequest(
   if (request !== undefined) return given;
   return andThen(given, (missing) => {
     if (missing.issues === undefined) return missing;
-    // An issue without a path may say that the schema wants no object, which the caller has not sent.
-    return andThen(schema["~standard"].validate({}), (empty) =>
-      empty.issues?.some(({ path }) => !path?.length) ? missing : empty,
-    );
+    return andThen(schema["~standard"].validate({}), (empty) => (empty.issues === undefined ? empty : missing));
   });
 }
 

@@ -20,7 +20,7 @@ test("a missing request is {} only if the schema rejects undefined", async () =>
 
 test("the issues describe what the caller left out", async () => {
   const { issues: ofObject } = await validateRequest(z.object({ name: z.string() }), undefined);
-  assert.deepEqual(ofObject?.[0]?.path, ["name"]);
+  assert.match(ofObject?.[0]?.message ?? "", /expected object, received undefined/);
   const { issues: ofText } = await validateRequest(z.string(), undefined);
   assert.match(ofText?.[0]?.message ?? "", /expected string, received undefined/);
 });

@@ -149,7 +149,7 @@ describe("calls, and what they leave to the calls after them", () => {
     const wrong = await node.call("box/a", "put", { name: 7 });
     assert.deepEqual(wrong.slice(0, 2), ["refused", "INVALID_ARGUMENT"]);
     assert.match(wrong[2], /^name: /);
-    assert.match((await node.call("box/a", "put"))[2], /^name: .*expected string, received undefined/);
+    assert.match((await node.call("box/a", "put"))[2], /expected object/);
     assert.match((await node.call("plain/a", "rename", { name: 7 }))[2], /^name: Invalid type: Expected string/);
     assert.deepEqual(await node.call("box/a", "spoil"), [
       "refused",
