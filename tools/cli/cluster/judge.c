@@ -376,7 +376,7 @@ static void judge_answer(struct review *c, const struct cluster_node *n)
                s->cluster, s->cluster_uid);
     for (size_t i = 0; i < s->n_troubles; i++)
         pass_on(c, n->name, s->troubles[i]);
-    if (s->version[0] == '\0') /* end users get only the node's identity */
+    if (s->version[0] == '\0' && s->store[0] == '\0') /* end users get only the node's identity */
         reason(c, "%s: it is %s; checking its health needs the role observe", n->name, s->state);
     else if (!s->diagnoses)
         judge_earlier_version(c, n);

@@ -96,7 +96,7 @@ static void a_limited_status_names_the_missing_role(void **state)
 {
     (void)state;
     make(1);
-    cluster.status[0].version = cli_text("");
+    cluster.status[0].version = cluster.status[0].store = cli_text("");
     cluster.status[0].store_ok = cluster.status[0].diagnoses = false;
     expect(DEGRADED, "checking its health needs the role observe");
 }
