@@ -151,7 +151,7 @@ def python_project(work, packages):
     troupe = f"{work}/venv/bin/troupe"
     for name in ("uv.lock", *reversed(PYTHON_LISTS)):
         project = Path(tempfile.mkdtemp(dir=work))
-        secrets = [".env", ".npmrc", "web/.npmrc", "config/secret", "secret/password", "src/secret/.env"]
+        secrets = [".env", ".npmrc", "web/.npmrc", "config/secret", "secret/password"]
         files = {"app.py": PYTHON_APP, "src/secret/page.py": ""} | dict.fromkeys(secrets, "PASSWORD=1")
         files["acl"] = "version 2\nbind visitor @anybody\nallow visitor shop add\n"
         listed = "pyproject.toml" if name == "uv.lock" else name
@@ -162,6 +162,9 @@ def python_project(work, packages):
         if name == "uv.lock":
             run(f"{work}/venv/bin/pip", "install", "uv")
             run(f"{work}/venv/bin/uv", "lock", "--project", str(project))
+        subprocess.run([troupe, "init-deploy"], cwd=project, check=True)
+        with (project / ".dockerignore").open("a") as ignored:
+            ignored.write("!src/secret\n")  # as its comment advises
         make_app_image(troupe, project, "app-python")
         with mounted("app-python") as root:
             assert list(Path(root).glob("opt/python/lib/*/site-packages/six-1.16.0*")), name
