@@ -24,7 +24,7 @@ enum {
 struct probe {
     struct peer_call call;
     uint32_t node, via;
-    uint64_t generation;
+    uint64_t generation, sent_ns;
 };
 
 static bool has_lasted(const struct members *m, uint64_t since_ns, uint64_t ms)
@@ -52,6 +52,7 @@ struct troupe_bytes links_answer_probe(struct members *m, const Troupe__Peer__Pr
     struct node_info *n =
         members_node(m, nodes_find(&m->nodes, troupe_bytes(probe->from.data, probe->from.len)));
     Troupe__Peer__ProbeReply reply = TROUPE__PEER__PROBE_REPLY__INIT;
+    reply.clock_ms = m->fx->now.mono_ns / NS_PER_MS + 1;
     if (n != NULL) { /* on a slow link, a probe is always outstanding, but answers keep coming */
         reply.unreachable = !n->link.answered && has_lasted(m, n->link.silent_ns, TICK_MS);
         n->link.answered = false;
@@ -59,13 +60,21 @@ struct troupe_bytes links_answer_probe(struct members *m, const Troupe__Peer__Pr
     return pack_message(arena, &reply.base);
 }
 
-static bool is_one_way(struct runtime_peer_request *peer)
+/* Returns NULL for the answer of an old version. */
+static const Troupe__Peer__ProbeReply *read_answer(struct runtime_peer_request *peer)
 {
     ProtobufCMessage *reply;
-    return peer_is_ok(peer) &&
-           unpack_message(peer->arena, &troupe__peer__probe_reply__descriptor,
-                          peer->reply.results[0].payload, &reply) == 0 &&
-           ((const Troupe__Peer__ProbeReply *)(const void *)reply)->unreachable;
+    if (!peer_is_ok(peer) || unpack_message(peer->arena, &troupe__peer__probe_reply__descriptor,
+                                            peer->reply.results[0].payload, &reply) != 0)
+        return NULL;
+    return (const Troupe__Peer__ProbeReply *)(const void *)reply;
+}
+
+uint64_t links_clock_ms(const struct members *m, const struct node_info *n)
+{
+    if (n->link.clock_ms == 0)
+        return 0;
+    return n->link.clock_ms + (m->fx->now.mono_ns - n->link.asked_ns) / NS_PER_MS + 1;
 }
 
 static void note_answer(const struct members *m, struct node_link *link, struct probe *p)
@@ -74,8 +83,13 @@ static void note_answer(const struct members *m, struct node_link *link, struct 
     link->old_version |= reply->results_n == 1 && reply->results[0].status == TROUPE_UNIMPLEMENTED;
     link->silent_ns = 0;
     link->reachable = link->answered = true;
-    if (!is_one_way(&p->call.peer))
+    const Troupe__Peer__ProbeReply *answer = read_answer(&p->call.peer);
+    if (answer == NULL || !answer->unreachable)
         link->split_ns = link->alive_ns = 0;
+    if (answer != NULL && p->sent_ns >= link->asked_ns) {
+        link->clock_ms = answer->clock_ms;
+        link->asked_ns = p->sent_ns;
+    }
     if (p->via == NODE_NONE) {
         link->direct_silent_ns = link->relayed_ns = 0;
         link->via = NODE_NONE;
@@ -106,6 +120,7 @@ static void send_probe(struct members *m, uint32_t node, uint32_t via)
     p->node = node;
     p->via = via;
     p->generation = n->row_generation;
+    p->sent_ns = m->fx->now.mono_ns;
     node_is_asked(n, &p->call.peer);
     peer_call_prepare(&p->call, m->fx->now.mono_ns, PROBE_TIMEOUT_MS, m, probe_done);
     if (n->link.old_version) /* every version answers an empty request, and counts no error */

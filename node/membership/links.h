@@ -14,6 +14,8 @@ uint64_t links_next_ns(const struct members *m);
 /* Returns the encoded ProbeReply, in the arena. */
 struct troupe_bytes links_answer_probe(struct members *m, const Troupe__Peer__Probe *probe,
                                        struct arena *arena);
+/* Returns the latest time that the node's monotonic clock can show now, or 0 if that is unknown. */
+uint64_t links_clock_ms(const struct members *m, const struct node_info *n);
 /* Records a node's lease row, which shows whether an unreachable node is alive. */
 void links_note_row(struct members *m, struct node_info *n, const struct store_node *row,
                     bool new_run);

@@ -44,6 +44,7 @@ struct node_link {
     uint64_t relayed_ns;                     /* since when a relay is used */
     uint64_t stable_ns;                      /* since when both directions work */
     uint64_t renew_seq, read_ns, renewed_ns; /* the lease row: last value, read and change */
+    uint64_t clock_ms, asked_ns; /* the node's clock in an answer, and when that probe was sent */
 };
 
 /* All that is known of a node, by its name; of several runs of a name, the latest that was heard

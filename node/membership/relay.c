@@ -88,8 +88,11 @@ void relay_ask(struct members *m, uint32_t via, struct runtime_peer_request *pee
     e->inner = peer;
     e->call.peer.drop = envelope_drop;
     node_is_asked(members_node(m, via), &e->call.peer);
-    peers_call(m->peers, &e->call, now_ns, (uint32_t)((peer->deadline_ns - now_ns) / NS_PER_MS), m,
-               envelope_done);
+    peer_call_prepare(&e->call, now_ns, (uint32_t)((peer->deadline_ns - now_ns) / NS_PER_MS), m,
+                      envelope_done);
+    if (rpc_client_is_key(peer->rpc.client))
+        e->call.peer.rpc.sent_ms = links_clock_ms(m, members_node(m, via));
+    peers_ask(m->peers, &e->call.peer);
 }
 
 /* ---- the relay ---- */
@@ -179,6 +182,7 @@ static const char *read_envelope(struct members *m, struct relayed *r, struct tr
             return "this call cannot be relayed";
     }
     node_is_asked(n, &r->peer);
+    r->peer.rpc.sent_ms = rpc_client_is_key(r->peer.rpc.client) ? links_clock_ms(m, n) : 0;
     return NULL;
 }
 

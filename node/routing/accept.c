@@ -55,6 +55,18 @@ static void refuse_stranger(struct router *router, struct runtime_request *r)
     request_send_off(router->calls, r);
 }
 
+/* Counts a request's time on the link, where a cut can hold it until its retry was rejected. A
+ * short time may be the clocks' drift, and a time before this run began is on another run's clock.
+ */
+static void count_time_on_link(const struct effects *fx, struct runtime_request *r)
+{
+    const uint64_t drift_ms = 250;
+    uint64_t sent_ms = r->rpc->sent_ms, arrived_ms = r->arrived_ns / NS_PER_MS;
+    if (sent_ms > fx->opened_ns / NS_PER_MS && sent_ms < arrived_ms &&
+        arrived_ms - sent_ms >= drift_ms)
+        r->arrived_ns = sent_ms * NS_PER_MS;
+}
+
 void request_accept(struct router *router, struct runtime_request *r)
 {
     if (is_of_a_stranger(router, r) &&
@@ -66,8 +78,11 @@ void request_accept(struct router *router, struct runtime_request *r)
     calls_count(router->calls, n, refused);
     if (r->arrived_ns == 0)
         r->arrived_ns = effects_arrival_ns(router->fx);
-    if (r->from_peer) /* nodes before 0.4 set only `letters`, and only on the first hop */
+    if (r->from_peer) {
+        count_time_on_link(router->fx, r);
+        /* Nodes before 0.4 set only `letters`, and only on the first hop. */
         r->from_entity = r->rpc->from_entity || r->rpc->letters;
+    }
     r->losses_n = router->ownership->losses_n;
     r->deadline_ns = router->fx->now.mono_ns + r->rpc->timeout_ms * NS_PER_MS;
     if (r->pending == 0) {

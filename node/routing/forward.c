@@ -410,8 +410,10 @@ void forward_flush(struct router *router)
         f->peer.rpc.timeout_ms = timeout_ms(router, f);
         f->peer.rpc.client = f->of == NULL ? 0 : f->of->rpc->client;
         f->peer.rpc.acked = f->of == NULL ? 0 : f->of->rpc->acked;
-        if (f->of != NULL && rpc_client_is_key(f->of->rpc->client))
+        if (f->of != NULL && rpc_client_is_key(f->of->rpc->client)) {
             f->peer.rpc.age_ms = request_age_ms(f->of, router->fx);
+            f->peer.rpc.sent_ms = links_clock_ms(router->members, n);
+        }
         f->peer.rpc.chain = f->of == NULL ? 0 : f->of->rpc->chain;
         f->peer.rpc.from_entity = f->of == NULL || f->of->from_entity;
         f->peer.rpc.traceparent = troupe_bytes_of(f->trace);

@@ -33,8 +33,7 @@ const postForm = (url, fields) => fetch(url, { method: "POST", body: new URLSear
 export async function request(url, { body, token } = {}) {
   const headers = { "Content-Type": "application/json", "Idempotency-Key": randomUUID() };
   const deadline = Date.now() + CALL_MS;
-  for (let isRetry = false; ; isRetry = true) {
-    const sentAt = Date.now();
+  for (;;) {
     let problem;
     try {
       if (token) headers.Authorization = `Bearer ${await token()}`;
@@ -47,7 +46,7 @@ export async function request(url, { body, token } = {}) {
     }
     if (!RETRIED.includes(problem.title) || Date.now() > deadline) {
       const { title: status, reason, detail } = problem;
-      throw Object.assign(new Error(`${url}: ${status}: ${detail}`), { status, reason, isRetry, sentAt });
+      throw Object.assign(new Error(`${url}: ${status}: ${detail}`), { status, reason });
     }
     await sleep(randomInt(100, 400));
   }
@@ -57,7 +56,6 @@ export class Crowd {
   run = randomUUID().slice(0, 8); // tells this crowd's users and payments from others
   gigs = []; // { id, cents, isOff, sold }
   acknowledged = []; // { user, order, gig, seat }: the checkouts that were answered
-  overtaken = []; // { user, gig, seat, sentAt }: checkouts whose retry was refused, while an earlier attempt may be on its way
   #abandoned = new Map(); // a payment, by buyer
   #running = [];
   #isBuying = false;
@@ -132,10 +130,7 @@ export class Crowd {
   async #buyOnce(buyer) {
     const gig = this.gigs.at(-1 - randomInt(2));
     const seat = randomInt(SEATS) + 1;
-    const order = await buyer.call(`gig/${gig.id}`, "checkout", { seat }).catch((error) => {
-      ignoreRefusal(error);
-      if (error.isRetry) this.overtaken.push({ user: buyer.name, gig: gig.id, seat, sentAt: error.sentAt });
-    });
+    const order = await buyer.call(`gig/${gig.id}`, "checkout", { seat }).catch(ignoreRefusal);
     if (!order) return;
     this.acknowledged.push({ user: buyer.name, order, gig: gig.id, seat });
 
@@ -214,8 +209,6 @@ export class Crowd {
     for (;;) {
       const found = await this.compare();
       if (found.length === 0) break;
-      for (const { user, order } of this.#lateTickets().filter(({ status }) => status === "held"))
-        await this.buyers.find(({ name }) => name === user).call(`order/${order}`, "cancel");
       assert.ok(Date.now() < deadline, `${found.length} disagreements:\n${found.slice(0, 20).join("\n")}`);
       await sleep(500);
     }
@@ -225,12 +218,7 @@ export class Crowd {
       outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
     }
     assert.ok(outcomes.paid > 0, "no seat was sold");
-    return { checkouts: this.acknowledged.length, late: this.#lateTickets().length, gigs: this.gigs.length, outcomes, cents: this.records.totals };
-  }
-
-  #lateTickets() {
-    const answered = new Set(this.acknowledged.map(({ order }) => order));
-    return this.records.tickets.filter(({ order }) => !answered.has(order));
+    return { checkouts: this.acknowledged.length, gigs: this.gigs.length, outcomes, cents: this.records.totals };
   }
 
   async #ticketsOf(buyer) {
@@ -255,7 +243,7 @@ export class Crowd {
       bookings.push(...page.bookings.map(({ value }) => value));
       page = await this.organiser.call(this.org, "books", { before: page.bookings[0].seq });
     }
-    return { acknowledged: this.acknowledged, overtaken: this.overtaken, tickets, gigs, payments, bookings, totals };
+    return { acknowledged: this.acknowledged, tickets, gigs, payments, bookings, totals };
   }
 }
 

@@ -8,23 +8,13 @@ function group(items, keyOf) {
 
 const sum = (items, centsOf) => items.reduce((total, item) => total + centsOf(item), 0);
 
-// Removes and returns the last of these refused retries that was sent before the order was made.
-function takeRetry(retries, order) {
-  const madeAt = parseInt(order.slice(0, 9), 36);
-  const at = retries.findLastIndex(({ sentAt }) => sentAt <= madeAt);
-  return at < 0 ? undefined : retries.splice(at, 1)[0];
-}
-
-// Every answered checkout has its ticket, and a retry must not make a second order. The only other tickets are those of
-// attempts that a cut link delayed until their retry had been refused: see "Rejected calls" in docs/guarantees.md.
-// An order that is older than the refused retry means that its idempotency key was lost.
-function* checkTickets({ acknowledged, overtaken, tickets }) {
-  const delayed = group(overtaken, ({ user, gig, seat }) => `${user} ${gig} ${seat}`);
+// Every answered checkout has its ticket, and no other exists: a retry must not make a second order, and an attempt that a
+// cut link has delayed must not run after its retry was refused.
+function* checkTickets({ acknowledged, tickets }) {
   const name = (user, order, gig, seat) => `order ${order} of ${user} for seat ${seat} of ${gig}`;
   const promised = new Set(acknowledged.map(({ user, order, gig, seat }) => name(user, order, gig, seat)));
   for (const { user, order, gig, seat, status } of tickets) {
-    const isExpected = promised.delete(name(user, order, gig.id, seat)) || takeRetry(delayed(`${user} ${gig.id} ${seat}`), order);
-    if (!isExpected) yield `order ${order} was never acknowledged`;
+    if (!promised.delete(name(user, order, gig.id, seat))) yield `order ${order} was never acknowledged`;
     if (status === "held" || status === "refunding") yield `order ${order} is still ${status}`;
   }
   for (const lost of promised) yield `${lost} was acknowledged, but has no ticket`;

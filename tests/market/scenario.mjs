@@ -193,9 +193,7 @@ test("the_checker_finds_planted_faults", () => {
   const seats = (records) => records.gigs.find(({ id }) => id === ticket(records).gig.id).seats;
   const faults = [
     [/has no ticket/, (r) => r.tickets.pop()],
-    [/never acknowledged/, (r) => (r.overtaken = [], r.acknowledged.pop())],
-    [/never acknowledged/, (r) => (r.overtaken = [...r.overtaken.filter(({ user }) => user !== r.acknowledged.at(-1).user),
-      { ...r.acknowledged.pop(), sentAt: Date.now() }])],
+    [/never acknowledged/, (r) => r.acknowledged.pop()],
     [/sold 2 times/, (r) => r.tickets.push({ ...ticket(r), order: "second" })],
     [/is free, with 1 paid/, (r) => (seats(r)[ticket(r).seat - 1] = "free")],
     [/is held, with 0 paid/, (r) => (seats(r)[seats(r).indexOf("free")] = "held")],

@@ -179,6 +179,10 @@ void testcluster__send_peers(struct testcluster *t, uint32_t n, struct runtime_p
         if (t->nodes[n].lies_of_epochs)
             lie_of_epochs(t, n, p);
         bool late = t->nodes[n].loses_takes && is_take(p);
+        if (t->nodes[n].loses_key && (rpc_client_is_key(r->rpc.client) || r->rpc.sent_ms != 0)) {
+            t->nodes[n].loses_key = false;
+            late = true;
+        }
         if (late)
             be_late(t, to, p);
         if (late)

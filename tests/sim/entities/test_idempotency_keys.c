@@ -139,6 +139,28 @@ static void an_attempt_in_a_paused_node_gets_the_rejection(void **state)
     }
 }
 
+/* Node 0 repeats the call without its client. The first attempt waits on the direct link to the
+ * owner, on the link to a relay (node 2), or on the relay's link to the owner. */
+static void an_attempt_on_a_cut_link_gets_the_rejection(void **state)
+{
+    for (uint32_t i = 0; i < 3; i++) {
+        struct testcluster_node *sender = &t.nodes[i == 2 ? 2 : 0];
+        start(3, false);
+        t.nodes[0].drops_to = i == 0 ? 0 : 1 << 1;
+        testcluster_run(&t, 5000);
+        sender->loses_key = true;
+        assert_int_equal(keyed(0, "swap", ORDER), TROUPE_FAILED_PRECONDITION);
+        assert_false(sender->loses_key);
+        assert_int_equal(keyed(0, "put", ++other_key), TROUPE_OK);
+        testcluster_run(&t, 3000);
+        testcluster_release(&t);
+        testcluster_run(&t, 1000);
+        assert_int_equal(tokens(0, bag), 1);
+        assert_int_equal(keyed(0, "swap", ORDER), TROUPE_OK);
+        assert_int_equal(tokens(0, bag), 2);
+    }
+}
+
 static void a_rejected_key_can_be_used_again_at_once(void **state)
 {
     start(2, false);
@@ -157,6 +179,7 @@ int main(void)
         STORY(clock_steps_do_not_age_keys),
         STORY(early_evictions_are_reported),
         STORY(an_attempt_in_a_paused_node_gets_the_rejection),
+        STORY(an_attempt_on_a_cut_link_gets_the_rejection),
         STORY(a_rejected_key_can_be_used_again_at_once),
     };
     return cmocka_run_group_tests_name("keys", tests, NULL, NULL);

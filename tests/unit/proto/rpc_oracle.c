@@ -82,6 +82,7 @@ const char *rpc_oracle_encode_request(const struct rpc_request *request)
     message.traceparent = data_of(request->traceparent);
     message.chain = request->chain;
     message.age_ms = request->age_ms;
+    message.sent_ms = request->sent_ms;
     message.from_entity = request->from_entity;
     message.user = data_of(request->user);
     message.proof = request->proof;
@@ -189,6 +190,8 @@ static const char *compare_request(const struct rpc_request *ours,
         return "the cluster's uid";
     if (ours->from_entity != (theirs->from_entity != 0))
         return "from_entity";
+    if (ours->sent_ms != theirs->sent_ms)
+        return "sent_ms";
     if (ours->acked != theirs->acked)
         return "what is acked";
     if (!same(ours->caller, theirs->caller) || !same(ours->token, theirs->token))
