@@ -56,8 +56,7 @@ static void refuse_stranger(struct router *router, struct runtime_request *r)
 }
 
 /* Counts a request's time on the link, where a cut can hold it until its retry was rejected. A
- * short time may be the clocks' drift, and a time before this run began is on another run's clock.
- */
+ * short time may be the clocks' drift, and no request for this run was sent before it began. */
 static void count_time_on_link(const struct effects *fx, struct runtime_request *r)
 {
     const uint64_t drift_ms = 250;
