@@ -68,7 +68,7 @@ struct testcluster_node {
     bool redials_lead;   /* … and whether these lead to the one that has succeeded it */
     bool lacks_later;    /* as an older program: it does not know the method $later */
     bool loses_takes;    /* delays the Take requests that it sends: see testcluster_release */
-    bool loses_key;      /* likewise, its next request that passes on an idempotency key */
+    bool loses_key;      /* delays its next request with an idempotency key in the same way */
     uint32_t doubtful;   /* bits of operations: done, but nobody tells it */
     bool lies_of_owner;  /* its next answer to a node: not executed, another has it, for ever */
     bool lies_of_epochs; /* the next partitions that it gives bear the highest number */
