@@ -72,16 +72,18 @@ enum rpc_format { RPC_PROTOBUF = 0, RPC_JSON = 1 };
 struct rpc_call {
     struct troupe_bytes kind, id, method, payload;
     uint64_t sequence;
-    uint8_t ack;    /* enum troupe_ack */
-    uint8_t format; /* enum rpc_format */
-    bool again;     /* the call may have been sent before */
-    bool retried;   /* between nodes: see rpc.proto */
-    bool is_joint;  /* between nodes: see rpc.proto */
-    bool first;     /* the caller has just made the idempotency key */
+    uint8_t ack;      /* enum troupe_ack */
+    uint8_t format;   /* enum rpc_format */
+    bool again;       /* the call may have been sent before */
+    bool retried;     /* between nodes: see rpc.proto */
+    bool is_joint;    /* between nodes: see rpc.proto */
+    bool first;       /* the caller has just made the idempotency key */
+    uint32_t backlog; /* with sender: see rpc.proto */
     /* Between nodes: a hash of the name of a durable send's sender. 0: not a durable send. */
     uint64_t sender;
     struct troupe_bytes behalf; /* between nodes; whatever was sent. See behalf.h */
     uint64_t random;            /* between nodes: see rpc.proto */
+    uint64_t after;             /* with sender: see rpc.proto */
 };
 
 struct rpc_request {

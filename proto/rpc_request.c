@@ -3,7 +3,7 @@
 #include "proto/rpc_frame.h"
 #include "troupe/error.h"
 
-enum { CALL_FIELDS = 14, REQUEST_FIELDS = 19 };
+enum { CALL_FIELDS = 17, REQUEST_FIELDS = 19 };
 
 /* ---- decode ---- */
 
@@ -11,6 +11,7 @@ enum { CALL_FIELDS = 14, REQUEST_FIELDS = 19 };
 static bool read_call(struct troupe_bytes part, struct rpc_call *call)
 {
     struct wire_field field;
+    struct troupe_bytes method_after = {0};
     for (struct wire_reader r = wire_reader(part); !wire_at_end(&r);) {
         if (!wire_read_field(&r, &field))
             return false;
@@ -57,11 +58,22 @@ static bool read_call(struct troupe_bytes part, struct rpc_call *call)
         case WIRE_TAG(14, WIRE_VARINT):
             call->first = (uint32_t)field.value != 0;
             break;
+        case WIRE_TAG(15, WIRE_FIXED64):
+            call->after = field.value;
+            break;
+        case WIRE_TAG(16, WIRE_BYTES):
+            method_after = field.bytes;
+            break;
+        case WIRE_TAG(17, WIRE_VARINT):
+            call->backlog = (uint32_t)field.value;
+            break;
         default:
             if (wire_is_known(field.tag, CALL_FIELDS))
                 return false;
         }
     }
+    if (call->after != 0)
+        call->method = method_after;
     return true;
 }
 
@@ -167,15 +179,32 @@ int rpc_request_decode(struct arena *arena, struct troupe_bytes frame, struct rp
 
 /* ---- encode ---- */
 
+/* The tag of field 16 has two bytes, and those that wire.h writes have one. */
+static size_t field_16_size(struct troupe_bytes bytes)
+{
+    return bytes.len == 0 ? 0 : 1 + wire_bytes_size(bytes);
+}
+
+static uint8_t *put_field_16(uint8_t *out, struct troupe_bytes bytes)
+{
+    if (bytes.len == 0)
+        return out;
+    out = wire_put_varint(wire_put_varint(out, WIRE_TAG(16, WIRE_BYTES)), bytes.len);
+    memcpy(out, bytes.data, bytes.len);
+    return out + bytes.len;
+}
+
 static size_t call_size(const struct rpc_call *call)
 {
-    return wire_bytes_size(call->kind) + wire_bytes_size(call->id) + wire_bytes_size(call->method) +
+    size_t method = call->after == 0 ? wire_bytes_size(call->method) : field_16_size(call->method);
+    size_t backlog = call->backlog == 0 ? 0 : 1 + wire_uint_size(call->backlog);
+    return wire_bytes_size(call->kind) + wire_bytes_size(call->id) + method +
            wire_bytes_size(call->payload) + wire_fixed64_size(call->sequence) +
            wire_uint_size(call->ack) + wire_uint_size(call->format) +
            wire_fixed64_size(call->sender) + wire_uint_size(call->again) +
            wire_bytes_size(call->behalf) + wire_uint_size(call->retried) +
            wire_fixed64_size(call->random) + wire_uint_size(call->is_joint) +
-           wire_uint_size(call->first);
+           wire_uint_size(call->first) + wire_fixed64_size(call->after) + backlog;
 }
 
 static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call)
@@ -183,7 +212,8 @@ static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call
     out = wire_put_varint(wire_put_varint(out, tag), call_size(call));
     out = wire_put_bytes(out, 1, call->kind);
     out = wire_put_bytes(out, 2, call->id);
-    out = wire_put_bytes(out, 3, call->method);
+    if (call->after == 0)
+        out = wire_put_bytes(out, 3, call->method);
     out = wire_put_bytes(out, 4, call->payload);
     out = wire_put_fixed64(out, 5, call->sequence);
     out = wire_put_uint(out, 6, call->ack);
@@ -194,27 +224,18 @@ static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call
     out = wire_put_uint(out, 11, call->retried);
     out = wire_put_fixed64(out, 12, call->random);
     out = wire_put_uint(out, 13, call->is_joint);
-    return wire_put_uint(out, 14, call->first);
+    out = wire_put_uint(out, 14, call->first);
+    out = wire_put_fixed64(out, 15, call->after);
+    if (call->after != 0)
+        out = put_field_16(out, call->method);
+    if (call->backlog != 0)
+        out = wire_put_varint(wire_put_varint(out, WIRE_TAG(17, WIRE_VARINT)), call->backlog);
+    return out;
 }
 
 size_t rpc_call_size(const struct rpc_call *call)
 {
     return wire_part_size(call_size(call));
-}
-
-/* The tag of field 16 has two bytes, and those that wire.h writes have one. */
-static size_t roles_size(struct troupe_bytes roles)
-{
-    return roles.len == 0 ? 0 : 1 + wire_bytes_size(roles);
-}
-
-static uint8_t *put_roles(uint8_t *out, struct troupe_bytes roles)
-{
-    if (roles.len == 0)
-        return out;
-    out = wire_put_varint(wire_put_varint(out, WIRE_TAG(16, WIRE_BYTES)), roles.len);
-    memcpy(out, roles.data, roles.len);
-    return out + roles.len;
 }
 
 size_t rpc_request_size(const struct rpc_request *request)
@@ -226,7 +247,7 @@ size_t rpc_request_size(const struct rpc_request *request)
                   wire_bytes_size(request->traceparent) + wire_fixed64_size(request->chain) +
                   wire_bytes_size(request->user) + wire_uint_size(request->proof) +
                   wire_bytes_size(request->claims) + wire_bytes_size(request->through) +
-                  roles_size(request->roles);
+                  field_16_size(request->roles);
     if (request->age_ms != 0) /* a tag of two bytes */
         size += 1 + wire_uint_size(request->age_ms);
     if (request->from_entity)
@@ -256,7 +277,7 @@ size_t rpc_request_encode(const struct rpc_request *request, uint8_t *out)
     at = wire_put_uint(at, 13, request->proof);
     at = wire_put_bytes(at, 14, request->claims);
     at = wire_put_bytes(at, 15, request->through);
-    at = put_roles(at, request->roles);
+    at = put_field_16(at, request->roles);
     for (size_t i = 0; i < request->calls_n && request->user.len != 0; i++)
         at = put_call(at, RPC_USER_CALLS_TAG, &request->calls[i]);
     if (request->age_ms != 0)

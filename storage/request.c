@@ -294,7 +294,10 @@ static int check_row(struct store_request *r, const struct store_row *row)
         return store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
     if (row->deleted && row->state.len != 0)
         return store__fail(r, TROUPE_EINVAL, "a deleted row must not have a state");
-    size_t longest = row->state.len > row->dedup.len ? row->state.len : row->dedup.len;
+    size_t dedup_bytes = row->dedup.len;
+    if (envelope_has_section(row->dedup) && dedup_bytes <= STORE_SECTION_BYTES_MAX)
+        dedup_bytes = 0;
+    size_t longest = row->state.len > dedup_bytes ? row->state.len : dedup_bytes;
     longest = row->plans.len > longest ? row->plans.len : longest;
     if (longest > STORE_STATE_BYTES_MAX)
         return store__fail(r, TROUPE_EREJECTED,

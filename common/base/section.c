@@ -168,13 +168,15 @@ static bool take_collection(struct troupe_bytes *from, struct section_collection
 static bool may_add(const struct section *s, const struct section_collection *c)
 {
     size_t alike_n = 0;
+    bool is_system = collection_is_system(c->name, c->hidden);
     for (size_t i = 0; i < s->n; i++) {
-        bool alike = s->all[i].hidden == c->hidden;
+        bool alike = s->all[i].hidden == c->hidden &&
+                     collection_is_system(s->all[i].name, s->all[i].hidden) == is_system;
         if (s->all[i].number == c->number || (alike && troupe_bytes_equal(s->all[i].name, c->name)))
             return false;
         alike_n += alike;
     }
-    return alike_n < COLLECTIONS_MAX;
+    return alike_n < (is_system ? SYSTEM_COLLECTIONS_MAX : COLLECTIONS_MAX);
 }
 
 bool section_read(struct troupe_bytes bytes, struct section *out)
@@ -226,7 +228,7 @@ uint8_t *section_put_change(uint8_t *to, const struct section_change *change)
 struct troupe_bytes section_strip(struct troupe_bytes dedup, struct arena *arena)
 {
     enum { EACH_BYTES = SECTION_COLLECTION_BYTES + COLLECTION_NAME_BYTES_MAX };
-    uint8_t stripped[SECTION_HEAD_BYTES + 2 * COLLECTIONS_MAX * EACH_BYTES];
+    uint8_t stripped[SECTION_HEAD_BYTES + SECTION_COLLECTIONS_MAX * EACH_BYTES];
     struct envelope parts;
     struct section s;
     if (!envelope_read(dedup, &parts) || !section_read(parts.section, &s))

@@ -19,7 +19,9 @@
 #include "common/base/arena.h"
 
 enum {
-    COLLECTIONS_MAX = 16, /* per entity, and as many hidden ones */
+    COLLECTIONS_MAX = 16,       /* per entity, and as many hidden ones */
+    SYSTEM_COLLECTIONS_MAX = 4, /* per entity, beside those */
+    SECTION_COLLECTIONS_MAX = 2 * COLLECTIONS_MAX + SYSTEM_COLLECTIONS_MAX,
     COLLECTION_NAME_BYTES_MAX = 63,
     ENTRY_KEY_BYTES_MAX = 512,
     ENTRY_VALUE_BYTES_MAX = 1 << 20,
@@ -49,6 +51,13 @@ static inline int entry_key_compare(struct troupe_bytes a, struct troupe_bytes b
 
 /* Returns whether the name has 1 to 63 bytes of UTF-8, and no zero byte. */
 bool collection_name_is_valid(struct troupe_bytes name);
+
+/* Returns whether a collection belongs to the node: it is hidden, and its name begins with byte 1.
+ * See node/entities/collections/system.h. */
+static inline bool collection_is_system(struct troupe_bytes name, bool hidden)
+{
+    return hidden && name.len > 0 && name.data[0] == 1;
+}
 
 /* ---- the envelope ---- */
 
@@ -81,7 +90,7 @@ struct section_change {
 
 struct section_collection {
     struct troupe_bytes name;
-    bool hidden;     /* an import is filling the collection */
+    bool hidden;     /* an import is filling the collection, or it is a system collection */
     uint64_t number; /* random, 1 to 2^63 - 1 */
     /* `floor` is below `base` only in a handoff's image. */
     uint64_t floor, base, head;
@@ -92,7 +101,7 @@ struct section_collection {
 struct section {
     bool applied; /* set by the store: the tables of entries match this row */
     size_t n;
-    struct section_collection all[2 * COLLECTIONS_MAX];
+    struct section_collection all[SECTION_COLLECTIONS_MAX];
 };
 
 /* Parses and validates a section, changes included. Returns false if it is malformed. */

@@ -84,6 +84,7 @@ void collections_init(struct collections *cs)
     for (size_t i = 0; i < COLLECTIONS_MARKS_MAX; i++)
         list_init(&cs->retired[i]);
     cs->marks_n = 0;
+    cs->system_bytes_max = OVERLAY_BYTES_MAX;
 }
 
 static void free_collection(struct collection *c)
@@ -140,6 +141,39 @@ size_t collections_pending_bytes(const struct collections *cs)
     return bytes;
 }
 
+/* Returns the room as it is once `old`, a change of `c` or NULL, has been replaced. */
+static size_t room_without(const struct collections *cs, const struct collection *c,
+                           const struct entry_change *old)
+{
+    size_t pending = 0, staged = 0;
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        pending += collection_at(l)->is_system ? 0 : collection_at(l)->pending_bytes;
+        staged += collection_at(l)->is_system ? 0 : collection_at(l)->staged_bytes;
+    }
+    if (old != NULL) {
+        pending -= pending_cost(c, old);
+        staged -= old->number > c->kept.head ? collections__cost(old) : 0;
+    }
+    size_t room = pending < PENDING_BYTES_MAX ? PENDING_BYTES_MAX - pending : 0;
+    return room < STAGED_BYTES_MAX - staged ? room : STAGED_BYTES_MAX - staged;
+}
+
+size_t collections_room(const struct collections *cs)
+{
+    return cs == NULL ? STAGED_BYTES_MAX : room_without(cs, NULL, NULL);
+}
+
+bool collections_exist(const struct collections *cs)
+{
+    if (cs == NULL)
+        return false;
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        if (!collection_at(l)->is_system)
+            return true;
+    }
+    return false;
+}
+
 size_t collections_memory(const struct collections *cs)
 {
     size_t bytes = 0;
@@ -154,10 +188,11 @@ int collections_add(struct collections *cs, struct troupe_bytes name, bool hidde
                     uint64_t random, struct collection **added)
 {
     size_t alike_n = 0;
+    bool is_system = collection_is_system(name, hidden);
     INVARIANT(collection_name_is_valid(name) && collections_find(cs, name, hidden) == NULL);
     for (const struct list *l = cs->all.next; l != &cs->all; l = l->next)
-        alike_n += collection_at(l)->hidden == hidden;
-    if (alike_n == COLLECTIONS_MAX)
+        alike_n += collection_at(l)->hidden == hidden && collection_at(l)->is_system == is_system;
+    if (alike_n == (is_system ? SYSTEM_COLLECTIONS_MAX : COLLECTIONS_MAX))
         return TROUPE_ELIMIT;
     struct collection *c = *added = calloc(1, sizeof *c + name.len + 1);
     if (c == NULL)
@@ -166,6 +201,7 @@ int collections_add(struct collections *cs, struct troupe_bytes name, bool hidde
     c->head = 1; /* creating the collection is the first change */
     c->low = c->next = is_log;
     c->hidden = hidden;
+    c->is_system = is_system;
     memcpy(c->name, name.data, name.len);
     list_init(&c->changes);
     list_push(&cs->all, &c->link);
@@ -179,18 +215,20 @@ int collections_write(struct collections *cs, struct collection *c,
     INVARIANT(!collection_is_log(c) || (seq >= c->low && seq <= ENTRY_SEQ_MAX));
     struct entry_change *old = collection_change(c, change->key);
     size_t cost = CHANGE_OVERHEAD_BYTES + change->key.len + change->value.len;
-    if (collections_pending_bytes(cs) - pending_cost(c, old) + cost > OVERLAY_BYTES_MAX)
+    if (!c->is_system && cost > room_without(cs, c, old))
         return TROUPE_ELIMIT;
     struct entry_change *added = collections__append(c, change, c->head + 1);
     if (added == NULL)
         return TROUPE_ENOMEM;
     if (old != NULL && old->number > c->kept.head) {
+        c->staged_bytes -= collections__cost(old);
         collections__discard(c, old);
     } else if (old != NULL) {
         leave(c, old);
         collections__push(&c->replaced, old);
     }
     collections__enter(c, added);
+    c->staged_bytes += collections__cost(added);
     c->head++;
     if (collection_is_log(c) && seq >= c->next)
         c->next = seq + 1;
@@ -215,15 +253,24 @@ void collections_drop(struct collections *cs, struct collection *c)
         list_push(&cs->dropped, &c->link);
 }
 
+void collections_drop_all(struct collections *cs)
+{
+    for (struct list *l = cs->all.next, *next; l != &cs->all; l = next) {
+        next = l->next;
+        if (!collection_at(l)->is_system)
+            collections_drop(cs, collection_at(l));
+    }
+}
+
 void collections_reveal(struct collections *cs)
 {
     for (struct list *l = cs->all.next, *next; l != &cs->all; l = next) {
         struct collection *c = collection_at(l);
         next = l->next;
-        if (c->hidden) {
+        if (collection_is_upload(c)) {
             c->hidden = false;
             c->head++;
-        } else {
+        } else if (!c->is_system) {
             collections_drop(cs, c);
         }
     }
@@ -249,6 +296,7 @@ static void keep(const struct collections *cs, struct collection *c)
         leave(c, change);
         collections__displace(cs, c, change);
     }
+    c->staged_bytes = 0;
     c->kept.head = c->head;
     c->kept.low = c->low;
     c->kept.next = c->next;
@@ -264,6 +312,7 @@ static void undo(struct collection *c)
     }
     for (struct entry_change *change; (change = collections__pop(&c->replaced)) != NULL;)
         collections__enter(c, change);
+    c->staged_bytes = 0;
     c->head = c->kept.head;
     c->low = c->kept.low;
     c->next = c->kept.next;

@@ -9,9 +9,12 @@
 #include "troupe/error.h"
 
 enum {
-    OVERLAY_BYTES_MAX = 8 << 20, /* per entity; applied changes are forgotten first */
-    CHANGE_OVERHEAD_BYTES = 64,  /* counted for each change, besides its key and value */
-    COLLECTIONS_MARKS_MAX = 2,   /* a transaction batch, and one transaction in it */
+    /* These three are per entity, and leave out system collections. */
+    STAGED_BYTES_MAX = 8 << 20,   /* of one callback's writes */
+    PENDING_BYTES_MAX = 13 << 20, /* calls wait long before this, but timers do not */
+    OVERLAY_BYTES_MAX = 8 << 20,  /* above this, applied changes are forgotten early */
+    CHANGE_OVERHEAD_BYTES = 64,   /* counted for each change, besides its key and value */
+    COLLECTIONS_MARKS_MAX = 2,    /* a transaction batch, and one transaction in it */
 };
 
 _Static_assert(sizeof(struct entry_change) <= CHANGE_OVERHEAD_BYTES, "the overhead is realistic");
@@ -35,10 +38,12 @@ struct collection {
     uint64_t number, floor, base, head;
     uint64_t low, next; /* see struct section_collection */
     bool hidden;
+    bool is_system; /* see collection_is_system; such a collection has no limit on its changes */
     /* The values and the deletions. They are apart, so that a read does not step over deletions. */
     struct entry_change *overlay, *deleted;
-    struct list changes;          /* the same changes, by ascending number */
-    size_t bytes, pending_bytes;  /* of all changes; of those after `base` */
+    struct list changes;         /* the same changes, by ascending number */
+    size_t bytes, pending_bytes; /* of all changes; of those after `base` */
+    size_t staged_bytes;
     struct collection_point kept; /* before the staged writes */
     /* A stack of the kept changes that staged writes have replaced, linked by child[0]. They stay
      * in `changes` until collections_keep. */
@@ -53,6 +58,7 @@ struct collections {
     /* For each mark, the collections that existed then and that kept writes have dropped. */
     struct list retired[COLLECTIONS_MARKS_MAX];
     size_t marks_n;
+    size_t system_bytes_max; /* like OVERLAY_BYTES_MAX, for the system collections together */
 };
 
 static inline struct collection *collection_at(const struct list *link)
@@ -63,6 +69,12 @@ static inline struct collection *collection_at(const struct list *link)
 static inline bool collection_is_log(const struct collection *c)
 {
     return c->next != 0;
+}
+
+/* Returns whether an import is filling the collection. */
+static inline bool collection_is_upload(const struct collection *c)
+{
+    return c->hidden && !c->is_system;
 }
 
 /* Returns the key's latest value or deletion, or NULL if memory has none. */
@@ -82,6 +94,10 @@ struct collection *collections_find(const struct collections *cs, struct troupe_
                                     bool hidden);
 /* Returns the size of the pending changes. A section needs no more for them. */
 size_t collections_pending_bytes(const struct collections *cs);
+/* Returns how many more bytes the running callback may write. cs may be NULL. */
+size_t collections_room(const struct collections *cs);
+/* Returns whether there is a collection other than system collections. cs may be NULL. */
+bool collections_exist(const struct collections *cs);
 size_t collections_memory(const struct collections *cs);
 
 /* Stages an empty collection, whose name must be valid and not in use. `random` becomes its number.
@@ -90,14 +106,16 @@ int collections_add(struct collections *cs, struct troupe_bytes name, bool hidde
                     uint64_t random, struct collection **added);
 /* Stages a copy of the change, ignoring its number. Key and value must be within their limits. A
  * log's key must not be below `low`, and raises `next` if necessary. Errors, which change nothing:
- * TROUPE_ELIMIT (OVERLAY_BYTES_MAX of pending changes), TROUPE_ENOMEM. */
+ * TROUPE_ELIMIT (collections_room), TROUPE_ENOMEM. */
 int collections_write(struct collections *cs, struct collection *c,
                       const struct section_change *change);
 /* Stages a log's bounds. Neither may fall. */
 void collection_set_bounds(struct collection *c, uint64_t low, uint64_t next);
 /* Stages the removal of the collection with all its entries. `c` is invalid afterwards. */
 void collections_drop(struct collections *cs, struct collection *c);
-/* Stages that the hidden collections replace all others. */
+/* Stages the removal of all collections but system collections. */
+void collections_drop_all(struct collections *cs);
+/* Stages that an import's hidden collections replace the visible ones. */
 void collections_reveal(struct collections *cs);
 
 void collections_keep(struct collections *cs);
@@ -130,7 +148,7 @@ void collections_applied(struct collections *cs, const struct section *saved, ui
  * if the next row would have the same gap. */
 bool collections_rewind(struct collections *cs, const struct section *refused);
 /* Forgets the changes that were applied before before_s, and then the oldest applied ones above
- * OVERLAY_BYTES_MAX. Returns whether applied changes remain. */
+ * OVERLAY_BYTES_MAX or system_bytes_max. Returns whether applied changes remain. */
 bool collections_forget(struct collections *cs, uint32_t before_s);
 
 /* ---- shared inside the folder ---- */

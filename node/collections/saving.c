@@ -159,14 +159,16 @@ static struct entry_change *oldest_change(const struct collection *c)
     return collections__change_at(c->changes.next);
 }
 
-/* Returns the collection with the oldest applied change, or NULL. Sets *bytes to the size of all
- * overlays. */
-static struct collection *find_oldest(const struct collections *cs, size_t *bytes)
+/* Returns the collection with the oldest applied change, among the system collections or among the
+ * others; or NULL. Sets *bytes to the size of their overlays. */
+static struct collection *find_oldest(const struct collections *cs, bool is_system, size_t *bytes)
 {
     struct collection *oldest = NULL;
     *bytes = 0;
     for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
         struct collection *c = collection_at(l);
+        if (c->is_system != is_system)
+            continue;
         *bytes += c->bytes;
         if (c->bytes > c->pending_bytes &&
             (oldest == NULL || oldest_change(c)->applied_s < oldest_change(oldest)->applied_s))
@@ -175,12 +177,12 @@ static struct collection *find_oldest(const struct collections *cs, size_t *byte
     return oldest;
 }
 
-bool collections_forget(struct collections *cs, uint32_t before_s)
+static bool forget(struct collections *cs, bool is_system, uint32_t before_s, size_t bytes_max)
 {
     size_t bytes;
-    for (struct collection *c; (c = find_oldest(cs, &bytes)) != NULL;) {
+    for (struct collection *c; (c = find_oldest(cs, is_system, &bytes)) != NULL;) {
         struct entry_change *change = oldest_change(c);
-        if (change->applied_s >= before_s && bytes <= OVERLAY_BYTES_MAX)
+        if (change->applied_s >= before_s && bytes <= bytes_max)
             return true;
         INVARIANT(change->number > c->floor && change->number <= c->base);
         c->floor = change->number;
@@ -190,4 +192,10 @@ bool collections_forget(struct collections *cs, uint32_t before_s)
             collections__discard(c, change);
     }
     return false;
+}
+
+bool collections_forget(struct collections *cs, uint32_t before_s)
+{
+    bool remain = forget(cs, false, before_s, OVERLAY_BYTES_MAX);
+    return forget(cs, true, before_s, cs->system_bytes_max) || remain;
 }

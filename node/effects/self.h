@@ -21,6 +21,21 @@ struct runtime_time {
     uint64_t wall_ms;
 };
 
+#define BACKLOG_BYTES_MAX ((uint64_t)256 << 20) /* the highest `backlog-max` */
+
+/* The limits on an entity's messages, reminders and tasks; 0 = the default in brackets. Only
+ * bytes_max and is_off are settings. Tests shrink the others. */
+struct backlog_config {
+    uint64_t bytes_max;        /* [64 MiB] of one entity */
+    bool is_off;               /* `backlog-max = 0`: rows keep the format and limits of 0.4 */
+    uint32_t row_bytes;        /* [4 KiB] larger plans or keys are stored as entries */
+    uint32_t window;           /* [256] messages in flight to one recipient */
+    uint32_t flights_max;      /* [1,024] messages in flight to all recipients */
+    uint32_t flight_bytes_max; /* [4 MiB] of these */
+    uint32_t slowed_above;     /* [20,000] deliverable messages and queued tasks */
+    uint32_t unsaved_bytes; /* [4 MiB] of unsaved entries, from which calls wait for the commit */
+};
+
 struct runtime_config {
     /* The node. Strings are copied. */
     const char *name; /* unique in the cluster, at most STORE_NAME_BYTES_MAX */
@@ -69,6 +84,7 @@ struct runtime_config {
     uint32_t load_keys_max;       /* [1,024] */
     uint32_t loads_in_flight_max; /* [4] */
     uint32_t state_bytes_max;     /* [4 MiB] of one saved state, at most STORE_STATE_BYTES_MAX */
+    struct backlog_config backlog;
     uint64_t handoff_bytes_per_s; /* of state given away, on average; 0: no limit */
     uint32_t handoff_concurrency; /* [2] batches of partitions given away at once, at most 8 */
     uint64_t slow_call_ms;        /* calls that take longer are logged; 0: none */

@@ -353,6 +353,16 @@ struct entities {
 
     struct entries *entries; /* see collections/entries.h; NULL until collections are used */
 
+    /* See plans/backlog.h. */
+    struct {
+        uint64_t bytes;     /* the backlogs of all entities in memory */
+        struct list slowed; /* entities that their backlog slows */
+        uint32_t slowed_n;
+        uint64_t refused_n, refused_ns; /* callbacks that a full backlog has refused; the last */
+        bool refused_for_memory;        /* `memory-max` was the limit, not `backlog-max` */
+        char refused_name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX];
+    } backlog;
+
     struct load_batch *loads; /* array of loads_in_flight_max batches */
     uint32_t loads_came_n;    /* batches with `came` set */
     uint64_t load_retry_ns;   /* after a failure, no load is sent before this time */

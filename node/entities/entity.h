@@ -171,6 +171,8 @@ struct entity {
     bool in_transaction : 1; /* a transaction has locked the entity */
     bool undecided : 1;      /* memory has a change that the transaction may roll back */
     bool was_asked : 1;      /* the mailbox may hold another entity's `ask` */
+    bool partial : 1;        /* system collections are being read: see collections/system.h */
+    bool slowed : 1;         /* calls wait for a backlog or a commit: see plans/backlog.h */
     uint16_t mailbox_n;
 
     struct list mailbox; /* messages that wait for the entity to start or to get a turn */

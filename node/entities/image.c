@@ -1,7 +1,7 @@
 /* An entity on its way between nodes: all of it that is in memory, as a message. */
 #include <stdlib.h>
 
-#include "node/entities/collections/entries.h"
+#include "node/entities/collections/system.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/format/format.h"
 #include "node/entities/plans/planning.h"
@@ -42,7 +42,8 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
     struct troupe_bytes state;
     Troupe__Peer__Entity *out = arena_alloc(a, sizeof *out);
     INVARIANT(e->phase == ENTITY_ACTIVE); /* the batch is quiet */
-    if (out == NULL || context__capture(es, e, a, &state, why, sizeof why) != 0)
+    if (out == NULL || system__write(es, e) != 0 ||
+        context__capture(es, e, a, &state, why, sizeof why) != 0)
         return NULL;
     troupe__peer__entity__init(out);
     out->kind = pack_binary(es->kinds->all[e->kind].name);

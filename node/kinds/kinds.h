@@ -214,6 +214,9 @@ enum row_feature {
     /* Never opened either: the node enforces the ACL's rules for $transaction, and stores its
      * request id in an entity that the caller writes. Such a node also reads `#` in a schedule. */
     FEATURE_GRANTS,
+    /* "$backlog": system collections, and plans beyond the limits of a row. Such a node also keeps
+     * the order of several durable sends in flight. */
+    FEATURE_BACKLOG,
     ROW_FEATURES_N,
 };
 

@@ -260,12 +260,16 @@ static struct rpc_call call_of(const struct router *router, const struct message
         call.again = from->again;
         call.first = from->first;
         call.retried = from->retried;
+        call.after = m->sent ? from->after : 0;
+        call.backlog = m->sent ? from->backlog : 0;
     } else {
         const struct letter *l = (const struct letter *)(const void *)m;
         call.sequence = m->sent ? l->call_id : 0;
         call.sender = m->sent ? l->caller_hash : 0;
         call.again = l->again;
         call.retried = m->retried;
+        call.after = l->after;
+        call.backlog = l->backlog;
     }
     mark_repeat(m, &call);
     return call;

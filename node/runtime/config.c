@@ -9,6 +9,18 @@ static const char *keep(struct runtime *rt, const char *text)
     return (const char *)copy.data;
 }
 
+static void fill_backlog_defaults(struct backlog_config *c)
+{
+    if (c->bytes_max == 0)
+        c->bytes_max = 64 << 20;
+    c->row_bytes = or_default(c->row_bytes, 4096);
+    c->window = or_default(c->window, 256);
+    c->flights_max = or_default(c->flights_max, 1024);
+    c->flight_bytes_max = or_default(c->flight_bytes_max, 4 << 20);
+    c->slowed_above = or_default(c->slowed_above, 20000);
+    c->unsaved_bytes = or_default(c->unsaved_bytes, 4 << 20);
+}
+
 static void fill_defaults(struct runtime_config *c)
 {
     c->partitions = or_default(c->partitions, PARTITIONS_DEFAULT);
@@ -27,6 +39,7 @@ static void fill_defaults(struct runtime_config *c)
     c->load_keys_max = or_default(c->load_keys_max, 1024);
     c->loads_in_flight_max = or_default(c->loads_in_flight_max, 4);
     c->state_bytes_max = or_default(c->state_bytes_max, 4 << 20);
+    fill_backlog_defaults(&c->backlog);
     c->weight = or_default(c->weight, 1);
     c->handoff_concurrency = or_default(c->handoff_concurrency, 2);
     c->drain_ms = or_default(c->drain_ms, 30000);
@@ -68,6 +81,8 @@ static int check_config(const struct runtime_config *c, char *errmsg)
         why = "a commit or a load may have 4096 rows at most";
     else if (c->state_bytes_max > STORE_STATE_BYTES_MAX)
         why = "a state may have 16 MiB at most";
+    else if (c->backlog.bytes_max > BACKLOG_BYTES_MAX)
+        why = "backlog-max may be 256 MiB at most";
     else if (c->weight > RING_WEIGHT_MAX)
         why = "a node's weight must be 1 to 100";
     else if (c->members_max > SWIM_MEMBERS_MAX)

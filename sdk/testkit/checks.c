@@ -103,12 +103,14 @@ static struct troupe_bytes bounds_section(const struct collections *cs, struct a
     enum { EACH_BYTES = SECTION_COLLECTION_BYTES + COLLECTION_NAME_BYTES_MAX };
     if (cs == NULL)
         return troupe_bytes(NULL, 0);
-    uint8_t *begin = arena_alloc(arena, SECTION_HEAD_BYTES + 2 * COLLECTIONS_MAX * EACH_BYTES);
+    uint8_t *begin = arena_alloc(arena, SECTION_HEAD_BYTES + SECTION_COLLECTIONS_MAX * EACH_BYTES);
     if (begin == NULL)
         world__misuse("out of memory");
     uint8_t *end = section_put_head(begin, true);
     for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
         const struct collection *c = collection_at(l);
+        if (c->is_system)
+            continue;
         const struct section_collection bounds = {.name = troupe_bytes_of(c->name),
                                                   .hidden = c->hidden,
                                                   .number = c->number,

@@ -38,8 +38,10 @@ uint64_t import_entries__digest(const struct troupe_ctx *ctx, bool hidden)
     uint64_t sum = 0;
     if (cs == NULL)
         return 0;
-    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next)
-        sum += collection_at(l)->hidden == hidden ? digest_of(ctx->kind, collection_at(l)) : 0;
+    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
+        const struct collection *c = collection_at(l);
+        sum += c->hidden == hidden && !c->is_system ? digest_of(ctx->kind, c) : 0;
+    }
     return sum;
 }
 

@@ -125,6 +125,9 @@ bool import_entries__check(struct troupe_ctx *ctx, struct imported_entries *in)
                       "an entity that SQL tables keep cannot have entries");
     for (size_t i = 0; i < n; i++) {
         const Troupe__Rpc__ImportCollection *c = in->part->collections[i];
+        if (collection_is_system(troupe_bytes_of(c->name), true))
+            return refuse(ctx, TROUPE_INVALID_ARGUMENT,
+                          "the name of an imported collection cannot begin with U+0001");
         if (!check_collection(ctx, in->part, i))
             return false;
         bool is_judged =
@@ -178,7 +181,7 @@ static Troupe__Rpc__ImportUpload describe_hidden(const struct collections *cs)
 {
     Troupe__Rpc__ImportUpload upload = TROUPE__RPC__IMPORT_UPLOAD__INIT;
     for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
-        if (collection_at(l)->hidden) {
+        if (collection_is_upload(collection_at(l))) {
             upload.id += collection_at(l)->number;
             upload.changes += collection_at(l)->head;
         }
@@ -190,7 +193,7 @@ static void drop_hidden(struct collections *cs)
 {
     for (struct list *l = cs->all.next, *next; l != &cs->all; l = next) {
         next = l->next;
-        if (collection_at(l)->hidden)
+        if (collection_is_upload(collection_at(l)))
             collections_drop(cs, collection_at(l));
     }
 }
@@ -202,6 +205,7 @@ static int fill(struct troupe_ctx *ctx, struct collections *cs,
     struct troupe_bytes name = troupe_bytes_of(from->name);
     struct collection *c = collections_find(cs, name, true);
     int rc = 0;
+    INVARIANT(!collection_is_system(name, true));
     if (c == NULL) {
         rc = collections_add(cs, name, true, from->next != 0, effects_random(ctx->es->fx), &c);
         if (rc == 0 && from->next != 0)
@@ -237,11 +241,10 @@ static bool stage(struct troupe_ctx *ctx, const struct imported_entries *in)
         rc = fill(ctx, cs, in->part->collections[i]);
     if (rc == TROUPE_EINVAL)
         return refuse(ctx, TROUPE_INVALID_ARGUMENT, "all parts must list the same collections");
-    return rc == 0 ||
-           refuse(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                  rc == TROUPE_ELIMIT
-                      ? "an entity is limited to 8 MiB of unsaved entries; import it again later"
-                      : "the node is out of memory");
+    return rc == 0 || refuse(ctx, TROUPE_RESOURCE_EXHAUSTED,
+                             rc == TROUPE_ELIMIT
+                                 ? "the entity has too many unsaved entries; import it again later"
+                                 : "the node is out of memory");
 }
 
 /* An entity without collections must not get a section, which older nodes cannot load. */

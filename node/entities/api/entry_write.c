@@ -75,8 +75,8 @@ static int write_key(struct troupe_ctx *ctx, struct collections *cs, struct coll
         return rc;
     const struct section_change change = {
         .version = w->version, .removed = w->op == ENTRY_REMOVE, .key = w->key, .value = w->value};
-    *why = "an entity is limited to 8 MiB of unsaved entries, counting 64 more bytes for each; "
-           "write fewer at once, or retry when the database has caught up";
+    *why = "a call can write 8 MiB of entries, and an entity can have 13 MiB unsaved, counting 64 "
+           "more bytes for each; write fewer at once, or retry when the database has caught up";
     rc = collections_write(cs, c, &change);
     if (rc != 0 && is_new)
         collections_drop(cs, c);

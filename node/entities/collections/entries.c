@@ -3,7 +3,13 @@
 
 #include <stdlib.h>
 
-enum { LOOK_S = 5, LOOKS_PER_TICK = 4096 };
+#include "node/entities/collections/system.h"
+
+enum {
+    LOOK_S = 5,
+    LOOKS_PER_TICK = 4096,
+    SYSTEM_MEMORY_SHARE = 64, /* an entity retains at most this part of `memory-max` for itself */
+};
 
 struct entries *entries__node(struct entities *es)
 {
@@ -20,6 +26,9 @@ struct entity_entries *entries__ensure(struct entities *es, struct entity *e)
     if (own != NULL || entries__node(es) == NULL || (own = calloc(1, sizeof *own)) == NULL)
         return own;
     collections_init(&own->set);
+    uint64_t share = es->self->config.memory_bytes_max / SYSTEM_MEMORY_SHARE;
+    if (share != 0 && share < own->set.system_bytes_max)
+        own->set.system_bytes_max = share;
     list_init(&own->link);
     own->e = e;
     own->serial = ++es->entries->last_serial;
@@ -38,6 +47,7 @@ void entries__forget(struct entities *es, struct entity *e)
     struct entity_entries *own = entity__entries(e);
     if (own == NULL)
         return;
+    e->partial = false;
     count(es, own, 0);
     list_remove(&own->link);
     collections_close(&own->set);
@@ -114,6 +124,15 @@ void entries__roll_back(struct entities *es, struct entity *e, bool marked)
     tidy(es, entity__entries(e), 0);
 }
 
+void entries__keep(struct entities *es, struct entity *e)
+{
+    struct entity_entries *own = entity__entries(e);
+    (void)kinds_use_feature(es->kinds, FEATURE_ENTRIES); /* not for a dry run or a refusal */
+    collections_keep(&own->set);
+    own->staged = false;
+    tidy(es, own, 0);
+}
+
 int entries__conclude(struct troupe_ctx *ctx, int outcome)
 {
     struct entity_entries *own = entity__entries(ctx->e);
@@ -123,12 +142,9 @@ int entries__conclude(struct troupe_ctx *ctx, int outcome)
         entries__undo(ctx);
         return outcome;
     }
-    while (outcome == TROUPE_DELETE && !list_is_empty(&own->set.all))
-        collections_drop(&own->set, collection_at(own->set.all.next));
-    (void)kinds_use_feature(ctx->es->kinds, FEATURE_ENTRIES); /* not for a dry run or a refusal */
-    collections_keep(&own->set);
-    own->staged = false;
-    tidy(ctx->es, own, 0);
+    if (outcome == TROUPE_DELETE)
+        collections_drop_all(&own->set);
+    entries__keep(ctx->es, ctx->e);
     return outcome == TROUPE_UNCHANGED || outcome == TROUPE_TRANSIENT ? TROUPE_DIRTY : outcome;
 }
 
@@ -184,5 +200,6 @@ enum gap_remedy entries__gap(struct entities *es, struct entity *e, const struct
         return GAP_RELOAD;
     if (own->fresh_ns > es->self->timeline_ns)
         return GAP_DAMAGED;
-    return collections_rewind(&own->set, &refused) ? GAP_RESEND : GAP_RELOAD;
+    bool resends = collections_rewind(&own->set, &refused) || system__rewrite(e, &refused);
+    return resends ? GAP_RESEND : GAP_RELOAD;
 }

@@ -9,6 +9,7 @@
 enum {
     ENTRIES_RETAIN_S = 60,          /* of a reachable store: applied changes stay for failovers */
     ENTRIES_EARLY_BYTES = 16 << 10, /* pending changes from which an entity is saved at once */
+    SYSTEM_KEY_BYTES_MAX = 40,
 };
 
 /* Exists for an entity whose row has a section. The section stays even without collections, so that
@@ -24,6 +25,12 @@ struct entity_entries {
     bool staged;       /* created by the running callback */
     bool unchecked;    /* the store has failed over since the last save, so no change expires */
     bool stale_wake;   /* the store may have a wake time from a rescue */
+
+    /* See system.h. */
+    bool system_wrote; /* an owner has staged changes */
+    bool rewrites;     /* the next row replaces the system collections */
+    uint8_t read_key_len;
+    uint8_t read_key[SYSTEM_KEY_BYTES_MAX]; /* while the entity is partial: the last key read */
 };
 
 /* The state of the node (es->entries). */
@@ -70,6 +77,8 @@ struct collections *entries__stage(struct troupe_ctx *ctx);
 /* Keeps the callback's writes, or undoes them if the callback has refused. A deletion drops all
  * collections. Returns the outcome to use (enum troupe_outcome without TROUPE_STOP). */
 int entries__conclude(struct troupe_ctx *ctx, int outcome);
+/* Keeps the staged writes. */
+void entries__keep(struct entities *es, struct entity *e);
 void entries__undo(struct troupe_ctx *ctx);
 /* Rolls the collections back to their newest mark. `marked` is false if the entity had none. */
 void entries__roll_back(struct entities *es, struct entity *e, bool marked);

@@ -78,7 +78,7 @@ static struct entity *find_entity(const struct entities *es, const struct read *
 
 static const struct collection *find_collection(const struct entity *e, const struct read *r)
 {
-    return collections_find(entity__collections(e), r->query.name, false);
+    return collections_find(entity__collections(e), r->query.name, r->query.is_system);
 }
 
 static bool page_is_valid(const struct entities *es, const struct entity *e, const struct read *r)
@@ -216,9 +216,11 @@ static bool merge(struct entities *es, const struct entity *e, struct read *r,
     return true;
 }
 
-static enum entity_input input_of(const struct entities *es, const struct entity *e)
+static enum entity_input input_of(const struct entities *es, const struct entity *e,
+                                  const struct read *r)
 {
-    return es->kinds->all[e->kind].worker == NULL ? INPUT_ENTRIES : INPUT_ANSWER;
+    return es->kinds->all[e->kind].worker == NULL && !r->query.is_system ? INPUT_ENTRIES
+                                                                         : INPUT_ANSWER;
 }
 
 static void try_read(struct entities *es, struct read *r)
@@ -228,7 +230,7 @@ static void try_read(struct entities *es, struct read *r)
     struct page_result result = {0};
     if (e == NULL) {
         drop_read(es, all, r);
-    } else if (entity__stops(es, e, input_of(es, e)) != 0) {
+    } else if (entity__stops(es, e, input_of(es, e, r)) != 0) {
         pause_read(es, r);
     } else if (r->status == TROUPE_OK && !merge(es, e, r, &result)) {
         ask_store(es, e, find_collection(e, r), r);
@@ -401,7 +403,7 @@ int entries__read(struct entities *es, const struct entity *e, const struct entr
         return rc;
     struct entry_reads *all = open_reads(es);
     *why = "the node has 65,536 reads in progress; retry later";
-    if (all != NULL && all->n == ENTRY_READS_MAX)
+    if (all != NULL && all->n >= ENTRY_READS_MAX && !q->is_system)
         return TROUPE_ELIMIT;
     struct read *r = all == NULL ? NULL : new_read(e, q);
     *why = "the node is out of memory";

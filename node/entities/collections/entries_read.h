@@ -37,6 +37,7 @@ struct entry_query {
     uint64_t ids[2]; /* private to the reader */
     struct troupe_bytes name;
     bool is_log;
+    bool is_system;            /* see system.h */
     struct troupe_bytes key;   /* the only key to read; NULL data: read the range */
     struct troupe_range range; /* a limit of 0 is allowed */
 };

@@ -18,7 +18,7 @@ static int add_plans(struct entities *es, struct entity *e, struct record *recor
     struct store_row row = {.deleted = record->deleted};
     struct planning *planning = e->extra == NULL ? NULL : e->extra->planning;
     struct store_wake telling = planning == NULL ? (struct store_wake){0} : planning->telling;
-    int rc = es->kinds->all[e->kind].map == 0 ? planning__write(e, &es->record_arena, &row)
+    int rc = es->kinds->all[e->kind].map == 0 ? planning__write(es, e, &es->record_arena, &row)
                                               : keeper__write_plans(es, e, &es->record_arena, &row);
     planning = e->extra == NULL ? NULL : e->extra->planning;
     if (planning != NULL) /* `telling` belongs to the save under way */
@@ -90,7 +90,8 @@ int trail__copy(struct entities *es, struct entity *e, const struct record_log *
     if (current && !record->logged)
         return 0;
     arena_rewind(&es->record_arena);
-    int rc = current ? 0 : capture(es, e, record);
+    /* The plans must match the section, which may have changed within the same version. */
+    int rc = !current ? capture(es, e, record) : e->extra != NULL ? add_plans(es, e, record) : 0;
     if (rc == 0)
         rc = add_window(es, e, DEDUP_LOG_BACKUP, have, record);
     if (rc != 0)

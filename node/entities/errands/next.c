@@ -33,6 +33,8 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
         return errands__run_held(es, a);
     if (e->in_transaction)
         return join_batch(es, e);
+    if (e->partial && partition__waits(es, entity__pid(es, e)) == 0)
+        return false; /* the end of the read wakes the entity */
     if (!entity__admits(es, e, INPUT_MESSAGE)) {
         mailbox__return(es, e); /* messages find out where the entity goes */
         if (es->kinds->all[e->kind].removed && entity__stops(es, e, INPUT_STOP) == 0)

@@ -1,7 +1,7 @@
 /* An entity starts: from its row in the store, as new, or from what another node had in memory. */
 #include <stdio.h>
 
-#include "node/entities/collections/entries.h"
+#include "node/entities/collections/system.h"
 #include "node/entities/dedup/joint.h"
 #include "node/entities/plans/planning.h"
 #include "node/rescue/window.h"
@@ -67,9 +67,10 @@ static void show_view(struct troupe_ctx *ctx)
 static int read_entries(struct entities *es, struct entity *e, struct troupe_bytes dedup,
                         bool from_store)
 {
-    if (!envelope_has_section(dedup))
-        return 0;
-    return entity__extra(e) == NULL ? TROUPE_ENOMEM : entries__load(es, e, dedup, from_store);
+    int rc = 0;
+    if (envelope_has_section(dedup))
+        rc = entity__extra(e) == NULL ? TROUPE_ENOMEM : entries__load(es, e, dedup, from_store);
+    return rc != 0 || e->extra == NULL ? rc : system__read(es, e);
 }
 
 /* Reads the parts of a row that follow its window. An error has its reason in ctx->crash. */
@@ -107,6 +108,14 @@ static void resume(struct entities *es, struct entity *e)
     own->stale_wake |= woken && !e->woken; /* no plan was due */
     if (own->stale_wake)
         save__check(es, e);
+}
+
+void entity__resume(struct entities *es, struct entity *e)
+{
+    entity__measure(es, e, e->state_bytes);
+    resume(es, e);
+    if (!runqueue__wait(es, e))
+        mailbox__return(es, e);
 }
 
 void entity__start(struct entities *es, struct entity *e, const struct store_row *row,
@@ -153,7 +162,8 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
         set_active(es, e, saved.len);
         if (e->extra != NULL)
             e->extra->damaged = false;
-        resume(es, e);
+        if (!e->partial)
+            resume(es, e);
         if (warm) { /* nobody has used it now */
             es->warmed_n++;
             e->used_ns = used_ns;

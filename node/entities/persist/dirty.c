@@ -1,6 +1,6 @@
 /* Entities with changes that are not persisted yet, and when it is their turn: those that somebody
  * waits for, those whose change is old enough, and, oldest first, the others. */
-#include "node/entities/collections/entries.h"
+#include "node/entities/collections/system.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
 
@@ -22,7 +22,7 @@ void save__enqueue(struct entities *es, struct entity *e)
     else if ((e->durable > e->saved && !e->late) || copies__is_due(e))
         entity__enqueue(e, QUEUE_DURABLE, &es->durable_queue, false);
     else if (e->late || e->phase != ENTITY_ACTIVE || e->stop_idle ||
-             es->self->phase == RUNTIME_STOPPING || entries__pending_bytes(e) > ENTRIES_EARLY_BYTES)
+             es->self->phase == RUNTIME_STOPPING || system__unsaved_bytes(e) > ENTRIES_EARLY_BYTES)
         entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
     else
         entity__enqueue(e, QUEUE_DIRTY, &es->kinds->all[e->kind].dirty, false);

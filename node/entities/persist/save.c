@@ -60,10 +60,10 @@ static int make_row(struct entities *es, struct entity *e, struct arena *arena,
     if (rc != 0)
         return rc;
     uint32_t state_version = row->deleted ? 0 : format_version_of(es, e);
-    row->dedup = entries__seal(e, arena, state_version, dedup_write(e->dedup, arena), false);
-    if ((row->dedup.data == NULL && row->dedup.len > 0) ||
-        (k->map == 0 ? planning__write(e, arena, row) : keeper__write_plans(es, e, arena, row)) !=
-            0) {
+    rc = k->map == 0 ? planning__write(es, e, arena, row) : keeper__write_plans(es, e, arena, row);
+    if (rc == 0)
+        row->dedup = entries__seal(e, arena, state_version, dedup_write(e->dedup, arena), false);
+    if (rc != 0 || (row->dedup.data == NULL && row->dedup.len > 0)) {
         snprintf(why, why_bytes, "out of memory while saving the state");
         return TROUPE_ENOMEM;
     }

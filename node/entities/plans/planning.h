@@ -72,8 +72,10 @@ struct stray *planning__stray(struct entities *es, uint32_t pid);
 
 /* ---- planning_row.c: saving plans, and keeping their entity in memory ---- */
 
-/* Fills in row->plans and row->wake. Returns 0 or TROUPE_ENOMEM. */
-int planning__write(struct entity *e, struct arena *arena, struct store_row *row);
+/* Writes the system collections, and fills in row->plans and row->wake. The row's envelope must be
+ * made afterwards. Returns 0 or TROUPE_ENOMEM. */
+int planning__write(struct entities *es, struct entity *e, struct arena *arena,
+                    struct store_row *row);
 /* Returns whether the next save makes, executes or finishes a *joint send*: one whose sender has
  * had a joint commit. That save counts as a joint commit too (node/transactions/README.md). */
 bool planning__has_joint_send(const struct entity *e);

@@ -2,6 +2,7 @@
  * gone with its memory. See planning.h. */
 #include <stdlib.h>
 
+#include "node/entities/collections/system.h"
 #include "node/entities/dedup/joint.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tasks/tasks_impl.h"
@@ -19,11 +20,13 @@ static bool is_told(const struct planning *g, const struct store_wake *wake)
            g->told.sends_n == wake->sends_n && g->told.parked_n == wake->parked_n;
 }
 
-int planning__write(struct entity *e, struct arena *arena, struct store_row *row)
+int planning__write(struct entities *es, struct entity *e, struct arena *arena,
+                    struct store_row *row)
 {
     struct plans *p = entity__plans(e);
-    if (p == NULL)
-        return 0;
+    int rc = system__write(es, e);
+    if (p == NULL || rc != 0)
+        return rc;
     struct planning *g = e->extra->planning;
     row->plans = plans_write(p, arena);
     row->wake = plans_wake(p);

@@ -3,7 +3,7 @@
  * therefore read again from their saved form, and collections have marks of their own. */
 #include "node/entities/rollback/recorded.h"
 
-#include "node/entities/collections/entries.h"
+#include "node/entities/collections/system.h"
 #include "node/entities/copies/trail.h"
 #include "node/entities/tasks/tasks_impl.h"
 
@@ -53,7 +53,7 @@ int recorded__keep(struct recorded *r, struct entities *es, struct entity *e, st
                            .tombstone = e->tombstone,
                            .transient = e->transient,
                            .skips = e->skips};
-    if (!keep_plans(r, e, arena) || !keep_entries(r, e, arena))
+    if (system__write(es, e) != 0 || !keep_plans(r, e, arena) || !keep_entries(r, e, arena))
         return TROUPE_ENOMEM;
     if (e->extra != NULL)
         e->extra->gated_view = NULL; /* a new view must not replace it */

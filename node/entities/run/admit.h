@@ -27,9 +27,13 @@ enum entity_wait {
     WAIT_CODE = 1 << 5,
     /* A transaction has locked the entity (locks/locks.h). */
     WAIT_LOCK = 1 << 6,
+    /* The entity's plans or keys are being read from its entries (collections/system.h). */
+    WAIT_PLANS = 1 << 7,
+    /* The entity is slowed, so messages run only when its backlog admits them (plans/backlog.h). */
+    WAIT_BACKLOG = 1 << 8,
 
     /* The reasons that runqueue__wait ends, by giving the entity a turn. */
-    WAITS_TURN = WAIT_RUNQUEUE | WAIT_WORKER | WAIT_LOCK,
+    WAITS_TURN = WAIT_RUNQUEUE | WAIT_WORKER | WAIT_LOCK | WAIT_PLANS | WAIT_BACKLOG,
     WAITS_ALL = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAITS_TURN | WAIT_CODE,
 };
 
@@ -46,49 +50,56 @@ enum entity_input {
     INPUT_TASK,    /* a task is granted an attempt, reports, or is read */
     INPUT_RENEWAL, /* a task's report renews its lease; its progress is not applied */
     INPUT_ENTRIES, /* a read of the entity's entries has its result */
-    INPUT_ANSWER,  /* the same, if a handler in a worker waits for the read */
+    INPUT_ANSWER,  /* the same, if a handler in a worker or the node waits for the read */
     INPUT_JOIN,    /* a message runs on top of a transaction batch */
+    INPUT_NOTICE,  /* the answer to a durable send, or the notice that a receipt can go */
     INPUTS_N,
 };
 
-/* Each row that lacks a reason says why that is safe. */
-static const uint8_t input_stopped_by[INPUTS_N] = {
+/* Each row that lacks a reason says why that is safe. Backlog: only the mailbox is slowed, since
+ * the other inputs reduce a backlog, or are few. */
+static const uint16_t input_stopped_by[INPUTS_N] = {
     [INPUT_MESSAGE] = WAITS_ALL,
     [INPUT_EVENT] = WAITS_ALL,
-    [INPUT_TIMER] = WAITS_ALL,
+    [INPUT_TIMER] = WAITS_ALL & ~WAIT_BACKLOG,
     /* Lock: locks__admits_next decides. */
     [INPUT_JOIN] = WAITS_ALL & ~WAIT_LOCK,
     /* Frozen: the handoff waits for open calls, so their replies must run. An event is not
      * forwarded, so it runs here or is missed. Run queue: it would return both to routing, and
      * neither has an order relative to calls; entities_hear keeps the order among events. */
-    [INPUT_FROZEN] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER | WAIT_CODE | WAIT_LOCK,
+    [INPUT_FROZEN] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER | WAIT_CODE | WAIT_LOCK | WAIT_PLANS,
     /* Frozen: the handoff ends open calls by timing them out. Run queue: there is at most one
      * timeout per call, and it has no order relative to messages. */
-    [INPUT_TIMEOUT] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER | WAIT_CODE | WAIT_LOCK,
+    [INPUT_TIMEOUT] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER | WAIT_CODE | WAIT_LOCK | WAIT_PLANS,
     /* Run queue: the reader of the tables limits its own time per turn, and waiting messages are to
      * see the new rows. */
-    [INPUT_ROWS] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_WORKER | WAIT_CODE | WAIT_LOCK,
+    [INPUT_ROWS] =
+        WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_WORKER | WAIT_CODE | WAIT_LOCK | WAIT_PLANS,
     /* Frozen: the handoff waits for the mailbox, which the results empty. Run queue: the slow part
      * has run in the worker. Code: the result comes from the code that was allowed to run. Lock:
      * errands__must_hold decides. */
-    [INPUT_RESULT] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER,
+    [INPUT_RESULT] = WAIT_PHASE | WAIT_LEASE | WAIT_WORKER | WAIT_PLANS,
     /* No handler runs. Frozen: the handoff waits until the entity is saved and gone. Run queue,
      * worker: waiting messages stay in the mailbox for the next start, and an errand is recalled.
-     * Lock: entity__stop_soon waits for its end. */
+     * Lock: entity__stop_soon waits for its end. Plans: those in entries are saved already. */
     [INPUT_STOP] = WAIT_PHASE | WAIT_LEASE,
     /* No handler runs. Phase: a purge needs no state; it waits for loads and saves by
-     * PENDING_FOR_PURGE. Run queue, worker: as for INPUT_STOP. */
+     * PENDING_FOR_PURGE. Run queue, worker, plans: as for INPUT_STOP. */
     [INPUT_PURGE] = WAIT_LEASE | WAIT_FROZEN | WAIT_LOCK,
     /* No handler runs. Run queue, worker: only the task's record changes, which handlers cannot
        read. */
-    [INPUT_TASK] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_CODE | WAIT_LOCK,
+    [INPUT_TASK] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_CODE | WAIT_LOCK | WAIT_PLANS,
     /* As for INPUT_TASK. Lock: a lease is not part of the row. */
-    [INPUT_RENEWAL] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_CODE,
+    [INPUT_RENEWAL] = WAIT_PHASE | WAIT_LEASE | WAIT_FROZEN | WAIT_CODE | WAIT_PLANS,
     /* Frozen: the handoff waits for reads. Run queue: the result is only current now. Worker, code:
      * only kinds in C get this input. */
-    [INPUT_ENTRIES] = WAIT_PHASE | WAIT_LEASE | WAIT_LOCK,
-    /* The result goes to a handler that is already running. A rollback recalls that handler. */
+    [INPUT_ENTRIES] = WAIT_PHASE | WAIT_LEASE | WAIT_LOCK | WAIT_PLANS,
+    /* The result goes to a handler that is already running, which a rollback recalls; or it has
+     * the plans that are being read. */
     [INPUT_ANSWER] = WAIT_PHASE | WAIT_LEASE,
+    /* No handler runs. Frozen: the entity comes to rest sooner. Run queue, worker, code: only a
+     * send or a receipt changes, which handlers cannot read. */
+    [INPUT_NOTICE] = WAIT_PHASE | WAIT_LEASE | WAIT_LOCK | WAIT_PLANS,
 };
 
 /* Returns the reasons that hold for all entities of a partition: WAIT_LEASE and WAIT_FROZEN. */
@@ -103,16 +114,18 @@ static inline unsigned partition__waits(const struct entities *es, uint32_t pid)
 }
 
 /* Returns the reasons that lie in the entity and forbid a callback: WAIT_PHASE, WAIT_WORKER,
- * WAIT_CODE and WAIT_LOCK. */
+ * WAIT_CODE, WAIT_LOCK and WAIT_PLANS. */
 static inline unsigned entity__callback_waits(const struct entities *es, const struct entity *e)
 {
     bool in_worker = es->kinds->all[e->kind].worker != NULL;
-    if (__builtin_expect(e->phase == ENTITY_ACTIVE && !in_worker && !e->in_transaction, 1))
+    if (__builtin_expect(
+            e->phase == ENTITY_ACTIVE && !in_worker && !e->in_transaction && !e->partial, 1))
         return 0;
     bool runs_now = e->state != NULL && e->state == es->worker_entity;
     return (e->phase != ENTITY_ACTIVE ? WAIT_PHASE : 0) |
            (in_worker && !runs_now ? WAIT_WORKER : 0) |
-           (es->kinds->all[e->kind].paused ? WAIT_CODE : 0) | (e->in_transaction ? WAIT_LOCK : 0);
+           (es->kinds->all[e->kind].paused ? WAIT_CODE : 0) | (e->in_transaction ? WAIT_LOCK : 0) |
+           (e->partial ? WAIT_PLANS : 0);
 }
 
 /* Returns all reasons but those of the partition. */
@@ -121,6 +134,8 @@ static inline unsigned entity__own_waits(const struct entities *es, const struct
     unsigned waits = entity__callback_waits(es, e);
     if (__builtin_expect(es->kinds->all[e->kind].slow.many || e->queued, 0))
         waits |= WAIT_RUNQUEUE;
+    if (__builtin_expect(e->slowed, 0))
+        waits |= WAIT_BACKLOG;
     return waits;
 }
 
@@ -137,8 +152,9 @@ static inline unsigned entity__stops(const struct entities *es, const struct ent
     return entity__waits(es, e) & input_stopped_by[input];
 }
 
-/* Returns whether a callback may start for this input; callers assert it. The run queue does not
- * count: it is about fairness, and an entity whose turn has come runs in spite of it. */
+/* Returns whether a callback may start for this input; callers assert it. The run queue and the
+ * backlog do not count: they set the pace, and an entity whose turn has come runs in spite of them.
+ */
 static inline bool entity__admits(const struct entities *es, const struct entity *e,
                                   enum entity_input input)
 {

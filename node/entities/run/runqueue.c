@@ -155,6 +155,14 @@ static void take_locked(struct entities *es, struct entity *e)
         runqueue__run(es, e, mailbox__pop(es, e), INPUT_JOIN);
 }
 
+/* The end of the read gives the entity another turn. */
+static void take_partial(struct entities *es, struct entity *e)
+{
+    e->queued = false;
+    if (partition__waits(es, entity__pid(es, e)) != 0)
+        mailbox__return(es, e);
+}
+
 static void take(struct entities *es, struct entity *e)
 {
     bool due = e->due;
@@ -184,6 +192,8 @@ void runqueue__go_on(struct entities *es)
         struct entity *e = es->runqueue.ring[es->runqueue.first++ & es->runqueue.mask];
         if (e != NULL && e->in_transaction)
             take_locked(es, e);
+        else if (e != NULL && e->partial)
+            take_partial(es, e);
         else if (e != NULL)
             take(es, e);
     }

@@ -79,7 +79,7 @@ static void give_back(struct entities *es, struct entity *e, struct message *m, 
             es->calls, m, TROUPE_FAILED_PRECONDITION,
             "not given back: the map of %s has no `in`, so entities cannot be read from its tables",
             es->kinds->all[e->kind].def->name);
-    else if (entity__collections(e) != NULL && !list_is_empty(&entity__collections(e)->all))
+    else if (collections_exist(entity__collections(e)))
         message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
                        "not given back: %s has collections, which a map cannot store. Remove them "
                        "from the kind and clear them first",

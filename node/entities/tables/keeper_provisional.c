@@ -52,7 +52,7 @@ int keeper__write_plans(struct entities *es, struct entity *e, struct arena *are
         keeper__loosen(es, e);
     else if (mark != NULL && mark->sequence != e->version)
         keeper__unmark(entity__plans(e));
-    int rc = planning__write(e, arena, row);
+    int rc = planning__write(es, e, arena, row);
     uint64_t due_ms = es->fx->now.wall_ms + WAKE_MS;
     if (keeper__is_provisional(es, e) && (row->wake.due_ms == 0 || row->wake.due_ms > due_ms)) {
         row->wake.due_ms = due_ms;

@@ -75,7 +75,7 @@ int sqlite__save_collections(struct sqlite_connection *c, struct store_request *
                              struct store_row *row, bool only_checks)
 {
     struct section s;
-    uint64_t applied[2 * COLLECTIONS_MAX] = {0};
+    uint64_t applied[SECTION_COLLECTIONS_MAX] = {0};
     int rc = 0;
     section_of_row(row->dedup, &s);
     for (size_t i = 0; rc == 0 && i < s.n; i++) {

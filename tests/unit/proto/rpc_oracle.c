@@ -58,6 +58,12 @@ static Troupe__Rpc__Call *to_call(const struct rpc_call *from, Troupe__Rpc__Call
     to->random = from->random;
     to->is_joint = from->is_joint;
     to->first = from->first;
+    to->after = from->after;
+    to->backlog = from->backlog;
+    if (from->after != 0) {
+        to->method_after = to->method;
+        to->method = (ProtobufCBinaryData){0};
+    }
     to->behalf = data_of(from->behalf);
     return to;
 }
@@ -160,7 +166,8 @@ static const char *compare_call(const struct rpc_call *ours, const Troupe__Rpc__
 {
     if (!same(ours->kind, theirs->kind) || !same(ours->id, theirs->id))
         return "the name of a call";
-    if (!same(ours->method, theirs->method) || !same(ours->payload, theirs->payload))
+    if (!same(ours->method, theirs->after == 0 ? theirs->method : theirs->method_after) ||
+        !same(ours->payload, theirs->payload))
         return "the method or payload of a call";
     if (ours->sequence != theirs->sequence)
         return "the sequence of a call";
@@ -168,7 +175,8 @@ static const char *compare_call(const struct rpc_call *ours, const Troupe__Rpc__
         return "behalf";
     if (ours->sender != theirs->sender || ours->again != (theirs->again != 0) ||
         ours->retried != (theirs->retried != 0) || ours->random != theirs->random ||
-        ours->is_joint != (theirs->is_joint != 0) || ours->first != (theirs->first != 0))
+        ours->is_joint != (theirs->is_joint != 0) || ours->first != (theirs->first != 0) ||
+        ours->after != theirs->after || ours->backlog != theirs->backlog)
         return "the sender of a call";
     if (!same_number(ours->ack, (int)theirs->ack) ||
         !same_number(ours->format, (int)theirs->format))

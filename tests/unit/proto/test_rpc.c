@@ -360,10 +360,10 @@ static void unknown_fields_cost_nothing(void **state)
 static void fields_of_later_versions_are_skipped(void **state)
 {
     (void)state;
-    struct troupe_bytes frame = BYTES("\x1a\x0f"                   /* a call: */
+    struct troupe_bytes frame = BYTES("\x1a\x11"                   /* a call: */
                                       "\x0a\x01k"                  /* kind */
-                                      "\x7a\x02xx"                 /* field 15, bytes */
-                                      "\x7d\1\2\3\4"               /* field 15, fixed32 */
+                                      "\xf2\x01\x02xx"             /* field 30, bytes */
+                                      "\xf5\x01\1\2\3\4"           /* field 30, fixed32 */
                                       "\x12\x01i"                  /* id */
                                       "\xb9\x3e\1\2\3\4\5\6\7\x08" /* field 999, fixed64 */
                                       "\x08\x05");                 /* timeout_ms */

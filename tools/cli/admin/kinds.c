@@ -224,6 +224,11 @@ static bool has_agreed(const char *name)
         return ask_back("kinds",
                         "Nodes older than 0.4 will take partitions, but cannot load entities that "
                         "still have tasks or calendar schedules. Continue?") == OPTIONS_GO_ON;
+    if (strcmp(name, "$backlog") == 0)
+        return ask_back("kinds",
+                        "Nodes older than 0.5 will take partitions, but cannot load entities that "
+                        "still have a backlog or many idempotency keys. Continue?") ==
+               OPTIONS_GO_ON;
     if (strcmp(name, "$entries") == 0)
         return ask_back("kinds",
                         "Nodes older than 0.4 will take partitions, but cannot load entities that "

@@ -1,0 +1,114 @@
+/* Writes system collections: see system.h. */
+#include "node/entities/collections/system.h"
+
+const struct system_owner *const system__owners[] = {NULL};
+
+_Static_assert(sizeof system__owners / sizeof system__owners[0] <= SYSTEM_COLLECTIONS_MAX + 1,
+               "a section has room for each owner's collection");
+
+bool system__is_allowed(const struct entities *es)
+{
+    return !es->self->config.backlog.is_off && kinds_allow_feature(es->kinds, FEATURE_BACKLOG);
+}
+
+bool system__open(struct entities *es)
+{
+    return !es->self->config.backlog.is_off && kinds_use_feature(es->kinds, FEATURE_BACKLOG);
+}
+
+/* ---- an owner's writes ---- */
+
+static struct collection *find(const struct entity *e, const struct system_owner *owner)
+{
+    return collections_find(entity__collections(e), troupe_bytes_of(owner->name), true);
+}
+
+static int write_change(struct entities *es, struct entity *e, const struct system_owner *owner,
+                        const struct section_change *change)
+{
+    struct collection *c = find(e, owner);
+    struct entity_entries *own = entries__ensure(es, e);
+    if (own == NULL)
+        return TROUPE_ENOMEM;
+    int rc = c != NULL ? 0
+                       : collections_add(&own->set, troupe_bytes_of(owner->name), true, false,
+                                         effects_random(es->fx), &c);
+    own->system_wrote = true;
+    return rc != 0 ? rc : collections_write(&own->set, c, change);
+}
+
+int system__put(struct entities *es, struct entity *e, const struct system_owner *owner,
+                struct troupe_bytes key, struct troupe_bytes value)
+{
+    return write_change(es, e, owner, &(struct section_change){.key = key, .value = value});
+}
+
+int system__remove(struct entities *es, struct entity *e, const struct system_owner *owner,
+                   struct troupe_bytes key)
+{
+    return write_change(es, e, owner, &(struct section_change){.key = key, .removed = true});
+}
+
+void system__clear(struct entity *e, const struct system_owner *owner)
+{
+    struct collection *c = find(e, owner);
+    if (c == NULL)
+        return;
+    collections_drop(entity__collections(e), c);
+    entity__entries(e)->system_wrote = true;
+}
+
+/* ---- all owners ---- */
+
+/* Waits for the end of a transaction, since a rollback would bring the old collections back. */
+static void begin_rewrite(struct entity *e)
+{
+    struct entity_entries *own = entity__entries(e);
+    if (own == NULL || !own->rewrites || own->set.marks_n > 0 || e->undecided)
+        return;
+    own->rewrites = false;
+    for (const struct system_owner *const *o = system__owners; *o != NULL; o++) {
+        system__clear(e, *o);
+        (*o)->forget_entries(e);
+    }
+}
+
+int system__write(struct entities *es, struct entity *e)
+{
+    int rc = 0;
+    if (e->extra == NULL || e->tabled)
+        return 0;
+    begin_rewrite(e);
+    for (const struct system_owner *const *o = system__owners; *o != NULL && rc == 0; o++)
+        rc = (*o)->is_unread(e) ? 0 : (*o)->write(es, e);
+    struct entity_entries *own = entity__entries(e);
+    if (own != NULL && own->system_wrote) {
+        own->system_wrote = false;
+        entries__keep(es, e);
+    }
+    return rc;
+}
+
+size_t system__unsaved_bytes(const struct entity *e)
+{
+    if (e->extra == NULL)
+        return 0;
+    size_t bytes = entries__pending_bytes(e);
+    for (const struct system_owner *const *o = system__owners; *o != NULL; o++)
+        bytes += (*o)->changed_bytes(e);
+    return bytes;
+}
+
+bool system__rewrite(struct entity *e, const struct section *refused)
+{
+    bool builds_on_store = false;
+    size_t bytes = 0;
+    for (const struct section_collection *c = refused->all; c < refused->all + refused->n; c++)
+        builds_on_store |= collection_is_system(c->name, c->hidden) && c->base > 0;
+    for (const struct system_owner *const *o = system__owners; *o != NULL; o++)
+        bytes += (*o)->stored_bytes(e);
+    if (!builds_on_store || e->partial || bytes > SYSTEM_REWRITE_BYTES_MAX)
+        return false;
+    entity__entries(e)->rewrites = true;
+    return true;
+}
