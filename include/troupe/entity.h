@@ -212,7 +212,7 @@ struct troupe_method {
 struct troupe_kind_options {
     uint32_t idle_timeout_ms;     /* 0 = 1,800,000 (30 min) */
     uint32_t persist_interval_ms; /* 0 = 30,000: longest time until a dirty state is saved */
-    uint32_t mailbox_max;         /* 0 = 1,000 queued calls per entity, then RESOURCE_EXHAUSTED */
+    uint32_t mailbox_max;         /* 0 = 65,535 queued calls per entity, then RESOURCE_EXHAUSTED */
     /* More than max_restarts (0 = 3) crashes within restart_window_ms (0 = 5,000) lead to
      * quarantine: for 1 s, then for twice as long each time, up to 5 min. */
     uint32_t max_restarts;

@@ -12,6 +12,10 @@ bool mailbox__is_full(const struct entities *es, const struct entity *e)
 
 static bool wait(struct entities *es, struct entity *e, struct message *m, struct list *before)
 {
+    if (e->mailbox_n == UINT16_MAX) { /* a restarted transaction does not ask mailbox__is_full */
+        message_shed(es->calls, m, "65,535 calls are already waiting for the entity: retry later");
+        return false;
+    }
     if (!message_wait(es->calls, m, before))
         return false;
     e->mailbox_n++;

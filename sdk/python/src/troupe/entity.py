@@ -128,7 +128,7 @@ class Entity:
         :param events: the type of what :meth:`publish` publishes on the entity's own topic
         :param idle: how long an unused entity stays in memory [30 minutes]
         :param persist_interval: how long ``@soon`` may wait until it saves [30 s]
-        :param mailbox_max: how many calls may wait for one entity [1000]
+        :param mailbox_max: how many calls may wait for one entity [65535]
         :param request_window: how long replies are remembered for retries [10 minutes]
         :param request_ids_max: how many of them are remembered
         :param on_watch: the method to use as this hook, if the hook's own name is taken

@@ -108,7 +108,7 @@ export class Entity {
   static readonly idle?: number;
   /** The maximum delay before a `"soon"` change is saved, in ms. Default: 30 seconds. */
   static readonly persistInterval?: number;
-  /** The maximum number of queued calls per entity. Default: 1000. */
+  /** The maximum number of queued calls per entity. Default: 65535. */
   static readonly mailboxMax?: number;
   /** How long replies are remembered for retries, in ms. Busy entities forget sooner. Default: 10 minutes. */
   static readonly requestWindow?: number;
