@@ -139,6 +139,7 @@ struct entity_extra {
     uint32_t volatile_n;       /* counts TROUPE_TRANSIENT changes, which have no version */
     uint8_t after_lock;        /* bits of enum after_lock */
     uint8_t move_attempts;     /* consecutive failed attempts to change the keeper */
+    bool woke_last;            /* a timer had the last turn: see run/runqueue.c */
     char crash_text[160];
 };
 

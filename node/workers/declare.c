@@ -12,7 +12,7 @@
 /* A feature that an SDK can require must also be in tools/cli/precheck/worker.c. */
 #define FEATURES                                                                                   \
     "[\"redeclare\",\"unfit\",\"view\",\"stale\",\"reload\",\"tasks\",\"internal\",\"schedules\"," \
-    "\"watchers\",\"entries\",\"transactions\",\"causes\",\"finishes\"]"
+    "\"watchers\",\"entries\",\"transactions\",\"causes\",\"finishes\",\"room\"]"
 
 enum { FALL_BACK_MS = 2000 }; /* longer than the restart of a crashed worker usually takes */
 
@@ -277,6 +277,7 @@ static void declare_kinds(struct workers *ws, struct worker *w, uint32_t started
     w->hello = find_equal(ws, &d->hello);
     w->slots = d->hello.slots;
     w->wants_causes = d->hello.wants_causes;
+    w->wants_room = d->hello.wants_room;
     copy_code(w->code, d->hello.code);
     bool keeps = w->hello == &d->hello;
     const char *refusal;

@@ -147,6 +147,7 @@ static bool send(struct workers *ws, struct worker *w, struct list *from, uint32
     while (n < max && t.len < FRAME_BYTES && (node = list_pop(from)) != NULL) {
         struct errand *r = errand_at(node);
         w->program->waiting_n--;
+        r->has_room = w->wants_room;
         if (!write(ws, r, &t, n == 0))
             continue;
         note_sent(ws, w, r);

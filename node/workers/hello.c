@@ -165,7 +165,10 @@ static int read_methods(struct reader *r, const json_t *from, struct worker_kind
                                             .response = type(r, m, "reply"),
                                             .flags = read_flags(r, m)};
         details[i].timeout_ms = number(r, m, "timeout_ms", WORKER_TIMEOUT_MS, 3600000);
-        details[i].batch_bytes = number(r, m, "batch_bytes", 0, UINT32_MAX);
+        details[i].repeatable = read_switch(r, m, "repeatable", false);
+        uint32_t batch_bytes = number(r, m, "batch_bytes", 0, UINT32_MAX);
+        /* The SDKs of 0.4 send `batch_bytes` for methods whose authors have not agreed. */
+        details[i].batch_bytes = details[i].repeatable ? batch_bytes : 0;
         details[i].text = text(r, m, "text", "");
         details[i].parameters = read_parameters(r, m);
     }
@@ -403,6 +406,7 @@ int worker_hello_read(struct arena *arena, struct troupe_bytes bytes,
     hello->replaces = text(&r, from, "replaces", "");
     hello->has_tasks = json_is_true(json_object_get(from, "has_tasks"));
     hello->wants_causes = json_is_true(json_object_get(from, "causes"));
+    hello->wants_room = json_is_true(json_object_get(from, "room"));
     bool for_tasks = worker_hello_is_for_tasks(bytes);
     hello->slots =
         number(&r, from, "slots", for_tasks ? WORKER_TASK_SLOTS : WORKER_SLOTS, WORKER_SLOTS_MAX);

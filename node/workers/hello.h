@@ -48,6 +48,7 @@ struct worker_method {
     const char *const *parameters;
     uint32_t timeout_ms;
     uint32_t batch_bytes; /* the state size from which calls may be batched; 0: never */
+    bool repeatable;      /* the method may run again because of another call */
 };
 
 struct worker_kind {
@@ -72,7 +73,7 @@ struct worker_hello {
     uint32_t slots;
     const struct worker_kind *kinds;
     size_t kinds_n;
-    bool wants_causes;
+    bool wants_causes, wants_room;
     bool has_tasks;     /* with kinds: the program also has tasks, for another connection */
     bool finishes;      /* the worker sends `finish` for cancelled attempts too, and obeys `exit` */
     bool starts_spares; /* the worker obeys `spare` */

@@ -67,6 +67,8 @@ static bool read_result(struct json_scan *s, struct arena *arena, struct errand_
     } else if (troupe_bytes_equal(what, troupe_bytes_of("batched"))) {
         r->what = ERRAND_BATCHED;
         good = read_value(s, &r->reply) && read_value(s, &r->effects);
+    } else if (troupe_bytes_equal(what, troupe_bytes_of("omitted"))) {
+        r->what = ERRAND_OMITTED;
     } else {
         bool failed = troupe_bytes_equal(what, troupe_bytes_of("failed"));
         r->what = failed ? ERRAND_FAILED : ERRAND_REFUSED;
@@ -94,6 +96,12 @@ static bool read_results(struct json_scan *s, struct arena *arena,
     while (json_scan_next(s, ']')) {
         if (!read_result(s, arena, &all[*n]))
             return false;
+        if (all[*n].what == ERRAND_OMITTED && (*n == 0 || json_scan_next(s, ']')))
+            return false;
+        if (all[*n].what == ERRAND_OMITTED) {
+            *n += *n < ERRAND_CALLS_MAX;
+            break;
+        }
         *n += *n < ERRAND_CALLS_MAX;
     }
     return !s->failed;

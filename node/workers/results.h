@@ -11,6 +11,7 @@ struct errand_result {
         ERRAND_BATCHED, /* worked; a later result has `keep` and the state */
         ERRAND_REFUSED,
         ERRAND_FAILED,
+        ERRAND_OMITTED, /* the handler has run, but its result did not fit; always the last */
     } what;
     enum troupe_outcome keep;
     struct troupe_bytes reply, state, effects; /* state.len 0: the result has no new state */

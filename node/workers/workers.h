@@ -81,8 +81,12 @@ struct errand {
     uint8_t single_n; /* calls still to be sent one per errand; 0: send as many as fit */
 
     /* Fields that any module may read. */
-    uint8_t calls_n;       /* calls in the errand */
-    bool again;            /* a worker may have run these calls before */
+    uint8_t calls_n; /* calls in the errand */
+    bool again;      /* a worker may have run these calls before */
+    /* The worker for which the errand was written obeys `room`: it ends the errand after a call
+     * that the node might refuse, and after a durable message that fails. It runs no call without
+     * returning a result. */
+    bool has_room;
     uint64_t number;       /* the errand's id in the protocol; 0: not at a worker */
     struct worker *worker; /* the worker that has the errand, or NULL */
 

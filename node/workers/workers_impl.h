@@ -28,6 +28,7 @@ struct worker {
     bool leaves;         /* the worker is leaving and gets no more errands */
     bool superseded;     /* another declaration is in effect, so the worker gets no errands */
     bool wants_causes;   /* a failed `answer` has a fourth element */
+    bool wants_room;     /* see errand.has_room */
     bool stale;          /* the code on disk differs from the worker's */
     bool debugged;       /* a debugger may hold the worker, so it has no time limits */
     bool ended;          /* the worker was refused or ended; its messages are ignored */

@@ -24,7 +24,8 @@ static uint32_t node_of(const struct remote *r, uint64_t errand)
     return n;
 }
 
-static void note_out(struct remote *r, uint64_t worker, uint64_t errand, char *repeat)
+static void note_out(struct remote *r, uint64_t worker, uint64_t errand, char *repeat,
+                     bool is_batch)
 {
     if (r->out_n == r->out_cap) {
         r->out_cap = r->out_cap == 0 ? 64 : r->out_cap * 2;
@@ -37,6 +38,7 @@ static void note_out(struct remote *r, uint64_t worker, uint64_t errand, char *r
     e->worker = worker;
     e->repeat = repeat;
     e->dropped = false;
+    e->is_batch = is_batch;
 }
 
 static struct remote_errand *find_out(const struct remote *r, uint64_t errand)
@@ -57,18 +59,54 @@ static void note_back(struct remote *r, struct remote_errand *e)
 
 /* ---- errands that are asked twice ---- */
 
+/* Returns an element of a JSON list, or no bytes. */
+static struct troupe_bytes element(struct troupe_bytes list, int at)
+{
+    struct json_scan s = json_scan(list);
+    struct troupe_bytes value = {0};
+    bool good = list.len > 0 && json_scan_enter(&s, '[');
+    for (int i = 0; good && i <= at; i++)
+        good = json_scan_next(&s, ']') && json_scan_value(&s, &value);
+    return good ? value : troupe_bytes(NULL, 0);
+}
+
+/* Returns whether the JSON value is that name, which needs no escapes. */
+static bool is_name(struct troupe_bytes value, const char *name)
+{
+    return value.len >= 2 &&
+           troupe_bytes_equal(troupe_bytes(value.data + 1, value.len - 2), troupe_bytes_of(name));
+}
+
+/* Returns whether the errand is a call of a repeatable method, which the node sends alone. */
+static bool is_repeatable(const struct remote *r, struct troupe_bytes errand)
+{
+    enum { KIND_AT = 1, CALLS_AT = 6 };
+    struct troupe_bytes kind = element(errand, KIND_AT),
+                        call = element(element(errand, CALLS_AT), 0);
+    struct troupe_bytes method = element(call, 1);
+    if (!is_name(element(call, 0), "call"))
+        return false;
+    for (const struct worker_kind *k = r->hello.kinds; k < r->hello.kinds + r->hello.kinds_n; k++) {
+        for (size_t i = 0; is_name(kind, k->kind.name) && i < k->kind.methods_n; i++) {
+            if (is_name(method, k->kind.methods[i].name))
+                return k->methods[i].repeatable;
+        }
+    }
+    return false;
+}
+
+static bool has_failed(struct troupe_bytes answer)
+{
+    struct troupe_bytes what = element(element(element(answer, 1), 0), 0);
+    return is_name(what, "refused") || is_name(what, "failed") || is_name(what, "unfit");
+}
+
 /* Returns the message that asks an errand again, on the heap: `again` is true there. */
 static char *write_repeat(struct troupe_bytes errand)
 {
     enum { AGAIN_AT = 5 };
-    struct json_scan s = json_scan(errand);
-    struct troupe_bytes again = {0};
+    struct troupe_bytes again = element(errand, AGAIN_AT);
     char *text;
-    json_scan_enter(&s, '[');
-    for (int i = 0; i <= AGAIN_AT; i++) {
-        json_scan_next(&s, ']');
-        json_scan_value(&s, &again);
-    }
     int before = (int)(again.data - errand.data), len = (int)(errand.len - again.len) - before;
     if (asprintf(&text, "{\"do\":[%.*strue%.*s]}", before, (const char *)errand.data, len,
                  (const char *)again.data + again.len) < 0)
@@ -78,12 +116,12 @@ static char *write_repeat(struct troupe_bytes errand)
 
 /* Returns whether the answer to an errand counts. The first one to an errand that is asked twice
  * does not. */
-static bool take_answer(struct remote *r, uint64_t errand)
+static bool take_answer(struct remote *r, uint64_t errand, struct troupe_bytes answer)
 {
     struct remote_errand *e = find_out(r, errand);
     if (e == NULL || e->dropped)
         return false;
-    if (e->repeat == NULL) {
+    if (e->repeat == NULL || (e->is_batch && has_failed(answer))) {
         note_back(r, e);
         return true;
     }
@@ -133,7 +171,7 @@ static bool hand_on(struct world *w, struct troupe_bytes name, struct troupe_byt
         uint64_t worker = e->worker;
         bool ends = troupe_bytes_equal(
             name, troupe_bytes_of(world__is_task_worker(worker) ? "finish" : "done"));
-        if (ends && !take_answer(r, errand))
+        if (ends && !take_answer(r, errand, one))
             continue;
         arena_init(&arena, 0, 0);
         struct json_text t = {.arena = &arena};
@@ -268,7 +306,8 @@ static void note_errands(struct remote *r, uint64_t worker, struct troupe_bytes 
         json_scan_next(&in, ']');
         json_scan_uint(&in, &errand);
         bool repeats = r->repeats > 0 && !world__is_task_worker(worker);
-        note_out(r, worker, errand, repeats ? write_repeat(one) : NULL);
+        bool is_batch = !repeats && !world__is_task_worker(worker) && is_repeatable(r, one);
+        note_out(r, worker, errand, repeats || is_batch ? write_repeat(one) : NULL, is_batch);
         r->repeats -= repeats;
     }
 }

@@ -4,6 +4,9 @@
  * The test sends `hello`, gets `welcome`, and then sends commands (commands.h). While a command
  * runs, the test acts as the worker. The world itself responds to pings.
  *
+ * A call of a repeatable method that succeeds is asked again, as if another call had undone its
+ * batch.
+ *
  * Tasks. The connection for tasks shares the line: in both directions, each of its frames is
  * wrapped as {"task": FRAME}, such as {"task": {"emit": [[7, "a"]]}}. It exists if `welcome` lists
  * the feature `tasks`.
@@ -41,6 +44,7 @@ struct remote_errand {
     uint64_t worker; /* the worker's id at the node */
     char *repeat;    /* asks it once more; NULL: the next answer counts */
     bool dropped;    /* the first answer has come */
+    bool is_batch;   /* the repetition stands for an undone batch, so it follows only a success */
 };
 
 struct remote {

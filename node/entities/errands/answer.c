@@ -70,6 +70,8 @@ static bool run_next(struct entities *es, struct worker_entity *a,
         a->moved &= a->info->type != TROUPE_INFO_TIMER;
         e->due = false;
         entity__wake(es, e);
+        if (es->worker_entity == a)
+            errands__count_turn(a, true);
     } else {
         struct message *m =
             list_is_empty(&e->mailbox) ? NULL : LIST_ENTRY(e->mailbox.next, struct message, link);
@@ -80,6 +82,8 @@ static bool run_next(struct entities *es, struct worker_entity *a,
             errands__attach_retry(a, m);
         m = mailbox__pop(es, e);
         errands__note_also(a, m, result);
+        if (a->round_n != 0)
+            errands__count_turn(a, false);
         runqueue__run(es, e, m, INPUT_RESULT);
     }
     return es->worker_entity == a && a->result == NULL && !a->undone && e->phase == ENTITY_ACTIVE &&
@@ -149,6 +153,8 @@ static void take_results(struct entities *es, struct worker_entity *a,
     }
     if (es->worker_entity != a)
         return;
+    if (a->taken_n > 0) /* else the results were for an offer, are held, or come again unbatched */
+        errands__adapt_offer(a, a->taken_n, a->undone);
     if (failed || (a->joins != 0 && i < a->errand.calls_n))
         errands__pause_batches(a);
     else
@@ -185,6 +191,10 @@ void errands__answered(void *entities, struct errand *r, struct errand_result *r
     struct entities *es = entities;
     struct worker_entity *a = worker_entity_of(r);
     struct detached_call *detached = begin_results(es, a);
+    if (r->has_room && n < r->calls_n)
+        errands__forget_skipped(a, n);
+    if (n > 0 && results[n - 1].what == ERRAND_OMITTED)
+        n--;
     if (entity__stops(es, a->e, INPUT_RESULT) == 0)
         take_results(es, a, results, n);
     end_errand(es, a, detached);

@@ -1,5 +1,6 @@
-/* A *batch* is a run of calls for which the worker returns the state only once, after the last
- * call. The states in between do not exist, so the node applies all of these results or none.
+/* A *batch* is a run of calls to repeatable methods, for which the worker returns the state only
+ * once, after the last call. The states in between do not exist, so the node applies all of these
+ * results or none.
  *
  * The node first tries the whole batch and undoes it. Then each call runs on the usual path, all in
  * one step, so that no save, trail record or backup sees a part of the batch. The calls of a

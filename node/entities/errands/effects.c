@@ -115,8 +115,11 @@ static int convert(struct reader *r, const char *kind, const char *method,
                    struct troupe_bytes *payload)
 {
     struct entities *es = r->ctx->es;
-    return errands__convert(es, &es->scratch, troupe_bytes_of(kind), troupe_bytes_of(method),
-                            payload, r->why);
+    int rc = errands__convert(es, &es->scratch, troupe_bytes_of(kind), troupe_bytes_of(method),
+                              payload, r->why);
+    if (rc == 0)
+        errands__note_recipient(r->a, troupe_bytes_of(kind), troupe_bytes_of(method));
+    return rc;
 }
 
 #define MESSAGE(kind, id, method, payload)                                                         \

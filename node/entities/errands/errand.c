@@ -41,6 +41,7 @@ static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
     a->es = ctx->es;
     a->e = ctx->e;
     a->state = troupe_bytes(copy, saved.len);
+    a->offer_n = ERRAND_CALLS_MAX;
     a->resumes = !is_new;
     a->moved = !ownership_is_held(ctx->es->ownership, entity__pid(ctx->es, ctx->e));
     a->begun = effects_random(ctx->es->fx);

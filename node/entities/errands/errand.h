@@ -14,6 +14,13 @@
 #include "node/entities/plans/plans.h"
 #include "node/workers/results.h"
 
+enum { ERRAND_RECIPIENTS_MAX = 8 };
+
+/* A method of a worker's kind that has accepted a message. */
+struct errand_recipient {
+    uint8_t kind, method;
+};
+
 /* The node's state (e->state) for an entity whose kind runs in a worker. */
 struct worker_entity {
     struct errand errand;
@@ -55,6 +62,13 @@ struct worker_entity {
     struct errand_result *held; /* a result that waits for a commit; heap-allocated, or NULL */
 
     uint64_t first_runs; /* bit i: call i of the errand written last has not run before */
+
+    /* The size and the room of errands (room.c). */
+    struct errand_recipient recipients[ERRAND_RECIPIENTS_MAX]; /* the newest first */
+    uint8_t recipients_n;
+    uint8_t offer_n; /* the most calls for the next errand */
+
+    uint8_t round_n; /* the place in a round of timed callbacks and calls (next.c) */
 
     /* Batches (batch.c). */
     uint64_t joins;       /* bit i: call i of the errand written last may join the previous call */
@@ -101,6 +115,12 @@ static inline enum worker_type errands__next_todo(const struct worker_entity *a)
     return (enum worker_type)__builtin_ctz(a->todo);
 }
 
+/* Returns whether the next change also runs held effects of `start`, which the node may refuse. */
+static inline bool errands__holds_start(const struct worker_entity *a)
+{
+    return a->start_effects != NULL && a->e->absent && !a->e->transient;
+}
+
 /* ---- reload.c; the first two are callbacks of struct errand_owner ---- */
 
 bool errands__declares(void *entities, uint16_t program, const struct worker_hello *hello,
@@ -122,6 +142,20 @@ int errands__init(struct entities *es);
 
 /* Processes the input of each entity in es->worker_queue, and requests the errands needed. */
 void errands__flush(struct entities *es);
+/* Counts a timer or reminder that has run, or else a message, so that neither starves the other. */
+void errands__count_turn(struct worker_entity *a, bool is_timed);
+
+/* ---- room.c ---- */
+
+/* Writes a comma and the room of the errand. */
+void errands__put_room(const struct worker_entity *a, struct json_text *t);
+/* Notes a method to which the entity has sent a message. The method must exist. */
+void errands__note_recipient(struct worker_entity *a, struct troupe_bytes kind,
+                             struct troupe_bytes method);
+/* Treats the errand's calls after the first run_n as never sent to a worker. */
+void errands__forget_skipped(struct worker_entity *a, uint32_t run_n);
+/* Sets a->offer_n after an answer. refused: the node has refused the last result that it used. */
+void errands__adapt_offer(struct worker_entity *a, uint32_t used_n, bool refused);
 
 /* ---- keep.c; more functions are declared in run/callback.h ---- */
 

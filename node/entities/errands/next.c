@@ -2,7 +2,37 @@
 #include "node/entities/admin/replace.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/planning.h"
 #include "node/entities/tables/entry_keys.h"
+
+/* While both wait, so many timers or reminders alternate with so many messages. */
+enum { ROUND_HALF = 64 };
+
+static bool has_more_due(struct entities *es, struct entity *e)
+{
+    const struct entity_extra *x = e->extra;
+    uint64_t now_ns = es->fx->now.mono_ns;
+    return (x != NULL && x->timers_n > 0 && x->timers[timers__earliest(x)].due_ns <= now_ns) ||
+           (entity__plans(e) != NULL && planning__next_ns(es, e) <= now_ns);
+}
+
+void errands__count_turn(struct worker_entity *a, bool is_timed)
+{
+    struct entity *e = a->e;
+    if (is_timed && a->round_n < ROUND_HALF) {
+        a->round_n++;
+        /* The wheel reports the next one only at its next tick, after an errand of calls. */
+        e->due |=
+            e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox) && has_more_due(a->es, e);
+    } else if (is_timed || a->round_n < ROUND_HALF || ++a->round_n == 2 * ROUND_HALF) {
+        a->round_n = 0;
+    }
+}
+
+static bool is_turn_of_messages(const struct worker_entity *a)
+{
+    return a->round_n >= ROUND_HALF && !list_is_empty(&a->e->mailbox);
+}
 
 /* An import does not wait for `start`, as it may be all that the entity is there for. */
 static bool next_goes_before_start(const struct entity *e)
@@ -58,15 +88,18 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
         entry_keys__apply_pending(es, e);
         return true;
     }
-    if (e->due && a->todo == 0) {
+    if (e->due && a->todo == 0 && !is_turn_of_messages(a)) {
         e->due = false;
         entity__wake(es, e);
         return true;
     }
     struct message *m = mailbox__pop(es, e);
-    if (m != NULL)
-        runqueue__run(es, e, m, INPUT_MESSAGE);
-    return m != NULL;
+    if (m == NULL)
+        return false;
+    runqueue__run(es, e, m, INPUT_MESSAGE);
+    if (es->worker_entity == a && a->round_n >= ROUND_HALF && !a->found)
+        errands__count_turn(a, false); /* the message has needed no worker */
+    return true;
 }
 
 /* Does what needs no worker, up to the first thing that needs one, and asks it; or to the end. */

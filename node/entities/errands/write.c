@@ -329,6 +329,20 @@ static bool has_room(const struct writer *w, size_t payload_bytes, bool joins)
            (joins && w->t->len + payload_bytes <= ERRAND_BYTES + w->a->state.len);
 }
 
+/* Returns whether later calls would build on a result that the node may refuse, although the worker
+ * cannot know that. */
+static bool is_uncertain(const struct writer *w, const struct message *m)
+{
+    return errands__holds_start(w->a) &&
+           (w->k->def->methods[m->method].flags & TROUPE_METHOD_READ) == 0;
+}
+
+/* The test kit runs the errand of a repeatable call twice, so no other call may be in it. */
+static bool travels_alone(const struct writer *w, const struct message *m)
+{
+    return w->es->watch != NULL && kind_worker_method(w->k, m->method)->repeatable;
+}
+
 /* Messages, up to the first one that the node answers by itself, or whose payload is no JSON. */
 static void put_messages(struct writer *w)
 {
@@ -342,7 +356,8 @@ static void put_messages(struct writer *w)
         bool is_last = w->a->e->in_transaction || locks__may_be_transaction(w->es, m);
         bool joins = l->prev != mailbox && !is_last &&
                      errands__may_batch(w->a, LIST_ENTRY(l->prev, struct message, link), m);
-        if (!has_room(w, payload.len, joins))
+        bool is_alone = travels_alone(w, m);
+        if (!has_room(w, payload.len, joins) || (is_alone && w->n > 0))
             return;
         if (payload.len > 0 && !is_json(payload, &request)) {
             m->errand = ERRAND_STRANGE;
@@ -367,11 +382,15 @@ static void put_messages(struct writer *w)
             w->a->participates_in = p == NULL ? 0 : p->identity;
             put_flag(w->t, "\"transaction\":true");
         }
+        if (m->sent && w->a->errand.has_room)
+            put_flag(w->t, "\"message\":true");
         end_extra(w->t, again);
         if (message_has_caller(m))
             put_caller(w, m);
         end_call(w->t);
         if (is_last) /* later calls would build on a state that may be rolled back */
+            return;
+        if (is_alone || is_uncertain(w, m))
             return;
     }
 }
@@ -462,7 +481,7 @@ bool errands__write(void *entities, struct errand *r, struct json_text *t, uint6
                        .a = a,
                        .k = &es->kinds->all[a->e->kind],
                        .t = t,
-                       .max = r->single_n > 0 ? 1 : ERRAND_CALLS_MAX};
+                       .max = r->single_n > 0 ? 1 : a->offer_n};
     errands__forget_detached(a);
     if (a->asks != NULL) /* a repeated handler asks again */
         errands__forget_asks(a);
@@ -481,6 +500,10 @@ bool errands__write(void *entities, struct errand *r, struct json_text *t, uint6
     json_text_put_literal(t, "]");
     if (a->declared->kind.collections_n > 0)
         errands__put_bounds(a, t);
+    if (w.n > 1 && r->has_room && !errands__is_offering(a)) {
+        json_text_put_literal(t, a->declared->kind.collections_n > 0 ? "" : ",null");
+        errands__put_room(a, t);
+    }
     r->calls_n = (uint8_t)w.n;
     *time_ms = w.time_ms;
     if (w.n == 0) /* the callers have given up */

@@ -172,7 +172,12 @@ static void take(struct entities *es, struct entity *e)
         return;
     if (stops != 0)
         mailbox__return(es, e); /* messages find out where the entity goes */
-    if (due) {
+    /* Timers and messages alternate. A slow timer's successor is due again before each turn. */
+    bool yields = due && e->extra != NULL && e->extra->woke_last && !list_is_empty(&e->mailbox);
+    if (e->extra != NULL)
+        e->extra->woke_last = due && !yields;
+    e->due = yields;
+    if (due && !yields) {
         if (!list_is_empty(&e->mailbox))
             runqueue__wait(es, e);
         entity__wake(es, e);
@@ -181,7 +186,7 @@ static void take(struct entities *es, struct entity *e)
     struct message *m = mailbox__pop(es, e);
     if (m == NULL)
         return;
-    if (!list_is_empty(&e->mailbox)) /* before it runs: that may end the entity */
+    if (yields || !list_is_empty(&e->mailbox)) /* before it runs: that may end the entity */
         runqueue__wait(es, e);
     runqueue__run(es, e, m, INPUT_MESSAGE);
 }

@@ -352,7 +352,6 @@ class Life(unittest.TestCase):
                     "keep": "durable",
                     "text": "Put something in.",
                     "timeout_ms": 10000,
-                    "batch_bytes": 2048,
                     "request": {
                         "type": "object",
                         "properties": {

@@ -32,6 +32,11 @@ export interface Terms<Request = any> {
   ids?: boolean;
   /** If `true`, only entities and tasks may call the method. Clients get `PERMISSION_DENIED`. */
   internal?: boolean;
+  /**
+   * If `true`, the method may run again because another caller's call fails. Queued calls then share the work of
+   * saving a large state. Only for methods without external side effects; a test world runs them twice. Default: `false`.
+   */
+  repeatable?: boolean;
   /** A one-line description, shown by `troupe methods`. */
   text?: string;
 }

@@ -400,7 +400,6 @@ describe("how workers begin and end", () => {
       keep: "durable",
       text: "Put something in.",
       timeout_ms: 10_000,
-      batch_bytes: 2048,
       reply: { type: "number" },
     });
     assert.deepEqual(

@@ -5,9 +5,10 @@
 #include "node/runtime/runtime_impl.h"
 #include "node/workers/results.h"
 
+#define FROM "'repeatable':true,'batch_bytes':"
 #define HELLO                                                                                      \
-    TILL_HELLO("{'name':'add','batch_bytes':10},{'name':'note','keep':'soon','batch_bytes':10},"   \
-               "{'name':'huge','batch_bytes':11},{'name':'take','ids':false,'batch_bytes':10},")
+    TILL_HELLO("{'name':'add'," FROM "10},{'name':'note','keep':'soon'," FROM "10},"               \
+               "{'name':'huge'," FROM "11},{'name':'take','ids':false," FROM "10},")
 #define FIRST "['batched',8,[]],"
 #define LAST  "['durable',9,{'paid':9},[]]"
 #define SAME  "['durable',7,null,[]]"

@@ -110,6 +110,8 @@ static bool check_failure(struct member_client *c, const struct rpc_result *r)
             combined__fail(w, c->order, "it gets the refusal of order %u", refusal->order->number);
         return false;
     }
+    if (c->order->is_invalid && r->status == TROUPE_INVALID_ARGUMENT)
+        return false;
     if (r->status == TROUPE_INVALID_ARGUMENT || r->status == TROUPE_DATA_LOSS ||
         r->status == TROUPE_INTERNAL || r->status == TROUPE_PERMISSION_DENIED)
         combined__fail(w, c->order, "it gets %s", c->error);

@@ -66,6 +66,7 @@ struct order {
     enum member_method method;
     uint32_t user, depth;
     uint32_t refusals; /* how many runs refuse; UINT32_MAX: all */
+    bool is_invalid;   /* the node refuses, not the handler: an effect is invalid */
     uint32_t delay_ms; /* of the reminder, or of the task's first attempt, that causes the order */
     uint64_t timeline; /* when it was drawn; UINT64_MAX: a failover was in progress */
     uint64_t claims_n; /* of the member's partition then */
@@ -97,6 +98,7 @@ struct step {
     uint64_t key;       /* in a worker */
     uint64_t errand;    /* in a worker: identifies the errand in the whole cluster */
     bool again;         /* in a worker */
+    bool is_final;      /* in a worker: only a fault can make the call run in another errand */
     struct step *next_in_bucket;
     struct member_state state; /* after the step */
     bool refuses;
@@ -266,6 +268,8 @@ const struct step *combined__find_refusal(struct world *w, struct troupe_bytes m
 /* Checks that at most one errand runs an `ask` as its first attempt. That errand need not be the
  * earliest, because a retry can overtake the first attempt. */
 void combined__check_again(struct world *w, struct step *step, uint64_t errand, bool again);
+/* Checks that a client's call has no earlier result that a neighbour's refusal has voided. */
+void combined__check_once(struct world *w, struct step *step, const struct script_call *c);
 
 /* ---- tasks.c ---- */
 

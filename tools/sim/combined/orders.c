@@ -142,6 +142,8 @@ struct order *combined__draw_call(struct world *w, struct member *m, uint32_t us
 {
     struct order *o = add_order(w, m, user);
     draw_effects(w, o, ~0U);
+    o->is_invalid = o->refusals > 0 && o->transaction == NULL && o->number % 2 == 0 &&
+                    !order_has(o, EFFECT_DELETE) && group_is_on(w, GROUP_WORKERS);
     return o;
 }
 

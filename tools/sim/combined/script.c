@@ -62,10 +62,13 @@ static enum script_outcome apply_effects(struct script_call *c, const struct ste
     return SCRIPT_READ;
 }
 
-static enum script_outcome finish(struct script_call *c, const struct step *step)
+static enum script_outcome finish(struct script_call *c, struct step *step)
 {
     const struct order *o = step->order;
-    if (step->refuses) {
+    combined__check_once(c->w, step, c);
+    if (o->is_invalid) {
+        script_effect(c, "[\"schedule\",\"never\",\"0 0 30 2 *\",\"UTC\",\"once\",null]");
+    } else if (step->refuses) {
         c->text = arena_printf(c->arena, MEMBER_REFUSAL "%u", step->number);
         c->cause = arena_printf(
             c->arena, "{\"application\":{\"code\":\"" MEMBER_CODE "\",\"data\":%u}}", step->number);

@@ -28,6 +28,7 @@ struct combined_stats {
     uint64_t transaction_asks;   /* committed parts of transactions that have asked */
     uint64_t refusals;           /* received by clients */
     uint64_t mixed_callers;      /* calls that followed another caller's call in one errand */
+    uint64_t single_runs;        /* calls behind another one that had to run only once */
     uint64_t repeated_keys;      /* keys that were compared with that of an earlier run */
     uint64_t lost_parts;         /* parts of transactions that a failover took from the store */
     uint64_t reported_losses;    /* of such parts, by the nodes that had them in memory */

@@ -96,7 +96,7 @@ struct step *combined__run(struct world *w, const char *id, struct member_state 
                     step->refuses ? ", refused" : "");
     if (strcmp(id, o->member->id) != 0)
         combined__fail(w, o, "it runs on member/%s", id);
-    if (step->parent != NULL && step->parent->refuses)
+    if (step->parent != NULL && step->parent->refuses && !step->parent->order->is_invalid)
         combined__fail(w, o, "it runs on the state of step %u, which has refused", state.head);
     combined__check_cause(w, o, step->cause);
     if (order_has(o, EFFECT_STATE))
@@ -174,6 +174,24 @@ void combined__check_again(struct world *w, struct step *step, uint64_t errand, 
         if (s->key == step->key && s->errand != errand && !s->again &&
             !combined__excuses(w, o, EXCUSE_COMMITS))
             combined__fail(w, o, "step %u repeats step %u without `again`", step->number,
+                           s->number);
+    }
+}
+
+/* An errand's first call can run on top of a transaction, which a conflict rolls back. A new owner
+ * repeats the errands of the previous one, and a deletion forgets the request IDs. */
+void combined__check_once(struct world *w, struct step *step, const struct script_call *c)
+{
+    const struct order *o = step->order;
+    if (!w->no_faults || o->parent != NULL || o->transaction != NULL || step->refuses ||
+        !order_has(o, EFFECT_STATE) || o->member->deletion != NULL ||
+        w->owners[o->member->key.pid].claims_n != o->claims_n)
+        return;
+    step->is_final = c->index > 0 && !c->near_batch;
+    w->stats.combined.single_runs += step->is_final;
+    for (const struct step *s = step->earlier; s != NULL; s = s->earlier) {
+        if (s->is_final && s->errand != step->errand)
+            combined__fail(w, o, "step %u repeats step %u without a fault", step->number,
                            s->number);
     }
 }

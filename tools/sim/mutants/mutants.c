@@ -126,4 +126,5 @@ const char *const mutant_names[MUTANTS] = {
     [MUTANT_ASK_NO_KEY] = "ask-no-key",
     [MUTANT_MISSED_UNTOLD] = "missed-untold",
     [MUTANT_KEYS_UTF16] = "keys-utf16",
+    [MUTANT_RUNS_AHEAD] = "runs-ahead",
 };

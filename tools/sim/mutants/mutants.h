@@ -139,6 +139,7 @@ enum mutant {
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */
     MUTANT_MISSED_UNTOLD, /* a subscriber is not told of events that it has missed */
     MUTANT_KEYS_UTF16,    /* the worker orders keys by UTF-16 */
+    MUTANT_RUNS_AHEAD,    /* the worker continues after an uncertain result */
     MUTANTS,
 };
 

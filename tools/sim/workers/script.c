@@ -7,6 +7,7 @@
 
 #include "common/base/invariant.h"
 #include "proto/json/scan.h"
+#include "tools/sim/workers/room.h"
 #include "tools/sim/workloads/meters.h"
 #include "tools/sim/world.h"
 
@@ -178,9 +179,9 @@ static void put_kind(struct json_text *t, const struct script_kind *k, size_t fi
             t,
             arena_printf(t->arena,
                          "%s{\"name\":\"%s\",\"keep\":\"%s\",\"timeout_ms\":%d,"
-                         "\"batch_bytes\":%u%s%s}",
+                         "\"batch_bytes\":1,\"repeatable\":%s%s%s}",
                          i == 0 ? "" : ",", method->name, keep, METHOD_TIMEOUT_MS,
-                         ~k->unbatched >> index & 1,
+                         (k->unbatched >> index & 1) == 0 ? "true" : "false",
                          (flags & TROUPE_METHOD_INTERNAL) != 0 ? ",\"internal\":true" : "",
                          (flags & TROUPE_METHOD_TRANSACTION) != 0 ? ",\"transaction\":true" : ""));
     }
@@ -190,7 +191,8 @@ static void put_kind(struct json_text *t, const struct script_kind *k, size_t fi
 void script_hello(struct json_text *t, const struct release *release, unsigned omitted)
 {
     const char *comma = "";
-    json_text_put_literal(t, "{\"protocol\":1,\"program\":\"troupe-sim\",\"kinds\":[");
+    json_text_put_literal(t,
+                          "{\"protocol\":1,\"room\":true,\"program\":\"troupe-sim\",\"kinds\":[");
     for (size_t i = 0; i < SCRIPT_KINDS; i++) {
         if ((omitted >> i & 1) != 0)
             continue;
@@ -254,6 +256,8 @@ static void read_extra(struct script_call *c)
             c->text = unquote(c->arena, value);
         else if (troupe_bytes_equal(name, troupe_bytes_of("again")))
             c->again = true;
+        else if (troupe_bytes_equal(name, troupe_bytes_of("message")))
+            c->is_message = true;
         else if (troupe_bytes_equal(name, troupe_bytes_of("missed")) &&
                  !json_scan_uint(&number, &c->missed))
             c->missed = TROUPE_MISSED_SOME;
@@ -304,6 +308,8 @@ struct errand_run {
     bool in_batch;   /* the last result has left out its state */
     struct troupe_bytes callers[CALLS_MAX];
     uint32_t calls_n;
+    bool has_room, near_batch;
+    struct script_room room;
 };
 
 /* Replaces a caller that is the index of an earlier call by the caller of that call. */
@@ -352,6 +358,19 @@ static bool next_joins(struct json_scan calls)
     struct troupe_bytes call;
     return json_scan_value(&calls, &call) &&
            memmem(call.data, call.len, JOINS, strlen(JOINS)) != NULL;
+}
+
+/* Returns whether the node will use the next call's result after this one. */
+static bool is_certain(struct errand_run *r, const struct script_call *c,
+                       enum script_outcome outcome)
+{
+    if (!r->has_room || c->w->mutant == MUTANT_RUNS_AHEAD)
+        return true;
+    if (outcome > SCRIPT_DELETE)
+        return c->type == WORKER_TYPES_N && !c->is_message && !r->in_batch;
+    size_t state_bytes = 2 * c->state.len + sizeof STATE + 2;
+    return outcome != SCRIPT_DELETE && (int64_t)state_bytes <= r->room.state &&
+           script_room_take(&r->room, troupe_bytes(c->effects.data, c->effects.len));
 }
 
 static void put_result(struct errand_run *r, struct script_call *c, enum script_outcome outcome,
@@ -428,8 +447,13 @@ enum script_message script_run(struct world *w, const struct release *release,
     bool again = troupe_bytes_equal(next_value(&s), troupe_bytes_of("true"));
     struct json_scan calls = enter(next_value(&s), '[');
     struct troupe_bytes bounds = {0};
-    if (json_scan_next(&s, ']') && json_scan_value(&s, &bounds))
+    struct troupe_bytes room;
+    bool has_more = json_scan_next(&s, ']') && json_scan_value(&s, &bounds);
+    r.has_room = has_more && json_scan_next(&s, ']') && json_scan_value(&s, &room);
+    if (r.has_room) {
+        r.room = script_room_read(room);
         json_scan_next(&s, ']'); /* the answers to reads follow the errand */
+    }
     bool has_asked =
         answer != NULL; /* a later read would run the errand again without the answer */
     struct troupe_bytes call;
@@ -455,11 +479,12 @@ enum script_message script_run(struct world *w, const struct release *release,
         resolve_caller(&r, &c);
         more = json_scan_next(&calls, ']') && fault != SCRIPT_FEWER;
         r.next_joins = more && next_joins(calls);
+        c.near_batch = r.near_batch |= r.next_joins;
         if (again && w->mutant == MUTANT_ERRAND_KEPT && r.kind->def == script_kinds[0].def)
             r.kind->run(&c); /* the run that was not answered has left its change */
         enum script_outcome outcome = r.kind->run(&c);
         bool reads = c.waits_for_read;
-        if (c.has_also) {
+        if (c.has_also || (outcome != SCRIPT_WAITS && !is_certain(&r, &c, outcome))) {
             ran_all = !more;
             more = r.next_joins = false;
         }
@@ -467,6 +492,7 @@ enum script_message script_run(struct world *w, const struct release *release,
             put_result(&r, &c, outcome, more ? SCRIPT_WELL : fault);
         } else if (r.results.len > 0 && (!reads || (has_asked && !r.in_batch))) {
             ran_all = false;
+            json_text_put_literal(&r.results, ",[\"omitted\"]");
             break; /* the node asks anew for this call, which is then the first */
         } else {
             json_text_put_literal(t,

@@ -56,6 +56,8 @@ struct script_call {
     const char *cause; /* of SCRIPT_REFUSED, as JSON; or NULL */
     uint64_t errand;   /* the errand's number at its node */
     bool again;        /* as an SDK computes it */
+    bool is_message;   /* the call is a durable message */
+    bool near_batch;   /* the errand offers a batch up to the next call, so the call may repeat */
 
     struct troupe_bytes state; /* empty for a new entity. The handler replaces it to change it */
     struct troupe_bytes reply;
@@ -77,7 +79,7 @@ struct script_kind {
     unsigned handles;              /* bits of enum worker_type */
     bool plain_state;              /* the handler reads and writes the state's JSON itself */
     enum script_outcome (*run)(struct script_call *c);
-    unsigned unbatched; /* bits of the methods that get no batches, like an SDK's async methods */
+    unsigned unbatched; /* bits of the methods that are not repeatable, and get no batches */
 };
 
 enum { SCRIPT_KINDS = 13 };

@@ -1,4 +1,4 @@
-"""Runs calls in batches, in which only the last call writes the state.
+"""Runs calls of repeatable methods in batches, in which only the last call writes the state.
 
 If a call of a batch fails, there is no state to return to, and the node repeats the batch's calls.
 A slow method may use an external service, so it stays out of batches.
@@ -9,6 +9,7 @@ from __future__ import annotations
 from time import perf_counter
 
 from .frames import ErrandCall
+from .room import Room
 from .turn import SURELY_FITS, Turn
 
 _QUICK = 0.0005  # s
@@ -38,10 +39,11 @@ def has_batches(calls: list[ErrandCall]) -> bool:
 class Batches:
     """The batches of one errand."""
 
-    def __init__(self, turn: Turn, calls: list[ErrandCall]) -> None:
+    def __init__(self, turn: Turn, calls: list[ErrandCall], room: Room | None) -> None:
         """Prepare to run these calls."""
         self._turn = turn
         self._calls = calls
+        self._room = room
         self._is_open = False
         self._is_rejected = False  # the node will not apply the last batch
 
@@ -68,6 +70,8 @@ class Batches:
             self._is_rejected = self._is_open
         joins = turn.method.suits_batches and self._joins(index + 1)
         batched = turn.end_batched(reply) if joins else None
+        if batched and self._room and not self._room.take(turn.effects):
+            batched = None  # the errand ends here, so the result needs the state
         result = batched or turn.end(reply)
         if not turn.ends:
             self._is_open = batched is not None

@@ -48,6 +48,7 @@ class Terms:
     declares_timeout: bool = False
     internal: bool = False
     transaction: bool = False
+    repeatable: bool = False
 
 
 def terms_of(function: object) -> Terms | None:
@@ -92,12 +93,21 @@ class Decorator(Protocol):
     def __call__(self, method: Callable[Concatenate[Any, P], T], /) -> Decorated[P, T, T]: ...
     @overload
     def __call__(
-        self, *, timeout: Duration = 10, ids: bool = True, internal: bool = False
+        self,
+        *,
+        timeout: Duration = 10,
+        ids: bool = True,
+        internal: bool = False,
+        repeatable: bool = False,
     ) -> Decorator:
         """Say how long a call may take, and whether a retry has to be recognized by its id.
 
         Without ``ids`` a retry is executed again, and the entity needs less memory.
         Only entities and tasks may call an ``internal`` method.
+
+        A ``repeatable`` method may run again because another caller's call fails. Queued calls then
+        share the work of saving a large state. It must have no external side effects, and a test
+        world runs it twice.
         """
         ...
 
@@ -109,11 +119,12 @@ def _decorator(keep: Keep, *, transaction: bool = False) -> Decorator:
         timeout: Duration | None = None,
         ids: bool = True,
         internal: bool = False,
+        repeatable: bool = False,
     ) -> Any:
         limit = Terms.timeout if timeout is None else timeout
 
         def mark(function: Any) -> Any:
-            terms = Terms(keep, limit, ids, timeout is not None, internal, transaction)
+            terms = Terms(keep, limit, ids, timeout is not None, internal, transaction, repeatable)
             function.__troupe_terms__ = terms
             return function
 

@@ -13,8 +13,9 @@ from .ended import seal
 from .entries.turn import EntriesTurn, ReadEntries
 from .errors import Refused
 from .faults import Mistake
-from .frames import Errand, ErrandCall
+from .frames import UNREADABLE, Errand, ErrandCall
 from .kinds import Kind
+from .room import Room
 from .turn import PREPARES, SURELY_FITS, Ask, Host, Turn
 from .values.jsontext import write
 
@@ -22,6 +23,20 @@ from .values.jsontext import write
 Wait: TypeAlias = Callable[[Turn, Awaitable[Any]], Awaitable[Any]]
 
 _logger = logging.getLogger("troupe")
+_OMITTED = '["omitted"]'  # instead of a result that does not fit; the node sends the call again
+_ERRORS = ('["refused"', '["failed"', '["unfit"')
+
+
+def _is_certain(room: Room, turn: Turn, call: ErrandCall, result: str) -> bool:
+    """Tell whether the node will use the next call's result after this one."""
+    if result.startswith(_ERRORS):
+        # Calls depend on the hooks before them, and a sender's next message on its previous one.
+        return call.type in ("call", UNREADABLE) and not call.is_message
+    if room.is_used_up or result.startswith('["delete"') or not room.holds(result):
+        return False
+    if result.endswith(",[]]") or result.startswith('["batched"'):  # a batch counts its own effects
+        return True
+    return call.type not in ("upgrade", "view") and room.take(turn.effects)
 
 
 class Errands:
@@ -84,7 +99,8 @@ class Errands:
         methods = turn.kind.methods
         results: list[str] = []
         size = 0
-        batches = Batches(turn, calls) if has_batches(calls) else None
+        room = Room(turn.errand.room) if turn.errand.room else None
+        batches = Batches(turn, calls, room) if has_batches(calls) else None
         for call in calls:
             if results and call.origin is not turn.call.origin:
                 turn.hand_over()
@@ -101,10 +117,17 @@ class Errands:
                 result = self._error(turn, why)
             size += len(result)
             if size > SURELY_FITS and results:
-                break  # the node asks for this call and the rest anew
+                results += [_OMITTED] if room else []
+                break
             results.append(result)
             if turn.participants:
                 break  # the next call has to see whether the transaction commits
+            if room is None or (
+                result.endswith(",[]]") and len(result) <= room.small and not turn.ends
+            ):
+                continue  # most calls: a success without effects
+            if not _is_certain(room, turn, call, result):
+                break
         if turn.has_several:
             turn.close()
         return ",".join(results)
@@ -126,6 +149,7 @@ class Errands:
         )
         results: list[str] = []
         size = 0
+        room = Room(errand.room) if errand.room else None
         self.turn = turn
         for call in errand.calls:
             try:
@@ -144,9 +168,10 @@ class Errands:
                 result = self._error(turn, why)
             size += len(result)
             if size > SURELY_FITS and results:
+                results += [_OMITTED] if room else []
                 break
             results.append(result)
-            if turn.participants:
+            if turn.participants or (room and not _is_certain(room, turn, call, result)):
                 break
             if turn.has_several:
                 turn.retire()

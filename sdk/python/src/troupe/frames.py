@@ -99,6 +99,11 @@ class ErrandCall:
         return bool((self.extra or _NOTHING).get("transaction"))
 
     @property
+    def is_message(self) -> bool:
+        """Whether the call is a durable message."""
+        return "message" in (self.extra or _NOTHING)
+
+    @property
     def is_outcome(self) -> bool:
         """Whether the request is a task's outcome."""
         return "task" in (self.extra or _NOTHING)
@@ -186,7 +191,7 @@ class Bounds(NamedTuple):
 class Errand:
     """An entity's state and its next calls."""
 
-    __slots__ = ("again", "calls", "id", "kind", "logs", "number", "state", "state_version")
+    __slots__ = ("again", "calls", "id", "kind", "logs", "number", "room", "state", "state_version")
     number: int
     kind: str
     id: str
@@ -195,6 +200,7 @@ class Errand:
     again: bool  # this node is repeating the errand
     calls: list[ErrandCall]
     logs: Mapping[str, Bounds] | None  # None: the entity has no entries
+    room: dict[str, Any] | None  # for room.py; None for one call, and on older nodes
 
 
 def errands_of(body: list[list[Any]]) -> list[Errand]:
@@ -204,10 +210,11 @@ def errands_of(body: list[list[Any]]) -> list[Errand]:
         e = Errand()
         if len(elements) == 7:
             e.number, e.kind, e.id, e.state, e.state_version, e.again, calls = elements
-            e.logs = None
+            e.logs = e.room = None
         else:
             e.number, e.kind, e.id, e.state, e.state_version, e.again, calls, logs = elements[:8]
             e.logs = _logs_of(logs)
+            e.room = elements[8] if len(elements) > 8 else None
         e.calls, i = calls, 0
         for call in calls:  # in place, which saves a list
             c = calls[i] = ErrandCall()
@@ -552,6 +559,8 @@ def _result_of(elements: list[Any]) -> Result:
     verdict = elements[0]
     if verdict in ("refused", "unfit", "failed"):
         return Result(verdict, elements[2 if verdict == "refused" else 1], [])
+    if verdict == "omitted":
+        return Result(verdict, "", [])
     effects = elements[2 if verdict == "batched" else 3]
     return Result(verdict, "", [Effect(*_padded(effect, "", None)) for effect in effects])
 

@@ -139,13 +139,16 @@ class Kind:
             raise self.start.mistake(f"cannot be async: {_HOLDS_UP}")
 
     def _describe_method(self, method: Method) -> dict[str, Any]:
+        if not method.terms.repeatable or method.reads:
+            return method.describe()
+        described = {**method.describe(), "repeatable": True}
         # A call that breaks a constraint must fail, even if a later call would repair the state.
         hints = (inner for hint in self.fields.members.values() for inner in hint.walk())
         is_checked = self.strict or any(hint.constrained or hint.validates for hint in hints)
         runs_alone = is_checked or method.waits or method.terms.transaction
         if runs_alone or method.keep not in ("durable", "soon"):
-            return method.describe()
-        return {**method.describe(), "batch_bytes": _BATCH_BYTES}
+            return described
+        return {**described, "batch_bytes": _BATCH_BYTES}
 
     def make_strict(self) -> None:
         """Check more, at the cost of time, as in tests and ``troupe dev``.

@@ -40,7 +40,8 @@ class Worker(Session):
         self, about: Mapping[str, Any], kinds: Mapping[str, Kind], node: Connection
     ) -> None:
         """Serve these kinds. ``about`` is what ``hello`` says of the program."""
-        super().__init__({**about, "kinds": [kind.describe() for kind in kinds.values()]}, node)
+        described = [kind.describe() for kind in kinds.values()]
+        super().__init__({**about, "room": True, "kinds": described}, node)
         self.errands = Errands(kinds, self._ask, in_time, self._read)
         self._tasks: dict[int, asyncio.Task[str]] = {}  # errands that wait for something
         self._calls: list[str] = []  # to other entities; they leave with the next flush

@@ -20,36 +20,39 @@ clock = Mock(return_value=0.0)
 class Pile(Entity):
     items: list[int]
 
-    @durable
+    @durable(repeatable=True)
     def push(self) -> int:
         self.publish("pushed")
         self.items.append(1)
         return len(self.items)
 
-    @durable
+    @durable(repeatable=True)
     def reset(self) -> None:
         self.items = EMPTY
 
-    @durable
+    @durable(repeatable=True)
     def fail(self) -> None:
         self.items.append(9)
         raise NotFound("no")
 
-    @durable
+    @durable(repeatable=True)
     def end(self) -> None:
         self.delete()
 
-    @durable
+    @durable(repeatable=True)
     def quit(self) -> None:
         if self.items:
             self.stop()
 
-    @durable
+    @durable(repeatable=True)
     def mail(self) -> None:
         clock.return_value += 1
 
-    @durable
+    @durable(repeatable=True)
     async def wait(self) -> None: ...
+
+    @durable
+    def charge(self) -> None: ...
 
     @read
     def size(self) -> int:
@@ -71,7 +74,7 @@ class Money:
 class Wallet(Entity):
     coins: list[Money]
 
-    @durable
+    @durable(repeatable=True)
     def take(self) -> None: ...
 
 

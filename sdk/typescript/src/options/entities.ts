@@ -21,6 +21,7 @@ export const TERMS: OptionRules<Terms> = {
     timeout: TIMEOUT_NAMES,
     ids: "",
     internal: "private",
+    repeatable: "idempotent batch batches pure",
     text: "",
   },
 };

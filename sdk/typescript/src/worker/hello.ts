@@ -51,12 +51,14 @@ const BATCH_BYTES = 2048; // a smaller state costs little to write after each ca
 
 function describeMethod(kind: Kind, method: Method): object {
   const { name, outside, terms, timeout, members, isAsync, isTransaction } = method;
-  const batches = !isAsync && !isTransaction && !kind.isStrict && ["durable", "soon"].includes(terms.keep ?? "durable");
+  const isRepeatable = terms.repeatable === true && terms.keep !== "read";
+  const batches = isRepeatable && !isAsync && !isTransaction && !kind.isStrict && terms.keep !== "volatile";
   return {
     name: outside,
     keep: terms.keep,
     transaction: isTransaction ? true : undefined,
     timeout_ms: timeout,
+    repeatable: isRepeatable ? true : undefined,
     batch_bytes: batches ? BATCH_BYTES : undefined,
     internal: terms.internal ? true : undefined,
     ids: terms.ids,

@@ -39,7 +39,7 @@ export class Worker extends Session implements Surroundings {
 
   /** Serves these kinds. `about` is what `hello` says of the program. */
   constructor(about: object, kinds: ReadonlyMap<string, Kind>, node: Connection) {
-    super({ ...about, kinds: [...kinds.values()].map(describe) }, node);
+    super({ ...about, room: true, kinds: [...kinds.values()].map(describe) }, node);
     this.#watchdog = new Watchdog(kinds);
     this.errands = new Errands(kinds, this);
   }

@@ -17,7 +17,7 @@ export class Counter extends Entity {
 
 /** Keeps the items in the state, so each commit saves all of them. */
 export class Big extends Entity {
-  static override calls = { fill: "durable", add: "durable", count: "read" } as const;
+  static override calls = { fill: "durable", add: { keep: "durable", repeatable: true }, count: "read" } as const;
   n = 0;
   items: string[] = [];
 

@@ -37,6 +37,23 @@ export interface Errand {
   readonly calls: readonly ErrandCall[];
   /** The bounds of the entity's logs, if its kind has collections. */
   readonly logs: LogBounds | undefined;
+  /** Absent if there is only one call, and on older nodes. */
+  readonly room: RoomFrame | undefined;
+}
+
+/** The amounts that the node will certainly accept from an errand's calls together. */
+export interface RoomFrame {
+  state: number;
+  sends: number;
+  reminders: number;
+  plan_bytes: number;
+  name_bytes: number;
+  timers: number;
+  deferred: number;
+  letter_bytes: number;
+  entry_bytes: number;
+  /** Methods that accept any message, as `kind.method`. */
+  to: readonly string[];
 }
 
 /** The bounds of an entity's logs, by name. */
@@ -60,6 +77,8 @@ export interface Extra {
   readonly again?: boolean;
   readonly joins?: boolean;
   readonly transaction?: boolean;
+  /** The call is a durable message. */
+  readonly message?: boolean;
   readonly trace?: string;
   readonly left_ms?: number;
   readonly due_ms?: number;
@@ -140,7 +159,8 @@ export type ErrandFrame = [
   version: number,
   again: boolean,
   calls: CallFrame[],
-  logs?: Record<string, [first: number, next: number]>,
+  logs?: Record<string, [first: number, next: number]> | null,
+  room?: RoomFrame,
 ];
 
 type RunFrame = [
@@ -224,6 +244,7 @@ export function decodeErrand(frame: ErrandFrame): Errand {
     again: frame[5],
     calls: frame[6].map(decodeCall),
     logs: decodeLogs(frame[7]),
+    room: frame[8],
   };
 }
 
