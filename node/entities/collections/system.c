@@ -1,7 +1,9 @@
 /* Writes system collections: see system.h. */
 #include "node/entities/collections/system.h"
 
-const struct system_owner *const system__owners[] = {NULL};
+#include "node/entities/dedup/overflow.h"
+
+const struct system_owner *const system__owners[] = {&overflow__owner, NULL};
 
 _Static_assert(sizeof system__owners / sizeof system__owners[0] <= SYSTEM_COLLECTIONS_MAX + 1,
                "a section has room for each owner's collection");

@@ -2,7 +2,8 @@
  * retry gets the same reply (dedup.h). */
 #include <stdio.h>
 
-#include "node/entities/entities_impl.h"
+#include "node/entities/dedup/dedup_impl.h"
+#include "node/entities/dedup/overflow.h"
 
 void dedup_call__account(struct entities *es, struct entity *e, size_t before)
 {
@@ -41,6 +42,10 @@ void dedup_call__remember(struct troupe_ctx *ctx, enum troupe_outcome outcome)
         INVARIANT(reply.payload.len <= sizeof stored);
         error_store(error, stored);
     }
+    /* Rejections alone make no chunks, because no save would follow. */
+    if (e->dedup != NULL && e->dedup->bytes > es->self->config.backlog.row_bytes &&
+        (outcome != TROUPE_UNCHANGED || !entity__is_clean(e) || e->dedup->is_roomy))
+        overflow__make_room(es, e);
     size_t before = dedup_memory(e->dedup);
     int rc = outcome == TROUPE_UNCHANGED ? dedup_reject(&e->dedup, &id, &time, &reply)
                                          : dedup_add(&e->dedup, &id, &time, &reply);

@@ -9,18 +9,22 @@
  * of an earlier version, during an upgrade, takes it for a window that has forgotten all up to
  * there: it executes nothing twice, and goes on behind it; what it adds is read from there again.
  *
+ * A window with an archive (archive.h) has format 2, which earlier versions refuse. The header's
+ * floor is then the time of the newest chunk, and the reply's u16 counts the chunks.
+ *
  * node/rescue/window.h describes the entries. */
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/invariant.h"
-#include "node/entities/dedup/dedup_impl.h"
+#include "node/entities/dedup/archive_impl.h"
 #include "proto/wire.h"
 #include "troupe/error.h"
 
 enum { HEADER_BYTES = WINDOW_HEADER_BYTES, CLIENT_BYTES = 16, REPLY_BYTES = WINDOW_REPLY_BYTES };
-enum { FORMAT = 1, FLAG_KEPT = 1, FLAG_DURABLE = 2, FLAG_ENTRIES = WINDOW_FLAG_ENTRIES };
+enum { FORMAT = 1, FORMAT_ARCHIVE = 2 };
+enum { FLAG_KEPT = 1, FLAG_DURABLE = 2, FLAG_ENTRIES = WINDOW_FLAG_ENTRIES };
 
 static uint64_t get(const uint8_t *p, unsigned bytes)
 {
@@ -48,16 +52,18 @@ static uint8_t *put_entries(uint8_t *out, const struct dedup *d, uint32_t from, 
         if (logged)
             out = window_put_change(out, previous.client == 0 ? WINDOW_ADD : WINDOW_ADD_NEXT,
                                     at / ENTRY_ALIGN);
-        struct window_entry entry = {.client = e->client,
-                                     .sequence = e->sequence,
-                                     .floor = e->floor,
-                                     .at_ms = e->at_ms,
-                                     .head = e->status | (e->flags & (ENTRY_KEPT | ENTRY_DURABLE)),
-                                     .reply = {e->reply, e->len}};
+        struct window_entry entry = dedup__window_entry(e);
         out = window_put_entry(out, &entry, &previous);
         previous = entry;
     }
     return out;
+}
+
+static void announce_archive(uint8_t *block, const struct archive *a)
+{
+    block[0] = FORMAT_ARCHIVE;
+    put(block + 8, a->offset_ms + (a->is_unread ? 0 : archive__newest_ms(a)), 8);
+    put(block + HEADER_BYTES + 18, a->is_unread ? a->announced_n : archive__chunks_n(a), 2);
 }
 
 static void put_header(uint8_t *block, const struct dedup *d, size_t len)
@@ -72,11 +78,13 @@ static void put_header(uint8_t *block, const struct dedup *d, size_t len)
     put(reply + 8, d->horizon, 8);
     reply[17] = FLAG_ENTRIES;
     put(reply + 20, len, 4);
+    if (d->archive != NULL)
+        announce_archive(block, d->archive);
 }
 
 struct troupe_bytes dedup_write(const struct dedup *d, struct arena *arena)
 {
-    if (d == NULL || (d->n == 0 && d->horizon == 0 && d->joint == 0))
+    if (d == NULL || (d->n == 0 && d->horizon == 0 && d->joint == 0 && d->archive == NULL))
         return troupe_bytes(NULL, 0);
     size_t most = HEADER_BYTES + REPLY_BYTES + (size_t)d->n * WINDOW_ENTRY_BYTES_MAX + d->bytes;
     uint8_t *block = arena_alloc(arena, most);
@@ -188,8 +196,7 @@ static int read_entries(struct parse *p, struct troupe_bytes bytes)
 {
     struct wire_reader r = wire_reader(bytes);
     for (struct window_entry w = {0}; !wire_at_end(&r);) {
-        if (!window_read_entry(&r, &w) || w.client == 0 || w.sequence == 0 ||
-            w.floor == UINT64_MAX || w.reply.len > DEDUP_REPLY_BYTES_MAX)
+        if (!dedup__read_entry(&r, &w))
             return TROUPE_EMALFORMED;
         struct entry *e =
             add(p, w.client, w.sequence, w.floor, w.at_ms, w.head & WINDOW_STATUS, w.reply);
@@ -256,20 +263,42 @@ static void set_horizon(struct parse *p, uint64_t horizon)
         p->d->newest = p->d->horizon;
 }
 
+bool archive_is_announced(struct troupe_bytes window)
+{
+    return window_is_current(window) && window.data[0] == FORMAT_ARCHIVE;
+}
+
+static int expect_archive(struct parse *p, struct troupe_bytes bytes)
+{
+    struct archive *a = archive__new(p->time);
+    if (a == NULL)
+        return TROUPE_ENOMEM;
+    a->is_unread = true;
+    a->offset_ms = local_ms(p->time, get(bytes.data + 8, 8));
+    a->announced_n = (uint16_t)get(bytes.data + HEADER_BYTES + 18, 2);
+    p->d->archive = a;
+    p->d->newest = get(bytes.data + 16, 8);
+    return 0;
+}
+
 int dedup_parse(struct dedup **d, struct troupe_bytes bytes, const struct dedup_time *time)
 {
     *d = NULL;
     if (bytes.len == 0)
         return 0;
-    if (bytes.len < HEADER_BYTES || bytes.len > DEDUP_BLOCK_BYTES_MAX || bytes.data[0] != FORMAT)
+    bool archived = archive_is_announced(bytes);
+    if (bytes.len < HEADER_BYTES || bytes.len > DEDUP_BLOCK_BYTES_MAX ||
+        (bytes.data[0] != FORMAT && !archived))
         return TROUPE_EMALFORMED;
-    uint64_t floor = get(bytes.data + 8, 8), newest = get(bytes.data + 16, 8);
+    uint64_t floor = archived ? 0 : get(bytes.data + 8, 8), newest = get(bytes.data + 16, 8);
     struct parse p = {.time = time};
     int rc = dedup__reserve(&p.d, 0);
     if (rc == 0)
         rc = read_all(&p, bytes);
     if (rc == 0 && (floor > newest || p.d->newest > newest))
         rc = TROUPE_EMALFORMED; /* what is newer than the newest would be taken for new */
+    if (rc == 0 && archived)
+        rc = expect_archive(&p, bytes);
     if (rc != 0) {
         dedup_free(p.d);
         return rc;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/invariant.h"
-#include "node/entities/dedup/dedup_impl.h"
+#include "node/entities/dedup/archive_impl.h"
 #include "troupe/error.h"
 #include "troupe/status.h"
 
@@ -21,8 +21,7 @@ static uint64_t sequence_of_ms(uint64_t ms)
 
 /* ---- looking ---- */
 
-/* The id's own entry; NULL: there is none. *floor: its client's. */
-static struct entry *find(const struct dedup *d, const struct dedup_id *id, uint64_t *floor)
+struct entry *dedup__find(const struct dedup *d, const struct dedup_id *id, uint64_t *floor)
 {
     *floor = 0;
     if (id->client == 0) /* would match the holes */
@@ -45,6 +44,30 @@ static enum dedup_verdict done(const struct entry *e, struct dedup_reply *reply)
         .payload = {e->reply, e->len},
     };
     return DEDUP_DONE;
+}
+
+static enum dedup_verdict done_archived(const struct archived *e, struct dedup_reply *reply)
+{
+    *reply = (struct dedup_reply){
+        .status = e->head & WINDOW_STATUS,
+        .kept = (e->head & ENTRY_KEPT) != 0,
+        .durable = (e->head & ENTRY_DURABLE) != 0,
+        .payload = {e->len > 0 ? e->reply : (const uint8_t *)"", e->len},
+    };
+    return DEDUP_DONE;
+}
+
+/* Looks for an id that is not in the block, and raises *floor to the archive's. An id below the
+ * floor is not found, because a newer entry may have hidden the archived one until it was acked. */
+static const struct archived *find_archived(const struct archive *a, const struct dedup_id *id,
+                                            uint64_t *floor)
+{
+    if (!rpc_id_is_key(id->client, id->sequence)) {
+        *floor = max64(*floor, archive__floor(a, id->client));
+        if (id->sequence < *floor)
+            return NULL;
+    }
+    return archive__find(a, id->client, id->sequence);
 }
 
 /* An id that is in no entry and above its client's floor. */
@@ -72,9 +95,17 @@ enum dedup_verdict dedup_look(const struct dedup *d, const struct dedup_id *id,
     /* Sequences are times: nearly every new call is newer than all that was ever done here. But
      * with a key, a retry is, too. */
     if (d != NULL && (id->sequence <= d->newest || rpc_id_is_key(id->client, id->sequence))) {
-        const struct entry *e = find(d, id, &floor);
+        const struct entry *e = dedup__find(d, id, &floor);
         if (e != NULL)
             return done(e, &found->reply);
+        if (d->archive != NULL && d->archive->is_unread) {
+            *found = (struct dedup_found){0};
+            return DEDUP_OLD;
+        }
+        const struct archived *old =
+            d->archive == NULL ? NULL : find_archived(d->archive, id, &floor);
+        if (old != NULL)
+            return done_archived(old, &found->reply);
     }
     if (rpc_id_is_key(id->client, id->sequence))
         return DEDUP_NEW;
@@ -169,6 +200,10 @@ void dedup_follow_clock(struct dedup *d, const struct dedup_time *time)
     e->at_ms += (uint64_t)(time->steps_ms - d->steps_ms);
     d->steps_ms = time->steps_ms;
     dedup__modify(d, 0);
+    if (d->archive != NULL) {
+        d->archive->offset_ms += (uint64_t)(time->steps_ms - d->archive->steps_ms);
+        d->archive->steps_ms = time->steps_ms;
+    }
 }
 
 static inline void fill(struct dedup *d, struct entry *e, const struct dedup_id *id, uint64_t floor,
@@ -241,10 +276,16 @@ int dedup_answer(struct dedup **d, const struct dedup_id *id, const struct dedup
     if (rc != 0)
         return rc;
     uint64_t floor;
-    struct entry *e = find(*d, id, &floor);
-    INVARIANT(e != NULL && e->status == DEDUP_OWED);
-    floor = e->floor;
-    dedup__remove(*d, e);
+    struct entry *e = dedup__find(*d, id, &floor);
+    if (e != NULL) {
+        INVARIANT(e->status == DEDUP_OWED);
+        floor = e->floor;
+        dedup__remove(*d, e);
+    } else {
+        const struct archived *old = archive__find((*d)->archive, id->client, id->sequence);
+        INVARIANT(old != NULL && (old->head & WINDOW_STATUS) == DEDUP_OWED);
+        floor = old->floor;
+    }
     rc = dedup_add(d, id, time, reply);
     INVARIANT(rc == 0); /* there is room */
     e = dedup__entry(*d, (*d)->last);
@@ -288,7 +329,7 @@ int dedup_reject(struct dedup **d, const struct dedup_id *id, const struct dedup
     struct dedup_id stored = key ? rejection_id(id, time) : *id;
     if (*d != NULL) {
         uint64_t floor;
-        struct entry *earlier = key ? find(*d, &stored, &floor) : NULL;
+        struct entry *earlier = key ? dedup__find(*d, &stored, &floor) : NULL;
         if (earlier != NULL)
             dedup__remove(*d, earlier);
         dedup_follow_clock(*d, time);
@@ -307,11 +348,17 @@ bool dedup_was_rejected(struct dedup *d, const struct dedup_id *id, const struct
     dedup_follow_clock(d, time);
     uint64_t floor;
     struct dedup_id stored = rejection_id(id, time);
-    const struct entry *e = find(d, &stored, &floor);
-    if (e == NULL || dedup__since(time->now_ms, e->at_ms) >= age_ms)
+    const struct entry *e = dedup__find(d, &stored, &floor);
+    if (e != NULL) {
+        done(e, reply);
+        return dedup__since(time->now_ms, e->at_ms) < age_ms;
+    }
+    const struct archived *old =
+        d->archive == NULL ? NULL : find_archived(d->archive, &stored, &floor);
+    if (old == NULL)
         return false;
-    done(e, reply);
-    return true;
+    done_archived(old, reply);
+    return dedup__since(time->now_ms, old->at_ms + d->archive->offset_ms) < age_ms;
 }
 
 /* ---- accounting ---- */
@@ -325,12 +372,21 @@ uint32_t dedup_take_evicted(struct dedup *d)
     return n;
 }
 
-size_t dedup_memory(const struct dedup *d)
+size_t dedup_block_bytes(const struct dedup *d)
 {
     return d == NULL ? 0 : sizeof *d + d->capacity;
 }
 
+size_t dedup_memory(const struct dedup *d)
+{
+    if (d == NULL)
+        return 0;
+    return sizeof *d + d->capacity + (d->archive == NULL ? 0 : archive__memory(d->archive));
+}
+
 void dedup_free(struct dedup *d)
 {
+    if (d != NULL && d->archive != NULL)
+        archive__release(d->archive);
     free(d);
 }

@@ -41,6 +41,9 @@
  * an ordinary entry. The rejection of a key applies only to attempts that arrived before it, so the
  * key can be used again. It is stored under a derived key, which older nodes never match.
  *
+ * Where the cluster allows it, keys and ids move to an *archive* (archive.h) before the window is
+ * full. They are still "in the window" for all of the above, but have the archive's limits.
+ *
  * The module is pure. It does not allocate under a steady load that fits. */
 #ifndef TROUPE_NODE_ENTITIES_DEDUP_DEDUP_H
 #define TROUPE_NODE_ENTITIES_DEDUP_DEDUP_H
@@ -59,6 +62,7 @@ enum {
     DEDUP_KEEP_MS = 30000,        /* minimum time for which an entry is kept, within BYTES_MAX */
     DEDUP_BUDGET_BYTES = 1024,    /* above this size, entries older than KEEP_MS are dropped */
     DEDUP_BYTES_MAX = 64 << 10,
+    DEDUP_ROOMY_BYTES_MAX = 1 << 20, /* replaces it while entries wait for the archive */
     DEDUP_REPLY_BYTES_MAX = 4096,    /* of a larger reply, only the id and status are kept */
     DEDUP_REJECTION_BYTES_MAX = 256, /* a longer OK reply is a query result, not a rejection */
     DEDUP_SILENT_REPLIES = 64,       /* replies kept at any age, for all silent clients together */
@@ -143,6 +147,8 @@ static inline void dedup_prefetch(const struct dedup *d)
 {
     prefetch_bytes(d, PREFETCH_SMALL_BYTES);
 }
+/* Returns the bytes that the window takes without its archive, and with it. Both accept NULL. */
+size_t dedup_block_bytes(const struct dedup *d);
 size_t dedup_memory(const struct dedup *d);
 void dedup_free(struct dedup *d);
 

@@ -41,21 +41,24 @@ struct dedup_mark {
 enum { LOG_ENTRIES_MIN = 6 }; /* a smaller window is cheaper to record whole */
 
 struct dedup {
-    uint64_t newest;       /* every sequence is <= newest, every floor <= newest + 1 */
-    uint64_t horizon;      /* never above `newest`; 0: there is none */
-    int64_t steps_ms;      /* dedup_time.steps_ms to which the entries' times are adjusted */
-    uint64_t joint;        /* see joint.h; packed by window_pack_joint */
-    uint32_t n;            /* number of entries */
-    uint32_t bytes;        /* estimated persisted size of the entries */
-    uint32_t silent_n;     /* entries for which dedup__is_silent is true */
-    uint32_t exempt_bytes; /* of entries for which dedup__is_exempt is true */
-    uint32_t evicted_n;    /* see dedup_take_evicted */
-    uint32_t holes;        /* bytes of removed entries in the block */
-    uint32_t head;         /* offset of the first entry */
-    uint32_t last;         /* offset of the last entry; valid if n > 0 */
-    uint32_t end;          /* bytes of the block in use, including holes */
-    uint32_t capacity;     /* bytes allocated for the block */
-    uint32_t removed;      /* 1 + the offset of the latest hole; 0: none */
+    uint64_t newest;         /* every sequence is <= newest, every floor <= newest + 1 */
+    uint64_t horizon;        /* never above `newest`; 0: there is none */
+    int64_t steps_ms;        /* dedup_time.steps_ms to which the entries' times are adjusted */
+    uint64_t joint;          /* see joint.h; packed by window_pack_joint */
+    struct archive *archive; /* see archive.h; usually NULL */
+    uint32_t n;              /* number of entries */
+    uint32_t bytes;          /* estimated persisted size of the entries */
+    uint32_t silent_n;       /* entries for which dedup__is_silent is true */
+    uint32_t exempt_bytes;   /* of entries for which dedup__is_exempt is true */
+    uint32_t key_bytes;      /* of keys and their rejections */
+    uint32_t evicted_n : 31; /* see dedup_take_evicted */
+    bool is_roomy : 1;       /* entries wait for the archive, so DEDUP_ROOMY_BYTES_MAX applies */
+    uint32_t holes;          /* bytes of removed entries in the block */
+    uint32_t head;           /* offset of the first entry */
+    uint32_t last;           /* offset of the last entry; valid if n > 0 */
+    uint32_t end;            /* bytes of the block in use, including holes */
+    uint32_t capacity;       /* bytes allocated for the block */
+    uint32_t removed;        /* 1 + the offset of the latest hole; 0: none */
     struct dedup_mark marks[DEDUP_LOGS];
     _Alignas(ENTRY_ALIGN) uint8_t block[];
 };
@@ -118,6 +121,12 @@ static inline bool dedup__is_silent(const struct entry *e)
     return e->floor == 0 && !rpc_id_is_key(e->client, e->sequence);
 }
 
+/* Returns whether the entry is nothing but its client's floor. */
+static inline bool dedup__is_floor(const struct entry *e)
+{
+    return e->floor == e->sequence + 1;
+}
+
 /* Keys have no use for a floor, so this value marks the rejection of a key. */
 enum { REJECTION_FLOOR = 2 };
 
@@ -144,6 +153,7 @@ static inline void dedup__count(struct dedup *d, const struct entry *e)
     d->n++;
     d->bytes += weight;
     d->silent_n += silent;
+    d->key_bytes += rpc_client_is_key(e->client) ? weight : 0;
     d->exempt_bytes += dedup__is_exempt(e) ? weight : 0;
 }
 
@@ -155,6 +165,7 @@ static inline void dedup__discount(struct dedup *d, const struct entry *e)
     d->n--;
     d->bytes -= weight;
     d->silent_n -= silent;
+    d->key_bytes -= rpc_client_is_key(e->client) ? weight : 0;
     d->exempt_bytes -= dedup__is_exempt(e) ? weight : 0;
 }
 
@@ -177,6 +188,40 @@ static inline uint64_t dedup__since(uint64_t now_ms, uint64_t at_ms)
     return now_ms > at_ms ? now_ms - at_ms : 0;
 }
 
+/* Returns whether a request id and its floor are at least age_ms in the past. */
+static inline bool dedup__is_past(uint64_t sequence, uint64_t floor, const struct dedup_time *time,
+                                  uint64_t age_ms)
+{
+    uint64_t highest = dedup__ms(floor > sequence ? floor : sequence);
+    return highest < time->now_ms && time->now_ms - highest >= age_ms;
+}
+
+/* Makes the horizon cover a forgotten request id, and the ids that its floor stood for. */
+static inline void dedup__raise_horizon(struct dedup *d, uint64_t sequence, uint64_t floor)
+{
+    if (sequence > d->horizon)
+        d->horizon = sequence;
+    if (floor > d->horizon + 1)
+        d->horizon = floor - 1;
+}
+
+static inline struct window_entry dedup__window_entry(const struct entry *e)
+{
+    return (struct window_entry){.client = e->client,
+                                 .sequence = e->sequence,
+                                 .floor = e->floor,
+                                 .at_ms = e->at_ms,
+                                 .head = e->status | (e->flags & (ENTRY_KEPT | ENTRY_DURABLE)),
+                                 .reply = {e->reply, e->len}};
+}
+
+/* Like window_read_entry, but also returns false for an entry that no window can have. */
+static inline bool dedup__read_entry(struct wire_reader *r, struct window_entry *e)
+{
+    return window_read_entry(r, e) && e->client != 0 && e->sequence != 0 &&
+           e->floor != UINT64_MAX && e->reply.len <= DEDUP_REPLY_BYTES_MAX;
+}
+
 static inline uint32_t dedup__slot(uint32_t len)
 {
     return ENTRY_BYTES + (len + ENTRY_ALIGN - 1) / ENTRY_ALIGN * ENTRY_ALIGN;
@@ -186,6 +231,9 @@ static inline uint32_t dedup__slot(uint32_t len)
  * nearly full, at most half the age of its oldest entry. A silent client has no limit unless the
  * window is nearly full. */
 uint64_t dedup__ahead_ms(const struct dedup *d, const struct dedup_time *time, bool silent);
+/* Returns the id's entry in the block. If there is none, returns NULL and sets *floor to the
+ * highest floor among the client's entries there. */
+struct entry *dedup__find(const struct dedup *d, const struct dedup_id *id, uint64_t *floor);
 /* Removes the entry, leaving a hole. */
 void dedup__remove(struct dedup *d, struct entry *e);
 /* Removes the client's entries below `floor`. Out-of-order entries may stay until a later sweep.
@@ -203,5 +251,8 @@ void dedup__expire(struct dedup *d, const struct dedup_time *time);
 int dedup__reserve(struct dedup **d, uint32_t len);
 /* Appends an entry in reserved space. The caller fills the entry, then calls dedup__count. */
 struct entry *dedup__append(struct dedup *d, uint32_t len);
+/* Ends a window's share in the archive, and frees it with the last one. */
+void archive__release(struct archive *a);
+size_t archive__memory(const struct archive *a);
 
 #endif

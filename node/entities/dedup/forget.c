@@ -15,10 +15,20 @@ static const uint64_t AHEAD_MS_ANY = UINT64_C(1) << 43; /* 278 years: the half o
  * others. */
 static bool may_drop(const struct entry *e, const struct dedup_time *time, uint64_t age_ms)
 {
-    if (rpc_id_is_key(e->client, e->sequence)) /* keys do not raise the horizon */
-        return true;
-    uint64_t highest = dedup__ms(e->floor > e->sequence ? e->floor : e->sequence);
-    return highest < time->now_ms && time->now_ms - highest >= age_ms;
+    return rpc_id_is_key(e->client, e->sequence) || /* keys do not raise the horizon */
+           dedup__is_past(e->sequence, e->floor, time, age_ms);
+}
+
+/* Entries of silent clients never move to the archive, so many of them get no extra room. */
+static bool is_roomy(const struct dedup *d)
+{
+    return d->is_roomy && d->silent_n <= DEDUP_SILENT_REPLIES;
+}
+
+static bool has_room(const struct dedup *d, uint32_t weight)
+{
+    return d->bytes + weight <= DEDUP_BYTES_MAX ||
+           (is_roomy(d) && d->bytes + weight <= DEDUP_ROOMY_BYTES_MAX);
 }
 
 static uint64_t oldest_ms(const struct dedup *d, const struct dedup_time *time)
@@ -34,7 +44,7 @@ static uint64_t oldest_ms(const struct dedup *d, const struct dedup_time *time)
 uint64_t dedup__ahead_ms(const struct dedup *d, const struct dedup_time *time, bool silent)
 {
     uint64_t reach = time->window_ms;
-    if (d == NULL || d->bytes < CROWDED_BYTES)
+    if (d == NULL || d->bytes < CROWDED_BYTES || is_roomy(d))
         return silent ? AHEAD_MS_ANY : reach / 2;
     uint64_t oldest = oldest_ms(d, time);
     return (oldest < reach ? oldest : reach) / 2;
@@ -119,12 +129,8 @@ static void trim(struct dedup *d, uint64_t client, uint32_t left)
 /* A key has no sequence of its own, only the time of some attempt. */
 static void drop(struct dedup *d, struct entry *e)
 {
-    bool key = rpc_id_is_key(e->client, e->sequence);
-    if (!key && e->sequence > d->horizon)
-        d->horizon = e->sequence;
-    /* The floor was the client's, and may be of another entry that went before. */
-    if (!key && e->floor > d->horizon + 1)
-        d->horizon = e->floor - 1;
+    if (!rpc_id_is_key(e->client, e->sequence))
+        dedup__raise_horizon(d, e->sequence, e->floor);
     dedup__remove(d, e);
 }
 
@@ -144,12 +150,6 @@ static bool is_old(const struct entry *e, const struct dedup_time *time, uint64_
 
 /* ---- of clients that ack nothing ---- */
 
-/* An entry that is nothing but its client's floor. */
-static bool is_floor(const struct entry *e)
-{
-    return e->floor == e->sequence + 1;
-}
-
 /* Forgets the reply. Of all that is forgotten of a client so, the highest sequence stays. */
 static void fold(struct dedup *d, struct entry *forgotten)
 {
@@ -159,7 +159,7 @@ static void fold(struct dedup *d, struct entry *forgotten)
     {
         if (e == forgotten)
             return;
-        if (e->client != forgotten->client || !is_floor(e))
+        if (e->client != forgotten->client || !dedup__is_floor(e))
             continue;
         dedup__remove(d, e->sequence < forgotten->sequence ? e : forgotten);
         return;
@@ -215,7 +215,7 @@ void dedup__expire(struct dedup *d, const struct dedup_time *time)
     {
         if (!is_old(e, time, time->window_ms))
             return;
-        if (!dedup__is_silent(e) && !is_floor(e) && may_drop(e, time, past_ms))
+        if (!dedup__is_silent(e) && !dedup__is_floor(e) && may_drop(e, time, past_ms))
             drop(d, e);
     }
 }
@@ -232,7 +232,7 @@ static void evict(struct dedup *d, struct entry *e, const struct dedup_time *tim
 
 static bool fits(const struct dedup *d, const struct dedup_time *time, uint32_t weight)
 {
-    return d->bytes + weight <= DEDUP_BYTES_MAX && (time->ids_max == 0 || d->n < time->ids_max);
+    return has_room(d, weight) && (time->ids_max == 0 || d->n < time->ids_max);
 }
 
 /* Drops the oldest rejections of keys until an entry of `weight` bytes fits. */
@@ -333,6 +333,6 @@ void dedup__forget(struct dedup *d, const struct dedup_id *id, const struct dedu
     if (time->ids_max > 0)
         keep_latest(d, time);
     shrink(d, time, own < DEDUP_BUDGET_BYTES ? DEDUP_BUDGET_BYTES - own : 0);
-    if (d->bytes + weight > DEDUP_BYTES_MAX)
+    if (!has_room(d, weight))
         make_room(d, id->client, time);
 }

@@ -6,7 +6,8 @@
 
 #include "node/entities/entities_impl.h"
 
-/* Copies a window, which may be NULL. Returns false if out of memory. */
+/* Copies a window, which may be NULL. The copy shares its archive. Returns false if out of memory.
+ */
 bool dedup_trial__copy(const struct dedup *window, struct dedup **copy);
 /* Records a successful call in the entity's window. Returns false if the call would not run. */
 bool dedup_trial__add(const struct troupe_ctx *ctx, struct troupe_bytes reply);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "node/entities/copies/copies_impl.h"
+#include "node/entities/dedup/overflow.h"
 #include "node/entities/deferred/deferred.h"
 
 /* ---- waiting ---- */
@@ -152,6 +153,8 @@ static bool remember(struct entities *es, struct entity *e, const struct deferre
     struct dedup_found found;
     if (l->sequence == 0 || !l->remembers)
         return false;
+    if (changed || !entity__is_clean(e))
+        overflow__make_room(es, e);
     enum dedup_verdict verdict = dedup_look(e->dedup, &id, &time, &found);
     bool owed = verdict == DEDUP_DONE && found.reply.status == DEDUP_OWED;
     if (!owed && (verdict != DEDUP_NEW || (!changed && (e->tabled || l->status == TROUPE_OK))))

@@ -1,6 +1,7 @@
 /* See savepoint.h. This file orders the parts, and restores the request ids. */
 #include "node/entities/rollback/savepoint.h"
 
+#include "node/entities/dedup/overflow.h"
 #include "node/entities/dedup/trial.h"
 #include "node/entities/format/format.h"
 
@@ -16,8 +17,9 @@ static int keep_state(struct savepoint *s, struct troupe_ctx *ctx)
 int savepoint_take(struct savepoint *s, struct troupe_ctx *ctx, unsigned parts)
 {
     INVARIANT((parts & SAVEPOINT_EFFECTS) != 0);
+    if ((parts & (SAVEPOINT_IDS | SAVEPOINT_RECORDED)) == SAVEPOINT_IDS)
+        overflow__make_room(ctx->es, ctx->e); /* recorded__keep does the same */
     s->parts = parts;
-    s->bytes = ctx->e->bytes;
     s->window = NULL;
     s->recorded.marked = NULL;
     arena_init(&s->arena, CHUNK_BYTES, 0);
@@ -25,6 +27,7 @@ int savepoint_take(struct savepoint *s, struct troupe_ctx *ctx, unsigned parts)
     /* Before the request ids, because writing a trail record changes the window. */
     if (rc == 0 && (parts & SAVEPOINT_RECORDED) != 0)
         rc = recorded__keep(&s->recorded, ctx->es, ctx->e, &s->arena);
+    s->bytes = ctx->e->bytes; /* after entries have moved to system collections */
     if (rc == 0 && (parts & SAVEPOINT_STATE) != 0)
         rc = keep_state(s, ctx);
     if (rc == 0 && (parts & SAVEPOINT_IDS) != 0 && !dedup_trial__copy(ctx->e->dedup, &s->window))

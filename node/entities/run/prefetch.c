@@ -36,7 +36,7 @@ void entities_prefetch(const struct entities *es, const uint64_t *hashes, size_t
             prefetch_line(found[i]->copy);
     }
     for (size_t i = 0; i < found_n; i++) {
-        size_t bytes = dedup_memory(found[i]->dedup);
+        size_t bytes = dedup_block_bytes(found[i]->dedup);
         prefetch_bytes(found[i]->dedup,
                        bytes < WINDOW_PREFETCH_BYTES ? bytes : WINDOW_PREFETCH_BYTES);
     }

@@ -4,6 +4,7 @@
 
 #include "node/entities/admin/purge.h"
 #include "node/entities/collections/entries.h"
+#include "node/entities/dedup/overflow.h"
 #include "node/entities/tables/tables_in.h"
 
 enum {
@@ -73,6 +74,7 @@ static void give_back(struct entities *es, struct entity *e, struct message *m, 
     const struct tables_kind *k = &es->tables_in->kinds[e->kind];
     bool provisional = keeper__is_provisional(es, e),
          writes = k->writes || !tables_in__knows_map(k);
+    overflow__expire(es, e);
     const char *why = keeper__under_way(e);
     if (!tables_in__applies(es, e->kind))
         message_refuse(

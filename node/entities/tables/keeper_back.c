@@ -1,5 +1,6 @@
 /* See keeper.h. Here an entity that has stopped becomes the tombstone with which it is given back.
  */
+#include "node/entities/dedup/overflow.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_in.h"
@@ -13,6 +14,8 @@ const char *keeper__under_way(const struct entity *e)
         return "it is waiting for a reply from another entity";
     if (e->owes)
         return "it has pending deferred replies";
+    if (overflow__exists(e))
+        return "it has more idempotency keys than a tombstone can hold, until they expire";
     if (p == NULL)
         return NULL;
     for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {

@@ -4,6 +4,7 @@
  *
  * The row of a provisional entity has the store wake it: the node may die before it has given it
  * back. */
+#include "node/entities/dedup/overflow.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_in.h"
@@ -36,7 +37,7 @@ void keeper__unmark(struct plans *p)
 bool keeper__is_provisional(const struct entities *es, const struct entity *e)
 {
     const struct plans *p = entity__plans(e);
-    if (p == NULL || !tables_in__applies(es, e->kind))
+    if (p == NULL || !tables_in__applies(es, e->kind) || overflow__exists(e))
         return false;
     const struct plan_receipt *mark = find_mark(p);
     return mark != NULL && mark->sequence == e->version && !e->transient && !e->owes &&

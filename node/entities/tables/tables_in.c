@@ -4,8 +4,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/section.h"
 #include "node/entities/admin/purge.h"
 #include "node/entities/admin/replace.h"
+#include "node/entities/dedup/archive.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/format/format.h"
 #include "node/entities/plans/planning.h"
@@ -35,10 +37,14 @@ static void tell_topic(struct entities *es, const struct entity *e, enum topic_m
 
 /* ---- who keeps it ---- */
 
-/* A deleted entity that has still to send something is Troupe's until that is done. */
+/* A deleted entity that has still to send something is Troupe's until that is done. So is one with
+ * keys outside its row, until they expire: see dedup/overflow.h. */
 static bool is_nothing(const struct store_row *row)
 {
     struct plans *p = NULL;
+    struct envelope parts;
+    if (row != NULL && envelope_read(row->dedup, &parts) && archive_is_announced(parts.window))
+        return false;
     if (row == NULL || !row->deleted || row->plans.len == 0)
         return row == NULL || row->deleted;
     bool sends = plans_parse(&p, row->plans) == 0 && p->sends_n > 0;
