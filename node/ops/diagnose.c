@@ -280,10 +280,11 @@ static void diagnose_keys(const struct ops *ops, struct troubles *list)
 {
     const char *entity = entities_evicting_keys(ops->entities);
     if (entity != NULL)
-        troubles_add(list, CAUSE_KEYS_EVICTED, "",
-                     "%s dropped idempotency keys early to stay within 64 KiB or request_ids_max: "
-                     "a late retry can run again",
-                     entity);
+        troubles_add(
+            list, CAUSE_KEYS_EVICTED, "",
+            "%s dropped idempotency keys early to stay within its size limit or request_ids_max: "
+            "a late retry can run again",
+            entity);
 }
 
 /* ---- the others ---- */

@@ -1,4 +1,4 @@
-/* What the archive forgets: see archive.h. */
+/* Expiry and eviction of chunks: see archive.h. */
 #include <stdlib.h>
 
 #include "node/entities/dedup/archive_impl.h"

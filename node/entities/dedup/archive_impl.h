@@ -56,7 +56,7 @@ struct archive {
     /* The wall clock minus the archive's clock. While unread: the time of the newest chunk. */
     uint64_t offset_ms;
     int64_t steps_ms;     /* dedup_time.steps_ms to which offset_ms is adjusted */
-    uint32_t windows_n;   /* that share the archive */
+    uint32_t windows_n;   /* how many windows share the archive */
     uint16_t announced_n; /* while unread: see archive__chunks_n */
     bool is_unread;
 };

@@ -101,7 +101,7 @@ static int finish(struct entities *es, struct entity *e)
     if (rc != 0)
         return rc;
     forget(es, e);
-    /* This has the entity saved when it resumes, so that no later load reads expired chunks. */
+    /* The entity is then saved when it resumes, so that no later load reads expired chunks. */
     entity__entries(e)->stale_wake |= archive_changed_bytes(e->dedup) > 0;
     return 0;
 }

@@ -91,7 +91,7 @@ export interface CallOptions {
   timeout?: number;
   /**
    * The idempotency key. Calls with the same key take effect at most once while the entity remembers the key: by
-   * default 10 minutes, for about 3,000 keys. Default: a generated ID.
+   * default 10 minutes. Default: a generated ID.
    */
   key?: string;
   /** Stops further attempts when aborted. */

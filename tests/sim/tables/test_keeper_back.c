@@ -37,6 +37,53 @@ static void a_give_back_waits_for_answers(void **state)
     assert_true(moved("x", TO_TABLES) == MOVED && price_in_rows("y") == 1);
 }
 
+static void shrink_rows(struct testcluster *tc, uint32_t n, struct runtime_config *config)
+{
+    (void)tc, (void)n;
+    config->backlog.row_bytes = 1;
+}
+
+static int64_t ask_keyed(const char *id, const char *method, uint64_t key)
+{
+    t.client = rpc_key_client(key);
+    struct testcluster_answer a = ask_as(id, method, rpc_key_sequence(t.now.wall_ms));
+    t.client = 0;
+    return number_in(a);
+}
+
+static void the_tombstone_has_all_keys(void **state)
+{
+    (void)state;
+    t.tune = shrink_rows;
+    begin(1, true, true);
+    for (uint64_t key = 1; key <= 3; key++)
+        assert_int_equal(ask_keyed("x", "add", key), key);
+    assert_int_equal(moved("x", TO_TABLES), MOVED);
+    assert_true(ask_keyed("x", "add", 1) == 1 && tables_keep("x"));
+}
+
+static void keys_in_entries_from_before_the_map_expire_first(void **state)
+{
+    (void)state;
+    t.tune = shrink_rows;
+    start_calm(1);
+    assert_true(ask_keyed("x", "add", 1) == 1 && ask_keyed("gone", "add", 2) == 1);
+    ask_keyed("x", "add", 4);
+    ask_keyed("gone", "drop", 3);
+    store_memory_map_taking(t.store, "leaf", true);
+    testcluster_run(&t, 60000);
+    assert_int_equal(moved("x", TO_TABLES), BUSY);
+    assert_non_null(strstr(said, "idempotency keys"));
+    assert_true(ask_keyed("x", "add", 1) == 1 && ask_keyed("gone", "add", 2) == 1);
+    assert_int_equal(ask("gone", "price"), 0);
+    for (int i = 0; i < 60; i++) { /* x stays loaded */
+        testcluster_run(&t, 10000);
+        assert_int_equal(ask("x", "price"), 2);
+    }
+    assert_int_equal(moved("x", TO_TABLES), MOVED);
+    assert_int_equal(ask("x", "price"), 2);
+}
+
 static void both_ways_at_once(void **state)
 {
     (void)state;
@@ -225,6 +272,8 @@ int main(void)
         STORY(a_give_back_writes_the_rows_anew),
         STORY(a_dropped_plan_stays_dropped_without_the_map),
         STORY(a_give_back_waits_for_answers),
+        STORY(the_tombstone_has_all_keys),
+        STORY(keys_in_entries_from_before_the_map_expire_first),
         STORY(both_ways_at_once),
         STORY(tables_that_lack_the_state_refuse),
         STORY(rows_that_are_only_late_make_it_busy),

@@ -201,6 +201,10 @@ static void begin(struct member_client *c, struct order *o, bool lists, bool has
         c->id = FIRST_CLIENT_ID + c->number * NODES_MAX + owner;
         c->sequence = node_time(&w->nodes[owner]).wall_ms << RPC_SEQUENCE_COUNTER_BITS |
                       o->number % RPC_KEY_COUNTER;
+        if (o->number % 3 == 0) { /* an idempotency key; no run lasts until it expires */
+            c->id = rpc_key_client((uint64_t)FIRST_CLIENT_ID << 32 | o->number);
+            c->sequence |= RPC_KEY_COUNTER;
+        }
     }
     wait_ms(c, 0);
 }

@@ -105,6 +105,8 @@ void combined_configure(struct world *w, struct runtime_config *config)
         return;
     sim_kinds_add(&w->combined->story, config, &member_kind);
     config->task_grace_ms = world_chance(w, 500) ? TASK_GRACE_MS : 0;
+    if (config->backlog.row_bytes == 0) /* so that keys are stored as entries */
+        config->backlog.row_bytes = 1 + (uint32_t)(config->seed % 100);
 }
 
 void combined_open(struct world *w)

@@ -36,8 +36,11 @@ void combined__check_stored_entries(struct world *w, const struct member *m,
 {
     uint32_t entries[MEMBER_KEYS] = {0};
     struct section section;
-    if (section_of_row(row->dedup, &section) && section.n > 0)
-        read_table(w, m->key.pid, &section.all[0], entries);
+    size_t n = section_of_row(row->dedup, &section) ? section.n : 0;
+    for (const struct section_collection *c = section.all; c < section.all + n; c++) {
+        if (!collection_is_system(c->name, c->hidden))
+            read_table(w, m->key.pid, c, entries);
+    }
     for (uint32_t i = 0; i < MEMBER_KEYS; i++) {
         if (entries[i] != state->entries[i])
             world_fail(

@@ -1,7 +1,7 @@
 /* See combined.h. */
 #include "tools/sim/mutants/combined.h"
 
-#include "node/entities/dedup/dedup_impl.h"
+#include "node/entities/dedup/archive_impl.h"
 #include "node/entities/dedup/joint.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/tasks/tasks_impl.h"
@@ -48,6 +48,30 @@ void mutant_combined_executes(struct store_request *r)
         return;
     for (size_t i = 0; i < r->u.save.rows_n; i++)
         r->u.save.rows[i].joint = (struct store_joint){0};
+}
+
+/* ---- keys in entries ---- */
+
+WRAP(int, archive_finish, (struct dedup * d))
+{
+    struct archive *a = d->archive;
+    if (is == MUTANT_ARCHIVE_IGNORED && a->buckets != NULL)
+        memset(a->buckets, 0, a->buckets_n * sizeof *a->buckets);
+    return __real_archive_finish(d);
+}
+
+static int skip_chunk(void *data, struct troupe_bytes key, struct troupe_bytes value)
+{
+    (void)data, (void)key, (void)value;
+    return 0;
+}
+
+WRAP(int, archive_write, (struct dedup * d, const struct archive_store *store))
+{
+    struct archive_store used = *store;
+    if (is == MUTANT_ARCHIVE_UNWRITTEN && archive_stored_bytes(d) > archive_changed_bytes(d))
+        used.put = skip_chunk;
+    return __real_archive_write(d, &used);
 }
 
 /* ---- cuts ---- */

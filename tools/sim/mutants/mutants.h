@@ -134,6 +134,8 @@ enum mutant {
     MUTANT_PREPARE_UNRELAYED,  /* a transaction takes no detour around a cut link */
     MUTANT_LOCK_STOPS_RENEWAL, /* a locked entity does not renew the leases of its tasks */
     MUTANT_ROLLBACK_RENEWS,    /* a rollback restarts the leases of the entity's tasks */
+    MUTANT_ARCHIVE_IGNORED,    /* a loaded entity does not index its stored keys */
+    MUTANT_ARCHIVE_UNWRITTEN,  /* keys leave the row, but are not stored as entries */
     /* Mutants of the scripted worker, which then sees what a broken node would send. */
     MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */

@@ -369,7 +369,7 @@ static void request_ids_and_rejections_displace_no_key(void **state)
     }
     assert_replayed(key_id(1));
     assert_int_equal(look(request_id(2, f.time.now_ms - 5997, 0)), DEDUP_OLD);
-    assert_int_equal(look(ahead), DEDUP_DONE); /* it has not closed the entity to other clients */
+    assert_int_equal(look(ahead), DEDUP_DONE); /* kept, so the horizon stays in the past */
     assert_int_equal(look(request_id(7000, f.time.now_ms, 0)), DEDUP_NEW);
 }
 
