@@ -236,7 +236,7 @@ static bool begin(struct http_conn *c)
     struct http_server *s = c->server;
     peer_address(&c->tcp, c->address);
     if (!http__slot_take(s, c)) {
-        http__say(c, "too many connections, and none is idle");
+        http__say(c, "too many connections, and none is idle (http-streams-max, ulimit -n)");
         return false;
     }
     if (s->options.tls != NULL) {

@@ -112,7 +112,9 @@ static void dispatch(struct http_conn *c, struct http_exchange *e)
     struct http_client client;
     if (!http__slot_assign(c, &e->head, &client)) {
         give_back(s, e);
-        http__refuse(c, 429, "too many requests and streams from this address: close some");
+        http__refuse(c, 429,
+                     "too many requests and streams from this address: close some, raise "
+                     "http-streams-max, or list the proxy in http-proxies");
         return;
     }
     if (s->stops)

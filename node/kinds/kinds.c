@@ -8,7 +8,7 @@
 static const struct troupe_kind_options KIND_DEFAULTS = {
     .idle_timeout_ms = 1800000,
     .persist_interval_ms = 30000,
-    .mailbox_max = UINT16_MAX,
+    .mailbox_max = 65535,
     .max_restarts = 3,
     .restart_window_ms = 5000,
     .request_window_ms = REQUEST_WINDOW_MS,

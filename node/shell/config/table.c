@@ -215,13 +215,15 @@ const struct config_option CONFIG_OPTIONS[] = {
     {"rpc-inflight-max", CONFIG_COUNT, AT(rpc_inflight_max), "4096", 1, 65536, NULL,
      "maximum concurrent requests, including those that await a deferred reply; at most half can "
      "be event polls. Further requests wait, but each connection can always have one in flight"},
-    {"rpc-connections-max", CONFIG_COUNT, AT(rpc_connections_max), "4096", 1, 1000000, NULL,
-     "maximum client connections, with the same limit for peers. At the limit, an idle connection "
+    {"rpc-connections-max", CONFIG_COUNT, AT(rpc_connections_max), "0", 0, 1000000, NULL,
+     "maximum client connections, with the same limit for peers. 0 means an eighth of the open "
+     "file limit, from 4096 to 65536, and 4096 for peers. At the limit, an idle connection "
      "is closed or the new one is rejected. Clients get at most half of the file descriptors "
      "(ulimit -n), peers a quarter. One slot in 16, up to 64, is reserved for local clients"},
-    {"rpc-connections-per-address", CONFIG_COUNT, AT(rpc_connections_per_address), "1024", 1,
-     1000000, NULL,
-     "maximum client connections per IP address or IPv6 /64 network; local clients are exempt"},
+    {"rpc-connections-per-address", CONFIG_COUNT, AT(rpc_connections_per_address), "0", 0, 1000000,
+     NULL,
+     "maximum client connections per IP address or IPv6 /64 network; local clients are exempt. 0 "
+     "means a quarter of rpc-connections-max, and at least 1024"},
     {"rpc-idle", CONFIG_DURATION, AT(rpc_idle_ms), "1h", 0, MS_MAX, NULL,
      "close a client connection that has been idle for this long; clients reconnect automatically "
      "(0: never)"},
@@ -249,8 +251,9 @@ const struct config_option CONFIG_OPTIONS[] = {
     {"http-origins", CONFIG_TEXT, AT(http_origins), "", 0, 1000, NULL,
      "comma-separated origins allowed to make cross-origin (CORS) requests, such as "
      "https://example.org: scheme, host and port, without a path. Use * for all (default: none)"},
-    {"http-streams-max", CONFIG_COUNT, AT(http_streams_max), "10000", 1, 1000000, NULL,
-     "maximum concurrent event streams and WebSockets; each uses a file descriptor"},
+    {"http-streams-max", CONFIG_COUNT, AT(http_streams_max), "0", 0, 1000000, NULL,
+     "maximum concurrent event streams and WebSockets; each uses a file descriptor. 0 means a "
+     "quarter of the open file limit, from 10000 to 100000"},
     {"http-idle", CONFIG_DURATION, AT(http_idle_ms), "620s", 1000, MS_MAX, NULL,
      "close an HTTP connection that has been idle for this long, or sooner if slots run out. Keep "
      "it above the load balancer's idle timeout (often 600 s) to avoid 502 errors"},

@@ -4,6 +4,7 @@ target_link_libraries(shell_libraries INTERFACE troupe_shell PkgConfig::UV nng::
 troupe_fixture(shell_fixture SOURCES shell_fixture.c LIBS shell_libraries)
 
 troupe_test(test_kinds_load LABELS unit SOURCES test_kinds_load.c LIBS shell_libraries)
+troupe_test(test_connection_limits LABELS unit SOURCES test_connection_limits.c LIBS shell_libraries)
 troupe_test(test_node_expiry LABELS unit SOURCES test_node_expiry.c LIBS shell_fixture)
 troupe_test(test_shell_cluster LABELS unit SOURCES test_shell_cluster.c LIBS gossip_link_fixture)
 troupe_test(test_scope LABELS unit SOURCES test_scope.c LIBS shell_libraries troupe_client)
