@@ -9,8 +9,8 @@
  *
  * Retries: a call has a request ID unless TROUPE_CALL_NO_ID is set. With an ID, it takes effect at
  * most once, and is retried until its deadline if the reply is lost or is UNAVAILABLE, ABORTED or
- * UNKNOWN, except for TROUPE_REASON_TIME_LIMIT. Without an ID, it is sent once. A lost connection
- * then gives UNAVAILABLE, and the outcome is unknown.
+ * UNKNOWN, except for TROUPE_REASON_TIME_LIMIT. So is TROUPE_REASON_BUSY. Without an ID, it is sent
+ * once. A lost connection then gives UNAVAILABLE, and the outcome is unknown.
  *
  * Ordering: calls to the same entity in one batch run in order. Concurrent batches are
  * unordered. */

@@ -52,7 +52,8 @@ __attribute__((visibility("default"))) const char *troupe_status_name(int status
     X(RETRY_SAME_ID, 8)                                                                            \
     X(FAULT, 9)                                                                                    \
     X(TIME_LIMIT, 10)                                                                              \
-    X(CONSTRAINT, 11)
+    X(CONSTRAINT, 11)                                                                              \
+    X(BUSY, 12)
 
 enum troupe_reason {
     TROUPE_REASON_NONE = 0, /* no node has reported an error */
@@ -61,7 +62,7 @@ enum troupe_reason {
 #undef X
 };
 
-enum { TROUPE_REASON_COUNT = 12 };
+enum { TROUPE_REASON_COUNT = 13 };
 
 /* Returns the reason's name as a static string, such as "APPLICATION", or "NONE" if unknown. */
 __attribute__((visibility("default"))) const char *troupe_reason_name(int reason);

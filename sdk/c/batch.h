@@ -72,9 +72,9 @@ struct subbatch {
     bool answered;           /* the results of todo are a node's, to the last attempt */
     bool maybe_executed;     /* an attempt was lost after it had left, or its outcome is unknown */
     bool taken_away; /* an attempt is at a node that waits for its store, and may yet execute it */
-    /* If all calls of todo were refused only because of their ids, and nobody has executed them:
-     * the sequence above which they get new ids. Else 0. */
-    uint64_t ids_from;
+    bool reached;    /* an attempt of a call of todo may have reached its entity */
+    bool renews_ids; /* nobody has executed a call of todo, and they all get new ids */
+    uint64_t ids_from; /* with renews_ids: the sequence above which the node takes ids, or 0 */
 };
 
 enum batch_state { BATCH_FILLING, BATCH_SENT, BATCH_DONE };
@@ -147,8 +147,8 @@ void subbatch_note_lost(struct subbatch *subbatch);
 typedef void (*subbatch_learn)(struct subbatch *subbatch, const struct rpc_reply *reply);
 
 /* Reads a reply. Final results are kept. With may_retry, todo holds what shall be sent again: calls
- * with an id that came back UNAVAILABLE, ABORTED or UNKNOWN, those whose id was refused at the
- * only attempt, and those whose token has been replaced. node: the name for the message if the
+ * with an id that came back UNAVAILABLE, ABORTED, UNKNOWN or BUSY, those whose id was refused at
+ * the only attempt, and those whose token has been replaced. node: the name for the message if the
  * reply makes no sense. */
 void subbatch_take_reply(struct subbatch *subbatch, struct troupe_bytes body, bool may_retry,
                          const char *node, subbatch_learn learn);

@@ -66,7 +66,7 @@ void subbatch_fail_todo_without_id(struct subbatch *subbatch, enum troupe_status
 
 void subbatch_note_lost(struct subbatch *subbatch)
 {
-    subbatch->maybe_executed = true;
+    subbatch->maybe_executed = subbatch->reached = true;
     for (size_t i = 0; i < subbatch->todo_n; i++)
         subbatch->batch->results[subbatch->todo[i]].status = TROUPE_UNKNOWN;
 }
@@ -80,7 +80,14 @@ static bool is_id_refused(const struct subbatch *subbatch, uint16_t call,
     return result->status == TROUPE_OUT_OF_RANGE && result->sequence_from != 0 &&
            subbatch->batch->key.len == 0 &&
            (before == TROUPE_OK || before == TROUPE_OUT_OF_RANGE ||
-            before == TROUPE_UNAUTHENTICATED);
+            before == TROUPE_UNAUTHENTICATED ||
+            (before == TROUPE_RESOURCE_EXHAUSTED && !subbatch->reached));
+}
+
+static bool is_busy(const struct rpc_result *result)
+{
+    return result->status == TROUPE_RESOURCE_EXHAUSTED &&
+           cause_of(rpc_result_error(result)).reason == TROUPE_REASON_BUSY;
 }
 
 /* Returns whether the node, and no handler, has refused the caller: this attempt came to nothing.
@@ -106,7 +113,7 @@ static bool wants_retry(const struct subbatch *subbatch, uint16_t call,
                           result->status == TROUPE_RESOURCE_EXHAUSTED &&
                           rpc_result_is_refusal(result);
     return b->calls[call].sequence != 0 &&
-           (waits_for_room || result->status == TROUPE_UNAVAILABLE ||
+           (waits_for_room || is_busy(result) || result->status == TROUPE_UNAVAILABLE ||
             result->status == TROUPE_ABORTED || result->status == TROUPE_UNKNOWN ||
             is_id_refused(subbatch, call, result));
 }
@@ -183,7 +190,8 @@ static int spread_refusal(struct subbatch *subbatch, struct rpc_reply *reply)
 
 static void take_results(struct subbatch *subbatch, const struct rpc_reply *reply, bool may_retry)
 {
-    size_t retries = 0, refused = 0;
+    size_t retries = 0, refused = 0, busy = 0;
+    bool reached = subbatch->reached || subbatch->maybe_executed || subbatch->taken_away;
     uint64_t from = 0;
     for (size_t i = 0; i < subbatch->todo_n && may_retry; i++)
         retries += wants_retry(subbatch, subbatch->todo[i], &reply->results[i]);
@@ -206,13 +214,22 @@ static void take_results(struct subbatch *subbatch, const struct rpc_reply *repl
         if (again && in->status == TROUPE_OUT_OF_RANGE) {
             refused++;
             from = in->sequence_from > from ? in->sequence_from : from;
+        } else if (again && is_busy(in)) {
+            busy++;
+        } else if (again && !is_token_refused(in)) {
+            reached = true;
         }
     }
     INVARIANT(left == retries);
     if (tells)
         subbatch->batch->on_result(subbatch->batch, BATCH_NO_CALL, subbatch->batch->data);
-    subbatch->ids_from =
-        refused == retries ? from : 0; /* else the others first, with the ids they have */
+    /* The id of a call that waits for a busy node would age. If other calls are left as well, they
+     * go first, with the ids they have. */
+    if (reached || subbatch->batch->key.len > 0)
+        busy = 0;
+    subbatch->reached = reached;
+    subbatch->renews_ids = retries > 0 && refused + busy == retries;
+    subbatch->ids_from = from;
     subbatch->todo_n = left;
     remake_wire(subbatch);
 }

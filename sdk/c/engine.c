@@ -231,12 +231,13 @@ static void assign_sequences(struct troupe_client *c, struct troupe_batch *b)
 void engine_draw_again(struct troupe_client *c, struct subbatch *subbatch)
 {
     struct troupe_batch *b = subbatch->batch;
-    ids_learn(&c->ids, subbatch->client, subbatch->ids_from, wall_ms());
+    if (subbatch->ids_from != 0)
+        ids_learn(&c->ids, subbatch->client, subbatch->ids_from, wall_ms());
     b->span = ids_begin_again(&c->ids, b->span, wall_ms());
     for (size_t i = 0; i < subbatch->todo_n; i++)
         b->calls[subbatch->todo[i]].sequence = subbatch->wire[i].sequence = ids_draw(&c->ids);
     subbatch->client = c->ids.client;
-    subbatch->ids_from = 0;
+    subbatch->renews_ids = false;
 }
 
 static bool over_frame_limit(const struct troupe_batch *b)
@@ -276,8 +277,9 @@ static void start_subbatch(struct troupe_client *c, struct subbatch *subbatch)
     const struct troupe_batch *b = subbatch->batch;
     subbatch->attempts = 0;
     subbatch->client = b->key.len > 0 ? b->key_id.client : c->ids.client;
-    subbatch->ids_from = 0;
-    subbatch->answered = subbatch->maybe_executed = subbatch->taken_away = false;
+    subbatch->renews_ids = false;
+    subbatch->answered = subbatch->maybe_executed = subbatch->taken_away = subbatch->reached =
+        false;
     engine_enqueue(c, subbatch, false);
 }
 

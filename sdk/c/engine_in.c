@@ -173,7 +173,7 @@ void engine_on_frame(void *data, uint32_t id, struct troupe_bytes body)
         uint64_t now_ms = monotonic_ms();
         pthread_mutex_lock(&c->mu);
         bool again = engine_back_off(c, subbatch, now_ms);
-        if (again && subbatch->ids_from != 0)
+        if (again && subbatch->renews_ids)
             engine_draw_again(c, subbatch);
         pthread_mutex_unlock(&c->mu);
         if (again)

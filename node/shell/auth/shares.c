@@ -269,6 +269,7 @@ static void refuse_last(struct shares *all, struct runtime_request *r, struct sh
     for (size_t i = r->reply.results_n; wanted > calls->n; i--) {
         if (!r->calls[i - 1].finished) {
             runtime_request_refuse(r, i - 1, TROUPE_RESOURCE_EXHAUSTED, why);
+            r->reply.results[i - 1].cause = NOT_STARTED(BUSY);
             atomic_fetch_add(all->options.refused, 1);
             wanted -= weight_of(&r->rpc->calls[i - 1], calls->max);
         }

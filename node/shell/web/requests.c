@@ -102,7 +102,10 @@ static void call(struct web_call *c)
         return;
     }
     if (!web__take_slot(c, &c->route.rpc)) {
-        web__refuse(c, TROUPE_RESOURCE_EXHAUSTED, WEB_TOO_BUSY);
+        struct gateway_response r;
+        gateway_answer(&c->job.web->gateway, &c->arena, &c->route, WEB_BUSY_REPLY(WEB_TOO_BUSY),
+                       &r);
+        web__finish(c, &r);
         return;
     }
     c->job.rpc = &c->route.rpc;

@@ -60,12 +60,10 @@ void web__set_idle(struct web_stream *s, struct troupe_bytes state)
 /* ---- calls ---- */
 
 /* The call's own arena may be the one that is full. */
-static void refuse(struct web_stream *s, const struct web_call *c, const char *why)
+static void refuse(struct web_stream *s, const struct web_call *c, const struct rpc_reply *reply)
 {
     struct web *w = s->web;
-    const struct rpc_reply reply = {.status = TROUPE_RESOURCE_EXHAUSTED,
-                                    .message = troupe_bytes_of(why)};
-    http_socket_reply(s->http, gateway_socket_reply(&w->gateway, &w->scratch, &c->said, &reply));
+    http_socket_reply(s->http, gateway_socket_reply(&w->gateway, &w->scratch, &c->said, reply));
     arena_reset(&w->scratch);
 }
 
@@ -76,7 +74,9 @@ static void answer(struct web_stream *s, struct web_call *c)
     if (text.len > 0 && web__has_room(s->web, text.len))
         http_socket_reply(s->http, text);
     else
-        refuse(s, c, WEB_NO_ROOM);
+        refuse(s, c,
+               &(struct rpc_reply){.status = TROUPE_RESOURCE_EXHAUSTED,
+                                   .message = troupe_bytes_of(WEB_NO_ROOM)});
 }
 
 static void on_called(struct web_job *e)
@@ -118,8 +118,9 @@ static void take_call(struct web_stream *s, struct web_call *c)
         call(s, c);
         return;
     }
-    refuse(s, c,
-           is_full ? "not executed: this WebSocket already has 64 calls in flight" : WEB_TOO_BUSY);
+    const char *why =
+        is_full ? "not executed: this WebSocket already has 64 calls in flight" : WEB_TOO_BUSY;
+    refuse(s, c, WEB_BUSY_REPLY(why));
     web__free_call(c);
 }
 

@@ -27,6 +27,13 @@ enum {
 #define WEB_TOO_BUSY                                                                               \
     "not executed: too many requests are in flight (rpc-inflight-max): try again later"
 
+/* The reply to a call for which there is no slot. It lives until the end of the enclosing block. */
+#define WEB_BUSY_REPLY(why)                                                                        \
+    (&(struct rpc_reply){.results = &(struct rpc_result){.status = TROUPE_RESOURCE_EXHAUSTED,      \
+                                                         .message = troupe_bytes_of(why),          \
+                                                         .cause = NOT_STARTED(BUSY)},              \
+                         .results_n = 1})
+
 #define WEB_NO_ROOM                                                                                \
     "executed, but the node has no memory left for large or unread replies (rpc-memory-max): "     \
     "request less data, or retry later"

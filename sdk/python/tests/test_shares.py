@@ -111,8 +111,9 @@ class Shares(unittest.TestCase):
             try:
                 wait("the limit applies", lambda: bob.call("door/1", "count") == CALLS_MAX)
                 for caller in (ann, shop.as_user("ann")):
-                    with self.assertRaisesRegex(ResourceExhausted, "ann has 3 .*user-calls-max"):
+                    with self.assertRaisesRegex(ResourceExhausted, "ann has 3 .*user-calls-max") as caught:
                         caller.call("door/2", "count", timeout=1)
+                    self.assertEqual("BUSY", caught.exception.reason)
                 self.assertEqual(self.http("ann", "/v1/call/door/2/count").status, 429)
                 self.assertEqual(shop.as_user("bob").call("door/2", "count"), 0)
             finally:
@@ -120,8 +121,12 @@ class Shares(unittest.TestCase):
         self.assertEqual([call.result() for call in slow[:2]], ["come in"] * 2)
         self.assertEqual(slow[2].result().status, 200)
         self.assertEqual(ann.call("door/1", "count"), 0)
-        counted = b"\ntroupe_user_limit_refusals_total 3\n"
-        wait("the refusals are counted", lambda: counted in self.http("shop", "/metrics").read())
+
+        def refusals() -> int:
+            metrics: bytes = self.http("shop", "/metrics").read()
+            return int(metrics.split(b"\ntroupe_user_limit_refusals_total ")[1].split()[0])
+
+        wait("the refusals and their retries are counted", lambda: refusals() > 3)
 
     def test_by_default_one_user_does_not_fill_a_worker(self) -> None:
         ann, bob = self.client("ann"), self.client("bob")

@@ -13,6 +13,7 @@ export const REASONS = [
   "FAULT",
   "TIME_LIMIT",
   "CONSTRAINT",
+  "BUSY",
 ] as const;
 
 /** The fields of an error, as HTTP, WebSockets and the worker protocol have them. */

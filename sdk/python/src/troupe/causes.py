@@ -17,6 +17,7 @@ REASONS = (
     "FAULT",
     "TIME_LIMIT",
     "CONSTRAINT",
+    "BUSY",
 )
 """In the order of their numbers in ``rpc.proto``, from 1."""
 EXECUTIONS = ("NOT_STARTED", "MAY_HAVE_RUN")

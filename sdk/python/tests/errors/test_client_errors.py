@@ -120,6 +120,14 @@ class WithAMock(unittest.IsolatedAsyncioTestCase):
         error, _ = await self.fail_with(conflict, late)
         self.assertEqual((Aborted, "TIME_LIMIT"), (type(error), error.reason))
 
+    async def test_a_busy_node_gets_a_new_id_unless_the_call_may_have_run(self) -> None:
+        busy = Told(status=Status.RESOURCE_EXHAUSTED, cause={1: 12, 2: 1})
+        away, end = Told(status=Status.UNAVAILABLE), Told(status=Status.NOT_FOUND)
+        _, node = await self.fail_with(busy, away, busy, busy, end)
+        first, *later = (request.calls[0].sequence for request in node.requests)
+        self.assertEqual([later[0]] * 4, later)
+        self.assertNotEqual(first, later[0])
+
     async def test_the_time_limit_settles_an_unknown_outcome(self) -> None:
         late = Told(status=Status.ABORTED, cause={1: 10})
         error, _ = await self.fail_with(Told(status=Status.UNKNOWN, cause={1: 8}), late)

@@ -47,7 +47,7 @@ const whyOf = ({ refused, lost }: Answer) => refused?.message ?? lost ?? "";
 
 /** Remembers the attempts of a call, and judges whether there is to be another one. */
 class Tries {
-  /** The same for all, unless the first could not be executed for its key. */
+  /** The same for all, unless no earlier one can have been executed. */
   key: string;
   readonly #isOwnKey: boolean;
   readonly #end: number; // not by the clock, which may be set meanwhile
@@ -90,7 +90,9 @@ class Tries {
       throw this.#unanswered(
         `an earlier attempt may have been executed; the last attempt failed with: ${refused.message}`,
       );
-    if (refused && (!passing.has(refused.status) || reason === "TIME_LIMIT")) throw refused;
+    const isBusy = reason === "BUSY";
+    if (isBusy && this.#isOwnKey && !this.#mayBeDone && !this.#refusal) this.key = newKey(); // the old one would age
+    if (refused && !isBusy && (!passing.has(refused.status) || reason === "TIME_LIMIT")) throw refused;
     const isRolledBack = refused_by !== undefined || (reason === "APPLICATION" && certain.has(refused!.status));
     this.#mayBeDone ||= execution !== "NOT_STARTED" && !isRolledBack;
     if (late || refused?.status === "DEADLINE_EXCEEDED") this.#attemptMs *= 2;

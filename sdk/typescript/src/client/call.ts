@@ -34,6 +34,8 @@ export class Call {
   answered = false;
   /** An attempt may have been executed, and nobody could tell since. */
   unknown = false;
+  /** An attempt may have reached the entity, so the call has to keep its id. */
+  keepsId = false;
   /** The call has been repeated for a token that was refused. */
   renewed = false;
   done = false;

@@ -4,7 +4,7 @@
  * Calls that are made at the same time leave together. As long as few requests are under way, each call has one of its
  * own, so that none waits for the answer to another; beyond that they share requests, which is much cheaper for nodes.
  *
- * Until its deadline a call is repeated when its answer is lost, or when it is UNAVAILABLE, ABORTED or UNKNOWN. Its
+ * Until its deadline a call is repeated when its answer is lost, or when it is UNAVAILABLE, ABORTED, UNKNOWN or BUSY. Its
  * request id ensures that it is executed once (docs/reference/c-client.md, "Retries"). A transaction that has exceeded
  * its time limit would do so again, and is not repeated.
  *
@@ -37,8 +37,6 @@ const REPEAT_DOUBLINGS = 5;
 const ANSWER_MARGIN_MS = 100;
 
 const REPEATED = new Set<number>([Code.UNAVAILABLE, Code.ABORTED, Code.UNKNOWN]);
-/** A call whose latest result is one of these has not reached its entity. */
-const UNTRIED = new Set<number>([Code.OK, Code.OUT_OF_RANGE, Code.UNAUTHENTICATED]);
 
 const marginOf = (left: number) => Math.min(left / 8, ANSWER_MARGIN_MS);
 
@@ -238,7 +236,8 @@ export class Core {
 
   /** Takes a result that is not OK. Says whether to try again, if there is time. */
   #wantsRepeat(call: Call, result: rpc.Result, token: string): boolean {
-    const { unknown, result: before } = call;
+    const { unknown } = call;
+    call.keepsId ||= unknown || REPEATED.has(result.code);
     if (result.cause?.reason === "APPLICATION") call.refusal = result;
     if (unknown && rpc.isRefusal(result)) {
       const latest = `${rpc.statusOf(result.code)}: ${result.message}`;
@@ -253,12 +252,13 @@ export class Core {
       return (call.renewed = this.#keys.replace(token));
     if (call.isPoll || result.cause?.reason === "TIME_LIMIT") return false;
     if (REPEATED.has(result.code)) return true;
-    // The id is refused for its time. If no other attempt left, nobody has executed the call.
-    const isFirst = !unknown && UNTRIED.has(before.code);
     const span = call.span!;
-    if (result.code !== Code.OUT_OF_RANGE || result.sequenceFrom === 0n || !isFirst || span.keyed !== undefined)
-      return false;
-    this.#ids.learn(span.client, call.sequence, result.sequenceFrom);
+    const isBusy = result.cause?.reason === "BUSY";
+    if (call.keepsId || span.keyed !== undefined) return isBusy;
+    // Nobody has executed the call. It gets a new id if the old one is refused for its time, or would age while it waits.
+    if (result.code === Code.OUT_OF_RANGE && result.sequenceFrom !== 0n)
+      this.#ids.learn(span.client, call.sequence, result.sequenceFrom);
+    else if (!isBusy) return false;
     span.open--;
     call.span = undefined;
     call.sequence = 0n;

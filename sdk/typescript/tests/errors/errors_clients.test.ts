@@ -76,6 +76,24 @@ test("it does so also if no later attempt is answered", async (t) => {
   assert.equal(node.asked.length, 2);
 });
 
+test("the Node.js client asks a busy node again, with a new ID unless the call may have run", async (t) => {
+  const busy = { code: Code.RESOURCE_EXHAUSTED, cause: new Writer().number(1, 12).number(2, 1).finish() };
+  const { node, troupe } = await connect(t, busy, { code: Code.UNAVAILABLE }, busy, busy, { code: Code.OK });
+  await troupe.call("a/1", "m");
+  const [first, ...later] = node.asked.map(({ sequence }) => sequence);
+  assert.deepEqual(later, Array(4).fill(later[0]));
+  assert.notEqual(first, later[0]);
+});
+
+test("so does the browser client", async (t) => {
+  const busy: [string, string, object] = ["RESOURCE_EXHAUSTED", "", { reason: "BUSY", execution: "NOT_STARTED" }];
+  const { asked, troupe } = await page(t, busy, "lost", busy);
+  await troupe.call("a/1", "m");
+  const [first, ...later] = asked.map(({ key }) => key);
+  assert.deepEqual(later, Array(3).fill(later[0]));
+  assert.notEqual(first, later[0]);
+});
+
 test("in a browser, the reason of a newer node counts as NODE", async (t) => {
   const { troupe } = await page(t, ["NOT_FOUND", "", { reason: "NEWER" }]);
   await assert.rejects(troupe.call("a/1", "m"), { reason: "NODE" });

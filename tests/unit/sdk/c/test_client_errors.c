@@ -96,6 +96,22 @@ static void a_time_limit_is_not_retried(void **state)
     assert_int_equal(book(NULL, NULL), TROUPE_OK);
 }
 
+static void a_busy_node_is_asked_again(void **state)
+{
+    script.failures = 3;
+    script.error = (struct rpc_error){TROUPE_RESOURCE_EXHAUSTED, B("busy"), NOT_STARTED(BUSY)};
+    assert_int_equal(book(NULL, NULL), TROUPE_OK);
+    assert_true(script.last.sequence > script.first.sequence);
+    assert_int_equal(book("order-1", NULL), TROUPE_OK);
+    assert_memory_equal(&script.first, &script.last, sizeof script.first);
+    script.starts_unknown = true;
+    assert_int_equal(book(NULL, NULL), TROUPE_OK);
+    assert_true(script.last.sequence == script.first.sequence);
+    script.starts_unknown = false;
+    script.error.cause = NOT_STARTED(NODE);
+    assert_int_equal(book(NULL, NULL), TROUPE_RESOURCE_EXHAUSTED);
+}
+
 static void a_later_refusal_does_not_deny_an_earlier_attempt(void **state)
 {
     struct troupe_failure failure;
@@ -184,6 +200,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_NODE(a_failure_keeps_the_fields),
         WITH_NODE(a_time_limit_is_not_retried),
+        WITH_NODE(a_busy_node_is_asked_again),
         WITH_NODE(a_later_refusal_does_not_deny_an_earlier_attempt),
         WITH_NODE(every_attempt_has_the_id_of_the_key),
         WITH_NODE(a_key_that_is_too_old_gets_no_new_id),

@@ -57,6 +57,7 @@ class Call:
         "error",
         "flies",
         "has_id",
+        "keeps_id",
         "keyed",
         "on_done",
         "refusal",
@@ -103,6 +104,8 @@ class Call:
         """The latest attempt has been answered, and ``result`` is that answer."""
         self.unknown = False
         """An attempt may have been executed, and nobody could tell since."""
+        self.keeps_id = keyed is not None
+        """The id is the caller's, or an attempt may have reached the entity."""
         self.done = False
         self.result = rpc.Result()
         self.error: Unanswered | None = None

@@ -4,9 +4,10 @@ Calls that are made at the same time leave together. As long as few requests are
 call has one of its own, so that none waits for the answer to another; beyond that they share
 requests, which is much cheaper for nodes.
 
-Until its deadline a call is repeated when its answer is lost, or when it is UNAVAILABLE, ABORTED or
-UNKNOWN, unless it is a transaction past its time limit. Its request id ensures that it is executed once (``docs/reference/c-client.md``, "Retries"). One that
-is refused for its token is repeated once, if there is another. Calls wait while a token is fetched.
+Until its deadline a call is repeated when its answer is lost, or when it is UNAVAILABLE, ABORTED,
+UNKNOWN or BUSY, unless it is a transaction past its time limit. Its request id ensures that it is
+executed once (``docs/reference/c-client.md``, "Retries"). One that is refused for its token is
+repeated once, if there is another. Calls wait while a token is fetched.
 """
 
 from __future__ import annotations
@@ -46,8 +47,6 @@ TICKS = 50
 """To the second: how exactly deadlines are kept."""
 
 _REPEATED = frozenset((Status.UNAVAILABLE, Status.ABORTED, Status.UNKNOWN))
-_UNTRIED = frozenset((Status.OK, Status.OUT_OF_RANGE, Status.UNAUTHENTICATED))
-"""A call whose latest result is one of these has not reached its entity."""
 
 
 def _margin(left: float) -> float:
@@ -274,7 +273,8 @@ class Core:
 
     def _wants_repeat(self, call: Call, result: rpc.Result, token: bytes) -> bool:
         """Take a result that is not OK. Say whether to try again, if there is time."""
-        before, was_unknown = call.result.status, call.unknown
+        was_unknown = call.unknown
+        call.keeps_id |= was_unknown or result.status in _REPEATED
         reason = result.cause.reason
         if reason == "APPLICATION":
             call.refusal = result
@@ -295,10 +295,13 @@ class Core:
         id_refused = (
             result.status == Status.OUT_OF_RANGE
             and result.sequence_from != 0
-            and call.keyed is None
-            and not was_unknown
-            and before in _UNTRIED
+            and not call.keeps_id
         )
+        if reason == "BUSY":
+            if call.span is not None and not call.keeps_id:  # the id would age while the call waits
+                call.span.open -= 1
+                call.span, call.sequence = None, 0
+            return call.has_id
         return call.has_id and reason != "TIME_LIMIT" and (result.status in _REPEATED or id_refused)
 
     def _draw_anew(self, calls: list[Call], sequence_from: int) -> None:
