@@ -476,7 +476,7 @@ TROUPE_RESULT TROUPE_API int troupe_timer_set(struct troupe_ctx *ctx, uint64_t t
                                               uint64_t delay_ms);
 /* Cancels the timer with this tag. */
 TROUPE_API void troupe_timer_cancel(struct troupe_ctx *ctx, uint64_t tag);
-/* Like troupe_timer_set, with a name of 1 to 63 bytes. The payload, up to 4 KiB, is passed to
+/* Like troupe_timer_set, with a name of 1 to 320 bytes. The payload, up to 4 KiB, is passed to
  * `info`. Since interface 4. */
 TROUPE_RESULT TROUPE_API int troupe_timer_set_named(struct troupe_ctx *ctx, const char *name,
                                                     uint64_t delay_ms, struct troupe_bytes payload);

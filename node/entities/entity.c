@@ -182,6 +182,8 @@ void entity__free(struct entities *es, struct entity *e)
         free(e->extra->timers);
         free(e->extra->rows_error);
         free(e->extra->rows_warning);
+        while (list_pop(&e->extra->participants) != NULL)
+            continue;
     }
     free(e->extra);
     es->entity_bytes -= sizeof *e + e->id_len;
@@ -243,6 +245,7 @@ struct entity_extra *entity__extra(struct entity *e)
         e->extra = calloc(1, sizeof *e->extra);
         if (e->extra != NULL) {
             list_init(&e->extra->outcalls);
+            list_init(&e->extra->participants);
             list_init(&e->extra->ended_outputs);
             list_init(&e->extra->deferred_replies);
         }

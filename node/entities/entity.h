@@ -12,7 +12,8 @@
 enum {
     SENDS_MAX = 10000, /* letters per callback */
     TIMERS_MAX = 1000, /* timers per entity */
-    TIMER_NAME_BYTES_MAX = 64,
+    TIMER_NAME_BYTES_MAX = 320,
+    TIMER_SHORT_NAME_BYTES = 63, /* older nodes take over no timer with a longer name */
     TIMER_PAYLOAD_BYTES_MAX = 4096,
     BLANK_IDLE_MS = 10000, /* upper limit on the idle timeout of a blank entity */
     QUARANTINE_MS_MIN = 1000,
@@ -67,9 +68,8 @@ struct entity_timer {
 
 /* The name and payload of a named timer. Heap-allocated. */
 struct timer_label {
-    struct troupe_bytes payload;     /* points into `data` */
-    char name[TIMER_NAME_BYTES_MAX]; /* NUL-terminated */
-    uint8_t data[];
+    struct troupe_bytes payload; /* follows the name */
+    char name[];                 /* NUL-terminated */
 };
 
 /* An unanswered call from one entity to another. Heap-allocated. */
@@ -133,6 +133,9 @@ struct entity_extra {
     /* Rows read for a waiting message that will take the entity (tables/keeper.h), or NULL. */
     struct fresh_rows *fresh;
     struct entity_lock *lock; /* set while entity.in_transaction: see locks/locks.h */
+    /* Participants whose calls are in the mailbox, in its order, and some whose calls have left it.
+     */
+    struct list participants;
     /* For readers that have given up their lock: see locks/reader.c. */
     uint64_t stamp;            /* identifies this start of the entity; 0: not drawn yet */
     uint64_t readers_empty_ns; /* when the bucket of their delays will be empty */

@@ -85,7 +85,7 @@ static bool set_timer(const struct entities *es, struct entity_timer *to,
         (struct entity_timer){.tag = from->tag, .due_ns = es->fx->now.mono_ns + due_ms * NS_PER_MS};
     if (from->name.len == 0)
         return true;
-    if (from->name.len >= TIMER_NAME_BYTES_MAX)
+    if (from->name.len > TIMER_NAME_BYTES_MAX)
         return false;
     to->label = timers__new_label(troupe_bytes(from->name.data, from->name.len),
                                   troupe_bytes(from->payload.data, from->payload.len));

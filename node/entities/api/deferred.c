@@ -56,7 +56,8 @@ static struct deferred *make_own(struct troupe_ctx *ctx)
     uint64_t client = 0, sequence = 0;
     if (e->owes && e->extra->deferred_n >= DEFERRED_MAX && !make_room(ctx->es, e)) {
         context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                      "%s already has %d deferred replies with waiting callers: retry later",
+                      "%s already has %d deferred replies with waiting callers: retry later. For "
+                      "more waiters, publish an event that they watch",
                       entity__name(ctx->es, e), DEFERRED_MAX);
         return NULL;
     }

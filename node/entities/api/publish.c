@@ -53,7 +53,9 @@ int troupe_view_set(struct troupe_ctx *ctx, struct troupe_bytes view)
     if (!ctx->callable && !ctx->starts)
         return api__refuse_here(ctx, __func__);
     if (view.len > TROUPE_VIEW_BYTES_MAX)
-        return api__refuse(ctx, TROUPE_ELIMIT, __func__, "a view is limited to 64 KiB");
+        return api__refuse(
+            ctx, TROUPE_ELIMIT, __func__,
+            "a view is limited to 64 KiB: show a summary, and publish the changes as events");
     struct letter *l = entity__extra(ctx->e) == NULL ? NULL
                                                      : publish__letter(ctx->es, ctx->e, TOPIC_VIEW,
                                                                        troupe_bytes("-", 1), view);

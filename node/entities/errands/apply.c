@@ -121,8 +121,9 @@ static enum troupe_status take(struct troupe_ctx *ctx, struct worker_entity *a,
     if (changes && state == NULL) {
         if (r->state.len > max)
             snprintf(why, WORKER_WHY_BYTES,
-                     "the state of the entity would have %zu bytes; %u is the limit", r->state.len,
-                     max);
+                     "the state of the entity would have %zu bytes; %u is the limit. Keep data "
+                     "that grows in a table or log",
+                     r->state.len, max);
         else
             snprintf(why, WORKER_WHY_BYTES, "the node has no memory for the state");
         return TROUPE_RESOURCE_EXHAUSTED;

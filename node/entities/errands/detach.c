@@ -12,6 +12,8 @@
 
 #include "node/entities/errands/errand.h"
 
+enum { RECENT_MAX = 256 };
+
 struct detached_call {
     struct detached_call *next;
     struct runtime_request request;
@@ -52,18 +54,21 @@ const struct message *errands__earlier_attempt(const struct worker_entity *a,
     return NULL;
 }
 
-/* Returns the first waiting retry of a copy that is in the mailbox, or NULL. */
+/* Returns the first waiting retry of a copy that is in the mailbox, or NULL. A retry follows the
+ * deadline, so it is among the latest messages. An earlier one finds the stored reply. */
 static struct message *find_retry(const struct worker_entity *a, const struct message *copy)
 {
     if (!is_deduplicated(a->es, copy))
         return NULL;
-    for (struct list *l = copy->link.next; l != &a->e->mailbox; l = l->next) {
+    struct message *first = NULL;
+    struct list *l = a->e->mailbox.prev;
+    for (uint32_t n = 0; n < RECENT_MAX && l != &copy->link; n++, l = l->prev) {
         struct message *m = message_at(l);
         if ((m->type == MESSAGE_REQUEST || m->type == MESSAGE_CALL) && m->method == copy->method &&
             !errands__is_in_errand(a, m) && errands__identity(m) == copy->random)
-            return m;
+            first = m;
     }
-    return NULL;
+    return first;
 }
 
 static void inherit_start(struct message *retry, const struct message *started)

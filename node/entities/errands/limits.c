@@ -5,20 +5,30 @@
 #include <stdio.h>
 
 #include "common/base/task_event.h"
+#include "common/base/utf8.h"
+#include "node/entities/collections/system.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/plans/planning.h"
 
 enum { SHOWN_BYTES = 200 };
 
-static void say_size(char why[WORKER_WHY_BYTES], const char *what, size_t bytes, size_t max)
+static char *say_size(char why[WORKER_WHY_BYTES], const char *what, size_t bytes, size_t max)
 {
     snprintf(why, WORKER_WHY_BYTES, "%s has %zu bytes; %zu is the limit", what, bytes, max);
+    return why;
 }
 
-static void say_count(char why[WORKER_WHY_BYTES], const char *what, size_t max, const char *of)
+static char *say_count(char why[WORKER_WHY_BYTES], const char *what, size_t max, const char *of)
 {
     snprintf(why, WORKER_WHY_BYTES, "%s would be number %zu %s; %zu is the limit", what, max + 1,
              of, max);
+    return why;
+}
+
+static void advise(char why[WORKER_WHY_BYTES], const char *advice)
+{
+    size_t len = strlen(why);
+    snprintf(why + len, WORKER_WHY_BYTES - len, ". %s", advice);
 }
 
 /* Returns whether a name is too short or too long; then that is said. */
@@ -123,13 +133,16 @@ void errands__why_no_timer(const struct troupe_ctx *ctx, const char *name,
 {
     const struct entity_extra *x = ctx->e->extra;
     char what[SHOWN_BYTES];
-    if (is_no_name(why, "timer", name, TIMER_NAME_BYTES_MAX - 1))
+    if (is_no_name(why, "timer", name, TIMER_NAME_BYTES_MAX))
         return;
-    snprintf(what, sizeof what, "the timer '%s'", name);
-    if (payload.len > TIMER_PAYLOAD_BYTES_MAX)
+    snprintf(what, sizeof what, "the timer '%.*s'",
+             (int)utf8_cut(troupe_bytes_of(name), SHOWN_BYTES / 2), name);
+    if (strlen(name) > TIMER_SHORT_NAME_BYTES && !system__is_allowed(ctx->es))
+        snprintf(why, WORKER_WHY_BYTES, API_LONG_TIMER_NAME);
+    else if (payload.len > TIMER_PAYLOAD_BYTES_MAX)
         say_size(why, what, payload.len, TIMER_PAYLOAD_BYTES_MAX);
     else if (x != NULL && x->timers_n == TIMERS_MAX)
-        say_count(why, what, TIMERS_MAX, "of this entity");
+        advise(say_count(why, what, TIMERS_MAX, "of this entity"), "Use reminders for more");
 }
 
 /* ---- topics ---- */
@@ -156,7 +169,8 @@ void errands__why_not_told(const struct troupe_ctx *ctx, const char *topic,
 void errands__why_no_view(struct troupe_bytes view, char why[WORKER_WHY_BYTES])
 {
     if (view.len > TROUPE_VIEW_BYTES_MAX)
-        say_size(why, "the view", view.len, TROUPE_VIEW_BYTES_MAX);
+        advise(say_size(why, "the view", view.len, TROUPE_VIEW_BYTES_MAX),
+               "Show a summary, and publish the changes as events");
 }
 
 void errands__why_not_subscribed(const char *topic, int rc, char why[WORKER_WHY_BYTES])

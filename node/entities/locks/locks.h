@@ -71,6 +71,7 @@ struct participant {
     struct read_stamp stamp;
     uint64_t passed_ns;    /* since_ns of the lock whose batch has overtaken the reader, or 0 */
     struct letter *letter; /* while WAITING */
+    struct list queued;    /* with `letter`: in entity_extra.participants of its entity */
     struct letter_owner owner;
     struct locks *locks;
 };

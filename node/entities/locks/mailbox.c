@@ -4,6 +4,12 @@
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 
+/* A mailbox can hold 65,535 messages, so no transaction may look at all of them. */
+enum {
+    RECENT_MAX = 256,        /* of the latest messages, which may be asks of a new lock's holder */
+    PASSED_READERS_MAX = 64, /* more of them end the batch */
+};
+
 static struct message *message_at(const struct list *link)
 {
     return LIST_ENTRY((uintptr_t)link, struct message, link);
@@ -44,10 +50,11 @@ bool locks__is_circle(const struct entity *e, const struct message *m)
 
 void locks__refuse_circles(struct entities *es, struct entity *e)
 {
-    e->was_asked = false;
-    for (struct list *l = e->mailbox.next, *next; l != &e->mailbox; l = next) {
+    struct list *l = e->mailbox.prev;
+    e->was_asked = e->mailbox_n > RECENT_MAX;
+    for (uint32_t n = 0; n < RECENT_MAX && l != &e->mailbox; n++) {
         struct message *m = message_at(l);
-        next = l->next;
+        l = l->prev;
         if (locks__is_circle(e, m))
             errands__refuse_circle(es, e, m);
         else
@@ -102,20 +109,46 @@ bool locks__admits_next(const struct entities *es, const struct entity *e)
 
 /* ---- order ---- */
 
-/* Returns the link behind the messages that must stay first: those at a worker, and the calls of
- * participants. Sets *participants to whether there is such a call. */
-static struct list *behind_participants(const struct entities *es, struct entity *e,
-                                        const struct message *except, bool *participants)
+static struct participant *participant_at(const struct list *link)
 {
-    struct list *at = errands__first_unsent(es, e);
-    for (struct list *l = e->mailbox.next; l != &e->mailbox; l = l->next) {
-        if (l == &except->link || message_participant(message_at(l)) == NULL)
-            continue;
-        *participants = true;
-        if (!errands__has_sent(es, e, message_at(l)))
-            at = l->next;
+    return LIST_ENTRY((uintptr_t)link, struct participant, queued);
+}
+
+static bool is_waiting(const struct entity *e, const struct participant *p)
+{
+    return p->letter->m.mailbox_n == &e->mailbox_n;
+}
+
+/* Returns the last call of a participant in the mailbox, or NULL. */
+static struct message *last_participant(const struct entity *e)
+{
+    struct list *all = e->extra == NULL ? NULL : &e->extra->participants;
+    while (all != NULL && !list_is_empty(all)) {
+        struct participant *p = participant_at(all->prev);
+        if (is_waiting(e, p))
+            return &p->letter->m;
+        list_remove(&p->queued);
     }
-    return at;
+    return NULL;
+}
+
+bool locks__has_waiting_writer(const struct entity *e)
+{
+    const struct list *all = &e->extra->participants;
+    for (const struct list *l = all->next; l != all; l = l->next) {
+        if (!participant_at(l)->is_reader && is_waiting(e, participant_at(l)))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the link behind the messages that must stay first: those at a worker, and the calls of
+ * participants, of which `last` is the last one or NULL. */
+static struct list *behind_participants(const struct entities *es, struct entity *e,
+                                        const struct message *last)
+{
+    return last == NULL || errands__has_sent(es, e, last) ? errands__first_unsent(es, e)
+                                                          : last->link.next;
 }
 
 static void move_before(struct message *m, struct list *at)
@@ -145,14 +178,21 @@ static bool may_have_restarted(const struct message *m)
 void locks__pass_readers(const struct entities *es, const struct entity_lock *lock)
 {
     struct list *mailbox = &lock->e->mailbox, *first = mailbox->next, *l = first;
-    while (l != mailbox && may_be_passed(lock, message_at(l)))
-        l = l->next;
+    for (uint32_t n = 0; l != mailbox && may_be_passed(lock, message_at(l)); l = l->next) {
+        if (++n > PASSED_READERS_MAX)
+            return;
+    }
     if (l == first || !admits(es, lock->e, l) || may_have_restarted(message_at(l)) ||
         errands__has_sent(es, lock->e, message_at(first)))
         return;
     for (struct list *reader = first; reader != l; reader = reader->next)
         message_participant(message_at(reader))->passed_ns = lock->since_ns;
     move_before(message_at(l), first);
+    struct participant *p = message_participant(message_at(l));
+    if (p != NULL) {
+        list_remove(&p->queued);
+        list_push(lock->e->extra->participants.next, &p->queued);
+    }
 }
 
 /* A participant's call overtakes other messages, because its transaction holds locks elsewhere.
@@ -165,10 +205,21 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
         lock__count_waits(es, lock, e->mailbox_n - 1U);
         locks__pass_readers(es, lock);
     }
-    if (message_participant(m) == NULL || e->phase != ENTITY_ACTIVE || e->tabled)
+    struct participant *p = message_participant(m);
+    if (p == NULL || entity__extra(e) == NULL)
         return;
-    bool follows = lock != NULL && (lock->holder == NULL || !lock->holder->is_first);
-    struct list *at = behind_participants(es, e, m, &follows);
+    list_remove(&p->queued);
+    const struct message *last = last_participant(e);
+    if (e->mailbox.prev != &m->link) { /* the call has overtaken readers just now */
+        list_push(e->extra->participants.next, &p->queued);
+        return;
+    }
+    list_push(&e->extra->participants, &p->queued);
+    if (e->phase != ENTITY_ACTIVE || e->tabled)
+        return;
+    bool follows =
+        last != NULL || (lock != NULL && (lock->holder == NULL || !lock->holder->is_first));
+    struct list *at = behind_participants(es, e, last);
     if (follows && at != &m->link && at != &e->mailbox)
         at = at->next;
     if (at != &e->mailbox)
@@ -177,12 +228,15 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
 
 /* Moves the calls in front of `m` for which its transaction may have given way. An `ask` stays
  * behind casts and sends, which may be from the same entity. */
-static void let_rivals_pass(struct entity *e, struct message *m)
+static void let_rivals_pass(const struct entities *es, struct entity *e, struct message *m)
 {
-    bool asks_pass = true;
-    for (struct list *l = m->link.next, *next; l != &e->mailbox; l = next) {
+    const struct message *last = last_participant(e);
+    bool asks_pass = e->was_asked, has_more = last != NULL && !errands__has_sent(es, e, last);
+    for (struct list *l = m->link.next, *next; l != &e->mailbox && (has_more || asks_pass);
+         l = next) {
         next = l->next;
         struct message *other = message_at(l);
+        has_more &= other != last;
         asks_pass &= other->type != MESSAGE_CAST && !other->sent;
         if (message_participant(other) != NULL || (asks_pass && message_is_ask(other)))
             move_before(other, &m->link);
@@ -203,7 +257,8 @@ void locks_restart(struct entities *es, struct message *m)
         return;
     if (first != &e->mailbox)
         move_before(m, first);
-    let_rivals_pass(e, m);
+    e->was_asked |= message_is_ask(m);
+    let_rivals_pass(es, e, m);
     if (!runqueue__wait(es, e))
         mailbox__return(es, e);
 }

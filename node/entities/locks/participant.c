@@ -41,6 +41,7 @@ static void letter_ended(struct letter *l, struct rpc_error error)
     struct participant *p = LIST_ENTRY(l->owner, struct participant, owner);
     l->owner = NULL;
     p->letter = NULL;
+    list_remove(&p->queued);
     bool is_refusal = error.status != TROUPE_OK && error.status != TROUPE_UNKNOWN;
     participant_fail(p, is_refusal ? PARTICIPANT_REFUSED : PARTICIPANT_UNAVAILABLE, error);
 }
@@ -65,6 +66,7 @@ struct letter *participant__letter(struct entities *es, struct participant *p,
     l->owner = &p->owner;
     p->owner.ended = letter_ended;
     p->letter = l;
+    list_init(&p->queued);
     p->state = PARTICIPANT_WAITING;
     return l;
 }
@@ -83,6 +85,7 @@ void participant__drop_letter(struct entities *es, struct participant *p)
     message_unlink(es->calls, &p->letter->m);
     p->letter->owner = NULL;
     letter_free(p->letter);
+    list_remove(&p->queued);
     p->letter = NULL;
 }
 

@@ -33,22 +33,12 @@ static bool holds_lock(const struct participant *p)
            p->letter == NULL && p->added_n == 0;
 }
 
-static bool delays_writing_participant(const struct entity *e)
-{
-    for (struct list *l = e->mailbox.next; l != &e->mailbox; l = l->next) {
-        const struct participant *p = message_participant(LIST_ENTRY(l, struct message, link));
-        if (p != NULL && !p->is_reader)
-            return true;
-    }
-    return false;
-}
-
 static uint64_t hold_ns(const struct entities *es, const struct participant *p)
 {
     uint64_t ms = HOLD_COMMITS * es->commit_us / 1000;
     if (p->lock->e->extra->readers_empty_ns > p->locked_ns + BUCKET_MS * NS_PER_MS)
         return 0;
-    if (p->is_brief && delays_writing_participant(p->lock->e))
+    if (p->is_brief && locks__has_waiting_writer(p->lock->e))
         return BRIEF_HOLD_MS * NS_PER_MS;
     ms = (ms > HOLD_MS_MIN ? ms : HOLD_MS_MIN) * (1U + p->repeats_n);
     return (ms < HOLD_MS_MAX ? ms : HOLD_MS_MAX) * NS_PER_MS;

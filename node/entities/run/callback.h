@@ -194,6 +194,8 @@ int context__capture(struct entities *es, struct entity *e, struct arena *arena,
 
 /* ---- api/refusal.c ---- */
 
+#define API_LONG_TIMER_NAME                                                                        \
+    "a timer's name is limited to 63 bytes while a node is older than 0.5, or backlog-max is 0"
 #define API_NO_METHOD        "this node has no such kind or method"
 #define API_TOO_MANY_LETTERS "a callback is limited to 10,000 messages and events"
 

@@ -72,7 +72,8 @@ int limit__run(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes pa
         outcome = savepoint_restore(&before, ctx) == 0 ? TROUPE_UNCHANGED : TROUPE_CRASH;
         ctx->payload = troupe_bytes(NULL, 0);
         context__decline(ctx, TROUPE_RESOURCE_EXHAUSTED,
-                         "the state of the entity would be larger than %u bytes",
+                         "the state of the entity would be larger than %u bytes: keep data that "
+                         "grows in a table or log",
                          es->self->config.state_bytes_max);
     } else if (rc != 0) {
         outcome = TROUPE_CRASH;

@@ -90,14 +90,14 @@ struct troupe_info timers__reply_info(const struct entities *es, const struct ou
 
 struct timer_label *timers__new_label(struct troupe_bytes name, struct troupe_bytes payload)
 {
-    INVARIANT(name.len < TIMER_NAME_BYTES_MAX);
-    struct timer_label *label = calloc(1, sizeof *label + payload.len);
+    INVARIANT(name.len <= TIMER_NAME_BYTES_MAX);
+    struct timer_label *label = calloc(1, sizeof *label + name.len + 1 + payload.len);
     if (label == NULL)
         return NULL;
     memcpy(label->name, name.data, name.len);
     if (payload.len > 0)
-        memcpy(label->data, payload.data, payload.len);
-    label->payload = troupe_bytes(label->data, payload.len);
+        memcpy(label->name + name.len + 1, payload.data, payload.len);
+    label->payload = troupe_bytes(label->name + name.len + 1, payload.len);
     return label;
 }
 

@@ -198,7 +198,7 @@ class Effects(unittest.TestCase):
             (
                 "label",
                 invalid,
-                "the method's name with its label 'due x+…? has 64 bytes; the limit is 63",
+                "the label 'x+…? has 256 bytes; the limit is 255",
             ),
             ("often", invalid, "every=0.5 is too short: the minimum is 1 second"),
             ("news", large, "the event has 65,537 bytes; the limit is 65,536"),

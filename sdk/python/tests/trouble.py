@@ -124,7 +124,7 @@ class Box(Entity, version=2, events=Item | str):
         if how == "plan":
             self.remind(self.due, after=1, why="ä" * 2048)
         if how == "label":
-            self.start_timer(self.due, 1, "x" * 60, why="")
+            self.start_timer(self.due, 1, "x" * 256, why="")
         if how == "often":
             self.remind(self.due, every=0.5, why="")
         if how == "news":

@@ -450,9 +450,8 @@ class Entity:
             method.__name__
         ):
             raise TypeError(f"{code(method)} is not a method of this entity, such as self.lapse")
-        name = f"{method.__name__} {label}" if label else method.__name__
-        check_name(name, limits.PLAN_NAME_BYTES_MAX, "the method's name with its label")
-        return write(name)
+        check_name(f"{label}", limits.PLAN_LABEL_BYTES_MAX, "the label")
+        return write(f"{method.__name__} {label}" if label else method.__name__)
 
     # ---- tasks ----
 

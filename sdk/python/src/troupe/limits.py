@@ -8,7 +8,7 @@ from .values.jsontext import code, is_whole
 MESSAGE_BYTES_MAX = 256 << 10  # of `send`; as much as an entity can have under way
 QUESTION_BYTES_MAX = 15 << 20  # of `ask`; it has to fit into a frame
 PLAN_BYTES_MAX = 4096  # the arguments of a reminder or a timer
-PLAN_NAME_BYTES_MAX = 63  # the method, and the label
+PLAN_LABEL_BYTES_MAX = 255
 EVENT_BYTES_MAX = 64 << 10
 VIEW_BYTES_MAX = 64 << 10
 TOPIC_BYTES_MAX = 255
@@ -27,13 +27,13 @@ ENTRY_OVERHEAD_BYTES = 64  # counted for each write, besides its key and value
 ENTRY_SEQ_BYTES = 8  # counted for a log's key
 
 
-def check_size(text: str, most: int, *what: object, error: type[Exception] = TooLarge) -> None:
+def check_size(text: str, most: int, *what: object, error: type[Exception] = TooLarge, advice: str = "") -> None:
     """Raise ``error`` if a text has too many bytes. ``what`` are words for it."""
     if 4 * len(text) <= most:
         return
     size = len(text.encode("utf-8", "surrogatepass"))
     if size > most:
-        raise error(f"{' '.join(map(str, what))} has {size:,} bytes; the limit is {most:,}")
+        raise error(f"{' '.join(map(str, what))} has {size:,} bytes; the limit is {most:,}{advice}")
 
 
 def check_name(name: str, most: int, what: str) -> None:

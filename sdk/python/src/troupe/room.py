@@ -31,7 +31,7 @@ def _size(text: str) -> int:
 
 
 class Room:
-    """What is left of an errand's room."""
+    """The remaining room of an errand."""
 
     __slots__ = ("_left", "is_used_up", "small")
 

@@ -32,7 +32,7 @@ export interface When {
   zone?: string;
   /** How to handle missed periods: one call for all, one call for each, or no call. Default: `"once"`. */
   catchUp?: "once" | "each" | "skip";
-  /** Distinguishes reminders that use the same method. */
+  /** Distinguishes reminders that use the same method. Up to 255 bytes. */
   label?: string;
 }
 
@@ -50,6 +50,8 @@ export interface GivenUp {
   /** The data of the recipient's refusal, if it gave any. */
   data?: any;
 }
+
+const LABEL_BYTES_MAX = 255;
 
 let next: Turn | undefined; // of the entity that is made next
 
@@ -498,5 +500,7 @@ function planName(entity: Entity, method: Function, label = ""): string {
     throw new TypeError("expected a method of this entity, such as this.lapse");
   if (Object(label).toString === Object.prototype.toString)
     throw new TypeError("a label must be a string, not an object");
+  const bytes = Buffer.byteLength(`${label}`);
+  if (bytes > LABEL_BYTES_MAX) throw new BadValue(`a label has ${bytes} bytes; the limit is ${LABEL_BYTES_MAX}`);
   return write(label === "" ? own.name : `${own.name} ${label}`, "a label");
 }

@@ -31,7 +31,7 @@ function fits(text: string, most: number): boolean {
 
 type Amount = Exclude<keyof RoomFrame, "to">;
 
-/** What is left of an errand's room. */
+/** The remaining room of an errand. */
 export class Room {
   readonly #left: RoomFrame;
 

@@ -24,7 +24,7 @@ static const char *const SAYS[ACTS_N] = {
     [SEND_65] = "troupe_send, which returned ELIMIT: an entity is limited to 64",
     [PUBLISH] = "an event is limited to 64 KiB",
     [SUBSCRIBE] = "a topic is 1 to 255 bytes",
-    [TIMER] = "a timer's name must be 1 to 63 bytes",
+    [TIMER] = "a timer's name must be 1 to 320 bytes",
     [CAST] = "troupe_cast, which returned EINVAL: an id is 1 to 255",
     [CALL] = "the timeout must be 1 to",
 };
