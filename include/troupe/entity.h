@@ -220,7 +220,7 @@ struct troupe_kind_options {
     /* How long request IDs are remembered; 0 = 600,000 (10 min). Busy entities forget sooner; see
      * docs/guarantees.md. */
     uint32_t request_window_ms;
-    /* The maximum number of recent request IDs per entity; 0 = as many as fit in 64 KiB. See also
+    /* The maximum number of recent request IDs per entity; 0 = as many as fit in 16 MiB. See also
      * TROUPE_METHOD_NO_IDS. Since interface 4. */
     uint32_t request_ids_max;
 };

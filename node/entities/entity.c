@@ -32,6 +32,7 @@
 #include "node/entities/entities_impl.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/run/announced.h"
 #include "node/entities/tables/tables_in.h"
 
 /* ---- making and freeing ---- */
@@ -115,6 +116,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     timers__forget(es, e);
     deferred__forget(es, e);
     planning__forget(es, e);
+    announced__forget(e);
     entries__forget(es, e);
     wheel_cancel(&es->fx->wheel, &e->wake);
     entity__dequeue(e);

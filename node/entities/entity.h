@@ -126,6 +126,7 @@ struct entity_extra {
     struct blame *blame;            /* set if quarantined for killing a node's process */
     struct planning *planning;      /* reminders and durable sends: see plans/planning.h */
     struct entity_entries *entries; /* collections: see collections/entries.h */
+    struct announced *announced;    /* see run/announced.h; usually NULL */
     /* Why the entity's rows in the application's tables yield no state. Heap-allocated, or NULL. */
     char *rows_error;
     char *rows_warning;          /* see tables/rows_warning.h; heap-allocated, or NULL */

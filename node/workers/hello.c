@@ -257,6 +257,7 @@ static int read_kind(struct reader *r, const json_t *from, const struct troupe_k
         .state_version = number(r, from, "state_version", 0, UINT32_MAX),
     };
     k->handles = read_handles(r, from);
+    k->has_watchers_table = read_switch(r, from, "watchers_table", false);
     k->kind.wants_watchers = (k->handles & (1U << WORKER_WATCHERS)) != 0;
     return read_collections(r, from, &k->kind) != 0 ? r->rc : read_methods(r, from, k);
 }

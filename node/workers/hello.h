@@ -54,6 +54,7 @@ struct worker_method {
 struct worker_kind {
     struct troupe_kind kind; /* the kind as the node runs it; payloads and states are JSON */
     unsigned handles;        /* bit 1 << enum worker_type for each callback that the kind has */
+    bool has_watchers_table; /* see node/entities/run/announced.h */
     const struct worker_method *methods; /* in the order of kind.methods */
 };
 

@@ -13,6 +13,7 @@
 #include "node/entities/admin/import_entries.h"
 #include "node/entities/admin/replace.h"
 #include "node/entities/format/format.h"
+#include "node/entities/run/announced.h"
 #include "node/entities/tables/tables_in.h"
 
 struct import {
@@ -262,6 +263,8 @@ static int run(struct import *im)
         import_entries__compare(ctx, im->digest);
     else
         troupe_reply_message(ctx, &im->reply.base);
+    if (im->offer.keeps && im->offer.entries == NULL)
+        announced__follow_import(ctx, im->offer.given);
     if (im->offer.keeps && once)
         dedup_call__remember(ctx, TROUPE_DURABLE);
     if (r->dry_run)

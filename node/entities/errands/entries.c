@@ -5,6 +5,7 @@
 
 #include "common/base/utf8.h"
 #include "node/entities/admin/replace.h"
+#include "node/entities/run/announced.h"
 
 void errands__put_bounds(const struct worker_entity *a, struct json_text *t)
 {
@@ -46,9 +47,12 @@ struct arguments {
 
 static bool read_name(struct arguments *args, const struct worker_entity *a)
 {
+    static const struct troupe_collection watchers = {.name = WATCHERS_TABLE};
     if (!json_scan_next(args->s, ']') || !json_scan_string(args->s, args->arena, &args->name))
         return false;
     args->declared = api__collection(&a->declared->kind, args->name);
+    if (args->declared == NULL && troupe_bytes_equal(args->name, troupe_bytes_of(watchers.name)))
+        args->declared = &watchers;
     return true;
 }
 

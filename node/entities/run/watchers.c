@@ -2,7 +2,7 @@
  * without an answer, and node/topics repeats it. */
 #include "node/entities/run/watchers.h"
 
-#include "proto/json/text.h"
+#include "node/entities/run/announced.h"
 
 static void notify(struct entities *es, uint8_t kind, struct troupe_bytes id,
                    enum watchers_notice notice, uint64_t serial)
@@ -97,7 +97,8 @@ static bool split_names(struct arena *arena, struct troupe_info *info)
 }
 
 /* Replaces the names with a worker's request. Returns false if out of memory. */
-static bool write_request(struct arena *arena, struct troupe_info *info)
+static bool write_request(struct entities *es, const struct entity *e, struct arena *arena,
+                          struct troupe_info *info)
 {
     struct json_text json = {.arena = arena};
     json_text_put_literal(&json, "{\"users\":[");
@@ -105,7 +106,9 @@ static bool write_request(struct arena *arena, struct troupe_info *info)
         json_text_put_literal(&json, i == 0 ? "" : ",");
         json_text_put_string(&json, troupe_bytes_of(info->watchers[i]));
     }
-    json_text_put_literal(&json, info->partial ? "],\"partial\":true}" : "],\"partial\":false}");
+    json_text_put_literal(&json, info->partial ? "],\"partial\":true," : "],\"partial\":false,");
+    announced__put(es, e, info->payload.len, &json);
+    json_text_put_literal(&json, "}");
     info->payload = troupe_bytes(json.data, json.len);
     info->watchers = NULL;
     info->watchers_n = 0;
@@ -120,6 +123,11 @@ void watchers__run(struct entities *es, struct entity *e, struct message *m,
         answer(es, list, list->payload.len == 0 ? WATCHERS_DONE : WATCHERS_DECLINED);
         return;
     }
+    bool in_worker = es->kinds->all[e->kind].worker != NULL;
+    if (in_worker && !announced__are_known(es, e)) {
+        letter_free(list);
+        return;
+    }
     struct troupe_bytes nobody = {NULL, 0};
     struct troupe_info info = {.type = TROUPE_INFO_WATCHERS,
                                .payload = list->payload,
@@ -131,14 +139,14 @@ void watchers__run(struct entities *es, struct entity *e, struct message *m,
                                .partial = (list->status & WATCHERS_PARTIAL) != 0};
     struct arena arena;
     arena_init(&arena, 0, 0);
-    if (!split_names(&arena, &info) ||
-        (es->kinds->all[e->kind].worker != NULL && !write_request(&arena, &info))) {
+    if (!split_names(&arena, &info) || (in_worker && !write_request(es, e, &arena, &info))) {
         letter_free(list);
     } else if (!errands__may_tell(es, e, &info, nobody)) {
         errands__keep(es, e, m);
     } else {
         if ((list->status & WATCHERS_CHANGED) != 0)
             entity__use(es, e);
+        announced__forget(e);
         handler__info(es, e, &info, nobody, input);
         answer(es, list, WATCHERS_DONE);
     }

@@ -92,6 +92,8 @@ static json_t *run_call(json_t *call)
     const char *type, *method, *names[NAMES_SHOWN];
     json_t *request;
     INVARIANT(json_unpack(call, "[sso]", &type, &method, &request) == 0);
+    if (strcmp(method, "open") == 0 && rooms.fills_table)
+        return json_pack("[sn{}[[sssb]]]", "durable", "put", "$watchers", "ann", true);
     if (strcmp(type, "watchers") != 0)
         return json_pack("[sn{}[]]", strcmp(method, "open") == 0 ? "durable" : "delete");
     const json_t *users = json_object_get(request, "users");

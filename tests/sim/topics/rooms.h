@@ -12,6 +12,7 @@ extern struct rooms {
     char lists[1024], last[128];
     size_t lists_n, users_n; /* all lists; the names in the last one */
     uint32_t worker_ms;      /* how long the worker takes to answer */
+    bool fills_table;        /* the worker's `open` puts a user into the table $watchers */
 } rooms;
 
 void rooms_open(struct testcluster *t, bool in_worker);

@@ -280,6 +280,19 @@ static void a_slow_worker_gets_the_newest_list(void **state)
     assert_int_equal(rooms.lists_n, 2);
 }
 
+/* The worker does not declare `watchers_table`, so it would announce the same users again. */
+static void an_older_worker_gets_no_list_while_users_are_in_a_table(void **state)
+{
+    start(1);
+    rooms.fills_table = true;
+    assert_int_equal(call("open"), TROUPE_OK);
+    open_tab(0, "ann", 0);
+    assert_lists(10000, "");
+    assert_int_equal(call("close"), TROUPE_OK);
+    open_tab(1, "bob", 0);
+    assert_lists(10000, "[ann bob]");
+}
+
 static enum troupe_status report(const char *payload, size_t len)
 {
     return testcluster_call(&t, 1, "$topic", topic, "watchers", troupe_bytes(payload, len), 0, 1000)
@@ -360,6 +373,7 @@ int main(void)
         BOTH(a_reconnect_after_a_restart_does_not_recreate_a_deleted_entity),
         BOTH(a_user_beyond_the_limit_waits_for_a_place),
         CASE(in_worker, a_slow_worker_gets_the_newest_list),
+        CASE(in_worker, an_older_worker_gets_no_list_while_users_are_in_a_table),
         CASE(in_c, only_valid_reports_of_nodes_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -14,7 +14,7 @@ from .decorators import read as reads
 from .entries.journal import Journal
 from .entries.migration import move_entries
 from .faults import Mistake
-from .fields import take_hidden
+from .fields import WATCHERS, take_hidden
 from .methods import Method
 from .tasks.outcome import result_hint
 from .values.jsontext import read, write
@@ -35,7 +35,7 @@ def checker_of(kind: Kind) -> Method:
         if item == "state":
             return list(_check_state(kind, read(json), version))
         if item == "entry":
-            return list(_check_entry(kind, name, json, version))
+            return [] if name == WATCHERS else list(_check_entry(kind, name, json, version))
         if item == "outcome":
             return _check_outcome(kind, name, *read(json))
         if item == "reminder" and not json and kind.has(name):  # such as a task's `done`

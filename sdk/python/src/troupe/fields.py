@@ -25,14 +25,14 @@ from .values.untyped import check_finite
 
 Blame: TypeAlias = Callable[[str, str], Mistake]  # of a text and the name of a field
 
-WATCHERS = "$watchers"  # names the hidden state member, reminder and timer of presence.py
+WATCHERS = "$watchers"  # names the hidden member, table, reminder and timer of presence.py
 
 
 def take_hidden(state: Any) -> dict[str, Any]:
     """Remove the members that belong to the SDK from a state, and return them."""
     users = state.pop(WATCHERS, None) if state.__class__ is dict else None
     is_valid = users and users.__class__ is list and all(type(user) is str for user in users)
-    return {WATCHERS: users} if is_valid else {}
+    return {WATCHERS: users} if is_valid or users is True else {}
 
 
 def origin_of(hint: Any) -> Any:

@@ -158,7 +158,7 @@ class ErrandCall:
 
     def watchers(self) -> Watchers:
         """Return what a ``watchers`` call reports."""
-        return Watchers(self.request["users"], self.request["partial"])
+        return Watchers(self.request["users"], self.request["partial"], self.request.get("table"))
 
 
 class FailedSend(NamedTuple):
@@ -179,6 +179,8 @@ class Watchers(NamedTuple):
 
     users: list[str]
     partial: bool  # others may be watching too
+    # The keys of the hidden table, or False if the list belongs in the state. None: an older node.
+    table: list[str] | bool | None
 
 
 class Bounds(NamedTuple):

@@ -338,6 +338,8 @@ class Kind:
             "methods": [self._describe_method(method) for method in self.methods.values()],
             "state": self.fields.record.schema() | {"title": self.name},  # marks it as complete
         }
+        if self.presence:
+            about["watchers_table"] = True
         if self.collections:
             about["collections"] = [each.describe() for each in self.collections.values()]
         if self.options.events is not None:

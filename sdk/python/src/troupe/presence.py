@@ -1,6 +1,7 @@
 """Turns the node's lists of watchers into calls of ``on_watch`` and ``on_unwatch``.
 
 The previous list is a hidden member of the state, so it is saved together with the hooks' changes.
+When the node finds it too long for that, it moves to a hidden table, and the member is True.
 While it is not empty, a reminder reloads the entity in case its node and its watchers disappear
 together. A timer then keeps the entity loaded until the node has a complete list.
 """
@@ -8,6 +9,7 @@ together. A timer then keeps the entity loaded until the node has a complete lis
 from __future__ import annotations
 
 import inspect
+import json
 from typing import TYPE_CHECKING, Any
 
 from .fields import WATCHERS
@@ -22,7 +24,7 @@ _CHECK_MS = 5 * 60_000
 _STAY_MS = 30_000
 
 
-def _store(turn: Turn, users: list[str]) -> None:
+def _store(turn: Turn, users: list[str] | bool) -> None:
     if not users:
         turn.effects.append(f'["forget","{WATCHERS}"]')
     else:
@@ -31,13 +33,31 @@ def _store(turn: Turn, users: list[str]) -> None:
     turn.watchers = users
 
 
-def _changes(turn: Turn, users: list[str], partial: bool) -> list[tuple[str, str]] | None:
+def _write_table(turn: Turn, before: set[str], after: set[str]) -> None:
+    if not after:
+        turn.effects.append(f'["clear","{WATCHERS}"]')
+        return
+    for user in sorted(before - after):
+        turn.effects.append(f'["remove","{WATCHERS}",{json.dumps(user)}]')
+    for user in sorted(after - before):
+        turn.effects.append(f'["put","{WATCHERS}",{json.dumps(user)},true]')
+
+
+def _changes(
+    turn: Turn, users: list[str], partial: bool, table: list[str] | bool | None
+) -> list[tuple[str, str]] | None:
     """Store the new list. Returns the hooks to call with their users, or None if it is the same."""
-    before = set(turn.watchers)
-    after = before.union(users) if partial else set(users)
-    if after == before:
+    saved = turn.watchers
+    if saved is True and table is None:  # an older node does not read the table
         return None
-    _store(turn, sorted(after))
+    in_table = set(table) if isinstance(table, list) else None
+    before = set(saved if isinstance(saved, list) else ()).union(in_table or ())
+    after = before.union(users) if partial else set(users)
+    if after == before and (saved is True) == (in_table is not None):
+        return None
+    if in_table is not None:
+        _write_table(turn, in_table, after)
+    _store(turn, sorted(after) if in_table is None or not after else True)
     return [
         (turn.kind.presence[hook], user)
         for hook, changed in (("on_unwatch", before - after), ("on_watch", after - before))
@@ -46,16 +66,16 @@ def _changes(turn: Turn, users: list[str], partial: bool) -> list[tuple[str, str
     ]
 
 
-def _update(entity: Any, users: list[str], partial: bool) -> Any:
-    changes = _changes(entity._turn, users, partial)
+def _update(entity: Any, users: list[str], partial: bool, table: Any) -> Any:
+    changes = _changes(entity._turn, users, partial, table)
     for hook, user in changes or ():
         with entity._turn.isolated(hook, user):
             getattr(entity, hook)(user)
     return UNCHANGED if changes is None else None
 
 
-async def _update_async(entity: Any, users: list[str], partial: bool) -> Any:
-    changes = _changes(entity._turn, users, partial)
+async def _update_async(entity: Any, users: list[str], partial: bool, table: Any) -> Any:
+    changes = _changes(entity._turn, users, partial, table)
     for hook, user in changes or ():
         with entity._turn.isolated(hook, user):
             if inspect.isawaitable(result := getattr(entity, hook)(user)):
@@ -69,8 +89,10 @@ def _check(entity: Any) -> Any:
         return UNCHANGED
     if turn.kind.presence and turn.watchers:
         turn.effects.append(f'["timer","{WATCHERS}",{_STAY_MS},null]')
-    else:
-        _store(turn, [])
+        return None
+    if turn.watchers is True:
+        _write_table(turn, set(), set())
+    _store(turn, [])
     return None
 
 

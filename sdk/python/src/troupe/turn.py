@@ -178,13 +178,13 @@ class Turn:
         return self.call
 
     @property
-    def watchers(self) -> list[str]:
-        """The users for whom ``on_watch`` has run, and ``on_unwatch`` not yet."""
-        users: list[str] = (self._others or _NOTHING).get(WATCHERS, [])
+    def watchers(self) -> list[str] | bool:
+        """The users that ``on_watch`` has announced, or True if they are in the hidden table."""
+        users: list[str] | bool = (self._others or _NOTHING).get(WATCHERS, [])
         return users
 
     @watchers.setter
-    def watchers(self, users: list[str]) -> None:
+    def watchers(self, users: list[str] | bool) -> None:
         others = {**(self._others or _NOTHING), WATCHERS: users}
         if not users:
             del others[WATCHERS]

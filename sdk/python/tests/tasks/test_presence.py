@@ -6,11 +6,12 @@ import unittest
 from typing import Any
 from unittest.mock import Mock
 
-from troupe import Entity, Internal
+from troupe import Entity, Internal, NotFound
 from troupe.entity import kind_of
 from troupe.errands import Errands
 from troupe.frames import errands_of
 from troupe.test import World
+from troupe.test.world import _name, _terms
 
 
 class Room(Entity, version=1):
@@ -46,9 +47,11 @@ class Plain(Entity):
     seen: list[str]
 
 
-def run(cls: type[Entity], type: str, request: object = None, name: str = "") -> Any:
+def run(
+    cls: type[Entity], type: str, request: object = None, name: str = "", table: bool = False
+) -> Any:
     """Return the result of a call to an entity that ann is watching."""
-    state = {"seen": [], "$watchers": ["ann"]}
+    state = {"seen": [], "$watchers": table or ["ann"]}
     (errand,) = errands_of([[1, "k", "1", state, 0, False, [[type, name, request, 0, 1, {}]]]])
     return json.loads(Errands({"k": kind_of(cls)}, Mock(), Mock()).run(errand))[1][0]
 
@@ -105,3 +108,77 @@ class Presence(unittest.TestCase):
     def test_removing_the_hooks_removes_the_list(self) -> None:
         result = run(Plain, "reminder", name="$watchers")
         self.assertEqual([{"seen": []}, [["forget", "$watchers"]]], result[2:])
+
+
+CROWD = [f"a user with a long name {i:04}" for i in range(60)]
+
+
+def keys_of(world: World, room: Entity) -> list[str]:
+    """Return the keys of the hidden table, which ``World.entries`` does not show."""
+    request = '{"name":"$watchers","limit":1000}'
+    answer = world._tell("call", _name(room), '"$entries"', request, *_terms(5, None))
+    return [entry["key"] for entry in world._answer(*answer)["entries"]]
+
+
+class Table(unittest.TestCase):
+    """A long list is kept in a table."""
+
+    def test_a_crowd_is_announced_once_and_leaves_once(self) -> None:
+        for cls, came in (Room, "+"), (Hall, "hello "):
+            with self.subTest(cls), World(cls) as world:
+                room = world(cls, "1")
+                for user in CROWD:
+                    world.watch(room, user)
+                self.assertEqual(CROWD, keys_of(world, room))
+                world.move()
+                world.advance(minutes=6)
+                world.crash()
+                world.advance(minutes=6)
+                for user in CROWD:
+                    world.unwatch(room, user)
+                world.advance(seconds=10)
+                expected = [came + user for user in CROWD] + [f"-{user}" for user in CROWD]
+                self.assertEqual(expected, world.state(room).seen)
+                self.assertRaises(NotFound, keys_of, world, room)
+
+    def test_a_stored_list_moves_to_a_table_of_several_pages(self) -> None:
+        gone = [f"gone {i:04}" for i in range(1100)]
+        with World(Room) as world:
+            room = world(Room, "1")
+            world.put(room, {"seen": [], "$watchers": [CROWD[0], *gone]}, version=1)
+            world.crash()  # lists are partial for a while
+            for user in CROWD:
+                world.watch(room, user)
+            self.assertEqual([f"+{user}" for user in CROWD[1:]], world.state(room).seen)
+            world.advance(minutes=1)
+            self.assertEqual([f"-{user}" for user in gone], world.state(room).seen[59:])
+            self.assertEqual(CROWD, keys_of(world, room))
+
+    def test_an_imported_state_keeps_the_table_only_if_it_refers_to_it(self) -> None:
+        with World(Room) as world:
+            room = world(Room, "1")
+            for user in CROWD:
+                world.watch(room, user)
+            world.import_state(room, {"seen": [], "$watchers": True})
+            world.watch(room, "ann")
+            self.assertEqual(["+ann"], world.state(room).seen)
+            world.import_state(room, {"seen": []})
+            world.watch(room, "bob")
+            self.assertEqual(len(CROWD) + 2, len(world.state(room).seen))
+
+    def test_only_changes_are_written(self) -> None:
+        request = {"users": ["bob", "cy"], "partial": False, "table": ["ann", "bob"]}
+        _, _, state, effects = run(Room, "watchers", request, table=True)
+        self.assertEqual({"seen": ["-ann", "+cy"], "$watchers": True}, state)
+        writes = [effect for effect in effects if effect[0] in ("put", "remove")]
+        self.assertEqual([["remove", "$watchers", "ann"], ["put", "$watchers", "cy", True]], writes)
+
+    def test_a_node_that_cannot_read_the_table_announces_nobody(self) -> None:
+        result = run(Room, "watchers", {"users": ["bob"], "partial": False}, table=True)
+        self.assertEqual(["read", None, None, []], result)
+
+    def test_removing_the_hooks_removes_the_table(self) -> None:
+        result = run(Plain, "reminder", name="$watchers", table=True)
+        effects = [["clear", "$watchers"], ["forget", "$watchers"]]
+        self.assertEqual([{"seen": []}, effects], result[2:])
+        self.assertEqual([], run(Plain, "check", {"item": "entry", "name": "$watchers"})[1])

@@ -41,6 +41,7 @@ async function checkCall(kind: Kind, { item, name, json }: Request): Promise<Fin
 }
 
 function checkEntry({ fields }: Kind, { name, json, version }: Request): Finding[] {
+  if (name === WATCHERS) return [];
   const field = fields.collections?.all.find(({ stored }) => stored === name);
   if (field === undefined) return [["collection_gone", name, ""]];
   const issues = field.issues(field.upgrade(read(json), version));

@@ -29,6 +29,7 @@ export function describe(kind: Kind): object {
       ...(kind.hasPresence ? ["watchers"] : []),
     ],
     check: true,
+    watchers_table: kind.hasPresence || undefined,
     options: {
       idle_timeout_ms: idle,
       persist_interval_ms: persistInterval,

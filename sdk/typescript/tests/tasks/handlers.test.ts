@@ -44,6 +44,31 @@ class Room extends Entity {
 
 const ANN = { log: "", $watchers: ["ann"] };
 
+test("a long list moves to a table, where only changes are written", async () => {
+  const { run } = worker(Room);
+  const inTable = { log: "", $watchers: true };
+  const changes = async (state: Record<string, unknown>, users: string[], table?: string[]) => {
+    const [, , after, effects] = await run(state, "watchers", "", { users, partial: false, table });
+    return [after, ...effects.filter(([name]: string[]) => name !== "remind" && name !== "publish")];
+  };
+  assert.deepEqual(await changes(ANN, ["ann"], []), [inTable, ["put", "$watchers", "ann", true]]);
+  assert.deepEqual(await changes(inTable, ["ann"], ["ann"]), [null]);
+  assert.deepEqual(await changes(inTable, ["bob", "cy"], ["ann", "bob"]), [
+    { log: "-ann+cy", $watchers: true },
+    ["remove", "$watchers", "ann"],
+    ["put", "$watchers", "cy", true],
+  ]);
+  const cleared = [
+    ["clear", "$watchers"],
+    ["forget", "$watchers"],
+  ];
+  assert.deepEqual(await changes(inTable, [], ["ann"]), [{ log: "-ann" }, ...cleared]);
+  assert.deepEqual(await changes(inTable, ["bob"]), [null], "an older node does not read the table");
+  const plain = worker(class Plain extends Entity {});
+  assert.deepEqual((await plain.run(inTable, "reminder", "$watchers")).slice(2), [{ log: "" }, cleared]);
+  assert.deepEqual((await plain.run(null, "check", "$check", { item: "entry", name: "$watchers" }))[1], []);
+});
+
 test("a failing hook loses only its own changes, and a partial list removes nobody", async () => {
   const { run } = worker(Room);
   const [, , state, effects] = await run(ANN, "watchers", "", { users: ["bad", "bob"], partial: false });

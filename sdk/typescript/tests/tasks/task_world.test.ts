@@ -163,6 +163,17 @@ describe("a world", needs("troupe-world"), () => {
     await expect(["+ann", "-ann"]);
   });
 
+  scenario("a crowd is announced once, and leaves once", async ({ world, desk, expect }) => {
+    const crowd = Array.from({ length: 60 }, (_, i) => `a user with a long name ${1000 + i}`);
+    const tabs = [];
+    for (const user of crowd) tabs.push(await world.watch(desk, user));
+    await world.crash();
+    await world.advance(400_000);
+    for (const tab of tabs) await tab.close();
+    await world.advance(10_000);
+    await expect([...crowd.map((user) => `+${user}`), ...crowd.map((user) => `-${user}`)]);
+  });
+
   scenario("a user who disappears with the node is reported", async ({ world, desk, expect }) => {
     await (await world.watch(desk, "ann")).close();
     await world.crash();
