@@ -115,16 +115,26 @@ static void review(struct transaction *t)
         advance(t);
 }
 
-/* Ending one transaction frees no other running one, and new ones are added at the end. */
+/* Ending one transaction frees no other running one, and new ones are added at the end.
+ *
+ * Thousands can wait for one entity, which serves one per turn. So each turn reviews only the
+ * oldest, and the others after a pause that grows with their number. */
 static void review_running(struct transactions *ts)
 {
+    enum { EACH_TURN_MAX = 256, PAUSE_NS = 4000 };
+    uint64_t max = now_ns(ts) >= ts->review_all_ns ? UINT64_MAX : EACH_TURN_MAX, n = 0;
     struct list todo, *link;
     list_init(&todo);
     list_splice(&todo, &ts->running);
-    while ((link = list_pop(&todo)) != NULL) {
+    for (; n < max && (link = list_pop(&todo)) != NULL; n++) {
         list_push(&ts->running, link);
         review(transaction_at(link));
     }
+    if (n > EACH_TURN_MAX)
+        ts->review_all_ns = now_ns(ts) + n * PAUSE_NS;
+    if (!list_is_empty(&todo))
+        wake_at(ts, ts->review_all_ns);
+    list_splice(&ts->running, &todo);
 }
 
 void transactions_collect(struct transactions *ts)

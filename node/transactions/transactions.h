@@ -36,6 +36,7 @@ struct transactions {
     struct list verdicts; /* for other nodes' participants, to be sent with the next collect */
     struct transaction_flight flights[TRANSACTION_FLIGHTS];
     uint64_t next_ns;
+    uint64_t review_all_ns; /* until then, only the oldest running transactions are reviewed */
     uint32_t clock_lead_ms; /* see age_clock_ms */
     struct transaction_figures figures;
     uint64_t contended_ns;

@@ -30,7 +30,7 @@ void errand_ask(struct workers *ws, struct errand *r)
 {
     INVARIANT(!errand_is_asked(r) && r->worker == NULL);
     struct worker_program *p = &ws->programs[r->program];
-    list_push(r->suspect ? &p->suspects : &p->waiting, &r->link);
+    list_push(r->suspect ? &p->suspects : r->is_urgent ? p->waiting.next : &p->waiting, &r->link);
     p->waiting_n++;
 }
 
@@ -42,9 +42,12 @@ void errands__forgive(struct errand *r)
 
 struct errand *errands__find(const struct worker *w, uint64_t number)
 {
-    for (struct list *l = w->out.next; l != &w->out; l = l->next) { /* mostly the first */
+    /* Mostly the first. If thousands wait for their calls to one entity, that entity's is last. */
+    for (struct list *l = w->out.next, *r = w->out.prev; l != &w->out; l = l->next, r = r->prev) {
         if (errand_at(l)->number == number)
             return errand_at(l);
+        if (errand_at(r)->number == number)
+            return errand_at(r);
     }
     return NULL;
 }

@@ -79,6 +79,7 @@ struct errand {
     /* Fields for the owner. */
     uint16_t program; /* index of the program whose workers can run the errand */
     uint8_t single_n; /* calls still to be sent one per errand; 0: send as many as fit */
+    bool is_urgent;   /* errand_ask puts the errand before those that wait */
 
     /* Fields that any module may read. */
     uint8_t calls_n; /* calls in the errand */

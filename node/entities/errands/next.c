@@ -102,6 +102,14 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
     return true;
 }
 
+/* A participant's call has an errand to itself. If a crowd waits behind it, each of those errands
+ * would queue behind the errands of the crowd's own entities, until the transactions time out. */
+static bool holds_up_many(const struct entity *e)
+{
+    return e->mailbox_n > ERRAND_CALLS_MAX &&
+           message_participant(LIST_ENTRY(e->mailbox.next, struct message, link)) != NULL;
+}
+
 /* Does what needs no worker, up to the first thing that needs one, and asks it; or to the end. */
 static void go_on(struct entities *es, struct worker_entity *a)
 {
@@ -113,8 +121,10 @@ static void go_on(struct entities *es, struct worker_entity *a)
         continue;
     if (es->worker_entity == a && !(a->found && errands__is_offering(a)))
         errands__forget_offers(a);
-    if (es->worker_entity == a && a->e->phase == ENTITY_ACTIVE && a->found)
+    if (es->worker_entity == a && a->e->phase == ENTITY_ACTIVE && a->found) {
+        a->errand.is_urgent = holds_up_many(a->e);
         errand_ask(es->workers, &a->errand);
+    }
     es->worker_entity = NULL;
 }
 

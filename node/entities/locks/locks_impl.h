@@ -57,6 +57,8 @@ void locks__refuse_circles(struct entities *es, struct entity *e);
 bool locks__admits_next(const struct entities *es, const struct entity *e);
 /* Lets a message that can join the entity's batch overtake the readers that cannot. */
 void locks__pass_readers(const struct entities *es, const struct entity_lock *lock);
+/* Notes that the message has become the first of the mailbox. */
+void locks__note_first(struct entity *e, const struct message *m);
 /* Returns whether the call of a participant that can write waits in the mailbox. */
 bool locks__has_waiting_writer(const struct entity *e);
 /* Counts a message that has entered the mailbox of a locked entity, and moves a participant's call

@@ -132,6 +132,15 @@ static struct message *last_participant(const struct entity *e)
     return NULL;
 }
 
+void locks__note_first(struct entity *e, const struct message *m)
+{
+    struct participant *p = message_participant(m);
+    if (p == NULL || entity__extra(e) == NULL)
+        return;
+    list_remove(&p->queued);
+    list_push(e->extra->participants.next, &p->queued);
+}
+
 bool locks__has_waiting_writer(const struct entity *e)
 {
     const struct list *all = &e->extra->participants;
@@ -188,11 +197,7 @@ void locks__pass_readers(const struct entities *es, const struct entity_lock *lo
     for (struct list *reader = first; reader != l; reader = reader->next)
         message_participant(message_at(reader))->passed_ns = lock->since_ns;
     move_before(message_at(l), first);
-    struct participant *p = message_participant(message_at(l));
-    if (p != NULL) {
-        list_remove(&p->queued);
-        list_push(lock->e->extra->participants.next, &p->queued);
-    }
+    locks__note_first(lock->e, message_at(l));
 }
 
 /* A participant's call overtakes other messages, because its transaction holds locks elsewhere.
@@ -206,14 +211,11 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
         locks__pass_readers(es, lock);
     }
     struct participant *p = message_participant(m);
-    if (p == NULL || entity__extra(e) == NULL)
+    bool has_passed_readers = e->mailbox.prev != &m->link;
+    if (p == NULL || has_passed_readers || entity__extra(e) == NULL)
         return;
     list_remove(&p->queued);
     const struct message *last = last_participant(e);
-    if (e->mailbox.prev != &m->link) { /* the call has overtaken readers just now */
-        list_push(e->extra->participants.next, &p->queued);
-        return;
-    }
     list_push(&e->extra->participants, &p->queued);
     if (e->phase != ENTITY_ACTIVE || e->tabled)
         return;

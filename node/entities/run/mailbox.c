@@ -1,5 +1,6 @@
 /* Messages that wait for their entity. */
 #include "node/entities/entities_impl.h"
+#include "node/entities/locks/locks_impl.h"
 
 /* Calls that wait for others of a kind that takes long would have been executed by now if it did
  * not: none is refused for that. */
@@ -30,7 +31,11 @@ bool mailbox__push(struct entities *es, struct entity *e, struct message *m)
 
 bool mailbox__put_back(struct entities *es, struct entity *e, struct message *m)
 {
-    return wait(es, e, m, e->mailbox.next);
+    if (!wait(es, e, m, e->mailbox.next))
+        return false;
+    if (m->transaction != 0)
+        locks__note_first(e, m);
+    return true;
 }
 
 /* The first message of the mailbox, taken out; NULL when there is none. */

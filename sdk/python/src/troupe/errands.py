@@ -100,6 +100,7 @@ class Errands:
         results: list[str] = []
         size = 0
         room = Room(turn.errand.room) if turn.errand.room else None
+        small = min(room.small, SURELY_FITS) if room else SURELY_FITS
         batches = Batches(turn, calls, room) if has_batches(calls) else None
         for call in calls:
             if results and call.origin is not turn.call.origin:
@@ -109,6 +110,10 @@ class Errands:
                     result = turn.run(call)
                 elif batches is None:
                     result = turn.end(turn.begin(call, methods.get(call.name), call.request))
+                    if not (turn.effects or turn.ends) and (more := size + len(result)) <= small:
+                        size = more  # most calls: nothing that needs a closer look
+                        results.append(result)
+                        continue
                 elif not batches.can_run(results, size):
                     break
                 else:
@@ -122,11 +127,7 @@ class Errands:
             results.append(result)
             if turn.participants:
                 break  # the next call has to see whether the transaction commits
-            if room is None or (
-                result.endswith(",[]]") and len(result) <= room.small and not turn.ends
-            ):
-                continue  # most calls: a success without effects
-            if not _is_certain(room, turn, call, result):
+            if room and not _is_certain(room, turn, call, result):
                 break
         if turn.has_several:
             turn.close()
