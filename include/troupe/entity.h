@@ -598,12 +598,12 @@ TROUPE_RESULT TROUPE_API int troupe_send_message_tagged(struct troupe_ctx *ctx, 
                                                         uint64_t delay_ms, uint64_t tag);
 
 struct troupe_room {
-    size_t sends;      /* out of 64 */
-    size_t send_bytes; /* out of 256 KiB; counts kind, ID, method and payload */
-    size_t reminders;  /* out of 64 */
+    size_t sends;
+    size_t send_bytes; /* of these sends together; counts kind, ID, method and payload */
+    size_t reminders;
 };
 
-/* Returns the remaining capacity for sends and reminders, counting those created in this callback.
+/* Returns how many more sends and reminders this callback can certainly create. More may fit.
  * Since interface 5. */
 TROUPE_API struct troupe_room troupe_room_left(const struct troupe_ctx *ctx);
 

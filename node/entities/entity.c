@@ -108,7 +108,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     e->skips = false;
     if (e->extra != NULL)
         e->extra->stamp = 0;
-    e->tombstone = e->stop_idle = e->unsure = e->transient = e->moving = false;
+    e->slowed = e->tombstone = e->stop_idle = e->unsure = e->transient = e->moving = false;
     tables_in__forget_fresh(e);
     dedup_free(e->dedup);
     e->dedup = NULL;

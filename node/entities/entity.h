@@ -190,7 +190,7 @@ struct entity {
 
     struct timer wake; /* fires for the earliest deadline: see timers__rearm */
     struct entity_extra *extra;
-    uint32_t bytes;       /* estimated memory of state, plans and request ids */
+    uint32_t bytes;       /* estimated memory of state and request ids */
     uint32_t state_bytes; /* last saved size of the state, plus payloads counted since */
     uint32_t waiting_ms;  /* dirty__low_ms when the entity was last queued for a save */
     uint32_t turn;        /* position in the run queue; valid while `queued` */
@@ -337,7 +337,7 @@ static inline size_t state_heap_max(const struct entities *es)
 }
 /* Calls the kind's `stop` and frees the state. Does nothing if there is no state. */
 void entity__end_state(struct entities *es, struct entity *e, enum troupe_stop_reason reason);
-/* Updates e->bytes from the state, plans and request ids. saved_bytes is the estimate for a state
+/* Updates e->bytes from the state and the request ids. saved_bytes is the estimate for a state
  * that is not protobuf and whose kind has no `memory` callback. */
 void entity__measure(struct entities *es, struct entity *e, size_t saved_bytes);
 

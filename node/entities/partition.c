@@ -5,6 +5,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/tasks/tasks_impl.h"
 
 /* Entities that were set aside while the partition was in doubt go on. */
 void partition_resume(struct entities *es, uint32_t pid)
@@ -68,6 +69,9 @@ static void expire_all(struct entities *es, const struct table *t, uint64_t wait
 static void drop_all(struct entities *es, uint32_t pid, bool uncertain)
 {
     struct table *t = &es->partitions[pid];
+    int rest = 64 - es->self->partition_bits; /* bits of a hash */
+    if (es->uses_tasks)
+        tasks__drop_range(es, (uint64_t)pid << rest, (((uint64_t)pid + 1) << rest) - 1);
     while (t->count > 0) {
         uint32_t i = 0;
         while (t->slots[i] == NULL)

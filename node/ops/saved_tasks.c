@@ -1,9 +1,9 @@
 /* The method `saved_tasks`: lists the cluster's tasks from the store, without starting an entity.
  *
  * Wake rows do not distinguish tasks from reminders, but they narrow the search. A parked task
- * counts as a parked item, a postponed one is due within two minutes, and every other task is due
- * immediately. Each page therefore takes two queries: one for wake rows, and one that loads the
- * rows of those entities. */
+ * counts as a parked item, one that a node before 0.5 has postponed is due within two minutes, and
+ * every other task is due immediately. Each page therefore takes two queries: one for wake rows,
+ * and one that loads the rows of those entities. */
 #include "node/entities/tasks/record.h"
 #include "node/entities/tasks/tasks.h"
 #include "node/ops/ops_impl.h"
@@ -13,7 +13,7 @@ enum {
     PAGE_ROWS = 64,
     PAGE_PARTITIONS = 1024,
     PAGE_TASKS = 512, /* a page ends with the entity that reaches this number */
-    POSTPONED_MS = 2 * TASK_POSTPONE_MS + PLAN_CLOCK_STEP_MS,
+    POSTPONED_MS = 120000 + PLAN_CLOCK_STEP_MS,
 };
 
 /* The state of one call, in the arena of its store request. */

@@ -165,6 +165,7 @@ static int read_methods(struct reader *r, const json_t *from, struct worker_kind
                                             .response = type(r, m, "reply"),
                                             .flags = read_flags(r, m)};
         details[i].timeout_ms = number(r, m, "timeout_ms", WORKER_TIMEOUT_MS, 3600000);
+        details[i].is_volatile = strcmp(text(r, m, "keep", "durable"), "volatile") == 0;
         details[i].repeatable = read_switch(r, m, "repeatable", false);
         uint32_t batch_bytes = number(r, m, "batch_bytes", 0, UINT32_MAX);
         /* The SDKs of 0.4 send `batch_bytes` for methods whose authors have not agreed. */

@@ -49,6 +49,7 @@ struct worker_method {
     uint32_t timeout_ms;
     uint32_t batch_bytes; /* the state size from which calls may be batched; 0: never */
     bool repeatable;      /* the method may run again because of another call */
+    bool is_volatile;     /* the method's changes are not saved */
 };
 
 struct worker_kind {

@@ -1,4 +1,6 @@
 /* Looking at what entities have planned: reminders, and messages that are not executed yet. */
+#include <stdlib.h>
+
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
 #include "node/runtime/runtime_impl.h"
@@ -19,23 +21,31 @@ static uint64_t next_ms(const struct plan_reminder *r)
     return r->due_ms > r->not_before_ms ? r->due_ms : r->not_before_ms;
 }
 
-/* Reminder i in the order of time: the one with i before it. */
+static int compare(const void *left, const void *right)
+{
+    const struct plan_reminder *a = *(const struct plan_reminder *const *)left;
+    const struct plan_reminder *b = *(const struct plan_reminder *const *)right;
+    if (next_ms(a) != next_ms(b))
+        return next_ms(a) < next_ms(b) ? -1 : 1;
+    return (a->plan.serial > b->plan.serial) - (a->plan.serial < b->plan.serial);
+}
+
+/* Returns reminder i in the order of time, and of creation among those that are due together. */
 static const struct plan_reminder *nth_reminder(const struct plans *p, size_t i)
 {
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        const struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        size_t before = 0;
-        bool earlier = true; /* in the list, for those that are due together */
-        for (struct list *k = p->reminders.next; k != &p->reminders; k = k->next) {
-            const struct plan_reminder *o = LIST_ENTRY(k, struct plan_reminder, link);
-            earlier &= o != r;
-            if (o->task == NULL)
-                before += next_ms(o) < next_ms(r) || (next_ms(o) == next_ms(r) && earlier);
-        }
-        if (before == i && r->task == NULL)
-            return r;
+    const struct plan_reminder **all = calloc(p->reminders_n + 1, sizeof *all);
+    size_t n = 0;
+    if (all == NULL)
+        world__misuse("out of memory");
+    for (const struct plan_reminder *r = plans_reminder_after(p, 0); r != NULL;
+         r = plans_reminder_after(p, r->plan.serial)) {
+        if (r->task == NULL)
+            all[n++] = r;
     }
-    return NULL;
+    qsort(all, n, sizeof *all, compare);
+    const struct plan_reminder *found = i < n ? all[i] : NULL;
+    free(all);
+    return found;
 }
 
 static void *show(struct world *w, size_t size)
@@ -85,10 +95,9 @@ const struct world_unsent *world_unsent(struct world *w, const char *entity, siz
     const struct plans *p = look__plans(w, entity);
     if (p == NULL || i >= p->sends_n)
         return NULL;
-    struct list *l = p->sends.next;
+    const struct plan_send *s = plans_send_after(p, NULL);
     while (i-- > 0)
-        l = l->next;
-    const struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
+        s = plans_send_after(p, s);
     struct world_unsent *shown = show(w, sizeof *shown);
     *shown = (struct world_unsent){
         .to = world__print(&w->p->shown, "%.*s/%.*s", (int)s->kind.len, (const char *)s->kind.data,

@@ -78,8 +78,8 @@ static bool look_at_extra(const struct entity *e, struct arena *arena, struct en
     out->owed = x->deferred_n;
     out->subscriptions = x->subscriptions_n;
     out->crashes = x->crashes;
-    out->reminders = plans == NULL ? 0 : plans->reminders_n;
-    out->sends = plans == NULL ? 0 : plans->sends_n;
+    out->reminders = plans == NULL ? 0 : plans_summarize(plans).reminders_n;
+    out->sends = plans == NULL ? 0 : plans_summarize(plans).sends_n;
     look_at_quarantine(e, out);
     return look_at_timers(x, arena, out);
 }

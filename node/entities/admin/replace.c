@@ -29,7 +29,7 @@ static void end_wishes(struct troupe_ctx *ctx, const struct offer *o)
     struct entity_extra *x = ctx->e->extra;
     struct plans *p = entity__plans(ctx->e);
     while (p != NULL && p->reminders_n > 0) {
-        plans_remove_reminder(p, LIST_ENTRY(p->reminders.next, struct plan_reminder, link));
+        plans_remove_reminder(p, plans_reminder_after(p, 0));
         ctx->planned = true;
     }
     while (x != NULL && x->timers_n > 0)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
 
@@ -19,7 +20,7 @@ static const char *check_reminder(const struct troupe_ctx *ctx, size_t name_len,
     if (ctx->kind->def->info == NULL)
         return "the kind has no `info` callback to receive the reminder";
     if (name_len == 0 || name_len > PLAN_NAME_BYTES_MAX)
-        return "a reminder's name must be 1 to 63 bytes";
+        return "a reminder's name must be 1 to 320 bytes";
     if (due_ms > PLAN_TIME_MS_MAX || period_ms > PLAN_TIME_MS_MAX)
         return "times must be at most 2^53 ms";
     if (period_ms != 0 && period_ms < PLAN_PERIOD_MS_MIN)
@@ -66,17 +67,17 @@ static int remind(struct troupe_ctx *ctx, const char *function, const struct rem
     if (continues && ctx->resumes && old->catch_up == spec->catch_up &&
         troupe_bytes_equal(old->payload, spec->payload) && troupe_bytes_equal(old->behalf, behalf))
         return 0; /* nothing to save */
+    const struct backlog_addition added = {BACKLOG_REMINDER, spec->payload.len, name.len, old};
+    why = spec->payload.len > PLAN_PAYLOAD_BYTES_MAX ? "a reminder's payload is limited to 4 KiB"
+                                                     : backlog__admit(ctx, &added);
+    if (why != NULL)
+        return api__refuse(ctx, TROUPE_ELIMIT, function, why);
     const struct plan_reminder before = old == NULL ? (struct plan_reminder){0} : *old;
-    int rc = plans_remind(p, name, due_ms, spec->period_ms, (uint8_t)spec->catch_up, spec->payload,
-                          behalf);
-    if (rc == TROUPE_ELIMIT)
-        return api__refuse(ctx, rc, function,
-                           spec->payload.len > PLAN_PAYLOAD_BYTES_MAX
-                               ? "a reminder's payload is limited to 4 KiB"
-                               : "an entity is limited to 64 reminders");
-    if (rc != 0)
-        return rc;
-    struct plan_reminder *r = *set = plans_find_reminder(p, name);
+    struct plan_reminder *r = *set = plans_remind(p, name, due_ms, spec->payload, behalf);
+    if (r == NULL)
+        return TROUPE_ENOMEM;
+    r->period_ms = spec->period_ms;
+    r->catch_up = (uint8_t)spec->catch_up;
     r->schedule = spec->schedule;
     r->tag = continues && before.tag != 0 ? before.tag : spec->tag;
     if (repeats_alike) {
@@ -89,6 +90,7 @@ static int remind(struct troupe_ctx *ctx, const char *function, const struct rem
         r->restarts_n = before.restarts_n;
         r->parked = before.parked;
     }
+    plans_reminder_changed(p, r);
     ctx->planned = true;
     return 0;
 }
@@ -196,13 +198,13 @@ int troupe_send_tagged(struct troupe_ctx *ctx, const char *kind, struct troupe_b
     struct plans *p = planning__plans(ctx->e);
     if (p == NULL)
         return TROUPE_ENOMEM;
+    const struct backlog_addition added = {.type = BACKLOG_SEND,
+                                           .bytes = plans_message_bytes(&message)};
+    why = added.bytes > SEND_BYTES_MAX ? "a message is limited to 256 KiB"
+                                       : backlog__admit(ctx, &added);
+    if (why != NULL)
+        return api__refuse(ctx, TROUPE_ELIMIT, function, why);
     rc = plans_send(p, &message, delay_ms, es->fx->now.wall_ms);
-    if (rc == TROUPE_ELIMIT)
-        return api__refuse(
-            ctx, rc, function,
-            plans_usage(p).overflows
-                ? "the outbox is full of parked messages: see `troupe outbox`"
-                : "an entity is limited to 64 pending messages and 256 KiB in total");
     ctx->planned |= rc == 0;
     return rc;
 }
@@ -211,17 +213,4 @@ int troupe_send(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id
                 const char *method, struct troupe_bytes payload, uint64_t delay_ms)
 {
     return troupe_send_tagged(ctx, kind, id, method, payload, delay_ms, 0);
-}
-
-struct troupe_room troupe_room_left(const struct troupe_ctx *ctx)
-{
-    const struct plans *p = entity__plans(ctx->e);
-    struct troupe_room room = {PLANNED_SENDS_MAX, PLANNED_SENDS_BYTES_MAX, REMINDERS_MAX};
-    if (p != NULL) {
-        struct plans_usage used = plans_usage(p);
-        room.sends -= used.sends_n;
-        room.send_bytes -= used.bytes;
-        room.reminders -= p->reminders_n;
-    }
-    return room;
 }

@@ -2,8 +2,9 @@
 #include "node/entities/collections/system.h"
 
 #include "node/entities/dedup/overflow.h"
+#include "node/entities/plans/planning.h"
 
-const struct system_owner *const system__owners[] = {&overflow__owner, NULL};
+const struct system_owner *const system__owners[] = {&planning__owner, &overflow__owner, NULL};
 
 _Static_assert(sizeof system__owners / sizeof system__owners[0] <= SYSTEM_COLLECTIONS_MAX + 1,
                "a section has room for each owner's collection");

@@ -92,22 +92,17 @@ static bool find_calls(struct batch *b)
     return true;
 }
 
-static uint64_t sender_of(struct message *m)
-{
-    return m->type == MESSAGE_REQUEST ? m->request->rpc->calls[m->index].sender
-                                      : letter_of(m)->caller_hash;
-}
-
 /* Returns whether call i, a durable send, is new even after the earlier calls' receipts. */
 static bool is_new_send(const struct batch *b, uint32_t i)
 {
     struct plans *p = entity__plans(b->a->e);
-    for (uint32_t k = 0; k < i; k++) {
-        if (b->calls[k]->sent && sender_of(b->calls[k]) == sender_of(b->calls[i]))
-            return false;
+    const struct send_origin from = receiving__origin(b->calls[i]);
+    for (uint32_t k = i; k-- > 0;) {
+        if (b->calls[k]->sent && receiving__origin(b->calls[k]).sender == from.sender)
+            return from.after == receiving__origin(b->calls[k]).sequence;
     }
     return !receiving__has_answer(b->a->es, p, b->calls[i]) &&
-           (p == NULL || p->receipts_n + i < RECEIPTS_MAX);
+           (p == NULL || p->receipts_n + i < receiving__limit(b->a->es, p));
 }
 
 /* Looks twice, because the look-up of one send can expire the receipt that made another one new. */

@@ -234,7 +234,7 @@ static int run_schedule(struct reader *r)
         errands__why_no_reminder(r->ctx, name, 0, 0, spec.payload, r->why);
     else if (rc != 0)
         snprintf(r->why, WORKER_WHY_BYTES, "cannot set the reminder '%.*s': %s",
-                 (int)utf8_cut(troupe_bytes_of(name), PLAN_NAME_BYTES_MAX), name, why);
+                 (int)utf8_cut(troupe_bytes_of(name), ROW_NAME_BYTES_MAX), name, why);
     return rc;
 }
 

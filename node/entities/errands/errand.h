@@ -66,7 +66,8 @@ struct worker_entity {
     /* The size and the room of errands (room.c). */
     struct errand_recipient recipients[ERRAND_RECIPIENTS_MAX]; /* the newest first */
     uint8_t recipients_n;
-    uint8_t offer_n; /* the most calls for the next errand */
+    uint8_t offer_n;        /* the most calls for the next errand */
+    uint64_t backlog_limit; /* on which the errand's room is based, even if it has fallen; or 0 */
 
     uint8_t round_n; /* the place in a round of timed callbacks and calls (next.c) */
 
@@ -148,7 +149,7 @@ void errands__count_turn(struct worker_entity *a, bool is_timed);
 /* ---- room.c ---- */
 
 /* Writes a comma and the room of the errand. */
-void errands__put_room(const struct worker_entity *a, struct json_text *t);
+void errands__put_room(struct worker_entity *a, struct json_text *t);
 /* Notes a method to which the entity has sent a message. The method must exist. */
 void errands__note_recipient(struct worker_entity *a, struct troupe_bytes kind,
                              struct troupe_bytes method);

@@ -8,6 +8,7 @@
 #include "common/base/utf8.h"
 #include "node/entities/collections/system.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 
 enum { SHOWN_BYTES = 200 };
@@ -29,6 +30,14 @@ static void advise(char why[WORKER_WHY_BYTES], const char *advice)
 {
     size_t len = strlen(why);
     snprintf(why + len, WORKER_WHY_BYTES - len, ". %s", advice);
+}
+
+static void say_backlog(const struct troupe_ctx *ctx, char why[WORKER_WHY_BYTES], const char *what,
+                        const struct backlog_addition *added)
+{
+    const char *reason = backlog__why_not(ctx, added);
+    if (reason != NULL)
+        snprintf(why, WORKER_WHY_BYTES, "%s does not fit: %s", what, reason);
 }
 
 /* Returns whether a name is too short or too long; then that is said. */
@@ -55,31 +64,18 @@ static const char *name_message(const struct plan_message *m, char text[SHOWN_BY
 void errands__why_not_sent(const struct troupe_ctx *ctx, const struct plan_message *m,
                            uint64_t delay_ms, char why[WORKER_WHY_BYTES])
 {
-    const struct plans *p = entity__plans(ctx->e);
-    struct plans_usage used = p == NULL ? (struct plans_usage){0} : plans_usage(p);
     const char *id_why;
     char text[SHOWN_BYTES];
     const char *what = name_message(m, text);
-    size_t bytes = m->kind.len + m->id.len + m->method.len + m->payload.len;
+    const struct backlog_addition added = {.type = BACKLOG_SEND, .bytes = plans_message_bytes(m)};
     if (name_check_id(m->id, &id_why) != 0)
         snprintf(why, WORKER_WHY_BYTES, "%s: %s", what, id_why);
     else if (delay_ms > PLAN_TIME_MS_MAX)
         snprintf(why, WORKER_WHY_BYTES, "%s has a delay above 2^53 ms", what);
-    else if (bytes > PLANNED_SENDS_BYTES_MAX)
-        say_size(why, what, bytes, PLANNED_SENDS_BYTES_MAX);
-    else if (used.overflows &&
-             (used.sends_n >= PLANNED_SENDS_MAX || bytes > PLANNED_SENDS_BYTES_MAX - used.bytes))
-        snprintf(why, WORKER_WHY_BYTES,
-                 "%s does not fit: the outbox is full of parked messages. Retry or drop them with "
-                 "`troupe outbox`",
-                 what);
-    else if (used.sends_n >= PLANNED_SENDS_MAX)
-        say_count(why, what, PLANNED_SENDS_MAX, "in this entity's outbox");
-    else if (bytes > PLANNED_SENDS_BYTES_MAX - used.bytes)
-        snprintf(why, WORKER_WHY_BYTES,
-                 "%s has %zu bytes, and this entity's other pending messages have %zu; %d is the "
-                 "limit in total",
-                 what, bytes, used.bytes, PLANNED_SENDS_BYTES_MAX);
+    else if (added.bytes > SEND_BYTES_MAX)
+        say_size(why, what, added.bytes, SEND_BYTES_MAX);
+    else
+        say_backlog(ctx, why, what, &added);
 }
 
 /* Messages that are not kept, and events, leave in letters. */
@@ -113,10 +109,14 @@ void errands__why_no_reminder(const struct troupe_ctx *ctx, const char *name, ui
                               char why[WORKER_WHY_BYTES])
 {
     const struct plans *p = entity__plans(ctx->e);
+    const struct backlog_addition added = {
+        BACKLOG_REMINDER, payload.len, strlen(name),
+        p == NULL ? NULL : plans_find_reminder(p, troupe_bytes_of(name))};
     char what[SHOWN_BYTES];
     if (is_no_name(why, "reminder", name, PLAN_NAME_BYTES_MAX))
         return;
-    snprintf(what, sizeof what, "the reminder '%s'", name);
+    snprintf(what, sizeof what, "the reminder '%.*s'",
+             (int)utf8_cut(troupe_bytes_of(name), ROW_NAME_BYTES_MAX), name);
     if (due_ms > PLAN_TIME_MS_MAX || period_ms > PLAN_TIME_MS_MAX)
         snprintf(why, WORKER_WHY_BYTES, "%s has a time above 2^53 ms", what);
     else if (period_ms != 0 && period_ms < PLAN_PERIOD_MS_MIN)
@@ -124,8 +124,8 @@ void errands__why_no_reminder(const struct troupe_ctx *ctx, const char *name, ui
                  (unsigned)period_ms, PLAN_PERIOD_MS_MIN);
     else if (payload.len > PLAN_PAYLOAD_BYTES_MAX)
         say_size(why, what, payload.len, PLAN_PAYLOAD_BYTES_MAX);
-    else if (p != NULL && p->reminders_n >= REMINDERS_MAX)
-        say_count(why, what, REMINDERS_MAX, "of this entity");
+    else
+        say_backlog(ctx, why, what, &added);
 }
 
 void errands__why_no_timer(const struct troupe_ctx *ctx, const char *name,

@@ -2,6 +2,7 @@
 #include "node/entities/admin/replace.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/entry_keys.h"
 
@@ -31,7 +32,8 @@ void errands__count_turn(struct worker_entity *a, bool is_timed)
 
 static bool is_turn_of_messages(const struct worker_entity *a)
 {
-    return a->round_n >= ROUND_HALF && !list_is_empty(&a->e->mailbox);
+    return a->round_n >= ROUND_HALF && !list_is_empty(&a->e->mailbox) &&
+           !backlog__holds_mailbox(a->es, a->e);
 }
 
 /* An import does not wait for `start`, as it may be all that the entity is there for. */
@@ -92,6 +94,10 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
         e->due = false;
         entity__wake(es, e);
         return true;
+    }
+    if (backlog__holds_mailbox(es, e)) {
+        timers__rearm(es, e);
+        return false;
     }
     struct message *m = mailbox__pop(es, e);
     if (m == NULL)

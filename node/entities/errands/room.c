@@ -7,10 +7,10 @@
  *
  * A worker that ignores the room still wastes only linear work, because errands shrink to one call
  * after a refusal, and at most double after that. */
-#include "node/entities/plans/room.h"
 #include "node/entities/collections/entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/plans/backlog.h"
 
 /* Workers count each letter with 128 bytes more, so the room also keeps a call within SENDS_MAX. */
 enum { LETTERS_ROOM_BYTES = 1 << 20, LETTER_OVERHEAD_BYTES = 128 };
@@ -69,8 +69,8 @@ static size_t entries_room(const struct worker_entity *a)
 {
     const struct troupe_kind *def = &a->declared->kind;
     const struct collections *cs = entity__collections(a->e);
-    size_t n = 0, pending = entries__pending_bytes(a->e);
-    if (def->collections_n == 0 || a->e->tabled || pending >= OVERLAY_BYTES_MAX ||
+    size_t n = 0;
+    if (def->collections_n == 0 || a->e->tabled ||
         !kinds_allow_feature(a->es->kinds, FEATURE_ENTRIES))
         return 0;
     for (size_t i = 0; i < def->collections_n; i++) {
@@ -83,7 +83,7 @@ static size_t entries_room(const struct worker_entity *a)
     for (const struct list *l = cs == NULL ? NULL : cs->all.next; cs != NULL && l != &cs->all;
          l = l->next)
         n += !collection_at(l)->hidden;
-    return n <= COLLECTIONS_MAX ? OVERLAY_BYTES_MAX - pending : 0;
+    return n <= COLLECTIONS_MAX ? collections_room(cs) : 0;
 }
 
 static uint32_t deferred_room(const struct worker_entity *a)
@@ -99,9 +99,10 @@ static void put_amount(struct json_text *t, const char *member, uint64_t amount)
     json_text_put_uint(t, amount);
 }
 
-void errands__put_room(const struct worker_entity *a, struct json_text *t)
+void errands__put_room(struct worker_entity *a, struct json_text *t)
 {
-    struct plans_room plans = planning__room(a->es, a->e);
+    struct plans_room plans = backlog__room(a->es, a->e);
+    a->backlog_limit = plans.limit;
     uint32_t timers_n = a->e->extra == NULL ? 0 : a->e->extra->timers_n;
     if (errands__holds_start(a))
         plans.bytes = 0;

@@ -4,6 +4,7 @@
 #include "node/entities/errands/entries.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/tables_in.h"
 #include "node/entities/tasks/record.h"
@@ -55,15 +56,14 @@ static bool is_reminder_again(const struct worker_entity *a)
     uint64_t until_ms = a->es->again_until_ms[entity__pid(a->es, a->e)] + PLAN_CLOCK_STEP_MS;
     if (p == NULL)
         return true;
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        const struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        if (r->tag != a->info->tag || strcmp(r->name, a->info->name) != 0)
-            continue;
-        bool is_loaded_outcome = r->task != NULL && r->task->version == 0;
-        return is_loaded_outcome || r->attempts > 0 || r->not_before_ms != 0 ||
-               (a->resumes && r->due_ms <= until_ms);
-    }
-    return true;
+    const struct plan_task *t = a->info->method[0] == '\0' ? NULL : task_with_tag(p, a->info->tag);
+    const struct plan_reminder *r =
+        t != NULL ? t->reminder : plans_find_reminder(p, troupe_bytes_of(a->info->name));
+    if (r == NULL || r->tag != a->info->tag)
+        return true;
+    bool is_loaded_outcome = t != NULL && t->version == 0;
+    return is_loaded_outcome || r->attempts > 0 || r->not_before_ms != 0 ||
+           (a->resumes && r->due_ms <= until_ms);
 }
 
 static bool is_info_again(const struct worker_entity *a)
@@ -311,13 +311,35 @@ static void put_caller(struct writer *w, const struct message *m)
     w->told_at = w->n - 1;
 }
 
+/* Returns the errand's last message from the sender of `m`, or NULL. */
+static const struct message *previous_of_sender(const struct writer *w, const struct message *m)
+{
+    uint64_t sender = receiving__origin(m).sender;
+    for (const struct list *l = m->link.prev; l != &w->a->e->mailbox; l = l->prev) {
+        const struct message *earlier = LIST_ENTRY((uintptr_t)l, struct message, link);
+        if (earlier->sent && receiving__origin(earlier).sender == sender)
+            return earlier;
+    }
+    return NULL;
+}
+
+/* Returns whether a durable send will find its receipt as it needs it. If its predecessor in the
+ * errand fails, a worker that knows about room ends the errand. */
+static bool is_in_order(const struct writer *w, const struct message *m)
+{
+    const struct message *previous = previous_of_sender(w, m);
+    if (previous == NULL)
+        return !receiving__has_answer(w->es, entity__plans(w->a->e), m);
+    return w->a->errand.has_room &&
+           receiving__origin(m).after == receiving__origin(previous).sequence &&
+           sending__leaves_receipt(w->k, previous->method);
+}
+
 /* A duplicate must not reach the worker. Its result would be dropped, but the handler's `ask` calls
  * and external side effects would remain. */
 static bool is_duplicate(const struct writer *w, const struct message *m)
 {
-    const struct entity *e = w->a->e;
-    return m->sent ? receiving__has_answer(w->es, entity__plans(e), m)
-                   : dedup_call__has_answer(w->es, e, m);
+    return m->sent ? !is_in_order(w, m) : dedup_call__has_answer(w->es, w->a->e, m);
 }
 
 /* A call that joins a batch adds no state to the answer, so the state does not count for it. */
@@ -347,11 +369,14 @@ static bool travels_alone(const struct writer *w, const struct message *m)
 static void put_messages(struct writer *w)
 {
     struct list *mailbox = &w->a->e->mailbox;
+    uint32_t allowance = w->a->e->slowed ? backlog__allowance(w->es, w->a->e) : UINT32_MAX;
     for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
         struct message *m = LIST_ENTRY(l, struct message, link);
         struct troupe_bytes payload = message_payload(m), request = payload;
         if (!is_for_worker(m) || (w->a->e->tabled && !tables_in__lets_run(w->es, w->a->e, m)) ||
             is_duplicate(w, m) || !errands__may_run(w->es, m) || !joins_chain(w, m))
+            return;
+        if (w->a->e->slowed && backlog__slows(w->es, m) && allowance-- == 0)
             return;
         bool is_last = w->a->e->in_transaction || locks__may_be_transaction(w->es, m);
         bool joins = l->prev != mailbox && !is_last &&
@@ -493,6 +518,7 @@ bool errands__write(void *entities, struct errand *r, struct json_text *t, uint6
     a->asked = ++es->errands_written;
     a->chain = a->joins = a->first_runs = a->transaction_call = a->participates_in = 0;
     a->taken_n = 0;
+    a->backlog_limit = 0;
     if (errands__is_offering(a))
         put_offer(&w);
     else

@@ -78,7 +78,7 @@ static struct entity *draw(struct entities *es)
 static bool can_go(const struct entities *es, const struct entity *e)
 {
     return entity__pending(e, PENDING_FOR_EVICTION) == 0 && !e->stop_idle &&
-           !timers__has_business(es, e) && !deferred__is_awaited(es, e);
+           !timers__must_stay(es, e) && !deferred__is_awaited(es, e);
 }
 
 static bool evict_one(struct entities *es)

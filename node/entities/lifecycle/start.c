@@ -3,6 +3,7 @@
 
 #include "node/entities/collections/system.h"
 #include "node/entities/dedup/joint.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/rescue/window.h"
 
@@ -107,7 +108,9 @@ static void resume(struct entities *es, struct entity *e)
     planning__started(es, e);
     if (own == NULL)
         return;
-    own->stale_wake |= woken && !e->woken; /* no plan was due */
+    const struct plans *p = entity__plans(e);
+    bool is_due = p != NULL && p->counts[PLANS_LIVE_TASKS] + p->counts[PLANS_DELIVERABLE] > 0;
+    own->stale_wake |= woken && !e->woken && !is_due; /* no plan explains the wake time */
     if (own->stale_wake)
         save__check(es, e);
 }
@@ -247,5 +250,6 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
         planning__unsave(e);
     set_active(es, e, saved.len);
     e->used_ns = used_ns;
+    backlog__review(es, e);
     return true;
 }

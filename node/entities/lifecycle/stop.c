@@ -1,6 +1,7 @@
 /* An entity stops: persisted first, always. */
 #include "node/entities/entities_impl.h"
 #include "node/entities/tables/keeper.h"
+#include "node/entities/tasks/tasks_impl.h"
 
 /* Stops the entity, but keeps its memory until its keeper is settled: see tables/keeper.h. */
 static void stop_to_give_back(struct entities *es, struct entity *e)
@@ -25,6 +26,7 @@ bool entity__try_stop(struct entities *es, struct entity *e, enum troupe_stop_re
         return false;
     }
     if (list_is_empty(&e->mailbox)) {
+        tasks__leave_tickets(es, e);
         entity__end_state(es, e, reason);
         entity__remove(es, e);
         return true;

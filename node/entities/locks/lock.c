@@ -8,6 +8,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tasks/tasks_impl.h"
 
@@ -177,8 +178,9 @@ static void resume(struct entities *es, struct entity *e)
 {
     char outer[TRACE_BYTES];
     trace__suspend(es->fx, outer);
-    if (es->uses_tasks)
-        tasks__unlocked(es, e);
+    planning__unlocked(es, e);
+    tasks__unlocked(es, e);
+    backlog__review(es, e);
     if (es->entries != NULL)
         entries__resume_reads(es, e);
     trace__resume(es->fx, outer);

@@ -2,6 +2,7 @@
  * batch, and where the calls of transactions wait. */
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 
 /* A mailbox can hold 65,535 messages, so no transaction may look at all of them. */
@@ -99,7 +100,7 @@ static bool admits(const struct entities *es, const struct entity *e, const stru
         es->kinds->all[e->kind].map != 0 || errands__has_chores(es, e) ||
         (entity__stops(es, e, INPUT_JOIN) & ~WAITS_TURN) != 0)
         return false;
-    return may_join(es, lock, message_at(link));
+    return backlog__admits(es, e, message_at(link)) && may_join(es, lock, message_at(link));
 }
 
 bool locks__admits_next(const struct entities *es, const struct entity *e)

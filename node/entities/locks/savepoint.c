@@ -35,13 +35,16 @@ void savepoint__drop(struct entity_lock *lock, struct savepoint **at)
     forget(lock, at);
 }
 
-/* The marks go with the collections, and cannot be removed while a callback's writes are staged. */
+/* The marks go with the collections and plans, and cannot be removed while a callback's writes are
+ * staged. */
 void savepoint__abandon(struct entity_lock *lock)
 {
     struct savepoint **both[] = {&lock->top, &lock->base};
     for (size_t i = 0; i < sizeof both / sizeof both[0]; i++) {
-        if (*both[i] != NULL)
+        if (*both[i] != NULL) {
             (*both[i])->recorded.marked = NULL;
+            (*both[i])->recorded.marked_plans = NULL;
+        }
         savepoint__drop(lock, both[i]);
     }
 }

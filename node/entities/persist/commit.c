@@ -21,6 +21,7 @@
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
 #include "node/entities/dedup/joint.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_out.h"
@@ -83,6 +84,8 @@ static void row_applied(struct entities *es, struct store_row *row)
         e->unsure = false;
         gate__open(es, e);
         planning__saved(es, e);
+        if (e->extra != NULL)
+            backlog__review(es, e);
         if (row->tables == STORE_TABLES_STATE)
             tables_out__given(es, e, row);
     } else if (e->phase == ENTITY_CRASHED) { /* this much of it survived the crash */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
 #include "node/entities/tasks/tasks_impl.h"
@@ -45,8 +46,8 @@ static bool show_reminders(const struct plans *p, struct arena *a, Troupe__Rpc__
     out->reminders = arena_calloc(a, p->reminders_n + 1, sizeof *out->reminders);
     if (all == NULL || out->reminders == NULL)
         return false;
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        const struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
+    for (const struct plan_reminder *r = plans_reminder_after(p, 0); r != NULL;
+         r = plans_reminder_after(p, r->plan.serial)) {
         if (r->task != NULL)
             continue;
         Troupe__Rpc__PlannedReminder *to = &all[out->n_reminders];
@@ -75,14 +76,13 @@ static bool show_sends(const struct plans *p, struct arena *a, Troupe__Rpc__Plan
     out->messages = arena_calloc(a, p->sends_n + 1, sizeof *out->messages);
     if (all == NULL || out->messages == NULL)
         return false;
-    for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
-        const struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
+    for (const struct plan_send *s = NULL; (s = plans_send_after(p, s)) != NULL;) {
         Troupe__Rpc__PlannedMessage *to = &all[out->n_messages];
         troupe__rpc__planned_message__init(to);
         to->to = name_of(a, s);
         to->method = text_of(a, s->method);
         to->id = arena_printf(a, "%s", id_of(s).text);
-        to->error = pack_text(s->error);
+        to->error = pack_text(plans_error(s));
         if (to->to == NULL || to->id == NULL || to->method == NULL)
             return false;
         to->payload_bytes = (uint32_t)s->payload.len;
@@ -101,17 +101,16 @@ static bool show_sends(const struct plans *p, struct arena *a, Troupe__Rpc__Plan
 static uint32_t change_reminders(struct plans *p, bool retry)
 {
     uint32_t n = 0;
-    for (struct list *l = p->reminders.next, *next; l != &p->reminders; l = next) {
-        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        next = l->next;
+    for (struct plan_reminder *r = plans_reminder_after(p, 0), *next; r != NULL; r = next) {
+        next = plans_reminder_after(p, r->plan.serial);
         if (r->task != NULL)
             continue;
         if (retry && r->attempts > 0) {
             plans_retry_reminder(r);
+            plans_reminder_changed(p, r);
             n++;
         } else if (!retry && r->parked) {
-            plans__take_reminder(p, r);
-            plans_free_reminder(r);
+            plans_drop_reminder(p, r);
             n++;
         }
     }
@@ -125,9 +124,8 @@ static uint32_t change_sends(struct entities *es, struct plans *p, bool retry, c
 {
     uint64_t now_ms = es->fx->now.wall_ms;
     uint32_t n = 0, left = p->sends_n;
-    for (struct list *l = p->sends.next, *next; left > 0; l = next, left--) {
-        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
-        next = l->next;
+    for (struct plan_send *s = plans_send_after(p, NULL), *next; left > 0; s = next, left--) {
+        next = plans_send_after(p, s);
         if (only[0] != '\0' && strcmp(only, id_of(s).text) != 0)
             continue;
         if (retry && (s->parked || s->attempts > 0) && s->out_until_ms == 0) {
@@ -160,6 +158,7 @@ static uint32_t change(struct entities *es, struct entity *e, const Troupe__Rpc_
         es->parked_changes_n++;
         save__changed(es, e, true);
         timers__rearm(es, e);
+        backlog__review(es, e);
     }
     return n;
 }

@@ -45,7 +45,7 @@ static void give_up(struct entities *es, struct entity *e, struct plan_reminder 
     }
 }
 
-void failed_turns__count(struct entities *es, struct entity *e, struct plan_reminder *r)
+static void count(struct entities *es, struct entity *e, struct plan_reminder *r)
 {
     struct plan_turn turn;
     plans_reminder_failed(r, es->fx->now.wall_ms);
@@ -59,6 +59,12 @@ void failed_turns__count(struct entities *es, struct entity *e, struct plan_remi
     if (r->attempts >= PLAN_ATTEMPTS_MAX ||
         (r->catch_up != TROUPE_CATCH_UP_EACH && r->not_before_ms >= turn.next_ms))
         give_up(es, e, r, turn.next_ms);
+}
+
+void failed_turns__count(struct entities *es, struct entity *e, struct plan_reminder *r)
+{
+    count(es, e, r);
+    plans_reminder_changed(entity__plans(e), r);
 }
 
 void failed_turns__resume(struct entities *es, struct entity *e, struct plan_reminder *r)
@@ -75,6 +81,7 @@ void failed_turns__resume(struct entities *es, struct entity *e, struct plan_rem
     }
     log_add(es->fx, RUNTIME_INFO, "a parked repeating reminder resumes", "entity",
             entity__name(es, e), "reminder", r->name, NULL);
+    plans_reminder_changed(entity__plans(e), r);
     es->parked_changes_n++;
     save__changed(es, e, true);
     timers__rearm(es, e);

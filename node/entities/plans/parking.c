@@ -56,7 +56,7 @@ void parking__conclude(const struct troupe_ctx *ctx)
         keep_refused(ctx->es, ctx->e, s);
         return;
     }
-    s->parked = false;
     plans_settle_send(p, s, ctx->e->version + 1);
+    s->parked = false;
     give_up(ctx->es, ctx->e, s);
 }

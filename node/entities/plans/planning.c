@@ -2,16 +2,22 @@
 #include <stdlib.h>
 
 #include "node/entities/plans/planning.h"
-#include "node/entities/plans/schedule.h"
 #include "node/entities/tasks/tasks_impl.h"
 
 /* NULL: out of memory. */
 static struct planning *make(struct entity *e)
 {
     struct entity_extra *x = entity__extra(e);
-    if (x != NULL && x->planning == NULL)
-        x->planning = calloc(1, sizeof *x->planning);
-    return x == NULL ? NULL : x->planning;
+    if (x == NULL || x->planning != NULL)
+        return x == NULL ? NULL : x->planning;
+    struct planning *g = x->planning = calloc(1, sizeof *g);
+    if (g == NULL)
+        return NULL;
+    g->e = e;
+    list_init(&g->notices);
+    list_init(&g->reports);
+    list_init(&g->slowed);
+    return g;
 }
 
 struct plans *planning__plans(struct entity *e)
@@ -20,6 +26,19 @@ struct plans *planning__plans(struct entity *e)
     if (g != NULL && g->plans == NULL)
         g->plans = plans_new();
     return g == NULL ? NULL : g->plans;
+}
+
+int planning__loaded(struct entities *es, struct entity *e)
+{
+    struct plans *p = entity__plans(e);
+    if (p->again || p->sends_n > 0)
+        plans_note_again(p, planning__stray(es, entity__pid(es, e))->at_ms);
+    /* The first user of a feature may have died before it could open it. */
+    if (p->counts[PLANS_SCHEDULES] > 0)
+        (void)kinds_use_feature(es->kinds, FEATURE_TASKS);
+    if (!plans_fit_old_row(p))
+        (void)kinds_use_feature(es->kinds, FEATURE_BACKLOG);
+    return tasks__loaded(es, e);
 }
 
 int planning__read(struct entities *es, struct entity *e, struct troupe_bytes bytes)
@@ -32,12 +51,7 @@ int planning__read(struct entities *es, struct entity *e, struct troupe_bytes by
     INVARIANT(g->plans == NULL);
     g->sure = false;
     int rc = plans_parse(&g->plans, bytes);
-    if (rc == 0 && (g->plans->again || g->plans->sends_n > 0))
-        plans_note_again(g->plans, planning__stray(es, entity__pid(es, e))->at_ms);
-    if (rc == 0 && plans_have_schedule(entity__plans(e)))
-        (void)kinds_use_feature(es->kinds,
-                                FEATURE_TASKS); /* the first user may have died before it could */
-    return rc == 0 ? tasks__loaded(es, e) : rc;
+    return rc != 0 || g->plans->reading != NULL ? rc : planning__loaded(es, e);
 }
 
 /* ---- callbacks ---- */
@@ -51,9 +65,9 @@ static bool is_refusal(const struct troupe_ctx *ctx, int outcome)
 /* A reminder calls its own entity, so unlike a send or a task it cannot follow a deletion. */
 static void log_new_reminders(const struct troupe_ctx *ctx, const struct plans *p)
 {
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        const struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        if (r->fresh && r->task == NULL)
+    for (struct list *l = p->fresh.next; l != &p->fresh; l = l->next) {
+        const struct plan_reminder *r = (const void *)LIST_ENTRY(l, struct plan, added);
+        if (r->plan.type == PLAN_REMINDER && r->task == NULL)
             log_add(ctx->es->fx, RUNTIME_WARN,
                     "a reminder was set by the call that deletes its entity", "entity",
                     entity__name(ctx->es, ctx->e), "reminder", r->name, NULL);
@@ -78,9 +92,11 @@ static int conclude_changes(struct troupe_ctx *ctx, int outcome)
     tasks__conclude(ctx, outcome == TROUPE_DELETE);
     if (outcome == TROUPE_DELETE) {
         log_new_reminders(ctx, p);
-        plans_drop_reminders(p, e->undecided);
+        plans_remove_reminders(p);
     }
     plans_keep(p, e->version + 1);
+    if (!plans_fit_old_row(p))
+        (void)system__open(ctx->es);
     timers__rearm(ctx->es, e);
     return outcome == TROUPE_DELETE ? outcome : TROUPE_DURABLE;
 }

@@ -11,9 +11,11 @@
 #ifndef TROUPE_NODE_ENTITIES_PLANS_PLANNING_H
 #define TROUPE_NODE_ENTITIES_PLANS_PLANNING_H
 
-#include "node/entities/entities_impl.h"
+#include "node/entities/collections/system.h"
 #include "node/entities/locks/locks.h"
 #include "node/entities/plans/plans.h"
+
+enum { PLANNING_STAYS_MS = 60000 }; /* an entity with plans for so soon does not stop when idle */
 
 /* Exists for an entity that has or had plans. */
 struct planning {
@@ -26,6 +28,19 @@ struct planning {
     uint64_t trying;
     uint64_t tried_version; /* entity version that the callback produced; 0: running or crashed */
     const struct plan_reminder *delivering; /* the task whose outcome the running callback got */
+    /* Messages that wait for the end of a lock, ahead of the mailbox: letters that
+     * planning__take_notice has taken, and calls of $task. */
+    struct list notices, reports;
+    bool has_left_tickets; /* see tasks/tickets.c */
+
+    /* See backlog.h. */
+    struct entity *e;
+    struct list slowed;     /* in entities.backlog.slowed, or in no list */
+    size_t memory, backlog; /* as counted in the node's totals */
+    uint32_t flights_n;     /* as counted in entities.sends_out_n */
+    int64_t credit;         /* writing calls that a slowed entity may run */
+    uint64_t credited_ns;   /* time and completions up to these are in `credit` */
+    uint64_t credited_n;
 };
 
 static inline struct plans *entity__plans(const struct entity *e)
@@ -54,6 +69,8 @@ struct stray {
 struct plans *planning__plans(struct entity *e);
 /* Parses the plans of a row or handoff image. Returns 0 or an error of plans_parse. */
 int planning__read(struct entities *es, struct entity *e, struct troupe_bytes bytes);
+/* Begins to use plans that are complete. Returns 0 or TROUPE_ENOMEM. */
+int planning__loaded(struct entities *es, struct entity *e);
 /* Finishes a callback that changed the plans, received a durable send or deleted the entity: keeps
  * the changes, or undoes them if the handler refused the call. Returns the outcome to use (enum
  * troupe_outcome without TROUPE_STOP). */
@@ -90,14 +107,23 @@ void planning__hold_sends(struct entity *e, uint64_t version);
 void planning__unsave(struct entity *e);
 /* Clears e->woken once no plan is due, so that an entity loaded only for its plans can stop. */
 void planning__rest(struct entities *es, struct entity *e);
-/* Returns whether the entity should stay in memory: sends are in flight or a plan is due soon. */
+/* Returns when the entity is next needed in memory, for a plan or a task. */
+uint64_t planning__needed_ms(const struct plans *p);
+/* Returns whether an idle entity should stay in memory: sends are in flight or a plan is due soon.
+ */
 bool planning__is_busy(const struct entities *es, const struct entity *e);
+/* Returns whether the entity must stay even if memory is short, because it does not just wait. */
+bool planning__is_working(const struct entities *es, const struct entity *e);
 /* Returns when to call planning__wake next, by the monotonic clock; UINT64_MAX: never. */
 uint64_t planning__next_ns(const struct entities *es, const struct entity *e);
 /* Frees the plans when the entity loses its state. If plans remain on a partition that this node
  * serves, requests a wake-up by the must_wake upcall. */
 void planning__forget(struct entities *es, struct entity *e);
 void planning__free(struct entity *e);
+
+/* ---- planning_entries.c ---- */
+
+extern const struct system_owner planning__owner; /* see collections/system.h */
 
 /* ---- planning_wake.c: running due plans ---- */
 
@@ -126,6 +152,8 @@ void failed_turns__resume(struct entities *es, struct entity *e, struct plan_rem
 
 /* Returns whether this node has the receiver's kind, and the kind has the send's method. */
 bool sending__has_method(const struct entities *es, const struct plan_send *s);
+/* Returns whether a send to this method always gets a receipt if it succeeds. */
+bool sending__leaves_receipt(const struct kind *k, size_t method);
 /* Posts every send that plans_next_send allows. */
 void sending__flush(struct entities *es, struct entity *e);
 /* Tells receivers to drop the receipts of sends whose completion the sender has saved. */
@@ -169,9 +197,17 @@ void plans_call__run(struct troupe_ctx *ctx);
 /* Consumes a message with `sent`, unless it is a new durable send. Returns whether it has. */
 bool planning__intercept(struct entities *es, struct entity *e, struct message *m,
                          enum entity_input input);
+/* Takes the reply to a durable send, or the notice that a receipt can go, ahead of the messages in
+ * the mailbox. Returns false if it has to wait behind them, or is another message. */
+bool planning__take_notice(struct entities *es, struct entity *e, struct message *m);
+/* Takes the notices that have waited for the end of the entity's lock. */
+void planning__unlocked(struct entities *es, struct entity *e);
 
 /* ---- receiving.c ---- */
 
+struct send_origin receiving__origin(const struct message *m);
+/* Returns how many receipts the entity may have. `p` may be NULL. */
+uint32_t receiving__limit(const struct entities *es, const struct plans *p);
 /* Checks the incoming durable send against the receipts. Returns true if the send must not be
  * executed; ctx then holds the reply. */
 bool receiving__knows(struct troupe_ctx *ctx);

@@ -2,14 +2,14 @@
  * gone with its memory. See planning.h. */
 #include <stdlib.h>
 
-#include "node/entities/collections/system.h"
 #include "node/entities/dedup/joint.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tasks/tasks_impl.h"
 
 enum {
     LOOK_AGAIN_MS = 3600000, /* clocks drift apart: a later time is looked at again after that */
-    STAYS_MS = 60000,        /* an entity that has plans for so soon is not stopped in between */
+    WORKS_MS = 5000,         /* an entity whose plans have waited, or wait, for less is working */
 };
 
 /* ---- with the row ---- */
@@ -35,21 +35,16 @@ int planning__write(struct entities *es, struct entity *e, struct arena *arena,
     return row->plans.data == NULL && row->plans.len > 0 ? TROUPE_ENOMEM : 0;
 }
 
-static bool has_unsaved(const struct list *sends, uint64_t saved)
+static bool has_unsaved_sends(const struct plans *p, uint64_t saved)
 {
-    for (struct list *l = sends->prev; l != sends; l = l->prev) {
-        if (LIST_ENTRY(l, struct plan_send, link)->version > saved)
-            return true;
-    }
-    return false;
+    return p->sends_version > saved && (p->sends_n > 0 || !list_is_empty(&p->settled));
 }
 
 bool planning__has_joint_send(const struct entity *e)
 {
     const struct plans *p = entity__plans(e);
     return p != NULL && (p->joint_version > e->saved ||
-                         (joint__of(e).version != 0 && (has_unsaved(&p->sends, e->saved) ||
-                                                        has_unsaved(&p->settled, e->saved))));
+                         (joint__of(e).version != 0 && has_unsaved_sends(p, e->saved)));
 }
 
 void planning__hurry_joint_send(struct entities *es, struct entity *e)
@@ -64,7 +59,7 @@ void planning__failed_over(struct entities *es, struct entity *e)
     if (p == NULL || joint__of(e).version == 0)
         return;
     plans_prolong_receipts(p, es->fx->now.wall_ms);
-    if (plans_reopen_sends(p))
+    if (plans_reopen_sends(p, !system__is_allowed(es)))
         save__changed(es, e, true);
 }
 
@@ -74,10 +69,7 @@ void planning__hold_sends(struct entity *e, uint64_t version)
     if (p == NULL)
         return;
     e->extra->planning->sure = false;
-    for (struct list *l = p->sends.next; l != &p->sends; l = l->next)
-        LIST_ENTRY(l, struct plan_send, link)->version = version;
-    for (struct list *l = p->settled.next; l != &p->settled; l = l->next)
-        LIST_ENTRY(l, struct plan_send, link)->version = version;
+    plans_hold_all_sends(p, version);
 }
 
 void planning__unsave(struct entity *e)
@@ -96,9 +88,10 @@ void planning__rest(struct entities *es, struct entity *e)
     es->woken_n--;
 }
 
-/* Returns when the entity is next needed in memory, for a plan or a task. */
-static uint64_t needed_ms(const struct plans *p)
+uint64_t planning__needed_ms(const struct plans *p)
 {
+    if (p->reading != NULL)
+        return plans_wake(p).due_ms == 0 ? UINT64_MAX : plans_wake(p).due_ms;
     uint64_t plan_ms = plans_next_ms(p, UINT64_MAX), task_ms = task_next_ms(p);
     return plan_ms < task_ms ? plan_ms : task_ms;
 }
@@ -106,8 +99,16 @@ static uint64_t needed_ms(const struct plans *p)
 bool planning__is_busy(const struct entities *es, const struct entity *e)
 {
     const struct plans *p = entity__plans(e);
-    uint64_t next_ms = p == NULL ? UINT64_MAX : needed_ms(p);
-    return next_ms != UINT64_MAX && (next_ms <= es->fx->now.wall_ms + STAYS_MS || plans_out(p) > 0);
+    return p != NULL &&
+           (p->flights_n > 0 || planning__needed_ms(p) <= es->fx->now.wall_ms + PLANNING_STAYS_MS);
+}
+
+bool planning__is_working(const struct entities *es, const struct entity *e)
+{
+    const struct plans *p = entity__plans(e);
+    uint64_t now_ms = es->fx->now.wall_ms;
+    return p != NULL && (plans_last_flight_ms(p) + WORKS_MS > now_ms ||
+                         planning__needed_ms(p) <= now_ms + WORKS_MS);
 }
 
 uint64_t planning__next_ns(const struct entities *es, const struct entity *e)
@@ -129,22 +130,33 @@ static void leave_strays(struct entities *es, const struct plans *p, uint32_t pi
     stray->at_ms = at_ms > stray->at_ms ? at_ms : stray->at_ms;
 }
 
+/* Dropping a notice is like losing it on its way. */
+static void drop_waiting(struct entities *es, struct planning *g)
+{
+    for (struct list *l; (l = list_pop(&g->notices)) != NULL;)
+        letter_free(letter_of(LIST_ENTRY(l, struct message, link)));
+    calls_return(es->calls, &g->reports);
+}
+
 void planning__forget(struct entities *es, struct entity *e)
 {
     struct plans *p = entity__plans(e);
     if (p == NULL)
         return;
-    uint32_t pid = entity__pid(es, e), out_n = plans_out(p);
-    uint64_t next_ms = needed_ms(p);
+    struct planning *g = e->extra->planning;
+    uint32_t pid = entity__pid(es, e);
+    bool loses_queue = p->counts[PLANS_QUEUED_TASKS] > 0 && !g->has_left_tickets;
+    uint64_t next_ms = loses_queue ? PLAN_WAKE_NOW : planning__needed_ms(p);
     const struct store_key key = {
         .pid = pid, .kind = es->kinds->all[e->kind].name, .id = {e->id, e->id_len}};
-    INVARIANT(es->sends_out_n >= out_n);
-    es->sends_out_n -= out_n;
-    leave_strays(es, p, pid, out_n > 0);
+    leave_strays(es, p, pid, p->flights_n > 0);
+    drop_waiting(es, g);
     plans_free(p);
-    e->extra->planning->plans = NULL;
-    e->extra->planning->delivering = NULL;
-    e->extra->planning->sure = false; /* a save may be on its way still */
+    g->plans = NULL;
+    g->delivering = NULL;
+    g->has_left_tickets = false;
+    g->sure = false; /* a save may be on its way still */
+    backlog__review(es, e);
     if (next_ms != UINT64_MAX && es->self->phase == RUNTIME_SERVING &&
         ownership_is_owned(es->ownership, pid))
         UPCALL(es->fx->upcalls, must_wake, &key, next_ms);

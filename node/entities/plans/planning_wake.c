@@ -5,22 +5,30 @@
 
 #include "node/entities/dedup/joint.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
 #include "node/entities/tasks/tasks_impl.h"
 
-enum { CONFLICT_PAUSE_MS = 10 }; /* lets the older transaction pass */
+enum {
+    CONFLICT_PAUSE_MS = 10,        /* lets the older transaction pass */
+    NUMBERED_BYTES_MAX = 64 << 10, /* of delayed sends at a time, so that commits stay small */
+};
 
 /* ---- waking ---- */
 
 enum entity_woken entities_wake(struct entities *es, const struct store_key *key)
 {
     const struct kind *k = kinds_named(es->kinds, key->kind);
-    if (k == NULL || !k->open || k->breaker.tripped || evict__is_full(es))
+    if (k == NULL || !k->open || k->breaker.tripped)
         return ENTITY_NOT_WOKEN;
     uint8_t kind = (uint8_t)(k - es->kinds->all);
     uint64_t hash = name_hash(key->kind, key->id);
     struct entity *e = table_find(&es->partitions[key->pid], hash, kind, key->id);
+    if (e == NULL && tasks__only_waits(es, hash, kind, key->id))
+        return ENTITY_AWAKE;
+    if (evict__is_full(es))
+        return ENTITY_NOT_WOKEN;
     if (e != NULL && e->phase == ENTITY_ACTIVE) /* the clock may have been set since it looked */
         timers__rearm(es, e);
     if (e != NULL && e->phase != ENTITY_QUARANTINED)
@@ -45,13 +53,6 @@ uint32_t entities_waking(const struct entities *es)
 
 /* ---- starting, and after a save ---- */
 
-static uint64_t key_of(const struct plan_reminder *r)
-{
-    if (r->task != NULL)
-        return r->tag;
-    return name_hash(troupe_bytes_of("$reminder"), troupe_bytes_of(r->name));
-}
-
 static void count_failure(struct entities *es, struct entity *e, uint64_t key)
 {
     struct plans *p = entity__plans(e);
@@ -59,57 +60,53 @@ static void count_failure(struct entities *es, struct entity *e, uint64_t key)
     struct plan_send *s = plans_find_send(p, key);
     if (s != NULL && !s->parked) {
         plans_send_failed(s, TROUPE_INTERNAL, now_ms);
-        if (s->parked) {
+        if (s->parked)
             plans_set_error(s, troupe_bytes_of("the sender crashed while handling the failure"));
+        plans_send_changed(p, s);
+        if (s->parked)
             parking__keep(es, e, s);
-        }
     }
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        if (key_of(r) == key)
-            failed_turns__count(es, e, r);
-    }
+    struct plan_reminder *r = plans_find_key(p, key);
+    if (r != NULL)
+        failed_turns__count(es, e, r);
 }
 
 void planning__retry(struct entities *es, struct entity *e, uint64_t plan, enum reminder_retry how,
                      uint8_t restarts_n)
 {
     struct plans *p = entity__plans(e);
-    bool failed = how == RETRY_FAILED;
-    uint64_t pause_ms = how == RETRY_LATER ? PLAN_PAUSE_MS_MIN : CONFLICT_PAUSE_MS;
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        if (key_of(r) != plan || failed)
-            continue;
-        r->not_before_ms = es->fx->now.wall_ms + pause_ms;
-        r->restarts_n = restarts_n;
-    }
-    if (failed) {
+    if (e->partial) /* the entity was loaded again meanwhile */
+        return;
+    struct plan_reminder *r = plans_find_key(p, plan);
+    if (how == RETRY_FAILED) {
         count_failure(es, e, plan);
         save__changed(es, e, false);
+    } else if (r != NULL) {
+        r->not_before_ms =
+            es->fx->now.wall_ms + (how == RETRY_LATER ? PLAN_PAUSE_MS_MIN : CONFLICT_PAUSE_MS);
+        r->restarts_n = restarts_n;
+        plans_reminder_changed(p, r);
     }
     timers__rearm(es, e);
 }
 
 uint8_t planning__take_restarts(struct entity *e, uint64_t plan)
 {
-    struct plans *p = entity__plans(e);
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        uint8_t restarts_n = r->restarts_n;
-        if (restarts_n > 0 && key_of(r) == plan) {
-            r->restarts_n = 0;
-            return restarts_n;
-        }
-    }
-    return 0;
+    struct plan_reminder *r = plans_find_key(entity__plans(e), plan);
+    uint8_t restarts_n = r == NULL ? 0 : r->restarts_n;
+    if (r != NULL)
+        r->restarts_n = 0;
+    return restarts_n;
 }
 
 void planning__started(struct entities *es, struct entity *e)
 {
     struct plans *p = planning__on_clock(es, entity__plans(e));
-    if (e->woken)
-        e->used_ns = 0; /* by nobody: when its plans are seen to, it is idle */
+    bool has_turn = es->uses_tasks && tasks__drop_tickets(es, e);
+    /* When its plans are seen to, it is idle. But loading a backlog is expensive. */
+    if (e->woken && !has_turn && (p == NULL || !p->in_entries))
+        e->used_ns = 0;
+    backlog__review(es, e);
     if (p != NULL && e->extra->planning->trying != 0) {
         count_failure(es, e, e->extra->planning->trying);
         planning__try(e, 0);
@@ -129,8 +126,8 @@ void planning__saved(struct entities *es, struct entity *e)
     g->sure = true;
     if (e->saved >= g->tried_version && g->tried_version != 0)
         g->trying = g->tried_version = 0;
-    tasks__saved(es, e);
-    if (e->phase != ENTITY_ACTIVE || e->undecided) /* the end of the lock wakes the entity */
+    tasks__saved(e);
+    if (e->phase != ENTITY_ACTIVE || e->undecided || e->partial) /* their end wakes the entity */
         return;
     plans_release_receipts(g->plans, joint__of(e).version);
     sending__settle(es, e);
@@ -166,15 +163,16 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
     info->missed = turn.missed_before + turn.missed;
     if (turn.call && !errands__may_tell(es, e, info, r->behalf))
         return;
-    if (turn.call && !locks__begin_reminder(es, e, key_of(r), info))
+    if (turn.call && !locks__begin_reminder(es, e, plans_reminder_key(r), info))
         return;
-    bool done = plans_take_turn(p, r, &turn);
+    plans_take_turn(p, r, &turn);
     if (!turn.call) {
+        plans_end_turn(r);
         save__changed(es, e, false);
         timers__rearm(es, e);
         return;
     }
-    planning__try(e, key_of(r));
+    planning__try(e, plans_reminder_key(r));
     es->reminded_n += r->task == NULL;
     e->extra->planning->delivering = r->task == NULL ? NULL : r;
     es->tasks->in_schedule = plans_repeats(r);
@@ -182,13 +180,12 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
     if (transacts)
         locks__run_reminder(es, e, info, r->behalf);
     if (!transacts && !handler__info(es, e, info, r->behalf, INPUT_TIMER)) {
-        plans_return_turn(p, r, &turn, done);
+        plans_return_turn(p, r, &turn);
         failed_turns__count(es, e, r);
         save__changed(es, e, false);
         timers__rearm(es, e);
-    } else if (done) { /* else it is in the plans, which may be gone */
-        plans_free_reminder(r);
     }
+    plans_end_turn(r);
     es->tasks->in_schedule = false;
 }
 
@@ -215,11 +212,9 @@ bool planning__wake(struct entities *es, struct entity *e)
     uint64_t now_ms = errands__now_ms(es, e);
     if (p == NULL || es->self->phase != RUNTIME_SERVING)
         return false;
-    uint32_t lost_n = plans_find_lost(p, now_ms);
-    es->sends_out_n -= lost_n;
-    if (lost_n > 0)
+    if (plans_find_lost(p, now_ms) > 0)
         plans_note_again(p, es->fx->now.mono_ns / NS_PER_MS);
-    if (plans_number_due(p, now_ms, e->version + 1))
+    if (plans_number_due(p, now_ms, e->version + 1, NUMBERED_BYTES_MAX))
         save__changed(es, e, true);
     sending__flush(es, e);
     struct plan_reminder *r = plans_due(p, now_ms);

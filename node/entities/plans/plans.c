@@ -1,58 +1,60 @@
-/* The plans of one entity as a whole. What a callback changes can be taken back: what it has added
- * is marked fresh, and what it has taken out waits in `gone`. */
+/* The plans of one entity as a whole: see plans.h. */
 #include "node/entities/plans/plans.h"
 
 #include <stdlib.h>
 
 #include "common/base/invariant.h"
+#include "node/entities/plans/entries.h"
+#include "node/entities/plans/schedule.h"
 #include "node/entities/tasks/record.h"
+
+static void init(struct plans *p)
+{
+    *p = (struct plans){.limits = {1, UINT32_MAX, UINT32_MAX}};
+    struct list *lists[] = {&p->cancelling,     &p->uncommitted,       &p->blocked, &p->settled,
+                            &p->ready,          &p->unsaved,           &p->flights, &p->silent,
+                            &p->joint_receipts, &p->rejected_receipts, &p->fresh,   &p->gone,
+                            &p->changed};
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+        list_init(lists[i]);
+}
 
 struct plans *plans_new(void)
 {
-    struct plans *p = calloc(1, sizeof *p);
-    if (p == NULL)
-        return NULL;
-    list_init(&p->reminders);
-    list_init(&p->sends);
-    list_init(&p->gone);
-    list_init(&p->dropped);
-    list_init(&p->settled);
+    struct plans *p = malloc(sizeof *p);
+    if (p != NULL)
+        init(p);
     return p;
 }
 
-static void free_sends(struct list *l)
+void plans_clear(struct plans *p)
 {
-    struct list *node;
-    while ((node = list_pop(l)) != NULL)
-        free(LIST_ENTRY(node, struct plan_send, link));
+    plans__free_all(p);
+    plans__end_reading(p);
+    free(p->marks);
+    free(p->removals);
+    init(p);
 }
 
 void plans_free(struct plans *p)
 {
-    if (p == NULL)
-        return;
-    plans__free_reminders(&p->reminders);
-    plans__free_reminders(&p->gone);
-    plans__free_reminders(&p->dropped);
-    free_sends(&p->sends);
-    free_sends(&p->settled);
-    plans__forget_rejections(p);
-    free(p->receipts);
+    if (p != NULL)
+        plans_clear(p);
     free(p);
 }
 
 bool plans_are_empty(const struct plans *p)
 {
     return p->reminders_n == 0 && p->sends_n == 0 && p->last_sequence == 0 && p->receipts_n == 0 &&
-           p->receipts_from == 0 && !p->taken;
+           p->receipts_from == 0 && !p->taken && !p->in_entries;
 }
 
 void plans_drop_planned(struct plans *p)
 {
-    plans__free_reminders(&p->reminders);
-    free_sends(&p->sends);
-    p->reminders_n = p->sends_n = 0;
-    p->sends_bytes = 0;
+    for (struct plan_reminder *r; (r = plans_reminder_after(p, 0)) != NULL;)
+        plans_drop_reminder(p, r);
+    for (struct plan_send *s; (s = plans_send_after(p, NULL)) != NULL;)
+        plans_drop_send(p, s);
 }
 
 uint64_t plans__pause_ms(uint32_t attempts, uint64_t least)
@@ -62,75 +64,36 @@ uint64_t plans__pause_ms(uint32_t attempts, uint64_t least)
     return ms < PLAN_PAUSE_MS_MAX ? ms : PLAN_PAUSE_MS_MAX;
 }
 
-/* ---- a callback ---- */
+/* ---- sizes ---- */
 
-bool plans_have_changes(const struct plans *p)
+size_t plans_backlog_bytes(const struct plans *p)
 {
-    bool changed = !list_is_empty(&p->gone);
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        const struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        changed |= r->fresh || (r->task != NULL && r->task->cancelling);
-    }
-    for (struct list *l = p->sends.next; l != &p->sends; l = l->next)
-        changed |= LIST_ENTRY(l, struct plan_send, link)->fresh;
-    return changed;
+    return p->bytes[PLAN_REMINDER] + p->bytes[PLAN_SEND] +
+           ((size_t)p->reminders_n + p->sends_n) * PLAN_BACKLOG_BYTES;
 }
 
-void plans_keep(struct plans *p, uint64_t version)
+size_t plans_stored_bytes(const struct plans *p)
 {
-    plans__free_reminders(&p->gone);
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next)
-        LIST_ENTRY(l, struct plan_reminder, link)->fresh = false;
-    for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
-        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
-        if (s->fresh)
-            s->version = version;
-        s->fresh = false;
-    }
+    return p->bytes[PLAN_REMINDER] + p->bytes[PLAN_SEND] + p->bytes[PLAN_RECEIPT] +
+           ((size_t)p->reminders_n + p->sends_n + p->receipts_n) * PLAN_STORED_BYTES;
 }
 
-void plans_undo(struct plans *p)
+size_t plans_memory(const struct plans *p)
 {
-    struct list *next;
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = next) {
-        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        next = l->next;
-        if (r->task != NULL)
-            r->task->cancelling = false;
-        if (!r->fresh)
-            continue;
-        plans__take_reminder(p, r);
-        plans_free_reminder(r);
-    }
-    while (!list_is_empty(&p->gone)) {
-        list_push(&p->reminders, list_pop(&p->gone));
-        p->reminders_n++;
-    }
-    for (struct list *l = p->sends.next; l != &p->sends; l = next) {
-        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
-        next = l->next;
-        if (s->fresh)
-            plans_drop_send(p, s);
-    }
+    return sizeof *p + plans_stored_bytes(p) + p->settled_memory +
+           p->reminders_n * sizeof(struct plan_reminder) + p->sends_n * sizeof(struct plan_send) +
+           p->receipts_n * sizeof(struct plan_receipt) +
+           p->recipients_n * sizeof(struct plan_recipient) +
+           p->counts[PLANS_TASKS] * sizeof(struct plan_task) +
+           p->counts[PLANS_SCHEDULES] * sizeof(struct plan_schedule) +
+           p->removals_cap * sizeof *p->removals;
 }
 
-void plans_roll_back(struct plans *p, struct plans *before, uint64_t sends_added_n)
+bool plans_fit_old_row(const struct plans *p)
 {
-    INVARIANT(list_is_empty(&p->gone) && p->refused == NULL);
-    plans__free_reminders(&p->reminders);
-    plans__free_reminders(&p->dropped);
-    list_splice(&p->reminders, &before->reminders);
-    p->reminders_n = before->reminders_n;
-    for (struct list *l = p->sends.next, *next; l != &p->sends; l = next) {
-        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
-        next = l->next;
-        if (s->added > sends_added_n)
-            plans_drop_send(p, s);
-    }
-    INVARIANT(p->sends_n == before->sends_n);
-    p->last_sequence = before->last_sequence;
-    plans__restore_receipts(p, before);
-    plans_free(before);
+    return p->reminders_n <= ROW_REMINDERS_MAX && p->counts[PLANS_LONG_NAMES] == 0 &&
+           p->receipts_n <= ROW_RECEIPTS_MAX && p->sends_n <= ROW_SENDS_MAX + ROW_PARKED_MAX &&
+           p->sends_bytes <= ROW_SENDS_BYTES_MAX + ROW_PARKED_BYTES_MAX;
 }
 
 /* ---- steps of the wall clock ---- */
@@ -142,67 +105,101 @@ static bool is_too_long(uint64_t end_ms, uint32_t attempts, uint64_t least_ms, u
     return end_ms > now_ms + pause_ms + PLAN_CLOCK_STEP_MS;
 }
 
-static void end_wrong_delays(struct plans *p, uint64_t now_ms, bool set_back)
+static void correct_reminders(struct plans *p, uint64_t now_ms, bool set_back)
 {
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
-        if (set_back || is_too_long(r->not_before_ms, r->attempts, PLAN_PAUSE_MS_MIN, now_ms))
+    for (struct plan_reminder *r = plans_reminder_after(p, 0); r != NULL;
+         r = plans_reminder_after(p, r->plan.serial)) {
+        bool ends = r->not_before_ms != 0 && (set_back || is_too_long(r->not_before_ms, r->attempts,
+                                                                      PLAN_PAUSE_MS_MIN, now_ms));
+        if (ends)
             r->not_before_ms = 0;
-        if (r->task != NULL)
-            task_follow_clock(r, now_ms);
+        if ((r->task != NULL && task_follow_clock(r, now_ms)) || ends)
+            plans_reminder_changed(p, r);
     }
-    for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
-        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
-        if (s->sequence == 0)
-            break; /* the application chose the delay */
-        if (set_back || is_too_long(s->not_before_ms, s->attempts, SEND_PAUSE_MS_MIN, now_ms))
-            s->not_before_ms = 0;
+}
+
+/* Leaves delayed sends alone, since the application chose their delay. */
+static void correct_sends(struct plans *p, uint64_t now_ms, bool set_back)
+{
+    for (struct plan_send *s = NULL; (s = plans_send_after(p, s)) != NULL && s->sequence != 0;) {
         if (s->out_until_ms > now_ms + SEND_LOST_MS)
             s->out_until_ms = now_ms + SEND_LOST_MS;
+        if (s->not_before_ms == 0 ||
+            !(set_back || is_too_long(s->not_before_ms, s->attempts, SEND_PAUSE_MS_MIN, now_ms)))
+            continue;
+        s->not_before_ms = 0;
+        plans_send_changed(p, s);
     }
 }
 
 static void keep_receipt_ages(struct plans *p, uint64_t now_s, uint64_t step_s)
 {
-    for (uint32_t i = 0; i < p->receipts_n; i++) {
-        uint64_t at_s = p->receipts[i].at_s + step_s;
-        p->receipts[i].at_s = (uint32_t)(at_s < now_s ? at_s : now_s);
+    for (struct plan_receipt *r = plans__receipt_of(treap_first(&p->receipts)); r != NULL;
+         r = plans__receipt_of(treap_next(&p->receipts, &r->by_sender))) {
+        uint64_t at_s = r->at_s + step_s;
+        r->at_s = (uint32_t)(at_s < now_s ? at_s : now_s);
+        plans__receipt_changed(p, r);
     }
 }
 
+/* Looks at every plan, but only after a load or a step. */
 void plans_follow_clock(struct plans *p, uint64_t wall_ms, uint64_t mono_ms)
 {
     int64_t offset_ms = (int64_t)wall_ms - (int64_t)mono_ms;
     int64_t step_ms = p->clock_offset_ms == 0 ? 0 : offset_ms - p->clock_offset_ms;
+    bool set_back = step_ms < -PLAN_CLOCK_STEP_MS;
+    if (p->reading != NULL)
+        return;
+    if (set_back || p->clock_offset_ms == 0) {
+        correct_reminders(p, wall_ms, set_back);
+        correct_sends(p, wall_ms, set_back);
+    }
     p->clock_offset_ms = offset_ms;
-    end_wrong_delays(p, wall_ms, step_ms < -PLAN_CLOCK_STEP_MS);
     if (step_ms > PLAN_CLOCK_STEP_MS)
         keep_receipt_ages(p, wall_ms / 1000, (uint64_t)step_ms / 1000);
 }
 
 /* ---- when the entity must wake ---- */
 
-static uint64_t send_next_ms(const struct plans *p, const struct plan_send *s, uint64_t saved)
+static uint64_t earlier(uint64_t a, uint64_t b)
 {
-    if (s->out_until_ms != 0)
-        return s->out_until_ms;
-    bool waits = s->parked || s->version > saved || (s->sequence != 0 && plans__has_to_wait(p, s));
-    return waits ? UINT64_MAX : s->not_before_ms;
+    return a < b ? a : b;
 }
 
 uint64_t plans_next_ms(const struct plans *p, uint64_t saved)
 {
-    uint64_t next = UINT64_MAX;
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        uint64_t at = plans__reminder_next_ms(LIST_ENTRY(l, struct plan_reminder, link));
-        next = at < next ? at : next;
-    }
-    for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
-        const struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
-        if (s->out_until_ms == 0 && s->not_before_ms >= next)
-            continue; /* avoids the search for earlier sends */
-        uint64_t at = send_next_ms(p, s, saved);
-        next = at < next ? at : next;
-    }
-    return next;
+    if (p->reading != NULL)
+        return UINT64_MAX;
+    return earlier(earlier(treap_min(&p->due), treap_min(&p->delayed)),
+                   recipients__next_ms(p, saved));
+}
+
+struct store_wake plans_wake(const struct plans *p)
+{
+    if (p->reading != NULL)
+        return p->reading->summary.wake;
+    const uint32_t *counts = p->counts;
+    struct store_wake wake = {.reminders_n = counts[PLANS_LIVE_REMINDERS],
+                              .sends_n = p->sends_n - counts[PLANS_PARKED_SENDS],
+                              .parked_n =
+                                  counts[PLANS_PARKED_REMINDERS] + counts[PLANS_PARKED_SENDS]};
+    uint64_t due_ms =
+        earlier(earlier(treap_min(&p->wakes), treap_min(&p->delayed)), STORE_WAKE_NEVER);
+    if (due_ms == 0 || counts[PLANS_LIVE_TASKS] + counts[PLANS_DELIVERABLE] > 0)
+        due_ms = PLAN_WAKE_NOW;
+    if (p->reminders_n + p->sends_n > 0)
+        wake.due_ms = due_ms;
+    return wake;
+}
+
+struct plans_summary plans_summarize(const struct plans *p)
+{
+    if (p->reading != NULL)
+        return p->reading->summary;
+    return (struct plans_summary){.reminders_n = p->reminders_n,
+                                  .sends_n = p->sends_n,
+                                  .receipts_n = p->receipts_n,
+                                  .tasks_n = p->counts[PLANS_TASKS],
+                                  .backlog_bytes = plans_backlog_bytes(p),
+                                  .wake = plans_wake(p)};
 }

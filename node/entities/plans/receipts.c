@@ -1,164 +1,244 @@
-/* Receipts of durable sends: of each sender the last one that this entity has executed or refused.
- * Since a sender has one send under way to a receiver, and in order, that is all there is to know.
- *
- * A receipt goes when its sender says that it will not ask again. One that was sent twice is kept a
- * little longer, for the other message may be on its way still. A sender may also go without a word
- * (its node dies), so receipts end with time; then a question that comes later still has no answer,
- * and `receipts_from` knows that. For joint sends, see plans_settle_joint. */
+/* See receipts.h. */
 #include <stdlib.h>
 
 #include "common/base/invariant.h"
 #include "node/entities/plans/plans.h"
 #include "troupe/error.h"
 
-static struct plan_receipt *find(const struct plans *p, uint64_t sender)
+/* ---- indexes ---- */
+
+/* Keeps the link's place if it is in the list already. */
+static void set_listed(struct list *list, struct list *link, bool listed)
 {
-    for (uint32_t i = 0; i < p->receipts_n; i++) {
-        if (p->receipts[i].sender == sender)
-            return &p->receipts[i];
-    }
-    return NULL;
+    if (!listed)
+        list_remove(link);
+    else if (list_is_empty(link))
+        list_push(list, link);
 }
 
-static void drop(struct plans *p, struct plan_receipt *r)
+void plans__receipt_changed(struct plans *p, struct plan_receipt *r)
+{
+    struct treap *ages =
+        r->settled && r->until_version == 0 ? &p->settled_receipts : &p->open_receipts;
+    p->receipts_n += !r->plan.linked;
+    treap_set(&p->receipts, &r->by_sender, r->sender, r->plan.serial);
+    if (r->ages != NULL && r->ages != ages)
+        treap_remove(r->ages, &r->by_age);
+    r->ages = ages;
+    treap_set(ages, &r->by_age, r->at_s, r->plan.serial);
+    set_listed(&p->joint_receipts, &r->joint, r->until_version != 0);
+    set_listed(&p->rejected_receipts, &r->rejected, r->rejection != NULL);
+    plans__count(p, &r->plan, r->rejection_len, 0);
+}
+
+void plans__unlink_receipt(struct plans *p, struct plan_receipt *r)
 {
     INVARIANT(p->receipts_n > 0);
-    if (r->status != TROUPE_OK)
-        plans__forget_rejection(p, r->sender);
-    *r = p->receipts[--p->receipts_n];
+    p->receipts_n--;
+    treap_remove(&p->receipts, &r->by_sender);
+    treap_remove(r->ages, &r->by_age);
+    list_remove(&r->joint);
+    list_remove(&r->rejected);
+    plans__uncount(p, &r->plan);
 }
 
-/* Drops what is older than that. */
-static void expire(struct plans *p, uint32_t now_s, uint32_t keep_s)
+struct plan_receipt *plans__new_receipt(struct plans *p, uint64_t sender)
 {
-    for (uint32_t i = p->receipts_n; i-- > 0;) {
-        struct plan_receipt *r = &p->receipts[i];
-        if (r->at_s > now_s && p->receipts_n >= RECEIPTS_MANY)
-            r->at_s = now_s; /* a clock that was ahead must not keep the list full */
-        uint32_t age_s = now_s > r->at_s ? now_s - r->at_s : 0;
-        if (age_s <= (r->settled && r->until_version == 0 ? RECEIPT_SETTLED_S : keep_s))
-            continue;
+    struct plan_receipt *r = calloc(1, sizeof *r);
+    if (r == NULL)
+        return NULL;
+    r->sender = sender;
+    list_init(&r->joint);
+    list_init(&r->rejected);
+    plans__add(p, &r->plan, PLAN_RECEIPT, false);
+    return r;
+}
+
+void plans__free_receipt(struct plan_receipt *r)
+{
+    INVARIANT(!r->plan.linked);
+    list_remove(&r->plan.added);
+    list_remove(&r->plan.change);
+    free(r->rejection);
+    free(r);
+}
+
+struct plan_receipt *plans_find_receipt(const struct plans *p, uint64_t sender)
+{
+    return p == NULL ? NULL : plans__receipt_of(treap_find(&p->receipts, sender, 0));
+}
+
+static struct plan_receipt *find(const struct plans *p, uint64_t sender, uint64_t sequence)
+{
+    struct plan_receipt *r = plans_find_receipt(p, sender);
+    return r != NULL && r->sequence == sequence ? r : NULL;
+}
+
+/* ---- looking ---- */
+
+static struct plan_receipt *by_age(const struct treap_node *node)
+{
+    return TREAP_ENTRY(node, struct plan_receipt, by_age);
+}
+
+/* Drops the receipts of one tree that are older than keep_s. */
+static void expire(struct plans *p, struct treap *ages, uint32_t now_s, uint32_t keep_s)
+{
+    struct plan_receipt *r;
+    while ((r = by_age(treap_first(ages))) != NULL && (uint64_t)r->at_s + keep_s < now_s) {
         if (!r->settled && r->sequence > p->receipts_from)
             p->receipts_from = r->sequence;
-        drop(p, r);
+        plans__discard(p, &r->plan);
     }
 }
 
-static bool has_room(struct plans *p, uint64_t now_ms)
+/* A clock that was ahead must not keep the receipts for long. */
+static void cap_times(struct plans *p, const struct treap *ages, uint32_t now_s)
 {
-    uint32_t now_s = (uint32_t)(now_ms / 1000);
-    expire(p, now_s, RECEIPT_S);
-    if (p->receipts_n == RECEIPTS_MAX)
-        expire(p, now_s, RECEIPT_CROWDED_S);
-    return p->receipts_n < RECEIPTS_MAX;
+    for (struct plan_receipt *r; (r = by_age(treap_last(ages))) != NULL && r->at_s > now_s;) {
+        r->at_s = now_s;
+        plans__receipt_changed(p, r);
+    }
 }
 
-enum plans_verdict plans_look(struct plans *p, uint64_t sender, uint64_t sequence, bool again,
+static bool has_room(struct plans *p, uint32_t limit, uint64_t now_ms)
+{
+    uint32_t now_s = (uint32_t)(now_ms / 1000);
+    if (p->receipts_n >= limit / RECEIPTS_CROWDED_PART) {
+        cap_times(p, &p->settled_receipts, now_s);
+        cap_times(p, &p->open_receipts, now_s);
+    }
+    expire(p, &p->settled_receipts, now_s, RECEIPT_SETTLED_S);
+    expire(p, &p->open_receipts, now_s, RECEIPT_S);
+    if (p->receipts_n >= limit)
+        expire(p, &p->open_receipts, now_s, RECEIPT_CROWDED_S);
+    return p->receipts_n < limit;
+}
+
+enum plans_verdict plans_look(struct plans *p, const struct send_origin *from, uint32_t limit,
                               uint64_t now_ms, uint8_t *status, uint64_t *above)
 {
-    *above = sequence;
-    const struct plan_receipt *r = find(p, sender);
-    if (r == NULL && !has_room(p, now_ms))
+    const struct plan_receipt *r = plans_find_receipt(p, from->sender);
+    *above = from->sequence;
+    if (from->after != 0 && (r == NULL || r->sequence < from->sequence))
+        return r != NULL && r->sequence == from->after && r->status == TROUPE_OK ? PLANS_NEW
+                                                                                 : PLANS_EARLY;
+    if (p == NULL)
+        return PLANS_NEW;
+    if (r == NULL && !has_room(p, limit, now_ms))
         return PLANS_FULL;
     if (r == NULL)
-        return again && sequence <= p->receipts_from ? PLANS_FORGOTTEN : PLANS_NEW;
+        return from->again && from->sequence <= p->receipts_from ? PLANS_FORGOTTEN : PLANS_NEW;
     /* A higher receipt may be from a purged sender of the same name, whose clock was ahead. */
     bool ahead = r->sequence >> PLAN_SEQUENCE_SHIFT > now_ms + PLAN_CLOCK_STEP_MS;
-    if (sequence < r->sequence && (!again || ahead)) {
+    if (from->sequence < r->sequence && (!from->again || ahead)) {
         *above = r->sequence;
         return PLANS_FORGOTTEN;
     }
-    *status = sequence == r->sequence ? r->status : 0; /* nobody waits for an older one */
-    return sequence <= r->sequence ? PLANS_KNOWN : PLANS_NEW;
+    *status = from->sequence == r->sequence ? r->status : TROUPE_OK;
+    return from->sequence <= r->sequence ? PLANS_KNOWN : PLANS_NEW;
 }
 
-int plans__reserve_receipts(struct plans *p)
+/* ---- noting ---- */
+
+static void forget_rejection(struct plan_receipt *r)
 {
-    if (p->receipts_n < p->receipts_cap)
-        return 0;
-    uint32_t cap = p->receipts_cap == 0 ? 2 : p->receipts_cap * 2;
-    struct plan_receipt *grown = realloc(p->receipts, cap * sizeof *grown);
-    if (grown == NULL)
-        return TROUPE_ENOMEM;
-    p->receipts = grown;
-    p->receipts_cap = cap;
-    return 0;
+    free(r->rejection);
+    r->rejection = NULL;
+    r->rejection_len = 0;
 }
 
 int plans_note(struct plans *p, uint64_t sender, uint64_t sequence, uint8_t status, uint64_t now_ms)
 {
-    struct plan_receipt *r = find(p, sender);
-    if (r == NULL) {
-        int rc = plans__reserve_receipts(p);
-        if (rc != 0)
-            return rc;
-        r = &p->receipts[p->receipts_n++];
-    } else if (r->status != TROUPE_OK) {
-        plans__forget_rejection(p, sender);
+    struct plan_receipt *old = plans_find_receipt(p, sender), *r = old;
+    if (old == NULL || p->marks_n > 0) { /* a rollback brings the old one back */
+        if ((r = plans__new_receipt(p, sender)) == NULL)
+            return TROUPE_ENOMEM;
+        if (old != NULL)
+            plans__discard(p, &old->plan);
     }
-    *r = (struct plan_receipt){.sender = sender,
-                               .sequence = sequence,
-                               .at_s = (uint32_t)(now_ms / 1000),
-                               .status = status};
+    forget_rejection(r);
+    r->sequence = sequence;
+    r->at_s = (uint32_t)(now_ms / 1000);
+    r->status = status;
+    r->until_version = 0;
+    r->settled = r->predates_failover = false;
+    plans__receipt_changed(p, r);
     return 0;
+}
+
+void plans_note_rejection(struct plans *p, uint64_t sender, uint64_t sequence,
+                          struct rpc_error error)
+{
+    struct plan_receipt *r = find(p, sender, sequence);
+    size_t len = error_stored_size(error);
+    size_t limit = p->in_entries ? REJECTIONS_BYTES_MAX : ROW_REJECTIONS_BYTES_MAX;
+    if (r == NULL || r->rejection != NULL || len > limit || (r->rejection = malloc(len)) == NULL)
+        return;
+    while (p->bytes[PLAN_RECEIPT] + len > limit) {
+        struct plan_receipt *oldest =
+            LIST_ENTRY(p->rejected_receipts.next, struct plan_receipt, rejected);
+        forget_rejection(oldest);
+        plans__receipt_changed(p, oldest);
+    }
+    error_store(error, r->rejection);
+    r->rejection_len = (uint32_t)len;
+    plans__receipt_changed(p, r);
+}
+
+struct rpc_error plans_rejection(struct plans *p, uint64_t sender, uint64_t sequence,
+                                 enum troupe_status status)
+{
+    const struct plan_receipt *r = find(p, sender, sequence);
+    if (r == NULL || r->rejection == NULL)
+        return node_error(status, "already rejected");
+    return error_from_stored(status, troupe_bytes(r->rejection, r->rejection_len));
+}
+
+/* ---- settling ---- */
+
+static void settle(struct plans *p, struct plan_receipt *r, uint64_t until_version, uint64_t now_ms)
+{
+    r->settled = true;
+    r->at_s = (uint32_t)(now_ms / 1000);
+    r->until_version = until_version;
+    list_remove(&r->joint); /* the list stays in order of until_version */
+    plans__receipt_changed(p, r);
 }
 
 void plans_settle(struct plans *p, uint64_t sender, uint64_t sequence, bool again, uint64_t now_ms)
 {
-    struct plan_receipt *r = find(p, sender);
-    if (r == NULL || r->sequence != sequence)
-        return;
-    if (!again) {
-        drop(p, r);
-        return;
-    }
-    r->settled = true;
-    r->at_s = (uint32_t)(now_ms / 1000);
+    struct plan_receipt *r = find(p, sender, sequence);
+    if (r != NULL && again)
+        settle(p, r, r->until_version, now_ms);
+    else if (r != NULL)
+        plans__discard(p, &r->plan);
 }
 
 void plans_settle_joint(struct plans *p, uint64_t sender, uint64_t sequence, uint64_t version,
                         uint64_t now_ms)
 {
-    struct plan_receipt *r = find(p, sender);
-    if (r == NULL || r->sequence != sequence)
-        return;
-    plans_settle(p, sender, sequence, true, now_ms);
-    r->until_version = r->predates_failover ? 0 : version;
+    struct plan_receipt *r = find(p, sender, sequence);
+    if (r != NULL)
+        settle(p, r, r->predates_failover ? 0 : version, now_ms);
 }
 
 void plans_release_receipts(struct plans *p, uint64_t joint_version)
 {
-    for (uint32_t i = p->receipts_n; i-- > 0;) {
-        struct plan_receipt *r = &p->receipts[i];
-        if (r->until_version != 0 && r->until_version <= joint_version)
-            drop(p, r);
+    while (!list_is_empty(&p->joint_receipts)) {
+        struct plan_receipt *r = LIST_ENTRY(p->joint_receipts.next, struct plan_receipt, joint);
+        if (r->until_version > joint_version)
+            return;
+        plans__discard(p, &r->plan);
     }
 }
 
 void plans_prolong_receipts(struct plans *p, uint64_t now_ms)
 {
-    for (uint32_t i = 0; i < p->receipts_n; i++) {
-        struct plan_receipt *r = &p->receipts[i];
-        if (r->settled)
-            r->at_s = (uint32_t)(now_ms / 1000);
-        r->until_version = 0;
+    for (struct plan_receipt *r = plans__receipt_of(treap_first(&p->receipts)); r != NULL;
+         r = plans__receipt_of(treap_next(&p->receipts, &r->by_sender))) {
         r->predates_failover = true;
+        if (r->settled)
+            settle(p, r, 0, now_ms);
     }
-}
-
-void plans__restore_receipts(struct plans *p, struct plans *before)
-{
-    for (uint32_t i = 0; i < p->receipts_n; i++) {
-        const struct plan_receipt *r = &p->receipts[i];
-        bool has_unsaved_part = r->until_version != 0 || r->predates_failover;
-        struct plan_receipt *copy = has_unsaved_part ? find(before, r->sender) : NULL;
-        if (copy != NULL)
-            *copy = *r;
-    }
-    free(p->receipts);
-    p->receipts = before->receipts;
-    p->receipts_n = before->receipts_n;
-    p->receipts_cap = before->receipts_cap;
-    p->receipts_from = before->receipts_from;
-    before->receipts = NULL;
 }

@@ -2,20 +2,25 @@
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 
-/* Who has sent it, and which of its sends it is. */
-struct origin {
-    uint64_t sender, sequence;
-    bool again;
-};
-
-static struct origin origin_of(const struct message *m)
+struct send_origin receiving__origin(const struct message *m)
 {
     if (m->type == MESSAGE_REQUEST) {
         const struct rpc_call *call = &m->request->rpc->calls[m->index];
-        return (struct origin){call->sender, call->sequence, call->again};
+        return (struct send_origin){call->sender, call->sequence, call->after, call->again};
     }
     const struct letter *l = (const struct letter *)(const void *)m;
-    return (struct origin){l->caller_hash, l->call_id, l->again};
+    return (struct send_origin){l->caller_hash, l->call_id, l->after, l->again};
+}
+
+uint32_t receiving__limit(const struct entities *es, const struct plans *p)
+{
+    bool are_many = p != NULL && p->receipts_n >= ROW_RECEIPTS_MAX / RECEIPTS_CROWDED_PART;
+    return are_many && system__is_allowed(es) ? RECEIPTS_MAX : ROW_RECEIPTS_MAX;
+}
+
+static bool is_crowded(const struct entities *es, const struct plans *p)
+{
+    return p->receipts_n >= receiving__limit(es, p) / RECEIPTS_CROWDED_PART;
 }
 
 static void answer_forgotten(struct troupe_ctx *ctx, uint64_t above)
@@ -35,7 +40,7 @@ static void answer_forgotten(struct troupe_ctx *ctx, uint64_t above)
 static void ask_to_settle(const struct troupe_ctx *ctx, const struct plans *p, uint64_t sequence)
 {
     struct message *m = ctx->m;
-    if (p->receipts_n < RECEIPTS_MANY || ctx->status != TROUPE_OK)
+    if (!is_crowded(ctx->es, p) || ctx->status != TROUPE_OK)
         return;
     if (m->type == MESSAGE_REQUEST)
         m->request->reply.results[m->index].sequence_from = sequence;
@@ -46,12 +51,10 @@ static void ask_to_settle(const struct troupe_ctx *ctx, const struct plans *p, u
 bool receiving__knows(struct troupe_ctx *ctx)
 {
     struct plans *p = planning__on_clock(ctx->es, entity__plans(ctx->e));
-    struct origin from = origin_of(ctx->m);
+    struct send_origin from = receiving__origin(ctx->m);
     uint8_t status = 0;
     uint64_t above;
-    if (p == NULL)
-        return false;
-    switch (plans_look(p, from.sender, from.sequence, from.again, ctx->es->fx->now.wall_ms, &status,
+    switch (plans_look(p, &from, receiving__limit(ctx->es, p), ctx->es->fx->now.wall_ms, &status,
                        &above)) {
     case PLANS_NEW:
         return false;
@@ -70,17 +73,21 @@ bool receiving__knows(struct troupe_ctx *ctx)
         context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED,
                       "too many senders are tracked for deduplication: retry later");
         break;
+    case PLANS_EARLY:
+        context__decline(ctx, TROUPE_UNAVAILABLE,
+                         "out of order: the sender's previous message has not succeeded");
+        break;
     }
     return true;
 }
 
 bool receiving__has_answer(const struct entities *es, struct plans *p, const struct message *m)
 {
-    struct origin from = origin_of(m);
+    struct send_origin from = receiving__origin(m);
     uint8_t status;
     uint64_t above;
-    return p != NULL && plans_look(planning__on_clock(es, p), from.sender, from.sequence,
-                                   from.again, es->fx->now.wall_ms, &status, &above) != PLANS_NEW;
+    return plans_look(planning__on_clock(es, p), &from, receiving__limit(es, p),
+                      es->fx->now.wall_ms, &status, &above) != PLANS_NEW;
 }
 
 /* Returns whether a send that has saved nothing needs a receipt. A late copy would find another
@@ -98,7 +105,7 @@ static bool needs_own_version(const struct troupe_ctx *ctx, int outcome)
 static bool note(struct troupe_ctx *ctx)
 {
     struct entities *es = ctx->es;
-    struct origin from = origin_of(ctx->m);
+    struct send_origin from = receiving__origin(ctx->m);
     /* One that is to be answered later is executed. */
     uint8_t status =
         ctx->status == (enum troupe_status)DEDUP_OWED ? TROUPE_OK : (uint8_t)ctx->status;
@@ -156,7 +163,7 @@ void receiving__settled(struct entities *es, struct entity *e, const struct lett
         return;
     }
     plans_settle_joint(p, l->caller_hash, l->call_id, e->version + 1, now_ms);
-    if (p->receipts_n >= RECEIPTS_MANY) { /* a full list admits no send that would release it */
+    if (is_crowded(es, p)) { /* a full list admits no send that would release it */
         p->joint_version = e->version + 1;
         save_receipts(es, e);
     }

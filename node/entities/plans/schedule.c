@@ -136,14 +136,3 @@ bool schedule_continues(const struct plan_reminder *old, uint64_t period_ms, boo
     }
     return continues;
 }
-
-bool plans_have_schedule(const struct plans *p)
-{
-    if (p == NULL)
-        return false;
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        if (LIST_ENTRY(l, struct plan_reminder, link)->schedule != NULL)
-            return true;
-    }
-    return false;
-}

@@ -38,8 +38,6 @@ bool schedule_is_same(const struct plan_reminder *r, uint64_t period_ms,
  * times. */
 bool schedule_continues(const struct plan_reminder *old, uint64_t period_ms, bool is_fixed,
                         uint64_t now_ms, uint64_t *due_ms);
-/* Returns whether a reminder has a schedule. `p` may be NULL. */
-bool plans_have_schedule(const struct plans *p);
 
 /* ---- reminders.c ---- */
 

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "node/entities/dedup/joint.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 
 enum { DEPLOY_PAUSE_MS = 1000 }; /* between looks for a method that only other nodes have */
@@ -14,6 +15,13 @@ bool sending__has_method(const struct entities *es, const struct plan_send *s)
            (k->worker == NULL || kind_worker_method(k, (size_t)method) != NULL);
 }
 
+bool sending__leaves_receipt(const struct kind *k, size_t method)
+{
+    const struct worker_method *declared = k->worker == NULL ? NULL : kind_worker_method(k, method);
+    return (k->def->methods[method].flags & TROUPE_METHOD_READ) == 0 &&
+           (declared == NULL || !declared->is_volatile);
+}
+
 /* Makes a letter to the receiver of `s`, whose kind this node must have. */
 static struct letter *make_letter(struct entities *es, const struct entity *e,
                                   enum message_type type, const struct plan_send *s,
@@ -21,16 +29,18 @@ static struct letter *make_letter(struct entities *es, const struct entity *e,
 {
     const struct kind *k = kinds_named(es->kinds, s->kind);
     bool call = type == MESSAGE_CALL;
-    struct letter *l = letter_new_for(es->calls, type, (uint8_t)(k - es->kinds->all),
-                                      (uint16_t)kind_method(k, method), s->pair, s->id, payload,
-                                      call ? troupe_bytes(e->id, e->id_len) : troupe_bytes(NULL, 0),
-                                      call ? s->behalf : troupe_bytes(NULL, 0));
+    struct letter *l =
+        letter_new_for(es->calls, type, (uint8_t)(k - es->kinds->all),
+                       (uint16_t)kind_method(k, method), plans_receiver_hash(s), s->id, payload,
+                       call ? troupe_bytes(e->id, e->id_len) : troupe_bytes(NULL, 0),
+                       call ? s->behalf : troupe_bytes(NULL, 0));
     if (l == NULL)
         return NULL;
     l->m.sent = true;
     l->m.ack = call ? TROUPE_ACK_DURABLE : TROUPE_ACK_MEMORY;
     l->call_id = s->sequence;
     l->again = s->again;
+    l->backlog = call ? (uint32_t)plans_backlog_bytes(entity__plans(e)) : 0;
     l->m.retried = s->attempts > 0 || s->retried;
     l->m.is_joint = joint__of(e).version != 0;
     l->caller_kind = e->kind;
@@ -60,19 +70,6 @@ static struct letter *make_probe(struct entities *es, const struct entity *e,
     return l;
 }
 
-/* Returns whether an earlier send to the same method is parked because the method is missing. */
-static bool is_known_missing(const struct plans *p, const struct plan_send *s)
-{
-    for (struct list *l = s->link.prev; l != &p->sends; l = l->prev) {
-        const struct plan_send *earlier = LIST_ENTRY(l, struct plan_send, link);
-        if (earlier->parked && earlier->status == TROUPE_UNIMPLEMENTED &&
-            troupe_bytes_equal(earlier->kind, s->kind) &&
-            troupe_bytes_equal(earlier->method, s->method))
-            return true;
-    }
-    return false;
-}
-
 /* Returns whether another node may have the method. Nodes do not announce their plugins' methods.
  */
 static bool may_be_elsewhere(const struct entities *es, const struct plan_send *s)
@@ -89,15 +86,20 @@ static void attempt(struct entities *es, struct entity *e, struct plan_send *s)
     struct plans *p = entity__plans(e);
     uint64_t now_ms = es->fx->now.wall_ms;
     s->probing = !sending__has_method(es, s);
+    if (s->probing && plans_predecessor(s) != NULL) {
+        plans_send_singly(p, s);
+        return;
+    }
     if (s->probing && may_be_elsewhere(es, s)) {
         s->misses = 0;
         s->status = TROUPE_UNAVAILABLE;
         plans_set_error(s,
                         troupe_bytes_of("the code on the sender's node lacks the kind or method"));
         s->not_before_ms = now_ms + DEPLOY_PAUSE_MS;
+        plans_send_changed(p, s);
         return;
     }
-    if ((s->probing || s->misses > 0) && is_known_missing(p, s))
+    if ((s->probing || s->misses > 0) && plans_is_known_missing(p, s))
         s->misses = SEND_MISSES_MAX - 1; /* so that the waits of a queue do not add up */
     if (!s->probing && plans_overtake(p, s)) {
         plans_hold_sends(p, s, e->version + 1);
@@ -108,12 +110,13 @@ static void attempt(struct entities *es, struct entity *e, struct plan_send *s)
                                   : make_letter(es, e, MESSAGE_CALL, s, s->method, s->payload);
     if (l == NULL) {
         plans_send_failed(s, TROUPE_UNAVAILABLE, now_ms);
+        plans_send_changed(p, s);
         save__changed(es, e, false);
         return;
     }
-    s->out_until_ms = now_ms + SEND_LOST_MS;
-    s->doubted = false;
-    es->sends_out_n++;
+    s->is_single = s->probing || !sending__leaves_receipt(&es->kinds->all[l->m.kind], l->m.method);
+    plans_begin_flight(p, s, now_ms);
+    l->after = s->after;
     if (s->probing) /* the test kit lists only the application's messages */
         calls_post(es->calls, &l->m);
     else
@@ -125,48 +128,28 @@ void sending__flush(struct entities *es, struct entity *e)
     struct plans *p = entity__plans(e);
     uint64_t now_ms = es->fx->now.wall_ms;
     struct plan_send *s;
-    if (p == NULL || p->sends_n == 0 || es->self->phase != RUNTIME_SERVING ||
+    if (p == NULL || p->sends_n == 0 || e->partial || es->self->phase != RUNTIME_SERVING ||
         (partition__waits(es, entity__pid(es, e)) & WAIT_LEASE) != 0)
         return;
+    const struct backlog_config *c = &es->self->config.backlog;
+    bool may_chain = kinds_allow_feature(es->kinds, FEATURE_BACKLOG);
+    p->limits = (struct plans_flight_limits){may_chain ? c->window : 1, c->flights_max,
+                                             c->flight_bytes_max};
     while ((s = plans_next_send(p, now_ms, e->saved)) != NULL)
         attempt(es, e, s);
-}
-
-static bool has_later(const struct plans *p, const struct plan_send *of)
-{
-    const struct list *lists[] = {&p->sends, &p->settled};
-    for (size_t i = 0; i < 2; i++) {
-        for (struct list *l = lists[i]->next; l != lists[i]; l = l->next) {
-            const struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
-            if (s->pair == of->pair && s->sequence > of->sequence)
-                return true;
-        }
-    }
-    return false;
-}
-
-/* The oldest whose end is saved, taken out; NULL: there is none. */
-static struct plan_send *take_settled(struct plans *p, uint64_t saved)
-{
-    struct list *node = list_pop(&p->settled);
-    if (node == NULL)
-        return NULL;
-    struct plan_send *s = LIST_ENTRY(node, struct plan_send, link);
-    if (s->version <= saved)
-        return s;
-    list_push(p->settled.next, node); /* back to the front */
-    return NULL;
+    backlog__review(es, e);
 }
 
 void sending__settle(struct entities *es, struct entity *e)
 {
     struct plans *p = entity__plans(e);
     struct plan_send *s;
-    while ((s = take_settled(p, e->saved)) != NULL) {
+    bool is_last;
+    while ((s = plans_next_settled(p, e->saved, &is_last)) != NULL) {
         struct letter *l = NULL;
-        if (!has_later(p, s) && sending__has_method(es, s))
+        if (is_last && sending__has_method(es, s))
             l = make_letter(es, e, MESSAGE_CAST, s, s->method, troupe_bytes(NULL, 0));
-        free(s);
+        plans_forget_settled(p, s);
         if (l != NULL)
             l->again = plans_sent_again(p, es->fx->now.mono_ns / NS_PER_MS);
         if (l != NULL)

@@ -1,6 +1,7 @@
 /* What becomes of a durable send when it is answered: see planning.h. */
 #include <string.h>
 
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 
 enum { DEPLOY_PAUSE_MS_MAX = 5000 };
@@ -13,8 +14,9 @@ enum verdict {
     FAULT,   /* not now, and not for ever */
     MISSING, /* there is no such method; a deploy may bring it back */
     REFUSED,
-    OUTNUMBERED, /* the receiver has a higher receipt from a purged sender of the same name */
-    FORGOTTEN,   /* nobody knows any more whether it was executed */
+    OUTNUMBERED,  /* the receiver has a higher receipt from a purged sender of the same name */
+    FORGOTTEN,    /* nobody knows any more whether it was executed */
+    OUT_OF_ORDER, /* counts as no attempt; the send is repeated when its predecessors have ended */
 };
 
 static enum verdict judge_status(enum troupe_status status)
@@ -53,14 +55,20 @@ bool sending__is_final(enum troupe_status status)
     return verdict == EXECUTED || verdict == REFUSED;
 }
 
-static enum verdict judge(const struct entities *es, struct plans *p, const struct plan_send *s,
-                          const struct letter *reply)
+/* Returns whether the receipt with this number is for a later send of this outbox. Then `s` was
+ * executed before it. */
+static bool has_successor_run(const struct plans *p, const struct plan_send *s, uint64_t sequence)
 {
-    if (reply->forgotten > s->sequence) {
-        /* If the receipt is for a later send in this outbox, then `s` was executed before it. */
-        const struct plan_send *later = plans_find_send(p, reply->forgotten);
-        return s->again && later != NULL && later->pair == s->pair ? EXECUTED : OUTNUMBERED;
-    }
+    const struct plan_send *later = plans_find_send(p, sequence);
+    return later != NULL && later->recipient == s->recipient &&
+           (s->again || later->again || later->out_until_ms != 0);
+}
+
+static enum verdict judge_reply(const struct entities *es, struct plans *p,
+                                const struct plan_send *s, const struct letter *reply)
+{
+    if (reply->forgotten > s->sequence)
+        return has_successor_run(p, s, reply->forgotten) ? EXECUTED : OUTNUMBERED;
     if (reply->forgotten != 0)
         return FORGOTTEN;
     enum verdict verdict = judge_status((enum troupe_status)reply->status);
@@ -77,6 +85,19 @@ static enum verdict judge(const struct entities *es, struct plans *p, const stru
         plans_sent_again(p, es->fx->now.mono_ns / NS_PER_MS))
         return NOT_NOW; /* final only when no earlier copy can arrive */
     return verdict;
+}
+
+/* An attempt that names a predecessor fails only if its handler says so, after that predecessor has
+ * ended. Any other error may be due to the predecessor, or to a node that does not know `after`. */
+static enum verdict judge(const struct entities *es, struct plans *p, const struct plan_send *s,
+                          const struct letter *reply)
+{
+    enum verdict verdict = judge_reply(es, p, s, reply);
+    if (verdict == EXECUTED || s->after == 0)
+        return verdict;
+    enum troupe_reason reason = cause_of(letter_error(reply)).reason;
+    bool is_from_handler = reason == TROUPE_REASON_APPLICATION || reason == TROUPE_REASON_FAULT;
+    return is_from_handler && plans_predecessor(s) == NULL ? verdict : OUT_OF_ORDER;
 }
 
 /* Records a failed attempt in `s` alone. Sets s->parked if the attempt was the last. */
@@ -146,20 +167,33 @@ static bool give_up(struct entities *es, struct entity *e, struct plan_send *s,
     return true;
 }
 
+/* Leaves the send due, so that it is repeated without a pause. */
+static void repeat(const struct entities *es, struct plans *p, struct plan_send *s,
+                   const struct letter *reply)
+{
+    s->again |= s->doubted || cause_of(letter_error(reply)).execution != TROUPE_NOT_STARTED;
+    if (judge_status((enum troupe_status)reply->status) == UNSURE)
+        plans_note_again(p, es->fx->now.mono_ns / NS_PER_MS);
+    plans_end_flight(p, s);
+}
+
 /* Whether it is given up. */
 static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
                    const struct letter *reply, struct given_up *g)
 {
-    enum verdict verdict = judge(es, entity__plans(e), s, reply);
+    struct plans *p = entity__plans(e);
+    uint64_t now_ms = es->fx->now.wall_ms, mono_ms = es->fx->now.mono_ns / NS_PER_MS;
+    enum verdict verdict = s->doubted ? OUT_OF_ORDER : judge(es, p, s, reply);
     switch (verdict) {
+    case OUT_OF_ORDER:
+        repeat(es, p, s, reply);
+        return false;
     case EXECUTED:
-        es->sent_n++;
-        s->executed = true;
-        plans_settle_send(entity__plans(e), s, e->version + 1);
+        es->sent_n += plans_settle_executed(p, s, e->version + 1, mono_ms);
         break;
     case OUTNUMBERED:
-        plans_number_above(entity__plans(e), s, reply->forgotten, es->fx->now.wall_ms,
-                           e->version + 1);
+        plans_end_flight(p, s);
+        plans_number_above(p, s, reply->forgotten, now_ms, e->version + 1);
         break;
     case FORGOTTEN:
     case REFUSED:
@@ -168,9 +202,11 @@ static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
     case FAULT:
     case NOT_NOW:
         if (verdict == UNSURE)
-            plans_note_again(entity__plans(e), es->fx->now.mono_ns / NS_PER_MS);
-        count(s, verdict, reply, es->fx->now.wall_ms);
+            plans_note_again(p, mono_ms);
+        plans_end_flight(p, s);
+        count(s, verdict, reply, now_ms);
         plans_set_error(s, error_of(s, reply));
+        plans_send_changed(p, s);
         if (s->parked)
             return give_up(es, e, s, verdict, reply, g);
         break;
@@ -181,15 +217,6 @@ static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
     return false;
 }
 
-/* Leaves the send due, so that it is repeated at once. */
-static void doubt(const struct entities *es, struct plans *p, struct plan_send *s,
-                  const struct letter *reply)
-{
-    s->again = true;
-    if (judge_status((enum troupe_status)reply->status) == UNSURE)
-        plans_note_again(p, es->fx->now.mono_ns / NS_PER_MS);
-}
-
 bool sending__gives_up(const struct entities *es, const struct entity *e,
                        const struct letter *reply, struct given_up *g)
 {
@@ -198,7 +225,7 @@ bool sending__gives_up(const struct entities *es, const struct entity *e,
     if (s == NULL || s->out_until_ms == 0 || s->doubted || e->absent)
         return false;
     enum verdict verdict = judge(es, p, s, reply);
-    if (verdict == EXECUTED || verdict == OUTNUMBERED)
+    if (verdict == EXECUTED || verdict == OUTNUMBERED || verdict == OUT_OF_ORDER)
         return false;
     struct plan_send after = *s;
     count(&after, verdict, reply, es->fx->now.wall_ms);
@@ -213,14 +240,11 @@ bool sending__answered(struct entities *es, struct entity *e, const struct lette
     struct plan_send *s = p == NULL ? NULL : plans_find_send(p, reply->call_id);
     if (s == NULL || s->out_until_ms == 0)
         return false;
-    s->out_until_ms = 0;
-    INVARIANT(es->sends_out_n > 0);
-    es->sends_out_n--;
-    if (s->doubted)
-        doubt(es, p, s, reply);
-    else if (judged(es, e, s, reply, g))
+    s->recipient->answered_ms = es->fx->now.wall_ms;
+    if (judged(es, e, s, reply, g))
         return true;
     sending__flush(es, e);
+    backlog__review(es, e);
     planning__rest(es, e);
     timers__rearm(es, e);
     return false;

@@ -1,10 +1,10 @@
 /* Takes back callbacks whose outcomes have been recorded. undo.c cannot, because plans and
- * collections forget a callback's changes when it ends. Reminders, task records and receipts are
- * therefore read again from their saved form, and collections have marks of their own. */
+ * collections forget a callback's changes when it ends. Both have marks for this purpose. */
 #include "node/entities/rollback/recorded.h"
 
 #include "node/entities/collections/system.h"
 #include "node/entities/copies/trail.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/tasks/tasks_impl.h"
 
 static bool is_lost(struct troupe_bytes bytes)
@@ -16,15 +16,17 @@ static bool is_lost(struct troupe_bytes bytes)
 
 static bool keep_plans(struct recorded *r, const struct entity *e, struct arena *arena)
 {
-    const struct plans *p = entity__plans(e);
+    struct plans *p = entity__plans(e);
     if (p == NULL)
         return true;
     r->trying = e->extra->planning->trying;
     r->tried_version = e->extra->planning->tried_version;
-    r->sends_added_n = p->sends_added_n;
     r->wake = plans_wake(p);
     r->plans = plans_write(p, arena);
-    return !is_lost(r->plans);
+    if (is_lost(r->plans) || plans_mark(p) != 0)
+        return false;
+    r->marked_plans = p;
+    return true;
 }
 
 static bool keep_entries(struct recorded *r, const struct entity *e, struct arena *arena)
@@ -62,8 +64,12 @@ int recorded__keep(struct recorded *r, struct entities *es, struct entity *e, st
 
 void recorded__release(struct recorded *r)
 {
-    collections_unmark(r->marked);
+    if (r->marked != NULL)
+        collections_unmark(r->marked);
+    if (r->marked_plans != NULL)
+        plans_unmark(r->marked_plans);
     r->marked = NULL;
+    r->marked_plans = NULL;
 }
 
 /* ---- restoring ---- */
@@ -90,9 +96,9 @@ static void restore_versions(const struct recorded *r, struct entities *es, stru
     trail__saved(es, e);
 }
 
-static int restore_plans(const struct recorded *r, struct entities *es, struct entity *e)
+static int restore_plans(struct recorded *r, struct entity *e)
 {
-    struct plans *before;
+    int rc = 0;
     if (entity__plans(e) == NULL)
         return 0;
     struct planning *g = e->extra->planning;
@@ -100,18 +106,13 @@ static int restore_plans(const struct recorded *r, struct entities *es, struct e
     g->tried_version = r->tried_version;
     g->delivering = NULL;
     g->sure = false; /* the store may have seen another wake time */
-    int rc = plans_parse(&before, r->plans);
-    if (rc == 0 && before == NULL && (before = plans_new()) == NULL)
-        rc = TROUPE_ENOMEM;
-    if (rc == 0)
-        rc = tasks__carry_over(es, e, before);
-    if (rc != 0) {
-        plans_free(before);
-        return rc;
-    }
-    plans_roll_back(g->plans, before, r->sends_added_n);
-    tasks__saved(es, e); /* a commit may have passed over a task that seemed cancelled */
-    return 0;
+    if (r->marked_plans != NULL)
+        rc = plans_roll_back(g->plans);
+    else
+        plans_clear(g->plans);
+    r->marked_plans = NULL;
+    tasks__saved(e); /* a commit may have passed over a task that seemed cancelled */
+    return rc;
 }
 
 int recorded__restore(struct recorded *r, struct entities *es, struct entity *e)
@@ -122,7 +123,8 @@ int recorded__restore(struct recorded *r, struct entities *es, struct entity *e)
     restore_versions(r, es, e);
     entries__roll_back(es, e, r->marked != NULL);
     r->marked = NULL;
-    int rc = restore_plans(r, es, e);
+    int rc = restore_plans(r, e);
+    backlog__review(es, e);
     timers__rearm(es, e);
     return rc;
 }

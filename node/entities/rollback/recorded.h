@@ -5,6 +5,7 @@
 #include "node/entities/entities_impl.h"
 
 struct collections;
+struct plans;
 
 /* The bytes are in the savepoint's arena. */
 struct recorded {
@@ -17,15 +18,15 @@ struct recorded {
     struct troupe_bytes plans, section;
     struct store_wake wake;
 
-    uint64_t sends_added_n;         /* see struct plans */
     uint64_t trying, tried_version; /* see struct planning */
     struct collections *marked;     /* the entity's collections, while they have our mark */
+    struct plans *marked_plans;     /* the entity's plans, while they have our mark */
 };
 
 /* Each returns 0 or TROUPE_ENOMEM. */
 int recorded__keep(struct recorded *r, struct entities *es, struct entity *e, struct arena *arena);
 int recorded__restore(struct recorded *r, struct entities *es, struct entity *e);
-/* Removes the mark from the collections, which must have it. */
+/* Removes the marks from the collections and the plans, if they have them. */
 void recorded__release(struct recorded *r);
 
 #endif

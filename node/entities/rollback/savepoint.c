@@ -22,6 +22,7 @@ int savepoint_take(struct savepoint *s, struct troupe_ctx *ctx, unsigned parts)
     s->parts = parts;
     s->window = NULL;
     s->recorded.marked = NULL;
+    s->recorded.marked_plans = NULL;
     arena_init(&s->arena, CHUNK_BYTES, 0);
     int rc = undo__begin(&s->effects, ctx, &s->arena, (parts & SAVEPOINT_RECORDED) != 0);
     /* Before the request ids, because writing a trail record changes the window. */
@@ -60,8 +61,7 @@ int savepoint_restore(struct savepoint *s, struct troupe_ctx *ctx)
 
 void savepoint_release(struct savepoint *s)
 {
-    if (s->recorded.marked != NULL)
-        recorded__release(&s->recorded);
+    recorded__release(&s->recorded);
     if (s->window != NULL)
         dedup_free(s->window);
     arena_close(&s->arena);

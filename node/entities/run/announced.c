@@ -126,7 +126,7 @@ bool announced__are_known(struct entities *es, struct entity *e)
     if (table == NULL)
         return true;
     if (!es->kinds->all[e->kind].worker->has_watchers_table)
-        return false; /* it would announce everybody again */
+        return false; /* everybody would be announced again */
     const struct announced *a = e->extra->announced;
     if (is_current(a, table) && a->is_complete)
         return true;

@@ -12,6 +12,7 @@
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/dangling.h"
 #include "node/entities/tables/tables_in.h"
@@ -131,10 +132,11 @@ __attribute__((always_inline)) static inline int outcome_record(struct troupe_ct
             receiving__note(ctx);
         e->tombstone = e->absent = what == TROUPE_DELETE;
         save__changed(es, e, durable);
-        if (ctx->wrote && e->queue == QUEUE_DIRTY &&
-            entries__pending_bytes(e) > ENTRIES_EARLY_BYTES)
-            save__want_soon(es, e); /* each record repeats the pending changes */
+        if (e->slowed && ctx->m != NULL)
+            backlog__spend(es, e);
     }
+    if (e->extra != NULL)
+        backlog__review(es, e);
     if (asked_for(ctx->m) != TROUPE_ACK_MEMORY && e->durable != e->version)
         copies__want(es, e, asked_for(ctx->m));
     return what;

@@ -115,6 +115,22 @@ static inline bool is_refused(struct entities *es, struct entity *e, struct mess
            (e->tabled && (tables_in__start_judge(es, e, m) || tables_in__refuses(es, e, m)));
 }
 
+/* Takes a message that need not wait behind the entity's callers. Returns whether it has. */
+static bool overtakes(struct entities *es, struct entity *e, struct message *m)
+{
+    if (m->sent)
+        return planning__take_notice(es, e, m);
+    /* An operator must be able to see and drop the backlog that slows the entity. */
+    bool may =
+        method_has(m->method, BUILT_IN_OVERTAKES) || (m->method == METHOD_PLANS && e->slowed);
+    if (may && m->type == MESSAGE_REQUEST && !e->tabled && entity__stops(es, e, INPUT_TASK) == 0) {
+        handler__run(es, e, m, INPUT_TASK);
+        return true;
+    }
+    return m->method == METHOD_TASK &&
+           (tasks__renew_locked(es, e, m) || tasks__hold_report(es, e, m));
+}
+
 void entities_deliver(struct entities *es, struct message *m)
 {
     if (method_has(m->method, BUILT_IN_NO_STATE) && m->type != MESSAGE_REPLY &&
@@ -131,10 +147,7 @@ void entities_deliver(struct entities *es, struct message *m)
     unsigned stops = entity__own_waits(es, e) & input_stopped_by[INPUT_MESSAGE];
     if (stops == 0 || (stops == WAIT_RUNQUEUE && runqueue__catch_up(es, e)))
         handler__run_traced(es, e, m, INPUT_MESSAGE);
-    else if (method_has(m->method, BUILT_IN_OVERTAKES) && m->type == MESSAGE_REQUEST &&
-             !e->tabled && entity__stops(es, e, INPUT_TASK) == 0)
-        handler__run(es, e, m, INPUT_TASK);
-    else if (m->method != METHOD_TASK || !tasks__renew_locked(es, e, m))
+    else if (!overtakes(es, e, m))
         enqueue(es, e, m);
 }
 

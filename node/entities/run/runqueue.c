@@ -20,6 +20,7 @@
 #include "node/entities/admin/hot.h"
 #include "node/entities/entities_impl.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/backlog.h"
 
 enum {
     CALLBACK_SLOW_US = 1000,
@@ -130,7 +131,7 @@ void runqueue__run(struct entities *es, struct entity *e, struct message *m,
 
 static bool is_free(const struct entity *e)
 {
-    return e->phase == ENTITY_ACTIVE && !e->in_transaction;
+    return e->phase == ENTITY_ACTIVE && !e->in_transaction && !e->slowed;
 }
 
 bool runqueue__catch_up(struct entities *es, struct entity *e)
@@ -173,7 +174,8 @@ static void take(struct entities *es, struct entity *e)
     if (stops != 0)
         mailbox__return(es, e); /* messages find out where the entity goes */
     /* Timers and messages alternate. A slow timer's successor is due again before each turn. */
-    bool yields = due && e->extra != NULL && e->extra->woke_last && !list_is_empty(&e->mailbox);
+    bool has_message = !list_is_empty(&e->mailbox) && !backlog__holds_mailbox(es, e);
+    bool yields = due && e->extra != NULL && e->extra->woke_last && has_message;
     if (e->extra != NULL)
         e->extra->woke_last = due && !yields;
     e->due = yields;
@@ -183,9 +185,12 @@ static void take(struct entities *es, struct entity *e)
         entity__wake(es, e);
         return;
     }
-    struct message *m = mailbox__pop(es, e);
-    if (m == NULL)
+    if (!has_message) {
+        if (e->slowed)
+            timers__rearm(es, e);
         return;
+    }
+    struct message *m = mailbox__pop(es, e);
     if (yields || !list_is_empty(&e->mailbox)) /* before it runs: that may end the entity */
         runqueue__wait(es, e);
     runqueue__run(es, e, m, INPUT_MESSAGE);

@@ -5,7 +5,7 @@
  * is broken, the process ends there, and its guardian has to know whose it was. */
 #include <stdio.h>
 
-#include "node/entities/plans/planning.h"
+#include "node/entities/entities_impl.h"
 #include "node/entities/run/dangling.h"
 #include "node/entities/run/watchers.h"
 #include "proto/owned.h"
@@ -82,7 +82,5 @@ void entity__measure(struct entities *es, struct entity *e, size_t saved_bytes)
     if (def->memory != NULL)
         bytes += def->memory(e->state);
     callback_end(es);
-    if (entity__plans(e) != NULL)
-        bytes += plans_memory(entity__plans(e));
     entity__set_bytes(es, e, bytes + dedup_memory(e->dedup));
 }

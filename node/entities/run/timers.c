@@ -2,6 +2,7 @@
  * idle. One timer of the node's wheel stands for the earliest. */
 #include <stdlib.h>
 
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 
@@ -152,13 +153,23 @@ uint64_t timers__idle_ns(const struct entities *es, const struct entity *e)
     return idle_ns < last_ns ? idle_ns : last_ns;
 }
 
-bool timers__has_business(const struct entities *es, const struct entity *e)
+/* Returns whether the entity waits for something that exists only in memory. */
+static bool waits_in_memory(const struct entities *es, const struct entity *e)
 {
     const struct entity_extra *x = e->extra;
     if (e->partial || errands__is_busy(es, e))
         return true;
-    return x != NULL && (x->timers_n > 0 || x->subscriptions_n > 0 ||
-                         !list_is_empty(&x->outcalls) || planning__is_busy(es, e));
+    return x != NULL && (x->timers_n > 0 || x->subscriptions_n > 0 || !list_is_empty(&x->outcalls));
+}
+
+bool timers__has_business(const struct entities *es, const struct entity *e)
+{
+    return waits_in_memory(es, e) || (e->extra != NULL && planning__is_busy(es, e));
+}
+
+bool timers__must_stay(const struct entities *es, const struct entity *e)
+{
+    return waits_in_memory(es, e) || planning__is_working(es, e);
 }
 
 void timers__rearm(struct entities *es, struct entity *e)
@@ -172,6 +183,8 @@ void timers__rearm(struct entities *es, struct entity *e)
     if (e->owes && e->extra->deferred_tidy_ns < next)
         next = e->extra->deferred_tidy_ns;
     next = planned < next ? planned : next;
+    if (e->slowed && backlog__next_ns(es, e) < next)
+        next = backlog__next_ns(es, e);
     if (next == UINT64_MAX)
         wheel_cancel(&es->fx->wheel, &e->wake);
     else

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 
@@ -55,6 +56,8 @@ void entity__wake(struct entities *es, struct entity *e)
         entity__stop_soon(es, e);
         return;
     }
+    if (e->slowed)
+        backlog__review(es, e);
     if (e->owes && e->extra->deferred_tidy_ns <= es->fx->now.mono_ns)
         deferred__tidy(es, e);
     if (entity__plans(e) != NULL && planning__wake(es, e))

@@ -21,8 +21,7 @@ static struct troupe_bytes receipts_of(struct troupe_bytes plans, struct arena *
     struct plans *p = NULL;
     if (plans_parse(&p, plans) != 0 || p == NULL)
         return troupe_bytes(NULL, 0);
-    plans_drop_planned(p);
-    plans = plans_write(p, arena);
+    plans = plans_write_receipts(p, arena);
     plans_free(p);
     return plans.data == NULL ? troupe_bytes(NULL, 0) : plans;
 }

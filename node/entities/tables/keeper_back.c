@@ -16,13 +16,8 @@ const char *keeper__under_way(const struct entity *e)
         return "it has pending deferred replies";
     if (overflow__exists(e))
         return "it has more idempotency keys than a tombstone can hold, until they expire";
-    if (p == NULL)
-        return NULL;
-    for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
-        const struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
-        if (s->sequence != 0 && !s->parked)
-            return "it has pending messages: see `troupe outbox`";
-    }
+    if (p != NULL && p->counts[PLANS_DELIVERABLE] > 0)
+        return "it has pending messages: see `troupe outbox`";
     return NULL;
 }
 
@@ -52,12 +47,11 @@ static bool write_receipts(const struct entity *e, struct arena *arena, struct t
     struct plans *p = NULL;
     if (entity__plans(e) == NULL)
         return true;
-    *bytes = plans_write(entity__plans(e), arena);
+    *bytes = plans_write_receipts(entity__plans(e), arena);
     if (bytes->len == 0)
         return true;
     if (bytes->data == NULL || plans_parse(&p, *bytes) != 0 || p == NULL)
         return false;
-    plans_drop_planned(p);
     keeper__unmark(p);
     p->taken = false;
     *bytes = plans_write(p, arena);
@@ -184,10 +178,10 @@ bool keeper__list_plans(const struct entities *es, const struct entity *e, struc
         return true;
     reply->dropped = arena_calloc(arena, p->reminders_n + p->sends_n, sizeof *reply->dropped);
     bool good = reply->dropped != NULL;
-    for (struct list *l = p->reminders.next; good && l != &p->reminders; l = l->next)
-        good = add(reply, say_reminder(arena, LIST_ENTRY(l, struct plan_reminder, link),
-                                       es->fx->now.wall_ms));
-    for (struct list *l = p->sends.next; good && l != &p->sends; l = l->next)
-        good = add(reply, say_send(arena, LIST_ENTRY(l, struct plan_send, link)));
+    for (const struct plan_reminder *r = plans_reminder_after(p, 0); good && r != NULL;
+         r = plans_reminder_after(p, r->plan.serial))
+        good = add(reply, say_reminder(arena, r, es->fx->now.wall_ms));
+    for (const struct plan_send *s = NULL; good && (s = plans_send_after(p, s)) != NULL;)
+        good = add(reply, say_send(arena, s));
     return good;
 }

@@ -13,17 +13,13 @@ enum { NOBODY = 1, WAKE_MS = 10000 };
 
 static struct plan_receipt *find_mark(const struct plans *p)
 {
-    for (uint32_t i = 0; p != NULL && i < p->receipts_n; i++) {
-        if (p->receipts[i].sender == NOBODY)
-            return &p->receipts[i];
-    }
-    return NULL;
+    return plans_find_receipt(p, NOBODY);
 }
 
 void keeper__loosen(struct entities *es, struct entity *e)
 {
     struct plans *p = planning__plans(e);
-    if (p != NULL && p->receipts_n < RECEIPTS_MAX)
+    if (p != NULL && !e->partial && p->receipts_n < receiving__limit(es, p))
         (void)plans_note(p, NOBODY, e->version, TROUPE_OK, es->fx->now.wall_ms);
 }
 
@@ -37,7 +33,7 @@ void keeper__unmark(struct plans *p)
 bool keeper__is_provisional(const struct entities *es, const struct entity *e)
 {
     const struct plans *p = entity__plans(e);
-    if (p == NULL || !tables_in__applies(es, e->kind) || overflow__exists(e))
+    if (p == NULL || e->partial || !tables_in__applies(es, e->kind) || overflow__exists(e))
         return false;
     const struct plan_receipt *mark = find_mark(p);
     return mark != NULL && mark->sequence == e->version && !e->transient && !e->owes &&
@@ -51,7 +47,7 @@ int keeper__write_plans(struct entities *es, struct entity *e, struct arena *are
     const struct plan_receipt *mark = find_mark(entity__plans(e));
     if (row->deleted && k->takes && !k->writes)
         keeper__loosen(es, e);
-    else if (mark != NULL && mark->sequence != e->version)
+    else if (mark != NULL && !e->partial && mark->sequence != e->version)
         keeper__unmark(entity__plans(e));
     int rc = planning__write(es, e, arena, row);
     uint64_t due_ms = es->fx->now.wall_ms + WAKE_MS;

@@ -38,7 +38,8 @@ static void tell_topic(struct entities *es, const struct entity *e, enum topic_m
 /* ---- who keeps it ---- */
 
 /* A deleted entity that has still to send something is Troupe's until that is done. So is one with
- * keys outside its row, until they expire: see dedup/overflow.h. */
+ * keys outside its row, until they expire (dedup/overflow.h), and one with receipts outside its
+ * row, until its next save. */
 static bool is_nothing(const struct store_row *row)
 {
     struct plans *p = NULL;
@@ -47,7 +48,7 @@ static bool is_nothing(const struct store_row *row)
         return false;
     if (row == NULL || !row->deleted || row->plans.len == 0)
         return row == NULL || row->deleted;
-    bool sends = plans_parse(&p, row->plans) == 0 && p->sends_n > 0;
+    bool sends = plans_parse(&p, row->plans) == 0 && (p->sends_n > 0 || p->in_entries);
     if (p != NULL)
         plans_free(p);
     return !sends;

@@ -1,5 +1,6 @@
 /* Starts and cancels tasks, for kinds in C and for the effects of workers. */
 #include "common/base/utf8.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/tasks/tasks_impl.h"
 
 bool tasks__may_start(const struct troupe_ctx *ctx)
@@ -7,14 +8,10 @@ bool tasks__may_start(const struct troupe_ctx *ctx)
     return ctx->callable && ctx->e->phase == ENTITY_ACTIVE && (ctx->barred & BAR_SEND) == 0;
 }
 
-static struct plan_task *find(const struct plans *p, const char *name, const char *label)
+static void cancel(struct troupe_ctx *ctx, struct plan_task *t)
 {
-    for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (!t->released && !t->cancelling && !t->outlives_entity && strcmp(t->name, name) == 0 &&
-            troupe_bytes_equal(t->label, troupe_bytes_of(label)))
-            return t;
-    }
-    return NULL;
+    list_push(&entity__plans(ctx->e)->cancelling, &t->cancel);
+    ctx->planned = true;
 }
 
 static const char *why_invalid(const struct troupe_ctx *ctx, const char *name, const char *label,
@@ -26,19 +23,8 @@ static const char *why_invalid(const struct troupe_ctx *ctx, const char *name, c
         return "a task's name must have 1 to 63 ASCII letters, digits, '_', '.' or '-'";
     if (strlen(label) > TASK_LABEL_BYTES_MAX || !utf8_is_valid(troupe_bytes_of(label)))
         return "a task's label is limited to 255 bytes of UTF-8";
-    if (strlen(done) > PLAN_NAME_BYTES_MAX)
+    if (strlen(done) > ROW_NAME_BYTES_MAX)
         return "the name of the `done` method is limited to 63 bytes";
-    return NULL;
-}
-
-static const char *why_too_much(const struct plans *p, struct troupe_bytes input)
-{
-    if (input.len > TASK_VALUE_BYTES_MAX)
-        return "a task's input is limited to 256 KiB";
-    if (p != NULL && p->reminders_n >= REMINDERS_MAX)
-        return "an entity is limited to 64 tasks and reminders";
-    if (task_data_bytes(p) + input.len > TASKS_DATA_BYTES_MAX)
-        return TASKS_DATA_LIMIT;
     return NULL;
 }
 
@@ -48,8 +34,8 @@ static int add(struct troupe_ctx *ctx, struct plan_task *t, const char *done)
     struct plans *p = planning__plans(ctx->e);
     struct plan_reminder *r = NULL;
     if (p != NULL && t != NULL && tasks__track(ctx->es, ctx->e, t))
-        r = plans__append_reminder(p, troupe_bytes_of(done), troupe_bytes(NULL, 0),
-                                   context__behalf(ctx));
+        r = plans_new_reminder(p, troupe_bytes_of(done), troupe_bytes(NULL, 0),
+                               context__behalf(ctx), true);
     if (r == NULL) {
         task_free(t);
         return TROUPE_ENOMEM;
@@ -59,6 +45,7 @@ static int add(struct troupe_ctx *ctx, struct plan_task *t, const char *done)
     r->task = t;
     t->reminder = r;
     t->started_ms = ctx->es->fx->now.wall_ms;
+    tasks__changed(t);
     ctx->planned = true;
     return 0;
 }
@@ -80,7 +67,7 @@ int tasks__start(struct troupe_ctx *ctx, const char *name, const char *label,
     *why = why_invalid(ctx, name, label, done);
     if (*why != NULL)
         return TROUPE_EINVAL;
-    struct plan_task *other = find(p, name, label);
+    struct plan_task *other = task_with_name(p, name, troupe_bytes_of(label));
     bool replaces = other != NULL && yields_name(ctx, other);
     if (other != NULL && !replaces) {
         *why = other->reminder->parked
@@ -90,7 +77,9 @@ int tasks__start(struct troupe_ctx *ctx, const char *name, const char *label,
                      "another label";
         return TROUPE_EBUSY;
     }
-    *why = why_too_much(p, input);
+    const struct backlog_addition added = {.type = BACKLOG_TASK, .bytes = input.len};
+    *why = input.len > TASK_VALUE_BYTES_MAX ? "a task's input is limited to 256 KiB"
+                                            : backlog__admit(ctx, &added);
     if (*why != NULL)
         return TROUPE_ELIMIT;
     *why = "tasks need version 0.4 on all nodes: finish the upgrade";
@@ -99,7 +88,7 @@ int tasks__start(struct troupe_ctx *ctx, const char *name, const char *label,
     *why = "the node is out of memory, or has 1,024 task names in use";
     int rc = add(ctx, task_new(troupe_bytes_of(name), troupe_bytes_of(label), input), done);
     if (rc == 0 && replaces)
-        other->cancelling = true;
+        cancel(ctx, other);
     return rc;
 }
 
@@ -125,9 +114,10 @@ int troupe_task_start(struct troupe_ctx *ctx, const char *task, const char *labe
 
 void troupe_task_cancel(struct troupe_ctx *ctx, const char *task, const char *label)
 {
-    struct plan_task *t = find(entity__plans(ctx->e), task, label == NULL ? "" : label);
+    struct plan_task *t =
+        task_with_name(entity__plans(ctx->e), task, troupe_bytes_of(label == NULL ? "" : label));
     if (t != NULL && tasks__may_start(ctx))
-        t->cancelling = ctx->planned = true;
+        cancel(ctx, t);
 }
 
 void *troupe_task_result(struct troupe_ctx *ctx, const struct troupe_info *info,

@@ -6,89 +6,38 @@
  * entity. That takes effect with the commit, in tasks__saved. */
 #include "node/entities/tasks/tasks_impl.h"
 
-struct plan_task *tasks__find_leased(const struct plans *p, uint64_t token)
-{
-    const struct list *lists[] = {&p->reminders, &p->dropped};
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        for (struct plan_task *t = task_after(lists[i], lists[i]); t != NULL;
-             t = task_after(lists[i], &t->reminder->link)) {
-            if (task_decided_phase(t) == TASK_RUNNING && t->token == token)
-                return t;
-        }
-    }
-    return NULL;
-}
-
-/* ---- a rollback ---- */
-
-static struct plan_task *find_in(const struct list *list, uint64_t tag)
-{
-    struct plan_task *t = task_after(list, list);
-    while (t != NULL && t->reminder->tag != tag)
-        t = task_after(list, &t->reminder->link);
-    return t;
-}
-
-/* Exchanges two tasks' saved records and reminders. */
-static void swap_records(struct plan_task *a, struct plan_task *b)
-{
-    uint8_t record[offsetof(struct plan_task, reminder)];
-    memcpy(record, a, sizeof record);
-    memcpy(a, b, sizeof record);
-    memcpy(b, record, sizeof record);
-    struct plan_reminder *of_a = a->reminder;
-    a->reminder = b->reminder;
-    b->reminder = of_a;
-    a->reminder->task = a;
-    b->reminder->task = b;
-}
-
-int tasks__carry_over(struct entities *es, struct entity *e, struct plans *before)
-{
-    const struct plans *p = entity__plans(e);
-    for (struct plan_task *t = task_first(before); t != NULL; t = task_next(before, t)) {
-        struct plan_task *live = find_in(&p->reminders, t->reminder->tag);
-        if (live == NULL)
-            live = find_in(&p->dropped, t->reminder->tag);
-        if (live == NULL) { /* the transaction has consumed the outcome */
-            INVARIANT(t->phase == TASK_FINISHED);
-            if (!tasks__track(es, e, t))
-                return TROUPE_ENOMEM;
-            continue;
-        }
-        swap_records(live, t);
-        t = live;
-        t->cancelling = false;                     /* a deletion leaves this set */
-        t->undecided &= t->phase == TASK_FINISHED; /* an earlier transaction of the batch */
-    }
-    return 0;
-}
-
-/* ---- the end of the lock ---- */
-
 /* Runs the reports now, since the next transaction in the mailbox would lock the entity again. */
 static void run_reports(struct entities *es, struct entity *e)
 {
-    for (struct list *l = e->mailbox.next, *next; l != &e->mailbox; l = next) {
-        struct message *m = LIST_ENTRY(l, struct message, link);
-        next = l->next;
-        if (m->type != MESSAGE_REQUEST || m->method != METHOD_TASK)
-            continue;
+    struct list *reports = &e->extra->planning->reports;
+    while (!list_is_empty(reports) && !e->tabled && entity__stops(es, e, INPUT_TASK) == 0) {
+        struct message *m = LIST_ENTRY(reports->next, struct message, link);
         message_unlink(es->calls, m);
         handler__run_traced(es, e, m, INPUT_TASK);
     }
+    calls_return(es->calls, reports);
+}
+
+bool tasks__hold_report(struct entities *es, struct entity *e, struct message *m)
+{
+    if (m->type != MESSAGE_REQUEST || entity__plans(e) == NULL ||
+        entity__stops(es, e, INPUT_TASK) != WAIT_LOCK)
+        return false;
+    (void)message_wait(es->calls, m, &e->extra->planning->reports); /* or refuses it */
+    return true;
 }
 
 void tasks__unlocked(struct entities *es, struct entity *e)
 {
-    const struct plans *p = entity__plans(e);
-    if (task_first(p) == NULL)
+    struct plans *p = entity__plans(e);
+    struct list blocked;
+    if (p == NULL)
         return;
-    if (!e->tabled && entity__stops(es, e, INPUT_TASK) == 0)
-        run_reports(es, e);
-    for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (t->blocked)
-            tasks__wake(t);
-    }
-    tasks__grant(es);
+    run_reports(es, e);
+    list_init(&blocked);
+    list_splice(&blocked, &p->blocked);
+    for (struct list *l; (l = list_pop(&blocked)) != NULL;)
+        tasks__wake(LIST_ENTRY(l, struct plan_task, block));
+    if (p->counts[PLANS_TASKS] > 0)
+        tasks__grant(es);
 }

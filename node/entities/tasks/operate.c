@@ -34,7 +34,7 @@ static Troupe__Rpc__PlannedTask *describe_in(const struct store_key *entity,
     to->attempt = t->attempt;
     to->node = text_of(arena, t->runner);
     to->started_ms = t->started_ms;
-    if (t->phase == TASK_BACKOFF || t->phase == TASK_POSTPONED)
+    if (t->phase == TASK_BACKOFF)
         to->not_before_ms = r->due_ms;
     else if (!r->parked)
         to->not_before_ms = r->not_before_ms;
@@ -91,24 +91,38 @@ bool tasks__show_data(const struct plans *p, struct arena *arena, Troupe__Rpc__P
     return true;
 }
 
+/* The tasks that tasks_list has found so far. */
+struct listing {
+    struct arena *arena;
+    Troupe__Rpc__PlannedTask **all;
+    size_t n, max, total;
+};
+
+static void list_tasks(struct listing *to, const struct list *tasks)
+{
+    for (struct list *l = tasks->next; l != tasks; l = l->next, to->total++) {
+        if (to->n == to->max)
+            continue;
+        to->all[to->n] = describe(LIST_ENTRY(l, struct plan_task, link), to->arena);
+        to->n += to->all[to->n] != NULL;
+    }
+}
+
 size_t tasks_list(const struct entities *es, struct arena *arena, Troupe__Rpc__PlannedTask **all,
                   size_t max, size_t *total)
 {
     const struct tasks *ts = es->tasks;
-    size_t n = 0;
-    *total = 0;
-    for (uint32_t i = 0; i < 3 * ts->queues_n; i++) { /* queued tasks come last */
-        const struct task_queue *q = ts->queues[i % ts->queues_n];
-        const struct list *lists[] = {&q->others, &q->suspects, &q->ready};
-        const struct list *list = lists[i / ts->queues_n];
-        for (struct list *l = list->next; l != list; l = l->next, ++*total) {
-            if (n == max)
-                continue;
-            all[n] = describe(LIST_ENTRY(l, struct plan_task, link), arena);
-            n += all[n] != NULL;
-        }
+    struct listing to = {.arena = arena, .all = all, .max = max};
+    for (uint32_t i = 0; i < ts->queues_n; i++)
+        list_tasks(&to, &ts->queues[i]->others);
+    for (uint32_t i = 0; i < ts->queues_n; i++) { /* queued tasks come last */
+        const struct task_queue *q = ts->queues[i];
+        list_tasks(&to, &q->suspects);
+        for (struct list *l = q->ready.next; l != &q->ready; l = l->next)
+            list_tasks(&to, &LIST_ENTRY(l, struct task_group, link)->tasks);
     }
-    return n;
+    *total = to.total;
+    return to.n;
 }
 
 int tasks_list_saved(const struct store_key *entity, struct troupe_bytes plans, uint64_t now_ms,
@@ -130,14 +144,24 @@ int tasks_list_saved(const struct store_key *entity, struct troupe_bytes plans, 
     return whole ? 0 : TROUPE_ENOMEM;
 }
 
-/* Returns when the first task of the list was queued, if that was before `oldest_ns`. */
-static uint64_t find_oldest(const struct list *list, uint64_t oldest_ns)
+static uint64_t first_queued_ns(const struct list *tasks)
 {
-    for (struct list *l = list->next; l != list; l = l->next) {
-        uint64_t ns = LIST_ENTRY(l, struct plan_task, link)->queued_ns;
+    return list_is_empty(tasks) ? UINT64_MAX
+                                : LIST_ENTRY(tasks->next, struct plan_task, link)->queued_ns;
+}
+
+/* Returns when the oldest task was queued, judging by the groups whose turns are next. */
+static uint64_t find_oldest(const struct task_queue *q)
+{
+    enum { GROUPS_MAX = 10000 };
+    uint64_t oldest_ns = first_queued_ns(&q->suspects), now_ns = q->es->fx->now.mono_ns;
+    uint32_t n = 0;
+    for (struct list *l = q->ready.next; l != &q->ready && n < GROUPS_MAX; l = l->next, n++) {
+        const struct task_group *g = LIST_ENTRY(l, struct task_group, link);
+        uint64_t ns = g->unloaded_n > 0 ? g->queued_ns : first_queued_ns(&g->tasks);
         oldest_ns = ns < oldest_ns ? ns : oldest_ns;
     }
-    return oldest_ns;
+    return oldest_ns < now_ns ? oldest_ns : now_ns;
 }
 
 bool tasks_stats(const struct entities *es, size_t i, struct task_stats *stats)
@@ -145,7 +169,7 @@ bool tasks_stats(const struct entities *es, size_t i, struct task_stats *stats)
     if (es->tasks == NULL || i >= es->tasks->queues_n)
         return false;
     const struct task_queue *q = es->tasks->queues[i];
-    uint64_t oldest_ns = find_oldest(&q->ready, find_oldest(&q->suspects, es->fx->now.mono_ns));
+    uint64_t oldest_ns = find_oldest(q);
     *stats = (struct task_stats){
         .name = q->name,
         .workers_n = task_workers_count(es->workers, q->name),
@@ -168,6 +192,7 @@ static bool retry_task(struct plan_task *t)
     struct plan_reminder *r = t->reminder;
     if (r->attempts > 0) { /* the outcome stands, and only its delivery is repeated */
         plans_retry_reminder(r);
+        tasks__changed(t);
         return true;
     }
     if (!r->parked && t->phase != TASK_BACKOFF)

@@ -8,6 +8,8 @@ void tasks__move(struct plan_task *t, enum task_phase phase)
     INVARIANT(entity__admits(es, t->e, INPUT_TASK));
     t->phase = phase;
     t->deliverable = false;
+    t->awaits_commit = true;
+    tasks__changed(t);
     save__changed(es, t->e, true);
     t->version = t->e->version;
     tasks__schedule(t);
@@ -65,6 +67,7 @@ void tasks__end_attempt(struct plan_task *t, Troupe__Plans__TaskReport__End end,
     }
     enum troupe_status status = outcome.status;
     if (!task_set_bytes(&t->result, outcome.text) || !task_set_bytes(&t->cause, outcome.cause)) {
+        tasks__changed(t);
         tasks__schedule(t); /* the report is repeated, or the lease expires again */
         return;
     }
@@ -92,27 +95,33 @@ static void withdraw(struct plan_task *t, uint64_t version)
     t->undecided = false;
     t->version = version;
     t->queue->totals.cancelled_n++;
+    tasks__changed(t);
     tasks__schedule(t);
 }
 
 void tasks__cancel(struct plan_task *t)
 {
-    t->cancelling = false;
+    plans_reminder_will_change(entity__plans(t->e), t->reminder);
     t->released = true;
     if (t->reminder->parked && !has_done(t)) {
         t->reminder->parked = false;
         t->queue->es->parked_changes_n++;
     }
-    if (t->phase == TASK_FINISHED)
+    if (t->phase == TASK_FINISHED) {
+        tasks__changed(t);
         return;
+    }
     t->undecided = t->e->undecided;
     if (t->undecided)
         t->decided_phase = t->phase;
     t->phase = TASK_FINISHED;
     t->status = TROUPE_CANCELLED;
+    t->awaits_commit = true;
     task_clear_bytes(&t->result);
     task_clear_bytes(&t->cause);
-    if (!t->undecided)
+    if (t->undecided)
+        tasks__changed(t);
+    else
         withdraw(t, t->e->version + 1);
 }
 
@@ -120,64 +129,89 @@ void tasks__cancel(struct plan_task *t)
 static void log_replacement(const struct plans *p, const struct plan_task *old)
 {
     struct entities *es = old->queue->es;
-    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (t->reminder->fresh && !t->cancelling && !t->released && t->queue == old->queue &&
-            troupe_bytes_equal(t->label, old->label))
-            log_add(es->fx, RUNTIME_WARN, "a new task replaces a parked one", "entity",
-                    entity__name(es, t->e), "task", t->name, "status",
-                    troupe_status_name((int)old->status), NULL);
+    const struct plan_task *t = task_with_name(p, old->name, old->label);
+    if (t != NULL && t->reminder->plan.fresh)
+        log_add(es->fx, RUNTIME_WARN, "a new task replaces a parked one", "entity",
+                entity__name(es, t->e), "task", t->name, "status",
+                troupe_status_name((int)old->status), NULL);
+}
+
+static struct plan_task *task_of(struct plan *plan)
+{
+    return plan->type == PLAN_REMINDER ? ((struct plan_reminder *)(void *)plan)->task : NULL;
+}
+
+/* Schedules the tasks that the callback has started. After a deletion, they outlive the entity. */
+static void schedule_new(struct plans *p, bool deletes)
+{
+    for (struct list *l = p->fresh.next; l != &p->fresh; l = l->next) {
+        struct plan_task *t = task_of(LIST_ENTRY(l, struct plan, added));
+        if (t == NULL || task_is_cancelling(t))
+            continue;
+        if (deletes) {
+            t->outlives_entity = true;
+            t->reminder->name[0] = '\0'; /* `done` would create the entity again */
+            tasks__changed(t);
+        }
+        tasks__schedule(t);
     }
 }
 
 void tasks__conclude(struct troupe_ctx *ctx, bool deletes)
 {
     struct planning *g = ctx->e->extra->planning;
-    const struct plans *p = g->plans;
+    struct plans *p = g->plans;
+    struct plan_task *t;
     if (g->delivering != NULL && !ctx->undone)
         tasks__publish_end(g->delivering->task, ctx);
     g->delivering = NULL;
-    for (const struct plan_task *t = task_after(&p->gone, &p->gone); t != NULL;
-         t = task_after(&p->gone, &t->reminder->link))
-        tasks__publish_end(t, ctx);
-    for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (deletes && t->reminder->fresh && !t->cancelling) {
-            t->outlives_entity = true;
-            t->reminder->name[0] = '\0'; /* `done` would create the entity again */
-        }
-        if (t->cancelling && t->reminder->parked)
-            log_replacement(p, t);
-        if (deletes && !t->outlives_entity)
+    for (struct list *l = p->gone.next; l != &p->gone; l = l->next) {
+        if ((t = task_of(LIST_ENTRY(l, struct plan, change))) != NULL)
             tasks__publish_end(t, ctx);
-        else if (t->cancelling)
+    }
+    for (struct list *l = p->cancelling.next; l != &p->cancelling; l = l->next) {
+        t = LIST_ENTRY(l, struct plan_task, cancel);
+        if (t->reminder->parked)
+            log_replacement(p, t);
+        if (!deletes)
             tasks__cancel(t);
-        else if (t->reminder->fresh)
-            tasks__schedule(t);
+    }
+    schedule_new(p, deletes);
+    for (t = NULL; deletes && (t = task_next_emitting(p, t)) != NULL;) {
+        if (!t->outlives_entity)
+            tasks__publish_end(t, ctx);
     }
 }
 
-void tasks__saved(struct entities *es, struct entity *e)
+static void release_outcome(struct plans *p, struct plan_task *t)
+{
+    if (t->granted != NULL)
+        attempt__close(t->granted);
+    t->deliverable = true;
+    t->reminder->due_ms = t->queue->es->fx->now.wall_ms;
+    /* Last in line, so that it does not displace a reminder that a worker is running. */
+    t->reminder->place = ++p->last_serial;
+    plans_reminder_reindex(p, t->reminder);
+}
+
+void tasks__saved(struct entity *e)
 {
     struct plans *p = entity__plans(e);
-    if (!e->undecided)
-        plans__free_reminders(&p->dropped);
-    for (struct plan_task *t = task_first(p), *next; t != NULL; t = next) {
-        next = task_next(p, t);
+    for (struct list *l = p->uncommitted.next, *next; l != &p->uncommitted; l = next) {
+        struct plan_task *t = LIST_ENTRY(l, struct plan_task, commit);
+        next = l->next;
         if (t->undecided && !e->undecided) /* the cancel has been committed */
             withdraw(t, e->saved);
-        if (t->version > e->saved || t->deliverable || t->undecided)
+        if (t->version > e->saved || t->undecided)
             continue;
+        t->awaits_commit = false;
+        list_remove(&t->commit);
         if (t->phase == TASK_RUNNING && t->granted != NULL &&
             t->granted->phase == ATTEMPT_RESERVED) {
             attempt__start(t->granted);
             tasks__schedule(t);
-        } else if (t->phase == TASK_FINISHED) {
-            if (t->granted != NULL)
-                attempt__close(t->granted);
-            /* Last in line, so that it does not displace a reminder that a worker is running. */
-            t->deliverable = true;
-            t->reminder->due_ms = es->fx->now.wall_ms;
-            list_remove(&t->reminder->link);
-            list_push(&p->reminders, &t->reminder->link);
+        } else if (t->phase == TASK_FINISHED && !t->deliverable) {
+            release_outcome(p, t);
         }
     }
 }
@@ -190,8 +224,7 @@ void tasks__remove(struct plan_task *t)
     struct entity *e = t->e;
     save__changed(es, e, true);
     tasks__publish_end(t, NULL);
-    plans__take_reminder(entity__plans(e), t->reminder);
-    plans_free_reminder(t->reminder);
+    plans_drop_reminder(entity__plans(e), t->reminder);
     timers__rearm(es, e);
 }
 
@@ -205,6 +238,7 @@ static void park(struct plan_task *t)
     save__changed(es, t->e, true);
     tasks__publish_end(t, NULL);
     t->emitted = false;
+    tasks__changed(t);
     timers__rearm(es, t->e);
 }
 
@@ -268,6 +302,7 @@ bool tasks__prepare_delivery(struct plan_task *t, struct arena *arena, struct tr
     if (in_worker ? describe_for_worker(t, arena, info) : describe_for_c(t, arena, info))
         return true;
     t->reminder->due_ms = es->fx->now.wall_ms + PLAN_PAUSE_MS_MIN; /* out of memory */
+    tasks__changed(t);
     timers__rearm(es, t->e);
     return false;
 }

@@ -165,11 +165,8 @@ static struct troupe_bytes find_ended(const struct troupe_ctx *ctx, struct troup
         return troupe_bytes(NULL, 0);
     memcpy(hex, key.data, sizeof hex - 1);
     uint64_t tag = strtoull(hex, NULL, 16);
-    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (t->emitted && t->reminder->tag == tag)
-            return troupe_bytes(NULL, 0);
-    }
-    return ended__find(ctx->es, ctx->e, tag);
+    const struct plan_task *t = task_with_tag(p, tag);
+    return t != NULL && t->emitted ? troupe_bytes(NULL, 0) : ended__find(ctx->es, ctx->e, tag);
 }
 
 /* Appends the ended tasks that the request names, as in {"keys":["9f..."]}, each at most once. */
@@ -204,9 +201,7 @@ void tasks__read_output(struct troupe_ctx *ctx)
     struct json_text json = {.arena = &ctx->es->scratch};
     const char *separator = "";
     json_text_put_literal(&json, "{\"tasks\":[");
-    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (!t->emitted)
-            continue;
+    for (const struct plan_task *t = NULL; (t = task_next_emitting(p, t)) != NULL;) {
         json_text_put_literal(&json, separator);
         put_update(&json, t, 0, task_output_items(&t->output));
         json_text_put_literal(&json, "}");

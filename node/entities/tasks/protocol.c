@@ -128,8 +128,8 @@ static bool read_emit(const struct element *el)
         return false;
     if (item.len > TASK_ITEM_BYTES_MAX)
         fail_too_large(a, "an output item is limited to 60 KiB");
-    else if (a->output.len + item.len >= TASKS_DATA_BYTES_MAX)
-        fail_too_large(a, TASKS_DATA_LIMIT);
+    else if (a->output.len + item.len >= TASK_DATA_BYTES_MAX)
+        fail_too_large(a, TASK_DATA_LIMIT);
     else if (!task_output_add(&a->output, item))
         fail_memory(a);
     attempt__touch(a);

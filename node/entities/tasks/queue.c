@@ -1,14 +1,9 @@
-/* Queues the tasks of entities in memory, and grants them attempts: round robin over task names,
- * and within a name over entities. */
+/* Keeps each task of an entity in memory where its phase says: in the queue of its name, or waiting
+ * for a timer. A queue consists of groups, one for each entity, which take turns. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "node/entities/tasks/attempt.h"
-
-enum {
-    RECHECK_MS = 100, /* for a task whose entity may not change now */
-    AWAIT_MS = 1000,  /* the longest time for which a free slot waits for the end of a lock */
-};
 
 /* ---- queues ---- */
 
@@ -42,6 +37,53 @@ struct task_queue *tasks__queue(struct entities *es, const char *name)
     return q;
 }
 
+/* ---- groups ---- */
+
+/* Returns NULL if out of memory. */
+static struct task_group *group_for(struct task_queue *q, const struct entity *e)
+{
+    struct troupe_bytes id = troupe_bytes(e->id, e->id_len);
+    struct task_group *g = NULL;
+    while ((g = tasks__next_group(q->es, e->hash, e->kind, id, g)) != NULL) {
+        if (g->queue == q)
+            return g;
+    }
+    if ((g = calloc(1, sizeof *g + id.len)) == NULL)
+        return NULL;
+    g->queue = q;
+    g->kind = e->kind;
+    g->id_len = e->id_len;
+    memcpy(g->id, id.data, id.len);
+    list_init(&g->link);
+    list_init(&g->tasks);
+    treap_set(&q->es->tasks->groups, &g->by_entity, e->hash, ++q->es->tasks->last_group);
+    return g;
+}
+
+/* A group that was passed returns ahead of all but the other passed groups. */
+static void enter_queue(struct task_group *g)
+{
+    struct list *ready = &g->queue->ready, *next = g->passed ? ready->next : ready;
+    while (next != ready && LIST_ENTRY(next, struct task_group, link)->passed)
+        next = next->next;
+    list_push(next, &g->link); /* inserts before `next` */
+    g->queue->es->tasks->has_work = true;
+}
+
+void tasks__place_group(struct task_group *g)
+{
+    if (g->held_by != NULL || (g->unloaded_n == 0 && list_is_empty(&g->tasks)))
+        list_remove(&g->link);
+    else if (list_is_empty(&g->link))
+        enter_queue(g);
+    if (g->tracked_n > 0 || g->unloaded_n > 0)
+        return;
+    treap_remove(&g->queue->es->tasks->groups, &g->by_entity);
+    free(g);
+}
+
+/* ---- tasks ---- */
+
 static void stop_awaiting(const struct plan_task *t)
 {
     struct tasks *ts = t->queue->es->tasks;
@@ -54,14 +96,15 @@ static void stop_awaiting(const struct plan_task *t)
 /* Returns the list of a ready task. Its group_max changes only while it is not ready. */
 static struct list *ready_list(const struct plan_task *t)
 {
-    return t->group_max > 0 ? &t->queue->suspects : &t->queue->ready;
+    return t->group_max > 0 ? &t->queue->suspects : &t->group->tasks;
 }
 
-/* Moves the task to the end of one of its queue's lists. */
-static void set_ready(struct plan_task *t, bool ready)
+/* A task that has held its group returns to the front. */
+void tasks__set_ready(struct plan_task *t, bool ready)
 {
     struct task_queue *q = t->queue;
     struct tasks *ts = q->es->tasks;
+    bool has_held = t->group->held_by == t;
     q->ready_n = q->ready_n - t->ready + ready;
     ts->ready_n = ts->ready_n - t->ready + ready;
     if (t->group_max > 0)
@@ -70,31 +113,37 @@ static void set_ready(struct plan_task *t, bool ready)
         q->spare_wanted_ns = 0;
     ts->has_work |= ready;
     t->ready = ready;
-    t->blocked = false;
+    list_remove(&t->block);
     stop_awaiting(t);
     list_remove(&t->link);
-    list_push(ready ? ready_list(t) : &q->others, &t->link);
+    list_push(!ready ? &q->others : has_held ? ready_list(t)->next : ready_list(t), &t->link);
     wheel_cancel(&q->es->fx->wheel, &t->timer);
+    if (has_held)
+        t->group->held_by = NULL;
+    tasks__place_group(t->group);
 }
 
-static void wake_in(struct plan_task *t, uint64_t ms)
+void tasks__wake_in(struct plan_task *t, uint64_t ms)
 {
     struct effects *fx = t->queue->es->fx;
     if (t->ready)
-        set_ready(t, false);
-    t->blocked = false;
+        tasks__set_ready(t, false);
+    list_remove(&t->block);
     wheel_set(&fx->wheel, &t->timer, fx->now.mono_ns + ms * NS_PER_MS);
 }
 
 bool tasks__track(struct entities *es, struct entity *e, struct plan_task *t)
 {
-    t->queue = tasks__queue(es, t->name);
-    if (t->queue == NULL)
+    struct task_queue *q = tasks__queue(es, t->name);
+    t->group = q == NULL ? NULL : group_for(q, e);
+    if (t->group == NULL)
         return false;
+    t->group->tracked_n++;
+    t->queue = q;
     t->e = e;
     t->timer.type = TIMER_TASK;
     list_init(&t->link);
-    set_ready(t, false);
+    tasks__set_ready(t, false);
     return true;
 }
 
@@ -102,8 +151,10 @@ void tasks__untrack(struct plan_task *t)
 {
     if (t->granted != NULL)
         attempt__detach(t->granted);
-    set_ready(t, false);
+    tasks__set_ready(t, false);
     list_remove(&t->link);
+    t->group->tracked_n--;
+    tasks__place_group(t->group);
 }
 
 int tasks__loaded(struct entities *es, struct entity *e)
@@ -114,18 +165,14 @@ int tasks__loaded(struct entities *es, struct entity *e)
             return TROUPE_ENOMEM;
         (void)kinds_use_feature(es->kinds,
                                 FEATURE_TASKS); /* the first user may have died before it could */
-        task_follow_clock(t->reminder, es->fx->now.wall_ms);
+        if (task_follow_clock(t->reminder, es->fx->now.wall_ms))
+            tasks__changed(t);
         tasks__schedule(t);
     }
     return 0;
 }
 
 /* ---- waiting ---- */
-
-static bool is_full(const struct task_queue *q)
-{
-    return q->es->tasks->ready_n >= TASKS_QUEUED_MAX && q->ready_n >= TASK_QUEUE_SHARE;
-}
 
 /* Returns whether an earlier process of this node granted the attempt. */
 static bool has_dead_runner(const struct plan_task *t)
@@ -138,35 +185,24 @@ static bool has_dead_runner(const struct plan_task *t)
 void tasks__schedule(struct plan_task *t)
 {
     struct runtime_time now = t->queue->es->fx->now;
+    uint64_t due_ms = t->reminder->due_ms;
     switch (task_decided_phase(t)) {
     case TASK_QUEUED:
-        t->queued_ns = now.mono_ns;
-        if (is_full(t->queue))
-            wake_in(t, 0);
-        else
-            set_ready(t, true);
+    case TASK_POSTPONED:
+        t->queued_ns = t->group->unloaded_n > 0 ? t->group->queued_ns : now.mono_ns;
+        tasks__set_ready(t, true);
         break;
     case TASK_RUNNING:
         t->renewed_ns = now.mono_ns;
-        wake_in(t, has_dead_runner(t) ? 0 : TASK_LEASE_MS);
+        tasks__wake_in(t, has_dead_runner(t) ? 0 : TASK_LEASE_MS);
         break;
     case TASK_BACKOFF:
-    case TASK_POSTPONED:
-        wake_in(t, t->reminder->due_ms > now.wall_ms ? t->reminder->due_ms - now.wall_ms : 0);
+        tasks__wake_in(t, due_ms > now.wall_ms ? due_ms - now.wall_ms : 0);
         break;
     case TASK_FINISHED:
-        set_ready(t, false);
+        tasks__set_ready(t, false);
         break;
     }
-}
-
-static void postpone(struct plan_task *t)
-{
-    struct effects *fx = t->queue->es->fx;
-    t->reminder->due_ms =
-        fx->now.wall_ms + TASK_POSTPONE_MS + effects_random(fx) % TASK_POSTPONE_MS;
-    t->queue->totals.postponed_n++;
-    tasks__move(t, TASK_POSTPONED);
 }
 
 static void expire_lease(struct plan_task *t)
@@ -183,19 +219,6 @@ static void expire_lease(struct plan_task *t)
                                        : "the attempt was lost: its node stopped reporting"));
 }
 
-/* Queues a passed task ahead of all but the other passed tasks. */
-static void return_to_front(struct plan_task *t)
-{
-    set_ready(t, true);
-    struct list *next = ready_list(t)->next;
-    while (next != &t->link && LIST_ENTRY(next, struct plan_task, link)->passed)
-        next = next->next;
-    if (next == &t->link)
-        return;
-    list_remove(&t->link);
-    list_push(next, &t->link); /* inserts before `next` */
-}
-
 void tasks__wake(struct plan_task *t)
 {
     INVARIANT(task_decided_phase(t) != TASK_FINISHED && !t->ready);
@@ -205,119 +228,17 @@ void tasks__wake(struct plan_task *t)
         /* If not even renewals can arrive, the lease begins again. */
         bool renews = task_decided_phase(t) == TASK_RUNNING && !has_dead_runner(t) &&
                       entity__stops(t->queue->es, t->e, INPUT_RENEWAL) != 0;
-        wake_in(t, renews ? TASK_LEASE_MS : RECHECK_MS);
-        t->blocked = stops == WAIT_LOCK;
+        tasks__wake_in(t, renews ? TASK_LEASE_MS : TASK_RECHECK_MS);
+        if (stops == WAIT_LOCK)
+            list_push(&entity__plans(t->e)->blocked, &t->block);
     } else if (t->phase == TASK_RUNNING) {
         expire_lease(t);
-    } else if (is_full(t->queue)) {
-        postpone(t);
-    } else if (t->passed && t->phase == TASK_QUEUED) {
-        return_to_front(t);
+    } else if (t->phase == TASK_QUEUED) {
+        tasks__set_ready(t, true);
     } else {
         t->phase = TASK_QUEUED; /* needs no commit: the saved wait is over, too */
+        tasks__changed(t);
         tasks__schedule(t);
-    }
-}
-
-/* ---- granting ---- */
-
-/* Moves the entity's other tasks of this name behind those of other entities. */
-static void yield_turn(const struct plan_task *granted)
-{
-    const struct plans *p = entity__plans(granted->e);
-    for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (t->queue != granted->queue)
-            continue;
-        t->passed = false;
-        if (t->ready)
-            set_ready(t, true);
-    }
-}
-
-/* Returns false if the task has to wait. */
-static bool grant(struct plan_task *t, struct task_worker *tw, const struct worker_task *declared)
-{
-    struct entities *es = t->queue->es;
-    const struct runtime_config *c = &es->self->config;
-    if (entity__stops(es, t->e, INPUT_TASK) != 0 || t->e->locked || t->e->unwritten ||
-        !task_set_bytes(&t->runner, troupe_bytes_of(c->name)))
-        return false;
-    t->token = effects_random(es->fx);
-    t->attempt++;
-    if (!attempt__reserve(t, tw)) {
-        t->attempt--;
-        return false;
-    }
-    t->runner_incarnation = c->incarnation;
-    t->attempts_max = declared->attempts;
-    t->checkpoint_number = 0;
-    task_output_truncate(&t->output, t->checkpoint_items);
-    tasks__move(t, TASK_RUNNING);
-    if (t->emitted)
-        tasks__publish(t, t->output.n, troupe_bytes(NULL, 0));
-    yield_turn(t);
-    return true;
-}
-
-/* Lets other tasks go ahead of one whose entity is locked. A hot entity may be locked whenever a
- * slot becomes free, so at the task's next turn the slot waits for the end of the lock. */
-static void pass(struct plan_task *t)
-{
-    wake_in(t, t->passed ? AWAIT_MS : RECHECK_MS);
-    if (t->passed)
-        t->queue->es->tasks->awaited = t;
-    t->passed = t->blocked = true;
-}
-
-/* Returns the worker for the queue's next task, *t; NULL if no task can start. Suspects come first,
- * and keep their share of `concurrency` while they wait for a spare. */
-static struct task_worker *choose(struct task_queue *q, const struct worker_task *declared,
-                                  struct plan_task **t)
-{
-    uint32_t limit = declared->concurrency == 0 ? UINT32_MAX : declared->concurrency;
-    uint32_t used = q->running_n + q->aborted_n;
-    if (used >= limit || q->attempts_n - q->running_n >= ATTEMPTS_UNREPORTED_MAX)
-        return NULL;
-    struct task_worker *tw = q->suspects_n > 0 ? suspects__choose(q) : NULL;
-    if (tw != NULL) {
-        *t = LIST_ENTRY(q->suspects.next, struct plan_task, link);
-        return tw;
-    }
-    if (list_is_empty(&q->ready) || used + q->suspects_n >= limit)
-        return NULL;
-    *t = LIST_ENTRY(q->ready.next, struct plan_task, link);
-    return task_workers_choose(q->es->workers, q->name);
-}
-
-/* Takes the first task out of the queue if a slot is free. Returns whether it did. */
-static bool serve(struct task_queue *q)
-{
-    const struct worker_task *declared =
-        q->ready_n == 0 ? NULL : task_workers_declaration(q->es->workers, q->name);
-    if (declared == NULL)
-        return false;
-    q->served_ns = q->es->fx->now.mono_ns;
-    struct plan_task *t;
-    struct task_worker *tw = choose(q, declared, &t);
-    if (tw == NULL)
-        return false;
-    if (grant(t, tw, worker_hello_task(&tw->hello, q->name)))
-        return true;
-    if (t->e->in_transaction)
-        pass(t);
-    else
-        wake_in(t, RECHECK_MS);
-    return true;
-}
-
-void tasks__grant(struct entities *es)
-{
-    struct tasks *ts = es->tasks;
-    if (es->self->phase != RUNTIME_SERVING || es->self->draining)
-        return;
-    for (uint32_t idle_n = 0; ts->ready_n > 0 && idle_n < ts->queues_n && ts->awaited == NULL;) {
-        idle_n = serve(ts->queues[ts->turn]) ? 0 : idle_n + 1;
-        if (ts->awaited == NULL)
-            ts->turn = (ts->turn + 1) % ts->queues_n;
+        timers__rearm(t->queue->es, t->e);
     }
 }

@@ -4,6 +4,7 @@
  * the output promises nothing, so it skips the gate, and attempts outlast a store outage. A
  * locked entity gives such replies too, so attempts also outlast a transaction in doubt. */
 #include "common/base/utf8.h"
+#include "node/entities/plans/backlog.h"
 #include "node/entities/tasks/attempt.h"
 #include "proto/unpack.h"
 
@@ -21,9 +22,10 @@ static bool is_valid(const Troupe__Plans__TaskReport *r)
 /* Returns whether the entity has room for more task data. Otherwise the task fails. */
 static bool make_room(struct plan_task *t, size_t more, size_t freed)
 {
-    if (task_data_bytes(entity__plans(t->e)) + more <= TASKS_DATA_BYTES_MAX + freed)
+    const char *why = more <= freed ? NULL : backlog__why_no_data(t, more - freed);
+    if (why == NULL)
         return true;
-    tasks__end_attempt(t, END(TOO_LARGE), node_error(TROUPE_RESOURCE_EXHAUSTED, TASKS_DATA_LIMIT));
+    tasks__end_attempt(t, END(TOO_LARGE), node_error(TROUPE_RESOURCE_EXHAUSTED, why));
     return false;
 }
 
@@ -40,12 +42,12 @@ static bool take_items(struct plan_task *t, const Troupe__Plans__TaskReport *r)
     if (!make_room(t, items.len, 0) || !task_output_append(&t->output, items))
         return false;
     t->e->transient |= !t->e->absent; /* output must not make a deleted entity exist */
-    entity__set_bytes(es, t->e, t->e->bytes + items.len);
     tasks__publish(t, had, items);
-    if (!t->emitted) { /* after publishing, so that the first item does not wait for the commit */
-        t->emitted = true;
+    bool is_first = !t->emitted;
+    t->emitted = true;
+    tasks__changed(t);
+    if (is_first) /* after publishing, so that the first item does not wait for the commit */
         save__changed(es, t->e, true);
-    }
     return true;
 }
 
@@ -63,14 +65,14 @@ static void take_checkpoint(struct plan_task *t, const Troupe__Plans__TaskReport
         t->checkpoint_items += r->items.data[i] == '\n';
     if (progress)
         t->failures = t->losses = 0;
+    tasks__changed(t);
     save__changed(t->queue->es, t->e, true);
 }
 
 /* A result waits until the entity has room for it. */
 static void take_end(struct plan_task *t, const Troupe__Plans__TaskReport *r)
 {
-    if (r->status == TROUPE_OK &&
-        task_results_bytes(entity__plans(t->e)) + r->result.len > TASKS_RESULTS_BYTES_MAX)
+    if (r->status == TROUPE_OK && !backlog__takes_result(t, r->result.len))
         return;
     t->group_max = r->group_max;
     tasks__end_attempt(t, r->end,
@@ -113,8 +115,7 @@ bool tasks__renew_locked(struct entities *es, struct entity *e, struct message *
     if (entity__plans(e) == NULL || entity__stops(es, e, INPUT_RENEWAL) != 0)
         return false;
     const Troupe__Plans__TaskReport *report = read_report(&es->tasks->scratch, m);
-    struct plan_task *t =
-        report == NULL ? NULL : tasks__find_leased(entity__plans(e), report->token);
+    struct plan_task *t = report == NULL ? NULL : task_with_token(entity__plans(e), report->token);
     bool renews = t != NULL && renews_now(t, report);
     arena_reset(&es->tasks->scratch);
     if (!renews)
@@ -138,6 +139,7 @@ void tasks__receive_report(struct troupe_ctx *ctx)
     struct plan_task *t = task_with_token(entity__plans(ctx->e), report->token);
     if (t != NULL) {
         take_report(t, report);
+        backlog__review(ctx->es, ctx->e);
         reply.items = t->output.n;
         reply.checkpoint_number = report->checkpoint_number == 0 ? 0 : t->checkpoint_number;
     }

@@ -35,6 +35,9 @@ struct plan_task *task_new(struct troupe_bytes name, struct troupe_bytes label,
     if (t == NULL)
         return NULL;
     memcpy(t->name, name.data, name.len);
+    list_init(&t->cancel);
+    list_init(&t->commit);
+    list_init(&t->block);
     t->runner = t->checkpoint = t->result = troupe_bytes("", 0);
     if (task_set_bytes(&t->label, label) && task_set_bytes(&t->input, input))
         return t;
@@ -58,60 +61,47 @@ void task_free(struct plan_task *t)
     free(t);
 }
 
-size_t task_memory(const struct plan_task *t)
+size_t task_bytes(const struct plan_task *t)
 {
-    return t == NULL ? 0
-                     : sizeof *t + t->input.len + t->output.cap + t->checkpoint.len +
-                           t->result.len + t->cause.len;
+    return t == NULL
+               ? 0
+               : task_data_bytes(t) + strlen(t->name) + t->label.len + t->result.len + t->cause.len;
 }
 
-struct plan_task *task_after(const struct list *list, const struct list *l)
+/* ---- rollback ---- */
+
+bool task_remember(const struct plan_task *t, struct task_before *before)
 {
-    for (struct list *at = l->next; at != list; at = at->next) {
-        struct plan_task *t = LIST_ENTRY(at, struct plan_reminder, link)->task;
-        if (t != NULL)
-            return t;
-    }
-    return NULL;
+    before->phase = t->phase;
+    before->status = t->status;
+    before->released = t->released;
+    before->undecided = t->undecided;
+    if (task_set_bytes(&before->result, t->result) && task_set_bytes(&before->cause, t->cause))
+        return true;
+    task_forget(before);
+    return false;
 }
 
-struct plan_task *task_with_token(const struct plans *p, uint64_t token)
+void task_restore(struct plan_task *t, struct task_before *before)
 {
-    struct plan_task *t = task_first(p);
-    while (t != NULL && (t->phase != TASK_RUNNING || t->token != token))
-        t = task_next(p, t);
-    return t;
+    const struct troupe_bytes result = t->result, cause = t->cause;
+    t->phase = before->phase;
+    t->status = before->status;
+    t->released = before->released;
+    t->undecided = before->undecided;
+    t->result = before->result;
+    t->cause = before->cause;
+    before->result = result;
+    before->cause = cause;
 }
 
-size_t task_data_bytes(const struct plans *p)
+void task_forget(struct task_before *before)
 {
-    size_t bytes = 0;
-    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t))
-        bytes += t->input.len + t->output.len + t->checkpoint.len;
-    return bytes;
-}
-
-size_t task_results_bytes(const struct plans *p)
-{
-    size_t bytes = 0;
-    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t))
-        bytes += t->status == TROUPE_OK ? t->result.len : 0;
-    return bytes;
+    task_clear_bytes(&before->result);
+    task_clear_bytes(&before->cause);
 }
 
 /* ---- time ---- */
-
-uint64_t task_next_ms(const struct plans *p)
-{
-    uint64_t next = UINT64_MAX;
-    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        bool waits = t->phase == TASK_BACKOFF || t->phase == TASK_POSTPONED;
-        uint64_t at = waits ? t->reminder->due_ms : PLAN_WAKE_NOW;
-        if (!t->deliverable && at < next)
-            next = at;
-    }
-    return next;
-}
 
 uint64_t task_backoff_ms(const struct plan_task *t)
 {
@@ -119,15 +109,13 @@ uint64_t task_backoff_ms(const struct plan_task *t)
     return n == 0 ? 0 : plans__pause_ms(n, PLAN_PAUSE_MS_MIN);
 }
 
-void task_follow_clock(struct plan_reminder *r, uint64_t now_ms)
+bool task_follow_clock(struct plan_reminder *r, uint64_t now_ms)
 {
-    uint64_t longest_ms = 0;
-    if (r->task->phase == TASK_BACKOFF)
-        longest_ms = task_backoff_ms(r->task);
-    else if (r->task->phase == TASK_POSTPONED)
-        longest_ms = 2 * (uint64_t)TASK_POSTPONE_MS;
-    if (r->due_ms > now_ms + longest_ms + PLAN_CLOCK_STEP_MS)
-        r->due_ms = now_ms;
+    uint64_t longest_ms = r->task->phase == TASK_BACKOFF ? task_backoff_ms(r->task) : 0;
+    if (r->due_ms <= now_ms + longest_ms + PLAN_CLOCK_STEP_MS)
+        return false;
+    r->due_ms = now_ms;
+    return true;
 }
 
 /* ---- output ---- */
@@ -202,6 +190,8 @@ void task_output_truncate(struct task_output *o, uint32_t n)
     INVARIANT(n <= o->n);
     o->len -= task_skip_items(task_output_items(o), n).len;
     o->n = n;
+    if (o->stored_len > o->len) /* the last chunk has to be written again */
+        o->stored_len = o->len == 0 ? 0 : o->len - 1;
 }
 
 /* ---- serialization ---- */
@@ -263,7 +253,7 @@ int task_read(const Troupe__Plans__Task *from, struct plan_reminder *r)
         !task_output_append(&t->output, tasks__bytes(from->output)))
         return TROUPE_ENOMEM;
     t->reminder = r;
-    t->phase = (enum task_phase)from->phase;
+    t->phase = from->phase == TASK_POSTPONED ? TASK_QUEUED : (enum task_phase)from->phase;
     t->started_ms = from->started_ms;
     t->attempt = from->attempt;
     t->attempts_max = from->attempts_max;

@@ -17,10 +17,10 @@ enum {
     TASK_VALUE_BYTES_MAX = 256 << 10, /* of an input, a checkpoint or a result */
     TASK_ITEM_BYTES_MAX = 60 << 10,   /* of one output item, which must fit into an event */
     TASK_ERROR_BYTES_MAX = 1000,
-    TASKS_DATA_BYTES_MAX = 1 << 20,    /* of an entity's inputs, outputs and checkpoints */
-    TASKS_RESULTS_BYTES_MAX = 1 << 20, /* of an entity's undelivered results */
+    /* Of a task's input, output and checkpoint. Until the feature `$backlog` may be used, of all
+     * tasks of an entity together, and likewise of their undelivered results. */
+    TASK_DATA_BYTES_MAX = 1 << 20,
     TASK_LOSSES_MAX = 16,
-    TASK_POSTPONE_MS = 60000, /* up to twice that, with jitter */
 };
 
 /* The numbers are saved. */
@@ -28,7 +28,7 @@ enum task_phase {
     TASK_QUEUED,    /* waits for a free slot */
     TASK_RUNNING,   /* an attempt has been granted */
     TASK_BACKOFF,   /* waits for its next attempt */
-    TASK_POSTPONED, /* found the node's queue full */
+    TASK_POSTPONED, /* saved only by nodes before 0.5; read as TASK_QUEUED */
     TASK_FINISHED,  /* has its outcome */
 };
 
@@ -36,6 +36,7 @@ enum task_phase {
 struct task_output {
     uint8_t *data;
     size_t len, cap;
+    size_t stored_len; /* the entries are up to date as far as this (plans/entries.h) */
     uint32_t n;
 };
 
@@ -65,10 +66,16 @@ struct plan_task {
     bool emitted;         /* watchers know of the task, and need to hear of its end */
     bool released;        /* cancelled, so another task may use the name and label */
 
-    /* Not saved. A rollback restores only the fields above: see locked.c. */
+    /* Not saved. */
     struct plan_reminder *reminder;
-    bool cancelling; /* the running callback has cancelled the task */
-    bool undecided;  /* a transaction has cancelled the task, and may be rolled back */
+    struct treap_node by_tag, by_token, by_need, by_emit; /* see index.c */
+    struct list cancel;                                   /* in plans.cancelling, or in no list */
+    struct list commit;                                   /* in plans.uncommitted, or in no list */
+    struct list block; /* in plans.blocked if the task was due while the entity was locked */
+    uint32_t stored_chunks_n;
+    bool has_stored_input;
+    bool awaits_commit; /* tasks__saved has to look at the task */
+    bool undecided;     /* a transaction has cancelled the task, and may be rolled back */
     enum task_phase decided_phase; /* with `undecided`: the phase before the cancel */
     bool deliverable;              /* the outcome is committed */
     uint64_t version;              /* the entity version that has the grant or the outcome */
@@ -76,10 +83,9 @@ struct plan_task {
     /* Set while an entity in memory has the task: see queue.c. */
     struct task_queue *queue;
     struct entity *e;
-    struct list link; /* in queue->ready or ->suspects if `ready` is set, else in ->others */
+    struct task_group *group;
+    struct list link; /* in group->tasks or queue->suspects if `ready` is set, else in ->others */
     bool ready;
-    bool blocked; /* the task was due while the entity was locked */
-    bool passed;  /* the entity was locked at the task's turn, so the task returns to the front */
     uint64_t queued_ns;
     uint64_t renewed_ns;     /* when the attempt's lease last began */
     struct timer timer;      /* the end of the backoff, or of the attempt's lease */
@@ -92,20 +98,61 @@ static inline enum task_phase task_decided_phase(const struct plan_task *t)
     return t->undecided ? t->decided_phase : t->phase;
 }
 
-/* Returns the first task in the list after the node `l`, or NULL. */
-struct plan_task *task_after(const struct list *list, const struct list *l);
-/* Iterate over the tasks of an entity. `p` may be NULL. */
+/* Returns whether the running callback has cancelled the task. */
+static inline bool task_is_cancelling(const struct plan_task *t)
+{
+    return !list_is_empty(&t->cancel);
+}
+
+/* ---- index.c; `p` may be NULL where it is const ---- */
+
+/* Returns the first task whose serial is above this one, or NULL. */
+struct plan_task *task_after(const struct plans *p, uint64_t serial);
 static inline struct plan_task *task_first(const struct plans *p)
 {
-    return p == NULL ? NULL : task_after(&p->reminders, &p->reminders);
+    return task_after(p, 0);
 }
 static inline struct plan_task *task_next(const struct plans *p, const struct plan_task *t)
 {
-    return task_after(&p->reminders, &t->reminder->link);
+    return task_after(p, t->reminder->plan.serial);
 }
-
-/* Returns the running task that has this token, or NULL. `p` may be NULL. */
+/* Returns the task that has emitted and follows `t`, or the first for NULL; NULL at the end. */
+struct plan_task *task_next_emitting(const struct plans *p, const struct plan_task *t);
+struct plan_task *task_with_tag(const struct plans *p, uint64_t tag);
+/* Returns the task whose running attempt has this token, even if an undecided transaction has
+ * cancelled the task or deleted its entity; or NULL. */
 struct plan_task *task_with_token(const struct plans *p, uint64_t token);
+/* Returns the task that holds this name and label, or NULL. */
+struct plan_task *task_with_name(const struct plans *p, const char *name,
+                                 struct troupe_bytes label);
+uint64_t task_hash(const char *name, struct troupe_bytes label);
+/* Returns when a task next needs its entity in memory; UINT64_MAX: never. A task that only waits
+ * for a slot does not. */
+uint64_t task_next_ms(const struct plans *p);
+
+/* For plans/reminders.c: after each change, when the task is unlinked, and before it is freed. */
+void task_index(struct plans *p, struct plan_task *t);
+void task_unindex(struct plans *p, struct plan_task *t);
+void task_leave(struct plans *p, struct plan_task *t);
+/* Takes back the running callback's cancels. */
+void task_forget_cancels(struct plans *p);
+
+/* ---- record.c ---- */
+
+/* The fields that a transaction can change, by a cancel. */
+struct task_before {
+    enum task_phase phase;
+    enum troupe_status status;
+    struct troupe_bytes result, cause;
+    bool released, undecided;
+};
+
+/* Copies the fields into a zeroed *before. Returns false, with nothing to free, if out of memory.
+ */
+bool task_remember(const struct plan_task *t, struct task_before *before);
+/* Puts the fields back. The caller then calls task_forget. */
+void task_restore(struct plan_task *t, struct task_before *before);
+void task_forget(struct task_before *before);
 
 /* Allocates a queued task. The name must be valid. Returns NULL if out of memory. */
 struct plan_task *task_new(struct troupe_bytes name, struct troupe_bytes label,
@@ -115,16 +162,17 @@ void task_free(struct plan_task *t);
 /* Replaces *field by a heap copy of `bytes`. Returns false, with no change, if out of memory. */
 bool task_set_bytes(struct troupe_bytes *field, struct troupe_bytes bytes);
 void task_clear_bytes(struct troupe_bytes *field);
-size_t task_memory(const struct plan_task *t); /* t may be NULL */
-/* Return the bytes that count toward TASKS_DATA_BYTES_MAX and TASKS_RESULTS_BYTES_MAX. */
-size_t task_data_bytes(const struct plans *p);
-size_t task_results_bytes(const struct plans *p);
-/* Returns when a task next needs its entity in memory; UINT64_MAX: never. */
-uint64_t task_next_ms(const struct plans *p);
+/* Returns the size of the task's contents. t may be NULL. */
+size_t task_bytes(const struct plan_task *t);
+/* Returns the bytes that count toward TASK_DATA_BYTES_MAX. */
+static inline size_t task_data_bytes(const struct plan_task *t)
+{
+    return t->input.len + t->output.len + t->checkpoint.len;
+}
 /* Returns the longest backoff after the task's failed and lost attempts. */
 uint64_t task_backoff_ms(const struct plan_task *t);
-/* Ends a wait that a wrong wall clock has made too long. */
-void task_follow_clock(struct plan_reminder *r, uint64_t now_ms);
+/* Ends a backoff that a wrong wall clock has made too long. Returns whether it has. */
+bool task_follow_clock(struct plan_reminder *r, uint64_t now_ms);
 
 /* Returns a message in the arena that points into the task; NULL if out of memory. */
 Troupe__Plans__Task *task_write(const struct plan_task *t, struct arena *arena);

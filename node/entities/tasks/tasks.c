@@ -12,6 +12,7 @@ int tasks_init(struct entities *es)
     list_init(&ts->due);
     arena_init(&ts->scratch, 0, 0);
     ts->grace_until_ns = UINT64_MAX;
+    ts->call_timer.type = TIMER_TASK;
     es->workers->task_owner = &protocol__owner;
     es->workers->task_owner_data = es;
     return 0;
@@ -37,6 +38,8 @@ void tasks_close(struct entities *es)
 {
     if (es->tasks == NULL)
         return;
+    tasks__drop_range(es, 0, UINT64_MAX);
+    wheel_cancel(&es->fx->wheel, &es->tasks->call_timer);
     for (uint32_t i = 0; i < es->tasks->queues_n; i++)
         free(es->tasks->queues[i]);
     arena_close(&es->tasks->scratch);
@@ -61,9 +64,11 @@ bool tasks_have_work(const struct entities *es)
     return es->tasks->has_work || !list_is_empty(&es->tasks->due);
 }
 
-void tasks_fire(struct timer *timer)
+void tasks_fire(struct entities *es, struct timer *timer)
 {
-    if (timer->type == TIMER_TASK)
+    if (timer == &es->tasks->call_timer)
+        es->tasks->has_work = true;
+    else if (timer->type == TIMER_TASK)
         tasks__wake(LIST_ENTRY(timer, struct plan_task, timer));
     else
         attempt__touch(LIST_ENTRY(timer, struct attempt, timer));

@@ -19,7 +19,7 @@ void tasks_collect(struct entities *es);
 /* Returns whether tasks_collect has to run again immediately. */
 bool tasks_have_work(const struct entities *es);
 /* Handles an expired timer of type TIMER_TASK or TIMER_ATTEMPT. */
-void tasks_fire(struct timer *timer);
+void tasks_fire(struct entities *es, struct timer *timer);
 /* Consumes the replies to reports. Returns the remaining list. */
 struct runtime_request *tasks_take_replies(struct entities *es, struct runtime_request *replies);
 
@@ -34,8 +34,8 @@ uint64_t tasks_begin_grace(struct entities *es);
 struct task_totals {
     uint64_t succeeded_n, failed_n, cancelled_n; /* outcomes */
     uint64_t errors_n, losses_n;                 /* attempts that failed; attempts that were lost */
-    uint64_t postponed_n;
-    struct histogram durations; /* of attempts, in ms */
+    uint64_t postponed_n;                        /* queued tasks whose entity was unloaded */
+    struct histogram durations;                  /* of attempts, in ms */
 };
 
 struct task_stats {

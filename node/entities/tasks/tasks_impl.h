@@ -8,22 +8,43 @@
 
 enum {
     TASK_LEASE_MS = 10000, /* an attempt without a report for this long is lost */
-    TASKS_QUEUED_MAX = 10000,
-    TASK_QUEUE_SHARE = 256, /* a name may queue this many although others have filled the node */
+    TASK_RECHECK_MS = 100, /* for a task whose entity may not change now */
     TASK_NAMES_MAX = 1024,
     TASK_KEY_BYTES = 33,
 };
 
-#define TASKS_DATA_LIMIT "an entity's tasks are limited to 1 MiB of input, output and checkpoints"
+#define TASK_DATA_LIMIT "a task is limited to 1 MiB of input, output and checkpoint"
 
-/* The tasks of one name whose entities are in memory. */
+/* The tasks of one entity that have one name. A group outlives an entity that is unloaded while its
+ * tasks only wait for a slot, and keeps their place in the queue. It is then a *ticket*. */
+struct task_group {
+    struct treap_node by_entity; /* in tasks.groups */
+    struct list link;            /* in queue->ready if it has ready tasks and is not held */
+    struct list tasks;           /* the ready ones, in the order of their turns */
+    struct task_queue *queue;
+    struct plan_task *held_by; /* the group waits until this task's timer fires; or NULL */
+    uint32_t tracked_n;        /* tasks in memory that point to the group */
+    bool passed;               /* the entity was locked at the group's turn */
+
+    /* A ticket: see tickets.c. */
+    uint32_t unloaded_n; /* ready tasks that are not in memory */
+    uint64_t queued_ns;  /* of the first of them */
+    uint64_t left_ns, epoch;
+    uint64_t wake_ms;   /* when the entity's other plans need it */
+    uint64_t called_ns; /* when the entity was woken for the group's turn; 0: it was not */
+
+    uint8_t kind, id_len;
+    uint8_t id[];
+};
+
+/* The tasks of one name on this node. */
 struct task_queue {
     struct entities *es;
     char name[TASK_NAME_BYTES_MAX + 1];
-    struct list ready;    /* tasks that only need a slot, in the order of their turns */
-    struct list suspects; /* like `ready`, for tasks that need a spare */
+    struct list ready;    /* groups with tasks that only need a slot, in the order of their turns */
+    struct list suspects; /* tasks that need a spare */
     struct list others;
-    uint32_t ready_n, suspects_n;   /* ready_n includes the suspects */
+    uint32_t ready_n, suspects_n;   /* tasks; ready_n includes suspects and tickets */
     uint32_t aborted_n;             /* attempts that hold a slot until their function ends */
     uint64_t spare_wanted_ns;       /* since when the suspects have waited for a spare; 0: not */
     uint32_t attempts_n, running_n; /* attempts of this node; those that hold a slot */
@@ -35,6 +56,10 @@ struct tasks {
     struct task_queue *queues[TASK_NAMES_MAX];
     uint32_t queues_n, turn; /* `turn` is the index of the queue that gets the next free slot */
     uint32_t ready_n;
+    struct treap groups; /* by the hash of the entity's name */
+    uint64_t last_group;
+    size_t tickets_bytes;
+    struct timer call_timer; /* ends the wait for an entity that a ticket has woken */
     bool has_work;
     bool in_schedule;          /* the running callback is the turn of a repeating reminder */
     struct plan_task *awaited; /* grants pause until this task wakes; or NULL */
@@ -51,6 +76,12 @@ struct tasks {
 static inline struct troupe_bytes tasks__bytes(ProtobufCBinaryData from)
 {
     return from.len == 0 ? troupe_bytes("", 0) : troupe_bytes(from.data, from.len);
+}
+
+/* Must follow each change of a task's record. */
+static inline void tasks__changed(struct plan_task *t)
+{
+    plans_reminder_changed(entity__plans(t->e), t->reminder);
 }
 
 /* ---- api.c ---- */
@@ -75,17 +106,42 @@ int tasks__loaded(struct entities *es, struct entity *e);
 void tasks__schedule(struct plan_task *t);
 /* Handles the expiry of a task's timer. */
 void tasks__wake(struct plan_task *t);
+/* Makes a task ready or not, at the end of one of the lists, and stops its timer. */
+void tasks__set_ready(struct plan_task *t, bool ready);
+/* Takes the task out of the queue until its timer fires. */
+void tasks__wake_in(struct plan_task *t, uint64_t ms);
+/* Puts a group into its queue's `ready` or takes it out, as it should be now. Frees it if unused.
+ */
+void tasks__place_group(struct task_group *g);
+
+/* ---- grant.c ---- */
+
 /* Grants attempts while slots are free. */
 void tasks__grant(struct entities *es);
 
+/* ---- tickets.c ---- */
+
+/* Returns the entity's group that follows `g`, or the first for NULL; NULL at the end. */
+struct task_group *tasks__next_group(const struct entities *es, uint64_t hash, uint8_t kind,
+                                     struct troupe_bytes id, const struct task_group *g);
+/* Leaves tickets for the queued tasks of a saved entity that is about to be unloaded. */
+void tasks__leave_tickets(struct entities *es, struct entity *e);
+/* Drops the entity's tickets, because it is in memory again. Returns whether one has woken it. */
+bool tasks__drop_tickets(struct entities *es, const struct entity *e);
+/* Drops the tickets of the entities whose hashes are in this range, inclusive. */
+void tasks__drop_range(struct entities *es, uint64_t from, uint64_t to);
+/* Returns whether an entity that is not in memory has a ticket, and no other plan that is due. */
+bool tasks__only_waits(const struct entities *es, uint64_t hash, uint8_t kind,
+                       struct troupe_bytes id);
+/* Wakes the entities of the tickets among the queue's first n groups. Returns whether the first
+ * group is still a ticket, for which the queue has to wait. */
+bool tasks__call_tickets(struct task_queue *q, uint32_t n);
+
 /* ---- locked.c ---- */
 
-/* Returns the task whose running attempt has this token, whatever a transaction has done to the
- * task; or NULL. */
-struct plan_task *tasks__find_leased(const struct plans *p, uint64_t token);
-/* Prepares plans_roll_back: moves the entity's tasks into `before`, where each gets its earlier
- * record. Returns 0 or TROUPE_ENOMEM. */
-int tasks__carry_over(struct entities *es, struct entity *e, struct plans *before);
+/* Makes a $task call wait for the end of the entity's lock, outside of the mailbox. Returns false
+ * if the entity is not just locked. */
+bool tasks__hold_report(struct entities *es, struct entity *e, struct message *m);
 /* Does for the entity's tasks what had to wait for the end of its lock. */
 void tasks__unlocked(struct entities *es, struct entity *e);
 
@@ -101,7 +157,7 @@ void tasks__cancel(struct plan_task *t);
 /* Applies what a successful callback has done to tasks. Call before plans_keep. */
 void tasks__conclude(struct troupe_ctx *ctx, bool deletes);
 /* Starts the attempts and releases the outcomes that a save has committed. */
-void tasks__saved(struct entities *es, struct entity *e);
+void tasks__saved(struct entity *e);
 /* Describes a due outcome in *info. Returns false if no callback is to run; the task may then have
  * been freed. */
 bool tasks__prepare_delivery(struct plan_task *t, struct arena *arena, struct troupe_info *info);

@@ -127,8 +127,8 @@ static void unsaved_entries_and_reads_are_bounded(void **state)
 {
     (void)state;
     t.nodes[0].saves_cut = true;
-    for (int i = 0; i < 13; i++)
-        assert_int_equal(run(appends_a_megabyte), i < 12 ? TROUPE_OK : TROUPE_RESOURCE_EXHAUSTED);
+    for (int i = 0; i < 5; i++) /* from 4 MiB, calls wait for the commit */
+        assert_int_equal(run(appends_a_megabyte), i < 4 ? TROUPE_OK : TROUPE_UNAVAILABLE);
     t.nodes[0].saves_cut = false;
     testcluster_run(&t, 3000);
     for (int i = 0; i < 10; i++) { /* each is saved long before the persist interval ends */

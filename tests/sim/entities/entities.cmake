@@ -13,3 +13,4 @@ troupe_test(test_idempotency_keys LABELS sim SOURCES test_idempotency_keys.c LIB
 troupe_test_options(test_runtime_sim LABELS expensive COST 100)
 troupe_test(test_savepoint LABELS sim SOURCES test_savepoint.c LIBS sim_nodes PkgConfig::JANSSON)
 target_compile_definitions(test_savepoint PRIVATE ENTITY_HEADER="${PROJECT_SOURCE_DIR}/include/troupe/entity.h")
+troupe_test(test_backlog LABELS sim SOURCES test_backlog.c LIBS sim_nodes)

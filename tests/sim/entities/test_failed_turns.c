@@ -166,13 +166,15 @@ static void store_parked(const char *id, const char *cron)
     struct arena arena;
     struct plans *p = plans_new();
     struct troupe_bytes name = troupe_bytes_of("ring"), none = {0};
-    plans_remind(p, name, (t.now.wall_ms / HOUR_MS - 4) * HOUR_MS, cron == NULL ? HOUR_MS : 0,
-                 TROUPE_CATCH_UP_EACH, none, none);
-    struct plan_reminder *r = plans_find_reminder(p, name);
+    struct plan_reminder *r =
+        plans_remind(p, name, (t.now.wall_ms / HOUR_MS - 4) * HOUR_MS, none, none);
+    r->period_ms = cron == NULL ? HOUR_MS : 0;
+    r->catch_up = TROUPE_CATCH_UP_EACH;
     if (cron != NULL)
         schedule_read(&r->schedule, troupe_bytes_of(cron), troupe_bytes_of("UTC"));
     r->attempts = PLAN_ATTEMPTS_MAX;
     r->parked = true;
+    plans_reminder_changed(p, r);
     arena_init(&arena, 0, 0);
     struct store_row row = {
         .key = {entity_pid("bell", id), troupe_bytes_of("bell"), troupe_bytes_of(id)},

@@ -1,5 +1,6 @@
 /* Durable sends that fail for good are parked, counted, and retried exactly once. */
 #include "node/entities/plans/plans.h"
+#include "node/runtime/runtime_impl.h"
 #include "tests/sim/fixtures/diary.h"
 
 /* A diary whose code the tests change between runs of the node. */
@@ -135,10 +136,17 @@ static void a_handler_that_crashes_loses_nothing(void **state)
     expect_taken("2", 1, 1);
 }
 
+static void keep_rows_old(struct runtime_config *config)
+{
+    config->backlog.is_off = true;
+}
+
 static void past_the_limit_sending_fails(void **state)
 {
     (void)state;
-    enum { ALL = PARKED_SENDS_MAX + PLANNED_SENDS_MAX, BATCH = 56 };
+    enum { ALL = ROW_PARKED_MAX + ROW_SENDS_MAX, BATCH = 56 };
+    single.tune = keep_rows_old;
+    restart();
     reject(ALL);
     for (uint64_t i = 0; i < ALL; i += BATCH) {
         plan_and_wait("1", "send", tokens_from(i, BATCH));
@@ -160,20 +168,23 @@ static void many_senders_are_counted_and_do_not_fill_the_receiver(void **state)
 {
     (void)state;
     char id[16];
+    single.tune = keep_rows_old;
+    restart();
     reject(UINT32_MAX);
-    for (int i = 0; i < RECEIPTS_MAX + 10; i++) {
+    for (int i = 0; i < ROW_RECEIPTS_MAX + 10; i++) {
         snprintf(id, sizeof id, "s%d", i);
         plan_and_wait(id, "send", tokens_from(1, 1));
         arena_close(&stage.asks[--stage.n].arena);
         memset(&stage.asks[stage.n], 0, sizeof stage.asks[0]);
     }
-    expect_parked(MISSED_MS, RECEIPTS_MAX + 10);
+    expect_parked(MISSED_MS, ROW_RECEIPTS_MAX + 10);
 }
 
 /* The crash makes the sender forget that the first sends were executed. */
 static void a_rollback_parks_only_what_has_not_run(void **state)
 {
     (void)state;
+    t.nodes[NODE].rt->self.config.backlog.window = 4;
     plan_and_wait("1", "send", tokens_from(1, 60));
     diary_script = (struct diary_script){.times = UINT32_MAX, .refuse = TROUPE_UNAVAILABLE};
     size_t executed_n = read_diary("2").n;
@@ -210,9 +221,11 @@ static void an_unverified_send_keeps_its_number_until_overtaken(void **state)
     assert_int_equal(plans_send(p, &m, 0, 0), 0);
     struct plan_send *first = plans_find_send(p, 1), *second = plans_find_send(p, 2);
     first->parked = first->unverified = true;
+    plans_send_changed(p, first);
     plans_retry_send(p, first, 0, 1);
     assert_true(first->sequence == 1 && first->again && !plans_overtake(p, second));
     first->parked = first->unverified = true;
+    plans_send_changed(p, first);
     assert_true(plans_overtake(p, second) && first->status == TROUPE_UNKNOWN);
     plans_retry_send(p, first, 0, 2);
     assert_int_equal(first->sequence, 3);

@@ -327,8 +327,7 @@ static void very_many_at_once_are_all_done(void **state)
     struct plans *p = plans_new();
     arena_init(&a, 0, 0);
     uint64_t due_ms = now_ms() + 10000;
-    plans_remind(p, troupe_bytes_of("r"), due_ms, 0, 0, troupe_bytes_of("do it"),
-                 troupe_bytes(NULL, 0));
+    plans_remind(p, troupe_bytes_of("r"), due_ms, troupe_bytes_of("do it"), troupe_bytes(NULL, 0));
     struct troupe_bytes bytes = plans_write(p, &a);
     for (int i = 0; i < MANY; i += 100) {
         struct store_request request = {0};

@@ -142,9 +142,11 @@ static void look_at_plans(struct picture *p, struct planning *planning)
     struct plans *plans = planning->plans;
     ADD(p, planning)->sure = false; /* causes only one more write of the wake time */
     struct plans *copy = ADD(p, plans);
-    CLEAR(copy->reminders);
-    CLEAR(copy->receipts);
-    CLEAR(copy->sends_added_n); /* only grows */
+    CLEAR(copy->last_serial); /* these three only grow */
+    CLEAR(copy->completed_n);
+    CLEAR(copy->last_recipient);
+    CLEAR(copy->marks);           /* stays allocated */
+    CLEAR(copy->unsaved_version); /* only a lower bound */
     for (struct plan_task *task = task_first(plans); task != NULL; task = task_next(plans, task)) {
         struct plan_task *fields =
             ADD(p, task); /* with its lease, attempt and place in the queue */
@@ -160,9 +162,12 @@ static void look_at_plans(struct picture *p, struct planning *planning)
         if (task->granted != NULL)
             clear_links(&ADD(p, task->granted)->timer);
     }
-    for (struct list *l = plans->sends.next; l != &plans->sends; l = l->next) {
-        struct plan_send *send = LIST_ENTRY(l, struct plan_send, link);
+    for (struct plan_reminder *reminder = plans_reminder_after(plans, 0); reminder != NULL;
+         reminder = plans_reminder_after(plans, reminder->plan.serial))
+        (void)ADD(p, reminder);
+    for (struct plan_send *send = NULL; (send = plans_send_after(plans, send)) != NULL;) {
         (void)ADD(p, send);
+        (void)ADD(p, send->recipient);
     }
 }
 
@@ -265,12 +270,11 @@ static int set_up(void **state)
     assert_int_equal(troupe_view_set(&ctx, B("old")), 0);
     assert_int_equal(troupe_entry_append(&ctx, "log", B("old"), NULL), 0);
     assert_int_equal(troupe_entry_put(&ctx, "table", B("old"), B("old")), 0);
-    /* The reminder comes last in the list, since restoring it moves it there. */
     assert_int_equal(troupe_remind(&ctx, "old", in_an_hour(&ctx), 0, 0, B("old")), 0);
     handler__conclude(&ctx, TROUPE_DURABLE);
     testcluster_run(&t, 100);
     say(1, "finish", "\"UNAVAILABLE\",\"busy\"");
-    assert_int_equal(plans_out(entity__plans(e)), 1);
+    assert_int_equal(entity__plans(e)->flights_n, 1);
     return 0;
 }
 

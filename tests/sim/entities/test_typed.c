@@ -78,7 +78,7 @@ static enum troupe_outcome shelf_ask(struct troupe_ctx *ctx, void *state, const 
     troupe_timer_cancel_named(ctx, "sugar");
     assert_int_equal(troupe_timer_set_named(ctx, "", 200, troupe_bytes(NULL, 0)), TROUPE_EINVAL);
     troupe_timer_cancel(ctx, 0); /* which is no timer with a name */
-    char name[65], payload[4097] = "";
+    char name[322], payload[4097] = "";
     memset(name, 'x', sizeof name - 1);
     name[sizeof name - 1] = '\0';
     struct troupe_bytes large = troupe_bytes(payload, sizeof payload);

@@ -130,10 +130,10 @@ static void a_long_backoff_is_listed_after_its_entity_has_stopped(void **state)
     assert_metric("troupe_entities_overdue 0");
 }
 
-static void postponed_tasks_are_listed_on_request(void **state)
+static void all_queued_tasks_are_listed(void **state)
 {
     call_many(160, "fill", "unknown");
-    assert_true(count_saved("queued", NULL, false) < 160 * 64);
+    assert_int_equal(count_saved("queued", NULL, false), 160 * 64);
     assert_int_equal(count_saved("queued", NULL, true), 160 * 64);
 }
 
@@ -174,7 +174,7 @@ int main(void)
         JOB_TEST(a_restart_under_a_backlog_is_no_trouble),
         JOB_TEST(parked_tasks_are_listed_without_loading_their_entities),
         JOB_TEST(a_long_backoff_is_listed_after_its_entity_has_stopped),
-        JOB_TEST(postponed_tasks_are_listed_on_request),
+        JOB_TEST(all_queued_tasks_are_listed),
         JOB_TEST(an_export_lists_only_tasks_that_will_call_a_method),
         JOB_TEST(invalid_requests_are_refused),
     };

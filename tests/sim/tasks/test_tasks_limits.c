@@ -26,8 +26,27 @@ static void oversized_values_fail_the_task_without_a_retry(void **state)
                          "KiB)[];RESOURCE_EXHAUSTED(a task's result is limited to 256 KiB)[];");
 }
 
-static void an_entitys_tasks_share_one_megabyte(void **state)
+static struct runtime_config *config(void)
 {
+    return &t.nodes[0].rt->self.config;
+}
+
+static void each_task_has_one_megabyte(void **state)
+{
+    call("a", "start", "work 1");
+    call("a", "start", "work 2");
+    for (uint32_t i = 0; i < 2 * 17; i++)
+        say(i % 2, "emit", sized("", 60 << 10));
+    assert_outcomes("a", "");
+    say(1, "emit", sized("", 60 << 10));
+    assert_true(runs[1].cancelled && !runs[0].cancelled);
+    assert_outcomes(
+        "a", "RESOURCE_EXHAUSTED(a task is limited to 1 MiB of input, output and checkpoint);");
+}
+
+static void without_a_backlog_tasks_share_one_megabyte(void **state)
+{
+    config()->backlog.is_off = true;
     call("a", "start", "work 1");
     call("a", "start", "work 2");
     for (uint32_t i = 0; i < 17; i++)
@@ -40,6 +59,7 @@ static void an_entitys_tasks_share_one_megabyte(void **state)
 
 static void large_results_wait_at_the_runner(void **state)
 {
+    config()->backlog.is_off = true;
     call("a", "fill", "work");
     assert_string_equal(try_call("a", "start", "once").message, "ELIMIT");
     for (uint32_t i = 0; i < 6; i++)
@@ -67,24 +87,79 @@ static void names_and_entities_take_turns(void **state)
     assert_string_equal(order, "acbcac");
 }
 
-static void a_full_queue_postpones_tasks_of_that_name_only(void **state)
+/* ---- entities that only wait ---- */
+
+static struct entities *entities(void)
 {
-    enum { ENTITIES = 170, TASKS = 64 * ENTITIES };
+    return &t.nodes[0].rt->entities;
+}
+
+static uint32_t queued(void)
+{
     struct task_stats stats;
+    assert_true(tasks_stats(entities(), 0, &stats));
+    return stats.queued_n;
+}
+
+static void start_in_each(int n, const char *method)
+{
     char id[16];
     kind = "deaf";
-    for (int i = 0; i < ENTITIES; i++) {
+    worker_event(0, 1, WORKER_GONE, "");
+    for (int i = 0; i < n; i++) {
         snprintf(id, sizeof id, "%d", i);
-        call(id, "fill", "work");
+        call(id, method, "work");
     }
-    assert_true(tasks_stats(&t.nodes[0].rt->entities, 0, &stats));
-    assert_int_equal(stats.queued_n, 10000);
-    assert_int_equal(stats.totals->postponed_n, TASKS - 10000 - 256);
-    call("a", "start", "once");
-    say(0, "finish", "\"OK\",1");
-    assert_string_equal(runs[256].name, "once");
-    for (uint32_t i = 1; i <= TASKS; i++) {
-        await_run(i, 121000);
+}
+
+static void finish_in_order(uint32_t entities_n, uint32_t tasks_n)
+{
+    connect_worker(0, 1);
+    for (uint32_t i = 0; i < tasks_n; i++) {
+        await_run(i, 100);
+        assert_int_equal(atoi(runs[i].id), i % entities_n);
+        say_now(i, "finish", "\"OK\",1");
+    }
+    testcluster_run(&t, 100);
+    assert_int_equal(queued(), 0);
+}
+
+static void waiting_tasks_cost_neither_memory_nor_the_store(void **state)
+{
+    enum { ENTITIES = 40, TASKS = 64 * ENTITIES };
+    start_in_each(ENTITIES, "fill");
+    testcluster_run(&t, 10 * 60000);
+    uint64_t saved_n = entities()->rows_saved_n, loaded_n = entities()->rows_loaded_n;
+    testcluster_run(&t, 10 * 60000);
+    assert_int_equal(entities()->entities_n, 0);
+    assert_int_equal(entities()->rows_saved_n, saved_n);
+    assert_int_equal(entities()->rows_loaded_n, loaded_n);
+    assert_int_equal(queued(), TASKS);
+    finish_in_order(ENTITIES, TASKS);
+}
+
+static void waiting_tasks_do_not_fill_a_small_node(void **state)
+{
+    enum { ENTITIES = 300 };
+    config()->memory_bytes_max = 300 << 10;
+    start_in_each(ENTITIES, "start");
+    assert_in_range(entities()->entities_n, 1, ENTITIES * 2 / 3);
+    assert_int_equal(entities()->refused_memory_n, 0);
+    finish_in_order(ENTITIES, ENTITIES);
+}
+
+static void tasks_without_a_place_in_the_queue_still_run(void **state)
+{
+    enum { ENTITIES = 300 };
+    config()->memory_bytes_max = 100 << 10; /* too little for all tickets */
+    start_in_each(ENTITIES, "start");
+    uint64_t saved_n = entities()->rows_saved_n;
+    testcluster_run(&t, 5 * 60000);
+    assert_int_equal(entities()->rows_saved_n, saved_n);
+    assert_in_range(queued(), 1, ENTITIES - 1);
+    connect_worker(0, 1);
+    for (uint32_t i = 0; i < ENTITIES; i++) {
+        await_run(i, 61000);
         say_now(i, "finish", "\"OK\",1");
     }
 }
@@ -101,10 +176,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         JOB_TEST(oversized_values_fail_the_task_without_a_retry),
-        JOB_TEST(an_entitys_tasks_share_one_megabyte),
+        JOB_TEST(each_task_has_one_megabyte),
+        JOB_TEST(without_a_backlog_tasks_share_one_megabyte),
         JOB_TEST(large_results_wait_at_the_runner),
         JOB_TEST(names_and_entities_take_turns),
-        JOB_TEST(a_full_queue_postpones_tasks_of_that_name_only),
+        JOB_TEST(waiting_tasks_cost_neither_memory_nor_the_store),
+        JOB_TEST(waiting_tasks_do_not_fill_a_small_node),
+        JOB_TEST(tasks_without_a_place_in_the_queue_still_run),
         JOB_TEST(a_malformed_message_ends_the_worker),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

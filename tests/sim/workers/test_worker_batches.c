@@ -114,6 +114,7 @@ static void a_batch_with_a_flaw_leaves_nothing(void **state)
 static void limits_count_over_the_whole_batch(void **state)
 {
     (void)state;
+    t.nodes[0].rt->self.config.backlog.is_off = true;
     for (int i = 0; i < 63; i++)
         cause("['send','till','b','pay',null,3600000]");
     struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
@@ -285,10 +286,11 @@ static void each_durable_send_counts_once(void **state)
 static void a_batch_needs_room_for_all_its_receipts(void **state)
 {
     (void)state;
-    for (uint64_t sender = 1; sender < RECEIPTS_MAX - 2; sender += 2)
+    t.nodes[0].rt->self.config.backlog.is_off = true;
+    for (uint64_t sender = 1; sender < ROW_RECEIPTS_MAX - 2; sender += 2)
         deliver_batch(sender, sender + 1, 1);
-    deliver_batch(1, RECEIPTS_MAX, 2); /* leaves room for one */
-    struct testcluster_peer *p = begin_sends(RECEIPTS_MAX + 1, RECEIPTS_MAX + 2, 1);
+    deliver_batch(1, ROW_RECEIPTS_MAX, 2); /* leaves room for one */
+    struct testcluster_peer *p = begin_sends(ROW_RECEIPTS_MAX + 1, ROW_RECEIPTS_MAX + 2, 1);
     finish(next_invocation(), FIRST LAST);
     finish(next_invocation(), PAID);
     expect(p, TROUPE_RESOURCE_EXHAUSTED, "too many senders");
@@ -306,8 +308,11 @@ static void a_receipt_that_expires_rejects_the_batch(void **state)
     p = begin_sends(1, 4, 2);
     struct invocation i = next_invocation();
     struct plans *plans = entity__plans(till());
-    for (uint32_t k = 0; k < plans->receipts_n; k++)
-        plans->receipts[k].at_s -= RECEIPT_S + 1;
+    for (uint64_t sender = 1; sender <= 3; sender++) {
+        struct plan_receipt *r = plans_find_receipt(plans, sender);
+        r->at_s -= RECEIPT_S + 1;
+        plans__receipt_changed(plans, r);
+    }
     finish(i, FIRST LAST);
     finish(next_invocation(), SAME);
     expect(p, TROUPE_OK, "");

@@ -15,6 +15,10 @@ void disk_set_clock(struct world *w, struct store *store);
 /* Reads one row, into the arena; false: there is none. */
 bool disk_load(struct world *w, const struct store_key *key, struct arena *a,
                struct store_row *row);
+struct plans;
+/* Reads the plans of a stored row, with their entries; NULL if it has none. The caller frees them.
+ * Returns 0, or an error if a node could not load them. */
+int disk_read_plans(struct world *w, uint32_t pid, const struct store_row *row, struct plans **p);
 /* Returns the rows of a SAVE or TRANSACT. Other requests have none. */
 struct store_row *disk_rows(const struct store_request *request, size_t *rows_n);
 /* Returns since when the store has answered the run promptly, without errors or locked rows. */

@@ -113,13 +113,10 @@ static void remember(struct world *w)
 /* A message has not arrived yet, or a reminder has failed; both are tried again. */
 static bool is_due(struct plans *p)
 {
-    for (struct list *l = p->sends.next; l != &p->sends; l = l->next) {
-        const struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
-        if (s->sequence != 0 && !s->parked)
-            return true;
-    }
-    for (struct list *l = p->reminders.next; l != &p->reminders; l = l->next) {
-        const struct plan_reminder *r = LIST_ENTRY(l, struct plan_reminder, link);
+    if (p->counts[PLANS_DELIVERABLE] > 0)
+        return true;
+    for (const struct plan_reminder *r = plans_reminder_after(p, 0); r != NULL;
+         r = plans_reminder_after(p, r->plan.serial)) {
         if (r->attempts > 0 && !r->parked)
             return true;
     }
@@ -137,7 +134,7 @@ static bool is_anything_due(struct world *w)
             .pid = e->pid, .kind = troupe_bytes_of(e->kind->name), .id = e->id};
         struct store_row row;
         struct plans *plans = NULL;
-        if (disk_load(w, &key, &arena, &row) && plans_parse(&plans, row.plans) == 0 &&
+        if (disk_load(w, &key, &arena, &row) && disk_read_plans(w, key.pid, &row, &plans) == 0 &&
             plans != NULL)
             due = is_due(plans);
         plans_free(plans);

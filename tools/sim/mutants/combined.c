@@ -92,12 +92,12 @@ WRAP(bool, tasks__renew_locked, (struct entities * es, struct entity *e, struct 
     return is != MUTANT_LOCK_STOPS_RENEWAL && __real_tasks__renew_locked(es, e, m);
 }
 
-WRAP(int, tasks__carry_over, (struct entities * es, struct entity *e, struct plans *before))
+WRAP(int, plans_roll_back, (struct plans * p))
 {
-    int rc = __real_tasks__carry_over(es, e, before);
+    int rc = __real_plans_roll_back(p);
     if (is != MUTANT_ROLLBACK_RENEWS || rc != 0)
         return rc;
-    for (struct plan_task *t = task_first(before); t != NULL; t = task_next(before, t)) {
+    for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
         if (t->phase == TASK_RUNNING)
             tasks__schedule(t);
     }

@@ -235,14 +235,13 @@ void __wrap_sending__flush(struct entities *es, struct entity *e)
 {
     __real_sending__flush(es, e);
     struct plans *p = entity__plans(e);
-    for (struct list *l = p == NULL ? NULL : p->sends.next, *next;
-         is == MUTANT_SEND_DROPPED && l != NULL && l != &p->sends; l = next) {
-        struct plan_send *s = LIST_ENTRY(l, struct plan_send, link);
-        next = l->next;
+    if (is != MUTANT_SEND_DROPPED || p == NULL || p->marks_n > 0)
+        return;
+    for (struct plan_send *s = plans_send_after(p, NULL), *next; s != NULL; s = next) {
+        next = plans_send_after(p, s);
         if (s->out_until_ms == 0)
             continue;
         plans_drop_send(p, s);
-        es->sends_out_n--;
         save__changed(es, e, false);
     }
 }

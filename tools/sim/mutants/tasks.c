@@ -41,7 +41,7 @@ void __wrap_tasks__conclude(struct troupe_ctx *ctx, bool deletes)
 {
     const struct plans *p = is == MUTANT_TASK_CANCEL_WINS ? entity__plans(ctx->e) : NULL;
     for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (t->cancelling)
+        if (task_is_cancelling(t))
             t->status = TROUPE_CANCELLED;
     }
     __real_tasks__conclude(ctx, deletes);

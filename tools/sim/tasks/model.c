@@ -168,7 +168,7 @@ static struct plans *load(const struct project *p, struct project_state *state)
             memcpy(state, bytes.data, bytes.len);
         if (!row.deleted && state->changes == 0)
             world_fail(p->w, "project/%s has a row that no handler created", p->id.text);
-        if (plans_parse(&plans, row.plans) != 0)
+        if (disk_read_plans(p->w, p->key.pid, &row, &plans) != 0)
             world_fail(p->w, "project/%s has unreadable plans", p->id.text);
     }
     arena_close(&arena);

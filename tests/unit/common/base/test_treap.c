@@ -1,4 +1,4 @@
-/* The ordered set of common/base/tree.h, against a search of an array. */
+/* The ordered set of common/base/treap.h, against a search of an array. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -7,16 +7,16 @@
 
 #include <cmocka.h>
 
-#include "common/base/tree.h"
+#include "common/base/treap.h"
 
 enum { NODES_N = 200, KEYS_N = 50, STEPS_N = 20000 };
 
-static struct tree_node *lowest_after(struct tree_node *all, uint64_t key, uint64_t tie)
+static struct treap_node *lowest_after(struct treap_node *all, uint64_t key, uint64_t tie)
 {
-    struct tree_node *best = NULL;
-    for (struct tree_node *n = all; n < all + NODES_N; n++) {
+    struct treap_node *best = NULL;
+    for (struct treap_node *n = all; n < all + NODES_N; n++) {
         bool follows = n->key > key || (n->key == key && n->tie > tie);
-        if (tree_node_is_linked(n) && follows && (best == NULL || n->key < best->key))
+        if (treap_node_is_linked(n) && follows && (best == NULL || n->key < best->key))
             best = n;
     }
     return best;
@@ -24,27 +24,27 @@ static struct tree_node *lowest_after(struct tree_node *all, uint64_t key, uint6
 
 static void matches_a_search(void **state)
 {
-    static struct tree_node all[NODES_N];
-    struct tree t = {0};
+    static struct treap_node all[NODES_N];
+    struct treap t = {0};
     unsigned seed = 1;
     for (int step = 0; step < STEPS_N; step++) {
         size_t i = (size_t)rand_r(&seed) % NODES_N;
         uint64_t key = (uint64_t)rand_r(&seed) % KEYS_N, tie = (uint64_t)rand_r(&seed) % NODES_N;
         if (rand_r(&seed) % 3 == 0)
-            tree_remove(&t, &all[i]);
+            treap_remove(&t, &all[i]);
         else
-            tree_set(&t, &all[i], (uint64_t)rand_r(&seed) % KEYS_N, i + 1);
-        struct tree_node *after = lowest_after(all, key, tie), *last = tree_last(&t);
-        assert_ptr_equal(tree_after(&t, key, tie), after);
-        assert_ptr_equal(tree_find(&t, key, tie),
+            treap_set(&t, &all[i], (uint64_t)rand_r(&seed) % KEYS_N, i + 1);
+        struct treap_node *after = lowest_after(all, key, tie), *last = treap_last(&t);
+        assert_ptr_equal(treap_after(&t, key, tie), after);
+        assert_ptr_equal(treap_find(&t, key, tie),
                          after != NULL && after->key == key ? after : NULL);
-        assert_ptr_equal(tree_first(&t), lowest_after(all, 0, 0));
-        assert_true(last == NULL ? tree_is_empty(&t)
+        assert_ptr_equal(treap_first(&t), lowest_after(all, 0, 0));
+        assert_true(last == NULL ? treap_is_empty(&t)
                                  : lowest_after(all, last->key, last->tie) == NULL);
     }
 }
 
-static size_t depth(const struct tree_node *n)
+static size_t depth(const struct treap_node *n)
 {
     if (n == NULL)
         return 0;
@@ -55,12 +55,12 @@ static size_t depth(const struct tree_node *n)
 static void stays_shallow_for_ascending_keys(void **state)
 {
     enum { N = 100000 };
-    struct tree_node *all = calloc(N, sizeof *all);
-    struct tree t = {0};
-    assert_int_equal(tree_min(&t), UINT64_MAX);
+    struct treap_node *all = calloc(N, sizeof *all);
+    struct treap t = {0};
+    assert_int_equal(treap_min(&t), UINT64_MAX);
     for (uint64_t i = 0; i < N; i++)
-        tree_set(&t, &all[i], 7 + i, i + 1);
-    assert_int_equal(tree_min(&t), 7);
+        treap_set(&t, &all[i], 7 + i, i + 1);
+    assert_int_equal(treap_min(&t), 7);
     assert_in_range(depth(t.root), 17, 60);
     free(all);
 }

@@ -1,0 +1,232 @@
+/* Refuses plans for which an entity's backlog has no room: see backlog.h. */
+#include "node/entities/plans/backlog.h"
+
+#include <stdio.h>
+
+#include "node/entities/errands/errand.h"
+#include "node/entities/tasks/tasks_impl.h"
+#include "proto/behalf.h"
+
+enum { ROOM_BYTES_MAX = 1 << 20 }; /* of one errand */
+
+#define UNTIL_UPGRADE ", until all nodes have version 0.5 and a `backlog-max` above 0"
+
+static const char FULL[] =
+    "the entity's backlog of messages, reminders and tasks has reached `backlog-max`: retry later, "
+    "or see `troupe status`";
+static const char PARKED[] = "the entity's backlog has reached `backlog-max`, and most of it is "
+                             "parked: see `troupe outbox` and `troupe tasks`";
+static const char NO_MEMORY[] =
+    "the entity's backlog of messages, reminders and tasks has used up its share of `memory-max`: "
+    "retry later, or raise `memory-max`";
+
+static size_t size_of(const struct entity *e)
+{
+    return entity__plans(e) == NULL ? 0 : plans_backlog_bytes(entity__plans(e));
+}
+
+static size_t behalf_bytes(const struct troupe_ctx *ctx)
+{
+    uint8_t room[BEHALF_BYTES_MAX];
+    return ctx->m == NULL ? ctx->behalf.len : message_behalf(ctx->m, room).len;
+}
+
+/* ---- the limits of a row ---- */
+
+static size_t all_task_data(const struct plans *p, bool results)
+{
+    size_t bytes = 0;
+    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t))
+        bytes += !results ? task_data_bytes(t) : t->status == TROUPE_OK ? t->result.len : 0;
+    return bytes;
+}
+
+static const char *why_no_task_data_in_row(const struct plans *p, size_t more)
+{
+    return all_task_data(p, false) + more <= TASK_DATA_BYTES_MAX
+               ? NULL
+               : "an entity's tasks are limited to 1 MiB of input, output and "
+                 "checkpoints" UNTIL_UPGRADE;
+}
+
+static const char *why_no_send_in_row(const struct plans *p, size_t bytes)
+{
+    struct plans_usage used = p == NULL ? (struct plans_usage){0} : plans_usage(p);
+    if (used.sends_n < ROW_SENDS_MAX && bytes <= ROW_SENDS_BYTES_MAX - used.bytes)
+        return NULL;
+    return used.overflows
+               ? "the outbox is full of parked messages: see `troupe outbox`"
+               : "an entity is limited to 64 pending messages and 256 KiB in total" UNTIL_UPGRADE;
+}
+
+static const char *why_not_in_row(const struct plans *p, const struct backlog_addition *added)
+{
+    if (added->type == BACKLOG_SEND)
+        return why_no_send_in_row(p, added->bytes);
+    if (added->name_len > ROW_NAME_BYTES_MAX)
+        return "a reminder's name is limited to 63 bytes" UNTIL_UPGRADE;
+    if (p != NULL && p->reminders_n >= ROW_REMINDERS_MAX && added->replaced == NULL)
+        return "an entity is limited to 64 reminders and tasks" UNTIL_UPGRADE;
+    return added->type == BACKLOG_TASK ? why_no_task_data_in_row(p, added->bytes) : NULL;
+}
+
+/* ---- the limits of a backlog ---- */
+
+static uint64_t usual_limit(const struct entities *es)
+{
+    const struct runtime_config *c = &es->self->config;
+    uint64_t share = c->memory_bytes_max / BACKLOG_MEMORY_SHARE;
+    return share != 0 && share < c->backlog.bytes_max ? share : c->backlog.bytes_max;
+}
+
+/* Entities that work on their backlogs cannot be unloaded. They have to stop growing before the
+ * node refuses all new entities, which it does at an eighth above `memory-max`. */
+static uint64_t current_limit(const struct entities *es)
+{
+    uint64_t max = es->self->config.memory_bytes_max, limit = usual_limit(es);
+    bool fill_node = max != 0 && es->entity_bytes > max + max / 32 && es->backlog.bytes > max / 8;
+    return fill_node && limit > BACKLOG_SMALL_BYTES ? BACKLOG_SMALL_BYTES : limit;
+}
+
+static uint64_t sender_backlog(const struct message *m)
+{
+    return m->type == MESSAGE_REQUEST ? m->request->rpc->calls[m->index].backlog
+                                      : ((const struct letter *)(const void *)m)->backlog;
+}
+
+/* Returns whether the callback consumes a plan: one of this entity, or of an equally full one. */
+static bool makes_progress(const struct troupe_ctx *ctx)
+{
+    const struct plans *p = entity__plans(ctx->e);
+    if (p == NULL)
+        return ctx->m != NULL && ctx->m->sent;
+    if (ctx->m == NULL) {
+        const struct planning *g = ctx->e->extra->planning;
+        return g->trying != 0 && g->tried_version == 0;
+    }
+    size_t own = plans_backlog_bytes(p) - p->fresh_bytes -
+                 p->fresh_n * (size_t)(PLAN_BACKLOG_BYTES - PLAN_STORED_BYTES);
+    return ctx->m->sent && sender_backlog(ctx->m) >= own;
+}
+
+static uint64_t limit_of(const struct troupe_ctx *ctx)
+{
+    const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    uint64_t limit = current_limit(ctx->es);
+    if (makes_progress(ctx))
+        return 2 * usual_limit(ctx->es);
+    return a != NULL && a->backlog_limit > limit ? a->backlog_limit : limit;
+}
+
+static const char *why_full(const struct entities *es, const struct plans *p)
+{
+    if (current_limit(es) < es->self->config.backlog.bytes_max)
+        return NO_MEMORY;
+    return p != NULL && plans_wake(p).parked_n > (p->reminders_n + p->sends_n) / 2 ? PARKED : FULL;
+}
+
+const char *backlog__why_not(const struct troupe_ctx *ctx, const struct backlog_addition *added)
+{
+    const struct plans *p = entity__plans(ctx->e);
+    if (!system__is_allowed(ctx->es))
+        return why_not_in_row(p, added);
+    size_t bytes = added->bytes + added->name_len + behalf_bytes(ctx);
+    size_t freed = added->replaced == NULL ? 0 : added->replaced->plan.bytes + PLAN_BACKLOG_BYTES;
+    if (p != NULL && p->fresh_bytes + bytes + PLAN_STORED_BYTES > BACKLOG_CALL_BYTES_MAX)
+        return "a call can add 8 MiB of messages, reminders and tasks, counting 32 more bytes for "
+               "each: split the work into several calls";
+    bytes += PLAN_BACKLOG_BYTES;
+    if (bytes <= freed || size_of(ctx->e) + bytes - freed <= limit_of(ctx))
+        return NULL;
+    return why_full(ctx->es, p);
+}
+
+const char *backlog__admit(struct troupe_ctx *ctx, const struct backlog_addition *added)
+{
+    struct entities *es = ctx->es;
+    const char *why = backlog__why_not(ctx, added);
+    if (why != FULL && why != PARKED && why != NO_MEMORY)
+        return why;
+    es->backlog.refused_n++;
+    es->backlog.refused_ns = es->fx->now.mono_ns;
+    es->backlog.refused_for_memory = why == NO_MEMORY;
+    snprintf(es->backlog.refused_name, sizeof es->backlog.refused_name, "%s",
+             entity__name(es, ctx->e));
+    return why;
+}
+
+/* ---- running tasks ---- */
+
+const char *backlog__why_no_data(const struct plan_task *t, size_t more)
+{
+    const struct entities *es = t->queue->es;
+    if (task_data_bytes(t) + more > TASK_DATA_BYTES_MAX)
+        return TASK_DATA_LIMIT;
+    if (!system__is_allowed(es))
+        return why_no_task_data_in_row(entity__plans(t->e), more);
+    return size_of(t->e) + more <= 2 * usual_limit(es) + TASK_DATA_BYTES_MAX
+               ? NULL
+               : why_full(es, entity__plans(t->e));
+}
+
+/* A result has to wait only while the delivery of others can make room. */
+bool backlog__takes_result(const struct plan_task *t, size_t bytes)
+{
+    const struct plans *p = entity__plans(t->e);
+    if (!system__is_allowed(t->queue->es))
+        return all_task_data(p, true) + bytes <= TASK_DATA_BYTES_MAX;
+    return size_of(t->e) + bytes <= 2 * usual_limit(t->queue->es) + 2 * (size_t)TASK_DATA_BYTES_MAX;
+}
+
+/* ---- what is left ---- */
+
+static uint64_t at_most(uint64_t value, uint64_t max)
+{
+    return value < max ? value : max;
+}
+
+static struct plans_room room_in_row(const struct plans *p)
+{
+    struct plans_usage used = p == NULL ? (struct plans_usage){0} : plans_usage(p);
+    uint32_t reminders_n = p == NULL ? 0 : plans_summarize(p).reminders_n;
+    return (struct plans_room){
+        .sends_n = ROW_SENDS_MAX - used.sends_n,
+        .reminders_n = ROW_REMINDERS_MAX - (uint32_t)at_most(reminders_n, ROW_REMINDERS_MAX),
+        .bytes = ROW_SENDS_BYTES_MAX - used.bytes,
+        .name_bytes = ROW_NAME_BYTES_MAX,
+    };
+}
+
+static uint64_t free_bytes(const struct plans *p, uint64_t limit)
+{
+    return limit - at_most(p == NULL ? 0 : plans_summarize(p).backlog_bytes, limit);
+}
+
+/* Sends, reminders and bytes get a quarter each. Tasks may use the rest meanwhile. */
+struct plans_room backlog__room(const struct entities *es, const struct entity *e)
+{
+    if (!system__is_allowed(es))
+        return room_in_row(entity__plans(e));
+    uint64_t limit = current_limit(es), part = free_bytes(entity__plans(e), limit) / 4;
+    uint64_t n =
+        at_most(part, BACKLOG_CALL_BYTES_MAX / 3) / (PLAN_BACKLOG_BYTES + BEHALF_BYTES_MAX);
+    return (struct plans_room){.sends_n = (uint32_t)n,
+                               .reminders_n = (uint32_t)n,
+                               .bytes = at_most(part, ROOM_BYTES_MAX),
+                               .name_bytes = PLAN_NAME_BYTES_MAX,
+                               .limit = limit};
+}
+
+struct troupe_room troupe_room_left(const struct troupe_ctx *ctx)
+{
+    const struct plans *p = entity__plans(ctx->e);
+    if (!system__is_allowed(ctx->es)) {
+        struct plans_room room = room_in_row(p);
+        return (struct troupe_room){room.sends_n, room.bytes, room.reminders_n};
+    }
+    uint64_t in_call = BACKLOG_CALL_BYTES_MAX - (p == NULL ? 0 : p->fresh_bytes);
+    uint64_t part = at_most(free_bytes(p, limit_of(ctx)), in_call) / 3;
+    uint64_t each = PLAN_BACKLOG_BYTES + behalf_bytes(ctx);
+    return (struct troupe_room){part / each, part,
+                                part / (each + PLAN_NAME_BYTES_MAX + PLAN_PAYLOAD_BYTES_MAX)};
+}

@@ -1,0 +1,25 @@
+/* Plans as messages of proto/plans.proto. Internal to this folder. */
+#ifndef TROUPE_NODE_ENTITIES_PLANS_CODE_H
+#define TROUPE_NODE_ENTITIES_PLANS_CODE_H
+
+#include "node/entities/plans/plans.h"
+#include "plans.pb-c.h"
+
+enum {
+    FORMAT = 1,
+    FORMAT_LARGE = 2,      /* parked sends take the outbox past the limits of FORMAT */
+    FORMAT_TASKS = 3,      /* has tasks or calendar schedules */
+    FORMAT_BACKLOG = 4,    /* is in entries, or exceeds the limits of the earlier formats */
+    RECEIPT_SETTLED = 128, /* or'ed to a receipt's status */
+};
+
+/* Fills an initialized message with one plan, to which it then points. Returns false if out of
+ * memory. */
+bool code__fill_one(const struct plan *plan, struct arena *arena, Troupe__Plans__Plans *to);
+/* Unpacks a message into the arena. Returns 0 or TROUPE_EMALFORMED. */
+int code__unpack(struct troupe_bytes bytes, struct arena *arena, Troupe__Plans__Plans **message);
+/* Adds the message's reminders, sends and receipts. Returns 0, TROUPE_EMALFORMED or
+ * TROUPE_ENOMEM. */
+int code__read_lists(struct plans *p, const Troupe__Plans__Plans *from);
+
+#endif

@@ -1,0 +1,372 @@
+/* Entities with very many messages and reminders: how these are delivered, stored and bounded. */
+#define STORIES_KINDS &mill_kind
+#include "tests/sim/entities/mill.h"
+
+#include "node/entities/plans/planning.h"
+#include "node/runtime/runtime_impl.h"
+#include "tests/sim/fixtures/stories.h"
+
+enum { MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS };
+
+static struct backlog_config limits; /* of nodes that start */
+static uint64_t memory_max, saved_bytes;
+
+static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
+{
+    config->backlog = limits;
+    config->memory_bytes_max = memory_max;
+}
+
+static void count_bytes(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                        struct testcluster_fate *fate)
+{
+    for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++)
+        saved_bytes += r->u.save.rows[i].plans.len + r->u.save.rows[i].dedup.len;
+}
+
+static int open_mills(void **state)
+{
+    mill_script = (struct mill_script){0};
+    limits = (struct backlog_config){0};
+    memory_max = 0;
+    open_story(state);
+    t.tune = tune;
+    t.on_store = count_bytes;
+    return 0;
+}
+
+static struct entities *entities(uint32_t n)
+{
+    return &t.nodes[n].rt->entities;
+}
+
+static struct testcluster_answer try_order(const char *id, const char *method, struct mill_order o)
+{
+    return testcluster_call(&t, 0, "mill", id, method, troupe_bytes(&o, sizeof o), 0, 20000);
+}
+
+static void order(const char *id, const char *method, struct mill_order o)
+{
+    struct testcluster_answer a = try_order(id, method, o);
+    if (a.status != TROUPE_OK)
+        fail_msg("%s of %s: %s", method, id, a.message);
+}
+
+static struct mill read_mill(const char *id)
+{
+    struct mill m;
+    struct testcluster_answer a = try_order(id, "read", (struct mill_order){0});
+    assert_int_equal(a.status, TROUPE_OK);
+    memcpy(&m, a.payload.data, sizeof m);
+    return m;
+}
+
+static void expect_taken(const char *id, uint64_t n)
+{
+    struct mill m = read_mill(id);
+    assert_int_equal(m.taken, n);
+    assert_int_equal(m.disorders, 0);
+}
+
+/* Returns the entity if node 0 has it in memory. */
+static struct entity *resident(const char *id)
+{
+    uint64_t hash = name_hash(troupe_bytes_of("mill"), troupe_bytes_of(id));
+    return table_find(entities_table(entities(0), entity_pid("mill", id)), hash, 0,
+                      troupe_bytes_of(id));
+}
+
+static void restart(void)
+{
+    testcluster_crash(&t, 0);
+    t.nodes[0].believes = STORE_FATE_BURIED;
+    testcluster_start(&t, 0);
+    assert_true(testcluster_until(&t, has_all, 0, 20000));
+}
+
+/* Begins n calls at once. */
+static struct testcluster_peer *rush(const char *id, const char *method, struct mill_order *o,
+                                     size_t n)
+{
+    static struct rpc_call calls[4000];
+    for (size_t i = 0; i < n; i++)
+        calls[i] = (struct rpc_call){.kind = troupe_bytes_of("mill"),
+                                     .id = troupe_bytes_of(id),
+                                     .method = troupe_bytes_of(method),
+                                     .payload = troupe_bytes(o, sizeof *o)};
+    return testcluster_begin(&t, 0, calls, n, MINUTE_MS);
+}
+
+static void expect_all_ok(struct testcluster_peer *p)
+{
+    const struct rpc_reply *reply = testcluster_answered(p);
+    assert_non_null(reply);
+    for (size_t i = 0; i < reply->results_n; i++)
+        assert_int_equal(reply->results[i].status, TROUPE_OK);
+    testcluster_end(p);
+}
+
+/* ---- delivery ---- */
+
+static void messages_to_one_recipient_share_commits(void **state)
+{
+    start_calm(2);
+    t.save_ns = 100 * NS_PER_MS;
+    order("a", "send", (struct mill_order){.to = "b", .count = 1000});
+    testcluster_run(&t, 1200);
+    expect_taken("b", 1000);
+    assert_int_equal(mill_script.runs_n, 1000);
+}
+
+static void one_call_reaches_many_recipients(void **state)
+{
+    start_calm(2);
+    order("a", "send", (struct mill_order){.count = 5000});
+    testcluster_run(&t, 2000);
+    assert_int_equal(mill_script.runs_n, 5000);
+    expect_taken("1", 1);
+    expect_taken("5000", 1);
+}
+
+static void rejections_among_messages_in_flight_reach_the_sender(void **state)
+{
+    start_calm(2);
+    mill_script.rejected_every = 50;
+    order("a", "send", (struct mill_order){.to = "b", .count = 1000});
+    testcluster_run(&t, 2000);
+    expect_taken("b", 980);
+    assert_int_equal(read_mill("a").told, 20);
+    assert_int_equal(mill_script.runs_n, 1000);
+}
+
+static void crashes_repeat_no_message(void **state)
+{
+    start_calm(1);
+    t.save_ns = 10 * NS_PER_MS;
+    order("a", "send", (struct mill_order){.to = "b", .count = 3000});
+    for (uint64_t runs_n = 500; runs_n < 3000; runs_n += 700) {
+        while (mill_script.runs_n < runs_n)
+            testcluster_run(&t, 1);
+        restart();
+    }
+    testcluster_run(&t, 5000);
+    expect_taken("b", 3000);
+}
+
+/* The answers to messages must not wait behind the callers, or for a moment without a lock. */
+static void messages_leave_an_entity_that_is_always_locked(void **state)
+{
+    start_known(1);
+    t.save_ns = 10 * NS_PER_MS;
+    struct testcluster_peer *p =
+        rush("a", "sell", &(struct mill_order){.to = "b", .count = 1}, 1000);
+    while (testcluster_answered(p) == NULL)
+        testcluster_run(&t, 1);
+    expect_all_ok(p);
+    testcluster_run(&t, 200);
+    expect_taken("b", 1000);
+}
+
+static void a_deleted_sender_still_delivers(void **state)
+{
+    start_calm(1);
+    order("a", "remind", (struct mill_order){.count = 500, .delay_ms = HOUR_MS});
+    order("a", "erase", (struct mill_order){.to = "b", .count = 500, .delay_ms = MINUTE_MS});
+    restart();
+    testcluster_run(&t, 2 * HOUR_MS);
+    expect_taken("b", 500);
+    assert_int_equal(read_mill("a").reminded, 0);
+}
+
+/* ---- storage ---- */
+
+static uint64_t bytes_per_call(void)
+{
+    saved_bytes = 0;
+    for (int i = 0; i < 10; i++)
+        order("a", "remind", (struct mill_order){.count = 1, .delay_ms = HOUR_MS});
+    return saved_bytes / 10;
+}
+
+static void a_call_writes_only_its_own_plans(void **state)
+{
+    start_calm(1);
+    order("a", "remind", (struct mill_order){.count = 100, .delay_ms = HOUR_MS});
+    uint64_t few = bytes_per_call();
+    order("a", "remind", (struct mill_order){.count = 10000, .delay_ms = HOUR_MS});
+    assert_in_range(few, 100, 400);
+    assert_in_range(bytes_per_call(), few, few + 20);
+}
+
+static void plans_survive_moves_and_return_to_the_row(void **state)
+{
+    char id[8];
+    start_calm(1);
+    for (int i = 0; i < 4; i++) {
+        snprintf(id, sizeof id, "m%d", i);
+        order(id, "remind", (struct mill_order){.count = 1500, .delay_ms = 2 * MINUTE_MS});
+    }
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, has_half, 1, 20000));
+    testcluster_stop(&t, 1);
+    assert_true(testcluster_until(&t, has_all, 0, 20000));
+    testcluster_run(&t, 3 * MINUTE_MS);
+    for (int i = 0; i < 4; i++) {
+        snprintf(id, sizeof id, "m%d", i);
+        assert_int_equal(read_mill(id).reminded, 1500);
+        assert_false(entity__plans(resident(id)) != NULL &&
+                     entity__plans(resident(id))->in_entries);
+    }
+    assert_int_equal(entities(0)->backlog.bytes, 0);
+}
+
+static void nothing_runs_until_all_plans_are_read(void **state)
+{
+    start_calm(1);
+    order("a", "remind", (struct mill_order){.count = 2500, .delay_ms = HOUR_MS});
+    restart();
+    t.fault.op = STORE_ENTRIES;
+    t.fault.n = 100;
+    t.fault.fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EUNAVAILABLE};
+    struct testcluster_peer *p =
+        rush("a", "remind", &(struct mill_order){.count = 1, .delay_ms = HOUR_MS}, 1);
+    testcluster_run(&t, 3000);
+    assert_true(resident("a")->partial && testcluster_answered(p) == NULL);
+    testcluster_run(&t, 5000);
+    expect_all_ok(p);
+    assert_int_equal(entity__plans(resident("a"))->reminders_n, 2501);
+}
+
+/* The overlay retains a 64th of `memory-max`, which is less than what the standby lacks. */
+static void a_failover_loses_no_plans(void **state)
+{
+    memory_max = 8 << 20;
+    start_calm(1);
+    order("a", "remind", (struct mill_order){.count = 100, .delay_ms = HOUR_MS});
+    assert_true(store_memory_keep(t.store));
+    order("a", "remind", (struct mill_order){.count = 3000, .delay_ms = HOUR_MS});
+    store_memory_fail_over(t.store);
+    testcluster_run(&t, 5000);
+    assert_int_equal(entities(0)->entries->figures.gaps, 2); /* the second is for the rewrite */
+    restart();
+    testcluster_run(&t, HOUR_MS);
+    assert_int_equal(read_mill("a").reminded, 3100);
+}
+
+static void backlog_max_0_keeps_rows_readable_for_older_nodes(void **state)
+{
+    limits.is_off = true;
+    start_calm(1);
+    order("a", "remind", (struct mill_order){.count = 64, .delay_ms = HOUR_MS});
+    assert_int_equal(try_order("a", "remind", (struct mill_order){.count = 1}).status,
+                     TROUPE_RESOURCE_EXHAUSTED);
+    assert_true(plans_stored_bytes(entity__plans(resident("a"))) > 4096);
+    assert_false(kinds_have_feature(entities(0)->kinds, FEATURE_BACKLOG));
+    assert_null(entity__entries(resident("a")));
+}
+
+/* ---- back-pressure ---- */
+
+static void a_slowed_entity_serves_all_its_callers(void **state)
+{
+    limits.slowed_above = 100;
+    start_calm(1);
+    mill_script.all = TROUPE_UNAVAILABLE;
+    struct testcluster_peer *p =
+        rush("a", "send", &(struct mill_order){.to = "b", .count = 1}, 1000);
+    testcluster_run(&t, 2000);
+    assert_int_equal(entities(0)->backlog.slowed_n, 1);
+    assert_in_range(entity__plans(resident("a"))->sends_n, 290, 310); /* 100 a second */
+    mill_script.all = TROUPE_OK;
+    testcluster_run(&t, 2000); /* one more for each that completes */
+    expect_all_ok(p);
+    expect_taken("b", 1000);
+    assert_int_equal(entities(0)->backlog.slowed_n, 0);
+}
+
+static void only_a_full_backlog_refuses(void **state)
+{
+    limits.bytes_max = 100 << 10;
+    start_calm(1);
+    mill_script.all = TROUPE_UNAVAILABLE;
+    order("a", "send", (struct mill_order){.to = "b", .count = 300});
+    assert_int_equal(try_order("a", "send", (struct mill_order){.to = "b", .count = 100}).status,
+                     TROUPE_RESOURCE_EXHAUSTED);
+    assert_string_equal(entities(0)->backlog.refused_name, "mill/a");
+    order("a", "send", (struct mill_order){.to = "b", .count = 10});
+    mill_script.all = TROUPE_OK;
+    testcluster_run(&t, 2000);
+    expect_taken("b", 310);
+}
+
+static void two_full_entities_do_not_deadlock(void **state)
+{
+    enum { FULL = 100 };
+    limits.bytes_max =
+        FULL * (PLAN_BACKLOG_BYTES + sizeof(struct mill_order) + strlen("millatake"));
+    start_calm(1);
+    order("a", "send", (struct mill_order){.to = "b", .count = FULL, .delay_ms = 1000, .hops = 1});
+    order("b", "send", (struct mill_order){.to = "a", .count = FULL, .delay_ms = 1000, .hops = 1});
+    assert_int_equal(try_order("a", "send", (struct mill_order){.to = "b", .count = 1}).status,
+                     TROUPE_RESOURCE_EXHAUSTED);
+    testcluster_run(&t, MINUTE_MS);
+    assert_int_equal(read_mill("a").taken + read_mill("b").taken, 4 * FULL);
+}
+
+static void backlogs_do_not_close_the_node(void **state)
+{
+    char id[8];
+    uint32_t refused_n = 0;
+    memory_max = 4 << 20;
+    start_calm(1);
+    mill_script.all = TROUPE_UNAVAILABLE;
+    for (int i = 0; i < 400; i++) {
+        snprintf(id, sizeof id, "m%d", i % 20);
+        refused_n += try_order(id, "send", (struct mill_order){.to = "b", .count = 50}).status != 0;
+    }
+    assert_true(refused_n > 0 && entities(0)->backlog.refused_for_memory);
+    order("new", "send", (struct mill_order){.to = "b", .count = 1});
+    assert_int_equal(entities(0)->refused_memory_n, 0);
+    mill_script.all = TROUPE_OK;
+    testcluster_run(&t, 10 * MINUTE_MS);
+    assert_int_equal(read_mill("b").taken, (400 - refused_n) * 50 + 1);
+}
+
+static void calls_wait_for_the_commit_of_many_entries(void **state)
+{
+    limits.unsaved_bytes = 100 << 10;
+    start_calm(1);
+    t.nodes[0].saves_cut = true;
+    struct testcluster_peer *p =
+        rush("a", "remind", &(struct mill_order){.count = 100, .delay_ms = HOUR_MS}, 100);
+    testcluster_run(&t, 1000);
+    assert_in_range(entity__plans(resident("a"))->reminders_n, 100, 2000);
+    t.nodes[0].saves_cut = false;
+    testcluster_run(&t, 10000);
+    expect_all_ok(p);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_mills, close_story)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(messages_to_one_recipient_share_commits),
+        TEST(one_call_reaches_many_recipients),
+        TEST(rejections_among_messages_in_flight_reach_the_sender),
+        TEST(crashes_repeat_no_message),
+        TEST(messages_leave_an_entity_that_is_always_locked),
+        TEST(a_deleted_sender_still_delivers),
+        TEST(a_call_writes_only_its_own_plans),
+        TEST(plans_survive_moves_and_return_to_the_row),
+        TEST(nothing_runs_until_all_plans_are_read),
+        TEST(a_failover_loses_no_plans),
+        TEST(backlog_max_0_keeps_rows_readable_for_older_nodes),
+        TEST(a_slowed_entity_serves_all_its_callers),
+        TEST(only_a_full_backlog_refuses),
+        TEST(two_full_entities_do_not_deadlock),
+        TEST(backlogs_do_not_close_the_node),
+        TEST(calls_wait_for_the_commit_of_many_entries),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
