@@ -63,7 +63,7 @@ struct config {
     uint64_t store_connections;
     bool prepared_statements;
     char store_timeline[CONFIG_TEXT_BYTES];
-    uint64_t memory_max, entities_max, warm_entities;
+    uint64_t memory_max, entities_max, backlog_max, warm_entities;
     uint64_t trail_max, copies_max;
     uint64_t rpc_inflight_max, rpc_connections_max, rpc_connections_per_address, rpc_memory_max;
     uint64_t rpc_idle_ms;

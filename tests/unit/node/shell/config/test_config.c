@@ -380,6 +380,10 @@ static void sizes_have_a_unit_or_are_large(void **state)
     take("--memory-max 0", "");
     refuse("--memory-max 65536", "65536 has no unit: write 65536M");
     refuse("--rpc-memory-max 1024", "1024 has no unit");
+    take("--backlog-max 256M", "");
+    assert_int_equal(config.backlog_max, 256 << 20);
+    take("--backlog-max 0", "");
+    refuse("--backlog-max 257M", "backlog-max");
 }
 
 static int read_value(const char *key, const char *value)
