@@ -6,6 +6,9 @@
 #include "node/entities/errands/errand.h"
 #include "node/entities/tables/tables_in.h"
 
+/* Each record repeats the unsaved chunks, so an entity with more of them is saved at once. */
+enum { EARLY_BYTES = 2 << 10 };
+
 bool overflow__exists(const struct entity *e)
 {
     return e->dedup != NULL && e->dedup->archive != NULL;
@@ -51,6 +54,8 @@ static void overflow(struct entities *es, struct entity *e)
         size_t before = dedup_memory(e->dedup);
         archive_take(e->dedup, &time, es->self->config.backlog.row_bytes, effects_random(es->fx));
         dedup_call__account(es, e, before);
+        if (e->queue == QUEUE_DIRTY && system__unsaved_bytes(e) > EARLY_BYTES)
+            save__want_soon(es, e);
     }
     if (overflow__exists(e))
         forget(es, e);
@@ -66,13 +71,10 @@ void overflow__make_room(struct entities *es, struct entity *e)
 {
     if (e->dedup == NULL || e->dedup->bytes <= es->self->config.backlog.row_bytes)
         return;
-    if (is_frozen(es, e)) {
+    if (is_frozen(es, e))
         overflow__postpone(es, e);
-        return;
-    }
-    overflow(es, e);
-    if (e->queue == QUEUE_DIRTY && system__unsaved_bytes(e) > ENTRIES_EARLY_BYTES)
-        save__want_soon(es, e); /* each record repeats the unsaved chunks */
+    else
+        overflow(es, e);
 }
 
 void overflow__expire(struct entities *es, struct entity *e)

@@ -96,6 +96,24 @@ static void a_row_stays_small_with_many_keys(void **state)
     assert_int_equal(stats_of(0).keys_evicted, 0);
 }
 
+static void a_chunk_is_saved_early_so_that_records_do_not_repeat_it(void **state)
+{
+    row_bytes = 0;
+    has_trail = true;
+    start(1);
+    uint64_t rows_before = stats_of(0).rows_saved;
+    struct testcluster_peer *calls[20];
+    for (uint32_t round = 0; round < 200; round++) {
+        for (size_t i = 0; i < 20; i++)
+            calls[i] = begin_keyed(0, wallet_call(ann, "plain", "add 1"), ++keys_n);
+        for (size_t i = 0; i < 20; i++)
+            assert_int_equal(finish(calls[i]).ack, TROUPE_ACK_MEMORY);
+        testcluster_run(&t, 2);
+    }
+    assert_in_range(stats_of(0).rows_saved - rows_before, 10, 40);
+    assert_true(is_announced && largest_row < 16 << 10);
+}
+
 static void without_a_backlog_keys_stay_in_the_row(void **state)
 {
     is_off = true;
@@ -286,6 +304,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         KEYS(a_row_stays_small_with_many_keys),
+        KEYS(a_chunk_is_saved_early_so_that_records_do_not_repeat_it),
         KEYS(without_a_backlog_keys_stay_in_the_row),
         KEYS(keys_outlast_turning_the_backlog_off),
         KEYS(many_pages_are_read),
