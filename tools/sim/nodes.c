@@ -131,6 +131,18 @@ void nodes_close(struct world *w)
     }
 }
 
+/* Returns thresholds that the workloads reach. Only the limit of a backlog stays as it is. */
+static struct backlog_config draw_small_thresholds(struct dice *dice)
+{
+    struct backlog_config c = {0};
+    c.row_bytes = 1 + (uint32_t)dice_below(dice, 200);
+    c.window = 1 + (uint32_t)dice_below(dice, 4);
+    c.flights_max = 1 + (uint32_t)dice_below(dice, 4);
+    c.slowed_above = (uint32_t)dice_below(dice, 5);
+    c.unsaved_bytes = dice_below(dice, 2) == 0 ? 0 : 1 + (uint32_t)dice_below(dice, 2000);
+    return c;
+}
+
 /* ---- starting and stopping ---- */
 
 static void wake(struct world *w, void *data);
@@ -185,6 +197,8 @@ static void start(struct node *n)
         config.kinds_n = SIM_KINDS_FEW;
     }
     config.kinds_n += group_is_on(w, GROUP_KEEPERS);
+    if (dice_below(&w->dice, 4) > 0)
+        config.backlog = draw_small_thresholds(&w->dice);
     combined_configure(w, &config);
     projects_configure(w, &config);
     journals_configure(w, &config);

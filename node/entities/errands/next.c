@@ -128,6 +128,7 @@ static void go_on(struct entities *es, struct worker_entity *a)
     if (es->worker_entity == a && !(a->found && errands__is_offering(a)))
         errands__forget_offers(a);
     if (es->worker_entity == a && a->e->phase == ENTITY_ACTIVE && a->found) {
+        list_remove(&a->wants); /* the errand's result wakes the entity */
         a->errand.is_urgent = holds_up_many(a->e);
         errand_ask(es->workers, &a->errand);
     }

@@ -109,11 +109,20 @@ static bool makes_progress(const struct troupe_ctx *ctx)
     return ctx->m->sent && sender_backlog(ctx->m) >= own;
 }
 
+/* The recipient of a message may call its sender, or add it to a transaction. If that call were
+ * always refused, the message would never complete. */
+static bool may_serve_own_message(const struct troupe_ctx *ctx)
+{
+    const struct plans *p = entity__plans(ctx->e);
+    return p != NULL && ctx->m != NULL && !ctx->m->sent && message_is_on_behalf(ctx->m) &&
+           plans_is_retrying(p);
+}
+
 static uint64_t limit_of(const struct troupe_ctx *ctx)
 {
     const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
     uint64_t limit = current_limit(ctx->es);
-    if (makes_progress(ctx))
+    if (makes_progress(ctx) || may_serve_own_message(ctx))
         return 2 * usual_limit(ctx->es);
     return a != NULL && a->backlog_limit > limit ? a->backlog_limit : limit;
 }

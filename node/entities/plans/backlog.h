@@ -8,7 +8,7 @@
  * Only at `backlog-max` is a callback refused (backlog.c). That alone would deadlock two full
  * entities that send to each other. So a full entity still accepts a message from a sender that is
  * at least as full, up to twice the limit. A refusal then always points to a larger backlog, and
- * refusals cannot form a cycle.
+ * refusals cannot form a cycle. While it retries a message, it also accepts other entities' calls.
  *
  * Until the feature `$backlog` may be used, the limits of a row apply instead (plan.h). */
 #ifndef TROUPE_NODE_ENTITIES_PLANS_BACKLOG_H

@@ -220,6 +220,15 @@ uint32_t plans_find_lost(struct plans *p, uint64_t now_ms)
     return n;
 }
 
+bool plans_is_retrying(const struct plans *p)
+{
+    for (const struct list *l = p->flights.next; l != &p->flights; l = l->next) {
+        if (flight_at(l)->attempts > 0)
+            return true;
+    }
+    return false;
+}
+
 uint64_t plans_last_flight_ms(const struct plans *p)
 {
     const struct list *flights = list_is_empty(&p->flights) ? &p->silent : &p->flights;

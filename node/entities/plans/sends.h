@@ -179,6 +179,8 @@ void plans_end_flight(struct plans *p, struct plan_send *s);
 void plans_send_singly(struct plans *p, const struct plan_send *s);
 /* Makes the sends in flight that have timed out eligible for a retry. Returns their number. */
 uint32_t plans_find_lost(struct plans *p, uint64_t now_ms);
+/* Returns whether a send that has failed before is in flight. Looks at a bounded number. */
+bool plans_is_retrying(const struct plans *p);
 /* Returns when the latest attempt in flight began, or 0. */
 uint64_t plans_last_flight_ms(const struct plans *p);
 /* Makes the pending sends to the receiver of `s` wait until `version` is saved. */

@@ -105,8 +105,8 @@ void combined_configure(struct world *w, struct runtime_config *config)
         return;
     sim_kinds_add(&w->combined->story, config, &member_kind);
     config->task_grace_ms = world_chance(w, 500) ? TASK_GRACE_MS : 0;
-    if (config->backlog.row_bytes == 0) /* so that keys are stored as entries */
-        config->backlog.row_bytes = 1 + (uint32_t)(config->seed % 100);
+    if (w->combined->has_relays)
+        config->backlog.bytes_max = SMALL_BACKLOG_BYTES;
 }
 
 void combined_open(struct world *w)
@@ -119,6 +119,7 @@ void combined_open(struct world *w)
     arena_init(&all->story, 64 << 10, 0);
     arena_init(&all->scratch, 16 << 10, 0);
     all->think_ms = (uint32_t)THINK_MS_MIN << dice_below(&w->dice, 3);
+    all->has_relays = world_chance(w, 500);
     all->next_id = 1000 + (uint32_t)dice_below(&w->dice, 8000); /* varies the partitions */
     for (uint32_t slot = 0; slot < MEMBERS_ACTIVE; slot++)
         combined__add_member(w, slot);

@@ -1,8 +1,15 @@
 /* The table of effects. Each effect says which orders can have it, how a worker and a C kind apply
  * it, and what it guarantees. README.md explains how to add one. */
+#include <string.h>
+
 #include "tools/sim/combined/model.h"
 
-enum { ASK_TIMEOUT_MS = 300, REMOVE_EVERY = 5 };
+enum {
+    ASK_TIMEOUT_MS = 300,
+    REMOVE_EVERY = 5,
+    RELAY_PER_MILLE = 400,
+    RELAY_BYTES = SMALL_BACKLOG_BYTES / 2,
+};
 
 const char *const member_keys[MEMBER_KEYS] = {"a", "b", "c"};
 
@@ -157,6 +164,44 @@ static int send_in_c(struct troupe_ctx *ctx, const struct step *step, const stru
                        0);
 }
 
+static struct member *choose_same_recipient(struct world *w, struct order *o)
+{
+    (void)w;
+    return o->children[EFFECT_SEND] == NULL ? NULL : o->children[EFFECT_SEND]->member;
+}
+
+/* Two members pass relays back and forth. Each has room for one, so they can both be full. */
+static struct member *choose_relayed(struct world *w, struct order *o)
+{
+    bool begins = o->parent == NULL && o->member->slot < 2 && w->combined->has_relays &&
+                  world_chance(w, RELAY_PER_MILLE);
+    return begins || order_is_via(o, EFFECT_RELAY) ? w->combined->active[1 - o->member->slot]
+                                                   : NULL;
+}
+
+static struct troupe_bytes pad_request(const struct step *step, const struct order *child,
+                                       size_t len)
+{
+    static uint8_t padded[RELAY_BYTES];
+    memcpy(padded, REQUEST(step, child).data, sizeof(struct member_request));
+    return troupe_bytes(padded, len);
+}
+
+static void relay_in_worker(struct script_call *c, const struct step *step,
+                            const struct order *child)
+{
+    struct troupe_bytes request = pad_request(step, child, RELAY_BYTES / 2); /* in hexadecimal */
+    script_effect(c, "[\"send\",\"member\",\"%s\",\"%s\",", child->member->id, method_of(child));
+    json_text_put_literal(&c->effects, script_json(c, request.data, request.len));
+    json_text_put_literal(&c->effects, ",0]");
+}
+
+static int relay_in_c(struct troupe_ctx *ctx, const struct step *step, const struct order *child)
+{
+    return troupe_send(ctx, "member", child->member->key.id, method_of(child),
+                       pad_request(step, child, RELAY_BYTES), 0);
+}
+
 static void cast_in_worker(struct script_call *c, const struct step *step,
                            const struct order *child)
 {
@@ -246,6 +291,7 @@ static void clear_state(struct step *step)
 #define ALL     (EFFECT_BIT(EFFECTS) - 1)
 #define LOCAL   (ALL & ~(EFFECT_BIT(EFFECT_ALSO) | EFFECT_BIT(EFFECT_ASK)))
 #define MESSAGE (EFFECT_WRITES | EFFECT_CAUSES)
+#define SEND    (MESSAGE | CHILD_ARRIVES | CHILD_AFTER_COMMIT | CHILD_SENT)
 
 const struct effect member_effects[EFFECTS] = {
     [EFFECT_ALSO] = {"also", 350, EFFECT_CAUSES | CHILD_INLINE, ALL, choose_participant, NULL,
@@ -256,8 +302,10 @@ const struct effect member_effects[EFFECTS] = {
                         entry_in_worker, entry_in_c},
     [EFFECT_ASK] = {"ask", 250, EFFECT_CAUSES | CHILD_INLINE, LOCAL, choose_asked, NULL,
                     ask_in_worker, ask_in_c},
-    [EFFECT_SEND] = {"send", 120, MESSAGE | CHILD_ARRIVES | CHILD_AFTER_COMMIT, ALL, choose_any,
-                     NULL, send_in_worker, send_in_c},
+    [EFFECT_SEND] = {"send", 120, SEND, ALL, choose_any, NULL, send_in_worker, send_in_c},
+    [EFFECT_NEXT_SEND] = {"next send", 600, SEND, ALL, choose_same_recipient, NULL, send_in_worker,
+                          send_in_c},
+    [EFFECT_RELAY] = {"relay", 1000, SEND, ALL, choose_relayed, NULL, relay_in_worker, relay_in_c},
     [EFFECT_CAST] = {"cast", 120, MESSAGE, LOCAL, choose_any, NULL, cast_in_worker, cast_in_c},
     [EFFECT_REMINDER] = {"reminder", 120, MESSAGE | CHILD_ARRIVES | CHILD_IN_ROW, ALL, choose_self,
                          NULL, remind_in_worker, remind_in_c},

@@ -16,12 +16,14 @@ static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new,
     return 0;
 }
 
-static int apply_effects(struct troupe_ctx *ctx, const struct step *step)
+/* Applies the effects that add to the backlog, or else the others. */
+static int apply_effects(struct troupe_ctx *ctx, const struct step *step, bool to_backlog)
 {
     const struct order *o = step->order;
     int rc = 0;
     for (int i = 0; rc == 0 && i < EFFECTS; i++) {
-        if (order_has(o, (enum effect_id)i) && member_effects[i].in_c != NULL)
+        if (order_has(o, (enum effect_id)i) && member_effects[i].in_c != NULL &&
+            ((member_effects[i].flags & CHILD_ARRIVES) != 0) == to_backlog)
             rc = member_effects[i].in_c(ctx, step, o->children[i]);
     }
     return rc;
@@ -50,8 +52,10 @@ static enum troupe_outcome run(struct troupe_ctx *ctx, struct member_state *kept
     const struct order *o = step->order;
     combined__check_caller(w, o, troupe_caller(ctx), "the handler");
     if (!step->refuses || o->transaction != NULL) {
-        int rc = apply_effects(ctx, step);
-        if (rc != 0)
+        int rc = apply_effects(ctx, step, true);
+        if (rc == TROUPE_ELIMIT && w->combined->has_relays)
+            return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "`backlog-max` is reached");
+        if (rc != 0 || (rc = apply_effects(ctx, step, false)) != 0)
             combined__fail(w, o, "an effect fails: %s", troupe_error_text(rc));
         *kept = step->state;
     }
@@ -101,6 +105,8 @@ static enum troupe_outcome take_info(struct troupe_ctx *ctx, void *state,
     const struct step *refusal = info->type == TROUPE_INFO_SENT
                                      ? combined__find_refusal(w, info->payload, &info->cause)
                                      : NULL;
+    if (info->type == TROUPE_INFO_SENT)
+        combined__check_report(w, info->request, refusal != NULL);
     if (refusal != NULL)
         combined__check_caller(w, refusal->order, troupe_caller(ctx), "the sender");
     if (info->type == TROUPE_INFO_ENTRIES && info->status == TROUPE_OK)

@@ -15,6 +15,7 @@ enum {
     MEMBER_CLIENTS = 6, /* one more makes the calls that must succeed */
     MEMBER_USERS = 4,   /* user 0 is anonymous */
     KEY_BUCKETS = 1024,
+    SMALL_BACKLOG_BYTES = 64 << 10, /* `backlog-max` in runs with relays */
 };
 
 #define MEMBER_TABLE   "table"
@@ -80,6 +81,8 @@ struct order {
     bool is_stored, was_stored;
     bool is_hidden; /* a deletion hides whether the order has taken effect */
     bool is_changed;
+    bool is_in_outbox;          /* of the stored row of its sender */
+    bool is_reported;           /* its sender has heard of its refusal */
     struct order *next_changed; /* see struct combined */
 };
 
@@ -143,6 +146,7 @@ struct combined {
     struct order *changed; /* orders that have just entered or left the store */
     struct member_client clients[MEMBER_CLIENTS + 1];
     uint32_t think_ms;
+    bool has_relays;             /* and a small `backlog-max` */
     uint64_t served_ns;          /* when a client last got OK */
     bool rest;                   /* the clients begin no more orders */
     struct arena story, scratch; /* freed at the end of the run, and of each check */
@@ -158,6 +162,7 @@ enum effect_flag {
     CHILD_AFTER_COMMIT = 16, /* the child runs after the parent's commit, whatever the ack level */
     CHILD_INLINE = 32,       /* the child runs before the parent's commit */
     CHILD_ANONYMOUS = 64,    /* the child has neither a caller nor a stable key */
+    CHILD_SENT = 128,        /* the child is a durable message, and keeps its order */
 };
 
 struct effect {
@@ -282,6 +287,15 @@ void combined__check_outcome(struct world *w, struct member_request request, boo
 void combined__check_stored_entries(struct world *w, const struct member *m,
                                     const struct store_row *row, const struct member_state *state);
 
+/* ---- plans.c ---- */
+
+/* Checks that the stored reminders and sends of a row are those that its steps have left. */
+void combined__check_stored_plans(struct world *w, struct member *m, const struct store_row *row);
+/* Checks that the earlier sends of the same sender ended before this stored step of a send. */
+void combined__check_send_order(struct world *w, const struct step *step);
+/* Checks and notes the report of a refused send. */
+void combined__check_report(struct world *w, struct troupe_bytes request, bool is_from_handler);
+
 /* ---- clients.c ---- */
 
 void combined__start_clients(struct world *w);
@@ -298,6 +312,8 @@ void combined__expect_report(struct world *w, const struct order *part);
 
 /* ---- progress.c ---- */
 
+/* Returns whether every run of the order, or of its transaction, refuses. */
+bool combined__is_always_refused(const struct order *o);
 /* Returns whether the order still has to take effect because its parent has. */
 bool combined__is_due(const struct order *o);
 

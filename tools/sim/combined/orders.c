@@ -5,7 +5,7 @@
 enum {
     DEPTH_MAX = 2,
     LISTED_MAX = 3,
-    DUE_MAX = 20, /* keeps a member within its limits of 64 pending sends and 64 reminders */
+    DUE_MAX = 20, /* so that only relays fill a backlog */
     REFUSE_PER_MILLE = 80,
     DELAY_MS_MAX = 4000,
 };

@@ -24,7 +24,7 @@ const char *combined_probe_cut(struct world *w)
 
 /* ---- the end ---- */
 
-static bool is_always_refused(const struct order *o)
+bool combined__is_always_refused(const struct order *o)
 {
     while (o != NULL && o->refusals != UINT32_MAX)
         o = o->next_part;
@@ -39,7 +39,7 @@ static bool has_taken_effect(const struct order *o)
 /* A send outlives the deletion of its sender, but a reminder or a task does not. */
 bool combined__is_due(const struct order *o)
 {
-    if (!order_is(o, CHILD_ARRIVES) || has_taken_effect(o) || is_always_refused(o))
+    if (!order_is(o, CHILD_ARRIVES) || has_taken_effect(o) || combined__is_always_refused(o))
         return false;
     if (order_is(o, CHILD_IN_ROW))
         return o->parent->is_stored;
@@ -63,6 +63,10 @@ static const char *find_missing(struct world *w, const struct order *o)
     if (combined__is_due(o) &&
         (order_is(o, CHILD_IN_ROW) || !combined__excuses(w, o, EXCUSE_MESSAGES)))
         return "it has not taken effect";
+    if (order_is(o, CHILD_SENT) && combined__is_always_refused(o) && !o->is_reported &&
+        o->parent->is_stored && o->parent->member->deletion == NULL &&
+        !combined__excuses(w, o, EXCUSE_MESSAGES))
+        return "its sender has not heard of its refusal";
     if (o->acknowledged && order_has(o, EFFECT_STATE) && !has_taken_effect(o) &&
         !excuses_loss(w, o))
         return "it was acknowledged, but is not stored";

@@ -116,9 +116,9 @@ enum script_outcome member_script(struct script_call *c)
         if (!cause_scan(&s, c->arena, &cause))
             world_fail(c->w, "the report of a refused send has no cause");
         const struct step *refusal = combined__find_refusal(c->w, troupe_bytes_of(c->text), &cause);
-        if (refusal != NULL &&
-            member_request_of(script_decode(c->arena, sim_json_member(c->json, "request"))).order !=
-                refusal->order->number &&
+        struct troupe_bytes request = script_decode(c->arena, sim_json_member(c->json, "request"));
+        combined__check_report(c->w, request, refusal != NULL);
+        if (refusal != NULL && member_request_of(request).order != refusal->order->number &&
             refusal->order->transaction == NULL)
             combined__fail(c->w, refusal->order, "the report of its refusal has another request");
         if (refusal != NULL)

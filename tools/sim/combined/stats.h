@@ -13,6 +13,8 @@ enum effect_id {
     EFFECT_ENTRIES,
     EFFECT_ASK,
     EFFECT_SEND,
+    EFFECT_NEXT_SEND, /* to the recipient of EFFECT_SEND */
+    EFFECT_RELAY,     /* a send that fills half a backlog */
     EFFECT_CAST,
     EFFECT_REMINDER,
     EFFECT_TASK,
@@ -29,6 +31,9 @@ struct combined_stats {
     uint64_t refusals;           /* received by clients */
     uint64_t mixed_callers;      /* calls that followed another caller's call in one errand */
     uint64_t single_runs;        /* calls behind another one that had to run only once */
+    uint64_t ordered_sends;      /* stored sends that had a predecessor to compare with */
+    uint64_t plans_in_entries;   /* checked rows whose plans were entries */
+    uint64_t full_backlogs;      /* refusals for a full backlog that clients have received */
     uint64_t repeated_keys;      /* keys that were compared with that of an earlier run */
     uint64_t lost_parts;         /* parts of transactions that a failover took from the store */
     uint64_t reported_losses;    /* of such parts, by the nodes that had them in memory */

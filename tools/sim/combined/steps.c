@@ -18,7 +18,7 @@ struct member_state member_unpack(struct troupe_bytes saved)
 struct member_request member_request_of(struct troupe_bytes payload)
 {
     struct member_request r;
-    INVARIANT(payload.len == sizeof r);
+    INVARIANT(payload.len >= sizeof r); /* a relay is padded */
     memcpy(&r, payload.data, sizeof r);
     return r;
 }
@@ -115,7 +115,7 @@ static bool excuses_key(struct world *w, const struct order *o)
 {
     while (order_is(o, CHILD_INLINE))
         o = o->parent;
-    return order_is_via(o, EFFECT_SEND) && combined__excuses(w, o, EXCUSE_MESSAGES);
+    return order_is(o, CHILD_SENT) && combined__excuses(w, o, EXCUSE_MESSAGES);
 }
 
 void combined__check_key(struct world *w, struct step *step, uint64_t key)

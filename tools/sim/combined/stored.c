@@ -71,6 +71,17 @@ static void update_order(struct world *w, struct order *o)
     o->was_stored |= stored;
 }
 
+static void take_head(struct world *w, struct member *m, struct step *head, bool failed_over)
+{
+    if (w->trace_all)
+        world_trace(w, "member/%s: the store has step %u", m->id, head == NULL ? 0 : head->number);
+    m->is_opaque |= failed_over && head == NULL && m->deletion != NULL;
+    m->stored = head;
+    mark_steps(m);
+    for (struct order *o = m->orders; o != NULL; o = o->next_of_member)
+        update_order(w, o);
+}
+
 static void read_row(struct world *w, struct member *m, bool failed_over)
 {
     struct store_row row;
@@ -83,15 +94,9 @@ static void read_row(struct world *w, struct member *m, bool failed_over)
         combined__fail(w, head->order, "the stored state is not that of step %u", head->number);
     combined__check_stored_entries(w, m, &row, &state);
     m->version = failed_over ? m->version : row.version;
-    if (head == m->stored && head != NULL)
-        return;
-    if (w->trace_all)
-        world_trace(w, "member/%s: the store has step %u", m->id, state.head);
-    m->is_opaque |= failed_over && head == NULL && m->deletion != NULL;
-    m->stored = head;
-    mark_steps(m);
-    for (struct order *o = m->orders; o != NULL; o = o->next_of_member)
-        update_order(w, o);
+    if (head != m->stored || head == NULL)
+        take_head(w, m, head, failed_over);
+    combined__check_stored_plans(w, m, &row);
 }
 
 /* ---- one order ---- */
@@ -113,6 +118,8 @@ static void check_step(struct world *w, const struct step *step)
     if (order_is(o, CHILD_IN_ROW) && !step->cause->is_stored)
         combined__fail(w, o, "it is stored without step %u, which has caused it",
                        step->cause->number);
+    if (order_is(o, CHILD_SENT))
+        combined__check_send_order(w, step);
     for (const struct step *s = step->earlier; s != NULL; s = s->earlier) {
         if (s->is_stored && s->delivery == step->delivery &&
             (order_is(o, CHILD_IN_ROW) || !excuses_repeat(w, o)))

@@ -94,6 +94,10 @@ WRAP(bool, tasks__renew_locked, (struct entities * es, struct entity *e, struct 
 
 WRAP(int, plans_roll_back, (struct plans * p))
 {
+    if (is == MUTANT_PLANS_NOT_UNDONE) {
+        plans_unmark(p);
+        return 0;
+    }
     int rc = __real_plans_roll_back(p);
     if (is != MUTANT_ROLLBACK_RENEWS || rc != 0)
         return rc;

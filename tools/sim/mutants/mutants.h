@@ -136,6 +136,15 @@ enum mutant {
     MUTANT_ROLLBACK_RENEWS,    /* a rollback restarts the leases of the entity's tasks */
     MUTANT_ARCHIVE_IGNORED,    /* a loaded entity does not index its stored keys */
     MUTANT_ARCHIVE_UNWRITTEN,  /* keys leave the row, but are not stored as entries */
+    MUTANT_AFTER_IGNORED,      /* a message runs although its predecessor has not */
+    MUTANT_AFTER_UNKNOWN,      /* a node runs forwarded messages without knowing `after` */
+    MUTANT_PAST_REJECTION,     /* a message runs after the rejection of its predecessor */
+    MUTANT_REJECTION_UNSAVED,  /* the next message leaves before a rejection is committed */
+    MUTANT_PLAN_ENTRY_STAYS,   /* the entry of a removed plan stays in the store */
+    MUTANT_PLANS_NOT_UNDONE,   /* a rollback keeps the transaction's plans */
+    MUTANT_PLANS_UNREAD,       /* an entity runs without the plans in its entries */
+    MUTANT_DELETION_DROPS,     /* a deletion drops the messages in entries */
+    MUTANT_EQUAL_REFUSED,      /* a full entity refuses a sender that is as full */
     /* Mutants of the scripted worker, which then sees what a broken node would send. */
     MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */

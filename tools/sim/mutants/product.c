@@ -253,6 +253,8 @@ void __wrap_gate__post(struct entities *es, const struct entity *e, struct messa
 {
     if (is == MUTANT_SEND_MEMORY && m->sent)
         m->ack = TROUPE_ACK_MEMORY;
+    if (is == MUTANT_EQUAL_REFUSED && m->sent && m->type == MESSAGE_CALL)
+        letter_of(m)->backlog = 0;
     __real_gate__post(es, e, m);
 }
 
