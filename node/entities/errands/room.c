@@ -88,7 +88,7 @@ static size_t entries_room(const struct worker_entity *a)
 
 static uint32_t deferred_room(const struct worker_entity *a)
 {
-    uint32_t n = a->e->owes ? a->e->extra->deferred_n : 0;
+    uint32_t n = a->e->extra == NULL ? 0 : a->e->extra->deferred_n;
     bool is_crowded = a->es->calls->waiting_n > a->es->self->config.calls_waiting_max / 2;
     return is_crowded || n >= DEFERRED_MAX ? 0 : DEFERRED_MAX - n;
 }

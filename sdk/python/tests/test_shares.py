@@ -111,7 +111,9 @@ class Shares(unittest.TestCase):
             try:
                 wait("the limit applies", lambda: bob.call("door/1", "count") == CALLS_MAX)
                 for caller in (ann, shop.as_user("ann")):
-                    with self.assertRaisesRegex(ResourceExhausted, "ann has 3 .*user-calls-max") as caught:
+                    with self.assertRaisesRegex(
+                        ResourceExhausted, "ann has 3 .*user-calls-max"
+                    ) as caught:
                         caller.call("door/2", "count", timeout=1)
                     self.assertEqual("BUSY", caught.exception.reason)
                 self.assertEqual(self.http("ann", "/v1/call/door/2/count").status, 429)

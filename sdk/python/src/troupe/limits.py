@@ -27,7 +27,9 @@ ENTRY_OVERHEAD_BYTES = 64  # counted for each write, besides its key and value
 ENTRY_SEQ_BYTES = 8  # counted for a log's key
 
 
-def check_size(text: str, most: int, *what: object, error: type[Exception] = TooLarge, advice: str = "") -> None:
+def check_size(
+    text: str, most: int, *what: object, error: type[Exception] = TooLarge, advice: str = ""
+) -> None:
     """Raise ``error`` if a text has too many bytes. ``what`` are words for it."""
     if 4 * len(text) <= most:
         return

@@ -372,7 +372,13 @@ class Turn:
         text = write_public(self.entity.view())
         if self.participants is not participants:
             raise TypeError("`view` cannot use `also`; use a method or a reminder")
-        check_size(text, VIEW_BYTES_MAX, "the return value of", f"{self.kind.cls.__name__}.view", advice=". Show a summary, and publish the changes as events")
+        check_size(
+            text,
+            VIEW_BYTES_MAX,
+            "the return value of",
+            f"{self.kind.cls.__name__}.view",
+            advice=". Show a summary, and publish the changes as events",
+        )
         return f'["view",{text}]'
 
     def _end_reading(self) -> None:

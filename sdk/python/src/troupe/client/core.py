@@ -293,9 +293,7 @@ class Core:
             return call.renewed
         # The id is refused for its time. If no other attempt left, nobody has executed the call.
         id_refused = (
-            result.status == Status.OUT_OF_RANGE
-            and result.sequence_from != 0
-            and not call.keeps_id
+            result.status == Status.OUT_OF_RANGE and result.sequence_from != 0 and not call.keeps_id
         )
         if reason == "BUSY":
             if call.span is not None and not call.keeps_id:  # the id would age while the call waits
