@@ -19,6 +19,7 @@ test("elements that an older node omits get defaults", () => {
   assert.deepEqual(errandOf([CALL]), {
     ...{ number: 7, kind: "counter", id: "a", state: { value: 1 }, version: 3, again: true, logs: undefined },
     calls: [{ ...DECODED, caller: undefined }],
+    room: undefined,
   });
   assert.deepEqual(decode({ welcome: {} }), [{ type: "welcome", features: new Set() }]);
   assert.deepEqual(decodePage({ entries: [["a", 1, 0]] }), {
@@ -28,10 +29,10 @@ test("elements that an older node omits get defaults", () => {
 });
 
 test("elements, keys and messages of a newer node are ignored", () => {
-  const newer = errandOf([[...CALL, {}, ANN, "new"]], { log: [2, 5, "new"] }, "new");
-  assert.deepEqual(newer, errandOf([[...CALL, {}, ANN]], { log: [2, 5] }));
+  const newer = errandOf([[...CALL, {}, ANN, "new"]], { log: [2, 5, "new"] }, { sends: 1 }, "new");
+  assert.deepEqual(newer, errandOf([[...CALL, {}, ANN]], { log: [2, 5] }, { sends: 1 }));
   assert.deepEqual(newer.logs, new Map([["log", { first: 2, next: 5 }]]));
-  assert.deepEqual(errandOf([[...CALL, {}, null, "new"]], null, "new"), errandOf([CALL]));
+  assert.deepEqual(errandOf([[...CALL, {}, null, "new"]], null), errandOf([CALL]));
   assert.deepEqual(decode({ new: [1], ping: ["new"] }), [{ type: "ping" }]);
   assert.deepEqual(decode({ answer: [[1, "OK", 2, {}, "new"]] }), decode({ answer: [[1, "OK", 2]] }));
 });
