@@ -67,7 +67,7 @@ static bool resize(struct archive *a, size_t n)
         return old != NULL;
     a->buckets = buckets;
     a->buckets_n = new_n;
-    for (size_t i = 0; i < old_n; i++) {
+    for (size_t i = 0; old != NULL && i < old_n; i++) {
         for (enum archive_index index = 0; index < ARCHIVE_INDEXES; index++) {
             for (struct archived *e = old[i].first[index], *next; e != NULL; e = next) {
                 next = e->next[index];
@@ -116,6 +116,7 @@ void archive__fill(struct chunk *c, const struct window_entry *e)
                             .at_ms = e->at_ms,
                             .len = (uint16_t)e->reply.len,
                             .head = e->head};
+    INVARIANT(to->len == 0 || c->replies != NULL);
     if (to->len > 0)
         to->reply = memcpy(c->replies + c->reply_bytes, e->reply.data, to->len);
     c->reply_bytes += to->len;
