@@ -308,6 +308,20 @@ tests:
           - {labels: '{alertname="TroupeMessagesParked", severity="ticket", cluster="c"}', value: 1}
       - {expr: *firing, eval_time: 5m, exp_samples: []}
 
+  - name: a backlog is full, and then drains
+    interval: 1m
+    input_series:
+      - {series: 'up{job="t", instance="n1"}', values: "1x7"}
+      - {series: 'troupe_info{job="t", instance="n1", cluster="c"}', values: "1x7"}
+      - {series: 'troupe_trouble{job="t", instance="n1", cause="backlog_full"}', values: "1x4 0x2"}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 1m, exp_samples: []}
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="TroupeBacklogFull", severity="ticket", cluster="c", instance="n1"}', value: 1}
+      - {expr: *firing, eval_time: 6m, exp_samples: []}
+
   - name: an occurrence of a repeating reminder fails
     interval: 1m
     input_series:

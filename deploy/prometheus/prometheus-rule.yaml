@@ -217,6 +217,17 @@ spec:
             action: "`troupe outbox` and `troupe tasks` list them. Fix the cause, then retry or drop them."
             runbook_url: "docs/reference/alerts.md#troupemessagesparked"
 
+        - alert: TroupeBacklogFull
+          expr: |
+            troupe:node:trouble{cause="backlog_full"}
+            unless on (job, namespace, cluster) troupe:cluster:trouble{cause=~"store_.*"}
+          for: 2m
+          labels: {severity: ticket}
+          annotations:
+            summary: "An entity on {{ $labels.instance }} refuses calls because its backlog is full"
+            action: "`troupe status` names the entity and the setting. Fix what blocks its messages or tasks."
+            runbook_url: "docs/reference/alerts.md#troupebacklogfull"
+
         - alert: TroupeScheduleFails
           expr: |
             count by (job, namespace, cluster) (

@@ -6,9 +6,11 @@
 #include <string.h>
 
 #include "node/entities/admin/inspect.h"
+#include "node/entities/admin/slowed.h"
 #include "node/ops/ops_impl.h"
 
-enum { DAY_S = 86400, CERTIFICATE_TOLD_DAYS = 30 };
+enum { DAY_S = 86400, CERTIFICATE_TOLD_DAYS = 30, REFUSAL_TOLD_MS = 60000 };
+enum { RECIPIENT_TEXT_BYTES = NAME_KIND_BYTES_MAX + 4 * NAME_ID_BYTES_MAX + 64 };
 enum { STUCK_LOCK_MS = 5000 }; /* a transaction's lock lasts at most 2 s while the store answers */
 
 struct words {
@@ -145,6 +147,44 @@ static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct troubles 
             "%" PRIu64
             " %s in quarantine because of crashes or invalid rows: see `troupe quarantine`",
             s->entities_quarantined, s->entities_quarantined == 1 ? "entity is" : "entities are");
+}
+
+static void diagnose_slowed(const struct ops *ops, struct troubles *list)
+{
+    struct slowed_entity e;
+    uint32_t n = ops->entities->backlog.slowed_n;
+    if (n == 0)
+        return;
+    if (!entities_most_slowed(ops->entities, list->arena, &e)) {
+        list->failed = true;
+        return;
+    }
+    char others[48] = "", recipient[RECIPIENT_TEXT_BYTES] = "";
+    if (n > 1)
+        snprintf(others, sizeof others, " (%" PRIu32 " entities are slowed)", n);
+    if (e.recipient != NULL)
+        snprintf(recipient, sizeof recipient, "; its slowest recipient is %s, with %" PRIu32,
+                 e.recipient, e.recipient_sends_n);
+    troubles_add(list, CAUSE_ENTITY_SLOWED, "",
+                 "%s is slowed by its backlog%s: %" PRIu32 " queued tasks and %" PRIu32
+                 " pending messages%s. See `troupe %s %s`",
+                 e.name, others, e.tasks_n, e.sends_n, recipient,
+                 e.tasks_n > e.sends_n ? "tasks" : "outbox", e.name);
+}
+
+static void diagnose_refused(const struct ops *ops, struct troubles *list)
+{
+    const struct entities *es = ops->entities;
+    uint64_t age_ms = (ops->fx->now.mono_ns - es->backlog.refused_ns) / NS_PER_MS;
+    if (es->backlog.refused_n > 0 && age_ms < REFUSAL_TOLD_MS)
+        troubles_add(list, CAUSE_BACKLOG_FULL, "",
+                     "%s could not add a message, reminder or task %s ago: its backlog has %s",
+                     es->backlog.refused_name, span(age_ms).text,
+                     es->backlog.refused_for_memory
+                         ? "used up its share of memory-max; raise memory-max"
+                     : ops->self->config.backlog.bytes_max < BACKLOG_BYTES_MAX
+                         ? "reached backlog-max; raise backlog-max"
+                         : "reached the highest backlog-max; spread the work over more entities");
 }
 
 static void diagnose_transactions(const struct ops *ops, const Troupe__Rpc__NodeTransactions *t,
@@ -347,6 +387,8 @@ void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
     ops__diagnose_code(ops, status, list);
     diagnose_load(ops, list);
     diagnose_entities(status, list);
+    diagnose_slowed(ops, list);
+    diagnose_refused(ops, list);
     diagnose_transactions(ops, status->transactions, list);
     diagnose_losses(ops, list);
     diagnose_keys(ops, list);

@@ -3,10 +3,12 @@
  * Wake rows do not distinguish tasks from reminders, but they narrow the search. A parked task
  * counts as a parked item, one that a node before 0.5 has postponed is due within two minutes, and
  * every other task is due immediately. Each page therefore takes two queries: one for wake rows,
- * and one that loads the rows of those entities. */
+ * and one that loads the rows of those entities. A page ends at a row whose tasks are in entries,
+ * which take a third query and possibly further pages (saved_plans.h). */
 #include "node/entities/tasks/record.h"
 #include "node/entities/tasks/tasks.h"
 #include "node/ops/ops_impl.h"
+#include "node/ops/saved_plans.h"
 #include "proto/unpack.h"
 
 enum {
@@ -22,6 +24,9 @@ struct page {
     const struct store_wake_row *wakes;
     bool more; /* the first query has further rows */
     struct store_key keys[PAGE_ROWS];
+    struct store_load load;
+    size_t rows_n; /* of the load, up to the first row whose tasks are in entries */
+    struct saved_entries entries;
 };
 
 static struct arena *arena_of(struct store_request *request)
@@ -110,23 +115,32 @@ static bool advance(const struct ops *ops, Troupe__Rpc__SavedTasksRequest *at,
     return !at->parked && at->partition < ops->self->config.partitions;
 }
 
+static bool list_row(const struct ops *ops, struct page *page, size_t i, struct arena *arena,
+                     Troupe__Rpc__Plans *out)
+{
+    struct plans *p;
+    bool ok = saved_plans_read(&page->load.rows[i], &page->entries, arena, &p) &&
+              (p == NULL || tasks_list_saved(&page->keys[i], p, ops->fx->now.wall_ms, arena, out));
+    plans_free(p);
+    return ok;
+}
+
 /* Skips damaged plans, which must not hide the tasks of other entities. */
-static struct troupe_bytes pack_page(const struct ops *ops, struct page *page,
-                                     const struct store_load *load, struct arena *arena)
+static struct troupe_bytes pack_page(const struct ops *ops, struct page *page, struct arena *arena)
 {
     Troupe__Rpc__SavedTasks out = TROUPE__RPC__SAVED_TASKS__INIT;
     Troupe__Rpc__Plans found[PAGE_ROWS] = {0};
     size_t n = 0, tasks_n = 0;
-    for (; n < load->keys_n && tasks_n < PAGE_TASKS; n++) {
-        if (load->found[n] &&
-            tasks_list_saved(&load->keys[n], load->rows[n].plans, ops->fx->now.wall_ms, arena,
-                             &found[n]) == TROUPE_ENOMEM)
+    for (; n < page->rows_n && tasks_n < PAGE_TASKS; n++) {
+        if (page->load.found[n] && !list_row(ops, page, n, arena, &found[n]))
             return troupe_bytes(NULL, 0);
         tasks_n += found[n].n_tasks;
     }
-    bool cut = n > 0 && (page->more || n < load->keys_n);
-    if (advance(ops, &page->at, cut ? &page->wakes[n - 1] : NULL, arena))
+    bool cut = n > 0 && (page->more || n < page->load.keys_n || page->entries.next.len > 0);
+    if (page->at.from_entry.len > 0 ||
+        advance(ops, &page->at, cut ? &page->wakes[n - 1] : NULL, arena))
         out.next = &page->at;
+    page->at.from_entry = pack_binary(page->entries.next);
     out.tasks = arena_calloc(arena, tasks_n + 1, sizeof(void *));
     if (out.tasks == NULL || page->at.after_kind == NULL)
         return troupe_bytes(NULL, 0);
@@ -142,10 +156,38 @@ static struct page *page_of(const struct store_request *request)
     return ((const struct node_ask *)ask)->data;
 }
 
-static struct troupe_bytes pack_loaded(struct ops *ops, const struct store_request *request,
-                                       struct arena *arena)
+static struct troupe_bytes pack_read(struct ops *ops, const struct store_request *request,
+                                     struct arena *arena)
 {
-    return pack_page(ops, page_of(request), &request->u.load, arena);
+    return pack_page(ops, page_of(request), arena);
+}
+
+static bool begin_entries(struct ops *ops, struct message *m, struct store_request *request)
+{
+    struct page *page = page_of(request);
+    page->load = request->u.load;
+    while (page->rows_n < page->load.keys_n) {
+        size_t i = page->rows_n++;
+        if (page->load.found[i] && saved_plans_summary(&page->load.rows[i]).tasks_n > 0) {
+            saved_plans_ask(&page->entries, page->keys[i].pid, &page->load.rows[i],
+                            troupe_bytes(page->at.from_entry.data, page->at.from_entry.len),
+                            request);
+            return true;
+        }
+    }
+    request_finish_packed(ops->calls, m, pack_page(ops, page, m->request->arena));
+    return false;
+}
+
+/* Loads only the entity at the cursor, which has further tasks. */
+static bool begin_again(struct ops *ops, struct message *m, struct store_request *request)
+{
+    struct page *page = open_page(ops, m, request);
+    if (page == NULL)
+        return false;
+    page->keys[0] = cursor_of(&page->at);
+    request->u.load = (struct store_load){.keys = page->keys, .keys_n = 1};
+    return true;
 }
 
 static bool begin_load(struct ops *ops, struct message *m, struct store_request *request)
@@ -160,14 +202,18 @@ static bool begin_load(struct ops *ops, struct message *m, struct store_request 
         page->keys[i] = page->wakes[i].key;
     request->u.load = (struct store_load){.keys = page->keys, .keys_n = n};
     if (n == 0)
-        request_finish_packed(ops->calls, m, pack_loaded(ops, request, m->request->arena));
+        request_finish_packed(ops->calls, m, pack_page(ops, page, m->request->arena));
     return n > 0;
 }
 
 void ops__saved_tasks(struct ops *ops, struct message *m)
 {
+    static const struct node_answer entries = {
+        .op = STORE_ENTRIES, .begin = begin_entries, .pack = pack_read};
     static const struct node_answer load = {
-        .op = STORE_LOAD, .begin = begin_load, .pack = pack_loaded};
+        .op = STORE_LOAD, .begin = begin_load, .next = &entries};
+    static const struct node_answer again = {
+        .op = STORE_LOAD, .begin = begin_again, .next = &entries};
     static const struct node_answer parked = {
         .op = STORE_PLANNED, .begin = begin_parked, .next = &load};
     static const struct node_answer due = {.op = STORE_WAKES, .begin = begin_due, .next = &load};
@@ -178,10 +224,11 @@ void ops__saved_tasks(struct ops *ops, struct message *m)
         return;
     struct store_key after = cursor_of(in);
     if (in->partition >= ops->self->config.partitions || in->after_due_ms >= STORE_WAKE_NEVER ||
-        (after.kind.len > 0 &&
+        !saved_plans_is_position(in->from_entry.len) ||
+        ((after.kind.len > 0 || in->from_entry.len > 0) &&
          (name_check_kind(after.kind, &why) != 0 || name_check_id(after.id, &why) != 0)))
         request_fail(ops->calls, m, TROUPE_INVALID_ARGUMENT,
                      "invalid position: send `next` of the previous reply unchanged");
     else
-        ops__ask(ops, m, in->after_parked ? &due : &parked);
+        ops__ask(ops, m, in->from_entry.len > 0 ? &again : in->after_parked ? &due : &parked);
 }

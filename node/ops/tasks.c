@@ -19,7 +19,7 @@ static bool add_programs(const struct ops *ops, Troupe__Rpc__TaskStats *stats, s
 static struct troupe_bytes pack_tasks(const struct ops *ops, size_t limit, struct arena *arena)
 {
     Troupe__Rpc__Tasks out = TROUPE__RPC__TASKS__INIT;
-    size_t total = 0;
+    bool more = false;
     struct metrics_task *all = ops__task_stats(ops, arena, &out.n_names);
     out.names = arena_calloc(arena, out.n_names + 1, sizeof(void *));
     out.tasks = arena_calloc(arena, limit + 1, sizeof(void *));
@@ -31,8 +31,8 @@ static struct troupe_bytes pack_tasks(const struct ops *ops, size_t limit, struc
             return troupe_bytes(NULL, 0);
     }
     if (out.n_names > 0)
-        out.n_tasks = tasks_list(ops->entities, arena, out.tasks, limit, &total);
-    out.more = total > out.n_tasks;
+        out.n_tasks = tasks_list(ops->entities, arena, out.tasks, limit, &more);
+    out.more = more;
     out.node = pack_text(ops->self->config.name);
     return pack_message(arena, &out.base);
 }

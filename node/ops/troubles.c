@@ -72,6 +72,15 @@ const struct cause_info causes[CAUSES] = {
     [CAUSE_ENTITY_CROWDED] = {"entity_crowded", NOTE, "Many calls wait for one entity",
                               "`troupe top` shows which methods are called.",
                               "Do not add nodes: an entity always runs on a single node."},
+    [CAUSE_ENTITY_SLOWED] =
+        {"entity_slowed", NOTE, "A large backlog slows an entity",
+         "If this persists, speed up the reported recipient, or add task workers.",
+         "Do not restart nodes: the backlog is saved with the entity."},
+    [CAUSE_BACKLOG_FULL] =
+        {"backlog_full", DEGRADED, "An entity's backlog is full",
+         "`troupe outbox`, `troupe reminders` and `troupe tasks` list it. Fix what blocks it, or "
+         "raise the reported limit.",
+         "Do not add nodes: the limit applies to each entity."},
     [CAUSE_TRANSACTION_STUCK] =
         {"transaction_stuck", DEGRADED, "A transaction keeps entities locked",
          "`troupe why KIND/ID` shows the lock's phase and coordinator. Check the database and the "
@@ -83,7 +92,7 @@ const struct cause_info causes[CAUSES] = {
     [CAUSE_MESSAGES_PARKED] =
         {"messages_parked", NOTE, "Messages, reminders or tasks are parked",
          "`troupe outbox` and `troupe tasks` list them. Fix the cause, then retry or drop them.",
-         "Do not let them pile up: an entity with a full outbox cannot send."},
+         "Do not let them pile up: they count toward their entity's backlog-max."},
     [CAUSE_SCHEDULE_FAILS] =
         {"schedule_fails", NOTE, "Occurrences of repeating reminders failed",
          "Fix the error that the node's log names. The next occurrences run at their times.", ""},

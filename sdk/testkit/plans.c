@@ -16,36 +16,72 @@ const struct plans *look__plans(struct world *w, const char *entity)
     return at.e == NULL ? NULL : entity__plans(at.e);
 }
 
-static uint64_t next_ms(const struct plan_reminder *r)
+/* Identifies a plan without pointing to it, since a callback can look while plans change. */
+struct listed_plan {
+    uint64_t key, serial; /* the key is a reminder's time, or a send's key in plans.sends */
+};
+
+void look__forget_plans(struct world *w)
 {
-    return r->due_ms > r->not_before_ms ? r->due_ms : r->not_before_ms;
+    for (size_t i = 0; i < LISTED_TYPES_N; i++) {
+        free(w->p->listed[i].all);
+        w->p->listed[i] = (struct listed_plans){0};
+    }
 }
 
 static int compare(const void *left, const void *right)
 {
-    const struct plan_reminder *a = *(const struct plan_reminder *const *)left;
-    const struct plan_reminder *b = *(const struct plan_reminder *const *)right;
-    if (next_ms(a) != next_ms(b))
-        return next_ms(a) < next_ms(b) ? -1 : 1;
-    return (a->plan.serial > b->plan.serial) - (a->plan.serial < b->plan.serial);
+    const struct listed_plan *a = left, *b = right;
+    if (a->key != b->key)
+        return a->key < b->key ? -1 : 1;
+    return (a->serial > b->serial) - (a->serial < b->serial);
 }
 
-/* Returns reminder i in the order of time, and of creation among those that are due together. */
-static const struct plan_reminder *nth_reminder(const struct plans *p, size_t i)
+static void list(const struct plans *p, enum listed_type type, struct listed_plans *to)
 {
-    const struct plan_reminder **all = calloc(p->reminders_n + 1, sizeof *all);
-    size_t n = 0;
-    if (all == NULL)
+    free(to->all);
+    *to = (struct listed_plans){p, calloc(p->reminders_n + p->sends_n + 1, sizeof *to->all), 0};
+    if (to->all == NULL)
         world__misuse("out of memory");
+    if (type == LISTED_SENDS) {
+        for (const struct plan_send *s = NULL; (s = plans_send_after(p, s)) != NULL;)
+            to->all[to->n++] = (struct listed_plan){s->by_sequence.key, s->plan.serial};
+        return;
+    }
     for (const struct plan_reminder *r = plans_reminder_after(p, 0); r != NULL;
          r = plans_reminder_after(p, r->plan.serial)) {
-        if (r->task == NULL)
-            all[n++] = r;
+        uint64_t next_ms = r->due_ms > r->not_before_ms ? r->due_ms : r->not_before_ms;
+        if ((r->task != NULL) == (type == LISTED_TASKS))
+            to->all[to->n++] = (struct listed_plan){r->task != NULL ? 0 : next_ms, r->plan.serial};
     }
-    qsort(all, n, sizeof *all, compare);
-    const struct plan_reminder *found = i < n ? all[i] : NULL;
-    free(all);
-    return found;
+    qsort(to->all, to->n, sizeof *to->all, compare);
+}
+
+static const void *find(const struct plans *p, enum listed_type type, struct listed_plan at)
+{
+    if (type == LISTED_SENDS) {
+        const struct plan_send *s = TREAP_ENTRY(treap_find(&p->sends, at.key, at.serial - 1),
+                                                struct plan_send, by_sequence);
+        return s != NULL && s->plan.serial == at.serial ? s : NULL;
+    }
+    const struct plan_reminder *r = plans_reminder_after(p, at.serial - 1);
+    return r != NULL && r->plan.serial == at.serial && (r->task != NULL) == (type == LISTED_TASKS)
+               ? r
+               : NULL;
+}
+
+const void *look__plan(struct world *w, const char *entity, enum listed_type type, size_t i)
+{
+    const struct plans *p = look__plans(w, entity);
+    struct listed_plans *listed = &w->p->listed[type];
+    if (p == NULL)
+        return NULL;
+    const void *found =
+        listed->of == p && i > 0 && i < listed->n ? find(p, type, listed->all[i]) : NULL;
+    if (found != NULL)
+        return found;
+    list(p, type, listed);
+    return i < listed->n ? find(p, type, listed->all[i]) : NULL;
 }
 
 static void *show(struct world *w, size_t size)
@@ -58,8 +94,7 @@ static void *show(struct world *w, size_t size)
 
 const struct world_reminder *world_reminder(struct world *w, const char *entity, size_t i)
 {
-    const struct plans *p = look__plans(w, entity);
-    const struct plan_reminder *r = p == NULL ? NULL : nth_reminder(p, i);
+    const struct plan_reminder *r = look__plan(w, entity, LISTED_REMINDERS, i);
     if (r == NULL)
         return NULL;
     struct world_reminder *shown = show(w, sizeof *shown);
@@ -92,12 +127,9 @@ static const void *message_of(struct world *w, const struct plan_send *s)
 
 const struct world_unsent *world_unsent(struct world *w, const char *entity, size_t i)
 {
-    const struct plans *p = look__plans(w, entity);
-    if (p == NULL || i >= p->sends_n)
+    const struct plan_send *s = look__plan(w, entity, LISTED_SENDS, i);
+    if (s == NULL)
         return NULL;
-    const struct plan_send *s = plans_send_after(p, NULL);
-    while (i-- > 0)
-        s = plans_send_after(p, s);
     struct world_unsent *shown = show(w, sizeof *shown);
     *shown = (struct world_unsent){
         .to = world__print(&w->p->shown, "%.*s/%.*s", (int)s->kind.len, (const char *)s->kind.data,

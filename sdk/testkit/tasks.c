@@ -50,26 +50,24 @@ static const char *output_of(struct world *w, const struct plan_task *t)
 
 const struct world_task *world_task(struct world *w, const char *entity, size_t i)
 {
-    const struct plans *p = look__plans(w, entity);
-    const struct plan_task *t = task_first(p);
-    for (size_t k = 0; t != NULL && k < i; k++)
-        t = task_next(p, t);
-    if (t == NULL)
+    const struct plan_reminder *r = look__plan(w, entity, LISTED_TASKS, i);
+    if (r == NULL)
         return NULL;
-    Troupe__Rpc__Plans plans = TROUPE__RPC__PLANS__INIT;
+    const struct plan_task *t = r->task;
+    const Troupe__Rpc__PlannedTask *described = tasks__describe(t, &w->p->shown);
     struct world_task *shown = arena_alloc(&w->p->shown, sizeof *shown);
-    if (shown == NULL || !tasks__show(p, &w->p->shown, &plans))
+    if (shown == NULL || described == NULL)
         world__misuse("out of memory");
     *shown = (struct world_task){
-        .name = plans.tasks[i]->name,
-        .label = plans.tasks[i]->label,
-        .key = plans.tasks[i]->key,
-        .phase = plans.tasks[i]->phase,
+        .name = described->name,
+        .label = described->label,
+        .key = described->key,
+        .phase = described->phase,
         .attempt = t->attempt,
         .input = text_of(w, t->input, "null"),
         .output = output_of(w, t),
         .status = t->status,
-        .error = plans.tasks[i]->error,
+        .error = described->error,
         .on_behalf_of = world__print(&w->p->shown, "%s", behalf_read(t->reminder->behalf).name),
     };
     return shown;

@@ -168,6 +168,7 @@ void world_close(struct world *w)
     arena_close(&p->request);
     arena_close(&p->lasting);
     zones_close(&p->zones);
+    look__forget_plans(w);
     free(p);
     free(w);
 }
@@ -175,6 +176,7 @@ void world_close(struct world *w)
 bool world__enter(struct world *w)
 {
     struct world_private *p = w->p;
+    look__forget_plans(w);
     if (p->inside++ > 0)
         return true;
     if (w->in_child && !child__rehearse(w)) {
@@ -187,6 +189,7 @@ bool world__enter(struct world *w)
 
 void world__leave(struct world *w)
 {
+    look__forget_plans(w);
     if (--w->p->inside > 0)
         return;
     if (w->p->rehearses)

@@ -80,6 +80,15 @@ struct line {
     char text[];
 };
 
+enum listed_type { LISTED_REMINDERS, LISTED_SENDS, LISTED_TASKS, LISTED_TYPES_N };
+
+/* The order of one entity's reminders, sends or tasks: see look__plan. */
+struct listed_plans {
+    const struct plans *of; /* NULL: the order is out of date */
+    struct listed_plan *all;
+    size_t n;
+};
+
 /* Of the callback under way: see unchecked.c. */
 struct unchecked {
     const char *what;
@@ -139,7 +148,8 @@ struct world_private {
     char text[WORLD_TEXT_BYTES];    /* world.text */
     char refusal[WORLD_TEXT_BYTES]; /* of the last start that failed */
 
-    struct arena shown;  /* what functions return; until entities run again */
+    struct arena shown; /* results of functions, valid until entities run again */
+    struct listed_plans listed[LISTED_TYPES_N];
     struct arena *spent; /* scratch memory of callbacks that are over */
     size_t spent_n, spent_cap;
 
@@ -249,6 +259,11 @@ const void *look__message(struct arena *arena, const ProtobufCMessageDescriptor 
 
 /* Returns the entity's plans, or NULL if it has none. Loads the entity if necessary. */
 const struct plans *look__plans(struct world *w, const char *entity);
+/* Returns an entity's plan i, or NULL: a struct plan_send for LISTED_SENDS, else a struct
+ * plan_reminder. Reminders are ordered by time, and tasks by creation. The order is computed for
+ * i = 0 and kept until look__forget_plans, so a loop over all plans does not repeat that work. */
+const void *look__plan(struct world *w, const char *entity, enum listed_type type, size_t i);
+void look__forget_plans(struct world *w);
 
 /* ---- task_workers.c ---- */
 

@@ -31,7 +31,7 @@ export async function readSaved(ask: (request: object) => Promise<SavedTasks>): 
 
 /** The store's list is older, so it adds only tasks whose entities may have left memory. */
 export function mergeTasks(nodes: Tasks[], saved: PlannedTask[]): PlannedTask[] {
-  const resting = saved.filter((task) => task.phase === "parked" || num(task.not_before_ms) > 0);
+  const resting = saved.filter((task) => ["parked", "queued"].includes(task.phase) || num(task.not_before_ms) > 0);
   const all = [...resting, ...nodes.flatMap((node) => node.tasks ?? [])];
   return [...new Map(all.map((task) => [task.key, task])).values()];
 }

@@ -347,6 +347,9 @@ export interface Plans {
   messages?: PlannedMessage[];
   tasks?: PlannedTask[];
   changed?: number;
+  reminders_total?: number;
+  messages_total?: number;
+  tasks_total?: number;
 }
 export interface PlannedTask {
   entity: string;

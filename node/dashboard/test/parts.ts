@@ -155,6 +155,7 @@ test("the store adds only tasks that can be out of memory", () => {
   const task = (key: string, phase: string) => ({ entity: "a/1", kind: "a", id: "MQ==", name: "mail", key, phase });
   const waiting = { ...task("waiting", "backoff"), not_before_ms: "5" };
   const saved = [task("retried", "parked"), task("ended", "running"), task("old", "parked"), waiting];
+  assert.deepEqual(mergeTasks([], [task("unloaded", "queued")]), [task("unloaded", "queued")]);
   const merged = mergeTasks([{ node: "n1", tasks: [task("retried", "running")] }], saved);
   assert.deepEqual(merged, [task("retried", "running"), task("old", "parked"), waiting]);
 });

@@ -1,5 +1,10 @@
 /* Lists, counts, retries and cancels tasks for operators. */
+#include <stdio.h>
+#include <stdlib.h>
+
 #include "node/entities/tasks/attempt.h"
+
+enum { TAG_DIGITS = 16 }; /* with which a key begins: see tasks__key_in */
 
 static char *text_of(struct arena *arena, struct troupe_bytes bytes)
 {
@@ -49,67 +54,48 @@ static Troupe__Rpc__PlannedTask *describe_in(const struct store_key *entity,
     return whole ? to : NULL;
 }
 
-static Troupe__Rpc__PlannedTask *describe(const struct plan_task *t, struct arena *arena)
+Troupe__Rpc__PlannedTask *tasks__describe(const struct plan_task *t, struct arena *arena)
 {
     const struct store_key entity = {.kind = t->queue->es->kinds->all[t->e->kind].name,
                                      .id = {t->e->id, t->e->id_len}};
     return describe_in(&entity, t, arena);
 }
 
-bool tasks__show(const struct plans *p, struct arena *arena, Troupe__Rpc__Plans *out)
+Troupe__Rpc__TaskData *tasks__describe_data(const struct plan_task *t, struct arena *arena)
 {
-    out->tasks = arena_calloc(arena, p->reminders_n + 1, sizeof(void *));
-    if (out->tasks == NULL)
-        return false;
-    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        out->tasks[out->n_tasks] = describe(t, arena);
-        if (out->tasks[out->n_tasks++] == NULL)
-            return false;
-    }
-    return true;
-}
-
-bool tasks__show_data(const struct plans *p, struct arena *arena, Troupe__Rpc__Plans *out)
-{
-    Troupe__Rpc__TaskData *to = arena_calloc(arena, p->reminders_n + 1, sizeof *to);
-    out->task_data = arena_calloc(arena, p->reminders_n + 1, sizeof(void *));
-    if (to == NULL || out->task_data == NULL)
-        return false;
-    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
-        if (t->reminder->parked)
-            continue;
-        troupe__rpc__task_data__init(to);
-        to->name = pack_text(t->name);
-        to->done = pack_text(t->reminder->name);
-        to->input = pack_binary(t->input);
-        to->checkpoint = pack_binary(t->checkpoint);
-        to->finished = t->phase == TASK_FINISHED;
-        if (to->finished && t->status == TROUPE_OK)
-            to->result = pack_binary(t->result.len > 0 ? t->result : troupe_bytes_of("null"));
-        out->task_data[out->n_task_data++] = to++;
-    }
-    return true;
+    Troupe__Rpc__TaskData *to = arena_alloc(arena, sizeof *to);
+    if (to == NULL)
+        return NULL;
+    troupe__rpc__task_data__init(to);
+    to->name = pack_text(t->name);
+    to->done = pack_text(t->reminder->name);
+    to->input = pack_binary(t->input);
+    to->checkpoint = pack_binary(t->checkpoint);
+    to->finished = t->phase == TASK_FINISHED;
+    if (to->finished && t->status == TROUPE_OK)
+        to->result = pack_binary(t->result.len > 0 ? t->result : troupe_bytes_of("null"));
+    return to;
 }
 
 /* The tasks that tasks_list has found so far. */
 struct listing {
     struct arena *arena;
     Troupe__Rpc__PlannedTask **all;
-    size_t n, max, total;
+    size_t n, max;
+    bool more;
 };
 
 static void list_tasks(struct listing *to, const struct list *tasks)
 {
-    for (struct list *l = tasks->next; l != tasks; l = l->next, to->total++) {
-        if (to->n == to->max)
-            continue;
-        to->all[to->n] = describe(LIST_ENTRY(l, struct plan_task, link), to->arena);
-        to->n += to->all[to->n] != NULL;
+    for (struct list *l = tasks->next; l != tasks && !to->more; l = l->next) {
+        const struct plan_task *t = LIST_ENTRY(l, struct plan_task, link);
+        to->more = to->n == to->max || (to->all[to->n] = tasks__describe(t, to->arena)) == NULL;
+        to->n += !to->more;
     }
 }
 
 size_t tasks_list(const struct entities *es, struct arena *arena, Troupe__Rpc__PlannedTask **all,
-                  size_t max, size_t *total)
+                  size_t max, bool *more)
 {
     const struct tasks *ts = es->tasks;
     struct listing to = {.arena = arena, .all = all, .max = max};
@@ -118,21 +104,17 @@ size_t tasks_list(const struct entities *es, struct arena *arena, Troupe__Rpc__P
     for (uint32_t i = 0; i < ts->queues_n; i++) { /* queued tasks come last */
         const struct task_queue *q = ts->queues[i];
         list_tasks(&to, &q->suspects);
-        for (struct list *l = q->ready.next; l != &q->ready; l = l->next)
+        for (struct list *l = q->ready.next; l != &q->ready && !to.more; l = l->next)
             list_tasks(&to, &LIST_ENTRY(l, struct task_group, link)->tasks);
     }
-    *total = to.total;
+    *more = to.more;
     return to.n;
 }
 
-int tasks_list_saved(const struct store_key *entity, struct troupe_bytes plans, uint64_t now_ms,
-                     struct arena *arena, Troupe__Rpc__Plans *out)
+bool tasks_list_saved(const struct store_key *entity, struct plans *p, uint64_t now_ms,
+                      struct arena *arena, Troupe__Rpc__Plans *out)
 {
-    struct plans *p;
-    int rc = plans_parse(&p, plans);
-    if (rc != 0 || p == NULL)
-        return rc;
-    out->tasks = arena_calloc(arena, p->reminders_n + 1, sizeof(void *));
+    out->tasks = arena_calloc(arena, p->counts[PLANS_TASKS] + 1, sizeof(void *));
     bool whole = out->tasks != NULL;
     for (struct plan_task *t = task_first(p); whole && t != NULL; t = task_next(p, t)) {
         if (t->phase == TASK_BACKOFF && t->reminder->due_ms <= now_ms)
@@ -140,8 +122,7 @@ int tasks_list_saved(const struct store_key *entity, struct troupe_bytes plans, 
         out->tasks[out->n_tasks] = describe_in(entity, t, arena);
         whole = out->tasks[out->n_tasks++] != NULL;
     }
-    plans_free(p);
-    return whole ? 0 : TROUPE_ENOMEM;
+    return whole;
 }
 
 static uint64_t first_queued_ns(const struct list *tasks)
@@ -215,15 +196,15 @@ static bool cancel_task(struct plan_task *t)
     return true;
 }
 
-uint32_t tasks__change(const struct entity *e, bool retry, const char *only)
+bool tasks__change(struct plan_task *t, bool retry)
 {
-    const struct plans *p = entity__plans(e);
-    char key[TASK_KEY_BYTES];
-    uint32_t n = 0;
-    for (struct plan_task *t = task_first(p), *next; t != NULL; t = next) {
-        next = task_next(p, t);
-        if (only[0] == '\0' || strcmp(only, t->name) == 0 || strcmp(only, tasks__key(t, key)) == 0)
-            n += retry ? retry_task(t) : cancel_task(t);
-    }
-    return n;
+    return retry ? retry_task(t) : cancel_task(t);
+}
+
+struct plan_task *tasks__with_key(const struct plans *p, const char *key)
+{
+    char tag[TAG_DIGITS + 1], own[TASK_KEY_BYTES];
+    snprintf(tag, sizeof tag, "%.*s", TAG_DIGITS, key);
+    struct plan_task *t = task_with_tag(p, strtoull(tag, NULL, 16));
+    return t != NULL && strcmp(key, tasks__key(t, own)) == 0 ? t : NULL;
 }

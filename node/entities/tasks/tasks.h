@@ -6,6 +6,8 @@
 #include "node/entities/entities.h"
 #include "status.pb-c.h"
 
+struct plans;
+
 /* Call after entities_init. Returns 0 or TROUPE_ENOMEM. */
 int tasks_init(struct entities *es);
 /* Frees all attempts without reporting them. Call before entities_close. */
@@ -51,12 +53,12 @@ struct task_stats {
 /* Gets the statistics of task name i, valid until the next step. Returns false past the last. */
 bool tasks_stats(const struct entities *es, size_t i, struct task_stats *stats);
 /* Lists up to `max` tasks of the entities in memory, allocated in the arena. Returns how many were
- * listed, and sets *total. */
+ * listed, and sets *more if there are others. */
 size_t tasks_list(const struct entities *es, struct arena *arena, Troupe__Rpc__PlannedTask **all,
-                  size_t max, size_t *total);
-/* Lists the tasks in an entity's saved plans in out->tasks, which must be empty. Returns 0 or an
- * error of plans_parse. */
-int tasks_list_saved(const struct store_key *entity, struct troupe_bytes plans, uint64_t now_ms,
-                     struct arena *arena, Troupe__Rpc__Plans *out);
+                  size_t max, bool *more);
+/* Lists the tasks of plans that were read from the store in out->tasks, which must be empty. The
+ * plans are then only fit to be freed. Returns false if out of memory. */
+bool tasks_list_saved(const struct store_key *entity, struct plans *p, uint64_t now_ms,
+                      struct arena *arena, Troupe__Rpc__Plans *out);
 
 #endif

@@ -195,12 +195,12 @@ void tasks__read_output(struct troupe_ctx *ctx);
 
 /* ---- operate.c ---- */
 
-/* Sets out->tasks. Returns false if out of memory. */
-bool tasks__show(const struct plans *p, struct arena *arena, Troupe__Rpc__Plans *out);
-/* Sets out->task_data, which points into the tasks. Returns false if out of memory. */
-bool tasks__show_data(const struct plans *p, struct arena *arena, Troupe__Rpc__Plans *out);
-/* Retries or cancels the tasks with the name or key `only`; all if that is "". Returns how many
- * have changed. */
-uint32_t tasks__change(const struct entity *e, bool retry, const char *only);
+/* Both return a message in the arena, or NULL if out of memory. The second points into the task. */
+Troupe__Rpc__PlannedTask *tasks__describe(const struct plan_task *t, struct arena *arena);
+Troupe__Rpc__TaskData *tasks__describe_data(const struct plan_task *t, struct arena *arena);
+/* Returns the task with this key, or NULL. */
+struct plan_task *tasks__with_key(const struct plans *p, const char *key);
+/* Retries or cancels a task, which may free it. Returns whether that has changed anything. */
+bool tasks__change(struct plan_task *t, bool retry);
 
 #endif

@@ -137,6 +137,61 @@ static void all_queued_tasks_are_listed(void **state)
     assert_int_equal(count_saved("queued", NULL, true), 160 * 64);
 }
 
+enum { MANY = 2500 };
+
+static void start_many(const char *id)
+{
+    for (int i = 0; i < MANY; i++) {
+        char text[32];
+        snprintf(text, sizeof text, "unknown %d", i);
+        call(id, "start", text);
+    }
+    testcluster_run(&t, 1000);
+}
+
+static void tasks_in_entries_are_listed_from_the_store(void **state)
+{
+    start_many("a");
+    call_many(70, "start", "unknown");
+    start_many("z");
+    assert_int_equal(count_saved("queued", NULL, false), 2 * MANY + 70);
+}
+
+static Troupe__Rpc__Plans *ask_plans(const Troupe__Rpc__PlansRequest *request)
+{
+    uint8_t packed[512];
+    size_t len = protobuf_c_message_pack(&request->base, packed);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "job", "a", "$plans", troupe_bytes(packed, len), 0, 20000);
+    assert_string_equal(a.message, "");
+    return troupe__rpc__plans__unpack(NULL, a.payload.len, a.payload.data);
+}
+
+static void an_entity_lists_pages_of_tasks_and_cancels_them_by_key(void **state)
+{
+    static char gone[] = "gone";
+    Troupe__Rpc__PlansRequest request = TROUPE__RPC__PLANS_REQUEST__INIT;
+    start_many("a");
+    request.tasks = request.task_data = true;
+    Troupe__Rpc__Plans *first = ask_plans(&request), *last = ask_plans(first->next);
+    assert_int_equal(first->tasks_total, MANY);
+    assert_int_equal(first->n_task_data + last->n_task_data, MANY);
+    assert_string_equal(last->tasks[0]->label, "2000");
+    assert_null(last->next);
+
+    request.drop = request.quiet = true;
+    request.keys = (char *[]){first->tasks[7]->key, gone, last->tasks[7]->key};
+    request.n_keys = 3;
+    Troupe__Rpc__Plans *some = ask_plans(&request);
+    assert_true(some->changed == 2 && some->keys_done == 3 && some->n_tasks == 0);
+    request.n_keys = 0;
+    Troupe__Rpc__Plans *rest = ask_plans(&request);
+    assert_int_equal(rest->changed, MANY - 2);
+    Troupe__Rpc__Plans *all[] = {first, last, some, rest};
+    for (size_t i = 0; i < 4; i++)
+        troupe__rpc__plans__free_unpacked(all[i], NULL);
+}
+
 static void an_export_lists_only_tasks_that_will_call_a_method(void **state)
 {
     static char kinds[][8] = {"deaf", "job"};
@@ -164,6 +219,9 @@ static void invalid_requests_are_refused(void **state)
     saved.partition = 1 << 20;
     assert_int_equal(query("tasks", &list.base).status, TROUPE_INVALID_ARGUMENT);
     assert_int_equal(query("saved_tasks", &saved.base).status, TROUPE_INVALID_ARGUMENT);
+    saved.partition = 0;
+    saved.from_entry = (ProtobufCBinaryData){1, (uint8_t[]){'0'}}; /* of no entity */
+    assert_int_equal(query("saved_tasks", &saved.base).status, TROUPE_INVALID_ARGUMENT);
 }
 
 int main(void)
@@ -175,6 +233,8 @@ int main(void)
         JOB_TEST(parked_tasks_are_listed_without_loading_their_entities),
         JOB_TEST(a_long_backoff_is_listed_after_its_entity_has_stopped),
         JOB_TEST(all_queued_tasks_are_listed),
+        JOB_TEST(tasks_in_entries_are_listed_from_the_store),
+        JOB_TEST(an_entity_lists_pages_of_tasks_and_cancels_them_by_key),
         JOB_TEST(an_export_lists_only_tasks_that_will_call_a_method),
         JOB_TEST(invalid_requests_are_refused),
     };

@@ -2,6 +2,8 @@
 #include "tools/cli/data/export_lines.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "common/base/name.h"
 #include "proto/pack.h"
@@ -34,13 +36,52 @@ static void save_changes(struct inventory *all)
     all->node_calls = 0;
 }
 
+/* Moves the page's pending calls and position to `to`. Returns false if out of memory. */
+static bool move_pending(Troupe__Rpc__ExportedEntity *to, Troupe__Rpc__ExportedEntity *page)
+{
+    void **all = realloc(to->pending, (to->n_pending + page->n_pending + 1) * sizeof *all);
+    if (all == NULL)
+        return false;
+    if (page->n_pending > 0)
+        memcpy(all + to->n_pending, page->pending, page->n_pending * sizeof *all);
+    to->pending = (void *)all;
+    to->n_pending += page->n_pending;
+    page->n_pending = 0;
+    ProtobufCBinaryData done = to->more_pending;
+    to->more_pending = page->more_pending;
+    page->more_pending = done;
+    return true;
+}
+
+/* Fetches the further pages of the entity's pending calls. Returns the exit code. */
+static int complete_pending(struct inventory *all, char *kind, Troupe__Rpc__ExportedEntity *e)
+{
+    int rc = EXIT_OK;
+    Troupe__Rpc__ExportRequest request = TROUPE__RPC__EXPORT_REQUEST__INIT;
+    request.kind = kind;
+    request.ids = &e->id;
+    request.n_ids = 1;
+    request.pending = request.knows_collections = true;
+    for (bool exists = true; exists && rc == EXIT_OK && e->more_pending.len > 0;) {
+        request.pending_from = e->more_pending;
+        Troupe__Rpc__Export *page = (Troupe__Rpc__Export *)(void *)inventory_ask(
+            all, "export", &request.base, &troupe__rpc__export__descriptor, &rc);
+        exists = page != NULL && page->n_entities > 0;
+        if (exists && !move_pending(e, page->entities[0]))
+            rc = view_refuse(TROUPE_RESOURCE_EXHAUSTED, "out of memory", all->common->json);
+        troupe__rpc__export__free_unpacked(page, NULL);
+    }
+    return rc;
+}
+
 int export_fetch(struct inventory *all, Troupe__Rpc__ListedEntity *const *listed, size_t n,
                  void *data, export_cb take)
 {
     ProtobufCBinaryData ids[EXPORT_IDS];
     int rc = EXIT_OK;
+    size_t expected = EXPORT_IDS; /* a node loads all that is asked for, even if it answers fewer */
     for (bool wanted = true; wanted && n > 0;) {
-        size_t most = all->is_busy ? EXPORT_IDS_BUSY : EXPORT_IDS;
+        size_t most = all->is_busy && expected > EXPORT_IDS_BUSY ? EXPORT_IDS_BUSY : expected;
         Troupe__Rpc__ExportRequest request = TROUPE__RPC__EXPORT_REQUEST__INIT;
         request.kind = listed[0]->kind;
         request.ids = ids;
@@ -60,16 +101,19 @@ int export_fetch(struct inventory *all, Troupe__Rpc__ListedEntity *const *listed
             continue;
         }
         all->pending = page->pending;
-        for (size_t i = 0; i < page->n_entities && wanted; i++)
-            wanted = take(data, page->entities[i]);
+        for (size_t i = 0; i < page->n_entities && wanted; i++) {
+            rc = complete_pending(all, request.kind, page->entities[i]);
+            wanted = rc == EXIT_OK && take(data, page->entities[i]);
+        }
         size_t answered = page->answered < request.n_ids ? page->answered : request.n_ids;
         troupe__rpc__export__free_unpacked(page, NULL);
         if (answered == 0)
             return view_refuse(TROUPE_INTERNAL, "the node sent an empty reply", all->common->json);
+        expected = answered < EXPORT_IDS / 4 ? 4 * answered : EXPORT_IDS;
         listed += answered;
         n -= answered;
     }
-    return EXIT_OK;
+    return rc;
 }
 
 Troupe__Rpc__Export *export_fetch_one(struct troupe_client *client, const char *kind,

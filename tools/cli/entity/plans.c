@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/pack.h"
+#include "tools/cli/cluster/plan_pages.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/connect.h"
 #include "tools/cli/common/now.h"
@@ -21,6 +22,7 @@ struct order {
     char *entity;        /* NULL: all that have any */
     const char *message; /* the id of the only message to change; NULL: all */
     bool reminders, retry, drop;
+    bool wants_all; /* every page is needed, also without --json */
     uint32_t changed, entities;
 };
 
@@ -31,25 +33,19 @@ struct order {
 static Troupe__Rpc__Plans *ask_entity(struct order *o, struct connection *connection,
                                       struct troupe_bytes kind, struct troupe_bytes id, int *rc)
 {
-    uint8_t packed[32];
     Troupe__Rpc__PlansRequest request = TROUPE__RPC__PLANS_REQUEST__INIT;
     request.reminders = o->reminders;
     request.messages = !o->reminders;
     request.retry = o->retry;
     request.drop = o->drop;
     request.message = pack_text(o->message == NULL ? "" : o->message);
-    size_t len = troupe__rpc__plans_request__pack(&request, packed);
-    const struct call_args args = {.kind = kind,
-                                   .id = id,
-                                   .method = troupe_bytes_of("$plans"),
-                                   .payload = troupe_bytes(packed, len)};
-    const struct troupe_call_result *r = connection_call(connection, &args);
+    request.quiet = o->entity == NULL;
+    struct plan_pages pages = {connection, kind, id, !o->common.json && !o->wants_all, NULL};
+    Troupe__Rpc__Plans *plans = plan_pages_fetch(&pages, &request);
+    const struct troupe_call_result *r = pages.result;
     *rc = r == NULL ? EXIT_USAGE : (int)output_exit_code(r);
     if (r == NULL)
         return NULL;
-    Troupe__Rpc__Plans *plans =
-        r->status == TROUPE_OK ? troupe__rpc__plans__unpack(NULL, r->payload.len, r->payload.data)
-                               : NULL;
     if (r->status != TROUPE_OK)
         output_result(r, o->common.json);
     else if (plans == NULL)
@@ -63,7 +59,7 @@ static int find_message(const struct order *o, struct connection *connection,
                         struct troupe_bytes kind, struct troupe_bytes id)
 {
     int rc;
-    struct order look = {.common = o->common};
+    struct order look = {.common = o->common, .entity = o->entity, .wants_all = true};
     Troupe__Rpc__Plans *plans = ask_entity(&look, connection, kind, id, &rc);
     if (plans == NULL)
         return rc;
@@ -74,6 +70,16 @@ static int find_message(const struct order *o, struct connection *connection,
     if (found)
         return EXIT_OK;
     return view_refuse(TROUPE_NOT_FOUND, "the outbox has no message with this ID", o->common.json);
+}
+
+static json_t *plans_json(const Troupe__Rpc__Plans *plans)
+{
+    static const char *const paging[] = {"next", "keys_done", "reminders_total", "messages_total",
+                                         "tasks_total"};
+    json_t *json = view_json(&plans->base);
+    for (size_t i = 0; i < sizeof paging / sizeof paging[0]; i++)
+        json_object_del(json, paging[i]);
+    return json;
 }
 
 static int show_entity(struct order *o, struct connection *connection)
@@ -89,7 +95,7 @@ static int show_entity(struct order *o, struct connection *connection)
     if (plans == NULL)
         return rc;
     if (o->common.json)
-        view_print_json(stdout, view_json(&plans->base));
+        view_print_json(stdout, plans_json(plans));
     else if (o->reminders)
         plans_show_reminders(plans, wall_ms(), stdout);
     else
@@ -246,6 +252,8 @@ int command_reminders(int argc, char **argv)
         "longer retried automatically. Fix the cause, then use --retry. A repeating reminder\n"
         "continues with its next occurrence instead.\n"
         "\n"
+        "The table shows up to 2,000 reminders. --json, --retry and --drop cover all.\n"
+        "\n"
         "Examples:\n"
         "  troupe reminders table/7\n"
         "  troupe reminders table/7 --retry",
@@ -261,6 +269,7 @@ int command_outbox(int argc, char **argv)
         "A parked message is no longer retried automatically: it failed 16 times, its method\n"
         "is gone, or it was rejected and the sender did not handle that. For a single entity,\n"
         "--drop also discards messages to a kind or method that its node does not have.\n"
+        "The table shows up to 2,000 messages. --json, --retry and --drop cover all.\n"
         "\n"
         "Without KIND/ID, lists up to 1,000 entities with pending messages or parked items.\n"
         "This list can be 30 seconds old. --retry and --drop then apply to all entities with\n"

@@ -2,6 +2,7 @@
 #include "tools/cli/entity/plans_layout.h"
 
 #include "tools/cli/common/duration.h"
+#include "tools/cli/common/output.h"
 #include "tools/cli/common/table.h"
 
 /* "in 4m8s", "12s ago" */
@@ -28,6 +29,13 @@ static void cell_state(struct table *t, bool parked, bool sent, uint64_t not_bef
         table_cell(t, "waiting");
 }
 
+static void show_rest(uint32_t total, size_t shown_n, FILE *out)
+{
+    char number[OUTPUT_NUMBER_BYTES];
+    if (total > shown_n)
+        fprintf(out, "… and %s more: --json lists all\n", output_number(total - shown_n, number));
+}
+
 void plans_show_reminders(const Troupe__Rpc__Plans *plans, uint64_t now_ms, FILE *out)
 {
     static const struct table_column columns[] = {{"NAME", false},    {"DUE", false},
@@ -35,7 +43,7 @@ void plans_show_reminders(const Troupe__Rpc__Plans *plans, uint64_t now_ms, FILE
                                                   {"ATTEMPTS", true}, {"STATE", false}};
     struct table t;
     char text[DURATION_TEXT_BYTES];
-    if (plans->n_reminders == 0) {
+    if (plans->n_reminders == 0 && plans->reminders_total == 0) {
         fprintf(out, "no reminders\n");
         return;
     }
@@ -57,6 +65,7 @@ void plans_show_reminders(const Troupe__Rpc__Plans *plans, uint64_t now_ms, FILE
     }
     table_print(&t, out);
     table_close(&t);
+    show_rest(plans->reminders_total, plans->n_reminders, out);
 }
 
 void plans_show_messages(const Troupe__Rpc__Plans *plans, uint64_t now_ms, FILE *out)
@@ -83,6 +92,7 @@ void plans_show_messages(const Troupe__Rpc__Plans *plans, uint64_t now_ms, FILE 
     }
     table_print(&t, out);
     table_close(&t);
+    show_rest(plans->messages_total, plans->n_messages, out);
 }
 
 void plans_show_entities(const Troupe__Rpc__Planned *planned, uint64_t now_ms, FILE *out)

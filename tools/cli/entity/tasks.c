@@ -3,14 +3,16 @@
  * Each node reports the tasks in its memory, and the store supplies the rest. A change always
  * lists first and then names each task by its key. It thus never reaches a newer task of the same
  * name, or a node without tasks, which would apply the request to reminders and messages. */
+#include <stdlib.h>
 #include <string.h>
 
+#include "tools/cli/cluster/plan_pages.h"
 #include "tools/cli/cluster/question.h"
 #include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/entity/task_list.h"
 
-enum { DEFAULT_TIMEOUT_MS = 5000, DEFAULT_LIMIT = 100, NODE_LIMIT = 1000 };
+enum { DEFAULT_TIMEOUT_MS = 5000, DEFAULT_LIMIT = 100, NODE_LIMIT = 1000, KEYS_MAX = 1000 };
 
 static const char about[] =
     "Lists the tasks of an entity or of the whole cluster. The cluster's list begins with\n"
@@ -57,21 +59,13 @@ static Troupe__Rpc__Plans *call_entity(struct connection *connection, struct tro
                                        struct troupe_bytes id,
                                        const Troupe__Rpc__PlansRequest *request, struct view *view)
 {
-    uint8_t packed[128];
+    struct plan_pages pages = {.connection = connection, .kind = kind, .id = id};
+    Troupe__Rpc__Plans *plans = plan_pages_fetch(&pages, request);
+    const struct troupe_call_result *r = pages.result;
     *view = (struct view){
         .code = TROUPE_INTERNAL, .answered = true, .message = "cannot decode the reply"};
-    if (troupe__rpc__plans_request__get_packed_size(request) > sizeof packed)
-        return NULL;
-    size_t len = troupe__rpc__plans_request__pack(request, packed);
-    const struct call_args args = {.kind = kind,
-                                   .id = id,
-                                   .method = troupe_bytes_of("$plans"),
-                                   .payload = troupe_bytes(packed, len)};
-    const struct troupe_call_result *r = connection_call(connection, &args);
-    if (r == NULL)
-        return NULL;
-    if (r->status == TROUPE_OK)
-        return troupe__rpc__plans__unpack(NULL, r->payload.len, r->payload.data);
+    if (r == NULL || r->status == TROUPE_OK)
+        return plans;
     view->code = r->status;
     view->answered = r->answered;
     snprintf(view->message, sizeof view->message, "%.*s", (int)r->message.len,
@@ -179,30 +173,65 @@ static int confirm(const struct order *o)
     return ask_back("tasks", question);
 }
 
+/* Orders by entity, so that one call can change many tasks, and then by age. */
+static int by_entity(const void *a, const void *b)
+{
+    const Troupe__Rpc__PlannedTask *x = *(Troupe__Rpc__PlannedTask *const *)a;
+    const Troupe__Rpc__PlannedTask *y = *(Troupe__Rpc__PlannedTask *const *)b;
+    int order = strcmp(x->entity, y->entity);
+    return order != 0 ? order : (x->started_ms > y->started_ms) - (x->started_ms < y->started_ms);
+}
+
+static bool share_entity(const Troupe__Rpc__PlannedTask *a, const Troupe__Rpc__PlannedTask *b)
+{
+    return strcmp(a->kind, b->kind) == 0 && troupe_bytes_equal(troupe_bytes(a->id.data, a->id.len),
+                                                               troupe_bytes(b->id.data, b->id.len));
+}
+
+/* Changes task `from` of the list, and further ones of its entity. Returns where to continue. An
+ * older node knows only `task`, and changes that one. */
+static size_t change_some(struct order *o, struct connection *connection, size_t from,
+                          uint32_t *changed, struct view *view)
+{
+    Troupe__Rpc__PlannedTask *const *all = o->list.all.tasks;
+    const Troupe__Rpc__PlannedTask *t = all[from];
+    char *keys[KEYS_MAX];
+    size_t places[KEYS_MAX], end = from;
+    Troupe__Rpc__PlansRequest request = TROUPE__RPC__PLANS_REQUEST__INIT;
+    request.tasks = request.quiet = true;
+    request.retry = o->retry;
+    request.drop = o->cancel;
+    request.task = t->key;
+    request.keys = keys;
+    for (; end < o->list.all.n_tasks && request.n_keys < KEYS_MAX && share_entity(t, all[end]);
+         end++) {
+        places[request.n_keys] = end;
+        keys[request.n_keys] = all[end]->key;
+        request.n_keys += can_change(o, all[end]);
+    }
+    Troupe__Rpc__Plans *plans = call_entity(connection, troupe_bytes_of(t->kind),
+                                            troupe_bytes(t->id.data, t->id.len), &request, view);
+    if (plans == NULL) {
+        note_failure(o, "entity", t->entity, view->message);
+        return end;
+    }
+    size_t done_n = plans->keys_done == 0 ? 1 : plans->keys_done;
+    *changed += plans->changed;
+    troupe__rpc__plans__free_unpacked(plans, NULL);
+    return done_n < request.n_keys ? places[done_n] : end;
+}
+
 /* Stops at the first call without a reply, since each further one could take the whole timeout. */
 static int change(struct order *o, struct connection *connection)
 {
     char number[OUTPUT_NUMBER_BYTES];
     struct view view = {.answered = true};
     uint32_t changed = 0;
-    Troupe__Rpc__PlansRequest request = TROUPE__RPC__PLANS_REQUEST__INIT;
-    request.tasks = true;
-    request.retry = o->retry;
-    request.drop = o->cancel;
-    for (size_t i = 0; i < o->list.all.n_tasks && view.answered; i++) {
-        const Troupe__Rpc__PlannedTask *t = o->list.all.tasks[i];
-        if (!can_change(o, t))
-            continue;
-        request.task = t->key;
-        Troupe__Rpc__Plans *plans =
-            call_entity(connection, troupe_bytes_of(t->kind), troupe_bytes(t->id.data, t->id.len),
-                        &request, &view);
-        if (plans == NULL)
-            note_failure(o, "entity", t->entity, view.message);
-        else
-            changed += plans->changed;
-        troupe__rpc__plans__free_unpacked(plans, NULL);
-    }
+    Troupe__Rpc__Tasks *all = &o->list.all;
+    if (all->n_tasks > 0)
+        qsort(all->tasks, all->n_tasks, sizeof(void *), by_entity);
+    for (size_t i = 0; i < all->n_tasks && view.answered;)
+        i = can_change(o, all->tasks[i]) ? change_some(o, connection, i, &changed, &view) : i + 1;
     bool failed = json_array_size(o->failed) > 0;
     if (o->common.json)
         view_print_json(

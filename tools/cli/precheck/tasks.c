@@ -1,10 +1,11 @@
 /* Checks a cluster's pending tasks against the new code: their names, inputs, checkpoints and
  * `done` methods.
  *
- * The store lists the names of all tasks. Their data comes from their entities, which a pending
- * task keeps in memory anyway, for a sample of each name. */
+ * The store lists the names of all tasks. Their data comes from their entities, for a sample of
+ * each name. */
 #include <string.h>
 
+#include "tools/cli/cluster/plan_pages.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/data/inventory.h"
 #include "tools/cli/precheck/precheck.h"
@@ -119,18 +120,12 @@ static void check_done(struct precheck *c, const Troupe__Rpc__PlannedTask *of,
 /* Returns the plans of the task's entity, which the caller frees; or NULL. */
 static Troupe__Rpc__Plans *ask_entity(const struct scan *s, const Troupe__Rpc__PlannedTask *of)
 {
-    uint8_t packed[16];
     Troupe__Rpc__PlansRequest request = TROUPE__RPC__PLANS_REQUEST__INIT;
     request.tasks = request.task_data = true;
-    const struct call_args args = {
-        .kind = troupe_bytes_of(of->kind),
-        .id = troupe_bytes(of->id.data, of->id.len),
-        .method = troupe_bytes_of("$plans"),
-        .payload = troupe_bytes(packed, troupe__rpc__plans_request__pack(&request, packed))};
-    const struct troupe_call_result *r = connection_call(s->connection, &args);
-    return r == NULL || r->status != TROUPE_OK
-               ? NULL
-               : troupe__rpc__plans__unpack(NULL, r->payload.len, r->payload.data);
+    struct plan_pages pages = {.connection = s->connection,
+                               .kind = troupe_bytes_of(of->kind),
+                               .id = troupe_bytes(of->id.data, of->id.len)};
+    return plan_pages_fetch(&pages, &request);
 }
 
 static bool is_parked(const Troupe__Rpc__PlannedTask *task)

@@ -7,6 +7,7 @@
 #include "common/base/utf8.h"
 #include "proto/json/scan.h"
 #include "tools/cli/cluster/entries.h"
+#include "tools/cli/cluster/plan_pages.h"
 #include "tools/cli/common/duration.h"
 #include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
@@ -180,12 +181,14 @@ static void put_collections(struct data *d)
 
 static void put_plans(struct data *d)
 {
-    const struct troupe_call_result *r = call(d, "$plans", 0);
-    Troupe__Rpc__Plans *plans = NULL;
-    if (r != NULL && r->status == TROUPE_OK)
-        plans = troupe__rpc__plans__unpack(NULL, r->payload.len, r->payload.data);
+    Troupe__Rpc__PlansRequest request = TROUPE__RPC__PLANS_REQUEST__INIT;
+    request.reminders = request.messages = true;
+    struct plan_pages pages = {.connection = d->connection,
+                               .kind = troupe_bytes_of(d->kind),
+                               .id = troupe_bytes_of(d->id)};
+    Troupe__Rpc__Plans *plans = plan_pages_fetch(&pages, &request);
     if (plans == NULL)
-        note_refusal(d, "its reminders and messages", r);
+        note_refusal(d, "its reminders and messages", pages.result);
     json_t *all = plans == NULL ? NULL : view_json(&plans->base);
     put_json(d, ",\"reminders\":", json_incref(json_object_get(all, "reminders")));
     put_json(d, ",\"messages\":", json_incref(json_object_get(all, "messages")));

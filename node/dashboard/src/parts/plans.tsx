@@ -7,6 +7,16 @@ import { Empty, Tag } from "./bits";
 import { Table, type Column } from "./table";
 import { TaskTable } from "./tasks";
 
+/** Says that a table has only the first page, and which command lists the rest. */
+function Rest({ shown = 0, total = 0, command }: { shown?: number; total?: number; command: string }) {
+  if (total <= shown) return null;
+  return (
+    <p class="soft">
+      The first {count(shown)} of {count(total)}. For all of them, use <code>troupe {command}</code>.
+    </p>
+  );
+}
+
 export function EntityPlans({ kind, id, told }: { kind: string; id: string; told: Inspect }) {
   const unknown =
     told.phase === "absent" && "Unknown while the entity is not in memory. The Store page lists pending work.";
@@ -79,6 +89,7 @@ export function EntityPlans({ kind, id, told }: { kind: string; id: string; told
           }
           changed={plans.again}
         />
+        <Rest shown={plans.data?.tasks?.length} total={plans.data?.tasks_total} command="tasks --limit" />
       </section>
       <div class="columns">
         <section class="card stack">
@@ -91,6 +102,7 @@ export function EntityPlans({ kind, id, told }: { kind: string; id: string; told
             sort="Due"
             empty={unknown || "No reminders."}
           />
+          <Rest shown={plans.data?.reminders?.length} total={plans.data?.reminders_total} command="reminders --json" />
         </section>
         <section class="card stack">
           <h2>Outbox</h2>
@@ -102,6 +114,7 @@ export function EntityPlans({ kind, id, told }: { kind: string; id: string; told
             sort="To"
             empty={unknown || "No pending durable messages."}
           />
+          <Rest shown={plans.data?.messages?.length} total={plans.data?.messages_total} command="outbox --json" />
         </section>
         <section class="card stack">
           <h2>Timers</h2>
