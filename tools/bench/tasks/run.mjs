@@ -4,7 +4,7 @@ import os from "node:os";
 import path from "node:path";
 import { parseArgs } from "node:util";
 import { openBullmq } from "./bullmq.mjs";
-import { quantile, stopAll } from "./support.mjs";
+import { printFigures, stopAll } from "./support.mjs";
 import { openTroupe } from "./troupe.mjs";
 
 const USAGE = `usage: tools/bench/tasks/run.mjs BUILD [rate|latency|delay]... [OPTION]...
@@ -72,12 +72,6 @@ for (let round = 0; round <= sizes.rounds; round++) {
   }
 }
 
-const row = (name, cells) => console.log(name.padEnd(42) + cells.map((cell) => cell.padStart(10)).join(""));
-row("", ["median", "min", "max"]);
-for (const [name, values] of Object.entries(figures))
-  row(
-    name,
-    [0.5, 0, 1].map((q) => quantile(values, q).toLocaleString("en", { maximumSignificantDigits: 3 })),
-  );
+printFigures(figures);
 for (const { client } of subjects) await client.close();
 await stopAll();

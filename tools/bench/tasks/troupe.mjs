@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { folder, inParallel, now, quantile, start, until } from "./support.mjs";
 
-const PENDING_MAX = 8; // per entity, which keeps 1,000 entities below the node's queue limit
+const PENDING_MAX = 8; // per entity
 const POLLERS = 20;
 const here = path.dirname(fileURLToPath(import.meta.url));
 
