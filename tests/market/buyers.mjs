@@ -19,7 +19,6 @@ import { disagreements } from "./checker.mjs";
 
 const CALL_MS = 90_000; // a call that has no answer by then fails the test
 const RETRIED = ["UNAVAILABLE", "UNKNOWN", "ABORTED", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED", "CANCELLED"];
-const SEATS = 120;
 
 // Returns the variables in the file that the stand-ins write.
 export function readEnvironment(file) {
@@ -30,15 +29,16 @@ export function readEnvironment(file) {
 const postForm = (url, fields) => fetch(url, { method: "POST", body: new URLSearchParams(fields), redirect: "manual" });
 
 // Sends a request to a node, with retries under one idempotency key. Throws an error with the `status` of a refusal.
-export async function request(url, { body, token } = {}) {
+// `url` may be a function that chooses the node for each attempt. `retried` counts the retries by their cause.
+export async function request(url, { body, token, retried = {}, attemptMs = 8000 } = {}) {
   const headers = { "Content-Type": "application/json", "Idempotency-Key": randomUUID() };
   const deadline = Date.now() + CALL_MS;
-  for (;;) {
+  for (let attempt = 0; ; attempt++) {
     let problem;
     try {
       if (token) headers.Authorization = `Bearer ${await token()}`;
       const options = { method: body ? "POST" : "GET", body: JSON.stringify(body), headers };
-      const response = await fetch(url, { ...options, signal: AbortSignal.timeout(8000) });
+      const response = await fetch(typeof url === "function" ? url() : url, { ...options, signal: AbortSignal.timeout(attemptMs) });
       if (response.ok) return await response.json();
       problem = await response.json();
     } catch (error) {
@@ -48,8 +48,20 @@ export async function request(url, { body, token } = {}) {
       const { title: status, reason, detail } = problem;
       throw Object.assign(new Error(`${url}: ${status}: ${detail}`), { status, reason });
     }
-    await sleep(randomInt(100, 400));
+    const why = `${problem.title} ${problem.reason ?? ""}`.trim();
+    retried[why] = (retried[why] ?? 0) + 1;
+    await sleep(randomInt(100, 400) * Math.min(2 ** attempt, 8));
   }
+}
+
+// Maps the items with a few calls in progress at a time.
+async function mapGently(items, map) {
+  const [results, remaining] = [[], items.entries()];
+  const work = async () => {
+    for (const [i, item] of remaining) results[i] = await map(item);
+  };
+  await Promise.all(Array.from({ length: 32 }, work));
+  return results;
 }
 
 export class Crowd {
@@ -63,16 +75,15 @@ export class Crowd {
 
   // environment: the stand-ins' variables. url, standIns: where this process reaches the market and the stand-ins,
   // if not at the addresses that they have for each other.
-  static async gather(environment, { buyers = 20, url, standIns } = {}) {
+  static async gather(environment, { buyers = 20, gigs = 2, seats = 120, url, standIns } = {}) {
     const crowd = new Crowd();
-    Object.assign(crowd, { environment, url: url ?? environment.MARKET_URL, standIns: standIns ?? environment.PAYMENTS_URL });
+    Object.assign(crowd, { environment, seats, url: url ?? environment.MARKET_URL, standIns: standIns ?? environment.PAYMENTS_URL });
     const { run } = crowd;
     crowd.organiser = crowd.person(`organiser-${run}`);
     crowd.buyers = Array.from({ length: buyers }, (_, i) => crowd.person(`buyer-${run}-${i}`));
     crowd.org = `org/${run}`;
     await crowd.organiser.call(crowd.org, "create", { name: `Promoter ${run}` });
-    await crowd.#announce();
-    await crowd.#announce();
+    while (crowd.gigs.length < gigs) await crowd.#announce();
     return crowd;
   }
 
@@ -101,7 +112,7 @@ export class Crowd {
 
   async #announce() {
     const cents = 1000 + this.gigs.length;
-    const gig = { title: `Night ${this.run}`, startsAt: Date.now() + 30 * 86_400_000, cents, seats: SEATS };
+    const gig = { title: `Night ${this.run}`, startsAt: Date.now() + 30 * 86_400_000, cents, seats: this.seats };
     this.gigs.push({ id: await this.organiser.call(this.org, "announce", gig), cents, isOff: false, sold: 0 });
   }
 
@@ -129,7 +140,7 @@ export class Crowd {
 
   async #buyOnce(buyer) {
     const gig = this.gigs.at(-1 - randomInt(2));
-    const seat = randomInt(SEATS) + 1;
+    const seat = randomInt(this.seats) + 1;
     const order = await buyer.call(`gig/${gig.id}`, "checkout", { seat }).catch(ignoreRefusal);
     if (!order) return;
     this.acknowledged.push({ user: buyer.name, order, gig: gig.id, seat });
@@ -147,7 +158,7 @@ export class Crowd {
     }
     if (habit === "cancels and pays") await buyer.call(`order/${order}`, "cancel");
     await this.#pay(payment, habit === "is declined" ? "bad" : "good");
-    if (habit.startsWith("pays") && ++gig.sold === SEATS * 0.75) await this.#addGig();
+    if (habit.startsWith("pays") && ++gig.sold === this.seats * 0.75) await this.#addGig();
   }
 
   // An organisation has at most 50 gigs on sale, so a long run calls off the oldest.
@@ -171,6 +182,33 @@ export class Crowd {
         this.#failure ??= error;
       }
     });
+  }
+
+  async logIn() {
+    await mapGently(this.buyers, (buyer) => buyer.token());
+  }
+
+  // Lets all buyers ask for a seat at once. Returns how many found theirs taken, and the causes of their retries.
+  async rush(gig, chooseUrl) {
+    const result = { taken: 0, retried: {} };
+    const url = () => `${chooseUrl()}/v1/call/gig/${gig.id}/checkout`;
+    await Promise.all(this.buyers.map(async ({ name, token }, i) => {
+      const seat = (i % this.seats) + 1;
+      try {
+        const order = await request(url, { body: { seat }, token, retried: result.retried, attemptMs: 30_000 });
+        this.acknowledged.push({ user: name, order, gig: gig.id, seat });
+      } catch (error) {
+        if (error.reason !== "APPLICATION" || error.status !== "ALREADY_EXISTS") throw error;
+        result.taken++;
+      }
+    }));
+    return result;
+  }
+
+  // Pays for every acknowledged order.
+  async payAll() {
+    const buyers = new Map(this.buyers.map((buyer) => [buyer.name, buyer]));
+    await mapGently(this.acknowledged, async ({ user, order }) => this.#pay(await this.#paymentOf(buyers.get(user), order, false)));
   }
 
   // Waits until `count` more checkouts have been answered.
@@ -200,11 +238,8 @@ export class Crowd {
     return disagreements(this.records);
   }
 
-  // Stops the buyers, and waits until everything agrees. Returns figures of the run; `this.records` has the details.
-  async finish({ timeoutMs = 120_000 } = {}) {
-    await this.stop();
-    if (this.#failure) throw this.#failure;
-    await Promise.all([...this.#abandoned.values()].map((payment) => this.#pay(payment)));
+  // Waits until all records agree.
+  async agree(timeoutMs = 120_000) {
     const deadline = Date.now() + timeoutMs;
     for (;;) {
       const found = await this.compare();
@@ -212,6 +247,14 @@ export class Crowd {
       assert.ok(Date.now() < deadline, `${found.length} disagreements:\n${found.slice(0, 20).join("\n")}`);
       await sleep(500);
     }
+  }
+
+  // Stops the buyers, and waits until everything agrees. Returns figures of the run; `this.records` has the details.
+  async finish({ timeoutMs } = {}) {
+    await this.stop();
+    if (this.#failure) throw this.#failure;
+    await Promise.all([...this.#abandoned.values()].map((payment) => this.#pay(payment)));
+    await this.agree(timeoutMs);
     const outcomes = {};
     for (const { status, reason } of this.records.tickets) {
       const outcome = reason ? `${status} (${reason})` : status;
@@ -232,7 +275,7 @@ export class Crowd {
 
   // Reads everything through the calls that users have, and through the provider's API.
   async #collect() {
-    const tickets = (await Promise.all(this.buyers.map((buyer) => this.#ticketsOf(buyer)))).flat();
+    const tickets = (await mapGently(this.buyers, (buyer) => this.#ticketsOf(buyer))).flat();
     const views = await Promise.all(this.gigs.map(({ id }) => request(`${this.url}/v1/view/gig/${id}`)));
     const gigs = this.gigs.map((gig, i) => ({ ...gig, seats: views[i].seats }));
     const payments = (await this.#payments()).filter(({ title }) => title.endsWith(this.run));

@@ -1,5 +1,6 @@
 // The market in production: nodes that `troupe start` runs, a load balancer before them, and links that can be cut.
-import { execFile } from "node:child_process";
+import { execFile, execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
 import http from "node:http";
@@ -8,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { freePort } from "../../sdk/typescript/tests/ports.mjs";
 import { cleanup } from "../web/harness.mjs";
-import { env, launch } from "./project.mjs";
+import { copyMarket, env, launch, startStandIns } from "./project.mjs";
 
 // Forwards connections to a port on loopback. While it is cut, nothing passes, and neither end is told.
 class Link {
@@ -76,6 +77,7 @@ class Node {
       variables: {
         ...variables,
         DATABASE_URL: database.href,
+        TROUPE_NAME: name,
         TROUPE_HTTP_LISTEN: `127.0.0.1:${port}`,
         TROUPE_PROBE_LISTEN: `127.0.0.1:${probePort}`,
         TROUPE_LISTEN: node.address,
@@ -131,7 +133,7 @@ class Node {
   }
 }
 
-export class Deployment {
+class Deployment {
   nodes = [];
   #started = 0;
   #turn = 0;
@@ -146,10 +148,24 @@ export class Deployment {
     return deployment;
   }
 
-  #forward(request, response) {
+  #nextPort() {
     const ready = this.nodes.filter(({ isReady }) => isReady);
-    if (ready.length === 0) return void response.destroy();
-    const { port } = ready[this.#turn++ % ready.length];
+    return ready[this.#turn++ % ready.length]?.port;
+  }
+
+  // Returns the address of the next ready node, for more connections than the load balancer can hold.
+  anyUrl() {
+    return `http://127.0.0.1:${this.#nextPort() ?? this.nodes[0].port}`;
+  }
+
+  async ownerOf(entity) {
+    const { owner } = JSON.parse(await this.nodes[0].troupe("why", entity, "--json"));
+    return this.nodes.find(({ name }) => name === owner);
+  }
+
+  #forward(request, response) {
+    const port = this.#nextPort();
+    if (!port) return void response.destroy();
     const { url: path, method, headers } = request;
     const upstream = http.request({ host: "127.0.0.1", port, path, method, headers }, (reply) => {
       response.writeHead(reply.statusCode, reply.headers).flushHeaders();
@@ -169,4 +185,18 @@ export class Deployment {
   remove(node) {
     this.nodes = this.nodes.filter((each) => each !== node);
   }
+}
+
+// Builds the market in the folder `release-1`, and starts the stand-ins and three nodes.
+export async function deployMarket({ providerMs }) {
+  const folder = copyMarket("release-1");
+  execFileSync("npm", ["run", "--silent", "build"], { cwd: folder, env });
+  const deployment = await Deployment.open();
+  const variables = {
+    ...(await startStandIns(folder, deployment.url, providerMs)),
+    DATABASE_URL: process.env.DATABASE_URL,
+    TROUPE_SECRET: randomBytes(32).toString("hex"),
+  };
+  await Promise.all([1, 2, 3].map(() => deployment.add(folder, variables))); // all three find an empty database
+  return { deployment, folder, variables };
 }

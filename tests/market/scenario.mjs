@@ -1,16 +1,15 @@
 // The market on three nodes and PostgreSQL, with a browser and many buyers, under kills, a cut link and a release.
 // scenario.py starts the database. The faults repeat until MARKET_SECONDS have passed, and happen at least once.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { randomBytes, randomInt } from "node:crypto";
+import { randomInt } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 import { checkAccessible, open } from "../web/browser.mjs";
 import { run, test, until } from "../web/harness.mjs";
 import { Crowd, request } from "./buyers.mjs";
 import { disagreements } from "./checker.mjs";
-import { Deployment } from "./deployment.mjs";
-import { copyMarket, env, startStandIns, work } from "./project.mjs";
+import { deployMarket } from "./deployment.mjs";
+import { work } from "./project.mjs";
 import { announce, click, createOrg, follow, hold, pay, see } from "./steps.mjs";
 
 const seconds = Number(process.env.MARKET_SECONDS ?? 0);
@@ -20,15 +19,7 @@ let deployment, variables, folder, crowd, page;
 let release = 1;
 
 async function deploy() {
-  folder = copyMarket("release-1");
-  execFileSync("npm", ["run", "--silent", "build"], { cwd: folder, env });
-  deployment = await Deployment.open();
-  variables = {
-    ...(await startStandIns(folder, deployment.url, PROVIDER_MS)),
-    DATABASE_URL: process.env.DATABASE_URL,
-    TROUPE_SECRET: randomBytes(32).toString("hex"),
-  };
-  await Promise.all([1, 2, 3].map(() => deployment.add(folder, variables))); // all three find an empty database
+  ({ deployment, folder, variables } = await deployMarket({ providerMs: PROVIDER_MS }));
 }
 
 // The next release has another field in each order, and marks its payments. Its holds expire within the test.

@@ -1,4 +1,4 @@
-"""Runs scenario.mjs with a new PostgreSQL server: scenario.py BUILD [--seconds N]."""
+"""Runs a scenario with a new PostgreSQL server: scenario.py BUILD [--script FILE] [--seconds N]."""
 
 import argparse
 import os
@@ -11,6 +11,7 @@ from postgres_launcher import Postgres
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("build")
+parser.add_argument("--script", default="scenario.mjs")
 parser.add_argument("--seconds", type=int, default=0, help="repeat the faults for this long")
 options = parser.parse_args()
 
@@ -20,5 +21,5 @@ with tempfile.TemporaryDirectory() as work, Postgres(work) as database:
         "DATABASE_URL": database.url(),
         "MARKET_SECONDS": str(options.seconds),
     }
-    command = [str(Path(__file__).parent.parent / "web/run"), "../market/scenario.mjs"]
+    command = [str(Path(__file__).parent.parent / "web/run"), f"../market/{options.script}"]
     sys.exit(subprocess.call(command, env=os.environ | variables))

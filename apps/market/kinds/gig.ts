@@ -1,7 +1,7 @@
 import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, table } from "troupe";
 import { z } from "zod";
 import { Order } from "./order.ts";
-import { BATCH, internal, newId } from "./shared.ts";
+import { internal, newId, SEATS_MAX } from "./shared.ts";
 import { Site } from "./site.ts";
 
 export type Listing = { id: string; org: string; by: string; title: string; startsAt: number; cents: number };
@@ -49,20 +49,11 @@ export class Gig extends Entity {
     this.publish({ seat, as });
   }
 
-  callOff(): void {
+  async callOff(): Promise<void> {
     this.isOff = true;
     this.unlist();
-    this.remind(this.tellOrders, { every: 1000 });
+    for (const { value: order } of await this.orders.first(SEATS_MAX)) this.send(Order, order).callOff();
     this.publish({ isOff: true });
-  }
-
-  async tellOrders(): Promise<void> {
-    const batch = await this.orders.first(BATCH);
-    for (const { key, value: order } of batch) {
-      this.send(Order, order).callOff();
-      this.orders.delete(key);
-    }
-    if (batch.length < BATCH) this.forget(this.tellOrders);
   }
 
   unlist(): void {

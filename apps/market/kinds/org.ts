@@ -2,7 +2,7 @@ import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, permis
 import { z } from "zod";
 import { Gig, type Listing } from "./gig.ts";
 import { Ledger } from "./ledger.ts";
-import { id, internal, line, newId } from "./shared.ts";
+import { id, internal, line, newId, SEATS_MAX } from "./shared.ts";
 import { User } from "./user.ts";
 
 const MEMBERS_MAX = 50;
@@ -12,7 +12,7 @@ const announcement = z.object({
   title: line,
   startsAt: z.int().max(Date.UTC(2200, 0)),
   cents: z.int().min(100).max(1_000_000),
-  seats: z.int().min(1).max(1000),
+  seats: z.int().min(1).max(SEATS_MAX),
 });
 
 /** An organisation that puts on gigs. All members have the same rights. */

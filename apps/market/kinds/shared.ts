@@ -4,8 +4,8 @@ import { z } from "zod";
 /** Declares a method that only other entities can call. */
 export const internal = { keep: "durable", internal: true } as const;
 
-/** An entity can have 64 pending messages. One that writes to more recipients sends this many each second. */
-export const BATCH = 32;
+/** One read of a table returns at most 1,000 entries, so it covers all orders of a gig. */
+export const SEATS_MAX = 1000;
 
 export const line = z
   .string()

@@ -3,8 +3,9 @@ import { z } from "zod";
 import { mailDigest } from "./mail.ts";
 import { Order, type Ticket } from "./order.ts";
 import { Org } from "./org.ts";
-import { BATCH, id, internal, line } from "./shared.ts";
+import { id, internal, line } from "./shared.ts";
 
+const ERASED_AT_ONCE = 1000; // the most that one read of a table returns
 const HOLDS_MAX = 4;
 const ORGS_MAX = 10; // `close` leaves them all in one transaction, which has room for 16 entities
 
@@ -99,12 +100,12 @@ export class User extends Entity {
   }
 
   async erase(): Promise<void> {
-    const batch = await this.tickets.first(BATCH);
+    const batch = await this.tickets.first(ERASED_AT_ONCE);
     for (const { key: order } of batch) {
       this.send(Order, order).forgetBuyer();
       this.tickets.delete(order);
     }
-    if (batch.length < BATCH) {
+    if (batch.length < ERASED_AT_ONCE) {
       this.delete();
       this.publish({ deleted: true });
     }
