@@ -140,8 +140,8 @@ static uint64_t first_lapse_ms(const struct venue *v, uint64_t now_ms)
     return first_ms;
 }
 
-/* An entity has 64 reminders at most, and a venue thousands of bookings: so there is one reminder,
- * for the booking that lapses first. If that is paid or cancelled, the reminder comes in vain. */
+/* There is one reminder, for the booking that lapses first.
+ * If that is paid or cancelled, the reminder comes in vain. */
 static int remind(struct troupe_ctx *ctx, uint64_t due_ms)
 {
     return troupe_remind(ctx, "lapse", due_ms, 0, TROUPE_CATCH_UP_ONCE, troupe_bytes(NULL, 0));

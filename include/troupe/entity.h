@@ -529,9 +529,9 @@ enum troupe_catch_up {
  * A repeating reminder continues with its next occurrence instead.
  * `info` may reschedule or cancel the reminder. Deleting the entity deletes its reminders.
  *
- * Errors, which change nothing: TROUPE_EINVAL (name not 1 to 63 bytes, period below 1,000 ms,
- * due_ms or period_ms above 2^53, no `info` callback), TROUPE_ELIMIT (over 64 reminders, or payload
- * over 4 KiB), TROUPE_ENOMEM. */
+ * Errors, which change nothing: TROUPE_EINVAL (name not 1 to 320 bytes, period below 1,000 ms,
+ * due_ms or period_ms above 2^53, no `info` callback), TROUPE_ELIMIT (the backlog is full, or
+ * payload over 4 KiB), TROUPE_ENOMEM. */
 TROUPE_RESULT TROUPE_API int troupe_remind(struct troupe_ctx *ctx, const char *name,
                                            uint64_t due_ms, uint64_t period_ms,
                                            enum troupe_catch_up catch_up,
@@ -573,7 +573,7 @@ TROUPE_API void troupe_remind_cancel(struct troupe_ctx *ctx, const char *name);
  * messages.
  *
  * Errors, which change nothing: TROUPE_EINVAL (kind or method unknown on this node, invalid ID,
- * delay above 2^53 ms), TROUPE_ELIMIT (the entity has 64 messages or 256 KiB pending),
+ * delay above 2^53 ms), TROUPE_ELIMIT (the backlog is full, or message over 256 KiB),
  * TROUPE_ENOMEM. */
 TROUPE_RESULT TROUPE_API int troupe_send(struct troupe_ctx *ctx, const char *kind,
                                          struct troupe_bytes id, const char *method,
@@ -662,7 +662,7 @@ TROUPE_RESULT TROUPE_API int troupe_view_set_message(struct troupe_ctx *ctx,
  *
  * Errors, which change nothing: TROUPE_EINVAL (invalid name, label over 255 bytes, not allowed in
  * this callback), TROUPE_EBUSY (the name and label are in use), TROUPE_ELIMIT (input over 256 KiB,
- * over 1 MiB of task data, or over 64 tasks and reminders), TROUPE_EVERSION (the cluster has nodes
+ * or the backlog is full), TROUPE_EVERSION (the cluster has nodes
  * older than 0.4), TROUPE_ENOMEM. */
 TROUPE_RESULT TROUPE_API int troupe_task_start(struct troupe_ctx *ctx, const char *task,
                                                const char *label, const ProtobufCMessage *input);

@@ -236,8 +236,8 @@ const struct metric metrics_table[] = {
      METRIC_COUNTER, TASKS(errors, 1)},
     {"troupe_task_attempts_lost_total", "Attempts lost with their worker or node.", METRIC_COUNTER,
      TASKS(losses, 1)},
-    {"troupe_tasks_postponed_total", "Times a task found the queue full.", METRIC_COUNTER,
-     TASKS(postponed, 1)},
+    {"troupe_tasks_postponed_total", "Queued tasks whose entity was unloaded while they waited.",
+     METRIC_COUNTER, TASKS(postponed, 1)},
 
     /* Lease, partitions, members. */
     {"troupe_lease_age_seconds", "Time since the node's lease was last renewed.",

@@ -70,7 +70,8 @@ WRAP(int, planning__conclude, (struct troupe_ctx * ctx, int outcome))
 {
     outcome = __real_planning__conclude(ctx, outcome);
     struct plans *p = entity__plans(ctx->e);
-    bool drops = is == MUTANT_DELETION_DROPS && outcome == TROUPE_DELETE && p != NULL;
+    bool drops =
+        is == MUTANT_DELETION_DROPS && outcome == TROUPE_DELETE && p != NULL && p->marks_n == 0;
     for (struct plan_send *s; drops && p->in_entries && (s = plans_send_after(p, NULL)) != NULL;)
         plans_drop_send(p, s);
     return outcome;
