@@ -24,8 +24,7 @@ static uint32_t node_of(const struct remote *r, uint64_t errand)
     return n;
 }
 
-static void note_out(struct remote *r, uint64_t worker, uint64_t errand, char *repeat,
-                     bool is_batch)
+static struct remote_errand *note_out(struct remote *r, uint64_t worker, uint64_t errand)
 {
     if (r->out_n == r->out_cap) {
         r->out_cap = r->out_cap == 0 ? 64 : r->out_cap * 2;
@@ -34,11 +33,8 @@ static void note_out(struct remote *r, uint64_t worker, uint64_t errand, char *r
             world__misuse("out of memory");
     }
     struct remote_errand *e = &r->out[r->out_n++];
-    e->number = errand;
-    e->worker = worker;
-    e->repeat = repeat;
-    e->dropped = false;
-    e->is_batch = is_batch;
+    *e = (struct remote_errand){.number = errand, .worker = worker};
+    return e;
 }
 
 static struct remote_errand *find_out(const struct remote *r, uint64_t errand)
@@ -58,6 +54,8 @@ static void note_back(struct remote *r, struct remote_errand *e)
 }
 
 /* ---- errands that are asked twice ---- */
+
+enum { KIND_AT = 1, AGAIN_AT = 5, CALLS_AT = 6 }; /* in an errand */
 
 /* Returns an element of a JSON list, or no bytes. */
 static struct troupe_bytes element(struct troupe_bytes list, int at)
@@ -80,7 +78,6 @@ static bool is_name(struct troupe_bytes value, const char *name)
 /* Returns whether the errand is a call of a repeatable method, which the node sends alone. */
 static bool is_repeatable(const struct remote *r, struct troupe_bytes errand)
 {
-    enum { KIND_AT = 1, CALLS_AT = 6 };
     struct troupe_bytes kind = element(errand, KIND_AT),
                         call = element(element(errand, CALLS_AT), 0);
     struct troupe_bytes method = element(call, 1);
@@ -95,6 +92,17 @@ static bool is_repeatable(const struct remote *r, struct troupe_bytes errand)
     return false;
 }
 
+/* Returns how many hooks load the entity before the errand's first call; 0 if it has no call. */
+static int count_hooks(struct troupe_bytes errand)
+{
+    struct troupe_bytes calls = element(errand, CALLS_AT);
+    for (int n = 0;; n++) {
+        struct troupe_bytes type = element(element(calls, n), 0);
+        if (!is_name(type, "upgrade") && !is_name(type, "start"))
+            return type.len == 0 ? 0 : n;
+    }
+}
+
 static bool has_failed(struct troupe_bytes answer)
 {
     struct troupe_bytes what = element(element(element(answer, 1), 0), 0);
@@ -104,7 +112,6 @@ static bool has_failed(struct troupe_bytes answer)
 /* Returns the message that asks an errand again, on the heap: `again` is true there. */
 static char *write_repeat(struct troupe_bytes errand)
 {
-    enum { AGAIN_AT = 5 };
     struct troupe_bytes again = element(errand, AGAIN_AT);
     char *text;
     int before = (int)(again.data - errand.data), len = (int)(errand.len - again.len) - before;
@@ -125,6 +132,9 @@ static bool take_answer(struct remote *r, uint64_t errand, struct troupe_bytes a
         note_back(r, e);
         return true;
     }
+    /* A hook has ended the errand, so the call that is to run twice comes in the next one. */
+    if (e->hooks_n > 0 && !has_failed(answer) && element(element(answer, 1), e->hooks_n).len == 0)
+        r->repeats++;
     e->dropped = true;
     r->dropped_n++;
     return false;
@@ -306,8 +316,10 @@ static void note_errands(struct remote *r, uint64_t worker, struct troupe_bytes 
         json_scan_next(&in, ']');
         json_scan_uint(&in, &errand);
         bool repeats = r->repeats > 0 && !world__is_task_worker(worker);
-        bool is_batch = !repeats && !world__is_task_worker(worker) && is_repeatable(r, one);
-        note_out(r, worker, errand, repeats || is_batch ? write_repeat(one) : NULL, is_batch);
+        struct remote_errand *e = note_out(r, worker, errand);
+        e->is_batch = !repeats && !world__is_task_worker(worker) && is_repeatable(r, one);
+        e->repeat = repeats || e->is_batch ? write_repeat(one) : NULL;
+        e->hooks_n = repeats ? count_hooks(one) : 0;
         r->repeats -= repeats;
     }
 }

@@ -43,6 +43,7 @@ struct remote_errand {
     uint64_t number;
     uint64_t worker; /* the worker's id at the node */
     char *repeat;    /* asks it once more; NULL: the next answer counts */
+    int hooks_n;     /* hooks before the call that the test wants repeated */
     bool dropped;    /* the first answer has come */
     bool is_batch;   /* the repetition stands for an undone batch, so it follows only a success */
 };
