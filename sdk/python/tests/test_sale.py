@@ -10,7 +10,7 @@ from client_cluster import Cluster, needs_nodes
 
 from troupe import AsyncClient, Client, Entity, FailedPrecondition, durable
 
-views: list[int] = []
+runs: list[int] = []
 
 
 class Sale(Entity):
@@ -18,21 +18,21 @@ class Sale(Entity):
     sold: list[int]
     paid: int
 
-    @durable
+    @durable(repeatable=True)
     def buy(self, seat: int) -> int:
-        """Return a number that only the calls of one batch share."""
+        """Return how often the call has run: more than once only if its batch was undone."""
+        runs.append(seat)
         self.sold.append(seat)
         self.send(Sale, "till").pay(seat)
         if seat < 0:
             raise FailedPrecondition("declined")
-        return len(views)
+        return runs.count(seat)
 
     @durable
     def pay(self, cents: int) -> None:
         self.paid += cents
 
     def view(self) -> int:
-        views.append(len(self.sold))
         return len(self.sold)
 
 
@@ -52,7 +52,7 @@ class OnRealNode(unittest.TestCase):
         ):
 
             def rush(*declined: int) -> bool:
-                """Sell some seats, and return whether there was a batch."""
+                """Sell some seats, and return whether a batch was undone."""
                 seats = list(range(len(sold), len(sold) + 8))
                 replies = asyncio.run(buy_all(cluster.address, [*seats[:4], *declined, *seats[4:]]))
                 errors = [type(reply) for reply in replies if not isinstance(reply, int)]
@@ -60,8 +60,8 @@ class OnRealNode(unittest.TestCase):
                 sold.extend(seats)
                 self.assertEqual(sold, sorted(client.get(Sale, "a").sold))
                 wait("the payments", lambda: client.get(Sale, "till").paid == sum(sold))
-                return len(set(replies)) < len(replies)
+                return any(isinstance(reply, int) and reply > 1 for reply in replies)
 
             client(Sale, "till").pay(0)
-            wait("a batch", rush)
-            rush(-1)
+            self.assertFalse(rush())
+            wait("an undone batch", lambda: rush(-1))

@@ -94,13 +94,15 @@ describe("the pieces", needs("troupe-world"), () => {
     assert.equal(await world.get(Wallet, "ann").balance(), 90);
   });
 
-  test("a rejected send, and a full outbox", async () => {
+  test("a rejected send, and very many sends", async () => {
     const world = new World(Desk, Wallet);
     const desk = world.get(Desk, "a");
     await desk.bill({ cents: 101, times: 1 });
     assert.deepEqual((await world.state(desk)).failures, ["spend: FAILED_PRECONDITION"]);
-    await assert.rejects(desk.bill({ cents: 1, times: 65 }), { status: "RESOURCE_EXHAUSTED" });
+    await assert.rejects(desk.bill({ cents: 1, times: 200_000 }), { status: "RESOURCE_EXHAUSTED" });
     assert.equal(await world.get(Wallet, "ann").balance(), 100);
+    await desk.bill({ cents: 1, times: 65 });
+    assert.equal(await world.get(Wallet, "ann").balance(), 35);
   });
 
   test("a timer", async () => {

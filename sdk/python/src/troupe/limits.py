@@ -5,7 +5,7 @@ from __future__ import annotations
 from .errors import BadValue, TooLarge
 from .values.jsontext import code, is_whole
 
-MESSAGE_BYTES_MAX = 256 << 10  # of `send`; as much as an entity can have under way
+MESSAGE_BYTES_MAX = 256 << 10  # of one `send`
 QUESTION_BYTES_MAX = 15 << 20  # of `ask`; it has to fit into a frame
 PLAN_BYTES_MAX = 4096  # the arguments of a reminder or a timer
 PLAN_LABEL_BYTES_MAX = 255

@@ -229,7 +229,7 @@ class InAWorld(unittest.TestCase):
         invalid: dict[str, list[Any]] = {
             "task label": ["x" * 256],
             "task name": ["a b"],
-            "label": ["x" * 64],
+            "label": ["x" * 256],
             "cron": ["0 7 31 2 *", "0," * 124 + "0 * * * *"],
             "zone": ["PST"],
             "every": [0.5, -1, 1e308, 1e30],

@@ -4,7 +4,7 @@ import { type Calls, Entity, failedPrecondition } from "troupe";
 let views = 0;
 
 export class Sale extends Entity {
-  static override calls = { buy: "durable", pay: "durable" } satisfies Calls<Sale>;
+  static override calls = { buy: { keep: "durable", repeatable: true }, pay: "durable" } satisfies Calls<Sale>;
   plan = "x".repeat(4096);
   sold: number[] = [];
   paid = 0;
