@@ -138,7 +138,16 @@ bool entities_stop_one(struct entities *es, struct troupe_bytes kind, struct tro
 
 /* ---- saved states ---- */
 
-/* Returns NULL if out of memory. k may be NULL. */
+static bool has_only_hidden(const struct section *section)
+{
+    for (size_t i = 0; i < section->n; i++) {
+        if (!section->all[i].hidden)
+            return false;
+    }
+    return true;
+}
+
+/* Returns NULL if out of memory. k may be NULL. System collections leave no trace in the result. */
 static const char *list_collections(const struct kind *k, const struct store_row *row,
                                     struct arena *arena)
 {
@@ -146,6 +155,8 @@ static const char *list_collections(const struct kind *k, const struct store_row
     struct json_text t = {.arena = arena};
     if (!section_of_row(row->dedup, &section))
         return k != NULL && kind_declared(k)->collections_n > 0 ? "[]" : "";
+    if (k != NULL && kind_declared(k)->collections_n == 0 && has_only_hidden(&section))
+        return "";
     json_text_put_literal(&t, "[");
     for (size_t i = 0; i < section.n; i++) {
         if (!section.all[i].hidden)

@@ -19,6 +19,7 @@ troupe_test_options(test_cli_ops test_cli_store COST 100)
 
 troupe_script_test(support SCRIPT support.py $<TARGET_FILE:blab> ${CMAKE_BINARY_DIR})
 troupe_script_test(export_all SCRIPT export_all.py ${CMAKE_BINARY_DIR})
+troupe_script_test(export_backlog SCRIPT export_backlog.py ${CMAKE_BINARY_DIR})
 troupe_script_test(outbox SCRIPT outbox.py ${CMAKE_BINARY_DIR} sqlite)
 foreach(language python typescript)
   troupe_script_test(reload_check_${language} SCRIPT reload_check.py ${language} ${CMAKE_BINARY_DIR})
