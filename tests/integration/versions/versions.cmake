@@ -16,3 +16,12 @@ set_tests_properties(newer_python PROPERTIES LABELS integration SKIP_RETURN_CODE
   ENVIRONMENT "PYTHONPATH=${python_tests}/../src:${python_tests}/values:${python_tests}/entries;PYTHONDONTWRITEBYTECODE=1"
   ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 troupe_test_options(newer_python GROUP versions LABELS release NEEDS extra_programs)
+
+# Messages, reminders, tasks and idempotency keys through an upgrade from 0.4, and a rollback.
+foreach(store sqlite postgres)
+  troupe_script_test(backlog_versions_${store} TIMEOUT 900
+    SCRIPT backlogs.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.4 ${store})
+  troupe_test_options(backlog_versions_${store} GROUP versions NEEDS old_releases SLOTS BUSY COST 500)
+  set_property(TEST backlog_versions_${store} APPEND PROPERTY
+    ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/sdk/python/src)
+endforeach()
