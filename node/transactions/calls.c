@@ -23,7 +23,7 @@ static const char *late_entity(const struct message *m)
     const struct transaction *t = m->kept_in;
     for (uint32_t i = 0; t->refuser == NULL && i < t->parts_n; i++) {
         const struct part *part = t->parts[i];
-        if (part->place == PART_ASKED || part->p.state == PARTICIPANT_WAITING)
+        if (part->place == PART_ASKED || part->p.state == PARTICIPANT_WAITING || part == t->awaited)
             return part__name(part);
     }
     return NULL;
@@ -58,6 +58,7 @@ struct transaction *transaction__new(struct transactions *ts, enum transaction_o
     if (t == NULL)
         return NULL;
     list_init(&t->link);
+    list_init(&t->line_link);
     arena_init(&t->arena, CHUNK_BYTES, 0);
     t->coordinator = (const char *)arena_copy(&t->arena, coordinator).data;
     if (t->coordinator == NULL) {
@@ -88,6 +89,7 @@ struct message *transaction__take_message(struct transaction *t)
 void transaction__free(struct transaction *t)
 {
     INVARIANT(t->m == NULL);
+    admission__forget(t);
     for (uint32_t i = 0; i < t->parts_n; i++) {
         INVARIANT(t->parts[i]->p.lock == NULL && t->parts[i]->request == NULL);
         list_remove(&t->parts[i]->p.news);

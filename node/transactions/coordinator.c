@@ -323,6 +323,7 @@ void coordinator__advance(struct transaction *t)
         ending__abort(t, TROUPE_ABORTED, NOT_STARTED(NODE), "its caller has gone");
         return;
     }
+    admission__note_answers(t);
     if (t->refuser == NULL && (part = find_state(t, PARTICIPANT_REFUSED)) != NULL)
         begin_refusal(t, part);
     else if (t->refuser == NULL && !expand(t))
@@ -335,6 +336,8 @@ void coordinator__advance(struct transaction *t)
         end_attempt(t, part);
         return;
     }
+    if (admission__hold(t))
+        return;
     send_local(t);
     if (find_state(t, PARTICIPANT_REFUSED) != NULL || !send_remote(t))
         return; /* a refusal is in the news */

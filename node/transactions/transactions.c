@@ -6,6 +6,7 @@ enum { CONTENDED_S = 60 };
 void transactions_init(struct transactions *ts)
 {
     list_init(&ts->running);
+    list_init(&ts->waiting);
     list_init(&ts->open);
     list_init(&ts->sealed);
     list_init(&ts->verdicts);
@@ -46,6 +47,8 @@ static void discard_batches(struct transactions *ts, struct list *batches)
 
 void transactions_close(struct transactions *ts)
 {
+    while (!list_is_empty(&ts->waiting))
+        discard(transaction_at(ts->waiting.next));
     while (!list_is_empty(&ts->running))
         discard(transaction_at(ts->running.next));
     discard_batches(ts, &ts->open);
@@ -121,7 +124,7 @@ static void review(struct transaction *t)
  * oldest, and the others after a pause that grows with their number. */
 static void review_running(struct transactions *ts)
 {
-    enum { EACH_TURN_MAX = 256, PAUSE_NS = 4000 };
+    enum { EACH_TURN_MAX = 256 };
     uint64_t max = now_ns(ts) >= ts->review_all_ns ? UINT64_MAX : EACH_TURN_MAX, n = 0;
     struct list todo, *link;
     list_init(&todo);
@@ -131,7 +134,7 @@ static void review_running(struct transactions *ts)
         review(transaction_at(link));
     }
     if (n > EACH_TURN_MAX)
-        ts->review_all_ns = now_ns(ts) + n * PAUSE_NS;
+        ts->review_all_ns = now_ns(ts) + n * REVIEW_PAUSE_NS;
     if (!list_is_empty(&todo))
         wake_at(ts, ts->review_all_ns);
     list_splice(&ts->running, &todo);
@@ -143,6 +146,7 @@ void transactions_collect(struct transactions *ts)
     do
         locks_advance_workers(ts->entities);
     while (take_news(ts) && turn_has_time(&ts->fx->turn, TURN_SLOW, 1));
+    admission__review(ts);
     review_running(ts);
     if (take_news(ts))
         wake_at(ts, now_ns(ts)); /* for another review */
@@ -158,8 +162,9 @@ uint64_t transactions_next_ns(const struct transactions *ts)
 
 bool transactions_are_busy(const struct transactions *ts)
 {
-    return !list_is_empty(&ts->running) || !list_is_empty(&ts->open) ||
-           !list_is_empty(&ts->sealed) || !list_is_empty(&ts->verdicts);
+    return !list_is_empty(&ts->running) || !list_is_empty(&ts->waiting) ||
+           !list_is_empty(&ts->open) || !list_is_empty(&ts->sealed) ||
+           !list_is_empty(&ts->verdicts);
 }
 
 /* ---- for operators ---- */

@@ -8,6 +8,7 @@
 #include "node/routing/routing.h"
 
 enum { TRANSACTION_FLIGHTS = 4 }; /* store requests at a time; one is kept for doubts */
+enum { TRANSACTION_LINE_BUCKETS = 1024 };
 
 /* One TRANSACT request. */
 struct transaction_flight {
@@ -30,12 +31,15 @@ struct transactions {
 
     /* Private. */
     struct locks locks;
-    struct list running;  /* transactions that are in no batch, oldest first */
+    struct list running;  /* transactions that are in no batch and in no line, oldest first */
+    struct list waiting;  /* transactions in a line: see admission.c */
     struct list open;     /* batches whose rows are not taken yet, oldest first */
     struct list sealed;   /* batches that wait for a flight, or are in one */
     struct list verdicts; /* for other nodes' participants, to be sent with the next collect */
     struct transaction_flight flights[TRANSACTION_FLIGHTS];
+    struct transaction_line *lines[TRANSACTION_LINE_BUCKETS]; /* by the hash of the entity */
     uint64_t next_ns;
+    uint64_t review_lines_ns;
     uint64_t review_all_ns; /* until then, only the oldest running transactions are reviewed */
     uint32_t clock_lead_ms; /* see age_clock_ms */
     struct transaction_figures figures;

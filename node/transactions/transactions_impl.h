@@ -5,22 +5,25 @@
 #include "node/transactions/transactions.h"
 
 enum {
-    AGREE_MS = 1000,      /* for all participants of one attempt to agree */
-    VERDICT_MS = 400,     /* after that, until a participant asks the store instead of waiting */
-    PATIENCE_MS = 5,      /* before a younger transaction gives way; doubles with each restart */
-    ASK_PATIENCE_MS = 50, /* the same behind an `ask`, and up to as much again */
-    UNAVAILABLE_MS = 50,  /* between attempts while a participant cannot be reached */
-    BATCH_OPEN_MS = 4,    /* a batch that could be sent takes more transactions for this long */
-    BATCH_WAIT_MS = 20,   /* a batch waits this long for a transaction that runs on top of it */
-    BATCH_LATE_MS = 200,  /* after AGREE_MS, until a batch that could not be sent is given up */
-    READ_REPEATS_MAX = 3, /* of the readers, in one attempt */
+    AGREE_MS = 1000,        /* for all participants of one attempt to agree */
+    VERDICT_MS = 400,       /* after that, until a participant asks the store instead of waiting */
+    PATIENCE_MS = 5,        /* before a younger transaction gives way; doubles with each restart */
+    ASK_PATIENCE_MS = 50,   /* the same behind an `ask`, and up to as much again */
+    UNAVAILABLE_MS = 50,    /* between attempts while a participant cannot be reached */
+    BATCH_OPEN_MS = 4,      /* a batch that could be sent takes more transactions for this long */
+    BATCH_WAIT_MS = 20,     /* a batch waits this long for a transaction that runs on top of it */
+    BATCH_LATE_MS = 200,    /* after AGREE_MS, until a batch that could not be sent is given up */
+    READ_REPEATS_MAX = 3,   /* of the readers, in one attempt */
+    LINE_CALLS_MAX = 4,     /* unanswered calls to one entity, before transactions wait in line */
+    LINE_WAIT_MS = 60000,   /* until a transaction gives up its place in a line */
+    REVIEW_PAUSE_NS = 4000, /* between two reviews of a crowd, for each of its transactions */
     BATCH_MEMBERS_MAX = 64,
     BATCH_BYTES_FULL = 1 << 20, /* a batch with so much takes no more transactions */
     BATCH_ROWS_MAX = 1024,
     BATCH_BYTES_MAX = 32 << 20,
 };
 
-_Static_assert(AGREE_MS + VERDICT_MS < 2000, "no entity stays locked for 2 s");
+_Static_assert(AGREE_MS + VERDICT_MS < 2000, "no lock delays others for 2 s");
 _Static_assert((int)BATCH_ROWS_MAX <= (int)STORE_ROWS_MAX, "a batch is never cut");
 
 #define TRANSACTION_NO_MEMORY  "the node is out of memory"
@@ -50,6 +53,7 @@ struct part {
     bool is_current;    /* a reader's entity may change from now on */
     bool is_outdated;   /* another node's reader has to read again */
     bool expanded;      /* the calls that it has added are parts */
+    bool has_turn;      /* counts among the calls of its entity's line */
     const ProtobufCMessageDescriptor *reply_type; /* converts the reply to JSON; or NULL */
     uint64_t sent_ns;
     /* From another node's answer: see part__waited_ms and part__is_running. */
@@ -76,7 +80,7 @@ enum transaction_origin {
 
 /* One attempt of a transaction. Heap-allocated. */
 struct transaction {
-    struct list link; /* in transactions.running, or batch.members */
+    struct list link; /* in transactions.running, transactions.waiting or batch.members */
     struct transactions *ts;
     struct arena arena;
     uint8_t origin;    /* enum transaction_origin */
@@ -99,6 +103,12 @@ struct transaction {
     /* FROM_PEER. last: the transaction waits for no other lock. */
     bool last, wants_reply, answered;
     uint64_t first_hash; /* see Prepare in peer.proto */
+
+    /* See admission.c. */
+    struct part *awaited;  /* the transaction waits in the line of this part's entity; or NULL */
+    struct list line_link; /* with `awaited` */
+    uint64_t idle_ns;      /* with `awaited`: when its locks were last seen to delay nothing */
+    bool has_waited;       /* an attempt waits in one line at most */
 
     struct part *parts[RPC_TRANSACTION_CALLS_MAX];
     uint32_t parts_n;
@@ -243,6 +253,16 @@ static inline struct rpc_error row_error(enum troupe_status status, const char *
         error.cause = MAY_HAVE_RUN(CONSTRAINT);
     return error;
 }
+
+/* ---- admission.c ---- */
+
+/* Returns whether the transaction must not send its next calls yet. News tell when it may. */
+bool admission__hold(struct transaction *t);
+/* Both functions pass turns on: those of the parts that have answered, or all. */
+void admission__note_answers(struct transaction *t);
+void admission__forget(struct transaction *t);
+/* Takes the transactions that cannot wait any longer out of their lines. */
+void admission__review(struct transactions *ts);
 
 /* ---- reads.c ---- */
 

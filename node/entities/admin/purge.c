@@ -6,6 +6,7 @@
 #include "inventory.pb-c.h"
 #include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
+#include "node/entities/locks/locks.h"
 
 enum {
     PURGES_MAX = 8, /* under way */
@@ -297,6 +298,8 @@ static bool must_wait(struct entities *es, struct message *m, struct entity *e)
     if (free_purge(es) != NULL && (waits & input_stopped_by[INPUT_PURGE]) == 0 &&
         (e == NULL || (!copies__holds_purge(es, e) && entity__pending(e, PENDING_FOR_PURGE) == 0)))
         return false;
+    if (e != NULL && e->in_transaction)
+        e->extra->lock->delays_purge = true;
     calls_park(es->calls, m);
     calls_retry_at(es->calls, es->fx->now.mono_ns + LOOK_AGAIN_MS * NS_PER_MS);
     return true;

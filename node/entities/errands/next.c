@@ -9,14 +9,6 @@
 /* While both wait, so many timers or reminders alternate with so many messages. */
 enum { ROUND_HALF = 64 };
 
-static bool has_more_due(struct entities *es, struct entity *e)
-{
-    const struct entity_extra *x = e->extra;
-    uint64_t now_ns = es->fx->now.mono_ns;
-    return (x != NULL && x->timers_n > 0 && x->timers[timers__earliest(x)].due_ns <= now_ns) ||
-           (entity__plans(e) != NULL && planning__next_ns(es, e) <= now_ns);
-}
-
 void errands__count_turn(struct worker_entity *a, bool is_timed)
 {
     struct entity *e = a->e;
@@ -24,7 +16,7 @@ void errands__count_turn(struct worker_entity *a, bool is_timed)
         a->round_n++;
         /* The wheel reports the next one only at its next tick, after an errand of calls. */
         e->due |=
-            e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox) && has_more_due(a->es, e);
+            e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox) && timers__have_due(a->es, e);
     } else if (is_timed || a->round_n < ROUND_HALF || ++a->round_n == 2 * ROUND_HALF) {
         a->round_n = 0;
     }

@@ -43,7 +43,7 @@ static struct entity_lock *lock_new(struct entities *es, struct entity *e)
     list_push(&es->locks->all, &lock->link);
     lock->e = e;
     lock->pid = entity__pid(es, e);
-    lock->since_ns = lock->counted_ns = es->fx->now.mono_ns;
+    lock->since_ns = lock->idle_ns = lock->counted_ns = es->fx->now.mono_ns;
     lock->losses_n = es->ownership->losses_n;
     lock->timeline_ns = es->self->timeline_ns;
     e->extra->lock = lock;
@@ -274,7 +274,7 @@ void locks_stats(const struct entities *es, struct transaction_figures *figures)
     figures->locked = es->locks_n;
     for (const struct list *l = all->next; l != all; l = l->next) {
         const struct entity_lock *lock = LIST_ENTRY((uintptr_t)l, struct entity_lock, link);
-        uint64_t ms = (es->fx->now.mono_ns - lock->since_ns) / NS_PER_MS;
+        uint64_t ms = (es->fx->now.mono_ns - lock->idle_ns) / NS_PER_MS;
         figures->waiting += lock->e->mailbox_n;
         /* An entity of a lost partition blocks nobody: its calls go to the next owner. */
         if (ms > figures->lock_ms && ownership_is_held(es->ownership, lock->pid))

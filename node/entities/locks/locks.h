@@ -90,6 +90,7 @@ struct entity_lock {
     uint8_t access;   /* enum lock_access, with `batch` */
     bool in_doubt;    /* for operators */
     bool wants_check; /* the entity is saved again when the lock ends */
+    uint64_t idle_ns; /* the lock has delayed nothing until then, which its age leaves out */
 
     /* Read-only for node/transactions. */
     struct participant *holder; /* NULL: only the batch holds the lock */
@@ -103,6 +104,7 @@ struct entity_lock {
     struct entity *e; /* NULL: the entity has crashed or was dropped */
     struct savepoint *base, *top;
     bool gave_old_row;       /* the store may have the row of lock_take_old_row */
+    bool delays_purge;       /* a purge waits outside of the mailbox */
     bool stops;              /* a callback has asked to stop the entity */
     bool stopped_before_top; /* `stops` when `top` was taken */
     uint64_t losses_n, timeline_ns, counted_ns;
@@ -186,6 +188,8 @@ static inline bool participant_has_run_here(const struct participant *p)
 /* Returns whether this node may serve the participant's entity, and has not lost it since the
  * callback. The participant must have run here. */
 bool participant_is_intact(const struct entities *es, const struct participant *p);
+/* Returns whether the participant has agreed, and holds a lock that nothing waits for. */
+bool participant_delays_nothing(const struct entities *es, const struct participant *p);
 /* Returns whether the store has the entity as the participant has left it. */
 bool participant_is_saved(const struct entities *es, const struct participant *p);
 /* Returns whether the state that a participant without a change has read is as safe as the entity's

@@ -4,6 +4,7 @@
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/planning.h"
 
 /* ---- news ---- */
 
@@ -155,6 +156,33 @@ static struct entity *entity_of(const struct entities *es, const struct particip
 bool participant_is_intact(const struct entities *es, const struct participant *p)
 {
     return p->lock != NULL ? lock_is_intact(es, p->lock) : reader__entity(es, p) != NULL;
+}
+
+static bool plans_await_lock(const struct entity *e)
+{
+    const struct plans *plans = entity__plans(e);
+    return plans != NULL &&
+           (!list_is_empty(&plans->blocked) || !list_is_empty(&e->extra->planning->notices) ||
+            !list_is_empty(&e->extra->planning->reports));
+}
+
+/* No save takes an entity that has an undecided change. */
+static bool save_awaits_lock(const struct entity_lock *lock)
+{
+    return lock->top != NULL && lock->top->recorded.version > lock->e->saved;
+}
+
+bool participant_delays_nothing(const struct entities *es, const struct participant *p)
+{
+    const struct entity_lock *lock = p->lock;
+    if (p->state != PARTICIPANT_AGREED || p->is_reader || lock == NULL || lock->batch != NULL ||
+        lock->delays_purge || !lock_is_intact(es, lock))
+        return false;
+    const struct entity *e = lock->e;
+    return es->self->phase == RUNTIME_SERVING && partition__waits(es, lock->pid) == 0 &&
+           entity__pending(e, PENDING_MAILBOX | PENDING_CALLS | PENDING_DEFERRED) == 0 &&
+           !timers__have_due(es, e) && !e->tabled && e->extra->after_lock == 0 &&
+           !save_awaits_lock(lock) && !plans_await_lock(e);
 }
 
 bool participant_is_saved(const struct entities *es, const struct participant *p)

@@ -71,12 +71,14 @@ static bool has_older(const struct list *queue, uint64_t since_ns)
     return false;
 }
 
-/* An entity with an undecided change is in no queue. */
+/* An entity with an undecided change is in no queue. One whose transaction has waited in line has
+ * no earlier change to save. */
 static bool has_older_lock(const struct entities *es, uint64_t since_ns)
 {
     for (struct list *l = es->locks->all.next; l != &es->locks->all; l = l->next) {
-        const struct entity *e = LIST_ENTRY(l, struct entity_lock, link)->e;
-        if (e->undecided && e->dirty_ns <= since_ns)
+        const struct entity_lock *lock = LIST_ENTRY(l, struct entity_lock, link);
+        bool has_waited = lock->idle_ns > lock->since_ns;
+        if (lock->e->undecided && lock->e->dirty_ns <= since_ns && !has_waited)
             return true;
     }
     return false;

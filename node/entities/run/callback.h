@@ -352,6 +352,8 @@ uint64_t timers__idle_ns(const struct entities *es, const struct entity *e);
 /* Returns whether a timer, subscription, unanswered call, errand or imminent plan keeps the entity
  * in memory. */
 bool timers__has_business(const struct entities *es, const struct entity *e);
+/* Returns whether a timer or a plan is due. e->due can also mean that the entity is idle. */
+bool timers__have_due(const struct entities *es, const struct entity *e);
 /* Returns whether the entity cannot be unloaded even if memory is short. */
 bool timers__must_stay(const struct entities *es, const struct entity *e);
 

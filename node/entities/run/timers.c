@@ -162,6 +162,14 @@ static bool waits_in_memory(const struct entities *es, const struct entity *e)
     return x != NULL && (x->timers_n > 0 || x->subscriptions_n > 0 || !list_is_empty(&x->outcalls));
 }
 
+bool timers__have_due(const struct entities *es, const struct entity *e)
+{
+    const struct entity_extra *x = e->extra;
+    uint64_t now_ns = es->fx->now.mono_ns;
+    return (x != NULL && x->timers_n > 0 && x->timers[timers__earliest(x)].due_ns <= now_ns) ||
+           (entity__plans(e) != NULL && planning__next_ns(es, e) <= now_ns);
+}
+
 bool timers__has_business(const struct entities *es, const struct entity *e)
 {
     return waits_in_memory(es, e) || (e->extra != NULL && planning__is_busy(es, e));
