@@ -97,6 +97,7 @@ struct transaction {
     bool alone; /* does not run on top of a batch */
     bool apart; /* no transaction runs on top of this one */
     bool again, reads_only, wrote;
+    bool has_waited; /* in a line, which an attempt does at most once */
     bool was_slow;   /* a participant that could be reached has not agreed in time */
     bool calls_read; /* FROM_CLIENT: all calls are of methods that read */
     bool is_saved;   /* of a transaction with one participant: the store has what that has read */
@@ -108,7 +109,6 @@ struct transaction {
     struct part *awaited;  /* the transaction waits in the line of this part's entity; or NULL */
     struct list line_link; /* with `awaited` */
     uint64_t idle_ns;      /* with `awaited`: when its locks were last seen to delay nothing */
-    bool has_waited;       /* an attempt waits in one line at most */
 
     struct part *parts[RPC_TRANSACTION_CALLS_MAX];
     uint32_t parts_n;
