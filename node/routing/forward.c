@@ -357,6 +357,10 @@ void forward__message(struct router *router, struct message *m, uint32_t node)
     struct forward *f = of == NULL && method_has(m->method, BUILT_IN_CONTINUES)
                             ? lone(router, node, m)
                             : find_filling(router, node, of, message_trace(m), bytes);
+    if (f == NULL && router->forwards_n >= FORWARDS_MAX && m->type != MESSAGE_CAST) {
+        forward__retry_later(router, m);
+        return;
+    }
     if (f == NULL || !fill_in(f, m, &call)) {
         message_shed(router->calls, m,
                      "too many calls are being forwarded to other nodes: retry later");

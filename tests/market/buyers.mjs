@@ -11,7 +11,9 @@
 import assert from "node:assert/strict";
 import { createHash, randomInt, randomUUID } from "node:crypto";
 import fs from "node:fs";
+import http from "node:http";
 import { createInterface } from "node:readline";
+import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
@@ -28,9 +30,19 @@ export function readEnvironment(file) {
 
 const postForm = (url, fields) => fetch(url, { method: "POST", body: new URLSearchParams(fields), redirect: "manual" });
 
+const sendOnce = (url, options) => fetch(url, { ...options, signal: AbortSignal.timeout(8000) });
+
+// With thousands of connections, `fetch` would take more CPU than the nodes.
+const agent = new http.Agent({ keepAlive: true });
+const sendInCrowd = (url, { body, ...options }) =>
+  new Promise((resolve, reject) => {
+    const answer = (response) => resolve({ ok: response.statusCode === 200, json: () => json(response) });
+    http.request(url, { ...options, agent, signal: AbortSignal.timeout(30_000) }, answer).on("error", reject).end(body);
+  });
+
 // Sends a request to a node, with retries under one idempotency key. Throws an error with the `status` of a refusal.
 // `url` may be a function that chooses the node for each attempt. `retried` counts the retries by their cause.
-export async function request(url, { body, token, retried = {}, attemptMs = 8000 } = {}) {
+export async function request(url, { body, token, retried = {}, send = sendOnce } = {}) {
   const headers = { "Content-Type": "application/json", "Idempotency-Key": randomUUID() };
   const deadline = Date.now() + CALL_MS;
   for (let attempt = 0; ; attempt++) {
@@ -38,7 +50,7 @@ export async function request(url, { body, token, retried = {}, attemptMs = 8000
     try {
       if (token) headers.Authorization = `Bearer ${await token()}`;
       const options = { method: body ? "POST" : "GET", body: JSON.stringify(body), headers };
-      const response = await fetch(typeof url === "function" ? url() : url, { ...options, signal: AbortSignal.timeout(attemptMs) });
+      const response = await send(typeof url === "function" ? url() : url, options);
       if (response.ok) return await response.json();
       problem = await response.json();
     } catch (error) {
@@ -48,7 +60,8 @@ export async function request(url, { body, token, retried = {}, attemptMs = 8000
       const { title: status, reason, detail } = problem;
       throw Object.assign(new Error(`${url}: ${status}: ${detail}`), { status, reason });
     }
-    const why = `${problem.title} ${problem.reason ?? ""}`.trim();
+    const isRefusal = problem.title === "RESOURCE_EXHAUSTED" && problem.reason !== "BUSY";
+    const why = isRefusal ? `refused: ${problem.detail}` : `${problem.title} ${problem.reason ?? ""}`.trim();
     retried[why] = (retried[why] ?? 0) + 1;
     await sleep(randomInt(100, 400) * Math.min(2 ** attempt, 8));
   }
@@ -195,7 +208,7 @@ export class Crowd {
     await Promise.all(this.buyers.map(async ({ name, token }, i) => {
       const seat = (i % this.seats) + 1;
       try {
-        const order = await request(url, { body: { seat }, token, retried: result.retried, attemptMs: 30_000 });
+        const order = await request(url, { body: { seat }, token, retried: result.retried, send: sendInCrowd });
         this.acknowledged.push({ user: name, order, gig: gig.id, seat });
       } catch (error) {
         if (error.reason !== "APPLICATION" || error.status !== "ALREADY_EXISTS") throw error;

@@ -65,11 +65,12 @@ function killAll(pids) {
 class Node {
   isReady = false;
 
-  static async start(name, folder, variables) {
+  static async start(name, folder, variables, hasLinks) {
     const node = new Node();
     const [port, probePort, rpc, peer] = await Promise.all([1, 2, 3, 4].map(() => freePort()));
     const database = new URL(variables.DATABASE_URL);
-    const links = [await Link.to(Number(database.port)), await Link.to(peer)];
+    const link = (port) => (hasLinks ? Link.to(port) : { port });
+    const links = [await link(Number(database.port)), await link(peer)];
     database.port = links[0].port;
     Object.assign(node, { name, folder, port, probePort, links, address: `127.0.0.1:${rpc}`, secret: variables.TROUPE_SECRET });
     node.program = launch(name, ["troupe", "start", "app.ts"], {
@@ -177,7 +178,7 @@ class Deployment {
   }
 
   async add(folder, variables) {
-    const node = await Node.start(`node-${++this.#started}`, folder, variables);
+    const node = await Node.start(`node-${++this.#started}`, folder, variables, this.hasLinks);
     this.nodes.push(node);
     return node;
   }
@@ -188,10 +189,11 @@ class Deployment {
 }
 
 // Builds the market in the folder `release-1`, and starts the stand-ins and three nodes.
-export async function deployMarket({ providerMs }) {
+// The links run in this process, so a test that keeps it busy has to do without them.
+export async function deployMarket({ providerMs, hasLinks = true }) {
   const folder = copyMarket("release-1");
   execFileSync("npm", ["run", "--silent", "build"], { cwd: folder, env });
-  const deployment = await Deployment.open();
+  const deployment = Object.assign(await Deployment.open(), { hasLinks });
   const variables = {
     ...(await startStandIns(folder, deployment.url, providerMs)),
     DATABASE_URL: process.env.DATABASE_URL,

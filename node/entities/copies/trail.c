@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/entities/collections/entries.h"
+#include "node/entities/collections/system.h"
 #include "node/entities/dedup/log.h"
 
 enum {
@@ -139,7 +140,7 @@ bool trail__changed(struct entities *es, struct entity *e)
         return true;
     uint64_t bytes = t->booked_bytes + RECORD_BYTES_BESIDES + e->state_bytes;
     bool slow = t->booked_ns >= BOOKED_MS_MAX * NS_PER_MS && t->costs[e->kind].ns > TRAIL_QUICK_NS;
-    bytes += dedup_record_room(e->dedup) + entries__pending_bytes(e);
+    bytes += dedup_record_room(e->dedup) + system__unsaved_bytes(e);
     if (slow || !has_room(es, t, bytes) || !push(t, e)) {
         note_full(es, e, slow);
         return false;

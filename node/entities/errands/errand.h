@@ -48,8 +48,8 @@ struct worker_entity {
 
     /* The errand that was written last. */
     uint64_t asked;        /* the errand's serial number on this node */
-    uint32_t taken_n;      /* results applied so far */
     uint64_t chain;        /* the call chain (ask.c) that the errand's calls belong to; 0: none */
+    uint32_t taken_n;      /* results applied so far */
     uint32_t questions_n;  /* unfinished calls from the entity's handlers to other entities */
     uint64_t asks_ns;      /* when the latest of them began */
     uint64_t asks_hash;    /* of the entity that got the latest, until it answers; or 0 */
@@ -65,9 +65,9 @@ struct worker_entity {
 
     /* The size and the room of errands (room.c). */
     struct errand_recipient recipients[ERRAND_RECIPIENTS_MAX]; /* the newest first */
-    uint8_t recipients_n;
-    uint8_t offer_n;        /* the most calls for the next errand */
     uint64_t backlog_limit; /* on which the errand's room is based, even if it has fallen; or 0 */
+    uint8_t recipients_n;
+    uint8_t offer_n; /* the most calls for the next errand */
 
     uint8_t round_n; /* the place in a round of timed callbacks and calls (next.c) */
 

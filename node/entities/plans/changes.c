@@ -44,10 +44,13 @@ static void link_plan(struct plans *p, struct plan *plan)
 {
     INVARIANT(plan->type != PLAN_SEND);
     list_remove(&plan->change);
+    plan->changed = plan->was_clean; /* so that a clean plan does not enter plans.changed */
     if (plan->type == PLAN_REMINDER)
         plans_reminder_changed(p, plans__reminder_of(plan));
     else
         plans__receipt_changed(p, (struct plan_receipt *)(void *)plan);
+    if (plan->was_clean)
+        plan->changed = false;
 }
 
 static void unlink_plan(struct plans *p, struct plan *plan)
@@ -119,6 +122,7 @@ void plans__uncount(struct plans *p, struct plan *plan)
     p->fresh_n -= plan->fresh;
     p->fresh_bytes -= plan->fresh ? PLAN_STORED_BYTES : 0;
     plan->linked = false;
+    plan->was_clean = p->in_entries && plan->stored && list_is_empty(&plan->change);
     set_counted(p, plan, 0, 0);
     plans__forget_change(plan);
 }

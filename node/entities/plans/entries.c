@@ -141,6 +141,11 @@ void plans_forget_entries(struct plans *p)
     p->removals_n = 0;
     p->lost_removals = false;
     each_plan(p, note_unstored);
+    for (size_t i = 0; i < p->marks_n; i++) {
+        const struct plans_mark *m = &p->marks[i];
+        for (struct list *l = m->removed.next; l != &m->removed; l = l->next)
+            LIST_ENTRY(l, struct plan, change)->was_clean = false;
+    }
 }
 
 /* ---- writing ---- */

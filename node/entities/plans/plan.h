@@ -66,10 +66,11 @@ struct plan {
     uint32_t bytes;    /* of its contents, as counted in plans.bytes */
     uint16_t classes;  /* bits of enum plan_class, as counted in plans.counts */
     uint8_t type;
-    bool linked : 1;  /* the plan is in the indexes */
-    bool fresh : 1;   /* added by the running callback */
-    bool changed : 1; /* in plans.changed */
-    bool stored : 1;  /* the plan has an entry; valid while plans.in_entries */
+    bool linked : 1;    /* the plan is in the indexes */
+    bool fresh : 1;     /* added by the running callback */
+    bool changed : 1;   /* in plans.changed */
+    bool stored : 1;    /* the plan has an entry; valid while plans.in_entries */
+    bool was_clean : 1; /* the entry was up to date when the plan was unlinked */
 };
 
 /* A savepoint: see changes.c. */

@@ -125,8 +125,12 @@ bool announced__are_known(struct entities *es, struct entity *e)
     const struct collection *table = find_table(e);
     if (table == NULL)
         return true;
-    if (!es->kinds->all[e->kind].worker->has_watchers_table)
-        return false; /* everybody would be announced again */
+    if (!es->kinds->all[e->kind]
+             .worker->has_watchers_table) { /* everybody would be announced again */
+        log_add(es->fx, RUNTIME_WARN, "presence hooks are paused: the SDK is too old", "entity",
+                entity__name(es, e), NULL);
+        return false;
+    }
     const struct announced *a = e->extra->announced;
     if (is_current(a, table) && a->is_complete)
         return true;

@@ -45,6 +45,13 @@ static uint32_t pid_of(const struct entities *es, const struct task_group *g)
     return name_partition(g->by_entity.key, es->self->partition_bits);
 }
 
+/* Lets node/reminders load an entity, because one of its tasks has no ticket. */
+static void allow_wake(struct entities *es, uint64_t hash, uint8_t kind, struct troupe_bytes id)
+{
+    for (struct task_group *g = NULL; (g = tasks__next_group(es, hash, kind, id, g)) != NULL;)
+        g->wake_ms = 0;
+}
+
 /* ---- leaving ---- */
 
 static bool has_room(const struct entities *es)
@@ -77,12 +84,16 @@ void tasks__leave_tickets(struct entities *es, struct entity *e)
     if (p == NULL || p->counts[PLANS_QUEUED_TASKS] == 0 || e->partial)
         return;
     e->extra->planning->has_left_tickets = true;
+    uint32_t covered_n = 0;
     for (struct task_group *g = NULL; has_room(es) && (g = next_of(es, e, g)) != NULL;) {
         if (g->held_by != NULL)
             tasks__set_ready(g->held_by, true);
         if (g->unloaded_n == 0 && !list_is_empty(&g->tasks))
             make_ticket(es, g, planning__needed_ms(p));
+        covered_n += g->unloaded_n;
     }
+    if (covered_n < p->counts[PLANS_QUEUED_TASKS])
+        allow_wake(es, e->hash, e->kind, troupe_bytes(e->id, e->id_len));
 }
 
 /* ---- dropping ---- */
@@ -139,14 +150,17 @@ bool tasks__only_waits(const struct entities *es, uint64_t hash, uint8_t kind,
     return waits;
 }
 
-/* Returns false if the entity cannot be woken. */
+/* Returns false if the queue should no longer wait for the entity. A full node soon makes room. */
 static bool call(struct entities *es, struct task_group *g)
 {
     const struct store_key key = {.pid = pid_of(es, g),
                                   .kind = es->kinds->all[g->kind].name,
                                   .id = troupe_bytes(g->id, g->id_len)};
-    g->called_ns = es->fx->now.mono_ns;
-    return ownership_is_owned(es->ownership, key.pid) && entities_wake(es, &key) == ENTITY_AWAKE;
+    if (g->called_ns == 0)
+        g->called_ns = es->fx->now.mono_ns;
+    return es->fx->now.mono_ns < g->called_ns + CALL_MS * NS_PER_MS &&
+           ownership_is_owned(es->ownership, key.pid) &&
+           (entities_wake(es, &key) == ENTITY_AWAKE || evict__is_full(es));
 }
 
 bool tasks__call_tickets(struct task_queue *q, uint32_t n)
@@ -157,10 +171,10 @@ bool tasks__call_tickets(struct task_queue *q, uint32_t n)
     for (struct list *l = q->ready.next, *next; l != &q->ready && n > 0; l = next, n--) {
         struct task_group *g = LIST_ENTRY(l, struct task_group, link);
         next = l->next;
-        bool is_late =
-            g->called_ns != 0 && es->fx->now.mono_ns >= g->called_ns + CALL_MS * NS_PER_MS;
-        if (g->unloaded_n > 0 && (is_late || (g->called_ns == 0 && !call(es, g))))
-            drop(es, g);
+        if (g->unloaded_n == 0 || call(es, g))
+            continue;
+        allow_wake(es, g->by_entity.key, g->kind, troupe_bytes(g->id, g->id_len));
+        drop(es, g);
     }
     const struct task_group *first = LIST_ENTRY(q->ready.next, struct task_group, link);
     if (list_is_empty(&q->ready) || first->unloaded_n == 0)

@@ -131,6 +131,13 @@ describe("the pieces", needs("troupe-world"), () => {
     assert.deepEqual((await world.state(desk)).expired.sort(), ["x", "z"]);
   });
 
+  test("a label can be a number in JavaScript", async () => {
+    const world = new World(Desk);
+    const desk = world.get(Desk, "a");
+    await desk.order({ order: 7 as never });
+    assert.equal((await world.reminders(desk)).length, 1);
+  });
+
   test("events", async () => {
     const world = new World(Desk, Room);
     const desk = world.get(Desk, "a");

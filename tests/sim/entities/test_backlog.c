@@ -346,6 +346,23 @@ static void calls_wait_for_the_commit_of_many_entries(void **state)
     expect_all_ok(p);
 }
 
+static void calls_beyond_the_limit_of_forwards_wait(void **state)
+{
+    static struct testcluster_peer *peers[4200];
+    char id[8];
+    start_calm(2);
+    for (int i = 0; i == 0 || resident(id) != NULL; i++) {
+        snprintf(id, sizeof id, "m%d", i);
+        order(id, "remind", (struct mill_order){.count = 1, .delay_ms = HOUR_MS});
+    }
+    t.save_ns = 500 * NS_PER_MS;
+    for (size_t i = 0; i < 4200; i++)
+        peers[i] = rush(id, "remind", &(struct mill_order){.count = 1, .delay_ms = HOUR_MS}, 1);
+    testcluster_run(&t, 5000);
+    for (size_t i = 0; i < 4200; i++)
+        expect_all_ok(peers[i]);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_mills, close_story)
 
 int main(void)
@@ -367,6 +384,7 @@ int main(void)
         TEST(two_full_entities_do_not_deadlock),
         TEST(backlogs_do_not_close_the_node),
         TEST(calls_wait_for_the_commit_of_many_entries),
+        TEST(calls_beyond_the_limit_of_forwards_wait),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -164,6 +164,33 @@ static void tasks_without_a_place_in_the_queue_still_run(void **state)
     }
 }
 
+static void a_ticket_does_not_hide_a_task_with_another_name(void **state)
+{
+    start_in_each(1, "start");
+    call("0", "start", "unknown");
+    testcluster_run(&t, 10 * 60000);
+    assert_int_equal(entities()->entities_n, 0);
+    config()->memory_bytes_max = 1; /* so that the first ticket's turn is lost */
+    connect_worker(0, 1);
+    testcluster_run(&t, 2000);
+    assert_int_equal(runs_n, 0);
+    config()->memory_bytes_max = 0;
+    await_run(0, 61000);
+}
+
+static void tickets_outlast_a_moment_without_memory(void **state)
+{
+    enum { ENTITIES = 100 };
+    start_in_each(ENTITIES, "start");
+    testcluster_run(&t, 10 * 60000);
+    config()->memory_bytes_max = 1;
+    connect_worker(0, 1);
+    testcluster_run(&t, 500);
+    assert_int_equal(queued(), ENTITIES);
+    config()->memory_bytes_max = 0;
+    await_run(0, 1000);
+}
+
 static void a_malformed_message_ends_the_worker(void **state)
 {
     call("a", "start", "once");
@@ -183,6 +210,8 @@ int main(void)
         JOB_TEST(waiting_tasks_cost_neither_memory_nor_the_store),
         JOB_TEST(waiting_tasks_do_not_fill_a_small_node),
         JOB_TEST(tasks_without_a_place_in_the_queue_still_run),
+        JOB_TEST(a_ticket_does_not_hide_a_task_with_another_name),
+        JOB_TEST(tickets_outlast_a_moment_without_memory),
         JOB_TEST(a_malformed_message_ends_the_worker),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

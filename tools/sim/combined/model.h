@@ -82,7 +82,7 @@ struct order {
     bool is_hidden; /* a deletion hides whether the order has taken effect */
     bool is_changed;
     bool is_in_outbox;          /* of the stored row of its sender */
-    bool is_reported;           /* its sender has heard of its refusal */
+    bool is_reported;           /* the sender has heard of the refusal */
     struct order *next_changed; /* see struct combined */
 };
 
@@ -146,7 +146,7 @@ struct combined {
     struct order *changed; /* orders that have just entered or left the store */
     struct member_client clients[MEMBER_CLIENTS + 1];
     uint32_t think_ms;
-    bool has_relays;             /* and a small `backlog-max` */
+    bool has_relays;             /* the run has relays, and a small `backlog-max` */
     uint64_t served_ns;          /* when a client last got OK */
     bool rest;                   /* the clients begin no more orders */
     struct arena story, scratch; /* freed at the end of the run, and of each check */

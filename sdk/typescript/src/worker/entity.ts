@@ -500,7 +500,7 @@ function planName(entity: Entity, method: Function, label = ""): string {
     throw new TypeError("expected a method of this entity, such as this.lapse");
   if (Object(label).toString === Object.prototype.toString)
     throw new TypeError("a label must be a string, not an object");
-  const bytes = Buffer.byteLength(label);
+  const bytes = Buffer.byteLength(`${label}`); // JavaScript can pass a number
   if (bytes > LABEL_BYTES_MAX) throw new BadValue(`a label has ${bytes} bytes; the limit is ${LABEL_BYTES_MAX}`);
   return write(label === "" ? own.name : `${own.name} ${label}`, "a label");
 }

@@ -66,7 +66,8 @@ static void clear_entries(void *data)
 
 static int try_to_write(void)
 {
-    int rc = plans_write_entries(p, &(struct plans_sink){put_entry, remove_entry, clear_entries});
+    int rc =
+        plans_write_entries(p, &(struct plans_sink){put_entry, remove_entry, clear_entries, NULL});
     collections_keep(&set);
     return rc;
 }
@@ -162,7 +163,8 @@ static struct plan_reminder *any_reminder(void)
 static void run_callback(void)
 {
     for (uint64_t n = dice_below(&dice, 4); n > 0; n--) {
-        const struct plan_message m = {text("k"), any_name(), text("m"), value_of(3)};
+        const struct plan_message m = {
+            .kind = text("k"), .id = any_name(), .method = text("m"), .payload = value_of(3)};
         uint64_t what = dice_below(&dice, 5);
         if (what == 0 && p->sends_n < 20)
             plans_send(p, &m, happens(30) ? 1 + dice_below(&dice, 3) : 0, NOW_MS);
@@ -350,11 +352,29 @@ static void a_checkpoint_rewrites_neither_input_nor_earlier_output(void **state)
     compare_with_entries();
 }
 
+static void an_undone_removal_writes_nothing(void **state)
+{
+    plans_remind(p, text("a"), 1, text(""), text(""));
+    plans_keep(p, 1);
+    plans_move_to_entries(p);
+    write_all();
+    plans_remove_reminders(p);
+    plans_undo(p);
+    assert_int_equal(p->changed_bytes, 0);
+    assert_int_equal(plans_mark(p), 0);
+    plans_remove_reminders(p);
+    plans_keep(p, 2);
+    assert_int_equal(plans_roll_back(p), 0);
+    assert_int_equal(p->changed_bytes, 0);
+    compare_with_entries();
+}
+
 static void a_missing_record_is_noticed(void **state)
 {
     struct plans *loaded;
     plans_remind(p, text("a"), 1, text(""), text(""));
-    plans_send(p, &(struct plan_message){text("k"), text("1"), text("m")}, 0, NOW_MS);
+    plans_send(p, &(struct plan_message){.kind = text("k"), .id = text("1"), .method = text("m")},
+               0, NOW_MS);
     plans_note(p, 1, 1, TROUPE_OK, NOW_MS);
     struct plan_task *t = add_task(2000);
     task_output_add(&t->output, value_of(5000));
@@ -373,6 +393,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(entries_and_rollbacks_match_memory, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_checkpoint_rewrites_neither_input_nor_earlier_output,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(an_undone_removal_writes_nothing, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_missing_record_is_noticed, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

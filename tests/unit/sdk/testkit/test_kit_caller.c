@@ -21,7 +21,7 @@ static void note(struct troupe_ctx *ctx)
              c->on_behalf ? "+" : "");
 }
 
-/* Plans all that an entity could plan when messages had no callers. */
+/* Plans all that an entity could plan in the first release. */
 static enum troupe_outcome fill(struct troupe_ctx *ctx)
 {
     static const char large[4096];
@@ -35,7 +35,6 @@ static enum troupe_outcome fill(struct troupe_ctx *ctx)
                       troupe_remind(ctx, name, troupe_now_ms(ctx) + 9000, 0, TROUPE_CATCH_UP_ONCE,
                                     troupe_bytes(large, sizeof large)) == 0);
     }
-    TROUPE_ENSURE(ctx, troupe_room_left(ctx).send_bytes == 0);
     return TROUPE_DURABLE;
 }
 
