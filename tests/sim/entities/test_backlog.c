@@ -349,7 +349,7 @@ static void calls_wait_for_the_commit_of_many_entries(void **state)
 static void calls_beyond_the_limit_of_forwards_wait(void **state)
 {
     static struct testcluster_peer *peers[4200];
-    char id[8];
+    char id[16];
     start_calm(2);
     for (int i = 0; i == 0 || resident(id) != NULL; i++) {
         snprintf(id, sizeof id, "m%d", i);
