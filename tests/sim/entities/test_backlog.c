@@ -1,12 +1,14 @@
 /* Entities with very many messages and reminders: how these are delivered, stored and bounded. */
-#define STORIES_KINDS &mill_kind
 #include "tests/sim/entities/mill.h"
+
+static struct troupe_kind own_mill; /* a copy, whose callbacks a test can replace */
+#define STORIES_KINDS &own_mill
 
 #include "node/entities/plans/planning.h"
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/fixtures/stories.h"
 
-enum { MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS };
+enum { MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS, LONG_NAME_BYTES = 200 };
 
 static struct backlog_config limits; /* of nodes that start */
 static uint64_t memory_max, saved_bytes;
@@ -29,6 +31,7 @@ static int open_mills(void **state)
     mill_script = (struct mill_script){0};
     limits = (struct backlog_config){0};
     memory_max = 0;
+    own_mill = mill_kind;
     open_story(state);
     t.tune = tune;
     t.on_store = count_bytes;
@@ -118,6 +121,24 @@ static void messages_to_one_recipient_share_commits(void **state)
     assert_int_equal(mill_script.runs_n, 1000);
 }
 
+/* An older node would ignore the predecessor that a message names. */
+static void messages_leave_singly_while_a_node_is_older(void **state)
+{
+    start_known(2);
+    t.save_ns = 100 * NS_PER_MS;
+    for (uint32_t n = 0; n < 2; n++) {
+        struct kinds_open *opened = &t.nodes[n].rt->kinds.opened;
+        for (size_t i = 0; i < opened->rows_n; i++)
+            opened->rows[i].features &= ~(1U << FEATURE_BACKLOG);
+    }
+    order("a", "send", (struct mill_order){.to = "b", .count = 20});
+    testcluster_run(&t, 300);
+    assert_false(kinds_allow_feature(entities(0)->kinds, FEATURE_BACKLOG));
+    assert_in_range(mill_script.runs_n, 1, 4);
+    testcluster_run(&t, 10000);
+    expect_taken("b", 20);
+}
+
 static void one_call_reaches_many_recipients(void **state)
 {
     start_calm(2);
@@ -162,6 +183,7 @@ static void messages_leave_an_entity_that_is_always_locked(void **state)
         rush("a", "sell", &(struct mill_order){.to = "b", .count = 1}, 1000);
     while (testcluster_answered(p) == NULL)
         testcluster_run(&t, 1);
+    assert_in_range(mill_script.runs_n, 500, 1000);
     expect_all_ok(p);
     testcluster_run(&t, 200);
     expect_taken("b", 1000);
@@ -218,6 +240,17 @@ static void plans_survive_moves_and_return_to_the_row(void **state)
                      entity__plans(resident(id))->in_entries);
     }
     assert_int_equal(entities(0)->backlog.bytes, 0);
+}
+
+static void plans_near_the_size_of_a_row_stay_in_entries(void **state)
+{
+    start_calm(1);
+    order("a", "remind", (struct mill_order){.count = 100, .delay_ms = 1000});
+    order("a", "remind", (struct mill_order){.count = 30, .delay_ms = HOUR_MS});
+    testcluster_run(&t, 3000);
+    const struct plans *p = entity__plans(resident("a"));
+    assert_in_range(plans_stored_bytes(p), 1025, 4096);
+    assert_true(p->in_entries);
 }
 
 static void nothing_runs_until_all_plans_are_read(void **state)
@@ -284,6 +317,23 @@ static void a_slowed_entity_serves_all_its_callers(void **state)
     assert_int_equal(entities(0)->backlog.slowed_n, 0);
 }
 
+static void a_slowed_entity_serves_reads_and_saves_little_credit(void **state)
+{
+    limits.slowed_above = 100;
+    start_calm(1);
+    mill_script.all = TROUPE_UNAVAILABLE;
+    order("a", "send", (struct mill_order){.to = "b", .count = 200});
+    struct testcluster_peer *p = rush("a", "read", &(struct mill_order){0}, 1);
+    testcluster_run(&t, 1);
+    expect_all_ok(p);
+    testcluster_run(&t, 2000);
+    p = rush("a", "send", &(struct mill_order){.to = "b", .count = 1}, 100);
+    testcluster_run(&t, 50);
+    assert_in_range(entity__plans(resident("a"))->sends_n, 210, 220);
+    testcluster_run(&t, 2000);
+    expect_all_ok(p);
+}
+
 static void only_a_full_backlog_refuses(void **state)
 {
     limits.bytes_max = 100 << 10;
@@ -311,6 +361,133 @@ static void two_full_entities_do_not_deadlock(void **state)
                      TROUPE_RESOURCE_EXHAUSTED);
     testcluster_run(&t, MINUTE_MS);
     assert_int_equal(read_mill("a").taken + read_mill("b").taken, 4 * FULL);
+}
+
+/* Sets a limit, and fills the backlog of mill "a" with messages to "b". */
+static void start_full(uint32_t delay_ms)
+{
+    limits.bytes_max = 100 * (PLAN_BACKLOG_BYTES + sizeof(struct mill_order) + strlen("millatake"));
+    start_calm(1);
+    order("a", "send", (struct mill_order){.to = "b", .count = 100, .delay_ms = delay_ms});
+}
+
+static void a_full_entity_holds_back_a_smaller_sender(void **state)
+{
+    start_full(MINUTE_MS);
+    order("c", "send", (struct mill_order){.to = "a", .count = 1, .hops = 1});
+    testcluster_run(&t, 2000);
+    assert_true(mill_script.runs_n > 0);
+    expect_taken("a", 0);
+    testcluster_run(&t, 5 * MINUTE_MS);
+    expect_taken("a", 1);
+}
+
+/* The mill "c" passes `remind` on to "a". */
+static enum troupe_outcome relay(struct troupe_ctx *ctx, void *state, size_t method,
+                                 struct troupe_bytes payload)
+{
+    if (method != MILL_REMIND || strcmp(troupe_self_id_text(ctx), "c") != 0)
+        return mill_call(ctx, state, method, payload);
+    TROUPE_ENSURE(ctx,
+                  troupe_call(ctx, "mill", troupe_bytes_of("a"), "remind", payload, 9000, 1) == 0);
+    return TROUPE_UNCHANGED;
+}
+
+/* Returns whether a call to this mill gives "a" another reminder. */
+static bool adds_reminder(const char *id)
+{
+    static struct mill_order o = {.count = 1, .delay_ms = HOUR_MS};
+    uint32_t before_n = entity__plans(resident("a"))->reminders_n;
+    struct testcluster_peer *p = rush(id, "remind", &o, 1);
+    while (testcluster_answered(p) == NULL)
+        testcluster_run(&t, 1);
+    testcluster_end(p);
+    testcluster_run(&t, 20);
+    return entity__plans(resident("a"))->reminders_n > before_n;
+}
+
+/* The recipient of the message may be waiting for that call. */
+static void check_calls_during_a_retry(const struct troupe_caller *user)
+{
+    own_mill.call = relay;
+    start_full(1000);
+    t.caller = user;
+    assert_false(adds_reminder("c"));
+    mill_script.all = TROUPE_UNAVAILABLE;
+    testcluster_run(&t, 3000);
+    mill_script.all = TROUPE_OK;
+    t.save_ns = 1000 * NS_PER_MS; /* keeps the next attempt in flight */
+    for (int ms = 0; ms < MINUTE_MS && !plans_is_retrying(entity__plans(resident("a"))); ms++)
+        testcluster_run(&t, 1);
+    assert_false(adds_reminder("a"));
+    assert_true(plans_is_retrying(entity__plans(resident("a"))));
+    assert_true(adds_reminder("c"));
+}
+
+static void a_full_sender_serves_an_entity_with_a_user_during_a_retry(void **state)
+{
+    static const struct troupe_caller ann = {.name = "ann", .proof = TROUPE_PROOF_TOKEN};
+    check_calls_during_a_retry(&ann);
+}
+
+/* Each reminder sends two messages, which need more room than it frees. */
+static enum troupe_outcome send_two(struct troupe_ctx *ctx, void *state,
+                                    const struct troupe_info *info)
+{
+    struct mill_order o = {.to = "b", .count = 2, .delay_ms = HOUR_MS};
+    return mill_call(ctx, state, MILL_SEND, troupe_bytes(&o, sizeof o));
+}
+
+static void reminders_of_a_full_entity_may_send(void **state)
+{
+    own_mill.info = send_two;
+    limits.bytes_max = 100 * (PLAN_BACKLOG_BYTES + sizeof(struct mill_order) + strlen("r100"));
+    start_calm(1);
+    order("a", "remind", (struct mill_order){.count = 50, .delay_ms = 1000});
+    order("a", "remind", (struct mill_order){.count = 50, .delay_ms = HOUR_MS});
+    testcluster_run(&t, 3000);
+    assert_int_equal(entity__plans(resident("a"))->sends_n, 100);
+}
+
+/* Sets `count` reminders with the largest payload. Their names are the same in each call. */
+static enum troupe_outcome remind_large(struct troupe_ctx *ctx, void *state, size_t method,
+                                        struct troupe_bytes payload)
+{
+    static const uint8_t large[PLAN_PAYLOAD_BYTES_MAX];
+    struct mill_order o;
+    memcpy(&o, payload.data, sizeof o);
+    for (uint32_t i = 0; i < o.count; i++) {
+        char name[LONG_NAME_BYTES + 1];
+        snprintf(name, sizeof name, "%0*u", LONG_NAME_BYTES, i);
+        if (troupe_remind(ctx, name, troupe_now_ms(ctx) + HOUR_MS, 0, TROUPE_CATCH_UP_ONCE,
+                          troupe_bytes(large, sizeof large)) != 0)
+            return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "full");
+    }
+    return TROUPE_DURABLE;
+}
+
+static void a_full_entity_may_replace_its_reminders(void **state)
+{
+    own_mill.call = remind_large;
+    limits.bytes_max = 10 * (PLAN_BACKLOG_BYTES + PLAN_PAYLOAD_BYTES_MAX + LONG_NAME_BYTES);
+    start_calm(1);
+    order("a", "remind", (struct mill_order){.count = 10});
+    order("a", "remind", (struct mill_order){.count = 10});
+    assert_int_equal(try_order("a", "remind", (struct mill_order){.count = 11}).status,
+                     TROUPE_RESOURCE_EXHAUSTED);
+}
+
+/* A page of these entries ends at its limit of bytes, before it has the most entries. */
+static void a_call_adds_up_to_8_mib_which_are_read_again(void **state)
+{
+    own_mill.call = remind_large;
+    start_calm(1);
+    assert_int_equal(try_order("a", "remind", (struct mill_order){.count = 2000}).status,
+                     TROUPE_RESOURCE_EXHAUSTED);
+    order("a", "remind", (struct mill_order){.count = 1900});
+    restart();
+    order("a", "remind", (struct mill_order){0});
+    assert_int_equal(entity__plans(resident("a"))->reminders_n, 1900);
 }
 
 static void backlogs_do_not_close_the_node(void **state)
@@ -369,6 +546,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(messages_to_one_recipient_share_commits),
+        TEST(messages_leave_singly_while_a_node_is_older),
         TEST(one_call_reaches_many_recipients),
         TEST(rejections_among_messages_in_flight_reach_the_sender),
         TEST(crashes_repeat_no_message),
@@ -376,12 +554,19 @@ int main(void)
         TEST(a_deleted_sender_still_delivers),
         TEST(a_call_writes_only_its_own_plans),
         TEST(plans_survive_moves_and_return_to_the_row),
+        TEST(plans_near_the_size_of_a_row_stay_in_entries),
         TEST(nothing_runs_until_all_plans_are_read),
         TEST(a_failover_loses_no_plans),
         TEST(backlog_max_0_keeps_rows_readable_for_older_nodes),
         TEST(a_slowed_entity_serves_all_its_callers),
+        TEST(a_slowed_entity_serves_reads_and_saves_little_credit),
         TEST(only_a_full_backlog_refuses),
         TEST(two_full_entities_do_not_deadlock),
+        TEST(a_full_entity_holds_back_a_smaller_sender),
+        TEST(a_full_sender_serves_an_entity_with_a_user_during_a_retry),
+        TEST(reminders_of_a_full_entity_may_send),
+        TEST(a_full_entity_may_replace_its_reminders),
+        TEST(a_call_adds_up_to_8_mib_which_are_read_again),
         TEST(backlogs_do_not_close_the_node),
         TEST(calls_wait_for_the_commit_of_many_entries),
         TEST(calls_beyond_the_limit_of_forwards_wait),

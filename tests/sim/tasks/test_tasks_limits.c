@@ -178,6 +178,20 @@ static void a_ticket_does_not_hide_a_task_with_another_name(void **state)
     await_run(0, 61000);
 }
 
+static void a_ticket_does_not_hide_a_task_without_one(void **state)
+{
+    start_in_each(0, "start");
+    call("0", "start", "unknown");
+    call("0", "start", "work");
+    config()->memory_bytes_max = 8; /* room for one ticket */
+    testcluster_run(&t, 5 * 60000);
+    assert_int_equal(entities()->entities_n, 0);
+    assert_int_equal(queued(), 0); /* the unknown task has the ticket */
+    config()->memory_bytes_max = 0;
+    connect_worker(0, 1);
+    await_run(0, 61000);
+}
+
 static void tickets_outlast_a_moment_without_memory(void **state)
 {
     enum { ENTITIES = 100 };
@@ -211,6 +225,7 @@ int main(void)
         JOB_TEST(waiting_tasks_do_not_fill_a_small_node),
         JOB_TEST(tasks_without_a_place_in_the_queue_still_run),
         JOB_TEST(a_ticket_does_not_hide_a_task_with_another_name),
+        JOB_TEST(a_ticket_does_not_hide_a_task_without_one),
         JOB_TEST(tickets_outlast_a_moment_without_memory),
         JOB_TEST(a_malformed_message_ends_the_worker),
     };

@@ -186,6 +186,37 @@ static void the_room_shrinks_with_use(void **state)
     assert_true(amount("sends") <= sends && amount("reminders") <= reminders);
 }
 
+static void the_room_holds_when_the_limit_falls_during_an_errand(void **state)
+{
+    (void)state;
+    struct testcluster_peer *p = begin_many(2);
+    struct invocation i = next_invocation();
+    t.nodes[0].rt->self.config.backlog.bytes_max = 1;
+    finish_with(i, "['durable',7,{},[" SEND "]]", 2);
+    expect(p, TROUPE_OK, "7");
+}
+
+static void a_slowed_entity_gets_small_errands(void **state)
+{
+    (void)state;
+    t.nodes[0].rt->self.config.backlog.slowed_above = 1;
+    t.save_ns = 500 * NS_PER_MS; /* so that the messages stay in the backlog */
+    struct testcluster_peer *first = begin_many(1);
+    finish(next_invocation(),
+           "['durable',7,{},[['send','till','b','pay',null,0],['send','till','b','pay',null,0]]]");
+    uint64_t began_ns = t.now.mono_ns;
+    struct testcluster_peer *p = begin_many(10);
+    for (size_t done = 0; done < 10;) {
+        struct invocation i = next_invocation();
+        assert_in_range(i.calls_n, 1, 3);
+        finish_with(i, PAID, i.calls_n);
+        done += i.calls_n;
+    }
+    assert_in_range((t.now.mono_ns - began_ns) / NS_PER_MS, 70, 150);
+    expect(first, TROUPE_OK, "7");
+    expect(p, TROUPE_OK, "7");
+}
+
 static void a_kind_in_c_is_no_certain_recipient(void **state)
 {
     (void)state;
@@ -290,6 +321,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_node_agrees_with_the_table_of_effects),
         TEST(the_room_shrinks_with_use),
+        TEST(the_room_holds_when_the_limit_falls_during_an_errand),
+        TEST(a_slowed_entity_gets_small_errands),
         TEST(a_kind_in_c_is_no_certain_recipient),
         TEST(errands_shrink_after_a_refusal_and_then_double),
         TEST(a_skipped_call_is_not_a_repetition),
