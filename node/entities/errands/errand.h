@@ -69,7 +69,8 @@ struct worker_entity {
     uint8_t recipients_n;
     uint8_t offer_n; /* the most calls for the next errand */
 
-    uint8_t round_n; /* the place in a round of timed callbacks and calls (next.c) */
+    uint8_t round_n;   /* the place in a round of timed callbacks and calls (next.c) */
+    uint64_t round_ns; /* when the round's first callback ended */
 
     /* Batches (batch.c). */
     uint64_t joins;       /* bit i: call i of the errand written last may join the previous call */

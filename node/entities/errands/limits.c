@@ -32,6 +32,7 @@ static void advise(char why[WORKER_WHY_BYTES], const char *advice)
     snprintf(why + len, WORKER_WHY_BYTES - len, ". %s", advice);
 }
 
+/* End users see this refusal, so it names no recipient or label. */
 static void say_backlog(const struct troupe_ctx *ctx, char why[WORKER_WHY_BYTES], const char *what,
                         const struct backlog_addition *added)
 {
@@ -75,7 +76,7 @@ void errands__why_not_sent(const struct troupe_ctx *ctx, const struct plan_messa
     else if (added.bytes > SEND_BYTES_MAX)
         say_size(why, what, added.bytes, SEND_BYTES_MAX);
     else
-        say_backlog(ctx, why, what, &added);
+        say_backlog(ctx, why, "a message", &added);
 }
 
 /* Messages that are not kept, and events, leave in letters. */
@@ -125,7 +126,7 @@ void errands__why_no_reminder(const struct troupe_ctx *ctx, const char *name, ui
     else if (payload.len > PLAN_PAYLOAD_BYTES_MAX)
         say_size(why, what, payload.len, PLAN_PAYLOAD_BYTES_MAX);
     else
-        say_backlog(ctx, why, what, &added);
+        say_backlog(ctx, why, "a reminder", &added);
 }
 
 void errands__why_no_timer(const struct troupe_ctx *ctx, const char *name,

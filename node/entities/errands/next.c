@@ -6,14 +6,17 @@
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/entry_keys.h"
 
-/* While both wait, so many timers or reminders alternate with so many messages. */
-enum { ROUND_HALF = 64 };
+/* While both wait, so many timers or reminders alternate with so many messages. Slow ones end their
+ * half of the round after ROUND_MS. */
+enum { ROUND_HALF = 64, ROUND_MS = 100 };
 
 void errands__count_turn(struct worker_entity *a, bool is_timed)
 {
     struct entity *e = a->e;
     if (is_timed && a->round_n < ROUND_HALF) {
-        a->round_n++;
+        uint64_t now_ns = a->es->fx->now.mono_ns;
+        a->round_ns = a->round_n == 0 ? now_ns : a->round_ns;
+        a->round_n = now_ns - a->round_ns < ROUND_MS * NS_PER_MS ? a->round_n + 1 : ROUND_HALF;
         /* The wheel reports the next one only at its next tick, after an errand of calls. */
         e->due |=
             e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox) && timers__have_due(a->es, e);

@@ -16,6 +16,9 @@ static const char FULL[] =
     "or see `troupe status`";
 static const char PARKED[] = "the entity's backlog has reached `backlog-max`, and most of it is "
                              "parked: see `troupe outbox` and `troupe tasks`";
+static const char TOO_MUCH[] =
+    "this call alone would exceed `backlog-max`, or a quarter of `memory-max`: split the work into "
+    "several calls, or raise the setting";
 static const char NO_MEMORY[] =
     "the entity's backlog of messages, reminders and tasks has used up its share of `memory-max`: "
     "retry later, or raise `memory-max`";
@@ -23,6 +26,14 @@ static const char NO_MEMORY[] =
 static size_t size_of(const struct entity *e)
 {
     return entity__plans(e) == NULL ? 0 : plans_backlog_bytes(entity__plans(e));
+}
+
+/* Returns the part of the backlog that the running callback has added. */
+static size_t fresh_size(const struct plans *p)
+{
+    return p == NULL
+               ? 0
+               : p->fresh_bytes + p->fresh_n * (size_t)(PLAN_BACKLOG_BYTES - PLAN_STORED_BYTES);
 }
 
 static size_t behalf_bytes(const struct troupe_ctx *ctx)
@@ -104,9 +115,7 @@ static bool makes_progress(const struct troupe_ctx *ctx)
         const struct planning *g = ctx->e->extra->planning;
         return g->trying != 0 && g->tried_version == 0;
     }
-    size_t own = plans_backlog_bytes(p) - p->fresh_bytes -
-                 p->fresh_n * (size_t)(PLAN_BACKLOG_BYTES - PLAN_STORED_BYTES);
-    return ctx->m->sent && sender_backlog(ctx->m) >= own;
+    return ctx->m->sent && sender_backlog(ctx->m) >= plans_backlog_bytes(p) - fresh_size(p);
 }
 
 /* The recipient of a message may call its sender, or add it to a transaction. If that call were
@@ -114,7 +123,7 @@ static bool makes_progress(const struct troupe_ctx *ctx)
 static bool may_serve_own_message(const struct troupe_ctx *ctx)
 {
     const struct plans *p = entity__plans(ctx->e);
-    return p != NULL && ctx->m != NULL && !ctx->m->sent && message_is_on_behalf(ctx->m) &&
+    return p != NULL && ctx->m != NULL && !ctx->m->sent && message_is_of_entity(ctx->m) &&
            plans_is_retrying(p);
 }
 
@@ -147,18 +156,18 @@ const char *backlog__why_not(const struct troupe_ctx *ctx, const struct backlog_
     bytes += PLAN_BACKLOG_BYTES;
     if (bytes <= freed || size_of(ctx->e) + bytes - freed <= limit_of(ctx))
         return NULL;
-    return why_full(ctx->es, p);
+    return fresh_size(p) + bytes > usual_limit(ctx->es) ? TOO_MUCH : why_full(ctx->es, p);
 }
 
 const char *backlog__admit(struct troupe_ctx *ctx, const struct backlog_addition *added)
 {
     struct entities *es = ctx->es;
     const char *why = backlog__why_not(ctx, added);
-    if (why != FULL && why != PARKED && why != NO_MEMORY)
+    if (why != FULL && why != PARKED && why != NO_MEMORY && why != TOO_MUCH)
         return why;
     es->backlog.refused_n++;
     es->backlog.refused_ns = es->fx->now.mono_ns;
-    es->backlog.refused_for_memory = why == NO_MEMORY;
+    es->backlog.refused_for_memory = why_full(es, NULL) == NO_MEMORY;
     snprintf(es->backlog.refused_name, sizeof es->backlog.refused_name, "%s",
              entity__name(es, ctx->e));
     return why;

@@ -13,6 +13,8 @@
 #include "common/base/name.h"
 #include "node/entities/plans/plans.h"
 
+enum { FIRST_WINDOW = 4, QUICK_MS = 250 };
+
 static uint64_t min64(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
@@ -106,7 +108,7 @@ static struct plan_recipient *add_recipient(struct plans *p, const struct plan_m
     list_init(&r->turn);
     list_init(&r->queue);
     list_init(&r->unverified);
-    r->window = UINT32_MAX;
+    r->window = FIRST_WINDOW;
     treap_set(&p->recipients, &r->by_name, hash, ++p->last_recipient);
     p->recipients_n++;
     return r;
@@ -192,6 +194,16 @@ void plans_begin_flight(struct plans *p, struct plan_send *s, uint64_t now_ms)
     p->counted_bytes += plans__send_bytes(s);
     unplace(p, s->recipient); /* the other recipients go first */
     place(p, s->recipient);
+}
+
+/* The receiver's callers wait behind the sends in flight, so these should take about a second. */
+void plans_adapt_window(struct plans *p, const struct plan_send *s, uint64_t now_ms)
+{
+    struct plan_recipient *r = s->recipient;
+    if (now_ms >= began_ms(s) + SEND_SILENT_MS)
+        r->window = (r->window + 1) / 2;
+    else if (r->window < p->limits.window)
+        r->window += now_ms < began_ms(s) + QUICK_MS ? 3 : 1;
 }
 
 void plans_send_singly(struct plans *p, const struct plan_send *s)

@@ -132,7 +132,7 @@ void sending__flush(struct entities *es, struct entity *e)
         (partition__waits(es, entity__pid(es, e)) & WAIT_LEASE) != 0)
         return;
     const struct backlog_config *c = &es->self->config.backlog;
-    bool may_chain = kinds_allow_feature(es->kinds, FEATURE_BACKLOG);
+    bool may_chain = !c->is_off && kinds_allow_feature(es->kinds, FEATURE_BACKLOG);
     p->limits = (struct plans_flight_limits){may_chain ? c->window : 1, c->flights_max,
                                              c->flight_bytes_max};
     while ((s = plans_next_send(p, now_ms, e->saved)) != NULL)

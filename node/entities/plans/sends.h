@@ -32,7 +32,7 @@ struct plan_recipient {
     uint64_t version;            /* all sends wait for this version */
     uint64_t answered_ms;
     uint32_t users_n, queue_n, flights_n, settled_n;
-    uint32_t window; /* 1 after a failure; grows with each success */
+    uint32_t window; /* of sends in flight: 1 after a failure, and see plans_adapt_window */
     bool is_ready;
     bool keeps_settled; /* only inside plans_reopen_sends */
     uint8_t kind_len, id_len;
@@ -175,6 +175,8 @@ struct plan_send *plans_predecessor(const struct plan_send *s);
 void plans_begin_flight(struct plans *p, struct plan_send *s, uint64_t now_ms);
 /* Ends an attempt that has not succeeded. The receiver then gets one send at a time. */
 void plans_end_flight(struct plans *p, struct plan_send *s);
+/* Lets the receiver get more or fewer sends at a time, by how long the successful attempt took. */
+void plans_adapt_window(struct plans *p, const struct plan_send *s, uint64_t now_ms);
 /* Lets the receiver of `s` get one send at a time, until one succeeds. */
 void plans_send_singly(struct plans *p, const struct plan_send *s);
 /* Makes the sends in flight that have timed out eligible for a retry. Returns their number. */

@@ -56,14 +56,12 @@ uint32_t plans_settle_executed(struct plans *p, struct plan_send *s, uint64_t ve
         first = earlier;
     for (uint32_t i = 0; i < n; i++) {
         struct plan_send *done = first;
-        struct plan_recipient *r = done->recipient;
         if (done != s) {
             first = plans__send_at(done->link.next);
             if (done->again &&
                 done->out_until_ms != 0) /* an earlier attempt may have been the one */
                 plans_note_again(p, mono_ms);
         }
-        r->window += r->window < UINT32_MAX;
         done->executed = true;
         plans_settle_send(p, done, version);
     }

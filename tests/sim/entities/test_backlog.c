@@ -139,6 +139,22 @@ static void messages_leave_singly_while_a_node_is_older(void **state)
     expect_taken("b", 20);
 }
 
+/* Its callers would wait behind the messages. */
+static void a_slow_recipient_gets_few_messages_at_a_time(void **state)
+{
+    start_calm(1);
+    t.save_ns = 10 * NS_PER_MS;
+    order("a", "send", (struct mill_order){.to = "b", .count = 2000});
+    while (entity__plans(resident("a"))->flights_n < 256)
+        testcluster_run(&t, 1);
+    t.save_ns = 1100 * NS_PER_MS;
+    testcluster_run(&t, 5000);
+    assert_int_equal(entity__plans(resident("a"))->flights_n, 1);
+    t.save_ns = 10 * NS_PER_MS;
+    testcluster_run(&t, 3000);
+    expect_taken("b", 2000);
+}
+
 static void one_call_reaches_many_recipients(void **state)
 {
     start_calm(2);
@@ -430,6 +446,11 @@ static void a_full_sender_serves_an_entity_with_a_user_during_a_retry(void **sta
     check_calls_during_a_retry(&ann);
 }
 
+static void a_full_sender_serves_an_entity_without_a_user_during_a_retry(void **state)
+{
+    check_calls_during_a_retry(NULL);
+}
+
 /* Each reminder sends two messages, which need more room than it frees. */
 static enum troupe_outcome send_two(struct troupe_ctx *ctx, void *state,
                                     const struct troupe_info *info)
@@ -547,6 +568,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(messages_to_one_recipient_share_commits),
         TEST(messages_leave_singly_while_a_node_is_older),
+        TEST(a_slow_recipient_gets_few_messages_at_a_time),
         TEST(one_call_reaches_many_recipients),
         TEST(rejections_among_messages_in_flight_reach_the_sender),
         TEST(crashes_repeat_no_message),
@@ -564,6 +586,7 @@ int main(void)
         TEST(two_full_entities_do_not_deadlock),
         TEST(a_full_entity_holds_back_a_smaller_sender),
         TEST(a_full_sender_serves_an_entity_with_a_user_during_a_retry),
+        TEST(a_full_sender_serves_an_entity_without_a_user_during_a_retry),
         TEST(reminders_of_a_full_entity_may_send),
         TEST(a_full_entity_may_replace_its_reminders),
         TEST(a_call_adds_up_to_8_mib_which_are_read_again),

@@ -110,7 +110,7 @@ static void an_effect_says_which_limit_it_exceeds(void **state)
         {"[\"send\",\"jar\",\"b\",\"put\",\"%s\",0]", 300000, 1,
          "the message to jar/b has 300009 bytes; 262144 is the limit"},
         {"[\"send\",\"jar\",\"b\",\"put\",\"%s\",0]", 100000, 100,
-         "the message to jar/b does not fit: a call can add 8 MiB"},
+         "a message does not fit: a call can add 8 MiB"},
         {"[\"send\",\"jar\",\"%s\",\"put\",null,0]", 256, 1, "an id is 1 to 255 bytes of UTF-8"},
         {"[\"send\",\"jar\",\"b\",\"put\",\"%s\",1e300]", 1, 1,
          "the message to jar/b has a delay above 2^53 ms"},

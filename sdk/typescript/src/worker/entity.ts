@@ -494,13 +494,13 @@ function writeText(text: unknown, name: string): string {
 }
 
 /** Returns the name, as JSON, of a reminder or timer that calls a method of an entity. */
-function planName(entity: Entity, method: Function, label = ""): string {
+function planName(entity: Entity, method: Function, label: string | number = ""): string {
   const own = kindOf(entity.constructor as EntityClass).own(method?.name ?? "");
   if (own === undefined || Reflect.get(entity, own.name) !== method)
     throw new TypeError("expected a method of this entity, such as this.lapse");
   if (Object(label).toString === Object.prototype.toString)
     throw new TypeError("a label must be a string, not an object");
-  const bytes = Buffer.byteLength(`${label}`); // JavaScript can pass a number
+  const bytes = Buffer.byteLength(String(label)); // JavaScript can pass a number
   if (bytes > LABEL_BYTES_MAX) throw new BadValue(`a label has ${bytes} bytes; the limit is ${LABEL_BYTES_MAX}`);
   return write(label === "" ? own.name : `${own.name} ${label}`, "a label");
 }
