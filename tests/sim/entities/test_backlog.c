@@ -139,7 +139,7 @@ static void messages_leave_singly_while_a_node_is_older(void **state)
     expect_taken("b", 20);
 }
 
-/* Its callers would wait behind the messages. */
+/* The callers of the recipient would wait behind the messages. */
 static void a_slow_recipient_gets_few_messages_at_a_time(void **state)
 {
     start_calm(1);
