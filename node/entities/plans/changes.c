@@ -218,12 +218,11 @@ void plans_reminder_will_change(struct plans *p, struct plan_reminder *r)
     before->attempts = r->attempts;
     before->failed_turns_n = r->failed_turns_n;
     before->parked = r->parked;
-    list_push(&newest_mark(p)->records, &before->link);
+    list_push(newest_mark(p)->records.next, &before->link); /* the newest first */
 }
 
 static void free_record(struct record *before)
 {
-    list_remove(&before->link);
     task_forget(&before->task);
     free(before);
 }
@@ -268,8 +267,8 @@ int plans_roll_back(struct plans *p)
     uint64_t completed_n = p->completed_n;
     while (!list_is_empty(&m->removed))
         link_plan(p, changed_at(m->removed.next));
-    while (!list_is_empty(&m->records))
-        restore(p, LIST_ENTRY(m->records.prev, struct record, link));
+    for (struct list *l; (l = list_pop(&m->records)) != NULL;)
+        restore(p, LIST_ENTRY(l, struct record, link));
     while (!list_is_empty(&m->added))
         free_plan(p, added_at(m->added.prev));
     roll_back_entries(p, m);
@@ -283,17 +282,18 @@ int plans_roll_back(struct plans *p)
 void plans_unmark(struct plans *p)
 {
     INVARIANT(p->marks_n > 0);
-    struct plans_mark *m = &p->marks[--p->marks_n], *older = newest_mark(p);
-    if (older != NULL) {
+    struct plans_mark *m = &p->marks[--p->marks_n];
+    if (p->marks_n > 0) {
+        struct plans_mark *older = m - 1;
         list_splice(&older->added, &m->added);
         list_splice(&older->removed, &m->removed);
         list_splice(&older->written, &m->written);
-        list_splice(&older->records, &m->records);
+        list_splice(older->records.next, &m->records);
         older->is_broken |= m->is_broken;
         return;
     }
-    while (!list_is_empty(&m->records))
-        free_record(LIST_ENTRY(m->records.next, struct record, link));
+    for (struct list *l; (l = list_pop(&m->records)) != NULL;)
+        free_record(LIST_ENTRY(l, struct record, link));
     while (!list_is_empty(&m->removed))
         free_plan(p, changed_at(m->removed.next));
     while (list_pop(&m->added) != NULL || list_pop(&m->written) != NULL)
