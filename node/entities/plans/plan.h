@@ -76,7 +76,7 @@ struct plan {
 /* A savepoint: see changes.c. */
 struct plans_mark {
     struct list added, removed, written;
-    struct list records; /* earlier values of reminders, oldest first */
+    struct list records; /* earlier values of reminders, newest first */
     uint64_t last_sequence, receipts_from, sends_version;
     bool in_entries;
     bool is_broken; /* there was no memory for a record */

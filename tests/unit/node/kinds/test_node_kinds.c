@@ -148,7 +148,7 @@ static void kinds_and_methods_are_found_by_name(void **state)
     const struct kind *k = kinds_named(&p.kinds, troupe_bytes_of("venue"));
     assert_ptr_equal(k, &p.kinds.all[0]);
     assert_null(kinds_named(&p.kinds, troupe_bytes_of("venu")));
-    assert_int_equal(k->options.mailbox_max, 1000); /* by default */
+    assert_int_equal(k->options.mailbox_max, 65535); /* by default */
     assert_int_equal(kind_method(k, troupe_bytes_of("book")), 0);
     assert_int_equal(kind_method(k, troupe_bytes_of("booked")), 1);
     assert_int_equal(kind_method(k, troupe_bytes_of("boo")), -1);

@@ -2,7 +2,7 @@
 #include "probe.h"
 #include "troupe/error.h"
 
-enum act { REMIND, VIEW, SEND_65, PUBLISH, SUBSCRIBE, TIMER, CAST, CALL, ACTS_N };
+enum act { REMIND, VIEW, SEND, PUBLISH, SUBSCRIBE, TIMER, CAST, CALL, ACTS_N };
 enum handling {
     IGNORES,
     FAILS,
@@ -21,7 +21,7 @@ enum handling {
 static const char *const SAYS[ACTS_N] = {
     [REMIND] = "troupe_remind, which returned EINVAL: the kind has no `info`",
     [VIEW] = "troupe_view_set, which returned ELIMIT: a view is limited to 64 KiB",
-    [SEND_65] = "troupe_send, which returned ELIMIT: an entity is limited to 64",
+    [SEND] = "troupe_send, which returned ELIMIT: a message",
     [PUBLISH] = "an event is limited to 64 KiB",
     [SUBSCRIBE] = "a topic is 1 to 255 bytes",
     [TIMER] = "a timer's name must be 1 to 320 bytes",
@@ -31,18 +31,16 @@ static const char *const SAYS[ACTS_N] = {
 
 static int be_refused(struct troupe_ctx *ctx, enum act act)
 {
-    static const uint8_t large[TROUPE_VIEW_BYTES_MAX + 1];
+    static const uint8_t large[256 << 10];
     const struct troupe_bytes none = troupe_bytes(NULL, 0);
-    int rc = 0;
     switch (act) {
     case REMIND:
         return troupe_remind(ctx, "close", troupe_now_ms(ctx), 0, TROUPE_CATCH_UP_ONCE, none);
     case VIEW:
         return troupe_view_set(ctx, troupe_bytes(large, sizeof large));
-    case SEND_65:
-        for (int i = 0; i < 65; i++)
-            rc = troupe_send_message(ctx, "probe", "1", "set", NULL, 60000);
-        return rc;
+    case SEND:
+        return troupe_send(ctx, "probe", troupe_bytes_of("1"), "set",
+                           troupe_bytes(large, sizeof large), 60000);
     case PUBLISH:
         return troupe_publish(ctx, NULL, troupe_bytes(large, sizeof large));
     case SUBSCRIBE:
@@ -153,8 +151,8 @@ static void start_is_looked_at_but_not_in_a_move(void **state)
 
 static void an_error_that_the_test_asks_for_is_no_mistake(void **state)
 {
-    world_fail_sends(*state, NULL, 65, TROUPE_ELIMIT);
-    tell(*state, "deaf/1", "act", SEND_65, "");
+    world_fail_sends(*state, NULL, 1, TROUPE_ELIMIT);
+    tell(*state, "deaf/1", "act", SEND, "");
     assert_string_equal(mistake, "");
 }
 
