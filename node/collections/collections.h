@@ -9,7 +9,7 @@
 #include "troupe/error.h"
 
 enum {
-    /* These three are per entity, and leave out system collections. */
+    /* The next three limits are per entity, and leave out system collections. */
     STAGED_BYTES_MAX = 8 << 20,   /* of one callback's writes */
     PENDING_BYTES_MAX = 13 << 20, /* calls wait long before this, but timers do not */
     OVERLAY_BYTES_MAX = 8 << 20,  /* above this, applied changes are forgotten early */

@@ -86,7 +86,7 @@ struct runtime_stats {
     /* Of the whole cluster: entities whose rows are not written, those of them that a table has
      * refused, and since when. */
     uint64_t tables_behind, tables_refused, tables_refused_ms;
-    uint64_t sends_out;                                        /* durable sends under way */
+    uint64_t sends_out;                                        /* durable sends in flight */
     uint64_t backlog_bytes, entities_slowed, backlog_refusals; /* see plans/backlog.h */
 
     uint64_t forwarded, strangers;

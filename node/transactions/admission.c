@@ -82,7 +82,7 @@ static void join(struct part *part)
     wake_at(t->ts, t->ts->review_lines_ns);
 }
 
-/* The transaction sends its calls when the news are taken. */
+/* The transaction sends its calls when its updates are next handled. */
 static void leave(struct transaction *t)
 {
     struct transactions *ts = t->ts;

@@ -16,7 +16,7 @@ async function deploy() {
 }
 
 async function killOwner(owner) {
-  await until(() => crowd.acknowledged.length >= SEATS / 10, "the sale is under way", 60_000);
+  await until(() => crowd.acknowledged.length >= SEATS / 10, "the sale has begun", 60_000);
   assert.ok(crowd.acknowledged.length < SEATS, "the node is killed during the sale");
   await owner.kill();
   deployment.remove(owner);

@@ -48,7 +48,7 @@ void archive_forget(struct dedup **d, const struct dedup_time *time);
 /* ---- archive_code.c ---- */
 
 /* Returns whether the persisted window has announced chunks that archive_finish has not confirmed.
- * Such a window can be written, but calls every id old. Accepts NULL. */
+ * An unread window can be written, but calls every id old. Accepts NULL. */
 bool archive_is_unread(const struct dedup *d);
 /* Adds a stored chunk to an unread archive, in key order. `seed` is random. Returns 0,
  * TROUPE_EMALFORMED or TROUPE_ENOMEM. */

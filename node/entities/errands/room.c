@@ -1,6 +1,6 @@
 /* Keeps one call's refusal from repeating other calls.
  *
- * A worker runs an errand's calls one after the other, each on the state of the previous one. If
+ * A worker runs an errand's calls one at a time, each on the state of the previous one. If
  * the node then refuses a result, all later ones are void. So the errand tells its *room*: the
  * effects that the node will certainly accept. The worker ends the errand after a call that needs
  * more, or whose effects it cannot judge (docs/reference/worker-protocol.md#room).

@@ -14,7 +14,7 @@
 
 enum { CHANGES_MAX = 10000 }; /* of one call */
 
-/* One call's part of a change. */
+/* The part of a change that one call makes. */
 struct change {
     struct entities *es;
     struct entity *e;

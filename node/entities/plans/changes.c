@@ -1,8 +1,8 @@
 /* Keeps track of changes to plans, so that they can be taken back, and written as entries.
  *
- * What the running callback has added is `fresh`, and what it has removed waits in `gone`, until
+ * The running callback's additions are `fresh`, and its removals wait in `gone`, until
  * plans_keep or plans_undo. A *mark* is a savepoint that spans callbacks, as a transaction needs.
- * It lists the plans that were added and removed since, and the earlier values of changed
+ * A mark lists the plans that were added and removed since, and the earlier values of changed
  * reminders. So a rollback touches only what has changed.
  *
  * A transaction cannot change an earlier send, and replaces a receipt instead of changing it. */

@@ -78,7 +78,7 @@ static int read_send(struct plans *p, const Troupe__Plans__Send *from)
     s->retried = from->retried;
     s->unverified = from->unverified;
     plans_set_error(s, bytes_of(from->error));
-    s->again = true; /* whoever has written this may have sent it */
+    s->again = true; /* the previous owner may have sent it */
     plans_send_changed(p, s);
     return 0;
 }

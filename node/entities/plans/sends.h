@@ -17,7 +17,7 @@ enum {
     SEND_ERROR_BYTES = 128,
     SEND_MISSES_MAX = 8,     /* attempts that find no such method before a send is parked: 13 s */
     SEND_PAUSE_MS_MIN = 100, /* a send's first retry delay; doubles with each failure */
-    SEND_SILENT_MS = 1000,   /* an older attempt no longer holds back sends to other recipients */
+    SEND_SILENT_MS = 1000,   /* an older attempt no longer delays sends to other recipients */
     SEND_LOST_MS = 60000,    /* timeout of an attempt; longer than the lifetime of a letter */
     PLAN_SEQUENCE_SHIFT = 20,
 };

@@ -111,7 +111,7 @@ static int restore_plans(struct recorded *r, struct entity *e)
     else
         plans_clear(g->plans);
     r->marked_plans = NULL;
-    tasks__saved(e); /* a commit may have passed over a task that seemed cancelled */
+    tasks__saved(e); /* a commit may have skipped a task that seemed cancelled */
     return rc;
 }
 

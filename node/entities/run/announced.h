@@ -5,7 +5,7 @@
  * imported together with the state.
  *
  * The node reads the table before each list of watchers, and sends its keys with the list. The
- * entity goes on running calls during the read. */
+ * entity continues to run calls during the read. */
 #ifndef TROUPE_NODE_ENTITIES_RUN_ANNOUNCED_H
 #define TROUPE_NODE_ENTITIES_RUN_ANNOUNCED_H
 
