@@ -176,6 +176,41 @@ static void rejections_among_messages_in_flight_reach_the_sender(void **state)
     assert_int_equal(mill_script.runs_n, 1000);
 }
 
+/* Finds a mill that is on node 0, or one that is not. */
+static void find_mill(char id[8], bool is_local)
+{
+    for (uint8_t i = 0; i == 0 || (resident(id) != NULL) != is_local; i++) {
+        snprintf(id, 8, "m%d", i);
+        order(id, "remind", (struct mill_order){.count = 1, .delay_ms = HOUR_MS});
+    }
+}
+
+/* Once a rejection is settled, its receipt goes. Until then, it proves that the predecessor ran. */
+static void a_rejection_waits_for_the_answer_to_its_predecessor(void **state)
+{
+    char sender[8];
+    struct mill_order o = {.count = 1};
+    start_known(2);
+    find_mill(sender, true);
+    find_mill(o.to, false);
+    mill_script.rejected_every = read_mill(sender).sent + 2;
+    order(sender, "send", o);
+    while (mill_script.runs_n == 0)
+        testcluster_once(&t, TESTCLUSTER_NEVER);
+    t.nodes[1].drops_to = 1U << 0;
+    testcluster_run(&t, 20);
+    t.nodes[1].drops_to = 0;
+    order(sender, "send", o);
+    testcluster_run(&t, 500);
+    assert_int_equal(mill_script.runs_n, 2);
+    assert_int_equal(entity__plans(resident(sender))->sends_n, 2);
+    assert_int_equal(read_mill(sender).told, 0);
+    testcluster_run(&t, 2 * MINUTE_MS);
+    assert_int_equal(read_mill(sender).told, 1);
+    expect_taken(o.to, 1);
+    assert_int_equal(mill_script.runs_n, 2);
+}
+
 static void crashes_repeat_no_message(void **state)
 {
     start_calm(1);
@@ -547,12 +582,9 @@ static void calls_wait_for_the_commit_of_many_entries(void **state)
 static void calls_beyond_the_limit_of_forwards_wait(void **state)
 {
     static struct testcluster_peer *peers[4200];
-    char id[16];
+    char id[8];
     start_calm(2);
-    for (int i = 0; i == 0 || resident(id) != NULL; i++) {
-        snprintf(id, sizeof id, "m%d", i);
-        order(id, "remind", (struct mill_order){.count = 1, .delay_ms = HOUR_MS});
-    }
+    find_mill(id, false);
     t.save_ns = 500 * NS_PER_MS;
     for (size_t i = 0; i < 4200; i++)
         peers[i] = rush(id, "remind", &(struct mill_order){.count = 1, .delay_ms = HOUR_MS}, 1);
@@ -571,6 +603,7 @@ int main(void)
         TEST(a_slow_recipient_gets_few_messages_at_a_time),
         TEST(one_call_reaches_many_recipients),
         TEST(rejections_among_messages_in_flight_reach_the_sender),
+        TEST(a_rejection_waits_for_the_answer_to_its_predecessor),
         TEST(crashes_repeat_no_message),
         TEST(messages_leave_an_entity_that_is_always_locked),
         TEST(a_deleted_sender_still_delivers),

@@ -1,5 +1,6 @@
 /* Which results of a worker count, and what becomes of the calls whose results do not: they are
  * asked again, and have taken no effect. */
+#include "node/runtime/runtime_impl.h"
 #include "tests/sim/workers/test_workers.h"
 
 #include "common/base/utf8.h"
@@ -99,14 +100,31 @@ static void large_calls_come_one_by_one(void **state)
     expect_in("a", "[1,1,1]");
 }
 
-/* The caller is told which limit an effect exceeds. %s: a text of so many bytes. */
+struct excess {
+    const char *effect; /* %s: a text of `bytes` bytes */
+    int bytes, times;
+    const char *why;
+};
+
+static void expect_refusals(const struct excess *all, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        static char filling[400000], effect[sizeof filling + 100], text[sizeof effect + 100];
+        memset(filling, 'x', (size_t)all[i].bytes);
+        filling[all[i].bytes] = '\0';
+        snprintf(effect, sizeof effect, all[i].effect, filling);
+        snprintf(text, sizeof text, "{\"times\":%d,\"effect\":%s}", all[i].times, effect);
+        struct testcluster_answer a = call("a", "do", text);
+        if (strstr(a.message, all[i].why) == NULL)
+            fail_msg("%s: '%s' instead of '%s'", all[i].effect, a.message, all[i].why);
+    }
+    expect_in("a", "[]");
+}
+
+/* The caller is told which limit an effect exceeds. */
 static void an_effect_says_which_limit_it_exceeds(void **state)
 {
-    static const struct {
-        const char *effect;
-        int bytes, times;
-        const char *why;
-    } all[] = {
+    static const struct excess all[] = {
         {"[\"send\",\"jar\",\"b\",\"put\",\"%s\",0]", 300000, 1,
          "the message to jar/b has 300009 bytes; 262144 is the limit"},
         {"[\"send\",\"jar\",\"b\",\"put\",\"%s\",0]", 100000, 100,
@@ -139,17 +157,24 @@ static void an_effect_says_which_limit_it_exceeds(void **state)
          "the subscription would be number 101 of this entity; 100 is the limit"},
     };
     (void)state;
-    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        static char filling[400000], effect[sizeof filling + 100], text[sizeof effect + 100];
-        memset(filling, 'x', (size_t)all[i].bytes);
-        filling[all[i].bytes] = '\0';
-        snprintf(effect, sizeof effect, all[i].effect, filling);
-        snprintf(text, sizeof text, "{\"times\":%d,\"effect\":%s}", all[i].times, effect);
-        struct testcluster_answer a = call("a", "do", text);
-        if (strstr(a.message, all[i].why) == NULL)
-            fail_msg("%s: '%s' instead of '%s'", all[i].effect, a.message, all[i].why);
-    }
-    expect_in("a", "[]");
+    expect_refusals(all, sizeof all / sizeof all[0]);
+}
+
+static void an_effect_says_which_limit_of_a_row_it_exceeds(void **state)
+{
+    static const struct excess all[] = {
+        {"[\"send\",\"jar\",\"b\",\"put\",\"%s\",0]", 100000, 3,
+         "a message does not fit: an entity is limited to 64 pending messages and 256 KiB"},
+        {"[\"send\",\"jar\",\"b\",\"put\",\"%s\",0]", 1, 65,
+         "a message does not fit: an entity is limited to 64 pending messages and 256 KiB"},
+        {"[\"remind\",\"%s\",1,0,\"once\",null]", 64, 1,
+         "a reminder does not fit: a reminder's name is limited to 63 bytes"},
+        {"[\"remind\",null,1e15,0,\"once\",\"%s\"]", 1, 65,
+         "a reminder does not fit: an entity is limited to 64 reminders and tasks"},
+    };
+    (void)state;
+    t.nodes[N1].rt->self.config.backlog.is_off = true;
+    expect_refusals(all, sizeof all / sizeof all[0]);
 }
 
 /* ---- fewer results than calls, and more ---- */
@@ -347,6 +372,7 @@ int main(void)
         TEST(a_duplicate_behind_another_call_reaches_no_worker),
         TEST(large_calls_come_one_by_one),
         TEST(an_effect_says_which_limit_it_exceeds),
+        TEST(an_effect_says_which_limit_of_a_row_it_exceeds),
         TEST(a_call_finishes_after_its_caller_gave_up),
         TEST(what_has_no_result_is_asked_again),
         TEST(a_second_result_is_for_nobody),

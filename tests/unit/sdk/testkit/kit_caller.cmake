@@ -1,2 +1,2 @@
 # A test says who calls.
-troupe_test(test_kit_caller LABELS unit SOURCES test_kit_caller.c LIBS troupe_test_kit)
+troupe_test(test_kit_caller LABELS unit SOURCES test_kit_caller.c LIBS kit_row_limits troupe_test_kit)

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "row_limits.h"
 #include "troupe/test.h"
 
 enum { WHO, CLAIM, PLAN, FILL, TELL, CANCEL };
@@ -21,7 +22,7 @@ static void note(struct troupe_ctx *ctx)
              c->on_behalf ? "+" : "");
 }
 
-/* Plans all that an entity could plan in the first release. */
+/* Uses up the limits of a row. */
 static enum troupe_outcome fill(struct troupe_ctx *ctx)
 {
     static const char large[4096];
@@ -35,6 +36,7 @@ static enum troupe_outcome fill(struct troupe_ctx *ctx)
                       troupe_remind(ctx, name, troupe_now_ms(ctx) + 9000, 0, TROUPE_CATCH_UP_ONCE,
                                     troupe_bytes(large, sizeof large)) == 0);
     }
+    TROUPE_ENSURE(ctx, troupe_room_left(ctx).send_bytes == 0);
     return TROUPE_DURABLE;
 }
 
@@ -215,6 +217,7 @@ static void callers_take_no_room_from_plans(void **state)
     (void)state;
     snprintf(claims, sizeof claims, "{\"a\":\"%01016d\"}", 0);
     world_as_caller(w, &(struct troupe_caller){.name = "ann", .claims = claims});
+    use_row_limits(w);
     ask("fill", "");
     world_reload(w, "desk/a");
     assert_string_equal(world_unsent(w, "desk/a", 63)->on_behalf_of, "ann");
