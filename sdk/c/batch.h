@@ -114,7 +114,8 @@ struct troupe_batch {
      * are left come with the callback. */
     void (*on_result)(struct troupe_batch *batch, size_t call, void *data);
     /* A call whose earlier attempt may have been executed is repeated after RESOURCE_EXHAUSTED,
-     * too: only its request id can tell what has become of it. */
+     * too: only its request id can tell what has become of it. Other BUSY calls are not repeated,
+     * because the batch's owner does that, in order with the calls that were refused otherwise. */
     bool patient;
 
     /* For a transaction: the batch that travels in this one's place. Otherwise NULL. */

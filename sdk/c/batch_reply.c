@@ -113,9 +113,9 @@ static bool wants_retry(const struct subbatch *subbatch, uint16_t call,
                           result->status == TROUPE_RESOURCE_EXHAUSTED &&
                           rpc_result_is_refusal(result);
     return b->calls[call].sequence != 0 &&
-           (waits_for_room || is_busy(result) || result->status == TROUPE_UNAVAILABLE ||
-            result->status == TROUPE_ABORTED || result->status == TROUPE_UNKNOWN ||
-            is_id_refused(subbatch, call, result));
+           (waits_for_room || (is_busy(result) && !b->patient) ||
+            result->status == TROUPE_UNAVAILABLE || result->status == TROUPE_ABORTED ||
+            result->status == TROUPE_UNKNOWN || is_id_refused(subbatch, call, result));
 }
 
 /* The call's outcome was unknown before, and this answer leaves it so. */
@@ -223,6 +223,8 @@ static void take_results(struct subbatch *subbatch, const struct rpc_reply *repl
     INVARIANT(left == retries);
     if (tells)
         subbatch->batch->on_result(subbatch->batch, BATCH_NO_CALL, subbatch->batch->data);
+    if (busy > 0 && busy == retries && retries < subbatch->todo_n)
+        subbatch->attempts = 1; /* the node has taken some calls, so the pause does not grow */
     /* The id of a call that waits for a busy node would age. If other calls are left as well, they
      * go first, with the ids they have. */
     if (reached || subbatch->batch->key.len > 0)

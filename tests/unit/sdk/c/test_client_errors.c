@@ -9,6 +9,7 @@
 
 #include "fake_node.h"
 #include "proto/key.h"
+#include "sdk/c/batch.h"
 #include "troupe/client.h"
 
 #define B(text) troupe_bytes_of(text)
@@ -20,6 +21,7 @@ static struct {
     struct rpc_error error; /* for the first `failures` requests */
     unsigned failures, requests;
     bool starts_unknown; /* the first failure is UNKNOWN instead */
+    size_t admits;       /* of each request; the other calls are BUSY. 0: all */
     uint64_t sequence_from;
     struct key_id first, last;
     uint8_t cause[CAUSE_BYTES_MAX];
@@ -37,6 +39,9 @@ static enum fake_action answer(void *data, const struct rpc_request *request,
         if (script.starts_unknown && script.requests == 1)
             rpc_result_set_error(&reply->results[0], node_error(TROUPE_UNKNOWN, "lost"));
     }
+    for (size_t i = script.admits; i > 0 && i < request->calls_n; i++)
+        rpc_result_set_error(&reply->results[i], (struct rpc_error){TROUPE_RESOURCE_EXHAUSTED,
+                                                                    B("busy"), NOT_STARTED(BUSY)});
     return FAKE_REPLY;
 }
 
@@ -110,6 +115,40 @@ static void a_busy_node_is_asked_again(void **state)
     script.starts_unknown = false;
     script.error.cause = NOT_STARTED(NODE);
     assert_int_equal(book(NULL, NULL), TROUPE_RESOURCE_EXHAUSTED);
+}
+
+static struct troupe_batch *make_batch(size_t calls_n)
+{
+    struct troupe_batch *batch = troupe_batch_new(client);
+    for (size_t i = 0; i < calls_n; i++)
+        assert_int_equal(
+            troupe_batch_add(batch, B("gig"), B("g"), B("book"), B(""), TROUPE_ACK_DURABLE, 0), 0);
+    return batch;
+}
+
+/* The pause doubles with each attempt that is counted. */
+static void a_batch_that_makes_progress_keeps_its_pauses_short(void **state)
+{
+    enum { CALLS = 10 };
+    struct troupe_batch *batch = make_batch(CALLS);
+    script.admits = 1;
+    assert_int_equal(troupe_batch_send_wait(batch, 0), 0);
+    assert_int_equal(troupe_batch_result(batch, CALLS - 1)->status, TROUPE_OK);
+    assert_int_equal(script.requests, CALLS);
+    assert_int_equal(batch->subbatch.attempts, 2);
+    troupe_batch_free(batch);
+}
+
+/* `troupe load` repeats refused calls itself, to keep their order. */
+static void a_patient_batch_returns_busy_calls(void **state)
+{
+    struct troupe_batch *batch = make_batch(2);
+    batch->patient = true;
+    script.admits = 1;
+    assert_int_equal(troupe_batch_send_wait(batch, 0), 0);
+    assert_int_equal(troupe_batch_result(batch, 1)->cause.reason, TROUPE_REASON_BUSY);
+    assert_int_equal(script.requests, 1);
+    troupe_batch_free(batch);
 }
 
 static void a_later_refusal_does_not_deny_an_earlier_attempt(void **state)
@@ -201,6 +240,8 @@ int main(void)
         WITH_NODE(a_failure_keeps_the_fields),
         WITH_NODE(a_time_limit_is_not_retried),
         WITH_NODE(a_busy_node_is_asked_again),
+        WITH_NODE(a_batch_that_makes_progress_keeps_its_pauses_short),
+        WITH_NODE(a_patient_batch_returns_busy_calls),
         WITH_NODE(a_later_refusal_does_not_deny_an_earlier_attempt),
         WITH_NODE(every_attempt_has_the_id_of_the_key),
         WITH_NODE(a_key_that_is_too_old_gets_no_new_id),
