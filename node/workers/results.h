@@ -17,7 +17,6 @@ struct errand_result {
     struct troupe_bytes reply, state, effects; /* state.len 0: the result has no new state */
     enum troupe_status status;                 /* set for a refused or failed call */
     bool unfit;                /* the request does not fit the parameters, so no handler ran */
-    bool in_batch;             /* the call changed the state, even if `state` is empty */
     struct troupe_bytes text;  /* the error message for `status` */
     struct troupe_bytes cause; /* as JSON; empty if the worker has given none */
 };

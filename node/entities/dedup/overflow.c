@@ -25,7 +25,7 @@ static bool is_frozen(const struct entities *es, const struct entity *e)
     const struct worker_entity *a = es->worker_entity;
     const struct archive *archive = e->dedup->archive;
     return e->undecided || (archive != NULL && (archive->is_unread || archive->windows_n > 1)) ||
-           (a != NULL && a->e == e && a->result != NULL && a->result->in_batch);
+           (a != NULL && a->e == e && a->in_batch);
 }
 
 static bool is_due(const struct entities *es, const struct entity *e)

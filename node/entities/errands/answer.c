@@ -119,15 +119,19 @@ static uint32_t run_batch(struct entities *es, struct worker_entity *a,
         return 0;
     }
     n = errands__open_batch(a, results, n);
-    for (uint32_t i = 0; i < n; i++) {
-        if (run_next(es, a, &results[i]))
-            continue;
-        /* Only a lack of memory gets past the checks. The state has this call's change already. */
-        if (es->worker_entity == a && a->e->phase == ENTITY_ACTIVE)
-            entity__crash(es, a->e, "the node could not apply a whole batch of calls");
+    uint32_t applied_n = 0;
+    if (n == 0)
         return 0;
-    }
-    return n;
+    a->in_batch = true;
+    while (applied_n < n && run_next(es, a, &results[applied_n]))
+        applied_n++;
+    if (es->worker_entity != a)
+        return 0;
+    a->in_batch = false;
+    /* Only a lack of memory gets past the checks. The state has this call's change already. */
+    if (applied_n < n && a->e->phase == ENTITY_ACTIVE)
+        entity__crash(es, a->e, "the node could not apply a whole batch of calls");
+    return applied_n < n ? 0 : n;
 }
 
 /* Returns whether the next result is for a call that can change the state. Other callbacks are

@@ -165,7 +165,7 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
         return TROUPE_CRASH;
     if (a->undone)
         return reject(ctx, a, status, why);
-    bool counts = r->state.len > 0 || r->in_batch || r->effects.len > 2 || r->keep == TROUPE_DELETE;
+    bool counts = r->state.len > 0 || a->in_batch || r->effects.len > 2 || r->keep == TROUPE_DELETE;
     counts |= a->start_effects != NULL && ctx->e->absent; /* this result may have released them */
     /* Fields that `start` sets must not make a removed entity count as existing. */
     if (start_effects__is_start(a) && start_effects__was_removed(ctx->e))

@@ -169,7 +169,6 @@ uint32_t errands__open_batch(struct worker_entity *a, struct errand_result *resu
     for (uint32_t i = 0; i < b.n; i++) {
         results[i].what = ERRAND_WORKED;
         results[i].keep = b.keep;
-        results[i].in_batch = true;
     }
     return b.n;
 }

@@ -75,6 +75,7 @@ struct worker_entity {
     /* Batches (batch.c). */
     uint64_t joins;       /* bit i: call i of the errand written last may join the previous call */
     uint32_t unbatched_n; /* results to go until the entity gets batches again */
+    bool in_batch;        /* a batch is being applied; each of its calls has changed the state */
     struct letter *batch_view; /* for the first callback of the batch being applied; or NULL */
 
     /* The running callback. */

@@ -1,6 +1,7 @@
 /* Results that share one state: the node applies all of them or none. */
 #include "tests/sim/workers/manual_worker.h"
 
+#include "node/entities/dedup/overflow.h"
 #include "node/entities/plans/planning.h"
 #include "node/runtime/runtime_impl.h"
 #include "node/workers/results.h"
@@ -406,6 +407,35 @@ static void each_request_id_survives_a_crash(void **state)
     expect(begin(0, "add", sequence, LONG_MS), TROUPE_OK, "9");
 }
 
+static struct testcluster_peer *begin_keyed(uint64_t key)
+{
+    t.client = rpc_key_client(key);
+    struct testcluster_peer *p = begin(0, "add", rpc_key_sequence(t.now.wall_ms), LONG_MS);
+    t.client = 0;
+    return p;
+}
+
+/* A change of the archive could refuse a call that has passed the trial. */
+static void keys_move_to_the_archive_only_between_batches(void **state)
+{
+    (void)state;
+    t.nodes[0].rt->self.config.backlog.row_bytes = 1;
+    struct testcluster_peer *p = begin(0, "get", 0, LONG_MS);
+    struct invocation reading = next_invocation();
+    struct testcluster_peer *first = begin_keyed(1), *second = begin_keyed(2);
+    testcluster_run(&t, 10);
+    finish(reading, "['read',7,null,[]]");
+    expect(p, TROUPE_OK, "7");
+    finish(next_invocation(), FIRST LAST);
+    expect(first, TROUPE_OK, "8");
+    expect(second, TROUPE_OK, "9");
+    assert_false(overflow__exists(till()));
+    p = begin_keyed(3);
+    finish(next_invocation(), LAST);
+    expect(p, TROUPE_OK, "9");
+    assert_true(overflow__exists(till()));
+}
+
 static void the_depth_limit_counts_the_whole_answer(void **state)
 {
     (void)state;
@@ -445,6 +475,7 @@ int main(void)
         TEST(an_acked_mark_applies_within_a_batch),
         TEST(an_entity_with_deferred_replies_gets_no_batches),
         TEST(each_request_id_survives_a_crash),
+        TEST(keys_move_to_the_archive_only_between_batches),
         TEST(the_depth_limit_counts_the_whole_answer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
