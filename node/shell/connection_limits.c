@@ -26,9 +26,9 @@ static uint32_t or_default(uint64_t set, uint32_t fallback)
 static void limit_web(struct connection_limits *l, const struct config *c, uint64_t files)
 {
     uint64_t taken = (uint64_t)l->clients + l->peers + DESCRIPTORS_OWN;
-    uint32_t streams = or_default(c->http_streams_max, clamp(files / 4, STREAMS_MIN, STREAMS_MAX));
-    uint32_t callers =
-        c->http_streams_max != 0 ? CALLERS_MIN : clamp(files / 8, CALLERS_MIN, CALLERS_MAX);
+    uint32_t usual = clamp(files / 4, STREAMS_MIN, STREAMS_MAX);
+    uint32_t streams = or_default(c->http_streams_max, usual);
+    uint32_t callers = streams < usual ? CALLERS_MIN : clamp(files / 8, CALLERS_MIN, CALLERS_MAX);
     l->web = clamp(files > taken ? files - taken : 0, 1, (uint64_t)streams + callers);
     l->streams = clamp(l->web - clamp(l->web / 4, 0, CALLERS_MIN), 0, streams);
     l->lacks_web = l->web < or_default(c->http_streams_max, STREAMS_MIN) + CALLERS_MIN;

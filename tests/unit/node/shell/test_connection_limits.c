@@ -38,11 +38,20 @@ static void settings_count(void **state)
     assert_true(l.streams == 400 && l.web == 1424 && !l.lacks_clients && !l.lacks_web);
 }
 
+/* The refusal of an HTTP connection recommends this. */
+static void more_streams_never_mean_fewer_connections(void **state)
+{
+    static const struct config set = {.http_streams_max = 20000};
+    (void)state;
+    assert_int_equal(connection_limits(&set, 65536).web, 20000 + 65536 / 8);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(defaults_grow_with_the_limit_on_open_files),
         cmocka_unit_test(settings_count),
+        cmocka_unit_test(more_streams_never_mean_fewer_connections),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
