@@ -5,7 +5,8 @@
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 
-/* A mailbox can hold 65,535 messages, so no transaction may look at all of them. */
+/* A mailbox can hold 65,535 messages. Only a restart looks at all of them, and only if one may be
+ * an ask (let_rivals_pass). */
 enum {
     RECENT_MAX = 256,        /* of the latest messages, which may be asks of a new lock's holder */
     PASSED_READERS_MAX = 64, /* more of them end the batch */

@@ -56,7 +56,7 @@ static bool is_answered(struct troupe_ctx *ctx, bool has_id)
 static struct entity *free_entity_of(const struct entities *es, const struct message *m)
 {
     struct entity *e = entity_of(es, m);
-    bool is_free = e != NULL && e->phase == ENTITY_ACTIVE && !e->in_transaction &&
+    bool is_free = e != NULL && e->phase == ENTITY_ACTIVE && !e->in_transaction && !e->partial &&
                    (partition__waits(es, m->pid) & WAIT_LEASE) == 0;
     return is_free ? e : NULL;
 }

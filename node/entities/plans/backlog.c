@@ -245,6 +245,6 @@ struct troupe_room troupe_room_left(const struct troupe_ctx *ctx)
     uint64_t in_call = BACKLOG_CALL_BYTES_MAX - (p == NULL ? 0 : p->fresh_bytes);
     uint64_t part = at_most(free_bytes(p, limit_of(ctx)), in_call) / 3;
     uint64_t each = PLAN_BACKLOG_BYTES + behalf_bytes(ctx);
-    return (struct troupe_room){part / each, part,
+    return (struct troupe_room){part / each, at_most(part, SEND_BYTES_MAX),
                                 part / (each + PLAN_NAME_BYTES_MAX + PLAN_PAYLOAD_BYTES_MAX)};
 }

@@ -61,7 +61,7 @@ static bool has_room(const struct entities *es)
            (share != 0 && share < TICKETS_BYTES_MAX ? share : TICKETS_BYTES_MAX);
 }
 
-/* The tasks leave the group's list, but go on counting as ready. */
+/* The tasks leave the group's list, but still count as ready. */
 static void make_ticket(struct entities *es, struct task_group *g, uint64_t wake_ms)
 {
     g->queued_ns = LIST_ENTRY(g->tasks.next, struct plan_task, link)->queued_ns;

@@ -42,7 +42,7 @@ struct order {
     bool cancel, retry, yes;
     uint32_t limit;
     struct task_list list;
-    bool postponed; /* some node's queue has been full */
+    bool postponed; /* some node has postponed tasks; before 0.5, their wake times were later */
     json_t *failed; /* nodes and entities whose requests failed */
 };
 

@@ -52,9 +52,9 @@ static void the_room_that_is_left_is_told(void **state)
     struct world *w = world_open(WORLD_KINDS(&sender_kind, &probe_kind));
     for (size_t i = 0; i < 100; i++) {
         assert_int_equal(tell(w, "sender/1", "post", 1, ""), TROUPE_OK);
-        assert_in_range(before.sends, 10000, 11000);  /* a third of what one call can add */
-        assert_in_range(before.reminders, 500, 1000); /* of the largest size */
-        assert_in_range(before.send_bytes - after.send_bytes, 1, 100);
+        assert_in_range(before.sends, 10000, 11000);   /* a third of what one call can add */
+        assert_in_range(before.reminders, 500, 1000);  /* of the largest size */
+        assert_int_equal(after.send_bytes, 256 << 10); /* which one send can have */
     }
     world_close(w);
 }
