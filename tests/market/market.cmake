@@ -11,4 +11,5 @@ set_tests_properties(${tests} PROPERTIES LABELS web SKIP_RETURN_CODE 77
   ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR};TROUPE_PICTURES=${CMAKE_BINARY_DIR}/pictures")
 set_tests_properties(market_pages PROPERTIES TIMEOUT 900)
 troupe_test_options(market_pages market_scenario market_scenario_long market_rush SLOTS BUSY COST 500)
+troupe_test_options(market_scenario_long market_rush LOCKS clusters)
 troupe_test_options(market_pages market_scenario_long market_rush GROUP market LABELS release)
