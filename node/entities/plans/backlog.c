@@ -136,9 +136,14 @@ static uint64_t limit_of(const struct troupe_ctx *ctx)
     return a != NULL && a->backlog_limit > limit ? a->backlog_limit : limit;
 }
 
+static bool is_limited_by_memory(const struct entities *es)
+{
+    return current_limit(es) < es->self->config.backlog.bytes_max;
+}
+
 static const char *why_full(const struct entities *es, const struct plans *p)
 {
-    if (current_limit(es) < es->self->config.backlog.bytes_max)
+    if (is_limited_by_memory(es))
         return NO_MEMORY;
     return p != NULL && plans_wake(p).parked_n > (p->reminders_n + p->sends_n) / 2 ? PARKED : FULL;
 }
@@ -167,7 +172,7 @@ const char *backlog__admit(struct troupe_ctx *ctx, const struct backlog_addition
         return why;
     es->backlog.refused_n++;
     es->backlog.refused_ns = es->fx->now.mono_ns;
-    es->backlog.refused_for_memory = why_full(es, NULL) == NO_MEMORY;
+    es->backlog.refused_for_memory = is_limited_by_memory(es);
     snprintf(es->backlog.refused_name, sizeof es->backlog.refused_name, "%s",
              entity__name(es, ctx->e));
     return why;

@@ -32,7 +32,7 @@ struct plan_recipient {
     uint64_t version;            /* all sends wait for this version */
     uint64_t answered_ms;
     uint32_t users_n, queue_n, flights_n, settled_n;
-    uint32_t window; /* of sends in flight: 1 after a failure, and see plans_adapt_window */
+    uint32_t window; /* the most sends in flight; 1 after a failure. See plans_adapt_window */
     bool is_ready;
     bool keeps_settled; /* only inside plans_reopen_sends */
     uint8_t kind_len, id_len;

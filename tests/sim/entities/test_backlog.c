@@ -100,6 +100,17 @@ static struct testcluster_peer *rush(const char *id, const char *method, struct 
     return testcluster_begin(&t, 0, calls, n, MINUTE_MS);
 }
 
+static bool is_answered(struct testcluster *tc, uint32_t n)
+{
+    return testcluster_answered(tc->data) != NULL;
+}
+
+static void await_answer(struct testcluster_peer *p)
+{
+    t.data = p;
+    assert_true(testcluster_until(&t, is_answered, 0, 2 * MINUTE_MS));
+}
+
 static void expect_all_ok(struct testcluster_peer *p)
 {
     const struct rpc_reply *reply = testcluster_answered(p);
@@ -107,6 +118,23 @@ static void expect_all_ok(struct testcluster_peer *p)
     for (size_t i = 0; i < reply->results_n; i++)
         assert_int_equal(reply->results[i].status, TROUPE_OK);
     testcluster_end(p);
+}
+
+/* ---- conditions for testcluster_until ---- */
+
+static bool have_run(struct testcluster *tc, uint32_t runs_n)
+{
+    return mill_script.runs_n >= runs_n;
+}
+
+static bool has_in_flight(struct testcluster *tc, uint32_t flights_n)
+{
+    return entity__plans(resident("a"))->flights_n >= flights_n;
+}
+
+static bool is_retrying(struct testcluster *tc, uint32_t n)
+{
+    return plans_is_retrying(entity__plans(resident("a")));
 }
 
 /* ---- delivery ---- */
@@ -145,8 +173,7 @@ static void a_slow_recipient_gets_few_messages_at_a_time(void **state)
     start_calm(1);
     t.save_ns = 10 * NS_PER_MS;
     order("a", "send", (struct mill_order){.to = "b", .count = 2000});
-    while (entity__plans(resident("a"))->flights_n < 256)
-        testcluster_run(&t, 1);
+    assert_true(testcluster_until(&t, has_in_flight, 256, MINUTE_MS));
     t.save_ns = 1100 * NS_PER_MS;
     testcluster_run(&t, 5000);
     assert_int_equal(entity__plans(resident("a"))->flights_n, 1);
@@ -180,6 +207,7 @@ static void rejections_among_messages_in_flight_reach_the_sender(void **state)
 static void find_mill(char id[8], bool is_local)
 {
     for (uint8_t i = 0; i == 0 || (resident(id) != NULL) != is_local; i++) {
+        assert_true(i < 100);
         snprintf(id, 8, "m%d", i);
         order(id, "remind", (struct mill_order){.count = 1, .delay_ms = HOUR_MS});
     }
@@ -195,8 +223,7 @@ static void a_rejection_waits_for_the_answer_to_its_predecessor(void **state)
     find_mill(o.to, false);
     mill_script.rejected_every = read_mill(sender).sent + 2;
     order(sender, "send", o);
-    while (mill_script.runs_n == 0)
-        testcluster_once(&t, TESTCLUSTER_NEVER);
+    assert_true(testcluster_until(&t, have_run, 1, MINUTE_MS));
     t.nodes[1].drops_to = 1U << 0;
     testcluster_run(&t, 20);
     t.nodes[1].drops_to = 0;
@@ -216,9 +243,8 @@ static void crashes_repeat_no_message(void **state)
     start_calm(1);
     t.save_ns = 10 * NS_PER_MS;
     order("a", "send", (struct mill_order){.to = "b", .count = 3000});
-    for (uint64_t runs_n = 500; runs_n < 3000; runs_n += 700) {
-        while (mill_script.runs_n < runs_n)
-            testcluster_run(&t, 1);
+    for (uint32_t runs_n = 500; runs_n < 3000; runs_n += 700) {
+        assert_true(testcluster_until(&t, have_run, runs_n, MINUTE_MS));
         restart();
     }
     testcluster_run(&t, 5000);
@@ -232,8 +258,7 @@ static void messages_leave_an_entity_that_is_always_locked(void **state)
     t.save_ns = 10 * NS_PER_MS;
     struct testcluster_peer *p =
         rush("a", "sell", &(struct mill_order){.to = "b", .count = 1}, 1000);
-    while (testcluster_answered(p) == NULL)
-        testcluster_run(&t, 1);
+    await_answer(p);
     assert_in_range(mill_script.runs_n, 500, 1000);
     expect_all_ok(p);
     testcluster_run(&t, 200);
@@ -450,8 +475,7 @@ static bool adds_reminder(const char *id)
     static struct mill_order o = {.count = 1, .delay_ms = HOUR_MS};
     uint32_t before_n = entity__plans(resident("a"))->reminders_n;
     struct testcluster_peer *p = rush(id, "remind", &o, 1);
-    while (testcluster_answered(p) == NULL)
-        testcluster_run(&t, 1);
+    await_answer(p);
     testcluster_end(p);
     testcluster_run(&t, 20);
     return entity__plans(resident("a"))->reminders_n > before_n;
@@ -468,8 +492,7 @@ static void check_calls_during_a_retry(const struct troupe_caller *user)
     testcluster_run(&t, 3000);
     mill_script.all = TROUPE_OK;
     t.save_ns = 1000 * NS_PER_MS; /* keeps the next attempt in flight */
-    for (int ms = 0; ms < MINUTE_MS && !plans_is_retrying(entity__plans(resident("a"))); ms++)
-        testcluster_run(&t, 1);
+    assert_true(testcluster_until(&t, is_retrying, 0, MINUTE_MS));
     assert_false(adds_reminder("a"));
     assert_true(plans_is_retrying(entity__plans(resident("a"))));
     assert_true(adds_reminder("c"));

@@ -21,7 +21,7 @@ enum handling {
 static const char *const SAYS[ACTS_N] = {
     [REMIND] = "troupe_remind, which returned EINVAL: the kind has no `info`",
     [VIEW] = "troupe_view_set, which returned ELIMIT: a view is limited to 64 KiB",
-    [SEND] = "troupe_send, which returned ELIMIT: a message",
+    [SEND] = "troupe_send, which returned ELIMIT: a message is limited to 256 KiB",
     [PUBLISH] = "an event is limited to 64 KiB",
     [SUBSCRIBE] = "a topic is 1 to 255 bytes",
     [TIMER] = "a timer's name must be 1 to 320 bytes",
@@ -37,12 +37,12 @@ static int be_refused(struct troupe_ctx *ctx, enum act act)
     case REMIND:
         return troupe_remind(ctx, "close", troupe_now_ms(ctx), 0, TROUPE_CATCH_UP_ONCE, none);
     case VIEW:
-        return troupe_view_set(ctx, troupe_bytes(large, sizeof large));
+        return troupe_view_set(ctx, troupe_bytes(large, TROUPE_VIEW_BYTES_MAX + 1));
     case SEND:
         return troupe_send(ctx, "probe", troupe_bytes_of("1"), "set",
                            troupe_bytes(large, sizeof large), 60000);
     case PUBLISH:
-        return troupe_publish(ctx, NULL, troupe_bytes(large, sizeof large));
+        return troupe_publish(ctx, NULL, troupe_bytes(large, TROUPE_EVENT_BYTES_MAX + 1));
     case SUBSCRIBE:
         return troupe_subscribe(ctx, "");
     case TIMER:
