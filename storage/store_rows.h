@@ -21,10 +21,10 @@ struct store_blame {
  * requests, never with its own clock.
  *
  * SAVE writes the wake row if `changed` is set and the entity's row is applied, in the same
- * transaction. So both rows are always of the same version, even after a failover that lost
- * commits. Without `changed` the wake row stays as it is, even for a tombstone. A caller that is
- * unsure what was last committed (after an unknown outcome, a failover or a partition takeover)
- * sets `changed` in its next save. Writing the same values again is harmless. */
+ * transaction. Without `changed` the wake row stays as it is, even for a tombstone. The caller then
+ * relies on an earlier commit, and sets `server_limit`. A caller that is unsure what was last
+ * committed (after an unknown outcome, a failover or a partition takeover) sets `changed` in its
+ * next save. Writing the same values again is harmless. */
 struct store_wake {
     bool changed;
     /* At most STORE_WAKE_NEVER. 0: the entity has no plans and no wake row; the counts must be
@@ -169,6 +169,11 @@ struct store_release {
  * unchanged, sets their locked_by, and writes all other rows. A lock on a partition's row may have
  * the same effect on the partition's entities.
  *
+ * With `server_limit`, a server with that number or a later one writes nothing, and the request
+ * fails with TROUPE_EUNAVAILABLE. A restored database counts as a later server. A caller needs the
+ * limit if it leaves out data that an earlier commit wrote, because a failover can lose that
+ * commit.
+ *
  * With `rescue`, the caller writes copies of rows on behalf of another run, which may be dead, or
  * alive with newer changes. The fence is the same; the run need not be active. Besides outdated
  * rows, a rescue skips a row whose name has a mark at or above the row's (epoch, version). A rescue
@@ -183,6 +188,7 @@ struct store_save {
     uint64_t generation;
     bool around; /* do not wait for locked rows at all */
     bool rescue;
+    uint64_t server_limit;  /* as store_request.server; 0: any server */
     uint64_t mark_secret;   /* with rescue; see store_mark_hash */
     struct store_row *rows; /* must stay valid until done */
     size_t rows_n;

@@ -706,6 +706,8 @@ static int run_save(struct cluster *c, uint64_t now_ms, struct store_request *r)
 
 static int run(struct database *db, struct cluster *c, uint32_t partitions, struct store_request *r)
 {
+    if (store_server_limit(r) != 0 && cluster_server(c) >= store_server_limit(r))
+        return store__fail(r, TROUPE_EUNAVAILABLE, "the database has failed over");
     switch (r->op) {
     case STORE_REGISTER:
         return run_register(db, c, partitions, r);

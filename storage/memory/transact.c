@@ -56,8 +56,6 @@ static bool prepare(struct cluster *c, uint64_t now_ms, struct store_request *r,
 int transact_run(struct cluster *c, uint64_t now_ms, struct store_request *r)
 {
     const struct store_transact *t = &r->u.transact;
-    if (t->server_limit != 0 && cluster_server(c) >= t->server_limit)
-        return store__fail(r, TROUPE_EUNAVAILABLE, "the database has failed over");
     struct stored_row **copies = arena_calloc(r->arena, t->rows_n + 1, sizeof *copies);
     if (copies == NULL)
         return store__fail_memory(r);

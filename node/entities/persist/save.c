@@ -175,6 +175,20 @@ static void tell_all(struct save_batch *b)
         b->rows[i].wake.changed = true;
 }
 
+/* Returns whether a row leaves out its wake row or its table rows, which an earlier commit wrote. A
+ * failover that the node has not noticed yet may have lost that commit. */
+static bool builds_on_commits(const struct entities *es, const struct save_batch *b)
+{
+    for (uint32_t i = b->done_n; i < b->done_n + b->part_n; i++) {
+        const struct store_row *row = &b->rows[i];
+        const struct entity *e = row->data;
+        if ((!row->wake.changed && entity__plans(e) != NULL) ||
+            (row->tables == STORE_TABLES_NOTHING && es->kinds->all[e->kind].map != 0))
+            return true;
+    }
+    return false;
+}
+
 static void send(struct entities *es, struct save_batch *b)
 {
     INVARIANT(b->used && !b->out && b->part_n > 0 && b->done_n + b->part_n <= b->rows_n);
@@ -191,6 +205,7 @@ static void send(struct entities *es, struct save_batch *b)
         .rows = b->rows + b->done_n,
         .rows_n = b->part_n,
         .around = b->around,
+        .server_limit = builds_on_commits(es, b) ? es->self->server + 1 : 0,
     };
     b->out = true;
     b->sent_ns = es->fx->now.mono_ns;

@@ -56,7 +56,10 @@ void planning__hurry_joint_send(struct entities *es, struct entity *e)
 void planning__failed_over(struct entities *es, struct entity *e)
 {
     struct plans *p = planning__on_clock(es, entity__plans(e));
-    if (p == NULL || e->partial || joint__of(e).version == 0)
+    if (p == NULL)
+        return;
+    e->extra->planning->sure = false;
+    if (e->partial || joint__of(e).version == 0)
         return;
     plans_prolong_receipts(p, es->fx->now.wall_ms);
     if (plans_reopen_sends(p, !system__is_allowed(es)))

@@ -16,11 +16,6 @@ static struct store_save rows_of(const struct store_request *r)
         .rows = transact->rows, .rows_n = transact->rows_n, .mark_secret = transact->mark_secret};
 }
 
-static uint64_t server_limit(const struct store_request *r)
-{
-    return r->op == STORE_TRANSACT ? r->u.transact.server_limit : 0;
-}
-
 static bool is_checked(const struct store_row *row)
 {
     return row->joint.version != 0 && !pg_row_is_left_out(row);
@@ -29,7 +24,7 @@ static bool is_checked(const struct store_row *row)
 bool pg_history_is_checked(const struct store_request *r)
 {
     struct store_save all = rows_of(r);
-    bool any = server_limit(r) != 0;
+    bool any = store_server_limit(r) != 0;
     for (size_t i = 0; i < all.rows_n && !any; i++)
         any = is_checked(&all.rows[i]);
     return any;
@@ -56,7 +51,7 @@ void pg_history_check_params(const struct pg_store *s, const struct store_reques
         ids += all.rows[i].key.id.len;
     }
     pg_add_text(p, s->cluster);
-    add_server(s, server_limit(r), p);
+    add_server(s, store_server_limit(r), p);
     struct pg_array place = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array pid = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);

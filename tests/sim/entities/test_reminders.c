@@ -2,6 +2,7 @@
 #include "node/entities/plans/plans.h"
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/fixtures/diary_stage.h"
+#include "tests/sim/fixtures/stored.h"
 
 enum { MINUTE_MS = 60000, HOUR_MS = 3600000 };
 
@@ -95,6 +96,29 @@ static void a_crash_of_the_node_loses_none(void **state)
         snprintf(id, sizeof id, "%d", i);
         assert_int_equal(read_diary(id).n, 1);
     }
+}
+
+static bool has_row(struct testcluster *cluster, uint32_t n)
+{
+    return stored_version(cluster, n, "diary", "1") != 0;
+}
+
+/* The second save does not change the wake time, but the new server lacks the first save. */
+static void the_first_save_after_a_failover_brings_the_wake_row(void **state)
+{
+    (void)state;
+    struct diary_plan reminder = {.name = "r", .due_ms = now_ms() + MINUTE_MS};
+    assert_true(store_memory_keep(t.store));
+    plan_and_wait("1", "remind", reminder);
+    store_memory_fail_over(t.store);
+    plan("1", "remind", reminder);
+    assert_true(testcluster_until(&t, has_row, NODE, 5000));
+    testcluster_crash(&t, NODE);
+    assert_int_equal(wakes().rows_n, 1);
+    pass_ms(20000);
+    start();
+    pass_ms(2 * MINUTE_MS);
+    expect_reminded("1", 0, reminder.due_ms, 0, 50);
 }
 
 static void a_crash_in_the_middle_does_none_twice(void **state)
@@ -372,6 +396,7 @@ int main(void)
         DIARY_STORY(a_period_goes_on_for_ever),
         DIARY_STORY(a_refusal_plans_nothing),
         DIARY_STORY(a_crash_of_the_node_loses_none),
+        DIARY_STORY(the_first_save_after_a_failover_brings_the_wake_row),
         DIARY_STORY(a_crash_in_the_middle_does_none_twice),
         DIARY_STORY(what_was_missed_is_caught_up_by_policy),
         DIARY_STORY(a_clock_that_is_set_forward_is_followed),

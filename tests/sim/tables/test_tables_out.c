@@ -5,6 +5,7 @@
 
 static const struct troupe_kind leaf_kind;
 #define STORIES_KINDS &leaf_kind
+#include "tests/sim/fixtures/stored.h"
 #include "tests/sim/fixtures/stories.h"
 
 typedef Sample__Leaf Leaf;
@@ -208,6 +209,26 @@ static void a_save_that_meets_a_failover_brings_its_rows(void **state)
     call("x", "raise");
     store_memory_fail_over(t.store);
     assert_int_equal(call("x", "touch"), 2);
+    assert_row("x", 2);
+}
+
+static bool has_third_version(struct testcluster *cluster, uint32_t n)
+{
+    return stored_version(cluster, n, "leaf", "x") >= 3;
+}
+
+/* The node can die at any moment, so it must not count on a second save to bring the rows. */
+static void no_state_is_stored_without_the_rows_that_a_failover_lost(void **state)
+{
+    (void)state;
+    start_calm(1);
+    use_map(false, true);
+    call("x", "raise");
+    assert_true(store_memory_keep(t.store));
+    call("x", "raise");
+    store_memory_fail_over(t.store);
+    testcluster_send(&t, 0, "leaf", "x", "touch", 0, 10000);
+    assert_true(testcluster_until(&t, has_third_version, 0, 5000));
     assert_row("x", 2);
 }
 
@@ -466,6 +487,7 @@ int main(void)
         STORY(after_a_failover_the_next_save_brings_old_rows),
         STORY(a_save_that_a_new_map_overtakes_is_repeated),
         STORY(a_save_that_meets_a_failover_brings_its_rows),
+        STORY(no_state_is_stored_without_the_rows_that_a_failover_lost),
         STORY(an_entity_that_comes_back_knows_nothing_of_its_rows),
         STORY(refused_rows_follow_without_another_save),
         STORY(durable_replies_warn_until_the_rows_are_written),

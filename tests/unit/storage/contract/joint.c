@@ -194,12 +194,30 @@ static void a_later_server_refuses_the_commit(void **state)
     finish();
 }
 
+static void a_later_server_refuses_the_save(void **state)
+{
+    start(state);
+    uint64_t server = q.r.server;
+    store(OURS, "x");
+    for (uint64_t limit = server == 0 ? 1 : server; limit <= server + 1; limit++) {
+        struct store_row next = row(OURS, "x", NEXT, 0);
+        begin(STORE_SAVE)->u.save = (struct store_save){
+            .name = "a", .generation = 1, .server_limit = limit, .rows = &next, .rows_n = 1};
+        assert_int_equal(contract_do(&s, &q), limit > server ? 0 : TROUPE_EUNAVAILABLE);
+        assert_int_equal(q.r.server, server);
+        assert_false(q.r.refused);
+        assert_int_equal(version_of(OURS, "x"), limit > server ? NEXT : STORED);
+    }
+    finish();
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(every_form_of_save_checks_the_joint_commit),
     cmocka_unit_test(a_row_that_lacks_its_joint_commit_writes_no_entries),
     cmocka_unit_test(a_fenced_or_purged_row_has_no_gap),
     cmocka_unit_test(a_lost_joint_commit_stops_only_its_group),
     cmocka_unit_test(a_later_server_refuses_the_commit),
+    cmocka_unit_test(a_later_server_refuses_the_save),
 };
 
 CONTRACT_PART(joint, tests);
