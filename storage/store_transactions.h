@@ -62,8 +62,8 @@ struct store_group {
  * OUTDATED. A concurrent request that writes the row in question either commits first and is seen,
  * or finds the new row and is OUTDATED.
  *
- * A failover can lose such a resolution. The commit must not succeed on the new server then, so it
- * has a `server_limit`, as in SAVE.
+ * A failover can lose such a resolution. The commit must not succeed on the new server then, so the
+ * commit has a `server_limit`, as in SAVE.
  *
  * Rows must be in the order of store_sort_rows, with one row per entity. Rows of one partition may
  * differ in run and epoch. Each group has at least one row. row.tables must not be

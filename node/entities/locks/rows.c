@@ -107,7 +107,7 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
     if (!own_key(lock, arena, row) || row->plans.data == NULL ||
         (!row->deleted && row->state.data == NULL) || (row->dedup.data == NULL && envelope.len > 0))
         return false;
-    if (k->map != 0 && s->recorded.version > s->recorded.saved)
+    if (k->map != 0) /* even for a saved state, whose commit a failover may have lost */
         tables_out__say(es, k, lock->e, arena, row);
     lock->gave_old_row = true;
     versions__lose(es, lock->pid, partition->kept, row->version);

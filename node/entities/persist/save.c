@@ -67,6 +67,7 @@ static int make_row(struct entities *es, struct entity *e, struct arena *arena,
         snprintf(why, why_bytes, "out of memory while saving the state");
         return TROUPE_ENOMEM;
     }
+    row->wake.changed |= e->resave; /* a failover may have lost the removal of a wake row */
     if (entity__entries(e) != NULL) /* removes the wake time that a rescue sets */
         row->wake.changed |= entity__entries(e)->stale_wake || e->has_copy;
     return 0;
@@ -189,10 +190,10 @@ static bool builds_on_commits(const struct entities *es, const struct save_batch
     return false;
 }
 
-static void send(struct entities *es, struct save_batch *b)
+/* `again`: the rows were made for an earlier request. */
+static void send(struct entities *es, struct save_batch *b, bool again)
 {
     INVARIANT(b->used && !b->out && b->part_n > 0 && b->done_n + b->part_n <= b->rows_n);
-    bool again = b->failures > 0 || b->done_n > 0 || b->uncertain_n > 0;
     if (again)
         tell_all(b);
     tables_out__fill(es, b, again);
@@ -267,7 +268,7 @@ static void begin_flight(struct entities *es, struct save_batch *b, bool around)
     b->used = true;
     save__next_part(es, b);
     es->saves_used++;
-    send(es, b);
+    send(es, b, false);
 }
 
 void save__flush(struct entities *es)
@@ -278,7 +279,7 @@ void save__flush(struct entities *es)
     for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
         struct save_batch *b = &es->saves[i];
         if (b->used && !b->out && es->fx->now.mono_ns >= b->retry_ns)
-            send(es, b);
+            send(es, b, true);
     }
     struct save_batch *b;
     if (locked__is_due(es) && (b = free_batch(es)) != NULL) {

@@ -98,8 +98,8 @@ int planning__write(struct entities *es, struct entity *e, struct arena *arena,
 bool planning__has_joint_send(const struct entity *e);
 /* Makes such a save due now. Until it is done, a failover could undo the send on one side only. */
 void planning__hurry_joint_send(struct entities *es, struct entity *e);
-/* Prepares for a store that has lost the other side of a joint send. Repeats the sends whose end is
- * not saved, and keeps the receipts of recent sends. */
+/* Prepares for a store that has lost commits. The next save writes the wake row. After a joint
+ * commit, repeats the sends whose end is not saved, and keeps the receipts of recent sends. */
 void planning__failed_over(struct entities *es, struct entity *e);
 /* Makes all sends wait until this version is saved. */
 void planning__hold_sends(struct entity *e, uint64_t version);

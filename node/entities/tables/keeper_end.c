@@ -182,6 +182,7 @@ static void go_on(struct entities *es, struct entity *e, const struct keeper_mov
     bool provisional = keeper__is_provisional(es, e);
     keeper__resume(es, e);
     if (saves && e->phase == ENTITY_ACTIVE) {
+        planning__unsave(e);
         e->given = 0;
         while (e->version <= mv->row.version)
             save__changed(es, e, true);

@@ -1,5 +1,5 @@
--- Keeps half of a transaction out of a database that has lost commits. See struct store_joint in storage/store_rows.h,
--- and server_limit in storage/store_transactions.h.
+-- Keeps half of a transaction, or a partial save, out of a database that has lost commits. See struct store_joint and
+-- server_limit in storage/store_rows.h.
 
 -- Runs before the statement that writes the rows, in the same transaction. It locks no row: versions only grow.
 --

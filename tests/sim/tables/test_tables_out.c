@@ -9,7 +9,7 @@ static const struct troupe_kind leaf_kind;
 #include "tests/sim/fixtures/stories.h"
 
 typedef Sample__Leaf Leaf;
-enum { PRICE, RAISE, LOWER, TOUCH, DRIFT, PASS_ON, CREEP, LEAVES = 12 };
+enum { PRICE, RAISE, LOWER, TOUCH, DRIFT, PASS_ON, CREEP, TRADE, LEAVES = 12 };
 enum { REPLACE = 1, DRY = 2, JUDGE = 4 };
 
 static bool new_ones_crash;
@@ -28,6 +28,7 @@ static enum troupe_outcome leaf_call(struct troupe_ctx *ctx, void *state, size_t
 {
     Leaf *leaf = state;
     leaf->price += (method == RAISE || method == DRIFT || method == CREEP) - (method == LOWER);
+    leaf->price += method == TRADE;
     troupe_reply(ctx, troupe_bytes(&leaf->price, sizeof leaf->price));
     if (method == PASS_ON)
         TROUPE_ENSURE(ctx, troupe_cast(ctx, "leaf", payload, "raise", payload) == 0 &&
@@ -37,16 +38,18 @@ static enum troupe_outcome leaf_call(struct troupe_ctx *ctx, void *state, size_t
     return method == DRIFT ? TROUPE_TRANSIENT : method == CREEP ? TROUPE_DIRTY : TROUPE_DURABLE;
 }
 
-static const struct troupe_method leaf_methods[] = {{.name = "price", .flags = TROUPE_METHOD_READ},
-                                                    {.name = "raise"},
-                                                    {.name = "lower"},
-                                                    {.name = "touch"},
-                                                    {.name = "drift"},
-                                                    {.name = "pass_on"},
-                                                    {.name = "creep"}};
+static const struct troupe_method leaf_methods[] = {
+    {.name = "price", .flags = TROUPE_METHOD_READ},
+    {.name = "raise"},
+    {.name = "lower"},
+    {.name = "touch"},
+    {.name = "drift"},
+    {.name = "pass_on"},
+    {.name = "creep"},
+    {.name = "trade", .flags = TROUPE_METHOD_TRANSACTION}};
 static const struct troupe_kind leaf_kind = {.name = "leaf",
                                              .methods = leaf_methods,
-                                             .methods_n = 7,
+                                             .methods_n = 8,
                                              .state = &sample__leaf__descriptor,
                                              .state_is_message = true,
                                              .start = leaf_start,
@@ -228,6 +231,33 @@ static void no_state_is_stored_without_the_rows_that_a_failover_lost(void **stat
     call("x", "raise");
     store_memory_fail_over(t.store);
     testcluster_send(&t, 0, "leaf", "x", "touch", 0, 10000);
+    assert_true(testcluster_until(&t, has_third_version, 0, 5000));
+    assert_row("x", 2);
+}
+
+static void fail_over_at_a_commit(struct testcluster *cluster, uint32_t n,
+                                  const struct store_request *request,
+                                  struct testcluster_fate *fate)
+{
+    (void)n;
+    if (request->op != STORE_TRANSACT)
+        return;
+    store_memory_fail_over(cluster->store);
+    *fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME};
+    cluster->on_store = NULL;
+}
+
+/* The witness stores the state from before the transaction, which the failover has lost too. */
+static void a_witness_brings_the_rows_that_a_failover_lost(void **state)
+{
+    (void)state;
+    start_calm(1);
+    use_map(false, true);
+    call("x", "raise");
+    assert_true(store_memory_keep(t.store));
+    call("x", "raise");
+    t.on_store = fail_over_at_a_commit;
+    testcluster_send(&t, 0, "leaf", "x", "trade", 0, 10000);
     assert_true(testcluster_until(&t, has_third_version, 0, 5000));
     assert_row("x", 2);
 }
@@ -487,6 +517,7 @@ int main(void)
         STORY(after_a_failover_the_next_save_brings_old_rows),
         STORY(a_save_that_a_new_map_overtakes_is_repeated),
         STORY(a_save_that_meets_a_failover_brings_its_rows),
+        STORY(a_witness_brings_the_rows_that_a_failover_lost),
         STORY(no_state_is_stored_without_the_rows_that_a_failover_lost),
         STORY(an_entity_that_comes_back_knows_nothing_of_its_rows),
         STORY(refused_rows_follow_without_another_save),
