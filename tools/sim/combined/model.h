@@ -50,6 +50,7 @@ struct member {
     /* The run that has a lost transaction of the member in memory, and must report it; or NULL. */
     const struct run *reporter;
     uint64_t lost_version, lost_timeline;
+    bool has_parked; /* the stored outbox has a parked message */
     bool is_deleted; /* the store has the deletion */
     bool is_opaque;  /* a failover left no state, which looks the same as the deletion */
 };

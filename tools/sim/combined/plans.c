@@ -72,6 +72,7 @@ void combined__check_stored_plans(struct world *w, struct member *m, const struc
     w->stats.combined.plans_in_entries += p != NULL && p->in_entries;
     check_reminders(w, m, p);
     check_sends(w, m, p);
+    m->has_parked = p != NULL && p->counts[PLANS_PARKED_SENDS] > 0;
     plans_free(p);
 }
 

@@ -5,6 +5,7 @@
 enum {
     CUT_PROBE_MS = 5000,
     SETTLE_S = 400, /* more than the longest backoff */
+    OPERATOR_S = 30,
     LOOK_MS = 250,
 };
 
@@ -90,17 +91,44 @@ static const struct order *find_unsettled(struct world *w, uint32_t *from, const
     return NULL;
 }
 
+static void ignore_reply(void *data, uint64_t ticket, const struct rpc_reply *reply,
+                         uint64_t let_out_ns)
+{
+    (void)data, (void)ticket, (void)reply, (void)let_out_ns;
+}
+
+/* Acts as `troupe outbox KIND/ID --drop`. A fault in the sender's handler parks a refused message,
+ * and one parked relay can fill a small backlog. Dropping a message that is due fails the run. */
+static void drop_parked(struct world *w)
+{
+    for (const struct member *m = w->combined->members; m != NULL; m = m->next) {
+        struct rpc_call call = {.kind = m->key.kind,
+                                .id = m->key.id,
+                                .method = troupe_bytes_of("$plans"),
+                                .payload =
+                                    troupe_bytes_of("\x10\x01\x20\x01")}; /* messages, drop */
+        struct rpc_request rpc = {.calls = &call, .calls_n = 1, .timeout_ms = LOOK_MS};
+        if (m->has_parked)
+            ports_ask(w, w->owners[m->key.pid].node, &rpc, ignore_reply, NULL, 0);
+    }
+}
+
 void combined_settle(struct world *w)
 {
     if (w->combined == NULL)
         return;
     uint64_t end_ns = w->now_ns + SETTLE_S * WORLD_S;
+    uint64_t operator_ns = w->now_ns + OPERATOR_S * WORLD_S;
     uint32_t from = 1;
     const char *why;
     w->combined->rest = true;
     for (const struct order *o; !w->failed && (o = find_unsettled(w, &from, &why)) != NULL;) {
         if (w->now_ns >= end_ns)
             combined__fail(w, o, "%d s after the last fault, %s", SETTLE_S, why);
+        if (w->now_ns >= operator_ns) {
+            drop_parked(w);
+            operator_ns += OPERATOR_S * WORLD_S;
+        }
         world_run(w, w->now_ns + LOOK_MS * WORLD_MS);
         faults_restart(w);
     }
