@@ -292,6 +292,14 @@ static void request_arrives(struct world *w, void *data)
     run_step(n->run, &(struct runtime_event){.type = RUNTIME_REQUEST, .u.request = &x->request});
 }
 
+void ports_ignore(void *data, uint64_t ticket, const struct rpc_reply *reply, uint64_t let_out_ns)
+{
+    (void)data;
+    (void)ticket;
+    (void)reply;
+    (void)let_out_ns;
+}
+
 void ports_ask(struct world *w, uint32_t node, const struct rpc_request *rpc,
                ports_answered_cb answered, void *data, uint64_t ticket)
 {

@@ -484,6 +484,8 @@ typedef void (*ports_answered_cb)(void *data, uint64_t ticket, const struct rpc_
                                   uint64_t let_out_ns);
 void ports_ask(struct world *w, uint32_t node, const struct rpc_request *rpc,
                ports_answered_cb answered, void *data, uint64_t ticket);
+/* A ports_answered_cb for a request whose answer does not matter. */
+void ports_ignore(void *data, uint64_t ticket, const struct rpc_reply *reply, uint64_t let_out_ns);
 /* Replies that a run lets out. */
 void ports_reply(struct run *run, struct runtime_request *replies);
 void ports_let_out(struct run *run, struct runtime_request *replies); /* … from now on */

@@ -50,9 +50,9 @@ struct member {
     /* The run that has a lost transaction of the member in memory, and must report it; or NULL. */
     const struct run *reporter;
     uint64_t lost_version, lost_timeline;
-    bool has_parked; /* the stored outbox has a parked message */
-    bool is_deleted; /* the store has the deletion */
-    bool is_opaque;  /* a failover left no state, which looks the same as the deletion */
+    bool has_parked_relay; /* in the stored outbox */
+    bool is_deleted;       /* the store has the deletion */
+    bool is_opaque;        /* a failover left no state, which looks the same as the deletion */
 };
 
 /* A logical call. Its effects and the orders that they cause are drawn in advance. */

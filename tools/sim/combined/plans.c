@@ -45,8 +45,9 @@ static void check_reminders(struct world *w, const struct member *m, const struc
         world_fail(w, "member/%s: the store has %u reminders, expected %u", m->id, n, expected_n);
 }
 
-static void check_sends(struct world *w, const struct member *m, const struct plans *p)
+static void check_sends(struct world *w, struct member *m, const struct plans *p)
 {
+    m->has_parked_relay = false;
     for (const struct order *o = m->orders; o != NULL; o = o->next_of_member) {
         for (int effect = 0; effect < EFFECTS; effect++) {
             if (o->children[effect] != NULL)
@@ -57,6 +58,7 @@ static void check_sends(struct world *w, const struct member *m, const struct pl
         struct member_request r = member_request_of(processes_decode(w, m->key.kind, s->payload));
         struct order *o = combined__order(w, r.order);
         o->is_in_outbox |= !s->parked;
+        m->has_parked_relay |= s->parked && order_is_via(o, EFFECT_RELAY);
         if (!combined__step(w, r.cause)->was_committed)
             combined__fail(w, o, "it is in the stored outbox without step %u", r.cause);
     }
@@ -72,7 +74,6 @@ void combined__check_stored_plans(struct world *w, struct member *m, const struc
     w->stats.combined.plans_in_entries += p != NULL && p->in_entries;
     check_reminders(w, m, p);
     check_sends(w, m, p);
-    m->has_parked = p != NULL && p->counts[PLANS_PARKED_SENDS] > 0;
     plans_free(p);
 }
 

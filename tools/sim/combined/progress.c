@@ -91,14 +91,8 @@ static const struct order *find_unsettled(struct world *w, uint32_t *from, const
     return NULL;
 }
 
-static void ignore_reply(void *data, uint64_t ticket, const struct rpc_reply *reply,
-                         uint64_t let_out_ns)
-{
-    (void)data, (void)ticket, (void)reply, (void)let_out_ns;
-}
-
 /* Acts as `troupe outbox KIND/ID --drop`. A fault in the sender's handler parks a refused message,
- * and one parked relay can fill a small backlog. Dropping a message that is due fails the run. */
+ * and a parked relay leaves no room for another. No other parked message may block progress. */
 static void drop_parked(struct world *w)
 {
     for (const struct member *m = w->combined->members; m != NULL; m = m->next) {
@@ -108,8 +102,8 @@ static void drop_parked(struct world *w)
                                 .payload =
                                     troupe_bytes_of("\x10\x01\x20\x01")}; /* messages, drop */
         struct rpc_request rpc = {.calls = &call, .calls_n = 1, .timeout_ms = LOOK_MS};
-        if (m->has_parked)
-            ports_ask(w, w->owners[m->key.pid].node, &rpc, ignore_reply, NULL, 0);
+        if (m->has_parked_relay)
+            ports_ask(w, w->owners[m->key.pid].node, &rpc, ports_ignore, NULL, 0);
     }
 }
 

@@ -5,21 +5,13 @@
 
 enum { LISTENERS_N = 6, THINK_MS_MAX = 400, TIMEOUT_MS = 2000 };
 
-static void ignore(void *data, uint64_t ticket, const struct rpc_reply *reply, uint64_t let_out_ns)
-{
-    (void)data;
-    (void)ticket;
-    (void)reply;
-    (void)let_out_ns;
-}
-
 static void call(struct world *w, const char *kind, const char *id, const char *method)
 {
     struct rpc_call one = {.kind = troupe_bytes_of(kind),
                            .id = troupe_bytes_of(id),
                            .method = troupe_bytes_of(method)};
     struct rpc_request rpc = {.calls = &one, .calls_n = 1, .timeout_ms = TIMEOUT_MS};
-    ports_ask(w, (uint32_t)dice_below(&w->dice, w->nodes_n), &rpc, ignore, NULL, 0);
+    ports_ask(w, (uint32_t)dice_below(&w->dice, w->nodes_n), &rpc, ports_ignore, NULL, 0);
 }
 
 static void go_on(struct world *w, void *data)

@@ -76,21 +76,13 @@ static void ask(struct world *w, struct era_id id, struct rpc_request *rpc, port
     ports_ask(w, some_node(w), rpc, done, data, ticket);
 }
 
-static void ignore(void *data, uint64_t ticket, const struct rpc_reply *reply, uint64_t let_out_ns)
-{
-    (void)data;
-    (void)ticket;
-    (void)reply;
-    (void)let_out_ns;
-}
-
 /* Acts as `troupe outbox KIND/ID --retry`. */
 static void retry_parked(struct world *w, struct era_id id)
 {
     struct rpc_call call = {.method = troupe_bytes_of("$plans"),
                             .payload = troupe_bytes_of("\x10\x01\x18\x01")}; /* messages, retry */
     struct rpc_request rpc = {.calls = &call, .calls_n = 1, .timeout_ms = LOOK_MS};
-    ask(w, id, &rpc, ignore, NULL, 0);
+    ask(w, id, &rpc, ports_ignore, NULL, 0);
 }
 
 static void attempt(struct chief *c);

@@ -250,19 +250,11 @@ static void ask(struct slate_client *s, const struct late *what, uint32_t timeou
     ports_ask(w, (uint32_t)dice_below(&w->dice, w->nodes_n), &rpc, cb, s, ticket);
 }
 
-static void ignore(void *data, uint64_t ticket, const struct rpc_reply *reply, uint64_t let_out_ns)
-{
-    (void)data;
-    (void)ticket;
-    (void)reply;
-    (void)let_out_ns;
-}
-
 static void arrive_late(struct world *w, void *data)
 {
     struct late *late = data;
     if (!w->clients_rest)
-        ask(late->s, late, TIMEOUT_MS_MAX, ignore, 0);
+        ask(late->s, late, TIMEOUT_MS_MAX, ports_ignore, 0);
     late->s = NULL;
 }
 
@@ -294,7 +286,7 @@ static void purge(struct slate_client *s)
 {
     struct late what = {.s = s, .purges = true};
     memcpy(what.slate, s->slate, sizeof what.slate);
-    ask(s, &what, TIMEOUT_MS_MAX, ignore, 0);
+    ask(s, &what, TIMEOUT_MS_MAX, ports_ignore, 0);
     if (dice_below(&s->w->dice, 8) == 0)
         strikes_aim(s->w, s->pid);
     give_up(s);
