@@ -121,6 +121,35 @@ static void the_first_save_after_a_failover_brings_the_wake_row(void **state)
     expect_reminded("1", 0, reminder.due_ms, 0, 50);
 }
 
+/* The answer takes so long that the node notices the failover first. */
+static void reject_a_batch_and_fail_over(struct testcluster *cluster, uint32_t n,
+                                         const struct store_request *request,
+                                         struct testcluster_fate *fate)
+{
+    if (request->op != STORE_SAVE || request->u.save.rows_n < 2)
+        return;
+    store_memory_fail_over(cluster->store);
+    *fate = (struct testcluster_fate){
+        .lost = true, .error = TROUPE_EREJECTED, .back_ns = 4000 * TESTCLUSTER_MS};
+    cluster->on_store = NULL;
+}
+
+static void a_halved_batch_brings_its_wake_rows_after_a_failover(void **state)
+{
+    (void)state;
+    static const char *const ids[] = {"0", "1", "2"};
+    struct diary_plan reminder = {.name = "r", .due_ms = now_ms() + MINUTE_MS};
+    assert_true(store_memory_keep(t.store));
+    for (size_t i = 0; i < 3; i++)
+        plan_and_wait(ids[i], "remind", reminder);
+    t.on_store = reject_a_batch_and_fail_over;
+    for (size_t i = 0; i < 3; i++)
+        plan(ids[i], "remind", reminder);
+    pass_ms(10000);
+    assert_null(t.on_store);
+    assert_int_equal(wakes().rows_n, 3);
+}
+
 static void a_crash_in_the_middle_does_none_twice(void **state)
 {
     (void)state;
@@ -397,6 +426,7 @@ int main(void)
         DIARY_STORY(a_refusal_plans_nothing),
         DIARY_STORY(a_crash_of_the_node_loses_none),
         DIARY_STORY(the_first_save_after_a_failover_brings_the_wake_row),
+        DIARY_STORY(a_halved_batch_brings_its_wake_rows_after_a_failover),
         DIARY_STORY(a_crash_in_the_middle_does_none_twice),
         DIARY_STORY(what_was_missed_is_caught_up_by_policy),
         DIARY_STORY(a_clock_that_is_set_forward_is_followed),
