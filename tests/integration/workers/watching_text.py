@@ -129,16 +129,23 @@ def watch_socket(node: Node, topic: str) -> Updates:
                 yield json.loads(text.decode())
 
 
-def read_output(updates: Updates) -> list[str]:
-    """Return a task's output at its end, from a client that assembles it or from raw events."""
+def read_until_task_ends(updates: Updates) -> tuple[list[Any], list[str]]:
+    """Return the events and the task's output, from a client that assembles the output or from raw events.
+
+    A client's first read of `$output` can return after the task has started, so output can arrive before earlier events.
+    """
+    events: list[Any] = []
     items: list[str] = []
     for update in updates:
         assert not update.get("missed"), update
-        task = update.get("task") or update["event"]["$task"]
+        task = update.get("task") or update["event"].get("$task")
+        if not task:
+            events.append(update["event"])
+            continue
         items = task["output"] if "output" in task else items + task["items"]
         if task.get("ended"):
             break
-    return items
+    return events, items
 
 
 def watch_all(node: Node, topic: str) -> dict[str, Updates]:
@@ -173,10 +180,9 @@ def check(worker: str, files: dict[str, str]) -> None:
             assert next(updates)["now" if name == "CLI" else "view"] == texts, f"seed {SEED}: the view differs in the {name} client"
         node.ask(entity, "say")
         for name, updates in clients.items():
-            for text in texts:
-                update = next(updates)
-                assert update["event"] == {"text": text} and not update.get("missed"), (SEED, name, text, update)
-            assert read_output(updates) == texts, f"seed {SEED}: the task's output differs in the {name} client"
+            events, output = read_until_task_ends(updates)
+            assert events == [{"text": text} for text in texts], f"seed {SEED}: the events differ in the {name} client: {events!a}"
+            assert output == texts, f"seed {SEED}: the task's output differs in the {name} client: {output!a}"
         if "app.py" in files:
             check_broken(node)
 
