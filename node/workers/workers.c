@@ -39,6 +39,13 @@ bool worker_frame_is(struct troupe_bytes frame, const char *name, struct troupe_
     return read_frame(frame, &found, text) && troupe_bytes_equal(found, troupe_bytes_of(name));
 }
 
+bool worker_frame_fits(struct troupe_bytes frame)
+{
+    struct troupe_bytes text;
+    return frame.len <= WORKER_FRAME_BYTES_MAX ||
+           (frame.len <= WORKER_DONE_BYTES_MAX && worker_frame_is(frame, "done", &text));
+}
+
 /* Without memory the worker gets nothing: its errands are late then, and asked again. */
 void workers__send(struct workers *ws, const struct worker *w, enum worker_frame_what what,
                    struct troupe_bytes bytes)

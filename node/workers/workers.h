@@ -24,6 +24,9 @@
 
 enum {
     WORKER_FRAME_BYTES_MAX = 16 << 20,
+    /* A `done` frame. A result's size is known only after its handler has run, so the largest
+     * result must fit behind a frame's worth of earlier ones. */
+    WORKER_DONE_BYTES_MAX = 32 << 20,
     ERRAND_CALLS_MAX = 64,
     WORKER_PROGRAMS_MAX = 64,
     WORKER_DECLARATIONS_BYTES_MAX = 256 << 20, /* of all that a node keeps; see declare.c */
@@ -65,6 +68,8 @@ struct worker_frame *worker_frame_new(uint64_t worker, enum worker_frame_what wh
                                       struct troupe_bytes bytes);
 /* Returns whether the frame is the message {"name": value}, and sets *text to the value. */
 bool worker_frame_is(struct troupe_bytes frame, const char *name, struct troupe_bytes *text);
+/* Returns whether a frame from a worker is within the size limit for its message. */
+bool worker_frame_fits(struct troupe_bytes frame);
 
 /* Returns the level with this name in a `log` message; RUNTIME_DEBUG if it is unknown. */
 enum runtime_log_level worker_log_level(struct troupe_bytes name);

@@ -53,13 +53,17 @@ static void fill(struct frames *f, size_t size)
 
 struct troupe_bytes frames_receive(struct frames *f)
 {
+    static const char too_large[] =
+        "a frame must start with a 4-byte length and be at most 16 MiB, or 32 MiB for 'done'";
     fill(f, HEAD_BYTES);
     const uint8_t *head = f->bytes + f->at;
     size_t len = (size_t)head[0] << 24 | (size_t)head[1] << 16 | (size_t)head[2] << 8 | head[3];
-    if (len > WORKER_FRAME_BYTES_MAX)
-        frames_refuse(f, "a frame must start with a 4-byte length and be at most 16 MiB");
+    if (len > WORKER_DONE_BYTES_MAX)
+        frames_refuse(f, too_large);
     fill(f, HEAD_BYTES + len);
     struct troupe_bytes frame = troupe_bytes(f->bytes + f->at + HEAD_BYTES, len);
+    if (!worker_frame_fits(frame))
+        frames_refuse(f, too_large);
     f->at += HEAD_BYTES + len;
     return frame;
 }

@@ -115,6 +115,7 @@ void errands__put_room(struct worker_entity *a, struct json_text *t)
     put_amount(t, ",\"deferred\":", deferred_room(a));
     put_amount(t, ",\"letter_bytes\":", letters_room(a));
     put_amount(t, ",\"entry_bytes\":", entries_room(a));
+    put_amount(t, ",\"done_bytes\":", WORKER_DONE_BYTES_MAX);
     json_text_put_literal(t, ",\"to\":[");
     put_recipients(a, t);
     json_text_put_literal(t, "]}");

@@ -76,8 +76,8 @@ static bool begin_frame(struct pool_conn *c)
                    (uint32_t)c->head[2] << 8 | c->head[3];
     c->head_n = 0;
     c->in_n = 0;
-    if (len == 0 || len > WORKER_FRAME_BYTES_MAX) {
-        say_fault(c, len == 0 ? "a frame is empty" : "a frame has more than 16 MiB");
+    if (len == 0 || len > WORKER_DONE_BYTES_MAX) {
+        say_fault(c, len == 0 ? "a frame is empty" : "a frame has more than 32 MiB");
         return false;
     }
     c->in = worker_frame_new(c->id, WORKER_FRAME, troupe_bytes(NULL, len));
@@ -143,8 +143,13 @@ static bool take_bytes(struct pool_conn *c, const uint8_t *bytes, size_t len)
         c->in_n += n;
         bytes += n;
         len -= n;
-        if (c->in_n == c->in->len)
-            end_frame(c);
+        if (c->in_n < c->in->len)
+            continue;
+        if (!worker_frame_fits(troupe_bytes(c->in->bytes, c->in->len))) {
+            say_fault(c, "a frame has more than 16 MiB, and is not a valid 'done' message");
+            return false;
+        }
+        end_frame(c);
     }
     return true;
 }

@@ -95,9 +95,16 @@ class Rooms(unittest.TestCase):
         self.assertEqual("delete", self.heads("end pay"))
         self.assertEqual("refused durable refused", self.heads("fail !pay !fail !pay"))
 
-    def test_a_result_that_does_not_fit_is_reported_as_omitted(self) -> None:
+    def test_the_result_that_fills_a_frame_is_sent_and_no_further_call_runs(self) -> None:
+        for most, heads in ((50, "durable durable"), (5, "durable")):
+            ran.reset_mock()
+            with patch("troupe.errands.SURELY_FITS", most):
+                self.assertEqual(heads, self.heads("pay pay pay"))
+            self.assertEqual(2 * len(heads.split()), ran.call_count)
+
+    def test_a_result_that_an_older_node_has_no_space_for_is_reported_as_omitted(self) -> None:
         with patch("troupe.errands.SURELY_FITS", 50):
-            self.assertEqual("durable omitted", self.heads("pay pay pay"))
+            self.assertEqual("durable omitted", self.heads("pay pay pay", done_bytes=0))
 
     def test_a_world_runs_a_repeatable_method_twice(self) -> None:
         with World(Till) as world:

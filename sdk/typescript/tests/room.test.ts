@@ -94,8 +94,15 @@ test("a large state, a deletion and a failed message end the errand", () => {
   assert.equal(heads("fail !pay !fail !pay"), "refused durable refused");
 });
 
-test("a result that does not fit is reported as omitted", () => {
-  assert.equal(heads("dump dump pay"), "read omitted");
+test("the result that fills a frame is sent, and no further call runs", () => {
+  runs = 0;
+  assert.equal(heads("dump dump pay"), "read read");
+  assert.equal(runs, 0);
+});
+
+test("a result that an older node has no space for is reported as omitted", () => {
+  const { done_bytes: _, ...older } = room();
+  assert.equal(heads("dump dump pay", older), "read omitted");
 });
 
 test("a world runs a repeatable method twice, unless it fails", async () => {

@@ -215,10 +215,16 @@ def state_too_large():
         load.wait_more()
 
 
+def sends_the_largest_frame():
+    with Node() as node:
+        expect("position", node.ask("a", "spoil", {"how": "largest done", "n": 1}), 1)
+
+
 def breaks_the_protocol():
     """The connection is closed, and the errands are asked again; if it happens each time, the call is to blame."""
     with Node() as node, Load(node) as load:
-        for how, why in (("no JSON", "invalid protocol message: invalid JSON at byte 2: 'done': []}"), ("too large", "a frame has more than 16 MiB")):
+        for how, why in (("no JSON", "invalid protocol message: invalid JSON at byte 2: 'done': []}"), ("too large", "a frame has more than 16 MiB"),
+                         ("too large done", "a frame has more than 32 MiB")):
             entity = how.replace(" ", "-")
             expect("position", node.ask(entity, "spoil", {"how": how, "once": True, "n": 1}), 1)
             node.wait_log(why)
@@ -391,4 +397,4 @@ def authors_new_code():
 
 if __name__ == "__main__":
     run_scenes([dies_in_a_batch, dies_of_a_call, never_returns, halts, is_halted, holds_up_nobody, takes_all_memory, waits_too_long, caller_gives_up, answers_twice,
-                state_too_large, breaks_the_protocol, refused_successor, away, authors_faults, authors_mistakes, authors_new_code])
+                state_too_large, sends_the_largest_frame, breaks_the_protocol, refused_successor, away, authors_faults, authors_mistakes, authors_new_code])

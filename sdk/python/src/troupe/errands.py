@@ -27,6 +27,14 @@ _OMITTED = '["omitted"]'  # instead of a result that does not fit; the node send
 _ERRORS = ('["refused"', '["failed"', '["unfit"')
 
 
+def _add_last(results: list[str], result: str, room: Room | None) -> None:
+    """Add the result that fills the frame. An older node has no space for it behind others."""
+    if not results or (room and room.fits_any_result):
+        results.append(result)
+    elif room:
+        results.append(_OMITTED)
+
+
 def _is_certain(room: Room, turn: Turn, call: ErrandCall, result: str) -> bool:
     """Tell whether the node will use the next call's result after this one."""
     if result.startswith(_ERRORS):
@@ -121,8 +129,8 @@ class Errands:
             except self.faults as why:
                 result = self._error(turn, why)
             size += len(result)
-            if size > SURELY_FITS and results:
-                results += [_OMITTED] if room else []
+            if size > SURELY_FITS:
+                _add_last(results, result, room)
                 break
             results.append(result)
             if turn.participants:
@@ -168,8 +176,8 @@ class Errands:
                     raise  # the coroutine is being closed between two steps
                 result = self._error(turn, why)
             size += len(result)
-            if size > SURELY_FITS and results:
-                results += [_OMITTED] if room else []
+            if size > SURELY_FITS:
+                _add_last(results, result, room)
                 break
             results.append(result)
             if turn.participants or (room and not _is_certain(room, turn, call, result)):

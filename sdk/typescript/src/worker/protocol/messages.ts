@@ -52,6 +52,8 @@ export interface RoomFrame {
   deferred: number;
   letter_bytes: number;
   entry_bytes: number;
+  /** The size of a frame with only this errand's results. Older nodes leave it out. */
+  done_bytes?: number;
   /** Methods that accept any message, as `kind.method`. */
   to: readonly string[];
 }
