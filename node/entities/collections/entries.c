@@ -170,7 +170,7 @@ int entries__load(struct entities *es, struct entity *e, struct troupe_bytes ded
         return TROUPE_ENOMEM;
     (void)kinds_use_feature(es->kinds, FEATURE_ENTRIES); /* the first user may have died too soon */
     own->fresh_ns = from_store ? es->fx->now.mono_ns : 0;
-    own->stale_wake = from_store && !section.applied;
+    e->stale_wake |= from_store && !section.applied;
     int rc = collections_load(&own->set, &section, es->entries->clock_s);
     tidy(es, own, 0);
     return rc;
@@ -187,7 +187,6 @@ void entries__applied(struct entities *es, struct entity *e, const struct store_
     collections_applied(&own->set, &saved, es->entries->clock_s);
     own->fresh_ns = 0;
     own->unchecked = false;
-    own->stale_wake &= !row->wake.changed;
     tidy(es, own, 0);
 }
 

@@ -24,7 +24,6 @@ struct entity_entries {
     uint64_t fresh_ns; /* the time of the load, until the first save; then 0 */
     bool staged;       /* created by the running callback */
     bool unchecked;    /* the store has failed over since the last save, so no change expires */
-    bool stale_wake;   /* the store may have a wake time from a rescue */
 
     /* See system.h. */
     bool system_wrote; /* an owner has staged changes */

@@ -9,7 +9,7 @@
 
 enum {
     CHANGED_FIRST = 256,
-    CHANGED_MAX = 1 << 29,
+    CHANGED_MAX = 1 << 28,
     RECORD_BYTES_BESIDES = 256, /* head, names, a new request id, a few plans */
     ROOM_AHEAD_BYTES = 64 << 10,
     BOOKED_MS_MAX = 100, /* of one turn, for records */

@@ -104,7 +104,7 @@ static int finish(struct entities *es, struct entity *e)
         return rc;
     forget(es, e);
     /* The entity is then saved when it resumes, so that no later load reads expired chunks. */
-    entity__entries(e)->stale_wake |= archive_changed_bytes(e->dedup) > 0;
+    e->stale_wake |= archive_changed_bytes(e->dedup) > 0;
     return 0;
 }
 

@@ -103,15 +103,14 @@ static void follow_purge(struct entities *es, struct entity *e)
  */
 static void resume(struct entities *es, struct entity *e)
 {
-    struct entity_entries *own = entity__entries(e);
     bool woken = e->woken;
     planning__started(es, e);
-    if (own == NULL)
+    if (entity__entries(e) == NULL)
         return;
     const struct plans *p = entity__plans(e);
     bool is_due = p != NULL && p->counts[PLANS_LIVE_TASKS] + p->counts[PLANS_DELIVERABLE] > 0;
-    own->stale_wake |= woken && !e->woken && !is_due; /* no plan explains the wake time */
-    if (own->stale_wake)
+    e->stale_wake |= woken && !e->woken && !is_due; /* no plan explains the wake time */
+    if (e->stale_wake)
         save__check(es, e);
 }
 
@@ -131,7 +130,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
     struct troupe_ctx ctx;
     bool is_new = row == NULL || row->deleted, warm = e->warm;
     uint64_t used_ns = e->used_ns;
-    e->warm = false;
+    e->warm = e->stale_wake = false;
     struct troupe_bytes saved = is_new ? troupe_bytes(NULL, 0) : row->state;
     e->version = e->saved = row == NULL ? 0 : row->version;
     versions__start(es, e, purged);
@@ -221,6 +220,7 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
     if (e->version > 0 && (unchecked || save__may_be_lost(es, dirty_ns, failed_over))) {
         e->saved -= entity__is_clean(e); /* its giver does not know of the failover yet */
         e->durable = e->version;
+        e->stale_wake = true;
     }
     es->dirty_n += !entity__is_clean(e);
     context__open(&ctx, es, e, NULL);

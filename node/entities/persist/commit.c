@@ -99,8 +99,10 @@ static void row_applied(struct entities *es, struct store_row *row)
 /* Applies a row that the store has written whole. */
 static void row_written(struct entities *es, struct store_row *row)
 {
-    if (entity__entries(row->data) != NULL)
-        entries__applied(es, row->data, row);
+    struct entity *e = row->data;
+    e->stale_wake &= !row->wake.changed;
+    if (entity__entries(e) != NULL)
+        entries__applied(es, e, row);
     row_applied(es, row);
 }
 

@@ -25,7 +25,7 @@ static bool suspect_gap(const struct entity *e)
 {
     struct entity_entries *own = entity__entries(e);
     if (own != NULL)
-        own->unchecked = own->stale_wake = true;
+        own->unchecked = true;
     return own != NULL || joint__of(e).version != 0;
 }
 
@@ -43,6 +43,7 @@ static void await_resave(struct entities *es, struct entity *e)
 void save__resave(struct entities *es, struct entity *e)
 {
     if (entity__postpones(e, AFTER_LOCK_RESAVE)) {
+        e->stale_wake = true;
         await_resave(es, e);
         return;
     }
@@ -64,6 +65,7 @@ void save__resave(struct entities *es, struct entity *e)
     planning__unsave(e);
     e->durable = e->version; /* who sees it now waits until it is safe again */
     e->late = !recent;
+    e->stale_wake = true;
     if (recent)
         trail__renew(es, e);
     save__enqueue(es, e);

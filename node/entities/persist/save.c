@@ -67,9 +67,8 @@ static int make_row(struct entities *es, struct entity *e, struct arena *arena,
         snprintf(why, why_bytes, "out of memory while saving the state");
         return TROUPE_ENOMEM;
     }
-    row->wake.changed |= e->resave; /* a failover may have lost the removal of a wake row */
-    if (entity__entries(e) != NULL) /* removes the wake time that a rescue sets */
-        row->wake.changed |= entity__entries(e)->stale_wake || e->has_copy;
+    /* A backup's rescue sets a wake time for an entity with entries. */
+    row->wake.changed |= e->stale_wake || (entity__entries(e) != NULL && e->has_copy);
     return 0;
 }
 

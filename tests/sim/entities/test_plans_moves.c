@@ -1,6 +1,7 @@
 /* Reminders and durable sends among a few nodes: entities move, nodes die, the store fails over. */
 #define STORIES_KINDS &diary_kind
 #include "tests/sim/fixtures/diary.h"
+#include "tests/sim/fixtures/stored.h"
 #include "tests/sim/fixtures/stories.h"
 
 enum { MINUTE_MS = 60000, DIARIES = 40 };
@@ -113,6 +114,27 @@ static void moves_lose_and_repeat_nothing(void **state)
     expect_round(1, 1, 30);
     for (uint32_t i = 0; i < DIARIES; i++)
         expect(1, DIARIES + i, DIARY_REMINDED, due_ms, MINUTE_MS, 4);
+}
+
+/* An entity that arrives without plans cannot tell that it once had a wake row. */
+static void a_move_after_a_failover_leaves_no_stale_wake_row(void **state)
+{
+    (void)state;
+    struct diary_plan reminder = {.name = "r", .due_ms = t.now.wall_ms + 60 * MINUTE_MS};
+    start_calm(1);
+    for (uint32_t i = 0; i < DIARIES; i++)
+        plan(0, name_of(i), "remind", reminder);
+    assert_true(store_memory_keep(t.store));
+    for (uint32_t i = 0; i < DIARIES; i++)
+        plan(0, name_of(i), "cancel", reminder);
+    store_memory_fail_over(t.store);
+    assert_int_equal(stored_wakes_n(&t), DIARIES);
+    t.nodes[0].unaware = true;
+    testcluster_start(&t, 1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
+    t.nodes[0].unaware = false;
+    testcluster_run(&t, 20000);
+    assert_int_equal(stored_wakes_n(&t), 0);
 }
 
 /* At many moments after the sends were made. */
@@ -242,6 +264,7 @@ int main(void)
         DIARY_STORY(sends_find_their_way),
         DIARY_STORY(very_many_elsewhere_have_one_receiver),
         DIARY_STORY(moves_lose_and_repeat_nothing),
+        DIARY_STORY(a_move_after_a_failover_leaves_no_stale_wake_row),
         DIARY_STORY(a_node_that_dies_loses_and_repeats_nothing),
         DIARY_STORY(rolling_restarts_stop_no_reminder),
         DIARY_STORY(an_outage_of_the_store_only_delays),

@@ -47,7 +47,7 @@ static void all_of_it_goes(void **state)
     assert_true(was->reminders == 1 && was->messages == 3 && was->plans_bytes > 0);
     troupe__rpc__purge__free_unpacked(was, NULL);
     assert_int_equal(rows(), 0);
-    assert_int_equal(wakes().rows_n, 0);
+    assert_int_equal(stored_wakes_n(&t), 0);
     pass_ms(2 * HOUR_MS);
     assert_int_equal(rows(), 0);
     assert_int_equal(read_diary("1").n, 0);

@@ -33,7 +33,7 @@ static void a_reminder_is_on_time(void **state)
     assert_int_equal(read_diary("1").n, 3);
     expect_reminded("1", 1, soon_ms, 0, 5);
     expect_reminded("1", 2, later_ms, 0, 50);
-    assert_int_equal(wakes().rows_n, 0);
+    assert_int_equal(stored_wakes_n(&t), 0);
 }
 
 static void a_period_goes_on_for_ever(void **state)
@@ -52,7 +52,7 @@ static void a_period_goes_on_for_ever(void **state)
     plan_and_wait("1", "cancel", (struct diary_plan){.name = "r"});
     pass_ms(HOUR_MS);
     assert_int_equal(read_diary("1").n, 24 * 6);
-    assert_int_equal(wakes().rows_n, 0);
+    assert_int_equal(stored_wakes_n(&t), 0);
 }
 
 static void a_refusal_plans_nothing(void **state)
@@ -91,7 +91,7 @@ static void a_crash_of_the_node_loses_none(void **state)
     pass_ms(5 * MINUTE_MS);
     start();
     pass_ms(5000);
-    assert_int_equal(wakes().rows_n, 0);
+    assert_int_equal(stored_wakes_n(&t), 0);
     for (int i = 0; i < 100; i++) {
         snprintf(id, sizeof id, "%d", i);
         assert_int_equal(read_diary(id).n, 1);
@@ -114,7 +114,7 @@ static void the_first_save_after_a_failover_brings_the_wake_row(void **state)
     plan("1", "remind", reminder);
     assert_true(testcluster_until(&t, has_row, NODE, 5000));
     testcluster_crash(&t, NODE);
-    assert_int_equal(wakes().rows_n, 1);
+    assert_int_equal(stored_wakes_n(&t), 1);
     pass_ms(20000);
     start();
     pass_ms(2 * MINUTE_MS);
@@ -147,7 +147,7 @@ static void a_halved_batch_brings_its_wake_rows_after_a_failover(void **state)
         plan(ids[i], "remind", reminder);
     pass_ms(10000);
     assert_null(t.on_store);
-    assert_int_equal(wakes().rows_n, 3);
+    assert_int_equal(stored_wakes_n(&t), 3);
 }
 
 static void a_crash_in_the_middle_does_none_twice(void **state)
@@ -171,7 +171,7 @@ static void a_crash_in_the_middle_does_none_twice(void **state)
         assert_int_equal(e.n, 1);
         assert_int_equal(e.all[0].a, due_ms + (uint64_t)i);
     }
-    assert_int_equal(wakes().rows_n, 60);
+    assert_int_equal(stored_wakes_n(&t), 60);
 }
 
 static void what_was_missed_is_caught_up_by_policy(void **state)
@@ -253,8 +253,7 @@ static void one_that_crashes_backs_off_and_is_parked(void **state)
     assert_int_equal(1000 - diary_script.times, 16);
     diary_script.times = 0;
     assert_int_equal(read_diary("1").n, 2);
-    struct store_wakes all = wakes();
-    assert_int_equal(all.rows_n, 0); /* none that must wake: it is parked */
+    assert_int_equal(stored_wakes_n(&t), 0); /* none that must wake: it is parked */
 }
 
 static void a_quarantine_holds_for_reminders(void **state)
@@ -322,9 +321,9 @@ static void one_that_is_set_again_after_a_crash_is_told_again(void **state)
     ask_diary("1", "take", &token, 8);
     pass_ms(100);
     assert_int_equal(diary_script.times, 0);
-    assert_int_equal(wakes().rows_n, 0);
+    assert_int_equal(stored_wakes_n(&t), 0);
     plan_and_wait("1", "remind", p);
-    assert_int_equal(wakes().rows_n, 1);
+    assert_int_equal(stored_wakes_n(&t), 1);
     testcluster_crash(&t, NODE);
     start();
     pass_ms(HOUR_MS);
@@ -338,7 +337,7 @@ static void deleting_the_entity_deletes_them(void **state)
     ask_diary("1", "erase", NULL, 0);
     pass_ms(10000);
     assert_int_equal(read_diary("1").n, 0);
-    assert_int_equal(wakes().rows_n, 0);
+    assert_int_equal(stored_wakes_n(&t), 0);
 }
 
 /* Each look at the store tells of them again. */
@@ -366,7 +365,7 @@ static void those_of_a_kind_that_is_gone_do_not_pile_up(void **state)
     pass_ms(HOURS * HOUR_MS + 1000);
     assert_int_equal(read_diary("1").n, 1);
     assert_in_range(t.nodes[NODE].rt->reminders.refused_n, 1, GONE * HOURS * 3600 / 5 * 2);
-    assert_int_equal(wakes().rows_n, GONE);
+    assert_int_equal(stored_wakes_n(&t), GONE);
 }
 
 /* More than there is room for at once; each is woken, done, saved and put to sleep again. */
@@ -412,7 +411,7 @@ static void very_many_at_once_are_all_done(void **state)
         most = stats().entities_resident > most ? stats().entities_resident : most;
     }
     pass_ms(2000);
-    assert_int_equal(wakes().rows_n, 0);
+    assert_int_equal(stored_wakes_n(&t), 0);
     assert_true(most < 2000);
     assert_int_equal(read_diary("m0").n, 1);
     assert_int_equal(read_diary("m19999").n, 1);

@@ -22,7 +22,7 @@ static void sends_arrive_in_order(void **state)
     expect_taken("2", 100, 40);
     expect_taken("1", 7, 2);
     pass_ms(MINUTE_MS);
-    assert_int_equal(wakes().rows_n, 0);
+    assert_int_equal(stored_wakes_n(&t), 0);
 }
 
 static void a_call_that_sent_before_it_failed_stays_rejected(void **state)
@@ -413,7 +413,7 @@ static void a_clock_that_was_ahead_holds_up_nothing(void **state)
     pass_ms(2 * HOUR_MS); /* nobody loads it as one that was in use */
     start();
     pass_ms(MINUTE_MS);
-    assert_int_equal(wakes().rows_n, 0);
+    assert_int_equal(stored_wakes_n(&t), 0);
     expect_taken("2", 1, 2);
 }
 

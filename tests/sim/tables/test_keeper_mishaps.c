@@ -1,4 +1,6 @@
 /* Stories of takes and give-backs in which a step fails, or has an unknown outcome. */
+#include "tests/sim/fixtures/stored.h"
+
 #include "tests/sim/fixtures/keeper_stories.h"
 
 enum mishap { FAILS, DONE_UNSAID, LOST_UNSAID, LATE_UNSAID, DRAINS, DIES, FAILS_OVER, MISHAPS };
@@ -137,6 +139,32 @@ static void an_answer_from_before_a_failover_does_not_count(void **state)
     assert_false(tables_keep("x"));
 }
 
+/* The give-back takes so long that the node notices the failover first. */
+static void fail_over_in_give_back(const struct store_request *request,
+                                   struct testcluster_fate *fate)
+{
+    if (request->op != STORE_KEEPER)
+        return;
+    store_memory_fail_over(t.store);
+    store_memory_hold_keeper(t.store, "leaf", "x", true);
+    fate->back_ns = 4000 * TESTCLUSTER_MS;
+    meddle = NULL;
+}
+
+static void a_failed_give_back_restores_the_wake_row_that_a_failover_lost(void **state)
+{
+    (void)state;
+    begin(1, true, true);
+    ask("x", "add");
+    assert_true(store_memory_keep(t.store));
+    ask("x", "plan");
+    meddle = fail_over_in_give_back;
+    assert_int_equal(moved("x", TO_TABLES | DISCARD), BUSY);
+    assert_null(meddle);
+    testcluster_run(&t, 2000);
+    assert_int_equal(stored_wakes_n(&t), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -144,6 +172,7 @@ int main(void)
         STORY(a_lock_does_not_end_a_doubt),
         STORY(a_give_back_in_doubt_is_outdated_by_a_save),
         STORY(an_answer_from_before_a_failover_does_not_count),
+        STORY(a_failed_give_back_restores_the_wake_row_that_a_failover_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
