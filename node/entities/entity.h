@@ -218,7 +218,7 @@ struct entity {
     struct copy *copy;        /* replication to a backup: see copies/copies.h */
     uint32_t slot;            /* slot of the entity's trail record; 0: none */
     uint32_t changed_at : 29; /* 1-based index in es->trailing->changed; 0: not listed */
-    bool stale_wake : 1;      /* a rescue or a failover may have left a wrong wake row */
+    bool stale_wake : 1;      /* the next save writes the wake row, and a resume starts one */
     bool missing : 1;         /* an acknowledged change is in neither trail nor store */
     bool missing_late : 1;    /* the save in flight does not include the missing change */
     uint8_t id[];

@@ -365,6 +365,12 @@ static bool travels_alone(const struct writer *w, const struct message *m)
     return w->es->watch != NULL && kind_worker_method(w->k, m->method)->repeatable;
 }
 
+/* If the node rejects a batch, it drops the later results, too, and their methods run again. */
+static bool must_not_follow(const struct writer *w, const struct message *m)
+{
+    return w->a->joins != 0 && !kind_worker_method(w->k, m->method)->repeatable;
+}
+
 /* Messages, up to the first one that the node answers by itself, or whose payload is no JSON. */
 static void put_messages(struct writer *w)
 {
@@ -382,7 +388,7 @@ static void put_messages(struct writer *w)
         bool joins = l->prev != mailbox && !is_last &&
                      errands__may_batch(w->a, LIST_ENTRY(l->prev, struct message, link), m);
         bool is_alone = travels_alone(w, m);
-        if (!has_room(w, payload.len, joins) || (is_alone && w->n > 0))
+        if (!has_room(w, payload.len, joins) || (is_alone && w->n > 0) || must_not_follow(w, m))
             return;
         if (payload.len > 0 && !is_json(payload, &request)) {
             m->errand = ERRAND_STRANGE;

@@ -52,6 +52,7 @@ void save__resave(struct entities *es, struct entity *e)
     bool recent = !entity__is_clean(e) || is_recent(e->dirty_ns, now);
     bool may_have_gap = suspect_gap(e);
     e->given = 0;
+    e->stale_wake |= recent || es->self->restored || may_have_gap;
     if (entity__is_clean(e)) {
         if (e->version == 0 || (!recent && !es->self->restored && !may_have_gap))
             return;
@@ -65,7 +66,6 @@ void save__resave(struct entities *es, struct entity *e)
     planning__unsave(e);
     e->durable = e->version; /* who sees it now waits until it is safe again */
     e->late = !recent;
-    e->stale_wake = true;
     if (recent)
         trail__renew(es, e);
     save__enqueue(es, e);

@@ -183,6 +183,7 @@ static void go_on(struct entities *es, struct entity *e, const struct keeper_mov
     keeper__resume(es, e);
     if (saves && e->phase == ENTITY_ACTIVE) {
         planning__unsave(e);
+        e->stale_wake = true;
         e->given = 0;
         while (e->version <= mv->row.version)
             save__changed(es, e, true);

@@ -110,21 +110,27 @@ static void take_hello(struct pool_conn *c, struct worker_frame *frame, struct t
     c->is_refused = c->closes = true;
 }
 
-static void end_frame(struct pool_conn *c)
+/* Returns false if the frame violates the protocol. */
+static bool end_frame(struct pool_conn *c)
 {
     struct worker_frame *frame = c->in;
     struct troupe_bytes text;
+    if (!worker_frame_fits(troupe_bytes(frame->bytes, frame->len))) {
+        say_fault(c, "a frame has more than 16 MiB, and is not a valid 'done' message");
+        return false;
+    }
     c->in = NULL;
     if (!c->said_hello && worker_frame_is(troupe_bytes(frame->bytes, frame->len), "hello", &text))
         take_hello(c, frame, text);
     if (c->is_refused) {
         free(frame);
-        return;
+        return true;
     }
     if (c->outcome != NULL &&
         worker_frame_is(troupe_bytes(frame->bytes, frame->len), "reloaded", &text))
         pool__hear_reloaded(c, text);
     pool__tell_core(c->pool, frame);
+    return true;
 }
 
 static bool take_bytes(struct pool_conn *c, const uint8_t *bytes, size_t len)
@@ -143,13 +149,8 @@ static bool take_bytes(struct pool_conn *c, const uint8_t *bytes, size_t len)
         c->in_n += n;
         bytes += n;
         len -= n;
-        if (c->in_n < c->in->len)
-            continue;
-        if (!worker_frame_fits(troupe_bytes(c->in->bytes, c->in->len))) {
-            say_fault(c, "a frame has more than 16 MiB, and is not a valid 'done' message");
+        if (c->in_n == c->in->len && !end_frame(c))
             return false;
-        }
-        end_frame(c);
     }
     return true;
 }
@@ -170,9 +171,7 @@ static int read_some(struct pool_conn *c)
     if (!large)
         return !take_bytes(c, (const uint8_t *)buffer, (size_t)n) ? -1 : n == POOL_READ_BYTES;
     c->in_n += (uint32_t)n;
-    if (c->in_n == c->in->len)
-        end_frame(c);
-    return 1;
+    return c->in_n == c->in->len && !end_frame(c) ? -1 : 1;
 }
 
 static void on_event(uv_poll_t *poll, int status, int events)

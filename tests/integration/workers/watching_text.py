@@ -136,12 +136,15 @@ def read_until_task_ends(updates: Updates) -> tuple[list[Any], list[str]]:
     """
     events: list[Any] = []
     items: list[str] = []
+    has_task_events = False
     for update in updates:
         assert not update.get("missed"), update
         task = update.get("task") or update["event"].get("$task")
         if not task:
+            assert not has_task_events, f"an event follows a task's event: {update!a}"
             events.append(update["event"])
             continue
+        has_task_events = "items" in task
         items = task["output"] if "output" in task else items + task["items"]
         if task.get("ended"):
             break

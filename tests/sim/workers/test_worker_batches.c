@@ -69,16 +69,33 @@ static void each_call_keeps_its_reply_and_its_effects(void **state)
 static void only_similar_calls_join(void **state)
 {
     (void)state;
-    static const char *const methods[] = {"add", "add", "note", "note", "note",
-                                          "get", "add", "pay",  "add",  "huge"};
+    static const char *const methods[] = {"add", "get", "add",  "pay",  "add", "huge",
+                                          "add", "add", "note", "note", "note"};
     struct rpc_call calls[sizeof methods / sizeof methods[0]];
     for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++)
         calls[i] = till_call("a", methods[i], ++sequence);
-    calls[4].ack = TROUPE_ACK_DURABLE;
+    calls[10].ack = TROUPE_ACK_DURABLE;
     struct testcluster_peer *p =
         testcluster_begin(&t, 0, calls, sizeof calls / sizeof calls[0], 500);
-    assert_int_equal(next_invocation().joins, 1 << 1 | 1 << 3);
+    assert_int_equal(next_invocation().joins, 1 << 7 | 1 << 9);
     expect(p, TROUPE_UNKNOWN, "still running");
+}
+
+/* The deferred reply makes the node reject the batch, which the worker cannot foresee. */
+static void a_rejected_batch_repeats_no_other_method(void **state)
+{
+    (void)state;
+    static const char *const methods[] = {"pay", "add", "add", "pay"};
+    struct rpc_call calls[4];
+    for (size_t i = 0; i < 4; i++)
+        calls[i] = till_call("a", methods[i], ++sequence);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 4, 500);
+    struct invocation i = next_invocation();
+    assert_int_equal(i.calls_n, 3);
+    finish(i, "['durable',7,null,[['later']]]," FIRST LAST);
+    i = next_invocation();
+    assert_true(i.again && i.joins == 0);
+    expect(p, TROUPE_DEADLINE_EXCEEDED, "not executed"); /* the last call */
 }
 
 static void a_batch_with_a_flaw_leaves_nothing(void **state)
@@ -456,6 +473,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(each_call_keeps_its_reply_and_its_effects),
         TEST(only_similar_calls_join),
+        TEST(a_rejected_batch_repeats_no_other_method),
         TEST(a_batch_with_a_flaw_leaves_nothing),
         TEST(limits_count_over_the_whole_batch),
         TEST(a_repeated_request_id_counts_once),
