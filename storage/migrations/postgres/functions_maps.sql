@@ -18,16 +18,24 @@ END $$;
 -- of names that the tables keep are left out: no rows are written for them.
 CREATE OR REPLACE FUNCTION troupe.map_rebuild(p_cluster_id int, p_kind text) RETURNS bigint
 LANGUAGE plpgsql AS $$
+DECLARE
+    v_n bigint;
 BEGIN
     UPDATE troupe.behind SET due_at = now(), at_once = NULL WHERE ctid = ANY (ARRAY(
         SELECT ctid FROM troupe.behind WHERE cluster_id = p_cluster_id AND kind = p_kind AND due_at > now()
         FOR UPDATE SKIP LOCKED));
-    INSERT INTO troupe.behind (cluster_id, pid, kind, id)
-    SELECT p_cluster_id, n.pid, p_kind, n.id FROM (
+    -- One statement: a later count would miss the entities that nodes write meanwhile.
+    WITH noted AS (
+        SELECT pid, id FROM troupe.behind WHERE cluster_id = p_cluster_id AND kind = p_kind
+    ), missing AS (
         SELECT pid, id FROM troupe.entity e WHERE cluster_id = p_cluster_id AND kind = p_kind
           AND NOT (deleted AND troupe.keeper_of(p_cluster_id, p_kind, e.id) IS NOT DISTINCT FROM 'tables')
-        EXCEPT SELECT pid, id FROM troupe.behind WHERE cluster_id = p_cluster_id AND kind = p_kind) n;
-    RETURN (SELECT count(DISTINCT id) FROM troupe.behind WHERE cluster_id = p_cluster_id AND kind = p_kind);
+        EXCEPT SELECT pid, id FROM noted
+    ), added AS (
+        INSERT INTO troupe.behind (cluster_id, pid, kind, id) SELECT p_cluster_id, pid, p_kind, id FROM missing
+    )
+    SELECT count(DISTINCT id) INTO v_n FROM (SELECT id FROM noted UNION ALL SELECT id FROM missing) n;
+    RETURN v_n;
 END $$;
 
 -- ---- why a map fails ----

@@ -131,6 +131,14 @@ def rebuild_tells_what_is_refused():
     has(ann("rebuild", "nothing", codes=(1,)), "nothing has no map")
 
 
+def rebuild_counts_what_a_node_writes_meanwhile():
+    counted = t.sql("""BEGIN;
+        CREATE FUNCTION app.node_writes() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DELETE FROM troupe.behind; RETURN NULL; END';
+        CREATE TRIGGER node_writes AFTER INSERT ON troupe.behind FOR EACH STATEMENT EXECUTE FUNCTION app.node_writes();
+        SELECT troupe.map_rebuild(id, 'venue') FROM troupe.cluster_meta; ROLLBACK""")
+    same(counted, "1")
+
+
 def mistakes_have_their_line():
     head = "-- kind: odd\n-- rows: app.venues r: r.id\n-- in\n"
     for text, *parts in (
@@ -241,6 +249,7 @@ with tables(sys.argv[1], "postgres") as t:
     only_the_owner_of_a_table_may_use_its_trigger_function()
     a_writer_holds_the_keeper()
     rebuild_tells_what_is_refused()
+    rebuild_counts_what_a_node_writes_meanwhile()
     mistakes_have_their_line()
     odd_tables()
     migrations_and_dumps_go_on()

@@ -1,0 +1,1 @@
+-- Only the functions change: troupe.map_rebuild counts in the statement that adds the notes.
