@@ -236,9 +236,13 @@ static bool may_ask_for_orphans(const struct ownership_part *st)
     return st->ownership->orphans && st->lease->held && st->ownership->in[OWNERSHIP_WANTED] > 0;
 }
 
+/* A failed claim, the map or a giver may have made other partitions wanted since the stop began. */
 void claims_tick_orphans(struct ownership_part *st)
 {
-    if (may_ask_for_orphans(st) && slot_is_free(st->fx, &st->claim))
+    if (!may_ask_for_orphans(st) || !slot_is_free(st->fx, &st->claim))
+        return;
+    claims_stop(st);
+    if (may_ask_for_orphans(st))
         send_claim(st);
 }
 

@@ -326,6 +326,35 @@ static void an_orphan_that_was_not_moved_is_dropped(void **state)
     assert_int_equal(resident(), 0);
 }
 
+/* Many things want a partition after claims_stop: a failed claim, the map, a giver's message. */
+static void a_stopping_node_claims_only_orphans(void **state)
+{
+    (void)state;
+    struct ownership_part *st = &node_all.ownership_part;
+    uint32_t orphan = node_all_partition(&node_all, "a"), failed = orphan ^ 1, heard = orphan ^ 2;
+    assert_int_equal(take(1, 0, 1), TROUPE_OK);
+    incoming_lost_giver(&handoffs, nodes_find(&parts->members.nodes, troupe_bytes_of("n2")), 2);
+    ownership_want(&parts->ownership, failed);
+    st->claims_begun = st->map_known = true;
+    st->sweep_ns = UINT64_MAX;
+    claims_tick(st);
+    struct store_request *r = node_parts_asked(parts, STORE_CLAIM);
+    assert_non_null(r);
+    assert_int_equal(parts->ownership.entries[failed].state, OWNERSHIP_CLAIMING);
+
+    claims_stop(st);
+    node_parts_answer(parts, r, TROUPE_EUNAVAILABLE);
+    ownership_want(&parts->ownership, heard);
+    node_parts_pass(parts, 1000);
+    claims_tick_orphans(st);
+    r = node_parts_asked(parts, STORE_CLAIM);
+    assert_non_null(r);
+    assert_int_equal(r->u.claim.pids_n, 1);
+    assert_int_equal(r->u.claim.pids[0], orphan);
+    assert_int_equal(parts->ownership.in[OWNERSHIP_WANTED], 0);
+    node_parts_answer(parts, r, 0);
+}
+
 static void the_map_is_read_when_the_giver_stays_silent(void **state)
 {
     (void)state;
@@ -405,6 +434,7 @@ int main(void)
         TAKING(an_epoch_below_the_stores_makes_no_owner),
         TAKING(an_orphan_that_was_moved_to_us_is_right),
         TAKING(an_orphan_that_was_not_moved_is_dropped),
+        TAKING(a_stopping_node_claims_only_orphans),
         TAKING(the_map_is_read_when_the_giver_stays_silent),
         TAKING(a_batch_whose_parts_stop_coming_is_dropped),
         TAKING(unsaved_changes_that_cannot_be_kept_are_refused),
