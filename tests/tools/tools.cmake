@@ -21,9 +21,9 @@ add_test(NAME limits_doc COMMAND ${CMAKE_CURRENT_LIST_DIR}/limits_doc.py ${CMAKE
 set_tests_properties(limits_doc PROPERTIES LABELS unit)
 add_custom_target(limits_doc)
 
-add_test(NAME bench_peers COMMAND ${TROUPE_PYTHON3} -B ${CMAKE_CURRENT_LIST_DIR}/bench_peers.py)
-set_tests_properties(bench_peers PROPERTIES LABELS unit ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tools/bench/peers)
-add_custom_target(bench_peers)
+add_test(NAME bench_command COMMAND ${TROUPE_PYTHON3} -B ${CMAKE_CURRENT_LIST_DIR}/bench_command.py)
+set_tests_properties(bench_command PROPERTIES LABELS unit ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tools/bench/suite:${CMAKE_SOURCE_DIR}/tests/support)
+add_custom_target(bench_command)
 
 add_test(NAME results_warn COMMAND ${CMAKE_CURRENT_LIST_DIR}/results_warn ${CMAKE_SOURCE_DIR}/include)
 set_tests_properties(results_warn PROPERTIES LABELS unit)

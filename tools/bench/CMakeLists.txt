@@ -6,9 +6,9 @@ add_custom_command(OUTPUT ${gen}/gigbook.pb-c.c ${gen}/gigbook.pb-c.h
   DEPENDS ${CMAKE_SOURCE_DIR}/apps/gigbook/gigbook.proto VERBATIM)
 set_source_files_properties(${gen}/gigbook.pb-c.c PROPERTIES COMPILE_OPTIONS "-w")
 
-# peers/run links this client itself. The target gives it the project's warnings and clang-tidy.
-add_library(bench_rpc_client OBJECT peers/rpc_client.c)
-target_link_libraries(bench_rpc_client PRIVATE troupe_client)
+# The command `run` compiles these programs itself. The target gives them the project's warnings and clang-tidy.
+add_library(bench_programs OBJECT suite/programs/delay.c suite/programs/http_client.c suite/programs/rpc_client.c)
+target_link_libraries(bench_programs PRIVATE troupe_client)
 
 # The plugin of the benchmark `transactions`. It is not installed.
 add_library(ledger MODULE kinds/ledger.c)
@@ -25,7 +25,7 @@ target_compile_definitions(troupe-bench PRIVATE
   BENCH_PLACES="${CMAKE_SOURCE_DIR}/apps/gigbook/data/places.tsv"
   BENCH_WORKERS="${CMAKE_CURRENT_SOURCE_DIR}/workers" BENCH_PYTHON="${CMAKE_SOURCE_DIR}/sdk/python/src"
   BENCH_TYPESCRIPT="${CMAKE_BINARY_DIR}/share/troupe/typescript/dist/worker/main.js")
-add_dependencies(troupe-bench bench_rpc_client ledger saga troupe_cli typescript)
+add_dependencies(troupe-bench bench_programs ledger saga troupe_cli typescript)
 target_link_libraries(troupe-bench PRIVATE
   troupe_os troupe_children counter_kind troupe_runtime troupe_client troupe_tls troupe_acl troupe_jwt troupe_proto
   saga_messages nng::nng PkgConfig::JANSSON PkgConfig::PQ PkgConfig::SQLITE Threads::Threads m)

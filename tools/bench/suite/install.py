@@ -1,8 +1,9 @@
-"""Where the programs of the comparison are, and how to install the missing ones."""
+"""Where the benchmarks' programs are, and how to install the missing ones."""
 
 import shutil
 import subprocess
 import sys
+from functools import cache
 from pathlib import Path
 
 from results import BenchError
@@ -10,6 +11,7 @@ from results import BenchError
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 APPS = HERE / "apps"
+MARKET = ROOT / "apps/market"
 # workerd has its own package, so that checking the apps' types does not download it.
 WORKERD = HERE / "workerd"
 
@@ -21,15 +23,22 @@ WORKER = f"{SDK}/dist/worker/main.js"
 BUILD_FILES = [NODE, COUNTER, WORKER, "lib/libtroupe.so"]
 
 
-def install(peers: list[str]) -> None:
-    commands = [["tools/setup", "--for", "peers"]]
-    if peers != ["redis"]:
-        commands.append(["tools/dev/npm-packages", str(APPS)])
-    if "workerd" in peers:
-        commands.append(["tools/dev/npm-packages", str(WORKERD)])
-    for command in commands:
-        if subprocess.call(command, cwd=ROOT, stdout=sys.stderr) != 0:
-            raise BenchError(f"`{' '.join(command)}` failed")
+def install(*command: object) -> None:
+    words = list(map(str, command))
+    if subprocess.call(words, cwd=ROOT, stdout=sys.stderr) != 0:
+        raise BenchError(f"`{' '.join(words)}` failed")
+
+
+@cache
+def debian_packages() -> None:
+    install("tools/setup", "--for", "peers")
+
+
+@cache
+def npm_packages(project: Path) -> Path:
+    """Install a project's packages, and return their folder."""
+    install("tools/dev/npm-packages", project)
+    return project / "node_modules"
 
 
 def postgres_programs() -> Path:
@@ -41,6 +50,6 @@ def postgres_programs() -> Path:
 
 
 def workerd_program() -> Path:
-    for path in WORKERD.glob("node_modules/@cloudflare/workerd-*/bin/workerd"):
+    for path in npm_packages(WORKERD).glob("@cloudflare/workerd-*/bin/workerd"):
         return path
-    raise BenchError("npm has no workerd for this platform; use --only node-pg,redis")
+    raise BenchError("npm has no workerd for this platform")

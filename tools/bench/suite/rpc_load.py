@@ -5,11 +5,11 @@ import math
 from abc import ABC, abstractmethod
 from dataclasses import dataclass
 
-from install import HERE, ROOT
-from results import Tally
+from install import ROOT
+from results import expect
 from sandbox import HOST, Sandbox
+from turns import Side
 
-KEYS = 100_000
 REDIS_SUM = """
 local sum = 0
 for _, key in ipairs(redis.call('KEYS', '*')) do sum = sum + redis.call('GET', key) end
@@ -21,22 +21,21 @@ class RpcWorkload:
     title: str
     batch: int
     messages_in_flight: int
-    warm_up_calls: int
-    unit: str = "/s"
+    warm_up_calls_per_key: float
 
 
 RPC_WORKLOADS = [
-    RpcWorkload("C counters, batched", 64, 32, warm_up_calls=8 * KEYS),
-    RpcWorkload("C counters, concurrent", 1, 64, warm_up_calls=KEYS // 2),
+    RpcWorkload("C counters, batched", 64, 32, warm_up_calls_per_key=8),
+    RpcWorkload("C counters, concurrent", 1, 64, warm_up_calls_per_key=0.5),
 ]
 
 
 class RpcSystem(ABC):
     """redis-benchmark takes a number of calls, so the last rate sizes the next turn."""
 
-    def __init__(self, name: str, box: Sandbox, port: int) -> None:
-        self.name, self.box, self.port = name, box, port
-        self.tally = Tally()
+    def __init__(self, name: str, box: Sandbox) -> None:
+        self.name, self.box = name, box
+        self.keys, self.sent = box.options.size(100_000, 1000), 0
         self.rates: dict[RpcWorkload, float] = {}
 
     @abstractmethod
@@ -49,27 +48,28 @@ class RpcSystem(ABC):
     def send(self, workload: RpcWorkload, at_least: float) -> float:
         calls = workload.batch * math.ceil(at_least / workload.batch)
         self.rates[workload] = self.increment(workload, calls)
-        self.tally.add(calls, calls)
+        self.sent += calls
         return self.rates[workload]
 
-    def prepare(self, workload: RpcWorkload) -> None:
-        self.send(workload, workload.warm_up_calls)
+    def side(self, workload: RpcWorkload) -> Side:
+        def measure(seconds: float) -> float:
+            if workload not in self.rates:
+                return self.send(workload, workload.warm_up_calls_per_key * self.keys)
+            return self.send(workload, self.rates[workload] * seconds)
 
-    def measure(self, workload: RpcWorkload, seconds: int) -> float:
-        return self.send(workload, self.rates[workload] * seconds)
+        return measure
 
     def check_sums(self) -> None:
-        self.tally.check(self.name, self.read_sum())
+        expect(f"{self.name}: the counters' sum", self.read_sum(), self.sent)
 
 
 class TroupeRpc(RpcSystem):
-    def __init__(self, name: str, box: Sandbox, port: int) -> None:
-        super().__init__(name, box, port)
-        # Linking here lets the command measure a build of any revision.
+    def __init__(self, box: Sandbox, address: str) -> None:
+        super().__init__("Troupe", box)
         lib = box.build / "lib"
         flags = [f"-I{ROOT}/include", f"-L{lib}", f"-Wl,-rpath,{lib}", "-ltroupe"]
-        box.run("cc", "-O2", "-pthread", "-o", "client", HERE / "rpc_client.c", *flags)
-        self.client = ["./client", f"{HOST}:{port}", KEYS]
+        program = box.program("rpc_client", "-pthread", *flags)
+        self.client = [program, address, self.keys]
         self.check_sums()  # activates every entity
 
     def increment(self, workload: RpcWorkload, calls: int) -> float:
@@ -77,16 +77,20 @@ class TroupeRpc(RpcSystem):
         return float(self.box.run(*self.client, "incr", *load))
 
     def read_sum(self) -> int:
-        return int(self.box.run(*self.client, "read", KEYS, 512, 8))
+        return int(self.box.run(*self.client, "read", self.keys, 512, 8))
 
 
 class Redis(RpcSystem):
+    def __init__(self, box: Sandbox, port: int) -> None:
+        super().__init__("Redis", box)
+        self.port = port
+
     def client(self, program: str, *arguments: object) -> str:
         return self.box.run(program, "-h", HOST, "-p", self.port, *arguments)
 
     def increment(self, workload: RpcWorkload, calls: int) -> float:
         load = ["-n", calls, "-P", workload.batch, "-c", workload.messages_in_flight]
-        command = ["-r", KEYS, "INCR", "key:__rand_int__"]
+        command = ["-r", self.keys, "INCR", "key:__rand_int__"]
         output = self.client("redis-benchmark", "--csv", *load, *command)
         return float(next(csv.DictReader(output.splitlines()))["rps"])
 
