@@ -349,6 +349,7 @@ struct entities {
     bool uses_tasks;     /* until this is set, the runtime skips tasks in each collect */
 
     uint32_t locks_n;    /* entities that are locked */
+    uint32_t asides_n;   /* see locks/aside.c */
     struct locks *locks; /* see locks/locks.h; belongs to node/transactions */
 
     struct entries *entries; /* see collections/entries.h; NULL until collections are used */

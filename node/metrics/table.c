@@ -203,7 +203,7 @@ const struct metric metrics_table[] = {
      "Transactions aborted by the time limit, an unreachable participant or a failed commit.",
      COUNTER(transactions.aborted)},
     {"troupe_transaction_conflicts_total",
-     "Times a transaction restarted to let another one go first.", COUNTER(transactions.conflicts)},
+     "Times a transaction restarted to let other calls go first.", COUNTER(transactions.conflicts)},
     {"troupe_transaction_batches_total", "Transaction batches: transactions that shared a commit.",
      COUNTER(transactions.batches)},
     {"troupe_transaction_waits_total", "Calls on this node that waited for a transaction's lock.",

@@ -15,6 +15,7 @@ struct transaction *coordinator__begin(struct transactions *ts, enum transaction
         return NULL;
     t->identity = t->rank = locks_identity(ts->entities, m);
     t->again = m->restarts_n > 0 || locks_is_repeat(m);
+    loading__note_dry_run(t);
     return t;
 }
 
@@ -146,6 +147,8 @@ static bool send_remote(struct transaction *t)
 {
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
+        if (part->outcome == TROUPE__PEER__PREPARED__OUTCOME__UNLOADED) /* it waits this time */
+            remote__prepare(part, part->node, is_last(t, part));
         if (part->place != PART_UNSENT || ownership_is_held(t->ts->ownership, pid_of(part)) ||
             !reads__is_turn_of(part))
             continue;
@@ -173,6 +176,13 @@ static struct part *find_state(const struct transaction *t, enum participant_sta
 }
 
 /* ---- refusals ---- */
+
+/* Returns the part that has refused, or NULL. Adds the new parts if there is none. */
+static struct part *find_refuser(struct transaction *t)
+{
+    struct part *part = find_state(t, PARTICIPANT_REFUSED);
+    return part != NULL || expand(t) ? part : t->parts[0];
+}
 
 /* A refusal tells of the states that it has seen, so the locks on batches stay until it is given.
  */
@@ -324,10 +334,13 @@ void coordinator__advance(struct transaction *t)
         return;
     }
     admission__note_answers(t);
-    if (t->refuser == NULL && (part = find_state(t, PARTICIPANT_REFUSED)) != NULL)
+    if (t->refuser == NULL && (part = find_refuser(t)) != NULL) {
+        if (t->is_dry_run) {
+            loading__step_aside(t);
+            return;
+        }
         begin_refusal(t, part);
-    else if (t->refuser == NULL && !expand(t))
-        begin_refusal(t, t->parts[0]);
+    }
     if (t->refuser != NULL) {
         conclude_refusal(t);
         return;
@@ -336,7 +349,7 @@ void coordinator__advance(struct transaction *t)
         end_attempt(t, part);
         return;
     }
-    if (admission__hold(t))
+    if (loading__steps_aside(t) || (!t->is_dry_run && admission__hold(t)))
         return;
     send_local(t);
     if (find_state(t, PARTICIPANT_REFUSED) != NULL || !send_remote(t))
@@ -345,7 +358,10 @@ void coordinator__advance(struct transaction *t)
         if (!part_has_agreed(t->parts[i]) || !t->parts[i]->expanded)
             return;
     }
-    complete(t);
+    if (t->is_dry_run)
+        loading__step_aside(t);
+    else
+        complete(t);
 }
 
 /* Returns whether the attempt has spent its time in methods, so that a retry would fail as well. An

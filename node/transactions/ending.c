@@ -41,12 +41,21 @@ static void retry_reminder(const struct transaction *t, enum reminder_retry how,
         locks_retry_reminder(t->ts->entities, &key, t->plan, how, (uint8_t)restarts_n, why);
 }
 
-/* Returns the message, without what an attempt has left in its result. */
+/* Removes what an attempt has left in the message's result. */
+static void clear_result(struct message *m)
+{
+    if (m->type == MESSAGE_REQUEST)
+        m->request->reply.results[m->index].sequence_from = 0;
+}
+
+/* Returns the message, with a clear result and out of any aside. */
 static struct message *take_message(struct transaction *t)
 {
     struct message *m = transaction__take_message(t);
-    if (m != NULL && m->type == MESSAGE_REQUEST)
-        m->request->reply.results[m->index].sequence_from = 0;
+    if (m != NULL) {
+        message_unlink(t->ts->calls, m);
+        clear_result(m);
+    }
     return m;
 }
 
@@ -79,18 +88,37 @@ void ending__answer(struct transaction *t)
     transaction__free(t);
 }
 
-void ending__restart(struct transaction *t, enum restart how)
+void ending__roll_back(struct transaction *t)
 {
     ending__release(t);
-    struct message *m = take_message(t);
     t->ts->figures.conflicts++;
+    if (t->m != NULL) {
+        clear_result(t->m);
+        t->m->restarts_n += t->m->restarts_n < UINT8_MAX;
+    }
+    retry_reminder(t, RETRY_AT_ONCE, NULL);
+}
+
+/* Only its real run decides what becomes of a follower, which must stay behind its predecessors. */
+static bool ends_dry_run(struct transaction *t)
+{
+    if (!t->is_dry_run)
+        return false;
+    loading__step_aside(t);
+    return true;
+}
+
+void ending__restart(struct transaction *t, enum restart how)
+{
+    if (ends_dry_run(t))
+        return;
+    ending__roll_back(t);
+    struct message *m = transaction__take_message(t);
     if (m != NULL) {
-        m->restarts_n += m->restarts_n < UINT8_MAX;
         m->transaction |=
             (how != RESTART_NOW ? MESSAGE_ALONE : 0) | (how == RESTART_APART ? MESSAGE_APART : 0);
         locks_restart(t->ts->entities, m);
     }
-    retry_reminder(t, RETRY_AT_ONCE, NULL);
     transaction__free(t);
 }
 
@@ -100,6 +128,8 @@ void ending__abort(struct transaction *t, enum troupe_status status, struct trou
     struct transactions *ts = t->ts;
     char text[ERROR_TEXT_BYTES];
     va_list args;
+    if (ends_dry_run(t))
+        return;
     va_start(args, format);
     struct rpc_error error = error_vformat(text, status, cause, format, args);
     va_end(args);
@@ -132,6 +162,8 @@ static bool has_time_left(const struct transaction *t)
 void ending__postpone(struct transaction *t, const struct part *part)
 {
     struct transactions *ts = t->ts;
+    if (ends_dry_run(t))
+        return;
     if (!has_time_left(t) && part != NULL && part->outdated_n > 0) {
         ending__abort(t, TROUPE_ABORTED, NOT_STARTED(NODE),
                       "%s kept changing while the transaction read other entities. "

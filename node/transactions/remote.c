@@ -240,6 +240,7 @@ static void take_agreement(struct part *part, const Troupe__Peer__Prepared *answ
                   : answer->outcome == OUTCOME(READ) ? PART_READ
                                                      : PART_RELEASED;
     part->p.reply = bytes_of(answer->reply);
+    part->is_awaited = answer->awaited && part->place != PART_RELEASED;
     participant_tell(&part->p, PARTICIPANT_AGREED);
 }
 
@@ -253,7 +254,11 @@ static void take_answer(struct part *part, const Troupe__Peer__Prepared *answer,
         return;
     }
     part->place = PART_RELEASED;
-    if (outcome == OUTCOME(REFUSED) && answer->status > 0 && answer->status < TROUPE_STATUS_COUNT)
+    part->is_unloaded |= outcome == OUTCOME(UNLOADED);
+    if (outcome == OUTCOME(UNLOADED))
+        participant_tell(&part->p, PARTICIPANT_NEW);
+    else if (outcome == OUTCOME(REFUSED) && answer->status > 0 &&
+             answer->status < TROUPE_STATUS_COUNT)
         participant_fail(&part->p, PARTICIPANT_REFUSED,
                          (struct rpc_error){(enum troupe_status)answer->status,
                                             bytes_of(answer->reply), bytes_of(answer->cause)});
@@ -293,8 +298,10 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     }
     part->place = PART_ASKED;
     part->node = node;
+    part->outcome = 0;
     prepare.number = part->number = name_text_hash(troupe_bytes(unique, sizeof unique));
-    prepare.call = pack_binary(call);
+    *(part->p.only_loads ? &prepare.load : &prepare.call) = pack_binary(call);
+    prepare.report_unloaded = !part->is_unloaded && (t->is_dry_run || loading__may_step_aside(t));
     prepare.coordinator = pack_binary(troupe_bytes_of(t->coordinator));
     prepare.first_hash = t->parts[0]->p.is_reader ? 0 : t->parts[0]->hash;
     prepare.born_ms = t->born_ms;

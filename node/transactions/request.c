@@ -116,6 +116,8 @@ struct participant *request__begin(void *data, struct message *m, const char *en
         transaction__free(t);
         return NULL;
     }
+    if (loading__goes_first(t))
+        return NULL;
     part__resolve(t->parts[0], first);
     return &t->parts[0]->p;
 }

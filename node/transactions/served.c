@@ -55,6 +55,11 @@ void served__give_way(struct transaction *t)
     decline(t, OUTCOME(CONFLICT));
 }
 
+void served__loaded(struct transaction *t)
+{
+    decline(t, OUTCOME(UNAVAILABLE));
+}
+
 static void write_row(const struct transactions *ts, const struct store_row *from,
                       Troupe__Peer__Row *row)
 {
@@ -107,6 +112,7 @@ static void agree(struct transaction *t, bool written)
     prepared.added = pack_binary(added);
     prepared.row = written ? &row : NULL;
     prepared.history = history_of(t->ts);
+    prepared.awaited = participant_is_awaited(t->ts->entities, p);
     prepared.waited_ms = part__waited_ms(t->parts[0]);
     if (added.data == NULL || protobuf_c_message_get_packed_size(&prepared.base) >
                                   RPC_FRAME_BYTES_MAX - RPC_REQUEST_HEAD_BYTES_MAX) {
@@ -136,6 +142,14 @@ static bool may_answer(const struct transaction *t)
            participant_has_safe_state(t->ts->entities, p, !refused && !t->reads_only);
 }
 
+/* The entity's load goes on without the call. */
+static void run(struct transaction *t)
+{
+    part__run_here(t->parts[0]);
+    if (t->reports_unloaded && loading__is_needed(t->parts[0]))
+        decline(t, OUTCOME(UNLOADED));
+}
+
 void served__advance(struct transaction *t)
 {
     const struct participant *p = &t->parts[0]->p;
@@ -149,7 +163,7 @@ void served__advance(struct transaction *t)
     if (t->m == NULL || p->state == PARTICIPANT_UNAVAILABLE || is_broken)
         decline(t, OUTCOME(UNAVAILABLE));
     else if (p->state == PARTICIPANT_NEW)
-        part__run_here(t->parts[0]);
+        run(t);
     else if (p->state == PARTICIPANT_REFUSED && may_answer(t))
         decline(t, OUTCOME(REFUSED));
     else if (p->state == PARTICIPANT_AGREED && may_answer(t))
@@ -172,6 +186,8 @@ static void adopt(struct transaction *t, const Troupe__Peer__Prepare *prepare)
     t->reads_only = prepare->reads_only;
     t->again = prepare->again;
     t->wants_reply = prepare->wants_reply;
+    t->reports_unloaded = prepare->report_unloaded;
+    t->is_loading = prepare->load.len > 0;
     t->alone = true; /* a batch has one coordinator */
 }
 
@@ -194,8 +210,8 @@ void transactions_prepare(struct transactions *ts, struct message *m)
     struct rpc_request inner;
     struct part *part = NULL;
     const char *why;
-    if (rpc_request_decode(&t->arena, troupe_bytes(prepare->call.data, prepare->call.len), &inner,
-                           &why) == 0 &&
+    ProtobufCBinaryData call = t->is_loading ? prepare->load : prepare->call;
+    if (rpc_request_decode(&t->arena, troupe_bytes(call.data, call.len), &inner, &why) == 0 &&
         inner.calls_n == 1) {
         inner.calls[0].behalf = behalf_checked(inner.calls[0].behalf);
         part = transaction__add(t, inner.calls, prepare->direct);
@@ -207,6 +223,7 @@ void transactions_prepare(struct transactions *ts, struct message *m)
         return;
     }
     part->number = prepare->number;
+    part->p.only_loads = t->is_loading;
     part->p.must_read = prepare->must_read;
     part->p.client = prepare->client;
     part->p.sequence = prepare->sequence;

@@ -12,6 +12,7 @@ void transactions_init(struct transactions *ts)
     list_init(&ts->verdicts);
     list_init(&ts->locks.all);
     list_init(&ts->locks.news);
+    list_init(&ts->locks.ready);
     ts->locks.owner = (struct lock_owner){.data = ts,
                                           .begin_call = coordinator__begin_call,
                                           .begin_reminder = coordinator__begin_reminder,
@@ -28,7 +29,7 @@ static void discard(struct transaction *t)
         participant_release(t->ts->entities, &t->parts[i]->p);
         remote__forget(t->parts[i]);
     }
-    if (t->has_letter)
+    if (t->has_letter && !t->is_loading) /* or else its aside has it */
         letter_free(letter_of(t->m));
     t->m = NULL;
     transaction__free(t);
@@ -53,6 +54,7 @@ void transactions_close(struct transactions *ts)
         discard(transaction_at(ts->running.next));
     discard_batches(ts, &ts->open);
     discard_batches(ts, &ts->sealed);
+    asides_close(ts->entities);
     remote__close(ts);
     for (size_t i = 0; i < TRANSACTION_FLIGHTS; i++)
         arena_close(&ts->flights[i].slot.arena);
@@ -65,7 +67,9 @@ static void advance(struct transaction *t)
     struct effects *fx = t->ts->fx;
     if (t->trace.len > 0)
         trace_begin(fx, t->trace);
-    if (t->origin == FROM_PEER)
+    if (t->is_loading)
+        loading__advance(t);
+    else if (t->origin == FROM_PEER)
         served__advance(t);
     else
         coordinator__advance(t);
@@ -105,6 +109,12 @@ static void review(struct transaction *t)
     bool served = t->origin == FROM_PEER;
     const struct part *conflict;
     wake_at(ts, t->until_ns);
+    if (t->is_loading) { /* no news tell of a load whose call waits behind others */
+        advance(t);
+        return;
+    }
+    if (loading__steps_aside(t))
+        return;
     reads__yield(t);
     if (now_ns(ts) >= t->until_ns && served)
         served__time_out(t);
@@ -150,6 +160,8 @@ void transactions_collect(struct transactions *ts)
     review_running(ts);
     if (take_news(ts))
         wake_at(ts, now_ns(ts)); /* for another review */
+    if (asides_return(ts->entities))
+        wake_at(ts, now_ns(ts));
     commit__flush(ts);
     remote__flush(ts);
 }
@@ -164,7 +176,7 @@ bool transactions_are_busy(const struct transactions *ts)
 {
     return !list_is_empty(&ts->running) || !list_is_empty(&ts->waiting) ||
            !list_is_empty(&ts->open) || !list_is_empty(&ts->sealed) ||
-           !list_is_empty(&ts->verdicts);
+           !list_is_empty(&ts->verdicts) || !list_is_empty(&ts->locks.ready);
 }
 
 /* ---- for operators ---- */

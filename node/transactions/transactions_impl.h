@@ -67,6 +67,8 @@ struct part {
     struct store_run run;
     struct store_row row;
     bool wants_check;                        /* the participant is to save its entity again */
+    bool is_unloaded;                        /* the other node has answered UNLOADED */
+    bool is_awaited;                         /* see Prepared.awaited */
     bool keeps_state;                        /* see struct entity_lock */
     Troupe__Peer__Prepared__Outcome outcome; /* the answer to the Prepare, or 0 */
 };
@@ -102,13 +104,18 @@ struct transaction {
     bool calls_read; /* FROM_CLIENT: all calls are of methods that read */
     bool is_saved;   /* of a transaction with one participant: the store has what that has read */
     /* FROM_PEER. last: the transaction waits for no other lock. */
-    bool last, wants_reply, answered;
+    bool last, wants_reply, reports_unloaded, answered;
     uint64_t first_hash; /* see Prepare in peer.proto */
 
     /* See admission.c. */
     struct part *awaited;  /* the transaction waits in the line of this part's entity; or NULL */
     struct list line_link; /* with `awaited` */
     uint64_t idle_ns;      /* with `awaited`: when its locks were last seen to delay nothing */
+
+    /* See loading.c. */
+    bool is_dry_run;     /* the attempt only finds participants, and then steps aside */
+    bool is_loading;     /* the attempt is undone, and waits for its parts with `only_loads` */
+    struct aside *aside; /* has the message while is_loading; or NULL */
 
     struct part *parts[RPC_TRANSACTION_CALLS_MAX];
     uint32_t parts_n;
@@ -264,6 +271,23 @@ void admission__forget(struct transaction *t);
 /* Takes the transactions that cannot wait any longer out of their lines. */
 void admission__review(struct transactions *ts);
 
+/* ---- loading.c ---- */
+
+/* Returns whether the part is known to wait for its entity's load, or would if it were sent. */
+bool loading__is_needed(const struct part *part);
+bool loading__may_step_aside(const struct transaction *t);
+/* Sets is_dry_run of a new transaction from its message. */
+void loading__note_dry_run(struct transaction *t);
+/* Makes a client's transaction wait for loads before it runs, if it has to. Returns whether it
+ * does; it may be freed then. */
+bool loading__goes_first(struct transaction *t);
+/* Steps aside if the transaction should, and returns whether it has. It may be freed then. */
+bool loading__steps_aside(struct transaction *t);
+/* Ends a dry run, whatever has become of it. May free the transaction. */
+void loading__step_aside(struct transaction *t);
+/* Requests the loads, and frees the transaction when they are done or its time is over. */
+void loading__advance(struct transaction *t);
+
 /* ---- reads.c ---- */
 
 /* Returns whether the parts that have to run before this one have agreed. */
@@ -282,7 +306,7 @@ enum reads_verdict {
 /* Checks the readers of a transaction whose parts have all agreed, and repeats them if needed. */
 enum reads_verdict reads__confirm(struct transaction *t);
 
-/* ---- ending.c: each function frees the transaction ---- */
+/* ---- ending.c: an ending frees the transaction, but a dry run steps aside instead ---- */
 
 enum restart {
     RESTART_NOW,
@@ -293,6 +317,8 @@ enum restart {
 
 /* Releases all locks of a running transaction, rolling its changes back. */
 void ending__release(struct transaction *t);
+/* Does the same for a restart, which it counts. Keeps the transaction and its message. */
+void ending__roll_back(struct transaction *t);
 /* Gives the transaction's answer, after its locks have ended. */
 void ending__answer(struct transaction *t);
 /* These release the locks that the transaction still has. */
@@ -336,6 +362,8 @@ void served__advance(struct transaction *t);
 /* Tells the coordinator of a conflict with an older transaction, and frees this one. */
 void served__give_way(struct transaction *t);
 void served__time_out(struct transaction *t);
+/* Answers a Prepare with `load`, and frees the transaction. */
+void served__loaded(struct transaction *t);
 
 /* ---- batch.c ---- */
 

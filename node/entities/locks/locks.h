@@ -16,6 +16,7 @@
 
 #include "node/entities/entities.h"
 
+struct aside;
 struct entity_lock;
 struct transaction_batch;
 
@@ -41,17 +42,18 @@ struct read_stamp {
 
 /* Allocated by node/transactions, which fills in the first part. */
 struct participant {
-    struct arena *arena;       /* for the results */
-    const char *coordinator;   /* the name of the transaction's first entity */
-    bool is_first;             /* the entity remembers the request id */
-    bool is_direct;            /* a client has named the call, not an entity */
-    bool must_read;            /* the ACL allows the call only if its method reads */
-    bool again;                /* the handler may have run before */
-    bool alone;                /* must not run on top of a batch */
-    bool in_batch;             /* another participant of the transaction runs on top of a batch */
-    bool is_reader;            /* the method is declared to read, so the lock can be given up */
-    bool is_brief;             /* of a reader: a repeat is cheap, so it can yield early */
-    uint8_t repeats_n;         /* how often the reader has run before in this attempt */
+    struct arena *arena;     /* for the results */
+    const char *coordinator; /* the name of the transaction's first entity */
+    bool is_first;           /* the entity remembers the request id */
+    bool is_direct;          /* a client has named the call, not an entity */
+    bool must_read;          /* the ACL allows the call only if its method reads */
+    bool again;              /* the handler may have run before */
+    bool alone;              /* must not run on top of a batch */
+    bool in_batch;           /* another participant of the transaction runs on top of a batch */
+    bool is_reader;          /* the method is declared to read, so the lock can be given up */
+    bool is_brief;           /* of a reader: a repeat is cheap, so it can yield early */
+    bool only_loads;   /* the call loads its entity, and ends as UNAVAILABLE instead of running */
+    uint8_t repeats_n; /* how often the reader has run before in this attempt */
     uint64_t client, sequence; /* the request id of a client's transaction, unless is_first; or 0 */
     uint64_t identity;         /* the same in all attempts of the transaction */
 
@@ -129,16 +131,21 @@ struct lock_owner {
     struct participant *(*begin_call)(void *data, struct message *m, const char *entity);
     /* A reminder. Returns NULL if out of memory. */
     struct participant *(*begin_reminder)(void *data, const struct due_reminder *reminder);
-    /* A call of $transaction; *first is its first call. Returns NULL if the call was refused. */
+    /* A call of $transaction; *first is its first call. Returns NULL if the call was refused, or
+     * waits elsewhere. */
     struct participant *(*begin_request)(void *data, struct message *m, const char *entity,
                                          struct rpc_call *first);
 };
 
+enum { ASIDE_BUCKETS = 1024 };
+
 /* The node's state (es->locks). */
 struct locks {
     struct lock_owner owner;
-    struct list all;  /* oldest first */
-    struct list news; /* participants whose state has changed */
+    struct list all;   /* oldest first */
+    struct list news;  /* participants whose state has changed */
+    struct list ready; /* asides that no transaction holds */
+    struct aside *asides[ASIDE_BUCKETS];
     uint64_t waits_n, wait_ns;
     uint64_t stamps_n;
 };
@@ -190,6 +197,8 @@ static inline bool participant_has_run_here(const struct participant *p)
 bool participant_is_intact(const struct entities *es, const struct participant *p);
 /* Returns whether the participant has agreed, and holds a lock that nothing waits for. */
 bool participant_delays_nothing(const struct entities *es, const struct participant *p);
+/* Returns whether the participant holds a lock for which a message, a timer or a batch waits. */
+bool participant_is_awaited(const struct entities *es, const struct participant *p);
 /* Returns whether the store has the entity as the participant has left it. */
 bool participant_is_saved(const struct entities *es, const struct participant *p);
 /* Returns whether the state that a participant without a change has read is as safe as the entity's
@@ -274,6 +283,28 @@ void locks_restart(struct entities *es, struct message *m);
 /* Lets the reminder run again. `why` is logged, unless it is NULL. */
 void locks_retry_reminder(struct entities *es, const struct store_key *entity, uint64_t plan,
                           enum reminder_retry how, uint8_t restarts_n, const char *why);
+
+/* ---- messages whose transaction waits for loads (aside.c) ---- */
+
+static inline bool message_is_dry_run(const struct message *m)
+{
+    return (m->transaction & MESSAGE_DRY_RUN) != 0;
+}
+
+/* Returns false if the call's entity, which this node owns, has to wait for the store before it can
+ * run anything. */
+bool locks_is_loaded(const struct entities *es, const struct rpc_call *call, uint64_t hash);
+/* Returns the aside that the message follows, or else a new one, or NULL if out of memory. Its
+ * messages stay there until aside_release. parts_n: the participants of the message's transaction.
+ */
+struct aside *aside_hold(struct entities *es, const struct message *m, uint32_t parts_n);
+/* Appends the message, which can keep its waiter. Requires calls_may_wait. */
+void aside_add(struct entities *es, struct aside *a, struct message *m, uint32_t parts_n);
+void aside_release(struct entities *es, struct aside *a);
+/* Gives the messages of released asides back to their entities. Returns whether there were any. */
+bool asides_return(struct entities *es);
+/* Frees all asides, which must be released, with their letters. */
+void asides_close(struct entities *es);
 
 /* ---- the node ---- */
 

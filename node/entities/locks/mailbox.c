@@ -66,8 +66,7 @@ void locks__refuse_circles(struct entities *es, struct entity *e)
 
 /* ---- joining a batch ---- */
 
-/* A duplicate waits for the commit: its answer would depend on an undecided change. */
-static bool is_duplicate(const struct entities *es, const struct entity *e, const struct message *m)
+bool locks__is_duplicate(const struct entities *es, const struct entity *e, const struct message *m)
 {
     if (m->sent)
         return receiving__has_answer(es, entity__plans(e), m);
@@ -77,6 +76,7 @@ static bool is_duplicate(const struct entities *es, const struct entity *e, cons
                                          : dedup_call__has_answer(es, e, m);
 }
 
+/* A duplicate waits for the commit: its answer would depend on an undecided change. */
 static bool may_join(const struct entities *es, const struct entity_lock *lock,
                      const struct message *m)
 {
@@ -87,7 +87,7 @@ static bool may_join(const struct entities *es, const struct entity_lock *lock,
     bool reads =
         es->kinds->all[m->kind].worker != NULL && (flags_of(es, m) & TROUPE_METHOD_READ) != 0;
     return lock->access == LOCK_OPEN && (m->transaction & MESSAGE_ALONE) == 0 &&
-           (reads || locks__may_be_transaction(es, m)) && !is_duplicate(es, lock->e, m);
+           (reads || locks__may_be_transaction(es, m)) && !locks__is_duplicate(es, lock->e, m);
 }
 
 /* A map's constraints must see the rows of each transaction, not only those of the last one. */
@@ -247,8 +247,32 @@ static void let_rivals_pass(const struct entities *es, struct entity *e, struct 
     }
 }
 
+void locks__put_first(struct entities *es, struct entity *e, struct list *messages)
+{
+    struct list *rest = errands__first_unsent(es, e), *first = NULL;
+    while (!list_is_empty(messages)) {
+        struct message *m = message_at(messages->next);
+        message_unlink(es->calls, m);
+        if (!mailbox__push(es, e, m))
+            continue;
+        move_before(m, rest);
+        first = first == NULL ? &m->link : first;
+        e->was_asked |= message_is_ask(m);
+    }
+    const struct list *all = first == NULL || e->extra == NULL ? NULL : &e->extra->participants;
+    for (const struct list *l = all == NULL ? NULL : all->next; l != all; l = l->next) {
+        struct participant *p = participant_at(l);
+        if (is_waiting(e, p) && !errands__has_sent(es, e, &p->letter->m))
+            move_before(&p->letter->m, first);
+    }
+    if (!runqueue__wait(es, e))
+        mailbox__return(es, e);
+}
+
 void locks_restart(struct entities *es, struct message *m)
 {
+    if (aside__takes_restart(es, m))
+        return;
     struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
     if (e == NULL || e->phase != ENTITY_ACTIVE || partition__waits(es, m->pid) != 0 ||
         es->self->phase != RUNTIME_SERVING) {

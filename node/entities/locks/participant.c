@@ -72,6 +72,17 @@ struct letter *participant__letter(struct entities *es, struct participant *p,
     return l;
 }
 
+/* A call to an unknown kind is refused without a load. */
+bool locks_is_loaded(const struct entities *es, const struct rpc_call *call, uint64_t hash)
+{
+    const struct kind *k = kinds_named(es->kinds, call->kind);
+    if (k == NULL)
+        return true;
+    const struct table *table = &es->partitions[name_partition(hash, es->self->partition_bits)];
+    const struct entity *e = table_find(table, hash, (uint8_t)(k - es->kinds->all), call->id);
+    return e != NULL && e->phase == ENTITY_ACTIVE && !e->partial;
+}
+
 void participant_call(struct entities *es, struct participant *p, const struct rpc_call *call)
 {
     struct letter *l = participant__letter(es, p, call);
@@ -183,6 +194,12 @@ bool participant_delays_nothing(const struct entities *es, const struct particip
            entity__pending(e, PENDING_MAILBOX | PENDING_CALLS | PENDING_DEFERRED) == 0 &&
            !timers__have_due(es, e) && !e->tabled && e->extra->after_lock == 0 &&
            !save_awaits_lock(lock) && !plans_await_lock(e);
+}
+
+bool participant_is_awaited(const struct entities *es, const struct participant *p)
+{
+    const struct entity *e = p->lock == NULL ? NULL : p->lock->e;
+    return e != NULL && (p->lock->batch != NULL || e->mailbox_n > 0 || timers__have_due(es, e));
 }
 
 bool participant_is_saved(const struct entities *es, const struct participant *p)

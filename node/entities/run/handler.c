@@ -348,6 +348,9 @@ static inline bool has_rejected(const struct troupe_ctx *ctx, int outcome)
 void handler__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input)
 {
     INVARIANT(!m->waiting && !m->gated);
+    if (__builtin_expect((es->asides_n | m->transaction) != 0, 0) &&
+        locks__intercept(es, e, m, input))
+        return;
     if (m->sent && planning__intercept(es, e, m, input))
         return;
     m->ran_at = message_ticks(es->fx->now.mono_ns);

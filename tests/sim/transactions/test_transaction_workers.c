@@ -62,6 +62,32 @@ static void a_participant_cannot_ask_for_a_change(void **state)
     expect(p, TROUPE_OK, "2");
 }
 
+/* The second payment's first run is dry: its refusal counts for nothing. */
+static void calls_of_one_request_run_again_in_order_after_a_load(void **state)
+{
+    struct rpc_call calls[] = {till_call("a", "pay", sequence + 1),
+                               till_call("a", "pay", sequence + 2), till_call("a", "get", 0)};
+    t.load_ns = 100 * TESTCLUSTER_MS;
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 3, LONG_MS);
+    struct invocation first = next_invocation();
+    answer(first, PAYS(2, ALSO("far")));
+    struct invocation second = next_invocation();
+    assert_int_equal(second.calls_n, 1);
+    answer(second, REFUSES);
+    assert_false(testcluster_until(&t, has_invocation, 0, 90));
+
+    struct invocation again = next_invocation();
+    assert_true(again.again && again.random == first.random);
+    answer(again, PAYS(2, ALSO("far")));
+    answer(next_invocation(), PAYS(1));
+    again = next_invocation();
+    assert_true(again.again && again.random == second.random);
+    answer(again, PAYS(3));
+    answer(next_invocation(), "['read',33,null,[]]");
+    expect(p, TROUPE_OK, "33");
+    expect_paid("a", 3);
+}
+
 /* Lets the payment ask till/c, and then add till/b. */
 static void ask_then_add(const char *method, const char *result)
 {
@@ -458,6 +484,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_refusal_restores_the_state),
         TEST(a_participant_cannot_ask_for_a_change),
+        TEST(calls_of_one_request_run_again_in_order_after_a_load),
         TEST(a_method_can_read_before_also),
         TEST(a_method_cannot_write_before_also),
         TEST(a_transaction_gives_way_to_an_ask_that_it_waits_for),

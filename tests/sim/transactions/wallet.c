@@ -57,6 +57,12 @@ static int run_effect(struct troupe_ctx *ctx, const struct command *c)
     uint64_t ms = (uint64_t)c->number;
     if (is(c, "also"))
         return troupe_also(ctx, "wallet", argument, "run", c->script);
+    if (is(c, "fresh")) {
+        static unsigned runs_n;
+        char id[24];
+        snprintf(id, sizeof id, "fresh%u", runs_n++);
+        return troupe_also(ctx, "wallet", troupe_bytes_of(id), "run", c->script);
+    }
     if (is(c, "cast"))
         return troupe_cast(ctx, "wallet", argument, "run", c->script);
     if (is(c, "send"))

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 
 #include "common/base/name.h"
+#include "node/entities/locks/locks.h"
 #include "tools/sim/combined/model.h"
 #include "tools/sim/kinds.h"
+#include "tools/sim/wrap.h"
 
 enum { THINK_MS_MIN = 300, TASK_GRACE_MS = 2000 };
 
@@ -83,6 +85,13 @@ bool combined__excuses(struct world *w, const struct order *o, enum excuse excus
     return excuse_if(w, excuse, o->timeline != w->timeline);
 }
 
+WRAP(void, aside_add, (struct entities * es, struct aside *a, struct message *m, uint32_t parts_n))
+{
+    if (troupe_bytes_equal(es->kinds->all[m->kind].name, troupe_bytes_of(member_kind.name)))
+        the_world->stats.combined.stepped_aside++;
+    __real_aside_add(es, a, m, parts_n);
+}
+
 void combined_print(const struct world *w)
 {
     const struct combined_stats *s = &w->stats.combined;
@@ -94,9 +103,11 @@ void combined_print(const struct world *w)
                i + 1 < EFFECTS ? "," : ";");
     printf(" %" PRIu64 " listed, %" PRIu64 " refused, %" PRIu64 " after another caller, %" PRIu64
            " keys compared, %" PRIu64 " parts lost, %" PRIu64 " losses reported, %" PRIu64
-           " across a cut; %" PRIu64 " healthy and %" PRIu64 " dead tasks\n",
+           " across a cut, %" PRIu64 " stepped aside; %" PRIu64 " healthy and %" PRIu64
+           " dead tasks\n",
            s->listed, s->refusals, s->mixed_callers, s->repeated_keys, s->lost_parts,
-           s->reported_losses, s->cut_transactions, s->healthy_tasks, s->dead_tasks);
+           s->reported_losses, s->cut_transactions, s->stepped_aside, s->healthy_tasks,
+           s->dead_tasks);
 }
 
 void combined_configure(struct world *w, struct runtime_config *config)

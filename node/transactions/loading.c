@@ -1,0 +1,218 @@
+/* Participants that are not in memory. A transaction that kept its locks during their loads would
+ * limit a busy entity to one transaction per round trip to the store.
+ *
+ * So if something waits for one of its locks, the transaction *steps aside*: it rolls back, has its
+ * other participants loaded, and begins again. Its message and those that must not overtake it wait
+ * in an aside (node/entities/locks/aside.c). A client's transaction does this before it runs.
+ *
+ * A transaction steps aside again only if it has found more participants than the last time. One
+ * whose participant is unloaded again, or differs in each run, waits with its locks instead. */
+#include "node/transactions/transactions_impl.h"
+
+#define OUTCOME(name) TROUPE__PEER__PREPARED__OUTCOME__##name
+
+static uint32_t pid_of(const struct part *part)
+{
+    return name_partition(part->hash, part->t->ts->self->partition_bits);
+}
+
+static bool is_local(const struct part *part)
+{
+    return ownership_is_held(part->t->ts->ownership, pid_of(part));
+}
+
+static bool has_answered(const struct part *part)
+{
+    return part->place != PART_UNSENT && part->p.state >= PARTICIPANT_AGREED;
+}
+
+bool loading__is_needed(const struct part *part)
+{
+    if (has_answered(part))
+        return false;
+    return is_local(part) ? !locks_is_loaded(part->t->ts->entities, &part->call, part->hash)
+                          : part->is_unloaded;
+}
+
+/* ---- deciding ---- */
+
+static bool needs_load(const struct transaction *t)
+{
+    for (uint32_t i = 1; i < t->parts_n; i++) {
+        if (loading__is_needed(t->parts[i]))
+            return true;
+    }
+    return false;
+}
+
+static bool is_awaited(const struct transaction *t)
+{
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        if (t->parts[i]->is_awaited || participant_is_awaited(t->ts->entities, &t->parts[i]->p))
+            return true;
+    }
+    return false;
+}
+
+/* A reminder remembers only its restarts. */
+bool loading__may_step_aside(const struct transaction *t)
+{
+    if (t->origin == FROM_REMINDER)
+        return t->restarts_n + 1 < t->parts_n;
+    return t->origin != FROM_PEER && t->m != NULL && !t->m->detached &&
+           t->parts_n > t->m->loaded_parts_n && calls_may_wait(t->ts->calls);
+}
+
+/* Without the first entity's lock, later messages may have run already. */
+static bool should_step_aside(const struct transaction *t)
+{
+    const struct participant *first = &t->parts[0]->p;
+    if (t->is_dry_run)
+        return needs_load(t) || conflicts__is_blocked(t);
+    return t->refuser == NULL && first->state == PARTICIPANT_AGREED && first->lock != NULL &&
+           loading__may_step_aside(t) && is_awaited(t) && needs_load(t);
+}
+
+/* ---- stepping aside ---- */
+
+/* Returns false if out of memory. */
+static bool hold_aside(struct transaction *t)
+{
+    if (t->aside == NULL && t->m != NULL)
+        t->aside = aside_hold(t->ts->entities, t->m, t->parts_n);
+    return t->aside != NULL || t->m == NULL;
+}
+
+void loading__note_dry_run(struct transaction *t)
+{
+    t->is_dry_run = message_is_dry_run(t->m);
+    t->m->transaction &= (uint8_t)~MESSAGE_DRY_RUN;
+    if (t->is_dry_run)
+        hold_aside(t); /* exists already */
+}
+
+/* The loads begin when the transaction's news are handled. */
+static void begin_loads(struct transaction *t)
+{
+    t->is_dry_run = false;
+    t->is_loading = true;
+    if (t->m != NULL)
+        aside_add(t->ts->entities, t->aside, t->m, t->parts_n);
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        struct part *part = t->parts[i];
+        part->place = part->p.only_loads ? PART_UNSENT : PART_RELEASED;
+        part->outcome = 0;
+        part->p.state = PARTICIPANT_NEW;
+    }
+    participant_tell(&t->parts[0]->p, PARTICIPANT_NEW);
+}
+
+static void choose_loads(struct transaction *t)
+{
+    for (uint32_t i = 1; i < t->parts_n; i++)
+        t->parts[i]->p.only_loads = !has_answered(t->parts[i]);
+}
+
+void loading__step_aside(struct transaction *t)
+{
+    if (t->m != NULL && !calls_may_wait(t->ts->calls)) {
+        t->is_dry_run = false;
+        ending__abort(t, TROUPE_RESOURCE_EXHAUSTED, NOT_STARTED(NODE),
+                      "too many calls are already waiting: retry later");
+        return;
+    }
+    choose_loads(t);
+    admission__forget(t);
+    ending__roll_back(t);
+    begin_loads(t);
+}
+
+bool loading__steps_aside(struct transaction *t)
+{
+    if (!should_step_aside(t) || !hold_aside(t))
+        return false;
+    loading__step_aside(t);
+    return true;
+}
+
+bool loading__goes_first(struct transaction *t)
+{
+    if (!t->is_dry_run && !(loading__may_step_aside(t) && needs_load(t) && hold_aside(t)))
+        return false;
+    if (!calls_may_wait(t->ts->calls)) {
+        message_shed(t->ts->calls, transaction__take_message(t),
+                     "too many calls are already waiting: retry later");
+        transaction__free(t);
+        return true;
+    }
+    choose_loads(t);
+    begin_loads(t);
+    return true;
+}
+
+/* ---- waiting ---- */
+
+/* An entity that cannot be reached is left to the next attempt. */
+static void request_load(struct part *part)
+{
+    const struct transactions *ts = part->t->ts;
+    uint32_t node = is_local(part) ? NODE_NONE : route_owner(ts->router, pid_of(part));
+    if (is_local(part) && loading__is_needed(part))
+        part__run_here(part);
+    else if (node != NODE_NONE && ts->self->phase == RUNTIME_SERVING &&
+             part->t->origin != FROM_PEER)
+        remote__prepare(part, node, false);
+    else
+        part->place = PART_RELEASED;
+}
+
+static bool is_late(const struct part *part)
+{
+    if (part->place == PART_LOCAL)
+        return loading__is_needed(part);
+    return part->outcome == OUTCOME(TIMED_OUT) ||
+           (part->place == PART_ASKED && !has_answered(part));
+}
+
+static void end(struct transaction *t)
+{
+    if (t->origin == FROM_PEER) {
+        served__loaded(t);
+        return;
+    }
+    ending__release(t);
+    struct message *m = transaction__take_message(t);
+    if (m != NULL)
+        m->postponed_ms = age_clock_ms(t->ts) | 1;
+    transaction__free(t);
+}
+
+static void time_out(struct transaction *t, const struct part *late)
+{
+    if (t->origin == FROM_PEER) {
+        served__time_out(t);
+    } else if (t->m == NULL) {
+        end(t);
+    } else {
+        conflicts__note(t->ts, late);
+        ending__abort(t, TROUPE_ABORTED, NOT_STARTED(NODE),
+                      "%s did not agree to the transaction within 1 s, because it could not be "
+                      "loaded in time. Retry",
+                      part__name(late));
+    }
+}
+
+void loading__advance(struct transaction *t)
+{
+    const struct part *late = NULL;
+    for (uint32_t i = 0; i < t->parts_n; i++) {
+        if (t->parts[i]->place == PART_UNSENT)
+            request_load(t->parts[i]);
+        if (late == NULL && is_late(t->parts[i]))
+            late = t->parts[i];
+    }
+    if (late == NULL)
+        end(t);
+    else if (now_ns(t->ts) >= t->until_ns)
+        time_out(t, late);
+}

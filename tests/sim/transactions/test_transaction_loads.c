@@ -1,0 +1,279 @@
+/* Transactions of ann whose other participants are not in memory, with a store that is far away. */
+#include "tests/sim/transactions/wallet_stories.h"
+
+enum { TRIP_MS = 100, CROWD = 40, CROWD_MAX = 1000 };
+
+static uint32_t loads_n;
+static uint64_t began_ns;
+
+static void count_loads(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                        struct testcluster_fate *fate)
+{
+    loads_n += request->op == STORE_LOAD;
+}
+
+static void make_loads_take(uint64_t ms)
+{
+    t.load_ns = ms * TESTCLUSTER_MS;
+    t.on_store = count_loads;
+    loads_n = 0;
+    began_ns = t.now.mono_ns;
+}
+
+static uint64_t trips(void)
+{
+    return (t.now.mono_ns - began_ns) / (TRIP_MS * TESTCLUSTER_MS);
+}
+
+static uint64_t conflicts(void)
+{
+    return stats_of(0).transactions.conflicts;
+}
+
+/* Returns a wallet that is not loaded, and lives on the same node as `neighbour`. */
+static const char *unloaded_beside(const char *neighbour)
+{
+    static unsigned number;
+    char id[ID_BYTES];
+    do
+        snprintf(id, sizeof id, "far%u", number++);
+    while (entity_pid("wallet", id) != entity_pid("wallet", neighbour));
+    return TEXT("%s", id);
+}
+
+/* ---- crowds ---- */
+
+static struct rpc_call adds(size_t i)
+{
+    return wallet_call(ann, "run", TEXT("add 1; also fan%zu (add 1)", i));
+}
+
+static struct rpc_call adds_a_chain(size_t i)
+{
+    return wallet_call(ann, "run", TEXT("add 1; also order%zu (also fan%zu (add 1))", i, i));
+}
+
+static struct rpc_call lists(size_t i)
+{
+    return STEPS({ann, "run", "add 1"}, {TEXT("fan%zu", i), "run", "add 1"});
+}
+
+static struct rpc_call lists_a_reader(size_t i)
+{
+    return STEPS({ann, "run", "add 1"}, {TEXT("fan%zu", i), "balance", ""});
+}
+
+/* Sends n calls, in requests of `per_request`. Returns how many round trips they have taken. */
+static uint64_t run_crowd(struct rpc_call (*make)(size_t i), size_t n, size_t per_request)
+{
+    static struct testcluster_peer *requests[CROWD_MAX];
+    static struct rpc_call calls[CROWD_MAX];
+    make_loads_take(TRIP_MS);
+    for (size_t i = 0; i < n; i++)
+        calls[i] = make(i);
+    for (size_t i = 0; i < n; i += per_request)
+        requests[i] = testcluster_begin(&t, 0, &calls[i], per_request, CALL_MS);
+    for (size_t i = 0; i < n; i += per_request)
+        assert_int_equal(finish(requests[i]).status, TROUPE_OK);
+    uint64_t trips_n = trips();
+    assert_string_equal(balance(0, ann), TEXT("%zu", 100 + n));
+    return trips_n;
+}
+
+static void participants_load_side_by_side(void **state)
+{
+    assert_in_range(run_crowd(adds, CROWD, 1), 1, 3);
+    assert_in_range(loads_n, 1, 16);
+    assert_in_range(conflicts(), 1, CROWD);
+    for (size_t i = 0; i < CROWD; i++)
+        assert_string_equal(balance(0, TEXT("fan%zu", i)), "1");
+}
+
+static void the_participants_of_one_request_load_side_by_side(void **state)
+{
+    assert_in_range(run_crowd(adds, CROWD, CROWD), 1, 4);
+}
+
+static void each_link_of_a_chain_loads_side_by_side(void **state)
+{
+    assert_in_range(run_crowd(adds_a_chain, CROWD, CROWD), 2, 12);
+}
+
+static void a_thousand_callers_share_their_loads(void **state)
+{
+    assert_in_range(run_crowd(adds, CROWD_MAX, 1), 1, 50);
+}
+
+static void clients_transactions_load_before_they_run(void **state)
+{
+    assert_in_range(run_crowd(lists, CROWD, CROWD), 1, 4);
+    assert_true(conflicts() == 0 || !is_down(&t, 1)); /* another node has to report a load first */
+}
+
+static void readers_load_side_by_side(void **state)
+{
+    assert_in_range(run_crowd(lists_a_reader, CROWD, 1), 1, 4);
+}
+
+static void a_reminder_steps_aside(void **state)
+{
+    assert_reply(run(ann, TEXT("remind 50 (also %s (add 1))", unloaded_beside(bob))), "100");
+    make_loads_take(5);
+    testcluster_run(&t, 45);
+    for (int i = 0; i < 30; i++) {
+        struct testcluster_peer *read = begin_call(0, wallet_call(ann, "balance", ""));
+        testcluster_run(&t, 1);
+        assert_reply(finish(read), "100");
+    }
+    assert_int_equal(conflicts(), 1);
+    assert_int_equal(loads_n, 1);
+}
+
+static void messages_load_side_by_side(void **state)
+{
+    const char *script = "add 0";
+    for (size_t i = 0; i < 10; i++)
+        script = TEXT("%s; cast %s (log %zu; also fan%zu (add 1))", script, ann, i, i);
+    make_loads_take(TRIP_MS);
+    assert_reply(run(bob, script), "100");
+    testcluster_run(&t, 4 * TRIP_MS);
+    assert_reply(call(0, ann, "entries", ""), "0123456789");
+}
+
+/* ---- one transaction ---- */
+
+static void an_entity_that_nobody_waits_for_is_not_restarted(void **state)
+{
+    make_loads_take(TRIP_MS);
+    assert_reply(run(ann, pay(1, unloaded_beside(bob))), "99");
+    assert_int_equal(conflicts(), 0);
+    assert_int_equal(loads_n, 1);
+}
+
+static void a_call_that_comes_during_the_load_does_not_wait(void **state)
+{
+    const char *far = unloaded_beside(bob);
+    make_loads_take(5 * TRIP_MS);
+    struct testcluster_peer *payment = begin(0, ann, pay(1, far));
+    testcluster_run(&t, 20);
+    assert_string_equal(balance(0, ann), "100");
+    assert_int_equal(trips(), 0);
+    assert_reply(finish(payment), "99");
+    assert_int_equal(conflicts(), 1);
+    assert_int_equal(loads_n, 1);
+    assert_string_equal(balance(0, far), "1");
+}
+
+static void a_load_that_takes_too_long_aborts_the_transaction(void **state)
+{
+    make_loads_take(3000);
+    struct testcluster_peer *payment = begin(0, ann, pay(1, unloaded_beside(bob)));
+    assert_reply(run(ann, "add 5"), "105");
+    assert_int_equal(trips(), 0);
+    assert_fails(finish(payment), TROUPE_ABORTED, "could not be loaded in time");
+    assert_int_equal(trips(), 10);
+    assert_string_equal(balance(0, ann), "105");
+}
+
+static void a_caller_that_gives_up_leaves_nothing(void **state)
+{
+    struct rpc_call calls[] = {adds(0), wallet_call(ann, "plain", "add 1"), adds(1)};
+    make_loads_take(5 * TRIP_MS);
+    assert_int_not_equal(finish(testcluster_begin(&t, 0, calls, 3, TRIP_MS)).status, TROUPE_OK);
+    assert_int_equal(trips(), 1);
+    testcluster_run(&t, 1000);
+    assert_string_equal(balance(0, ann), "100");
+    assert_false(has_locks(&t, 0));
+}
+
+static void a_participant_that_differs_in_each_run_restarts_once(void **state)
+{
+    make_loads_take(TRIP_MS);
+    struct testcluster_peer *first = begin(0, ann, "add 1; fresh (add 1)");
+    struct testcluster_peer *second = begin(0, ann, "add 1; fresh (add 1)");
+    testcluster_run(&t, 10);
+    struct testcluster_peer *third = begin(0, ann, "add 1; fresh (add 1)");
+    assert_int_equal(finish(first).status, TROUPE_OK);
+    assert_int_equal(finish(second).status, TROUPE_OK);
+    assert_int_equal(finish(third).status, TROUPE_OK);
+    assert_in_range(trips(), 3, 7);
+    assert_string_equal(balance(0, ann), "103");
+}
+
+/* ---- order ---- */
+
+/* The third call refuses unless the first two have run. */
+static void the_calls_of_a_request_keep_their_order(void **state)
+{
+    struct rpc_call calls[] = {
+        wallet_call(ann, "run", TEXT("log a; add 1; also %s (add 1)", unloaded_beside(bob))),
+        wallet_call(ann, "plain", "log b; add 1"),
+        wallet_call(ann, "run", TEXT("add -102; log c; also %s (add 1)", unloaded_beside(cat))),
+        wallet_call(ann, "run", TEXT("log d; also %s (add 1)", cat)),
+        STEPS({ann, "run", "log e"}, {bob, "run", "add 1"}),
+    };
+    make_loads_take(TRIP_MS);
+    struct testcluster_peer *request = testcluster_begin(&t, 0, calls, 5, CALL_MS);
+    testcluster_run(&t, 20);
+    assert_reply(run(ann, "log X"), "100");
+    assert_reply(finish(request), "101");
+    assert_reply(call(0, ann, "entries", ""), "Xabcde");
+    assert_string_equal(balances(0), "0 101 101");
+}
+
+static void an_entitys_messages_keep_their_order(void **state)
+{
+    const char *far = unloaded_beside(cat);
+    make_loads_take(TRIP_MS);
+    assert_reply(run(bob, TEXT("cast %s (log a; also %s (add 1))", ann, far)), "100");
+    assert_reply(run(bob, TEXT("cast %s (log b)", ann)), "100");
+    assert_reply(run(bob, TEXT("send %s (log c)", ann)), "100");
+    assert_int_equal(trips(), 0);
+    testcluster_run(&t, 2 * TRIP_MS);
+    assert_reply(call(0, ann, "entries", ""), "abc");
+}
+
+/* ---- memory and stops ---- */
+
+static void participants_that_are_unloaded_at_once_do_not_starve_a_crowd(void **state)
+{
+    t.entities_max = 1;
+    start_wallets(1);
+    run_crowd(adds, CROWD, 4);
+    assert_in_range(conflicts(), 1, 2 * CROWD);
+}
+
+static void a_node_stops_while_calls_wait_for_loads(void **state)
+{
+    struct rpc_call calls[] = {adds(0), adds(1)};
+    make_loads_take(5 * TRIP_MS);
+    struct testcluster_peer *request = testcluster_begin(&t, 0, calls, 2, CALL_MS);
+    testcluster_run(&t, 20);
+    testcluster_stop(&t, 0);
+    assert_int_equal(finish(request).status, TROUPE_UNAVAILABLE);
+    assert_true(testcluster_until(&t, is_down, 0, 5000));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        ON_1_AND_3_NODES(participants_load_side_by_side),
+        ON_1_AND_3_NODES(the_participants_of_one_request_load_side_by_side),
+        ON_1_AND_3_NODES(each_link_of_a_chain_loads_side_by_side),
+        ON_1_AND_3_NODES(a_thousand_callers_share_their_loads),
+        ON_1_AND_3_NODES(clients_transactions_load_before_they_run),
+        ON_1_AND_3_NODES(readers_load_side_by_side),
+        ON_1_AND_3_NODES(a_reminder_steps_aside),
+        ON_1_AND_3_NODES(messages_load_side_by_side),
+        ON_1_AND_3_NODES(an_entity_that_nobody_waits_for_is_not_restarted),
+        ON_1_AND_3_NODES(a_call_that_comes_during_the_load_does_not_wait),
+        ON_1_AND_3_NODES(a_load_that_takes_too_long_aborts_the_transaction),
+        ON_1_AND_3_NODES(a_caller_that_gives_up_leaves_nothing),
+        ON_1_AND_3_NODES(a_participant_that_differs_in_each_run_restarts_once),
+        ON_1_AND_3_NODES(the_calls_of_a_request_keep_their_order),
+        ON_1_AND_3_NODES(an_entitys_messages_keep_their_order),
+        WALLETS(participants_that_are_unloaded_at_once_do_not_starve_a_crowd),
+        ON_NODES(1, a_node_stops_while_calls_wait_for_loads),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
