@@ -2,6 +2,7 @@
 
 import io
 import json
+import re
 import socket
 import tempfile
 import threading
@@ -16,11 +17,12 @@ from unittest import mock
 import page
 from database import delayed
 from http_load import Call, Group, HttpSystem, increments
-from install import BUILD_FILES, NODE
+from install import BUILD_FILES, NODE, ROOT
 from options import Options, parse
 from results import MS, RATE, BenchError, Sample, comparison, table
 from runner import Section, run
 from sandbox import HOST, Notes, Sandbox
+from sections import SECTIONS
 
 
 class Tables(unittest.TestCase):
@@ -143,7 +145,7 @@ class Runs(WithBuild):
         self.assertTrue(text.endswith("<!-- end of bench: c -->\nlast\n"))
         self.assertNotIn("old c", text)
         self.assertIn(r"| a \1 row | 7 ms |", text)
-        self.assertRegex(text, r"Commit 0123abcde on .+ cores.+Rounds: 5 of 1 s")
+        self.assertRegex(text, r"Commit 0123abcde on .+ cores.+Rounds: 5 of 0.5 s")
         run(self.sections, options)
         self.assertEqual(self.page.read_text(), text)
 
@@ -165,6 +167,12 @@ class Runs(WithBuild):
         with self.assertRaisesRegex(BenchError, "end of bench: c"):
             run(self.sections, Options(self.build, ["a", "c"], write=True))
         self.assertEqual(self.page.read_text(), damaged)
+
+    def test_the_real_page_has_the_markers_of_every_section(self) -> None:
+        text = (ROOT / "docs/performance.md").read_text()
+        self.assertEqual(re.findall(r"<!-- bench: (\w+) -->", text), list(SECTIONS))
+        for name in SECTIONS:
+            page.replaced(text, name, "")
 
     def test_two_builds_alternate(self) -> None:
         order = []

@@ -21,9 +21,17 @@ add_test(NAME limits_doc COMMAND ${CMAKE_CURRENT_LIST_DIR}/limits_doc.py ${CMAKE
 set_tests_properties(limits_doc PROPERTIES LABELS unit)
 add_custom_target(limits_doc)
 
+set(bench_path tools/bench/suite tests/support tests/integration/fixtures sdk/python/src)
+list(TRANSFORM bench_path PREPEND ${CMAKE_SOURCE_DIR}/)
+list(JOIN bench_path ":" bench_path)
 add_test(NAME bench_command COMMAND ${TROUPE_PYTHON3} -B ${CMAKE_CURRENT_LIST_DIR}/bench_command.py)
-set_tests_properties(bench_command PROPERTIES LABELS unit ENVIRONMENT PYTHONPATH=${CMAKE_SOURCE_DIR}/tools/bench/suite:${CMAKE_SOURCE_DIR}/tests/support)
+set_tests_properties(bench_command PROPERTIES LABELS unit ENVIRONMENT "PYTHONPATH=${bench_path}")
 add_custom_target(bench_command)
+
+add_test(NAME bench_sections COMMAND ${CMAKE_SOURCE_DIR}/tools/bench/run ${CMAKE_BINARY_DIR} --quick)
+set_tests_properties(bench_sections PROPERTIES LABELS integration TIMEOUT 1200)
+troupe_test_options(bench_sections GROUP bench LABELS release SLOTS BUSY COST 1000)
+add_custom_target(bench_sections DEPENDS product troupe-bench memo)
 
 add_test(NAME results_warn COMMAND ${CMAKE_CURRENT_LIST_DIR}/results_warn ${CMAKE_SOURCE_DIR}/include)
 set_tests_properties(results_warn PROPERTIES LABELS unit)

@@ -50,7 +50,9 @@ static void print_help(void)
         "                   (default: 1)\n"
         "  --resident N     entities for `memory`, `join` and `warm` (default: 1000000)\n"
         "  --places FILE    TSV of places for `cold`, plain or .gz (default: gigbook's sample)\n"
-        "  --rows TEXT      only the rows of `transactions` whose names contain TEXT\n"
+        "  --rows TEXT      only the rows of `transactions` whose names contain TEXT;\n"
+        "                   for `replica`, `writes` or `kill`\n"
+        "  --brief          skip the measurements that docs/performance.md does not show\n"
         "  --store URL      the node's store (default: a new SQLite file; `durable` also uses\n"
         "                   a private Postgres). The benchmark's data is not removed\n"
         "  --dir DIR        directory for temporary data (default: $TMPDIR or /tmp)\n"
@@ -148,6 +150,8 @@ static bool take_option(struct options *o, int option, const char *value)
         return copy_path(o->node, value);
     case 'k':
         return copy_path(o->kinds_dir, value);
+    case 'b':
+        return o->brief = true;
     case 'j':
         return o->json = true;
     default:
@@ -176,21 +180,14 @@ static enum options_result select_benchmarks(struct options *o, char **names)
 enum options_result options_read(struct options *o, int argc, char **argv)
 {
     static const struct option options[] = {
-        {"rounds", required_argument, NULL, 'r'},
-        {"seconds", required_argument, NULL, 's'},
-        {"entities", required_argument, NULL, 'e'},
-        {"clients", required_argument, NULL, 'c'},
-        {"resident", required_argument, NULL, 'm'},
-        {"places", required_argument, NULL, 'p'},
-        {"store", required_argument, NULL, 'u'},
-        {"dir", required_argument, NULL, 'd'},
-        {"node", required_argument, NULL, 'n'},
-        {"kinds-dir", required_argument, NULL, 'k'},
-        {"json", no_argument, NULL, 'j'},
-        {"anyway", no_argument, NULL, 'a'},
-        {"rows", required_argument, NULL, 'w'},
-        {"help", no_argument, NULL, 'h'},
-        {NULL, 0, NULL, 0},
+        {"rounds", required_argument, NULL, 'r'},   {"seconds", required_argument, NULL, 's'},
+        {"entities", required_argument, NULL, 'e'}, {"clients", required_argument, NULL, 'c'},
+        {"resident", required_argument, NULL, 'm'}, {"places", required_argument, NULL, 'p'},
+        {"store", required_argument, NULL, 'u'},    {"dir", required_argument, NULL, 'd'},
+        {"node", required_argument, NULL, 'n'},     {"kinds-dir", required_argument, NULL, 'k'},
+        {"brief", no_argument, NULL, 'b'},          {"json", no_argument, NULL, 'j'},
+        {"anyway", no_argument, NULL, 'a'},         {"rows", required_argument, NULL, 'w'},
+        {"help", no_argument, NULL, 'h'},           {NULL, 0, NULL, 0},
     };
     fill_defaults(o);
     int c, at = 0;

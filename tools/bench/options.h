@@ -23,12 +23,13 @@ struct options {
     const char *places;       /* TSV, perhaps gzipped */
     const char *dir;          /* where temporary data go */
     const char *store;        /* NULL: files and servers of our own */
-    const char *rows;         /* selects the rows of `transactions` whose names contain it */
+    const char *rows;         /* selects rows of `transactions` and `replica` */
     uint32_t rounds;
     double seconds;    /* of one window of measuring */
     uint32_t entities; /* that calls are spread over */
     uint32_t clients;  /* senders of the batches */
     uint32_t resident; /* of the memory benchmark */
+    bool brief;        /* skips the measurements that docs/performance.md does not show */
     bool json, anyway;
     bool selected[BENCHMARKS_N];
 };

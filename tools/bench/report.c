@@ -151,7 +151,7 @@ static void fill_row(struct row *row, const struct figure *f)
     format_number(most, series_max(&f->measured));
     if (f->measured.n > 1)
         snprintf(row->cells[2], CELL_BYTES, "%s-%s", least, most);
-    if (f->limit_what[0] != '\0') {
+    if (f->limit.n > 0) {
         format_number(median, series_median(&f->limit));
         snprintf(row->cells[3], CELL_BYTES, "%s: %s", f->limit_what, median);
         double ratio = figure_ratio(f);
@@ -160,6 +160,8 @@ static void fill_row(struct row *row, const struct figure *f)
     if (f->target_type != TARGET_NONE) {
         bool at_most = f->target_type == TARGET_AT_MOST || f->target_type == TARGET_RATIO_AT_MOST;
         bool of_ratio = f->target_type == TARGET_RATIO || f->target_type == TARGET_RATIO_AT_MOST;
+        if (of_ratio && f->limit.n == 0)
+            return;
         format_number(median, f->target);
         snprintf(row->cells[5], CELL_BYTES, "%s %s %s: %s", of_ratio ? "ratio" : "",
                  at_most ? "<=" : ">=", median, is_reached(f) ? "reached" : "MISSED");

@@ -134,7 +134,7 @@ def hang_in_the_sdk():
 
 def holds_up_nobody():
     """With the default settings, an extra worker serves the other entities, whether or not the worker reports its slow handler.
-    tools/bench/hung_handler.py measures how long they wait."""
+    `tools/bench/run BUILD reload` measures how long they wait."""
     hang_silently()
     hang_in_the_sdk()
 

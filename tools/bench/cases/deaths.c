@@ -132,17 +132,20 @@ static int measure_death(struct bench *b, const struct death *death, const char 
     figure_target(lost, TARGET_AT_MOST, 0);
     figure_target(longer, TARGET_AT_MOST, death->longer_s_max);
     series_add(&lost->measured, 0); /* a sum: a median would hide a loss in one round */
-    series_add(&lost->limit, 0);
+    if (!b->options->brief)
+        series_add(&lost->limit, 0);
     for (uint32_t round = 0; round < b->options->rounds; round++) {
         struct outcome with = {0}, without = {0};
         bench_say("replica: %s %s", death->what, bench_round(b, round));
-        if (try_once(b, death, false, url, &without) != 0 ||
+        if ((!b->options->brief && try_once(b, death, false, url, &without) != 0) ||
             try_once(b, death, true, url, &with) != 0)
             return -1;
         series_add(&unsaved->measured, with.unsaved);
         lost->measured.values[0] += with.lost;
-        lost->limit.values[0] += without.lost;
         series_add(&took->measured, with.seconds);
+        if (b->options->brief)
+            continue;
+        lost->limit.values[0] += without.lost;
         series_add(&took->limit, without.seconds);
         series_add(&longer->measured, with.seconds - without.seconds);
     }

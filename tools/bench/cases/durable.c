@@ -136,7 +136,8 @@ static int measure_database(struct bench *b, const struct database *database)
     int rc = prepare(&d);
     for (uint32_t i = 0; i < b->options->rounds && rc == 0; i++) {
         bench_say("durable on %s %s", database->name, bench_round(b, i));
-        rc = measure_upserts(&d, false, &d.rate_same->limit, NULL);
+        if (!b->options->brief)
+            rc = measure_upserts(&d, false, &d.rate_same->limit, NULL);
         if (rc == 0)
             rc = measure_upserts(&d, true, &d.rate->limit, d.log == NULL ? NULL : &d.log->limit);
         if (rc == 0)

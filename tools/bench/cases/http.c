@@ -171,7 +171,7 @@ static int measure_calls(struct http *h)
     series_add(&h->each->measured, rate);
     series_add(&h->fixed->measured, rate);
     series_add(&h->cpu->measured, us);
-    if (measure_rpc(h) != 0 || measure_many(h) != 0)
+    if (!h->b->options->brief && (measure_rpc(h) != 0 || measure_many(h) != 0))
         return -1;
     if (h->nginx == 0)
         return 0;
@@ -265,7 +265,8 @@ static int measure(struct http *h)
         if (measure_calls(h) != 0)
             return -1;
     }
-    if (measure_event_bytes(h, TOPICS) != 0 || measure_event_bytes(h, TOPICS_MAX) != 0)
+    if (!b->options->brief &&
+        (measure_event_bytes(h, TOPICS) != 0 || measure_event_bytes(h, TOPICS_MAX) != 0))
         return -1;
     bench_say("http: %u streams", h->streams_n);
     double before = process_rss_bytes(h->node.pid);

@@ -71,6 +71,7 @@ static int run_alone(struct bench *b, double numbers[3])
 {
     int fds[2];
     char entities[24];
+    bench_say("memory: the runtime alone");
     snprintf(entities, sizeof entities, "%u", b->options->resident);
     const char *argv[] = {"/proc/self/exe", "--memory-of", entities, NULL};
     if (pipe(fds) != 0)
@@ -123,11 +124,16 @@ static int measure_node(struct bench *b, unsigned flags, double *bytes)
     return rc;
 }
 
+static void add_alone(struct figure *f, double bytes)
+{
+    figure_limit(f, "runtime alone");
+    series_add(&f->limit, bytes);
+}
+
 int bench_memory(struct bench *b)
 {
     double node = 0, node_with_reply = 0, alone[3] = {0};
-    bench_say("memory: the runtime alone");
-    if (run_alone(b, alone) != 0)
+    if (!b->options->brief && run_alone(b, alone) != 0)
         return -1;
     bench_say("memory: a node with %u entities", b->options->resident);
     if (measure_node(b, TROUPE_CALL_NO_ID, &node) != 0)
@@ -135,18 +141,19 @@ int bench_memory(struct bench *b)
     bench_say("memory: the same, with a remembered reply each");
     if (measure_node(b, 0, &node_with_reply) != 0)
         return -1;
-    struct figure *f = report_add(&b->report, "bytes", "memory: an idle entity of 64 bytes");
-    figure_target(f, TARGET_AT_MOST, BYTES_MAX);
-    figure_limit(f, "runtime alone");
-    series_add(&f->measured, node);
-    series_add(&f->limit, alone[0]);
-    f = report_add(&b->report, "bytes", "memory: the same with a remembered reply");
-    figure_limit(f, "runtime alone");
-    series_add(&f->measured, node_with_reply);
-    series_add(&f->limit, alone[1]);
-    f = report_add(&b->report, "bytes", "memory: as the runtime estimates it");
-    figure_limit(f, "runtime alone");
-    series_add(&f->measured, alone[2]);
-    series_add(&f->limit, alone[0]);
+    struct figure *idle = report_add(&b->report, "bytes", "memory: an idle entity of 64 bytes");
+    struct figure *with_reply =
+        report_add(&b->report, "bytes", "memory: the same with a remembered reply");
+    figure_target(idle, TARGET_AT_MOST, BYTES_MAX);
+    series_add(&idle->measured, node);
+    series_add(&with_reply->measured, node_with_reply);
+    if (b->options->brief)
+        return 0;
+    struct figure *estimate =
+        report_add(&b->report, "bytes", "memory: as the runtime estimates it");
+    series_add(&estimate->measured, alone[2]);
+    add_alone(idle, alone[0]);
+    add_alone(with_reply, alone[1]);
+    add_alone(estimate, alone[0]);
     return 0;
 }

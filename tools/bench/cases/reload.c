@@ -15,7 +15,8 @@
 
 enum {
     CALLS_PER_S = 5000,
-    RELOADS = 4,    /* per round */
+    RELOADS = 4, /* per round */
+    RELOADS_BRIEF = 2,
     AFTER_MS = 250, /* covers the new worker's first calls */
     P99_MS_MAX = 100,
     TIMEOUT_MS = 60000,
@@ -157,7 +158,7 @@ static int measure_round(struct reloads *r)
     if (pace == NULL)
         return -1;
     sleep_s(r->b->options->seconds / 2);
-    for (int i = 0; rc == 0 && i < RELOADS; i++)
+    for (int i = 0; rc == 0 && i < (r->b->options->brief ? RELOADS_BRIEF : RELOADS); i++)
         rc = measure_reload(r, pace);
     if (rc == 0 && pace_failed(pace, why) > 0)
         rc = bench_fail(r->b, "calls failed, the first one with %s", why);

@@ -168,7 +168,7 @@ static int measure_all(struct remember *r, const char *url)
         if (rc == 0)
             rc = measure_sends(r);
     }
-    return rc == 0 ? measure_outage(r, url) : rc;
+    return rc == 0 && !b->options->brief ? measure_outage(r, url) : rc;
 }
 
 static int measure_database(struct bench *b, const char *database, const char *url)

@@ -3,6 +3,7 @@
  * turns. The client and all nodes share the machine, so a backup's work shows fully in the rates.
  * deaths.c measures what follows a kill. */
 #include <stdio.h>
+#include <string.h>
 
 #include "tools/bench/bench.h"
 #include "tools/bench/cases/deaths.h"
@@ -154,8 +155,11 @@ static int with_nodes(struct bench *b, int (*measure_on)(struct replica *r))
 
 int bench_replica(struct bench *b)
 {
-    if (bench_runtime_trail(b) != 0 || with_nodes(b, measure_trail) != 0 ||
-        with_nodes(b, measure_copies) != 0)
+    bool has_writes = strstr("writes", b->options->rows) != NULL;
+    bool has_kills = strstr("kill", b->options->rows) != NULL;
+    if (has_writes && !b->options->brief && bench_runtime_trail(b) != 0)
         return -1;
-    return deaths_measure(b);
+    if (has_writes && (with_nodes(b, measure_trail) != 0 || with_nodes(b, measure_copies) != 0))
+        return -1;
+    return has_kills ? deaths_measure(b) : 0;
 }

@@ -158,6 +158,9 @@ static int measure(struct bank *k, enum metric metric, enum workload workload, d
 
 static bool is_selected(const struct bench *b, const struct row *row, enum place place)
 {
+    if (b->options->brief &&
+        (place == SQLITE || row->metric == METRIC_LONGEST || row->metric == METRIC_BYSTANDER))
+        return false;
     return row->place == place && strstr(row->what, b->options->rows) != NULL;
 }
 

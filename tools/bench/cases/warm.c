@@ -232,6 +232,8 @@ static int measure_database(struct bench *b, const char *database, const char *u
     int rc = 0;
     for (uint32_t i = 0; i < 2 * b->options->rounds && rc == 0; i++) {
         bool warming = i % 2 == 0;
+        if (!warming && b->options->brief)
+            continue;
         bench_say("warm on %s %s%s", database, bench_round(b, i / 2),
                   warming ? "" : ", without warming");
         if (url == NULL)

@@ -156,8 +156,11 @@ static int measure_subject(struct workers *w, const struct subject *who, const s
     struct random_calls durable = calls_of(w, who, BATCH, seed);
     durable.method = troupe_bytes_of(who->save);
     if (measure_rate_of(w, calls_of(w, who, BATCH, seed), BATCHES_IN_FLIGHT,
-                        series_of(to->batch, is_limit)) != 0 ||
-        measure_rate_of(w, calls_of(w, who, 1, seed), IN_FLIGHT, series_of(to->single, is_limit)) !=
+                        series_of(to->batch, is_limit)) != 0)
+        return -1;
+    if (is_limit && w->b->options->brief)
+        return 0;
+    if (measure_rate_of(w, calls_of(w, who, 1, seed), IN_FLIGHT, series_of(to->single, is_limit)) !=
             0 ||
         measure_latency(w, calls_of(w, who, 1, seed), series_of(to->p50, is_limit),
                         series_of(to->p99, is_limit)) != 0)
@@ -170,7 +173,7 @@ static int measure_rooms(struct workers *w, size_t language)
     struct figure *f = w->room[language];
     struct random_calls calls = calls_of(w, &languages[language].bare_room, 1, f->measured.n);
     calls.entities = ROOMS;
-    if (measure_latency(w, calls, &f->limit, NULL) != 0)
+    if (!w->b->options->brief && measure_latency(w, calls, &f->limit, NULL) != 0)
         return -1;
     calls.kind = languages[language].room.kind;
     return measure_latency(w, calls, &f->measured, NULL);

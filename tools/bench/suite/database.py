@@ -9,6 +9,7 @@ from statistics import median
 from typing import Any
 
 from install import postgres_programs
+from machine import cpu_seconds
 from ports import free_port
 from sandbox import HOST, Sandbox
 
@@ -26,7 +27,7 @@ def delayed(box: Sandbox, port: int, delay_ms: float) -> int:
 
 
 def url_of(port: int) -> str:
-    return f"postgres://bench@{HOST}:{port}/postgres"
+    return f"postgres://bench@{HOST}:{port}/postgres?sslmode=disable"
 
 
 class Database:
@@ -73,6 +74,11 @@ class Database:
 
     def wal_bytes(self) -> int:
         return self.number("SELECT pg_current_wal_insert_lsn() - '0/0'")
+
+    def sessions_cpu_s(self) -> float:
+        others = "backend_type = 'client backend' AND pid <> pg_backend_pid()"
+        pids = self.sql(f"SELECT pid FROM pg_stat_activity WHERE {others}").split()
+        return sum(cpu_seconds(int(pid)) for pid in pids)
 
     def quiet_down(self) -> None:
         """Do the maintenance that would otherwise run during a measurement."""

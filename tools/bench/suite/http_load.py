@@ -116,7 +116,7 @@ class HttpSystem:
         return replies
 
     def total(self, calls: Iterable[Call]) -> int:
-        return sum(int(reply.text) for reply in self.send(calls))
+        return sum(int(reply.text) for reply in self.send(calls, callers=256))
 
     def create(self, group: Group) -> None:
         self.sums[group] += len(self.send(group.each("add")))

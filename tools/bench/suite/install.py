@@ -12,12 +12,17 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 APPS = HERE / "apps"
 MARKET = ROOT / "apps/market"
-# workerd has its own package, so that checking the apps' types does not download it.
+# These peers have their own packages, so that checking the apps' types skips them.
 WORKERD = HERE / "workerd"
+BULLMQ = HERE / "bullmq"
 
 # Paths inside a build directory.
 NODE = "bin/troupe-node"
 COUNTER = "lib/counter.so"
+CLI = "bin/troupe"
+BENCH = "bin/troupe-bench"
+GIGBOOK = "lib/gigbook.so"
+PYTHON_SDK = "share/troupe/python"
 SDK = "share/troupe/typescript"
 WORKER = f"{SDK}/dist/worker/main.js"
 BUILD_FILES = [NODE, COUNTER, WORKER, "lib/libtroupe.so"]

@@ -8,7 +8,7 @@ from pathlib import Path
 
 from install import BUILD_FILES
 
-ROUNDS, ROUNDS_MAX, SECONDS = 3, 64, 1.0
+ROUNDS, ROUNDS_MAX, SECONDS = 3, 64, 0.5
 QUICK_SECONDS = 0.1
 DELAY_MS_MAX = 100
 MS_PER_UNIT = {"": 1, "ms": 1, "s": 1000, "us": 0.001, "μs": 0.001}

@@ -54,16 +54,16 @@ def cells(row: list[Sample]) -> list[str]:
     if not first.baseline:
         return [first.title, spread(values, first.unit), "", "", ""]
     baseline = rounded(median(sample.baseline_value for sample in row))
-    ratios = [sample.value / sample.baseline_value for sample in row]
+    ratios = [s.value / s.baseline_value for s in row if s.baseline_value > 0]
     required = ""
-    if first.required is not None:
+    if ratios and first.required is not None:
         verdict = "met" if median(ratios) >= first.required else "**missed**"
         required = f"{first.required:g}, {verdict}"
     return [
         first.title,
         rounded(median(values)) + first.unit,
         f"{first.baseline}: {baseline}{first.unit}",
-        spread(ratios),
+        spread(ratios) if ratios else "",
         required,
     ]
 

@@ -6,6 +6,7 @@ runner advances one generator per build in turn."""
 
 import sys
 import time
+import traceback
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
@@ -100,8 +101,9 @@ def run(sections: dict[str, Section], options: Options) -> None:
     for name in options.sections:
         try:
             has_rows |= run_section(name, sections[name], options)
-        except (BenchError, OSError) as error:
-            say(f"{name}: {error}")
+        except Exception as error:  # noqa: BLE001
+            is_expected = isinstance(error, BenchError | OSError)
+            say(f"{name}: {error if is_expected else traceback.format_exc()}")
             failed.append(name)
     if failed:
         raise BenchError(f"these sections failed: {', '.join(failed)}")

@@ -5,10 +5,14 @@ import shlex
 import shutil
 import signal
 import socket
+import subprocess
+import sys
 from pathlib import Path
+from typing import Any
 
 import install
 from ports import free_port
+from results import BenchError
 from sandbox import HOST, Sandbox
 
 SQLITE = "sqlite:troupe.db"
@@ -41,6 +45,32 @@ def typescript_worker(box: Sandbox, source: str | Path = "kinds.ts") -> str:
     return f"--worker={shlex.join(command)}"
 
 
+def python_worker(box: Sandbox, source: str) -> str:
+    """Return the option that gives a node the kinds of a Python file in apps/."""
+    box.record_version("Python", sys.executable)
+    box.environment["PYTHONPATH"] = str(box.build / install.PYTHON_SDK)
+    box.environment["PYTHONPYCACHEPREFIX"] = str(box.folder)
+    command = [sys.executable, "-m", "troupe", str(install.APPS / source)]
+    return f"--worker={shlex.join(command)}"
+
+
+class Driver:
+    """A script of drivers/, which runs its cases on request and so stays warm."""
+
+    def __init__(self, box: Sandbox, script: str, *arguments: object) -> None:
+        self.script = compile_app(box, install.HERE / "drivers" / script)
+        pipes = dict.fromkeys(("stdin", "stdout"), subprocess.PIPE)
+        self.process = box.spawn(("node", self.script, *arguments), text=True, **pipes)
+        box.enter_context(self.process)
+        box.callback(self.process.kill)
+
+    def run(self, case: str, **options: object) -> Any:
+        print(json.dumps([case, options]), file=self.process.stdin, flush=True)
+        if not (line := self.process.stdout.readline()):
+            raise BenchError(f"{self.script} failed in the case {case}")
+        return json.loads(line)
+
+
 class Node:
     """A running node, with RPC at `address` and HTTP at `port`."""
 
@@ -51,7 +81,7 @@ class Node:
         self.options = [f"--store={store}", *options]
         self.start()
 
-    def start(self) -> None:
+    def start(self, *options: str) -> None:
         self.ready.unlink(missing_ok=True)
         self.server = self.box.start(
             self.box.build / install.NODE,
@@ -62,15 +92,21 @@ class Node:
             f"--ready-file={self.ready}",
             "--stop-linger=0",
             *self.options,
+            *options,
             probe=self.ready.stat,
             stop_by=signal.SIGTERM,
         )
 
+    def pid(self) -> int:
+        """Return the ID of the node's process, which is its guardian's child."""
+        guardian = self.server.process.pid
+        children = Path(f"/proc/{guardian}/task/{guardian}/children").read_text()
+        return int(children.split()[0])
+
     def restart(self) -> None:
         """Restart without preloading, so that all data has to come from the store."""
         self.server.stop()
-        self.options.append("--warm-entities=0")
-        self.start()
+        self.start("--warm-entities=0")
 
 
 def listener(box: Sandbox, port: int, *command: object) -> int:

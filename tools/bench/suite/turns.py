@@ -1,5 +1,6 @@
 """Lets Troupe and a baseline take turns, so that both see the same machine."""
 
+import time
 from collections.abc import Callable, Iterator
 
 from machine import settle
@@ -11,6 +12,13 @@ Side = Callable[[float], float]  # measures for some seconds, and returns the fi
 
 def rounds(box: Sandbox) -> range:
     return range(box.options.rounds)
+
+
+def timed(work: Callable[..., object], *arguments: object) -> float:
+    """Return the seconds that a function takes."""
+    began = time.monotonic()
+    work(*arguments)
+    return time.monotonic() - began
 
 
 def settled(box: Sandbox) -> None:

@@ -74,8 +74,8 @@ export class Chat extends Entity {
     return this.messages.push("".padEnd(MESSAGE_BYTES, String(Math.random())));
   }
 
-  async page() {
-    return this.messages.last(20);
+  async page(range: { before?: number }) {
+    return this.messages.last(20, range);
   }
 
   count() {
@@ -207,5 +207,20 @@ export class Venue extends Entity {
 
   count() {
     return this.owners.size;
+  }
+}
+
+/** A venue without numbered seats. Its state stays small, so the state's size cannot hide the wait for wallets. */
+export class Hall extends Entity {
+  static override calls = { buy: "durable", count: "read" } as const;
+  sold = 0;
+
+  buy({ user }: { user: string }) {
+    this.sold++;
+    this.also(Wallet, user).take({ cents: 900 });
+  }
+
+  count() {
+    return this.sold;
   }
 }

@@ -2,10 +2,33 @@
 
 from runner import Section
 
-from sections import distance, market, peers, transfers
+from sections import (
+    backlogs,
+    distance,
+    entries,
+    market,
+    native,
+    peers,
+    tables,
+    take,
+    tasks,
+    transfers,
+)
 
 SECTIONS = {
     "distance": Section([*distance.PARTS, market.on_sale], delay_ms=2),
     "peers": Section([peers.node_pg, peers.workerd, peers.redis]),
-    "transactions": Section([transfers.typescript]),
+    "languages": Section(native.LANGUAGES),
+    "reload": Section([*native.RELOAD, tasks.hung_method]),
+    "collections": Section([entries.long_log]),
+    "transactions": Section([transfers.typescript, *native.TRANSACTIONS]),
+    "tasks": Section([tasks.tasks]),
+    "backlogs": Section(backlogs.PARTS),
+    "node": Section(native.ONE_NODE),
+    "memory": Section(native.MEMORY),
+    "features": Section(native.FEATURES),
+    "recovery": Section(native.RECOVERY),
+    "http": Section(native.HTTP),
+    "authentication": Section(native.AUTHENTICATION),
+    "tables": Section([tables.import_export, tables.mapped_rows, *take.PARTS]),
 }

@@ -5,6 +5,7 @@ import math
 import random
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 from itertools import count, islice
 
 import servers
@@ -29,7 +30,7 @@ from sections.peers import PG, start_pair
 COUNTER_TARGETS = {1: 0.9, 4: 0.9, 16: 1.2, 64: 3.5}  # by the number of callers
 TEXT = "x" * 100
 PAGE, MESSAGES_PER_FILL = 20, 1000
-SEATS, PURCHASES_PER_S_MAX, CENTS, PRICE = 500, 3000, 1000, 900
+SEATS, PURCHASES_PER_S_MAX, CENTS, PRICE = 500, 4000, 1000, 900
 
 
 def counters(box: Sandbox) -> Iterator[Sample]:
@@ -152,27 +153,31 @@ def chats(box: Sandbox) -> Iterator[Sample]:
 
 
 def purchases(box: Sandbox) -> Iterator[Sample]:
-    title = "Purchases at one venue, with unloaded wallets"
-    if not box.options.wants(title):
+    per_turn = math.ceil(PURCHASES_PER_S_MAX * box.options.seconds)
+    rows = {  # the kind, and the seats that one entity sells
+        "Purchases at one venue, unloaded wallets": ("hall", per_turn),
+        f"Purchases at one venue with {SEATS} seats in its state": ("venue", SEATS),
+    }
+    if not (rows := {t: row for t, row in rows.items() if box.options.wants(t)}):
         return
     node = servers.Node(box, Database(box).url, servers.typescript_worker(box))
     system = HttpSystem("Troupe", box, node.port)
-    per_turn = math.ceil(PURCHASES_PER_S_MAX * box.options.seconds)
-    wallets = Group("wallet/w", per_turn * 2 * (box.options.rounds + 1))
-    system.send(wallets.each("open"))
+    wallets = Group("wallet/w", per_turn * 2 * len(rows) * (box.options.rounds + 1))
+    system.send(wallets.each("open"), callers=256)
     node.restart()
+    system.create(Group("counter/c", box.options.size(3000, 10)))  # warms up the worker
     unused, sales = iter(range(wallets.entities)), count()
 
-    def sell(seconds: float, are_loaded: bool) -> float:
-        users, sale = [f"w{i}" for i in islice(unused, per_turn)], next(sales)
+    def sell(kind: str, seats: int, are_loaded: bool, seconds: float) -> float:
+        users = [f"w{i}" for i in islice(unused, per_turn)]
         if are_loaded:
-            system.send(Call(f"wallet/{user}/balance") for user in users)
-        # A venue keeps its seats in its state, so a sold-out one makes way for the next.
-        venues = Group(f"venue/v{sale}-", math.ceil(per_turn / SEATS))
+            system.send((Call(f"wallet/{user}/balance") for user in users), callers=256)
+        # When a venue is sold out, the buyers continue at the next.
+        venues = Group(f"{kind}/v{next(sales)}-", math.ceil(per_turn / seats))
         calls = (
             Call(
-                f"{venues.prefix}{i // SEATS}/buy",
-                json.dumps({"seat": str(i % SEATS), "user": user}),
+                f"{venues.prefix}{i // seats}/buy",
+                json.dumps({"seat": str(i % seats), "user": user}),
             )
             for i, user in enumerate(users)
         )
@@ -180,8 +185,9 @@ def purchases(box: Sandbox) -> Iterator[Sample]:
         system.sums[venues] = len(replies)
         return rate(replies)
 
-    unloaded, loaded = (lambda s: sell(s, False)), (lambda s: sell(s, True))
-    yield from turns(box, title, RATE, unloaded, "Loaded wallets", loaded, 0.5)
+    for title, row in rows.items():
+        unloaded, loaded = partial(sell, *row, False), partial(sell, *row, True)
+        yield from turns(box, title, RATE, unloaded, "Loaded wallets", loaded, 0.5)
     system.check_sums()
     left = CENTS * wallets.entities - PRICE * system.sums.total()
     expect("the wallets' cents", system.total(wallets.each("balance")), left)

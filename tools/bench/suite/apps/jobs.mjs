@@ -1,5 +1,6 @@
 // The benchmark's kind and tasks for the TypeScript SDK. Times are in ms on the monotonic clock, which all processes share.
 import { once } from "node:events";
+import { existsSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Entity, task } from "troupe";
 
@@ -30,6 +31,8 @@ export class Job extends Entity {
     begin: "durable",
     halt: "durable",
     stream: "durable",
+    hang: "durable",
+    release: "durable",
     pending: "read",
   };
   saves = 0;
@@ -59,6 +62,15 @@ export class Job extends Entity {
 
   halt() {
     this.cancelTask(hold);
+  }
+
+  hang() {
+    const end = now() + 30_000;
+    while (!existsSync("released") && now() < end);
+  }
+
+  release() {
+    writeFileSync("released", "");
   }
 
   stream({ count }) {

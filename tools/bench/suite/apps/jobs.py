@@ -1,6 +1,7 @@
-"""The kind and tasks of app.mjs, for the Python SDK."""
+"""The kind and tasks of jobs.mjs, for the Python SDK."""
 import asyncio
 import time
+from pathlib import Path
 
 from troupe import Entity, Outcome, Task, durable, read, task
 
@@ -63,3 +64,13 @@ class Job(Entity):
     @durable
     def stream(self, count: int) -> None:
         self.start_task(tokens, count=count)
+
+    @durable
+    def hang(self) -> None:
+        end = time.monotonic() + 30
+        while not Path("released").exists() and time.monotonic() < end:
+            pass
+
+    @durable
+    def release(self) -> None:
+        Path("released").touch()

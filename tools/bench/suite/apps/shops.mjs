@@ -24,7 +24,6 @@ export class Counter extends Entity {
 }
 
 export class Shop extends Entity {
-  static idle = 2000;
   static calls = {
     sell: "durable",
     hold: "durable",

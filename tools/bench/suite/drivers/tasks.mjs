@@ -1,14 +1,11 @@
-// Measures tasks on one node with SQLite, through the Node.js client.
+// Measures tasks through the Node.js client. Argument: the node's address.
 import assert from "node:assert/strict";
-import fs from "node:fs";
-import path from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
-import { folder, inParallel, now, quantile, start, until } from "./support.mjs";
+import { Client } from "troupe";
+import { inParallel, now, quantile, serve, until } from "./support.mjs";
 
 const PENDING_MAX = 8; // per entity
 const POLLERS = 20;
-const here = path.dirname(fileURLToPath(import.meta.url));
 
 // Each task is started by a client's call, and counts when `done` has received its result.
 async function rate(client, { entities, seconds }) {
@@ -29,7 +26,7 @@ async function rate(client, { entities, seconds }) {
     for (let i = first; i < entities; i += POLLERS)
       await until("tasks end", async () => (await client.call(`job/${i}`, "pending")) === 0);
   });
-  return { "empty tasks/s": (count * 1000) / (now() - began) };
+  return (count * 1000) / (now() - began);
 }
 
 async function watchTasks(client, id) {
@@ -46,7 +43,7 @@ async function watchTasks(client, id) {
 
 async function latency(client, { seconds }) {
   const watch = await watchTasks(client, "one");
-  const [reads, saves, starts, aborts] = [[], [], [], []];
+  const [saves, starts, aborts] = [[], [], []];
   const call = async (method) => {
     await sleep(15); // lets earlier commits end
     const began = now();
@@ -54,8 +51,7 @@ async function latency(client, { seconds }) {
     return { began, took: now() - began };
   };
   let halted;
-  for (let i = 0; i <= seconds * 10; i++) {
-    reads.push((await call("pending")).took);
+  for (let i = 0; i <= seconds * 20; i++) {
     saves.push((await call("save")).took);
     const [first, { began }] = await Promise.all([watch.next((task) => task.output.length > 0), call("begin")]);
     starts.push(first.at - began);
@@ -64,12 +60,7 @@ async function latency(client, { seconds }) {
     await watch.next((task) => task.ended);
   }
   watch.close();
-  return {
-    "call without a commit, ms": quantile(reads, 0.5),
-    "call with one commit, ms": quantile(saves, 0.5),
-    "start to first output, ms": quantile(starts, 0.5),
-    "cancel to abort, ms": quantile(aborts, 0.5),
-  };
+  return { commit: quantile(saves, 0.5), start: quantile(starts, 0.5), abort: quantile(aborts, 0.5) };
 }
 
 async function delay(client, { streams, seconds }) {
@@ -88,38 +79,7 @@ async function delay(client, { streams, seconds }) {
     watch.close();
   });
   assert.equal(delays.length, streams * count, "not every token has arrived");
-  return { "token delay, median ms": quantile(delays, 0.5), "token delay, p99 ms": quantile(delays, 0.99) };
+  return quantile(delays, 0.99);
 }
 
-export async function openTroupe(build, language) {
-  const sdk = path.join(build, "share/troupe/typescript/dist");
-  const ready = path.join(folder, `${language}.ready`);
-  const worker =
-    language === "python" ? `python3 -m troupe '${here}/app.py'` : `node '${sdk}/worker/main.js' '${here}/app.mjs'`;
-  const ports = ["--listen", "--peer-listen", "--gossip-listen"].flatMap((option) => [option, "127.0.0.1:0"]);
-  start(
-    path.join(build, "bin/troupe-node"),
-    [
-      "--store",
-      `sqlite:${language}.db`,
-      "--worker",
-      worker,
-      "--worker-copies",
-      "1",
-      "--ready-file",
-      ready,
-      "--log-level",
-      "error",
-      "--stop-linger",
-      "0",
-      "--task-grace",
-      "0",
-      ...ports,
-    ],
-    { PYTHONPATH: path.join(here, "../../../sdk/python/src"), PYTHONPYCACHEPREFIX: folder },
-  );
-  await until("the node is ready", () => fs.existsSync(ready));
-  const { Client } = await import(path.join(sdk, "entry.js"));
-  const client = new Client(fs.readFileSync(ready, "utf8").trim(), { timeout: 120_000 });
-  return { name: language, client, cases: { rate, latency, delay } };
-}
+await serve(new Client(process.argv[2], { timeout: 120_000 }), { rate, latency, delay });
