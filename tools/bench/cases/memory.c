@@ -115,11 +115,11 @@ static int measure_node(struct bench *b, unsigned flags, double *bytes)
     if (rc == 0)
         rc = node_wait_persisted(b, &node, PERSIST_TIMEOUT_S);
     if (rc == 0)
+        *bytes = (settled_rss_bytes(node.pid) - before) / entities;
+    if (rc == 0) /* after the wait, because the node's status can lag */
         rc = node_look(b, &node, &figures);
     if (rc == 0 && figures.resident < entities)
         rc = bench_fail(b, "only %llu entities are resident", (unsigned long long)figures.resident);
-    if (rc == 0)
-        *bytes = (settled_rss_bytes(node.pid) - before) / entities;
     node_stop(b, &node);
     return rc;
 }
