@@ -165,7 +165,7 @@ def purchases(box: Sandbox) -> Iterator[Sample]:
     wallets = Group("wallet/w", per_turn * 2 * len(rows) * (box.options.rounds + 1))
     system.send(wallets.each("open"), callers=256)
     node.restart()
-    system.create(Group("counter/c", box.options.size(3000, 10)))  # warms up the worker
+    system.send(Group("counter/c", box.options.size(3000, 10)).each("add"))  # warms up
     unused, sales = iter(range(wallets.entities)), count()
 
     def sell(kind: str, seats: int, are_loaded: bool, seconds: float) -> float:
