@@ -147,7 +147,7 @@ static bool send_remote(struct transaction *t)
 {
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
-        if (part->outcome == TROUPE__PEER__PREPARED__OUTCOME__UNLOADED) /* it waits this time */
+        if (part->outcome == TROUPE__PEER__PREPARED__OUTCOME__UNLOADED) /* now the call waits */
             remote__prepare(part, part->node, is_last(t, part));
         if (part->place != PART_UNSENT || ownership_is_held(t->ts->ownership, pid_of(part)) ||
             !reads__is_turn_of(part))

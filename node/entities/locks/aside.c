@@ -196,7 +196,7 @@ static bool return_messages(struct entities *es, struct aside *a)
         locks__put_first(es, e, &a->messages);
         return true;
     }
-    if (e != NULL && !is_active) /* its mailbox has later messages */
+    if (e != NULL && !is_active) /* the mailbox has later messages */
         mailbox__return(es, e);
     calls_return(es->calls, &a->messages);
     return true;
