@@ -95,6 +95,7 @@ static void free_collection(struct collection *c)
     }
     for (struct list *l; (l = list_pop(&c->changes)) != NULL;)
         free(collections__change_at(l));
+    cache_clear(&c->cache);
     free(c);
 }
 
@@ -204,6 +205,7 @@ int collections_add(struct collections *cs, struct troupe_bytes name, bool hidde
     c->is_system = is_system;
     memcpy(c->name, name.data, name.len);
     list_init(&c->changes);
+    cache_init(&c->cache, c->number);
     list_push(&cs->all, &c->link);
     return 0;
 }

@@ -5,7 +5,7 @@
 #ifndef TROUPE_NODE_COLLECTIONS_COLLECTIONS_H
 #define TROUPE_NODE_COLLECTIONS_COLLECTIONS_H
 
-#include "node/collections/overlay.h"
+#include "node/collections/cache.h"
 #include "troupe/error.h"
 
 enum {
@@ -49,6 +49,7 @@ struct collection {
      * in `changes` until collections_keep. */
     struct entry_change *replaced;
     struct collection_mark marks[COLLECTIONS_MARKS_MAX]; /* oldest first; unused ones are zero */
+    struct entry_cache cache; /* answers for keys that have no change in `changes` */
     char name[];
 };
 

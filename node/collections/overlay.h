@@ -6,11 +6,16 @@
 #include "common/base/list.h"
 #include "common/base/section.h"
 
-/* The latest value or the deletion of one key. */
+/* The latest value or the deletion of one key. A cache (cache.h) has its own tree of these. */
 struct entry_change {
     struct entry_change *child[2]; /* lower keys, higher keys */
-    struct list link;              /* in collection.changes */
-    uint64_t number;
+    struct list link;              /* in collection.changes, or entry_cache.items */
+    union {
+        uint64_t number;
+        struct {
+            bool key, gap;
+        } known; /* in a cache */
+    };
     uint32_t priority;  /* random */
     uint32_t applied_s; /* when the store applied the change; see collections_applied */
     uint32_t version, value_len;

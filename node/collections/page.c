@@ -156,7 +156,7 @@ int page_merge(struct page *p, const struct collection *c, struct arena *arena,
         return TROUPE_ENOMEM;
     if (c == NULL)
         return 0;
-    if (p->answers_n > 0 && !fits(c, p->number, p->applied))
+    if (p->answers_n > 0 && (!fits(c, p->number, p->applied) || c->low < p->asked_low))
         page_restart(p);
     struct merge m = {.p = p, .c = c, .all = bounds_of(p, c)};
     if (count_keys(c, m.all) == 1 && overlay_find(c->deleted, m.all.from) != NULL)
@@ -187,6 +187,7 @@ struct store_range page_wanted(struct page *p, const struct collection *c)
     /* The log may grow before the store reads it, so the range does not end at `next`. */
     struct bounds b = unread(p, (struct bounds){bounds_of(p, c).from, p->to});
     bool first = p->answers_n == 0;
+    p->asked_low = first || c->low > p->asked_low ? c->low : p->asked_low;
     return (struct store_range){
         .number = c->number,
         .from = b.from,
@@ -233,19 +234,49 @@ static bool copy_entries(struct page *p, const struct collection *c,
 
 int page_add(struct page *p, const struct collection *c, const struct store_range *answer)
 {
-    size_t n = answer->entries_n, bytes = 0;
+    size_t n = answer->entries_n;
     if (c == NULL || !fits(c, answer->number, answer->applied))
         return TROUPE_EVERSION;
     for (size_t i = 0; i < n; i++) {
         if (collection_is_log(c) && answer->entries[i].key.len != ENTRY_SEQ_BYTES)
             return TROUPE_EMALFORMED;
-        bytes += answer->entries[i].value.len;
     }
     if (p->answers_n++ == 0 || answer->applied < p->applied)
         p->applied = answer->applied;
     p->number = answer->number;
-    p->complete = n < answer->limit && bytes < answer->bytes_max;
+    p->complete = range_is_complete(answer);
     if (n > 0)
         p->last = arena_copy(&p->arena, answer->entries[n - 1].key);
     return copy_entries(p, c, answer) && (n == 0 || p->last.data != NULL) ? 0 : TROUPE_ENOMEM;
+}
+
+/* ---- the cache ---- */
+
+int page_recall(struct page *p, struct collection *c, struct arena *arena, struct page_result *out)
+{
+    /* The overlay still has every change, so the cache can follow the collection from its start. */
+    if (c != NULL && c->floor == 0 && c->cache.root == NULL && c->cache.misses >= 0)
+        cache_add(&c->cache,
+                  &(struct store_range){.to = ENTRY_KEYS_END, .limit = 1, .bytes_max = 1});
+    int rc = page_merge(p, c, arena, out);
+    if (rc != TROUPE_EBUSY || p->answers_n > 0)
+        return rc;
+    while (rc == TROUPE_EBUSY) {
+        struct store_range range = page_wanted(p, c);
+        range.applied = c->floor;
+        if (!cache_read(&c->cache, &range, arena) || page_add(p, c, &range) != 0) {
+            page_restart(p); /* these answers would be void as soon as `floor` rises */
+            return TROUPE_EBUSY;
+        }
+        rc = page_merge(p, c, arena, out);
+    }
+    return rc;
+}
+
+/* If a failover loses a transaction, its mark rolls back changes that the store had applied. */
+void page_remember(struct collection *c, const struct store_range *answer)
+{
+    uint64_t marked = c->marks[0].point.head;
+    if (fits(c, answer->number, answer->applied) && (marked == 0 || answer->applied <= marked))
+        cache_add(&c->cache, answer);
 }

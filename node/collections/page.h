@@ -2,7 +2,10 @@
  *
  * The caller tries page_merge. While that needs the store, the caller asks the store for
  * page_wanted and passes the answer to page_add. The collection may change in between: the result
- * is that of the moment of page_merge. */
+ * is that of the moment of page_merge.
+ *
+ * To use the collection's cache, the caller tries page_recall instead of page_merge, and also
+ * passes the store's answers to page_remember. */
 #ifndef TROUPE_NODE_COLLECTIONS_PAGE_H
 #define TROUPE_NODE_COLLECTIONS_PAGE_H
 
@@ -22,6 +25,7 @@ struct page {
     size_t stored_n;
     uint32_t answers_n;
     uint64_t number, applied; /* of the collection; the lowest `applied` of all answers */
+    uint64_t asked_low; /* the highest `low` of a log in any request; a rollback can lower `low` */
     struct troupe_bytes last; /* the last key returned; followed by a zero byte */
     bool complete;            /* the store has no further keys in the range */
 
@@ -33,9 +37,6 @@ struct page_result {
     size_t n;
     bool truncated; /* by ENTRIES_READ_BYTES_MAX */
 };
-
-/* A `to` above all keys: no UTF-8 text and no sequence number begins with this byte. */
-#define PAGE_END troupe_bytes("\xff", 1)
 
 void page_init(struct page *p, struct troupe_bytes from, struct troupe_bytes to, uint32_t limit,
                bool reverse);
@@ -52,5 +53,10 @@ struct store_range page_wanted(struct page *p, const struct collection *c);
 /* Copies the store's answer. Returns 0, TROUPE_ENOMEM, TROUPE_EMALFORMED, or TROUPE_EVERSION if the
  * overlay does not reach back to the answer. */
 int page_add(struct page *p, const struct collection *c, const struct store_range *answer);
+
+/* Like page_merge, but answers from the cache if that has all stored entries of the result. */
+int page_recall(struct page *p, struct collection *c, struct arena *arena, struct page_result *out);
+/* Adds the store's answer to the cache, unless the overlay does not reach back to it. */
+void page_remember(struct collection *c, const struct store_range *answer);
 
 #endif

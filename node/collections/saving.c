@@ -186,6 +186,7 @@ static bool forget(struct collections *cs, bool is_system, uint32_t before_s, si
             return true;
         INVARIANT(change->number > c->floor && change->number <= c->base);
         c->floor = change->number;
+        cache_update(&c->cache, change);
         if (change->displaced)
             list_remove(&change->link); /* freed when the mark is popped */
         else

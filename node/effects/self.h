@@ -71,8 +71,9 @@ struct runtime_config {
     uint32_t outage_grace_ms;
     bool outage_fence; /* store_outage = fence: stop serving at the lease's deadline in any case */
     uint64_t entities_max; /* [unlimited] resident entities, beyond which the coldest are stopped */
-    uint64_t memory_bytes_max;  /* [unlimited] the same by estimated memory */
-    uint32_t calls_waiting_max; /* [1,000,000] calls queued for loads and restarts, in all */
+    uint64_t memory_bytes_max;      /* [unlimited] the same by estimated memory */
+    uint64_t entry_cache_bytes_max; /* [a quarter of that, or 256 MiB] of cached entries */
+    uint32_t calls_waiting_max;     /* [1,000,000] calls queued for loads and restarts, in all */
     uint32_t calls_gated_max; /* [200,000] replies waiting for a commit; when the store is down too,
                                  calls of durable methods are refused at once beyond it */
     uint32_t polls_max;       /* [2,048] of callers who wait for news, a quarter of them from one

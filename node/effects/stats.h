@@ -14,6 +14,7 @@
 /* Figures on collections. */
 struct entry_figures {
     uint64_t bytes;              /* of recent changes in memory */
+    uint64_t cached_bytes;       /* of entries that were read */
     uint64_t changes;            /* saved */
     uint64_t reads, store_reads; /* reads started; ranges requested from the store */
     uint64_t gaps;               /* saves that found changes missing in the store */

@@ -183,6 +183,8 @@ const struct metric metrics_table[] = {
     /* Collections. */
     {"troupe_entries_memory_bytes", "Memory used by recent changes of tables and logs.",
      GAUGE(entries.bytes)},
+    {"troupe_entries_cache_bytes", "Memory used by cached entries of tables and logs.",
+     GAUGE(entries.cached_bytes)},
     {"troupe_entries_changes_total", "Changes of entries saved.", COUNTER(entries.changes)},
     {"troupe_entries_reads_total", "Reads of tables and logs.", COUNTER(entries.reads)},
     {"troupe_entries_store_reads_total", "Ranges of entries requested from the store.",

@@ -43,7 +43,7 @@ void saved_plans_ask(struct saved_entries *page, store_pid pid, const struct sto
                                    .range = {.pid = pid,
                                              .number = number_of(row),
                                              .from = from.len == 0 ? troupe_bytes("", 0) : from,
-                                             .to = PAGE_END,
+                                             .to = ENTRY_KEYS_END,
                                              .limit = ENTRIES_READ_MAX,
                                              .bytes_max = PAGE_BYTES}};
     request->u.entries = (struct store_entries){&page->range, 1};
@@ -81,7 +81,7 @@ static int read_merged(struct saved_entries *page, const struct collection *c, s
 {
     struct page merged;
     struct page_result out = {0};
-    page_init(&merged, page->range.from, PAGE_END, ENTRIES_READ_MAX, false);
+    page_init(&merged, page->range.from, ENTRY_KEYS_END, ENTRIES_READ_MAX, false);
     int rc = page_add(&merged, c, &page->range);
     rc = rc != 0 ? rc : page_merge(&merged, c, arena, &out);
     bool is_cut = rc == TROUPE_EBUSY; /* where the store's answer ends */

@@ -15,6 +15,7 @@ foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop en
     attempt__reserve plans_wake task_output_truncate tasks__conclude tasks__untrack tasks_take_replies
     stored_entries_save collections_add collections_write collections_undo collections_section collections_rewind
     collections_forget page_add entries__load entries__gap entities_resave
+    cache_read cache_update collections_roll_back collections_reveal entity__forget_state entries__forget caching__touch
     held_copy members_is_listed held__is_overtaken held__is_sealed held__is_saved held__is_for_this_run
     cluster_may_write doubt__begin lock_take_row lock_take_old_row lock_roll_back batch__seal batch__review
     archive_finish archive_write

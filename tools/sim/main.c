@@ -292,10 +292,10 @@ static void print_story(const struct world *w, uint64_t seed)
                s->task_items, s->schedule_turns, s->presence_lists);
     if (group_is_on(w, GROUP_COLLECTIONS))
         printf("           collections: %" PRIu64 " writes, %" PRIu64 " reads, %" PRIu64
-               " from the store; %" PRIu64 " resends, %" PRIu64 " reverts, %" PRIu64
-               " rows rescued, %" PRIu64 " entries reaped\n",
-               s->journal_writes, s->entry_reads, s->store_reads, s->resends, s->reverts,
-               s->rescued_sections, s->reaped);
+               " from the store, %" PRIu64 " from a cache; %" PRIu64 " resends, %" PRIu64
+               " reverts, %" PRIu64 " rows rescued, %" PRIu64 " entries reaped\n",
+               s->journal_writes, s->entry_reads, s->store_reads, s->cache_hits, s->resends,
+               s->reverts, s->rescued_sections, s->reaped);
     if (group_is_on(w, GROUP_TRANSACTIONS))
         printf("           transactions: %" PRIu64 " committed, %" PRIu64
                " of them by reminders and sends; %" PRIu64 " refused, %" PRIu64 " aborted, %" PRIu64

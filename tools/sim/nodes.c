@@ -25,7 +25,8 @@ enum {
     BATCH_US_MAX = 300,
     ENTITIES_MAX = 5,
     SMALL_COPIES_BYTES = 4000,
-    MONO_BASE_S_MIN = 10000, /* more than all standstills of a story together */
+    SMALL_CACHE_BYTES = 4000, /* some dozen entries */
+    MONO_BASE_S_MIN = 10000,  /* more than all standstills of a story together */
 };
 
 /* What a node logs about itself. */
@@ -199,6 +200,8 @@ static void start(struct node *n)
     config.kinds_n += group_is_on(w, GROUP_KEEPERS);
     if (dice_below(&w->dice, 4) > 0)
         config.backlog = draw_small_thresholds(&w->dice);
+    if (dice_below(&w->dice, 4) == 0)
+        config.entry_cache_bytes_max = 1 + dice_below(&w->dice, SMALL_CACHE_BYTES);
     combined_configure(w, &config);
     projects_configure(w, &config);
     journals_configure(w, &config);

@@ -310,6 +310,7 @@ struct world_stats {
     uint64_t tasks, task_attempts, task_resumes, task_results, task_calls, task_items;
     uint64_t schedule_turns, presence_lists;
     uint64_t journal_writes, entry_reads, store_reads, resends, reverts, rescued_sections, reaped;
+    uint64_t journal_imports, cache_hits;
     uint64_t transactions, transactions_refused, transactions_aborted;
     uint64_t sequels, audits; /* transactions of reminders and durable sends; joint reads */
     uint64_t resolved, found; /* rows in doubt that the store has decided; … as committed */

@@ -149,7 +149,7 @@ static void deliver(struct entities *es, struct entity *e, const struct entry_qu
 static int start_read(struct troupe_ctx *ctx, const char *function, struct entry_query *q,
                       uint64_t tag)
 {
-    static const struct entry_reader reader = {.waits = waits, .done = deliver};
+    static const struct entry_reader reader = {.uses_cache = true, .waits = waits, .done = deliver};
     const struct troupe_collection *declared = api__collection(ctx->kind->def, q->name);
     const char *why;
     if (!ctx->callable)

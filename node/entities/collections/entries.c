@@ -15,6 +15,7 @@ struct entries *entries__node(struct entities *es)
 {
     if (es->entries == NULL && (es->entries = calloc(1, sizeof *es->entries)) != NULL) {
         list_init(&es->entries->retaining);
+        list_init(&es->entries->caching);
         es->entries->clock_s = ENTRIES_RETAIN_S;
     }
     return es->entries;
@@ -30,6 +31,7 @@ struct entity_entries *entries__ensure(struct entities *es, struct entity *e)
     if (share != 0 && share < own->set.system_bytes_max)
         own->set.system_bytes_max = share;
     list_init(&own->link);
+    list_init(&own->cache_link);
     own->e = e;
     own->serial = ++es->entries->last_serial;
     return e->extra->entries = own;
@@ -40,6 +42,7 @@ static void count(struct entities *es, struct entity_entries *own, size_t bytes)
     es->entity_bytes = es->entity_bytes - own->counted + bytes;
     es->entries->figures.bytes = es->entries->figures.bytes - own->counted + bytes;
     own->counted = bytes;
+    caching__count(es, own);
 }
 
 void entries__forget(struct entities *es, struct entity *e)
@@ -48,9 +51,9 @@ void entries__forget(struct entities *es, struct entity *e)
     if (own == NULL)
         return;
     e->partial = false;
+    collections_close(&own->set);
     count(es, own, 0);
     list_remove(&own->link);
-    collections_close(&own->set);
     free(own);
     e->extra->entries = NULL;
 }
@@ -84,10 +87,11 @@ void entries__tick(struct entities *es)
     for (int i = 0; i < LOOKS_PER_TICK && !list_is_empty(&node->retaining); i++) {
         struct entity_entries *own = LIST_ENTRY(node->retaining.next, struct entity_entries, link);
         if (own->look_s > node->clock_s)
-            return;
+            break;
         list_remove(&own->link);
         tidy(es, own, own->unchecked ? 0 : node->clock_s - ENTRIES_RETAIN_S);
     }
+    caching__trim(es);
 }
 
 /* ---- callbacks ---- */

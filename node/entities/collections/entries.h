@@ -16,14 +16,15 @@ enum {
  * a save after a failover drops them again. */
 struct entity_entries {
     struct collections set;
-    struct list link; /* in entries.retaining */
+    struct list link;       /* in entries.retaining */
+    struct list cache_link; /* in entries.caching */
     struct entity *e;
-    uint32_t look_s;   /* when to look for expired changes, by entries.clock_s */
-    size_t counted;    /* bytes included in entities.entity_bytes */
-    uint64_t serial;   /* differs after the entity was loaded again */
-    uint64_t fresh_ns; /* the time of the load, until the first save; then 0 */
-    bool staged;       /* created by the running callback */
-    bool unchecked;    /* the store has failed over since the last save, so no change expires */
+    uint32_t look_s;        /* when to look for expired changes, by entries.clock_s */
+    size_t counted, cached; /* bytes of changes and of caches, included in entities.entity_bytes */
+    uint64_t serial;        /* differs after the entity was loaded again */
+    uint64_t fresh_ns;      /* the time of the load, until the first save; then 0 */
+    bool staged;            /* created by the running callback */
+    bool unchecked; /* the store has failed over since the last save, so no change expires */
 
     /* See system.h. */
     bool system_wrote; /* an owner has staged changes */
@@ -35,6 +36,7 @@ struct entity_entries {
 /* The state of the node (es->entries). */
 struct entries {
     struct list retaining; /* entities with applied changes, by look_s */
+    struct list caching;   /* entities with cached entries, least recently read first */
     uint32_t clock_s;      /* advances only while the store answers */
     uint64_t clock_ns;     /* when clock_s last advanced */
     uint64_t last_serial;
@@ -52,10 +54,11 @@ static inline struct collections *entity__collections(const struct entity *e)
     return entity__entries(e) == NULL ? NULL : &e->extra->entries->set;
 }
 
-/* Returns the entity's estimated memory, including the recent changes of its collections. */
+/* Returns the entity's estimated memory, including its recent changes and cached entries. */
 static inline size_t entity__memory(const struct entity *e)
 {
-    return e->bytes + (entity__entries(e) == NULL ? 0 : entity__entries(e)->counted);
+    const struct entity_entries *own = entity__entries(e);
+    return e->bytes + (own == NULL ? 0 : own->counted + own->cached);
 }
 
 static inline size_t entries__pending_bytes(const struct entity *e)
@@ -65,7 +68,7 @@ static inline size_t entries__pending_bytes(const struct entity *e)
 
 /* Returns es->entries, allocating it on first use. Returns NULL if out of memory. */
 struct entries *entries__node(struct entities *es);
-/* Forgets expired changes. Call at each collect, if es->entries exists. */
+/* Forgets expired changes, and shrinks the caches. Call at each collect, if es->entries exists. */
 void entries__tick(struct entities *es);
 
 /* ---- callbacks ---- */
@@ -107,5 +110,14 @@ enum gap_remedy entries__gap(struct entities *es, struct entity *e, const struct
 
 /* Frees the collections of an entity that loses its state. */
 void entries__forget(struct entities *es, struct entity *e);
+
+/* ---- caching.c ---- */
+
+/* Applies the limit of each collection's cache, and updates the memory estimate. */
+void caching__count(struct entities *es, struct entity_entries *own);
+/* Does the same after a read, and makes the entity the last to lose its caches. */
+void caching__touch(struct entities *es, struct entity_entries *own);
+/* Applies the node's limits. */
+void caching__trim(struct entities *es);
 
 #endif

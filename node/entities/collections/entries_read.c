@@ -19,6 +19,7 @@ struct read {
     uint64_t floor; /* of the collection, when the store was last asked */
     struct troupe_bytes id;
     uint8_t kind;
+    bool reads_ahead;          /* the read has two ranges in its batch */
     bool alone;                /* the store has refused a batch with this read */
     enum troupe_status status; /* not OK: the read has failed, and `why` is the reason */
     const char *why;
@@ -76,7 +77,7 @@ static struct entity *find_entity(const struct entities *es, const struct read *
                                                                                           : NULL;
 }
 
-static const struct collection *find_collection(const struct entity *e, const struct read *r)
+static struct collection *find_collection(const struct entity *e, const struct read *r)
 {
     return collections_find(entity__collections(e), r->query.name, r->query.is_system);
 }
@@ -108,7 +109,13 @@ static bool take_range(struct entities *es, struct read *r, const struct store_r
     struct entity *e = find_entity(es, r);
     if (e == NULL || !page_is_valid(es, e, r))
         return true;
-    const struct collection *c = find_collection(e, r);
+    struct collection *c = find_collection(e, r);
+    if (c != NULL && r->query.reader->uses_cache) {
+        if (r->reads_ahead)
+            page_remember(c, range + 1);
+        page_remember(c, range);
+        caching__touch(es, entity__entries(e));
+    }
     int rc = page_add(&r->page, c, range);
     if (rc == TROUPE_ENOMEM)
         fail(r, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory");
@@ -130,7 +137,7 @@ static void answered(void *owner, struct store_slot *slot)
     struct read_batch *b = LIST_ENTRY(slot, struct read_batch, slot);
     bool failed = slot->request.error != 0;
     struct read *r;
-    for (size_t i = 0; (r = read_at(list_pop(&b->reads))) != NULL; i++) {
+    for (size_t i = 0; (r = read_at(list_pop(&b->reads))) != NULL; i += 1U + r->reads_ahead) {
         r->alone |= slot->request.refused;
         if (failed ? fail_if_old(es, r) : take_range(es, r, &b->ranges[i]))
             list_push(&all->ready, &r->link);
@@ -148,7 +155,7 @@ static void answered(void *owner, struct store_slot *slot)
 static bool has_room(const struct read_batch *b, const struct read *r)
 {
     return !b->slot.out &&
-           (b->n == 0 || (b->n < STORE_RANGES_MAX && b->bytes < BATCH_BYTES && !r->alone));
+           (b->n == 0 || (b->n + 1 < STORE_RANGES_MAX && b->bytes < BATCH_BYTES && !r->alone));
 }
 
 static struct read_batch *find_batch(struct entry_reads *all, const struct read *r)
@@ -160,7 +167,7 @@ static struct read_batch *find_batch(struct entry_reads *all, const struct read 
     return NULL;
 }
 
-static void ask_store(struct entities *es, const struct entity *e, const struct collection *c,
+static void ask_store(struct entities *es, const struct entity *e, struct collection *c,
                       struct read *r)
 {
     struct read_batch *b = find_batch(es->entries->reads, r);
@@ -171,6 +178,11 @@ static void ask_store(struct entities *es, const struct entity *e, const struct 
     *range = page_wanted(&r->page, c);
     range->pid = entity__pid(es, e);
     b->bytes += r->alone ? BATCH_BYTES : range->bytes_max;
+    r->reads_ahead = r->query.reader->uses_cache && !collection_is_log(c) && !r->alone &&
+                     r->page.answers_n == 0 &&
+                     cache_plan_ahead(&c->cache, range, &r->page.arena, range + 1);
+    if (r->reads_ahead)
+        b->bytes += b->ranges[b->n++].bytes_max;
     r->epoch = es->ownership->entries[range->pid].epoch;
     r->serial = e->extra->entries->serial;
     r->sent_ns = es->fx->now.mono_ns;
@@ -198,14 +210,18 @@ static bool merge(struct entities *es, const struct entity *e, struct read *r,
                   struct page_result *result)
 {
     struct arena *arena = &es->entries->reads->results;
-    const struct collection *c = find_collection(e, r);
+    struct collection *c = find_collection(e, r);
+    bool uses_cache = c != NULL && r->query.reader->uses_cache;
     if (c != NULL && collection_is_log(c) != r->query.is_log) {
         fail(r, TROUPE_FAILED_PRECONDITION, ENTRIES_OTHER_TYPE);
         return true;
     }
     if (!page_is_valid(es, e, r))
         page_restart(&r->page);
-    int rc = page_merge(&r->page, c, arena, result);
+    int rc = uses_cache ? page_recall(&r->page, c, arena, result)
+                        : page_merge(&r->page, c, arena, result);
+    if (uses_cache)
+        caching__touch(es, entity__entries(e));
     if (rc == TROUPE_EBUSY && es->self->phase == RUNTIME_STOPPING &&
         es->fx->now.mono_ns >= es->self->letters_until_ns)
         fail(r, TROUPE_UNAVAILABLE, "the node is stopping; retry");
@@ -380,7 +396,7 @@ static struct read *new_read(const struct entity *e, const struct entry_query *q
     struct troupe_bytes from = exact ? q->key : q->range.after;
     struct troupe_bytes to = exact ? q->key : q->range.before;
     if (to.data == NULL)
-        to = PAGE_END;
+        to = ENTRY_KEYS_END;
     struct read *r = calloc(1, sizeof *r + e->id_len + q->name.len + from.len + to.len + 1);
     if (r == NULL)
         return NULL;

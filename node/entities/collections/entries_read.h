@@ -23,6 +23,7 @@ struct entry_answer {
 };
 
 struct entry_reader {
+    bool uses_cache; /* a reader that passes through all entries once would only displace others */
     /* Returns whether the active entity still waits for the read. */
     bool (*waits)(const struct entity *e, const struct entry_query *q);
     /* Receives the answer, which is current, while the entity admits INPUT_ENTRIES. */

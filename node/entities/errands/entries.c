@@ -195,7 +195,7 @@ static bool read_query(struct arguments *args, const struct worker_entity *a, st
 
 bool errands__reads(void *entities, struct errand *r, uint64_t number, struct json_scan *s)
 {
-    static const struct entry_reader reader = {.waits = waits, .done = deliver};
+    static const struct entry_reader reader = {.uses_cache = true, .waits = waits, .done = deliver};
     struct worker_entity *a = LIST_ENTRY(r, struct worker_entity, errand);
     struct entry_query q = {.reader = &reader, .ids = {r->number, number}};
     struct arena arena;

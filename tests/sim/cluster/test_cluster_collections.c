@@ -44,12 +44,15 @@ static void entries_match_the_state_under_faults(void **state)
         sum.journal_writes += w.stats.journal_writes;
         sum.entry_reads += w.stats.entry_reads;
         sum.store_reads += w.stats.store_reads;
+        sum.cache_hits += w.stats.cache_hits;
+        sum.journal_imports += w.stats.journal_imports;
         sum.resends += w.stats.resends;
         sum.rescued_sections += w.stats.rescued_sections;
         sum.reaped += w.stats.reaped;
     }
     assert_true(sum.journal_writes > 200 && sum.entry_reads > 200);
     assert_true(sum.store_reads > 50 && sum.reaped > 50);
+    assert_true(sum.cache_hits > 50 && sum.journal_imports > 2);
 }
 
 static void a_seed_repeats_its_run(void **state)

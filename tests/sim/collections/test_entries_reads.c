@@ -56,6 +56,7 @@ static void reads_in_a_batch_succeed_and_fail_separately(void **state)
     assert_int_equal(run(appends), TROUPE_OK);
     unload();
     expect_reads(gets_each_line, LINES_N, 0);
+    unload();
     t.on_store = refuse_line_one;
     expect_reads(gets_each_line, LINES_N - 1, 1);
 }

@@ -32,7 +32,7 @@ static int read_entries(struct world *w, uint32_t pid, const struct collection *
         struct page page;
         struct page_result result = {0};
         arena_init(&arena, 0, 0);
-        page_init(&page, troupe_bytes(from, from_len), PAGE_END, ENTRIES_READ_MAX, false);
+        page_init(&page, troupe_bytes(from, from_len), ENTRY_KEYS_END, ENTRIES_READ_MAX, false);
         rc = merge(w, pid, &page, c, &arena, &result);
         for (size_t i = 0; rc == 0 && i < result.n; i++) {
             const struct troupe_entry *entry = &result.entries[i];

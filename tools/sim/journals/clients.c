@@ -26,7 +26,8 @@ static void acknowledged(struct journal_client *c, const struct rpc_result *r)
     struct world *w = c->w;
     struct journal *j = c->journal;
     c->is_served = true;
-    if (c->purges || c->method == JOURNAL_LOOK)
+    w->stats.journal_imports += c->operates == OPERATE_IMPORT;
+    if (c->operates != OPERATE_NOT || c->method == JOURNAL_LOOK)
         return;
     w->stats.journal_writes++;
     if (r->ack != TROUPE_ACK_DURABLE || j->fragile || excuse_if(w, EXCUSE_COMMITS, c->shaken))
@@ -50,7 +51,8 @@ static void answered(void *data, uint64_t attempt, const struct rpc_reply *reply
                    (int)r->message.len, (const char *)r->message.data);
     if (r->status == TROUPE_OK)
         acknowledged(c, r);
-    if (r->status == TROUPE_OK || r->status == TROUPE_ALREADY_EXISTS || crashes || c->purges)
+    if (r->status == TROUPE_OK || r->status == TROUPE_ALREADY_EXISTS || crashes ||
+        c->operates != OPERATE_NOT)
         c->journal = NULL;
     wait_ms(c, dice_below(&c->w->dice, 2 * BEAT_MS));
 }
@@ -71,7 +73,9 @@ static void begin_call(struct journal_client *c)
     uint64_t behind = dice_below(&w->dice, 1 + dice_below(&w->dice, WINDOW));
     c->journal = &w->journals->all[(now_ms / WINDOW_STEP_MS - behind) % JOURNALS_N];
     c->method = methods[dice_below(&w->dice, sizeof methods / sizeof methods[0])];
-    c->purges = c->journal->fragile && world_chance(w, 20);
+    c->operates = OPERATE_NOT;
+    if (c->journal->fragile && world_chance(w, 50))
+        c->operates = world_chance(w, 500) ? OPERATE_PURGE : OPERATE_IMPORT;
     c->ack = group_is_on(w, GROUP_REPLICAS) && world_chance(w, 500) ? TROUPE_ACK_REPLICA
                                                                     : TROUPE_ACK_MEMORY;
     c->request.seed = (uint32_t)dice_throw(&w->dice);
@@ -91,7 +95,10 @@ static void go_on(struct world *w, void *data)
         begin_call(c);
     const struct store_key *key = &c->journal->key;
     struct rpc_call call = {.kind = key->kind, .id = key->id, .method = troupe_bytes_of("$purge")};
-    if (!c->purges) {
+    if (c->operates == OPERATE_IMPORT) {
+        call.method = troupe_bytes_of("$import");
+        call.payload = journals__import_request(w, c->request.seed);
+    } else if (c->operates == OPERATE_NOT) {
         call.method = troupe_bytes_of(journal_kind.methods[c->method].name);
         call.payload = troupe_bytes(&c->request, sizeof c->request);
         call.ack = c->ack;

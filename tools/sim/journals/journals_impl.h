@@ -10,7 +10,7 @@ enum { JOURNALS_N = 24, JOURNAL_FLOORS = 4096 };
 struct journal {
     char id[16];
     struct store_key key;
-    bool fragile;     /* clients also crash, delete and purge the entity */
+    bool fragile;     /* clients also crash, delete, import and purge the entity */
     uint64_t applied; /* the sum over its collections, before the current save */
     /* Since the last lossy failover: */
     bool checked;                      /* the row was loaded, or saved by its owner */
@@ -23,7 +23,8 @@ struct journal_client {
     struct journal_request request;
     enum journal_method method;
     uint8_t ack;
-    bool purges, is_served;
+    enum { OPERATE_NOT, OPERATE_PURGE, OPERATE_IMPORT } operates; /* instead of calling `method` */
+    bool is_served;
     bool shaken; /* a failover may lose the call */
     uint64_t sequence, attempt, give_up_ns, waits_until_ns;
 };
@@ -43,6 +44,8 @@ struct journal *journals__find(const struct world *w, const struct store_key *ke
 /* Returns the journal in the run's memory, or NULL. run may be NULL. */
 struct entity *journals__entity(const struct run *run, const struct journal *j);
 void journals__start_clients(struct world *w);
+/* Returns the payload of an $import, valid until the end of the run. */
+struct troupe_bytes journals__import_request(struct world *w, uint32_t seed);
 
 /* Returns the store's `applied` of a collection. */
 uint64_t journals__applied(struct world *w, uint32_t pid, uint64_t number);
@@ -50,5 +53,7 @@ uint64_t journals__applied(struct world *w, uint32_t pid, uint64_t number);
 struct store_row journals__check_row(struct world *w, struct journal *j);
 void journals__check_read(const char *id, const struct journal_state *s, struct journal_range range,
                           const struct journal_entry *entries, size_t n);
+/* Compares all that the caches know with the state. */
+void journals__check_caches(struct troupe_ctx *ctx, const struct journal_state *s);
 
 #endif

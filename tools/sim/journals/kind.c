@@ -97,6 +97,7 @@ static enum troupe_outcome take_entries(struct troupe_ctx *ctx, void *state,
         entries[i] =
             journal_entry(tag.range.collection, info->entries[i].key, info->entries[i].value);
     journals__check_read(troupe_self_id_text(ctx), state, tag.range, entries, info->entries_n);
+    journals__check_caches(ctx, state);
     return TROUPE_UNCHANGED;
 }
 

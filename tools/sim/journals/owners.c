@@ -19,6 +19,46 @@ void journals__check_read(const char *id, const struct journal_state *s, struct 
                    (unsigned)range.before);
 }
 
+WRAP(bool, cache_read, (struct entry_cache * cache, struct store_range *range, struct arena *arena))
+{
+    bool is_known = __real_cache_read(cache, range, arena);
+    if (journals__world() != NULL)
+        journals__world()->stats.cache_hits += is_known;
+    return is_known;
+}
+
+static bool cache_matches(struct world *w, struct collection *c, const struct journal_state *s,
+                          uint32_t key)
+{
+    uint8_t room[ENTRY_SEQ_BYTES], next[ENTRY_SEQ_BYTES + 1] = {0};
+    uint32_t which = collection_is_log(c) ? JOURNAL_LOG : JOURNAL_TABLE;
+    struct troupe_bytes from = journal_key(which, key, room);
+    memcpy(next, from.data, from.len);
+    struct store_range range = {
+        .from = from, .to = troupe_bytes(next, from.len + 1), .limit = 1, .bytes_max = 1};
+    if (collection_change(c, from) != NULL ||
+        !__real_cache_read(&c->cache, &range, &w->journals->scratch))
+        return true;
+    return s->values[which][key % JOURNAL_KEYS] ==
+           (range.entries_n == 0 ? 0 : journal_entry(which, from, range.entries[0].value).value);
+}
+
+void journals__check_caches(struct troupe_ctx *ctx, const struct journal_state *s)
+{
+    struct world *w = journals__world();
+    for (uint32_t which = 0; which < JOURNAL_COLLECTIONS; which++) {
+        struct collection *c =
+            collections_find(entity__collections(ctx->e),
+                             troupe_bytes_of(journal_kind.collections[which].name), false);
+        uint32_t first = which == JOURNAL_LOG ? s->trimmed + 1 : 1;
+        for (uint32_t key = first; c != NULL && key < first + JOURNAL_KEYS; key++) {
+            if (!cache_matches(w, c, s, key) && !excuse_if(w, EXCUSE_CLONE, w->lease_stolen))
+                world_fail(w, "journal/%s: the cache of the %s is wrong about key %u",
+                           troupe_self_id_text(ctx), c->name, key);
+        }
+    }
+}
+
 /* ---- replies ---- */
 
 void journals_answered(const struct run *run, const struct store_key *key)

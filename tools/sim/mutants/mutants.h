@@ -104,6 +104,12 @@ enum mutant {
     MUTANT_IMAGE_PENDING,      /* a handoff omits the applied changes */
     MUTANT_REFUSAL_WRITES,     /* the writes of a refused call stay */
     MUTANT_CLEAR_NUMBER,       /* a cleared table keeps its number */
+    MUTANT_CACHE_NO_UPDATE,    /* a forgotten change does not reach the cache */
+    MUTANT_CACHE_ROLLBACK,     /* the cache keeps the writes of a transaction that is rolled back */
+    MUTANT_CACHE_IMPORT,       /* an imported collection gets the cache of the replaced one */
+    MUTANT_CACHE_PURGE,        /* a cache survives a purge */
+    MUTANT_CACHE_HANDOFF,      /* a cache survives the entity's stay on another node */
+    MUTANT_CACHE_FAILOVER,     /* a cache survives the reload after a lossy failover */
     /* Mutants of transactions. */
     MUTANT_OWN_FENCE,      /* a commit fences only the coordinator's own rows */
     MUTANT_OUTDATED_ALONE, /* an outdated row is skipped, and the rest of its group is written */

@@ -7,6 +7,7 @@
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/mutants/backlogs.h"
+#include "tools/sim/mutants/cache.h"
 #include "tools/sim/mutants/combined.h"
 #include "tools/sim/mutants/copies.h"
 #include "tools/sim/mutants/entries.h"
@@ -50,6 +51,7 @@ void mutant_open(struct world *w)
     mutant_product_open(w->mutant);
     mutant_copies_open(w->mutant);
     mutant_entries_open(w->mutant);
+    mutant_cache_open(w->mutant);
     mutant_groups_open(w->mutant);
     mutant_transactions_open(w->mutant);
     mutant_combined_open(w->mutant);

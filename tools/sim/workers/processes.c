@@ -679,6 +679,12 @@ struct troupe_bytes processes_decode(const struct world *w, struct troupe_bytes 
     return in_worker(w, kind) == NULL ? bytes : script_decode(&w->processes->event, bytes);
 }
 
+struct troupe_bytes processes_encode_state(const struct world *w, struct troupe_bytes kind,
+                                           struct troupe_bytes state, struct arena *arena)
+{
+    return in_worker(w, kind) == NULL ? state : script_encode_state(arena, state);
+}
+
 void processes_next_event(struct world *w)
 {
     if (w->processes != NULL)

@@ -55,6 +55,9 @@ void processes_decode_reply(struct world *w, const struct rpc_request *rpc, stru
  * valid until the agenda's next event. */
 struct troupe_bytes processes_decode(const struct world *w, struct troupe_bytes kind,
                                      struct troupe_bytes bytes);
+/* Returns a state as the kind saves it. The result is in the arena, or `state` itself. */
+struct troupe_bytes processes_encode_state(const struct world *w, struct troupe_bytes kind,
+                                           struct troupe_bytes state, struct arena *arena);
 /* Frees what processes_decode has returned. */
 void processes_next_event(struct world *w);
 

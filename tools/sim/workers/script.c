@@ -52,6 +52,13 @@ static unsigned digit_value(uint8_t digit)
     return digit <= '9' ? digit - (unsigned)'0' : digit - (unsigned)'a' + 10;
 }
 
+struct troupe_bytes script_encode_state(struct arena *arena, struct troupe_bytes bytes)
+{
+    struct troupe_bytes json = script_encode(arena, bytes);
+    return troupe_bytes_of(
+        arena_printf(arena, "%s%.*s}", STATE, (int)json.len, (const char *)json.data));
+}
+
 struct troupe_bytes script_decode(struct arena *arena, struct troupe_bytes json)
 {
     if (begins_with(json, STATE))

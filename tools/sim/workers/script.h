@@ -139,6 +139,7 @@ enum script_message script_run(struct world *w, const struct release *release,
 /* ---- the encoding ---- */
 
 struct troupe_bytes script_encode(struct arena *arena, struct troupe_bytes bytes);
+struct troupe_bytes script_encode_state(struct arena *arena, struct troupe_bytes bytes);
 /* Decodes a payload or a state. Returns no bytes for `null` and for no text. */
 struct troupe_bytes script_decode(struct arena *arena, struct troupe_bytes json);
 /* Parses [number, status, reply], and returns the number. The reply stays JSON. */

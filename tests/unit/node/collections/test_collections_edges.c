@@ -45,7 +45,7 @@ static int set_up(void **state)
     (void)state;
     collections_init(&cs);
     arena_init(&arena, 0, 0);
-    page_init(&page, troupe_bytes_of(""), PAGE_END, 2, false);
+    page_init(&page, troupe_bytes_of(""), ENTRY_KEYS_END, 2, false);
     assert_int_equal(add_table('A', false, &table), 0);
     assert_int_equal(put(table, 'a', 1), 0);
     save(10);
@@ -154,6 +154,34 @@ static void a_rollback_uncovers_the_stored_entry_of_an_earlier_answer(void **sta
     assert_int_equal(result.entries[0].value.len, sizeof zeros);
 }
 
+static bool recalls(struct store_entry stored, uint64_t applied)
+{
+    struct page_result result;
+    struct store_range range = page_wanted(&page, table);
+    range.applied = applied;
+    range.entries = &stored;
+    range.entries_n = 1;
+    page_remember(table, &range);
+    bool is_known = page_recall(&page, table, &arena, &result) == 0;
+    page_restart(&page);
+    return is_known;
+}
+
+static void only_answers_that_stay_true_are_cached(void **state)
+{
+    const struct store_entry stored = {.key = troupe_bytes_of("a")};
+    (void)state;
+    assert_false(collections_forget(&cs, 11));
+    assert_false(recalls(stored, table->floor - 1));
+    assert_false(recalls(stored, table->head + 1));
+    collections_mark(&cs);
+    assert_int_equal(put(table, 'a', 1), 0);
+    collections_keep(&cs);
+    assert_false(recalls(stored, table->head)); /* a failover can lose the transaction */
+    assert_false(recalls((struct store_entry){.key = troupe_bytes(zeros, 600)}, table->base));
+    assert_true(recalls(stored, table->base));
+}
+
 static void damaged_changes_are_refused(void **state)
 {
     struct section_change change;
@@ -178,6 +206,7 @@ int main(void)
         TEST(an_answer_from_a_longer_history_is_refused),
         TEST(a_page_is_read_again_when_its_oldest_answer_is_outdated),
         TEST(a_rollback_uncovers_the_stored_entry_of_an_earlier_answer),
+        TEST(only_answers_that_stay_true_are_cached),
         TEST(damaged_changes_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

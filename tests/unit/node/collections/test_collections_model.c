@@ -1,5 +1,6 @@
-/* Compares a collection with a plain array, under random writes, undos, saves, handoffs and reads.
- * Saves and reads take several steps, so that they overlap with everything else. */
+/* Compares a collection with a plain array, under random writes, undos, rollbacks, saves, handoffs,
+ * evictions and reads. Saves and reads take several steps, so that they overlap with everything
+ * else. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +12,7 @@
 #include "node/collections/page.h"
 #include "tools/sim/random.h"
 
-enum { KEYS_N = 48, SEEDS_N = 600, STEPS_N = 600 };
+enum { KEYS_N = 48, SEEDS_N = 900, STEPS_N = 600 };
 
 struct model {
     uint32_t values[KEYS_N]; /* 0: no entry */
@@ -19,18 +20,18 @@ struct model {
 };
 
 static uint8_t keys[KEYS_N][ENTRY_SEQ_BYTES];
-static uint32_t from_memory_n, from_store_n;
+static uint32_t from_memory_n, from_store_n, from_cache_n;
 static struct {
     struct dice dice;
     struct arena arena;
     struct collections cs;
-    bool is_log;
+    bool is_log, uses_cache, reads_ahead;
     uint32_t now_s, last_value;
-    struct model truth, store;
+    struct model truth, marked, store;
     struct section saving;
     int save_step, read_step;
     struct page page;
-    struct store_range range;
+    struct store_range range, ahead;
 } w;
 
 static uint32_t below(uint64_t n)
@@ -104,6 +105,8 @@ static void apply(const struct section_collection *c)
 
 static void step_save(void)
 {
+    if (w.save_step == 0 && w.cs.marks_n > 0)
+        return;
     if (w.save_step == 0)
         assert_true(section_read(collections_section(&w.cs, false, &w.arena), &w.saving));
     else if (w.save_step == 1 && w.saving.n > 0)
@@ -113,6 +116,19 @@ static void step_save(void)
     else if (w.save_step == 2)
         collections_applied(&w.cs, &w.saving, w.now_s++);
     w.save_step = (w.save_step + 1) % 3;
+}
+
+static void step_transaction(void)
+{
+    if (w.cs.marks_n == 0) {
+        w.marked = w.truth;
+        collections_mark(&w.cs);
+    } else if (below(2) == 0) {
+        w.truth = w.marked;
+        collections_roll_back(&w.cs);
+    } else {
+        collections_unmark(&w.cs);
+    }
 }
 
 static void hand_off(void)
@@ -148,7 +164,7 @@ static void begin_read(void)
 {
     uint32_t i = below(KEYS_N);
     struct troupe_bytes from = below(2) == 0 ? troupe_bytes("", 0) : after(i);
-    struct troupe_bytes to = below(2) == 0 ? PAGE_END : key_of(below(KEYS_N));
+    struct troupe_bytes to = below(2) == 0 ? ENTRY_KEYS_END : key_of(below(KEYS_N));
     uint32_t limit = below(below(2) == 0 ? 4 : KEYS_N);
     if (below(4) == 0)
         page_init(&w.page, key_of(i), after(i), 1, false);
@@ -171,35 +187,66 @@ static void check_result(const struct page_result *got)
     from_memory_n += got->n > 1 && w.page.answers_n == 0 && find()->floor > 0;
 }
 
+static int merge(struct page_result *got)
+{
+    if (!w.uses_cache)
+        return page_merge(&w.page, find(), &w.arena, got);
+    bool is_new = w.page.answers_n == 0;
+    int rc = page_recall(&w.page, find(), &w.arena, got);
+    from_cache_n += rc == 0 && is_new && w.page.answers_n > 0;
+    return rc;
+}
+
+static void take_answer(void)
+{
+    struct collection *c = find();
+    if (w.uses_cache && c != NULL) {
+        if (w.reads_ahead)
+            page_remember(c, &w.ahead);
+        page_remember(c, &w.range);
+    }
+    page_add(&w.page, c, &w.range);
+}
+
 static void step_read(void)
 {
     struct page_result got;
-    if (w.read_step == 0 && page_merge(&w.page, find(), &w.arena, &got) == 0) {
+    if (w.read_step == 0 && merge(&got) == 0) {
         check_result(&got);
         page_close(&w.page);
         begin_read();
         return;
     }
-    if (w.read_step == 0)
+    if (w.read_step == 0) {
         w.range = page_wanted(&w.page, find());
-    else if (w.read_step == 1 && w.range.number == w.store.number)
+        w.reads_ahead =
+            cache_plan_ahead(&find()->cache, &w.range, &w.arena, &w.ahead) && below(4) == 0;
+        w.ahead.limit = 1 + below(8);
+    } else if (w.read_step == 1 && w.range.number == w.store.number) {
         select_range(&w.store, &w.range);
-    else if (w.read_step == 2)
-        page_add(&w.page, find(), &w.range);
+        if (w.reads_ahead)
+            select_range(&w.store, &w.ahead);
+    } else if (w.read_step == 2) {
+        take_answer();
+    }
     w.read_step = (w.read_step + 1) % 3;
 }
 
 static void step(void)
 {
-    uint32_t what = below(20);
+    uint32_t what = below(22);
     if (what < 4)
         run_callback();
     else if (what < 10)
         step_save();
     else if (what < 12)
         collections_forget(&w.cs, w.now_s - below(3));
-    else if (what == 12)
+    else if (what == 12 && w.cs.marks_n == 0 && (!w.uses_cache || below(8) == 0))
         hand_off();
+    else if (what == 13 && (w.cs.marks_n > 0 || below(3) == 0))
+        step_transaction();
+    else if (what == 14 && find() != NULL && below(3) == 0)
+        cache_trim(&find()->cache, below(find()->cache.bytes + 1));
     else
         step_read();
 }
@@ -211,6 +258,7 @@ static void reads_match_the_model(void **state)
         memset(&w, 0, sizeof w);
         w.dice = (struct dice){seed};
         w.is_log = seed % 2 == 0;
+        w.uses_cache = seed % 3 != 0;
         w.now_s = 10;
         arena_init(&w.arena, 0, 0);
         collections_init(&w.cs);
@@ -221,7 +269,7 @@ static void reads_match_the_model(void **state)
         collections_close(&w.cs);
         arena_close(&w.arena);
     }
-    assert_true(from_memory_n > 100 && from_store_n > 100);
+    assert_true(from_memory_n > 100 && from_store_n > 100 && from_cache_n > 1000);
 }
 
 int main(void)

@@ -1,0 +1,199 @@
+/* Entries that were read stay in memory, within limits. The tests count requests to the store. */
+#include "tests/sim/collections/journal.h"
+
+enum { VALUE_BYTES = 20, MEMORY_BYTES = 2 << 20 };
+
+static uint32_t trips_n, tags_n, wanted, found_n;
+static const char *journal_id;
+
+static void count_trips(struct testcluster *cluster, uint32_t n, const struct store_request *r,
+                        struct testcluster_fate *fate)
+{
+    (void)cluster, (void)n, (void)fate;
+    trips_n += r->op == STORE_ENTRIES;
+}
+
+/* Consecutive numbers get keys that are far apart, like random IDs. */
+static struct troupe_bytes key_of(uint32_t i, char room[16])
+{
+    snprintf(room, 16, "%08x", i * 2654435761U);
+    return troupe_bytes_of(room);
+}
+
+static enum troupe_outcome adds_tags(struct troupe_ctx *ctx)
+{
+    static const char value[VALUE_BYTES] = "v";
+    char room[16];
+    for (uint32_t i = 0; i < tags_n; i++)
+        assert_int_equal(
+            troupe_entry_put(ctx, "tags", key_of(i, room), troupe_bytes(value, sizeof value)), 0);
+    return TROUPE_DURABLE;
+}
+
+static enum troupe_outcome gets_tag(struct troupe_ctx *ctx)
+{
+    char room[16];
+    assert_int_equal(troupe_entry_get(ctx, "tags", key_of(wanted, room), troupe_reply_later(ctx)),
+                     0);
+    return TROUPE_UNCHANGED;
+}
+
+static enum troupe_outcome counts(struct troupe_ctx *ctx, const struct troupe_info *info)
+{
+    assert_int_equal(info->status, TROUPE_OK);
+    found_n = (uint32_t)info->entries_n;
+    troupe_reply_to(ctx, info->tag, troupe_bytes_of(""));
+    return TROUPE_UNCHANGED;
+}
+
+static void run_at(enum troupe_outcome (*body)(struct troupe_ctx *ctx))
+{
+    journal_body = body;
+    assert_int_equal(testcluster_call(&t, 0, "journal", journal_id, "run", troupe_bytes_of(""), 0,
+                                      JOURNAL_CALL_MS)
+                         .status,
+                     TROUPE_OK);
+}
+
+static void store_tags(const char *id, uint32_t n)
+{
+    journal_id = id;
+    tags_n = n;
+    journal_reader = counts;
+    t.on_store = count_trips;
+    run_at(adds_tags);
+    run_at(stops);
+    testcluster_run(&t, 100);
+}
+
+/* Reads the keys from `first` on, and returns the number of requests to the store. */
+static uint32_t trips_for(uint32_t first, uint32_t n)
+{
+    trips_n = 0;
+    for (wanted = first; wanted < first + n; wanted++) {
+        run_at(gets_tag);
+        assert_int_equal(found_n, wanted < tags_n);
+        testcluster_run(&t, 1);
+    }
+    return trips_n;
+}
+
+static void a_page_is_read_once_and_follows_later_writes(void **state)
+{
+    (void)state;
+    journal_reader = NULL;
+    say("a");
+    unload();
+    for (int i = 0; i < 3; i++)
+        assert_string_equal(list("lines"), "1:a");
+    say("b");
+    testcluster_run(&t, (ENTRIES_RETAIN_S + 10) * 1000);
+    assert_string_equal(list("lines"), "2:ab");
+    assert_int_equal(figures().store_reads, 1);
+    t.store_down = true;
+    assert_string_equal(list("lines"), "2:ab");
+    t.store_down = false;
+    unload();
+    assert_int_equal(figures().cached_bytes, 0);
+}
+
+static void a_small_table_is_whole_after_one_read(void **state)
+{
+    (void)state;
+    store_tags("a", 30);
+    assert_int_equal(trips_for(0, 100), 1);
+}
+
+static void a_large_table_becomes_whole_with_use(void **state)
+{
+    (void)state;
+    store_tags("a", 20000);
+    assert_int_equal(trips_for(tags_n, 1), 1);
+    assert_true(figures().cached_bytes < 8 << 10);
+    assert_in_range(trips_for(tags_n + 1, 3000), 20, 120);
+    assert_in_range(trips_for(tags_n - 500, 1000), 0, 10);
+}
+
+static void a_table_that_is_only_written_is_not_cached(void **state)
+{
+    (void)state;
+    journal_id = "a";
+    tags_n = 100;
+    run_at(adds_tags);
+    testcluster_run(&t, (ENTRIES_RETAIN_S + 10) * 1000);
+    assert_int_equal(call("$entries", "{\"name\":\"tags\"}").status, TROUPE_OK);
+    assert_int_equal(figures().store_reads, 1);
+    assert_int_equal(figures().cached_bytes, 0);
+}
+
+static void a_new_table_that_is_read_never_needs_the_store(void **state)
+{
+    (void)state;
+    store_tags("a", 0);
+    tags_n = 100;
+    run_at(adds_tags);
+    assert_int_equal(trips_for(0, 1), 0);
+    testcluster_run(&t, (ENTRIES_RETAIN_S + 10) * 1000);
+    assert_int_equal(trips_for(0, 200), 0);
+}
+
+static void limit_memory(struct testcluster *cluster, uint32_t n, struct runtime_config *config)
+{
+    (void)cluster, (void)n;
+    config->memory_bytes_max = MEMORY_BYTES;
+}
+
+static void restart_with_little_memory(void)
+{
+    testcluster_stop(&t, 0);
+    testcluster_run(&t, 15000);
+    t.tune = limit_memory;
+    testcluster_start(&t, 0);
+    testcluster_run(&t, 15000);
+}
+
+static void a_table_above_the_limit_is_not_read_ahead(void **state)
+{
+    (void)state;
+    store_tags("a", 20000);
+    restart_with_little_memory();
+    trips_for(tags_n, 200);
+    assert_in_range(figures().cached_bytes, MEMORY_BYTES / 16, MEMORY_BYTES / 8);
+    uint64_t ranges = figures().store_reads;
+    uint32_t trips = trips_for(tags_n + 200, 200);
+    assert_true(trips > 100);
+    assert_int_equal(figures().store_reads - ranges, trips);
+    assert_int_equal(trips_for(tags_n + 390, 10), 0);
+}
+
+static void the_least_recently_read_entity_loses_its_cache(void **state)
+{
+    static const char *const ids[] = {"a", "b", "c", "d"};
+    (void)state;
+    for (size_t i = 0; i < 4; i++)
+        store_tags(ids[i], 2000);
+    restart_with_little_memory();
+    for (size_t i = 0; i < 4; i++) {
+        journal_id = ids[i];
+        trips_for(0, tags_n);
+        assert_true(figures().cached_bytes <= MEMORY_BYTES / 4);
+        journal_id = ids[0];
+        assert_int_equal(trips_for(0, tags_n), 0);
+    }
+    journal_id = ids[1];
+    assert_true(trips_for(0, 10) > 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_page_is_read_once_and_follows_later_writes),
+        TEST(a_small_table_is_whole_after_one_read),
+        TEST(a_large_table_becomes_whole_with_use),
+        TEST(a_table_that_is_only_written_is_not_cached),
+        TEST(a_new_table_that_is_read_never_needs_the_store),
+        TEST(a_table_above_the_limit_is_not_read_ahead),
+        TEST(the_least_recently_read_entity_loses_its_cache),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
