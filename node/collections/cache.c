@@ -9,9 +9,9 @@
 enum {
     ITEM_OVERHEAD_BYTES = 72, /* counted for each item, besides its key and value */
     BOUND_BYTES_MAX = ENTRY_KEY_BYTES_MAX + 1,
-    AHEAD_STEP = 32,         /* entries by which each miss extends the next read-ahead */
-    AHEAD_VALUE_BYTES = 256, /* allowed for each of these entries */
-    AHEAD_PAUSE_MISSES = 16, /* after an eviction, because further entries would not stay */
+    AHEAD_STEP = 32,          /* entries by which each miss extends the next read-ahead */
+    AHEAD_VALUE_BYTES = 256,  /* allowed for each of these entries */
+    AHEAD_PAUSE_MISSES = 256, /* after an eviction, because further entries would not stay */
 };
 
 _Static_assert(sizeof(struct entry_change) <= ITEM_OVERHEAD_BYTES, "the overhead is realistic");

@@ -167,6 +167,20 @@ static struct read_batch *find_batch(struct entry_reads *all, const struct read 
     return NULL;
 }
 
+/* Concurrent misses would otherwise all read the same entries. */
+static bool is_reading_ahead(const struct entry_reads *all, const struct read *r)
+{
+    for (const struct read_batch *b = all->batches; b < all->batches + BATCHES_N; b++) {
+        for (struct list *l = b->reads.next; l != &b->reads; l = l->next) {
+            const struct read *other = read_at(l);
+            if (other != r && other->reads_ahead && other->hash == r->hash &&
+                troupe_bytes_equal(other->query.name, r->query.name))
+                return true;
+        }
+    }
+    return false;
+}
+
 static void ask_store(struct entities *es, const struct entity *e, struct collection *c,
                       struct read *r)
 {
@@ -179,7 +193,7 @@ static void ask_store(struct entities *es, const struct entity *e, struct collec
     range->pid = entity__pid(es, e);
     b->bytes += r->alone ? BATCH_BYTES : range->bytes_max;
     r->reads_ahead = r->query.reader->uses_cache && !collection_is_log(c) && !r->alone &&
-                     r->page.answers_n == 0 &&
+                     r->page.answers_n == 0 && !is_reading_ahead(es->entries->reads, r) &&
                      cache_plan_ahead(&c->cache, range, &r->page.arena, range + 1);
     if (r->reads_ahead)
         b->bytes += b->ranges[b->n++].bytes_max;

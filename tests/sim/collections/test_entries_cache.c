@@ -42,7 +42,8 @@ static enum troupe_outcome counts(struct troupe_ctx *ctx, const struct troupe_in
 {
     assert_int_equal(info->status, TROUPE_OK);
     found_n = (uint32_t)info->entries_n;
-    troupe_reply_to(ctx, info->tag, troupe_bytes_of(""));
+    if (info->tag != 0)
+        troupe_reply_to(ctx, info->tag, troupe_bytes_of(""));
     return TROUPE_UNCHANGED;
 }
 
@@ -112,6 +113,22 @@ static void a_large_table_becomes_whole_with_use(void **state)
     assert_true(figures().cached_bytes < 8 << 10);
     assert_in_range(trips_for(tags_n + 1, 3000), 20, 120);
     assert_in_range(trips_for(tags_n - 500, 1000), 0, 10);
+}
+
+static enum troupe_outcome gets_many_tags(struct troupe_ctx *ctx)
+{
+    char room[16];
+    for (uint32_t i = 0; i < 40; i++)
+        assert_int_equal(troupe_entry_get(ctx, "tags", key_of(i, room), 0), 0);
+    return gets_tag(ctx);
+}
+
+static void concurrent_misses_read_ahead_once(void **state)
+{
+    (void)state;
+    store_tags("a", 2000);
+    run_at(gets_many_tags);
+    assert_in_range(figures().store_reads, 30, 41 + 2);
 }
 
 static void a_table_that_is_only_written_is_not_cached(void **state)
@@ -190,6 +207,7 @@ int main(void)
         TEST(a_page_is_read_once_and_follows_later_writes),
         TEST(a_small_table_is_whole_after_one_read),
         TEST(a_large_table_becomes_whole_with_use),
+        TEST(concurrent_misses_read_ahead_once),
         TEST(a_table_that_is_only_written_is_not_cached),
         TEST(a_new_table_that_is_read_never_needs_the_store),
         TEST(a_table_above_the_limit_is_not_read_ahead),

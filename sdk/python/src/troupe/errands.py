@@ -10,7 +10,8 @@ from typing import Any, TypeAlias
 
 from .batches import Batches, has_batches
 from .ended import seal
-from .entries.turn import EntriesTurn, ReadEntries
+from .entries.lookahead import ReadEntries
+from .entries.turn import EntriesTurn
 from .errors import Refused
 from .faults import Mistake
 from .frames import UNREADABLE, Errand, ErrandCall
@@ -184,6 +185,8 @@ class Errands:
                 break
             if turn.has_several:
                 turn.retire()
+        if isinstance(turn, EntriesTurn):
+            turn.end_reads()
         self.turn = turn.entity = None
         if turn.made is not None:
             seal(turn.made)

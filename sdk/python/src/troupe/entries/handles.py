@@ -133,7 +133,7 @@ class Collection(Generic[K, T]):
             self._entity._turn.effects.append(effect)
 
     async def _fetch(self, request: list[Any]) -> Page:
-        page = await self._turn().fetch(request)
+        page = await self._turn().fetch(self._of, request)
         self._turn()  # raises if the call has ended meanwhile
         return page
 

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from asyncio import Future
-from collections.abc import Callable, Coroutine, Generator
+from collections.abc import Coroutine, Generator
 from contextlib import contextmanager
 from inspect import CORO_CREATED, getcoroutinestate
-from typing import Any, TypeAlias
+from typing import Any
 
 from ..errors import Refused
 from ..frames import Errand, ErrandCall, Page
@@ -14,17 +14,16 @@ from ..kinds import Kind
 from ..turn import PREPARES, Host, Turn
 from ..values import jsontext
 from ..values.records import Misfit
+from .declared import Declared
 from .journal import Journal
+from .lookahead import Lookahead, ReadEntries
 from .migration import move_entries
-
-# Sends a `read` request for an invocation, and returns the future for the reply.
-ReadEntries: TypeAlias = "Callable[[int, list[Any]], Future[Page]]"
 
 
 class EntriesTurn(Turn):
     """Keeps each call's writes if the call succeeds, and ends its reads with it."""
 
-    __slots__ = ("_fetches", "_in_view", "_read", "_reads", "journal")
+    __slots__ = ("_fetches", "_in_view", "_lookahead", "_read", "_reads", "journal")
 
     def __init__(self, read: ReadEntries | None) -> None:
         """Prepare a turn. Without ``read``, the collections begin empty."""
@@ -32,6 +31,7 @@ class EntriesTurn(Turn):
         self._reads: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of the current call
         self._fetches: set[Future[Any]] = set()
         self._in_view = False
+        self._lookahead: Lookahead | None = None  # from the first read on
 
     def open(self, kind: Kind, errand: Errand, host: Host) -> Turn:
         """Begin an invocation, and return the turn."""
@@ -62,15 +62,26 @@ class EntriesTurn(Turn):
             raise TypeError(f"{title} needs `await`: define {self.method.title} with `async def`")
         self._reads.append((title, read))
 
-    async def fetch(self, request: list[Any]) -> Page:
+    async def fetch(self, of: Declared, request: list[Any]) -> Page:
         """Return the node's reply to a read."""
         assert self._read is not None
-        future = self._read(self.errand.number, request)
+        lookahead = self._lookahead = self._lookahead or Lookahead(self.errand, self._read)
+        if (page := lookahead.recall(request)) is not None:
+            return page
+        future, is_shared = lookahead.send(self.call, of, request)
         self._fetches.add(future)
         try:
-            return await future
+            page = await future
         finally:
             self._fetches.discard(future)
+        if is_shared and page:  # _finish answers with None
+            lookahead.keep(request, page)
+        return page
+
+    def end_reads(self) -> None:
+        """Abandon the reads that were sent early, because the invocation has ended."""
+        if self._lookahead is not None:
+            self._lookahead.close()
 
     # ---- the end of a call ----
 

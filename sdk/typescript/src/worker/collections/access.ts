@@ -1,11 +1,12 @@
 /** Connects an entity's collections to its turn: which call may use them, and the reads that wait for the node. */
 import type { Entity } from "../entity.ts";
 import { UsedTooLate } from "../faults.ts";
-import { decodePage, type LogBounds, type Page } from "../protocol/messages.ts";
+import type { Errand, LogBounds, Page } from "../protocol/messages.ts";
 import type { Surroundings } from "../surroundings.ts";
 import type { Turn } from "../turn.ts";
 import type { CollectionField } from "./field.ts";
 import type { Host, Use } from "./handle.ts";
+import { Lookahead } from "./lookahead.ts";
 import { Writes } from "./writes.ts";
 
 const NO_LOGS: LogBounds = new Map();
@@ -32,15 +33,15 @@ class Read<T> extends Promise<T> {
 export class Access implements Host {
   readonly writes: Writes;
   readonly #turn: Turn;
-  readonly #around: Surroundings;
+  readonly #lookahead: Lookahead;
   readonly #waiting = new Map<(why: Error) => void, CollectionField>(); // the unanswered reads, by their `reject`
   readonly #open = new Map<Read<unknown>, CollectionField>(); // the reads whose results the call has not received
   #hasFailedRead = false;
 
-  constructor(turn: Turn, around: Surroundings, bounds: LogBounds = NO_LOGS) {
+  constructor(turn: Turn, around: Surroundings, { calls, logs = NO_LOGS }: Errand) {
     this.#turn = turn;
-    this.#around = around;
-    this.writes = new Writes(bounds, (effect) => turn.add(effect));
+    this.#lookahead = new Lookahead(calls, (query) => around.read(turn, query));
+    this.writes = new Writes(logs, (effect) => turn.add(effect));
     this.writes.verifies = turn.kind.fields.verifies;
   }
 
@@ -68,9 +69,9 @@ export class Access implements Host {
     const turn = this.#turn.of(entity);
     return new Promise((resolve, reject) => {
       this.#waiting.set(reject, field);
-      void this.#around
-        .read(turn, `${field.storedJson},${JSON.stringify(query).slice(1, -1)}`)
-        .then((reply) => resolve(decodePage(reply)), reject)
+      void this.#lookahead
+        .fetch(turn.call, field, query)
+        .then(resolve, reject)
         .then(() => this.#waiting.delete(reject));
     });
   }

@@ -1,0 +1,106 @@
+"""The calls of one invocation share their round trips to the node."""
+
+import asyncio
+import json
+import unittest
+from typing import Any
+from unittest.mock import Mock
+
+from troupe import Entity, Log, Table, Unavailable, durable, read
+from troupe.entity import kind_of
+from troupe.errands import Errands
+from troupe.frames import errands_of, page_of
+
+
+class Chat(Entity):
+    seen: Table[int]
+    lines: Log[Any]
+
+    @durable
+    async def say(self, text: str, id: Any) -> str:
+        if text == "skip" or await self.seen.has(id):
+            return "old"
+        self.seen.set(id, 1)
+        return "new"
+
+    @read
+    async def line(self, seq: Any) -> bool:
+        return await self.lines.has(seq)
+
+    @read
+    async def page(self) -> Any:
+        [(_, value)] = await self.lines.last(1)
+        value["likes"] += 1
+        return value["likes"]
+
+    @read
+    async def many(self, a: str, b: str, c: str, d: str, e: str) -> None:
+        for key in (a, b, c, d, e):
+            await self.seen.has(key)
+
+
+class Lookahead(unittest.TestCase):
+    def setUp(self) -> None:
+        self.loop = asyncio.new_event_loop()
+        self.addCleanup(self.loop.close)
+        self.trips: list[list[Any]] = []
+        self.open: list[tuple[list[Any], Any]] = []
+        self.futures: list[Any] = []
+        self.is_down = True
+
+    def send(self, _: int, request: list[Any]) -> Any:
+        if not self.open:
+            self.loop.call_soon(self.answer)
+        self.futures.append(self.loop.create_future())
+        self.open.append((request, self.futures[-1]))
+        return self.futures[-1]
+
+    def answer(self) -> None:
+        """Answer all open reads. The first read of "down" fails, and "slow" gets no answer."""
+        self.trips.append([request[1] for request, _ in self.open])
+        for (name, key, *_), future in self.open:
+            entries = [[key, 1, 0]] if key == "stored" else []
+            if key == "down" and self.is_down:
+                self.is_down = False
+                future.set_exception(Unavailable("down"))
+            elif key != "slow":
+                entries = [[4, {"likes": 0}, 0]] if name == "lines" else entries
+                future.set_result(page_of({"entries": entries}))
+        self.open = []
+
+    def invoke(self, method: str, *requests: Any) -> list[Any]:
+        errands = Errands({"chat": kind_of(Chat)}, Mock(), lambda _, work: work, self.send)
+        calls: Any = [["call", method, request, 0, 1, {}] for request in requests]
+        errand = errands_of([[1, "chat", "a", None, 0, False, calls, {"lines": [1, 5]}]])[0]
+        results = json.loads(self.loop.run_until_complete(errands.run_side_by_side(errand)))[1]
+        return [result[1] for result in results]
+
+    def say(self, *ids: Any) -> list[Any]:
+        return self.invoke("say", *[{"text": "hi", "id": id} for id in ids])
+
+    def test_the_keys_in_later_requests_are_read_with_the_first_one(self) -> None:
+        replies = self.say("a", "stored", "b", "a", "b")
+        self.assertEqual(["new", "old", "new", "old", "old"], replies)
+        self.assertEqual([["a", "stored", "b"]], self.trips)
+
+    def test_an_invalid_key_is_not_sent_and_fails_only_its_own_call(self) -> None:
+        replies = self.say("a", 7, "x" * 513, [], None, "b")
+        self.assertEqual(["new", "INVALID_ARGUMENT", "new"], [*replies[:2], replies[-1]])
+        self.invoke("line", *[{"seq": seq} for seq in (2, -1, 1.5, 10**30, "2", True, 3, 2)])
+        self.assertEqual([["a", "b"], [2, 3]], self.trips)
+
+    def test_an_early_read_that_has_failed_is_repeated(self) -> None:
+        self.assertEqual(["new", "new"], self.say("a", "down"))
+        self.assertEqual([["a", "down"], ["down"]], self.trips)
+
+    def test_an_early_read_that_no_call_needs_is_abandoned(self) -> None:
+        self.invoke("say", {"text": "hi", "id": "a"}, {"text": "skip", "id": "slow"})
+        self.assertEqual([False, True], [future.cancelled() for future in self.futures])
+
+    def test_equal_reads_are_sent_once_and_each_call_gets_its_own_copy(self) -> None:
+        self.assertEqual([1, 1, 1], self.invoke("page", None, None, None))
+        self.assertEqual(1, len(self.futures))
+
+    def test_only_the_first_reads_of_a_call_are_a_model(self) -> None:
+        self.invoke("many", *[{name: prefix + name for name in "abcde"} for prefix in "xy"])
+        self.assertEqual([2, 2, 2, 2, 1, 1], [len(keys) for keys in self.trips])
