@@ -65,14 +65,16 @@ export class Access implements Host {
       throw new TypeError(`${turn.title} is "read" in \`calls\` and cannot write the entries of ${field.name}`);
   }
 
-  fetch(entity: Entity, field: CollectionField, query: unknown[]): Promise<Page> {
+  fetch(entity: Entity, field: CollectionField, query: unknown[]): Page | Promise<Page> {
     const turn = this.#turn.of(entity);
+    const page = this.#lookahead.fetch(turn.call, field, query);
+    if (!(page instanceof Promise)) return page;
     return new Promise((resolve, reject) => {
       this.#waiting.set(reject, field);
-      void this.#lookahead
-        .fetch(turn.call, field, query)
-        .then(resolve, reject)
-        .then(() => this.#waiting.delete(reject));
+      page.then(
+        (value) => this.#waiting.delete(reject) && resolve(value),
+        (why: Error) => this.#waiting.delete(reject) && reject(why),
+      );
     });
   }
 

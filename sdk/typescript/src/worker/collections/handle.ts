@@ -21,7 +21,7 @@ export interface Host {
   /** Throws if the entity may not use its collection in this way now. */
   allow(entity: object, field: CollectionField, use: Use): void;
   /** Reads from the node. */
-  fetch(entity: object, field: CollectionField, query: unknown[]): Promise<Page>;
+  fetch(entity: object, field: CollectionField, query: unknown[]): Page | Promise<Page>;
   /** Returns the promise that the author gets for a read, so that a missing `await` is noticed. */
   track?<T>(field: CollectionField, result: Promise<T>): Promise<T>;
 }

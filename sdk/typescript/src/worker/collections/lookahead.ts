@@ -62,10 +62,10 @@ export class Lookahead {
   }
 
   /** Returns the node's reply to a read. `query` has the arguments that follow the name. */
-  fetch(call: ErrandCall, field: CollectionField, query: unknown[]): Promise<Page> {
+  fetch(call: ErrandCall, field: CollectionField, query: unknown[]): Page | Promise<Page> {
     const text = textOf(field, query);
     const copy = this.#kept.get(text);
-    if (copy !== undefined) return Promise.resolve(copy());
+    if (copy !== undefined) return copy();
     const page = this.#early.get(text) ?? this.#ask(text).then(decodePage);
     this.#early.delete(text);
     const followers = this.#followersOf(call);

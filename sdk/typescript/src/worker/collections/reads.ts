@@ -18,7 +18,7 @@ export interface Source {
   /** The request of the method that reads. */
   readonly request: unknown;
   /** Asks the node, with the arguments that follow the name in a `read` request. */
-  readonly fetch: (...query: unknown[]) => Promise<Page>;
+  readonly fetch: (...query: unknown[]) => Page | Promise<Page>;
 }
 
 function rowOf({ key, text }: Change): Row | undefined {
