@@ -19,6 +19,7 @@
 #include "cluster/ownership.h"
 #include "common/base/black_box.h"
 #include "node/calls/calls.h"
+#include "node/effects/overlap.h"
 #include "node/entities/table.h"
 #include "node/kinds/kinds.h"
 #include "peer.pb-c.h"
@@ -370,6 +371,7 @@ struct entities {
     uint32_t load_failures;   /* consecutive failed loads */
     uint32_t load_batch_size; /* current limit of keys per request: see persist/batch_size.c */
     struct save_batch *saves; /* array of saves_in_flight_max batches */
+    struct overlap overlap;   /* of saves and transactions */
     uint32_t saves_used;
     bool hurried;             /* a save became urgent after entities_collect flushed */
     uint8_t kinds_held_n;     /* kinds with a tripped breaker */

@@ -18,12 +18,10 @@ enum {
     BLANK_IDLE_MS = 10000, /* upper limit on the idle timeout of a blank entity */
     QUARANTINE_MS_MIN = 1000,
     QUARANTINE_MS_MAX = 300000,
-    SAVE_ROWS_PER_FLIGHT = 32, /* queued rows needed for each further concurrent commit */
-    SAVE_AWAY_MS = 100,        /* an older commit in flight no longer delays new commits */
-    FULL_TOLD_MS = 60000,      /* minimum interval between warnings about too many letters */
-    LOCKED_RETRY_MS = 250,     /* interval between attempts to save locked rows */
-    WARM_PIDS_MAX = 64,        /* partitions per warming query */
-    GIVEN_BITS = 48,           /* width of entity.given: fits in one word with the flags */
+    FULL_TOLD_MS = 60000,  /* minimum interval between warnings about too many letters */
+    LOCKED_RETRY_MS = 250, /* interval between attempts to save locked rows */
+    WARM_PIDS_MAX = 64,    /* partitions per warming query */
+    GIVEN_BITS = 48,       /* width of entity.given: fits in one word with the flags */
     STATE_LARGE_BYTES = 1 << 20,
     PAYLOAD_LARGE_BYTES = 1024, /* run/limit.c counts payloads from this size on */
 };

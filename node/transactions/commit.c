@@ -14,8 +14,6 @@
 
 enum {
     DOUBT_FLIGHT = TRANSACTION_FLIGHTS - 1,
-    ROWS_PER_FLIGHT = 32, /* waiting rows needed for each further concurrent commit */
-    FLIGHT_AWAY_MS = 100, /* an older commit in flight no longer delays new commits */
     FLIGHT_ROWS_FULL = 1000,
     FLIGHT_BYTES_FULL = 4 << 20,
     LOCKED_RETRY_MS = 100,
@@ -139,6 +137,9 @@ static void answered(void *owner, struct store_slot *slot)
     const struct store_transact *request = &slot->request.u.transact;
     bool in_doubt = commit__is_in_doubt(ts, f), worked = slot->request.error == 0 && !in_doubt;
     locks_count_commit(ts->entities, slot->sent_ns, worked);
+    if (worked)
+        overlap_note(&ts->entities->overlap, slot->sent_ns, now_ns(ts), request->rows,
+                     request->rows_n);
     for (size_t i = 0; worked && i < request->rows_n; i++) {
         const struct store_row *row = &request->rows[i];
         if (request->groups[row->group].outcome == STORE_GROUP_WRITTEN)
@@ -280,15 +281,14 @@ static bool send(struct transactions *ts, struct transaction_flight *f)
     return true;
 }
 
-/* Returns a free flight, if enough waits to justify one more: as for saves, commits one after the
- * other gather more than many small ones at once. */
+/* Returns a free flight, if enough waits to justify one more. */
 static struct transaction_flight *free_flight(struct transactions *ts, size_t waiting_n)
 {
     struct transaction_flight *unused = NULL;
     size_t fresh_n = 0;
     for (size_t i = 0; i < DOUBT_FLIGHT; i++) {
         const struct store_slot *slot = &ts->flights[i].slot;
-        uint64_t away_ns = slot->sent_ns + FLIGHT_AWAY_MS * NS_PER_MS;
+        uint64_t away_ns = slot->sent_ns + OVERLAP_AWAY_MS * NS_PER_MS;
         if (!slot->out)
             unused = unused == NULL ? &ts->flights[i] : unused;
         bool is_fresh = slot->out && away_ns > now_ns(ts);
@@ -296,7 +296,7 @@ static struct transaction_flight *free_flight(struct transactions *ts, size_t wa
         if (is_fresh && waiting_n > 0)
             wake_at(ts, away_ns);
     }
-    return waiting_n > fresh_n * ROWS_PER_FLIGHT ? unused : NULL;
+    return waiting_n >= overlap_rows_needed(&ts->entities->overlap, fresh_n, true) ? unused : NULL;
 }
 
 static size_t waiting_rows(const struct transactions *ts)

@@ -235,8 +235,9 @@ static void note_speed(struct entities *es, const struct save_batch *b, uint32_t
 {
     uint64_t took_ns = es->fx->now.mono_ns - b->sent_ns + 1;
     save__count_commit(es, b->sent_ns);
+    overlap_note(&es->overlap, b->sent_ns, es->fx->now.mono_ns, b->rows + b->done_n, b->part_n);
     es->rows_saved_n += rows;
-    if (rows >= SAVE_ROWS_PER_FLIGHT) {
+    if (rows >= OVERLAP_ROWS) {
         uint64_t rate = rows * NS_PER_S / took_ns;
         es->rows_per_s = es->rows_per_s == 0 ? rate : (es->rows_per_s * 7 + rate) / 8;
     }

@@ -228,7 +228,7 @@ static uint64_t away_ns(const struct entities *es, uint32_t *fresh_n)
     *fresh_n = 0;
     for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
         const struct save_batch *b = &es->saves[i];
-        uint64_t away = b->sent_ns + SAVE_AWAY_MS * NS_PER_MS;
+        uint64_t away = b->sent_ns + OVERLAP_AWAY_MS * NS_PER_MS;
         if (!b->used || away <= es->fx->now.mono_ns)
             continue;
         ++*fresh_n;
@@ -237,20 +237,18 @@ static uint64_t away_ns(const struct entities *es, uint32_t *fresh_n)
     return until_ns;
 }
 
-/* Whether enough waits to justify one more commit in flight: small commits one after the other
- * gather more in the end than many small ones at once. Not if one does not come back: it may have
- * met a lock, or its connection hangs. */
+/* Returns whether enough waits to justify one more commit in flight. */
 static bool is_worth_a_flight(const struct entities *es)
 {
     uint32_t fresh_n, n = 0;
     away_ns(es, &fresh_n);
-    uint32_t wanted = fresh_n * SAVE_ROWS_PER_FLIGHT;
+    size_t needed = overlap_rows_needed(&es->overlap, fresh_n, !list_is_empty(&es->durable_queue));
     const struct list *queues[] = {&es->durable_queue, &es->due_queue};
     for (size_t q = 0; q < 2; q++) {
-        for (const struct list *l = queues[q]->next; l != queues[q] && n <= wanted; l = l->next)
+        for (const struct list *l = queues[q]->next; l != queues[q] && n < needed; l = l->next)
             n++;
     }
-    return n > wanted;
+    return n >= needed;
 }
 
 static void begin_flight(struct entities *es, struct save_batch *b, bool around)

@@ -20,6 +20,7 @@
 
 enum {
     WAY_US_MAX = 3000,
+    FAR_MS = 4, /* the shortest round trip of every other run, so that its commits overlap */
     SLOW_MS_MAX = 1500,
     GIVE_UP_MS_MAX = 2000, /* a request whose answer does not come is given up after so long */
     ZOMBIE_MS_MAX = 9000,
@@ -541,8 +542,9 @@ static void take_off(struct run *run, struct store_request *request, bool recove
     run->flights++;
     traps_tell(run, request);
     uint64_t way = w->now_ns < w->slow_until_ns ? SLOW_MS_MAX * WORLD_MS : WAY_US_MAX * 1000;
-    uint64_t execute_ns = w->now_ns + dice_below(&w->dice, way);
-    uint64_t answer_ns = execute_ns + 1 + dice_below(&w->dice, way);
+    uint64_t least = run->number % 2 * FAR_MS * WORLD_MS / 2;
+    uint64_t execute_ns = w->now_ns + least + dice_below(&w->dice, way - least);
+    uint64_t answer_ns = execute_ns + 1 + least + dice_below(&w->dice, way - least);
     bool rescues = !recovers && request->op == STORE_SAVE && request->u.save.rescue;
     f->strays = !recovers && deposed_gets(run, request); /* a crash recovery connects anew */
     if ((w->now_ns < w->outage_until_ns && !f->strays) || n->cut_to_store ||

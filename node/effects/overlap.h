@@ -1,0 +1,56 @@
+/* Decides when a node starts a commit while others are in flight. Saves and transactions share it.
+ *
+ * Near the database, commits go one after the other: each gathers what arrived during the last,
+ * and few large commits cost less than many small ones. A call then takes up to two commit times.
+ * At a distance most of a commit's time is spent on the network, where commits do not delay each
+ * other, so a call that somebody waits for leaves at once.
+ *
+ * Two measurements tell these cases apart, as the base and the actual round trip do in TCP Vegas:
+ *
+ *   the floor   is the shortest recent commit time. Only a small commit with none ahead of it can
+ *               raise the floor, so size and queueing do not count as distance.
+ *   a trial     compares overlapping commits with the floor. If most take much longer, they queue
+ *               for a disk, a processor or a single writer. Overlapping then pauses, for twice as
+ *               long after each failed trial.
+ *
+ * A zeroed struct is ready, and assumes a near database. */
+#ifndef TROUPE_NODE_EFFECTS_OVERLAP_H
+#define TROUPE_NODE_EFFECTS_OVERLAP_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum {
+    OVERLAP_ROWS = 32,     /* waiting rows that justify each further commit at any distance */
+    OVERLAP_AWAY_MS = 100, /* an older commit no longer counts: it may have met a lock, or hang */
+    OVERLAP_SAMPLES = 16,  /* commits per measurement of the floor, and per trial */
+    OVERLAP_PAUSE_MAX = 2048, /* commits */
+};
+
+struct store_row;
+
+struct overlap {
+    uint64_t floor_ns;
+    uint64_t answered_ns; /* of the latest commit */
+    struct {
+        uint64_t least_ns;
+        uint32_t n;
+        bool has_small;
+    } alone; /* the next floor */
+    struct {
+        uint32_t n, slow_n;
+    } trial;
+    uint32_t pause_n, pause_left_n; /* in commits */
+};
+
+/* Records a successful commit of `rows`. */
+void overlap_note(struct overlap *o, uint64_t sent_ns, uint64_t now_ns,
+                  const struct store_row *rows, size_t rows_n);
+/* Returns whether the database is far, and overlapping commits pay. */
+bool overlap_pays(const struct overlap *o);
+/* Returns how many rows must wait before a commit starts beside fresh_n others, which are those
+ * younger than OVERLAP_AWAY_MS. `awaited`: a caller waits for one of the rows. */
+size_t overlap_rows_needed(const struct overlap *o, size_t fresh_n, bool awaited);
+
+#endif
