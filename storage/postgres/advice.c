@@ -13,15 +13,9 @@
 
 enum { FSYNC, PAGES, ROLE_LIMIT, DATABASE_LIMIT, SERVER_LIMIT, UNLOGGED, COLUMNS };
 
-/* Limits: -1 is none. A superuser has no limits of its own. */
 const char PG_ADVICE_QUESTION[] =
     "SELECT pg_catalog.current_setting('fsync'), pg_catalog.current_setting('full_page_writes'),"
-    " (SELECT CASE WHEN r.rolsuper THEN -1 ELSE r.rolconnlimit END"
-    " FROM pg_catalog.pg_roles r WHERE r.rolname = current_user),"
-    " (SELECT d.datconnlimit FROM pg_catalog.pg_database d"
-    " WHERE d.datname = pg_catalog.current_database()),"
-    " pg_catalog.current_setting('max_connections')::int"
-    " - pg_catalog.current_setting('superuser_reserved_connections')::int,"
+    " " PG_CONNECTION_LIMITS ","
     " (SELECT pg_catalog.string_agg(c.relname, ', ' ORDER BY c.relname) FROM pg_catalog.pg_class c"
     " JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace"
     " WHERE n.nspname = 'troupe' AND c.relkind = 'r' AND c.relpersistence = 'u')";
@@ -62,9 +56,9 @@ static void warn_of_unlogged(struct pg_store *s, const PGresult *result)
 static void warn_of_limits(struct pg_store *s, const PGresult *result)
 {
     static const char *const whose[] = {"the role", "the database", "the server"};
-    long wanted = (long)s->conns_n + 1, least = LONG_MAX;
+    long wanted = (long)s->steady_n + 1, least = LONG_MAX;
     int at = 0;
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < PG_LIMITS; i++) {
         long limit = strtol(PQgetvalue(result, 0, ROLE_LIMIT + i), NULL, 10);
         if (PQgetisnull(result, 0, ROLE_LIMIT + i) || limit < 0 || limit >= least)
             continue;
@@ -88,11 +82,7 @@ void pg_advice_told(struct pg_store *s, const PGresult *result)
 
 bool store_postgres_count_connections(const char *url, struct store_connections *counts)
 {
-    static const char in_use[] = /* in the order of the limits */
-        "SELECT count(*) FILTER (WHERE usename = current_user),"
-        " count(*) FILTER (WHERE datname = pg_catalog.current_database()), count(*)"
-        " FROM pg_catalog.pg_stat_activity"
-        " WHERE datname IS NOT NULL AND usename IS NOT NULL AND pid <> pg_catalog.pg_backend_pid()";
+    static const char in_use[] = PG_CONNECTIONS_USED " AND pid <> pg_catalog.pg_backend_pid()";
     char errmsg[STORE_ERRMSG_BYTES];
     PGconn *pg;
     if (pg_connect_now(&pg, url, "troupe check", errmsg) != 0)
@@ -100,7 +90,7 @@ bool store_postgres_count_connections(const char *url, struct store_connections 
     PGresult *limits = PQexec(pg, PG_ADVICE_QUESTION), *used = PQexec(pg, in_use);
     bool known = pg_advice_is(limits) && PQntuples(used) == 1;
     *counts = (struct store_connections){.allowed = LONG_MAX, .unused = LONG_MAX};
-    for (int i = 0; known && i < 3; i++) {
+    for (int i = 0; known && i < PG_LIMITS; i++) {
         long limit = strtol(PQgetvalue(limits, 0, ROLE_LIMIT + i), NULL, 10);
         long unused = limit - strtol(PQgetvalue(used, 0, i), NULL, 10);
         if (PQgetisnull(limits, 0, ROLE_LIMIT + i) || limit < 0)

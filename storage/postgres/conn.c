@@ -131,7 +131,7 @@ void pg_conn_break(struct pg_conn *c, const char *why)
     struct pg_store *s = c->store;
     char text[PG_TEXT_BYTES];
     snprintf(text, sizeof text, "%.*s", (int)strcspn(why, "\n"), why);
-    bool scout = pg_redial_is_scout(c); /* what becomes of it changes nothing for the others */
+    bool optional = pg_redial_is_scout(c) || pg_extra_is(c); /* the node works without these */
     bool news = c->state == PG_READY || (c->failures == 0 && c->state != PG_DOWN);
     pg_conn_drop(c);
     c->state = PG_DOWN;
@@ -140,9 +140,11 @@ void pg_conn_break(struct pg_conn *c, const char *why)
     c->leaving = NULL;
     c->retry_ms = pg_now_ms(s) + backoff_ms(c);
     c->failures++;
-    if (!scout)
+    if (pg_extra_is(c))
+        pg_extra_pause(s);
+    if (!optional)
         snprintf(s->last_error, sizeof s->last_error, "%s", text);
-    if (news && !scout && !s->closing)
+    if (news && !optional && !s->closing)
         pg_log_rarely(s, "postgres: connection closed: %s", text);
     struct store_request *r = c->head;
     c->head = NULL;

@@ -227,7 +227,7 @@ void pg_dial_follow(struct pg_conn *c, const struct pg_conn *other)
 
 bool pg_dial_is_unreachable(const struct pg_store *s)
 {
-    for (const struct pg_conn *c = s->conns; c < s->conns + s->conns_n; c++) {
+    for (const struct pg_conn *c = s->conns; c < s->conns + s->steady_n; c++) {
         bool reached = c->pg != NULL && PQstatus(c->pg) != CONNECTION_STARTED;
         if (reached || c->failures < 2) /* the first failure may be a lost connection */
             return false;

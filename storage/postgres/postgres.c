@@ -1,5 +1,6 @@
 /* The Postgres store: requests wait for a connection and go to the one that has the least to do.
- * The lease has a connection of its own, so that a renewal never queues behind a large commit. */
+ * The lease has a connection of its own, so that a renewal never queues behind a large commit.
+ * Reads avoid connections that carry a write, for the same reason (extra.c). */
 #include "storage/postgres/postgres.h"
 
 #include <limits.h>
@@ -43,23 +44,34 @@ void pg_requeue(struct pg_store *s, struct store_request *r)
     enqueue(s, r);
 }
 
-static struct store_request *dequeue(struct store_request **head, struct store_request ***tail)
+/* Removes the request that `link` points to. */
+static struct store_request *dequeue(struct store_request **link, struct store_request ***tail)
 {
-    struct store_request *r = *head;
-    *head = r->next;
-    if (*head == NULL)
-        *tail = head;
+    struct store_request *r = *link;
+    *link = r->next;
+    if (*link == NULL)
+        *tail = link;
     return r;
 }
 
-static struct pg_conn *least_busy(struct pg_store *s)
+static bool carries_write(const struct pg_conn *c)
+{
+    const struct store_request *r = c->head;
+    while (r != NULL && !store_op_writes(r->op))
+        r = r->next;
+    return r != NULL;
+}
+
+/* Returns the best of the connections that can take a request, or NULL. The extra connection comes
+ * last, so that it falls idle when the others suffice. */
+static struct pg_conn *least_busy(struct pg_store *s, bool reads)
 {
     struct pg_conn *best = NULL;
     unsigned least = UINT_MAX;
     uint64_t now_ms = pg_now_ms(s);
-    for (unsigned i = 1; i < s->conns_n; i++) {
+    for (unsigned i = 1; i < (reads ? s->conns_n : s->steady_n); i++) {
         struct pg_conn *c = &s->conns[i];
-        unsigned load = pg_hang_load(c, now_ms);
+        unsigned load = pg_hang_load(c, now_ms) + (reads && carries_write(c) ? PG_PIPELINE_MAX : 0);
         if (!pg_conn_can_take(c) || load >= least)
             continue;
         best = c;
@@ -68,13 +80,31 @@ static struct pg_conn *least_busy(struct pg_store *s)
     return best;
 }
 
+/* Sends the oldest waiting request that a connection can take. Returns false if there is none. */
+static bool send_next(struct pg_store *s)
+{
+    for (struct store_request **link = &s->waiting; *link != NULL; link = &(*link)->next) {
+        bool reads = !store_op_writes((*link)->op);
+        struct pg_conn *c = least_busy(s, reads);
+        if (reads && *link != &s->extra.question && c != NULL &&
+            (pg_extra_is(c) || carries_write(c)))
+            pg_extra_note_need(s);
+        if (c != NULL) {
+            pg_conn_send(c, dequeue(link, &s->waiting_tail));
+            return true;
+        }
+        if (reads) /* no connection takes anything */
+            break;
+    }
+    return false;
+}
+
 void pg_dispatch(struct pg_store *s)
 {
-    struct pg_conn *c;
     while (s->lease != NULL && pg_conn_can_take(&s->conns[0]))
         pg_conn_send(&s->conns[0], dequeue(&s->lease, &s->lease_tail));
-    while (s->waiting != NULL && (c = least_busy(s)) != NULL)
-        pg_conn_send(c, dequeue(&s->waiting, &s->waiting_tail));
+    while (send_next(s))
+        continue;
     maybe_closed(s);
 }
 
@@ -196,8 +226,9 @@ static void on_tick(uv_timer_t *timer)
     uint64_t now_ms = pg_now_ms(s);
     if (!s->migrated && !s->migrating && now_ms >= s->migrate_ms)
         look_for_schema(s);
-    for (unsigned i = 0; i < s->conns_n && s->migrated; i++)
+    for (unsigned i = 0; i < s->steady_n && s->migrated; i++)
         pg_conn_tick(&s->conns[i], now_ms);
+    pg_extra_tick(s, now_ms);
     pg_redial_tick(s, now_ms);
     pg_log_tick(s, now_ms);
     answer_rejected(s);
@@ -303,8 +334,9 @@ int store_postgres_open(struct store **store, const struct store_options *option
         .timeline_none = options->timeline_none,
         .log = options->log,
         .log_data = options->log_data,
-        .conns_n = 1 + (options->connections == 0 ? 3 : options->connections),
+        .steady_n = 1 + (options->connections == 0 ? 3 : options->connections),
     };
+    s->conns_n = s->steady_n + options->extra_connection;
     uint32_t lock_ms = s->timeout_ms / 2 + 1;
     pg_settings(s, lock_ms, s->settings);
     pg_settings(s, lock_ms < PG_SAVE_LOCK_MS ? lock_ms : PG_SAVE_LOCK_MS, s->settings_save);

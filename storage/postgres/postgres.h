@@ -10,6 +10,7 @@
  *   url_adapt.c     parameters of other drivers, and of a newer libpq
  *   server.c        which server a connection leads to
  *   advice.c        whether the server's settings are fit for a cluster
+ *   extra.c         one more connection for reads, while the server has room
  *   hang.c          whether a connection hangs
  *   redial.c        which server a new connection would lead to
  *   settings.c      what each transaction sets
@@ -84,20 +85,20 @@ enum {
     PG_SECTIONS_OPEN,          /* before the rows of other saves with sections: ops/sections.c */
     PG_SECTIONS,               /* applies the sections, after the rows */
     PG_CHECK_HISTORY,          /* before rows that build on a transaction: ops/left_out.h */
-    PG_GENERIC_BY_KEY,         /* before PG_SAVE_ONE_PUTS */
     PG_SAVE_RESCUE,            /* a save with `rescue` */
     PG_BY_PLACE,               /* before the next two */
     PG_TRANSACT_OWN,           /* a TRANSACT as one UPDATE: see ops/transact.c */
     PG_TRANSACT_ACROSS,        /* the same with rows of other nodes */
     PG_BEFORE_PURGE,           /* waits for rescues */
     PG_FORGET,                 /* an eviction that forgets the name */
-    PG_BY_KEY,                 /* before a load or PG_SAVE_ONE: see ops/ops.c */
+    PG_BY_KEY,                 /* before a load or a plain save: see ops/ops.c */
     PG_TABLES_OPEN,            /* the first statement of a save that has rows for tables */
     PG_TABLES_LIMIT,           /* before PG_TABLES, or TABLES_WRITE: see ops/tables_out.c */
     PG_TABLES,                 /* writes the tables, after the rows of such a save */
     PG_ENTRY_KEYS,             /* after PG_TABLES or TABLES_WRITE */
     PG_CONFLICTS,              /* after PG_TABLES: counts the rows that became conflicts */
     PG_BEHIND_REASONS,         /* after a load or a write of kinds with a map */
+    PG_ROOM,                   /* the question of extra.c */
     PG_OPS,
     PG_SETTINGS = PG_OPS, /* the statement before each other one, see pg_settings … */
     PG_SETTINGS_SAVE,     /* … and before a save */
@@ -171,6 +172,17 @@ struct pg_hang {
     uint64_t written_ms, read_ms; /* the latest write, and request, that was answered: when sent */
     uint64_t slow_ms;             /* the longest that a save or load has taken … */
     uint64_t slow_until_ms;       /* … and until when that counts */
+};
+
+/* See extra.c. */
+struct pg_extra {
+    struct store_request question; /* sent as PG_ROOM; succeeds if the server has room */
+    struct arena arena;            /* of the question, which allocates nothing */
+    uint64_t wanted_until_ms;
+    uint64_t ask_ms; /* the earliest time for the next question */
+    bool asking;
+    bool counted; /* the connection was open when the question was asked */
+    bool has_room;
 };
 
 /* A line that the log has had lately: when it comes again, it is only counted. */
@@ -275,6 +287,8 @@ struct pg_store {
     struct pg_said said[PG_SAID_MAX];
     struct pg_conn *conns; /* the first one is the lease's */
     unsigned conns_n;
+    unsigned steady_n; /* those that are always kept open; the extra connection may follow */
+    struct pg_extra extra;
     struct pg_conn scout;                          /* see redial.c; it carries no requests */
     uint64_t scout_until_ms;                       /* 0: there is none */
     bool scout_arrived;                            /* at one of the hosts */
@@ -529,10 +543,35 @@ int pg_restored_check(const struct pg_store *s, struct store_request *r, uint64_
 void pg_restored_missing(const struct pg_store *s, struct store_request *r);
 
 /* ---- advice.c ---- */
+enum { PG_LIMITS = 3 };
+/* SQL: columns with the connection limits of the role, the database and the server; -1 is none. A
+ * superuser has no limit of its own. reserved_connections exists since PostgreSQL 16. */
+#define PG_CONNECTION_LIMITS                                                                       \
+    "(SELECT CASE WHEN r.rolsuper THEN -1 ELSE r.rolconnlimit END"                                 \
+    " FROM pg_catalog.pg_roles r WHERE r.rolname = session_user),"                                 \
+    " (SELECT d.datconnlimit FROM pg_catalog.pg_database d"                                        \
+    " WHERE d.datname = pg_catalog.current_database()),"                                           \
+    " pg_catalog.current_setting('max_connections')::int"                                          \
+    " - pg_catalog.current_setting('superuser_reserved_connections')::int"                         \
+    " - coalesce(pg_catalog.current_setting('reserved_connections', true)::int, 0)"
+/* SQL: a query for the connections that count against each of those limits. */
+#define PG_CONNECTIONS_USED                                                                        \
+    "SELECT count(*) FILTER (WHERE usename = session_user),"                                       \
+    " count(*) FILTER (WHERE datname = pg_catalog.current_database()), count(*)"                   \
+    " FROM pg_catalog.pg_stat_activity WHERE datname IS NOT NULL AND usename IS NOT NULL"
 extern const char PG_ADVICE_QUESTION[];
 /* Whether that is the answer to it. */
 bool pg_advice_is(const PGresult *result);
 void pg_advice_told(struct pg_store *s, const PGresult *result);
+
+/* ---- extra.c ---- */
+extern const struct pg_op PG_ROOM_OP;
+bool pg_extra_is(const struct pg_conn *c);
+/* Notes that a read has used the extra connection, or would have. */
+void pg_extra_note_need(struct pg_store *s);
+/* Gives the connection back if it is open, and delays the next attempt. */
+void pg_extra_pause(struct pg_store *s);
+void pg_extra_tick(struct pg_store *s, uint64_t now_ms);
 
 /* ---- hang.c ---- */
 /* The server has answered the request. */

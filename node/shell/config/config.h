@@ -20,7 +20,7 @@ enum {
 struct config {
     char name[CONFIG_TEXT_BYTES];
     uint64_t nodes;                          /* config_read resolves `auto` */
-    bool nodes_auto, store_connections_auto; /* no settings: derived from nodes = auto */
+    bool nodes_auto, store_connections_auto; /* no settings: whether Troupe chose these counts */
     char cluster[CONFIG_TEXT_BYTES];
     char store[CONFIG_TEXT_BYTES];
     char listen[CONFIG_TEXT_BYTES];

@@ -139,15 +139,19 @@ static const struct pg_op OPS[PG_OPS] = {
                 " AND pid = $2 ORDER BY epoch DESC LIMIT 8", /* STORE_HISTORY_MAX */
          .params = pg_history_params,
          .result = pg_history_result},
-    /* A table that has grown faster than its statistics, as in an import, looks small enough to be
-     * read whole for each load. */
-    [PG_BY_KEY] =
-        {.name = "troupe_by_key",
-         .sql = "SELECT set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)",
-         .params = pg_no_params},
+    /* Makes the next statements keep one plan, which reads by key. Left to itself, the server plans
+     * a load or a save of few rows anew each time, which takes many times longer than running it.
+     * And a table that has grown faster than its statistics, as in an import, looks small enough
+     * to be read whole. */
+    [PG_BY_KEY] = {.name = "troupe_by_key",
+                   .sql = "SELECT set_config('enable_seqscan', 'off', true),"
+                          " set_config('jit', 'off', true),"
+                          " set_config('plan_cache_mode', 'force_generic_plan', true)",
+                   .params = pg_no_params},
     /* Behind the entities what is held against them, their marks, and which tables these are;
      * `deleted` is NULL there. Mostly that is nothing, against anybody: then only that is looked
-     * at, once. */
+     * at, once. Marks are read in the order of their key, or a plan that was made while there were
+     * none might use their other index, and read them all. */
     [STORE_LOAD] =
         {.name = "troupe_load",
          .sql =
@@ -162,17 +166,18 @@ static const struct pg_op OPS[PG_OPS] = {
              " * 1000)::int8, NULL, convert_to(b.why, 'UTF8'), convert_to(b.version, 'UTF8'), NULL"
              " FROM unnest($2::int4[], $3::text[], $4::bytea[]) WITH ORDINALITY k "
              "(pid, kind, id, ord)"
-             " JOIN troupe.blame b"
-             " ON b.cluster_id = (SELECT id FROM troupe.cluster_meta WHERE name = $1)"
-             " AND b.pid = k.pid AND b.kind = k.kind AND b.id = k.id"
+             " CROSS JOIN LATERAL (SELECT * FROM troupe.blame q"
+             " WHERE q.cluster_id = (SELECT id FROM troupe.cluster_meta WHERE name = $1)"
+             " AND q.pid = k.pid AND q.kind = k.kind AND q.id = k.id LIMIT 1) b"
              " WHERE EXISTS (SELECT FROM troupe.blame) "
              "UNION ALL "
              "SELECT k.ord, m.epoch, m.version, NULL, NULL, NULL, NULL"
              " FROM unnest($5::int8[]) WITH ORDINALITY k (hash, ord)"
-             " CROSS JOIN LATERAL (SELECT q.epoch, q.version FROM troupe.purge_mark q"
+             " CROSS JOIN LATERAL (SELECT * FROM troupe.purge_mark q"
              " WHERE q.cluster_id = (SELECT id FROM troupe.cluster_meta WHERE name = $1)"
-             " AND q.hash = k.hash AND q.at > " MARKS_SINCE " LIMIT 1) m"
-             " WHERE EXISTS (SELECT FROM troupe.purge_mark) "
+             " AND q.hash >= k.hash ORDER BY q.hash LIMIT 1) m"
+             " WHERE m.hash = k.hash AND m.at > " MARKS_SINCE
+             " AND EXISTS (SELECT FROM troupe.purge_mark) "
              "UNION ALL "
              "SELECT 0, tableoid::int8, 0, NULL, NULL, NULL, NULL FROM troupe.cluster_meta"
              " WHERE name = $1",
@@ -343,6 +348,8 @@ static const struct pg_op OPS[PG_OPS] = {
 
 const struct pg_op *pg_op(unsigned statement)
 {
+    if (statement == PG_ROOM)
+        return &PG_ROOM_OP;
     if (pg_tables_op(statement) != NULL)
         return pg_tables_op(statement);
     if (pg_transact_op(statement) != NULL)
@@ -366,7 +373,7 @@ unsigned pg_statements(const struct pg_store *s, const struct store_request *r,
         return r->op == STORE_LOAD && r->u.load.mapped ? 3 : 2;
     }
     bool forgets = r->op == STORE_EVICT && r->u.evict.why == STORE_EVICT_FORGET;
-    statements[0] = forgets ? PG_FORGET : r->op;
+    statements[0] = r == &s->extra.question ? PG_ROOM : forgets ? PG_FORGET : r->op;
     return 1;
 }
 

@@ -47,6 +47,13 @@ static unsigned rows_statement(const struct pg_store *s, const struct store_requ
     return pg_save_has_plans(&r->u.save) ? PG_SAVE_PLANS : STORE_SAVE;
 }
 
+/* Returns whether the statement is a usual one that is no function with settings of its own. */
+static bool is_plain_statement(unsigned rows)
+{
+    return rows == PG_SAVE_ONE || rows == PG_SAVE_ONE_PUTS || rows == STORE_SAVE ||
+           rows == PG_SAVE_PLANS;
+}
+
 unsigned pg_save_statements(const struct pg_store *s, const struct store_request *r,
                             unsigned statements[PG_REQUEST_STATEMENTS_MAX])
 {
@@ -61,10 +68,9 @@ unsigned pg_save_statements(const struct pg_store *s, const struct store_request
         statements[n++] = PG_TABLES_OPEN;
     if (pg_history_is_checked(r))
         statements[n++] = PG_CHECK_HISTORY;
-    if (rows == PG_SAVE_ONE)
+    /* PG_BY_KEY lasts for the transaction, and must not reach the application's tables. */
+    if (is_plain_statement(rows) && !pg_tables_are_written(r))
         statements[n++] = PG_BY_KEY;
-    if (rows == PG_SAVE_ONE_PUTS)
-        statements[n++] = PG_GENERIC_BY_KEY;
     statements[n++] = rows;
     if (sections)
         statements[n++] = PG_SECTIONS;

@@ -175,12 +175,6 @@ static const struct pg_op OPS[PG_OPS] = {
                           .sql = SAVE_ONE_PUTS,
                           .params = pg_save_one_params,
                           .result = pg_save_one_result},
-    /* As PG_BY_KEY. Planning would take longer than the save. */
-    [PG_GENERIC_BY_KEY] = {.name = "troupe_generic_by_key",
-                           .sql = "SELECT set_config('enable_seqscan', 'off', true),"
-                                  " set_config('jit', 'off', true),"
-                                  " set_config('plan_cache_mode', 'force_generic_plan', true)",
-                           .params = pg_no_params},
     [PG_SECTIONS_LIMIT] = {.name = "troupe_sections_limit",
                            .sql = "SELECT set_config('statement_timeout', $1::text, true)",
                            .params = pg_sections_limit_params},

@@ -565,6 +565,36 @@ static void a_plan_of_a_small_table_reads_by_key(void **state)
     end();
 }
 
+static void a_load_keeps_one_plan_that_reads_by_key(void **state)
+{
+    static const char LOAD[] = "EXECUTE l(current_setting('t.c'), '{5}', '{k}', '{7}', '{7}')";
+    static const char READ[] =
+        "SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_xact_all_tables"
+        " WHERE relname IN ('entity', 'blame', 'purge_mark')";
+    begin(CONTRACT_DEADLINE_MS);
+    sql("VACUUM FULL ANALYZE troupe.entity, troupe.blame, troupe.purge_mark");
+    PQclear(PQprepare(w.other, "l", pg_op(STORE_LOAD)->sql, 0, NULL));
+    sql("BEGIN");
+    sql(pg_op(PG_BY_KEY)->sql);
+    sql(LOAD);
+    sql("INSERT INTO troupe.entity (cluster_id, pid, kind, id, epoch, version, deleted, state, "
+        "dedup)"
+        " SELECT t.id(), 5, 'k', g::text::bytea, 1, 1, false, '', '' FROM generate_series(1, 2000) "
+        "g;"
+        "INSERT INTO troupe.blame SELECT t.id(), 5, 'k', g::text::bytea, '', 1, '', '', 1, now()"
+        " FROM generate_series(1, 2000) g;"
+        "INSERT INTO troupe.purge_mark SELECT t.id(), -g + 8, 1, 1, now() - g * interval '1 s' "
+        "FROM generate_series(2, 2000) g");
+    long before = sql(READ);
+    sql(LOAD);
+    long read = sql(READ) - before;
+    long plans = sql("SELECT custom_plans FROM pg_prepared_statements WHERE name = 'l'");
+    sql("ROLLBACK");
+    end();
+    assert_in_range(read, 2, 6);
+    assert_int_equal(plans, 0);
+}
+
 static void a_locked_row_is_gone_around(void **state)
 {
     struct contract_request q;
@@ -799,6 +829,7 @@ int main(void)
         cmocka_unit_test(a_stored_row_is_updated_without_locks_on_rows),
         cmocka_unit_test(wrong_beliefs_change_nothing),
         cmocka_unit_test(a_plan_of_a_small_table_reads_by_key),
+        cmocka_unit_test(a_load_keeps_one_plan_that_reads_by_key),
         cmocka_unit_test(a_locked_row_is_gone_around),
         cmocka_unit_test(a_pair_holds_up_no_save),
         cmocka_unit_test(a_rescue_sees_the_claim_that_it_has_waited_for),
