@@ -81,7 +81,7 @@ struct runtime_config {
     uint32_t web_polls_max;   /* [10,000] of those that came in on the web port */
     uint32_t save_rows_max;   /* [1,000] rows of one commit */
     uint32_t save_bytes_max;  /* [4 MiB] of one commit, reached by the row that exceeds it */
-    uint32_t saves_in_flight_max; /* [4] */
+    uint32_t saves_in_flight_max; /* [8] */
     uint32_t load_keys_max;       /* [1,024] */
     uint32_t loads_in_flight_max; /* [4] */
     uint32_t state_bytes_max;     /* [4 MiB] of one saved state, at most STORE_STATE_BYTES_MAX */

@@ -17,7 +17,11 @@
 #include "node/entities/tables/map_fit.h"
 #include "node/entities/tables/tables_out.h"
 
-enum { SAVE_FILL_MS = 20 }; /* for one commit */
+enum {
+    SAVE_FILL_MS = 20, /* for one commit */
+    /* The other flights only hide distance: more large commits would just queue at the store. */
+    GATHERED_FLIGHTS_MAX = 3,
+};
 
 /* Entities that were dropped meanwhile are in no table: nobody else knows them. */
 static void save_free_dropped(struct entities *es, const struct save_batch *b)
@@ -241,8 +245,11 @@ static uint64_t away_ns(const struct entities *es, uint32_t *fresh_n)
 static bool is_worth_a_flight(const struct entities *es)
 {
     uint32_t fresh_n, n = 0;
+    bool awaited = !list_is_empty(&es->durable_queue);
+    if (es->saves_used >= GATHERED_FLIGHTS_MAX && !(awaited && overlap_pays(&es->overlap)))
+        return false;
     away_ns(es, &fresh_n);
-    size_t needed = overlap_rows_needed(&es->overlap, fresh_n, !list_is_empty(&es->durable_queue));
+    size_t needed = overlap_rows_needed(&es->overlap, fresh_n, awaited);
     const struct list *queues[] = {&es->durable_queue, &es->due_queue};
     for (size_t q = 0; q < 2; q++) {
         for (const struct list *l = queues[q]->next; l != queues[q] && n < needed; l = l->next)
