@@ -287,7 +287,7 @@ struct pg_store {
     struct pg_said said[PG_SAID_MAX];
     struct pg_conn *conns; /* the first one is the lease's */
     unsigned conns_n;
-    unsigned steady_n; /* those that are always kept open; the extra connection may follow */
+    unsigned steady_n; /* connections that stay open; the extra one may follow them */
     struct pg_extra extra;
     struct pg_conn scout;                          /* see redial.c; it carries no requests */
     uint64_t scout_until_ms;                       /* 0: there is none */

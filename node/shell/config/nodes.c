@@ -169,12 +169,12 @@ int config__settle_nodes(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES]
         return config__fail(errmsg, "nodes cannot be combined with --instance; use the service "
                                     "troupe-node instead of troupe-node@N, or remove the setting");
     config->nodes_auto = config->nodes == CONFIG_AUTO;
-    config->store_connections_auto = config->store_connections == 0;
+    config->store_connections_auto = config->store_connections == CONFIG_AUTO;
     if (config->nodes_auto)
         config->nodes = config_is_alone(config) || begins(config->store, "sqlite:")
                             ? 1
                             : nodes_for(procfs_cores(), procfs_memory_limit(""));
-    if (config->store_connections == 0)
+    if (config->store_connections_auto)
         config->store_connections = default_store_connections(config);
     if (config->nodes == 1)
         return 0;

@@ -13,7 +13,7 @@ enum { FLIGHTS = 4, CALLERS_MAX = 64, COMMITS = 20000, NS_PER_US = 1000 };
 
 struct database {
     uint64_t network_us;        /* commits spend this time side by side */
-    uint64_t commit_us, row_us; /* and these one after the other */
+    uint64_t commit_us, row_us; /* commits spend these times one after the other */
     size_t row_bytes;
 };
 

@@ -647,9 +647,10 @@ static void auto_follows_cores_memory_and_the_store(void **state)
     assert_true(nodes_for(1, 0) == 1 && nodes_for(17, 0) == 8 && nodes_for(512, 0) == 100);
     assert_true(nodes_for(64, 1 << 30) == 2 && nodes_for(64, 1 << 20) == 1);
     take("--nodes Auto", "");
-    assert_true(config.nodes == 1 && config.store_connections == 3);
+    assert_true(config.nodes == 1 && config.store_connections == 3 &&
+                config.store_connections_auto);
     take("--nodes 4 --store-connections 3", "");
-    assert_int_equal(config.store_connections, 3);
+    assert_true(config.store_connections == 3 && !config.store_connections_auto);
     refuse("--nodes 0", "expected 1 to 100");
     refuse("--nodes all", "not a number or auto");
     refuse("--nodes 2 --store memory:", "several nodes need");
