@@ -5,6 +5,7 @@ import json
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import urlsplit
 
 import install
@@ -19,6 +20,7 @@ from sections.peers import PG
 
 BUYERS_PER_SEAT = 10
 TAKEN = 409
+CHECKS_AT_ONCE = 8
 ORGANISER = "organiser"
 ANSWERS = "The market's on-sale at one gig, all answers"
 SALES = "The market's on-sale at one gig, seats until sold out"
@@ -72,9 +74,13 @@ def sell(
     orders = {i: json.loads(r.text) for i, r in enumerate(replies) if r.status != TAKEN}
     sold = Counter(i % seats for i in orders)
     expect(f"{system.name}: seats and orders", (len(sold), len(orders)), (seats, seats))
-    for i, order in orders.items():
-        has_link = has_payment_link(system, buyers[i], order, i % seats + 1)
-        wait_until(f"{system.name}: order {order} has a payment", has_link)
+
+    def await_payment(i: int) -> None:
+        has_link = has_payment_link(system, buyers[i], orders[i], i % seats + 1)
+        wait_until(f"{system.name}: order {orders[i]} has a payment", has_link)
+
+    with ThreadPoolExecutor(CHECKS_AT_ONCE) as pool:
+        list(pool.map(await_payment, orders))
     key = system.box.environment["PAYMENTS_KEY"]
     payments = json.loads(provider.request("/payments", token=key))
     paid = sorted(one["reference"] for one in payments if one["title"] == title)
@@ -114,13 +120,13 @@ def on_sale(box: Sandbox) -> Iterator[Sample]:
     peer = servers.node_pg(box, Database(box).url, "market-pg.ts")
     systems = HttpSystem("Troupe", box, node.port), HttpSystem(PG, box, peer)
 
-    def both_sell(sale: int) -> list[list[Reply]]:
+    def both_sell(sale: int, size: int) -> list[list[Reply]]:
         # The first buyers get the seats, and they are new in each sale.
-        buyers = users[sale * seats :][: seats * BUYERS_PER_SEAT]
+        buyers = users[sale * seats :][: size * BUYERS_PER_SEAT]
         return [sell(s, provider, buyers, f"{i}-{sale}") for i, s in enumerate(systems)]
 
-    both_sell(0)  # warms up
+    both_sell(0, seats // 2)  # warms up
     for done in rounds(box):
-        ours, theirs = both_sell(done + 1)
+        ours, theirs = both_sell(done + 1, seats)
         yield Sample(ANSWERS, RATE, rate(ours), PG, rate(theirs), required=5)
         yield Sample(SALES, RATE, sales_rate(ours), PG, sales_rate(theirs))
