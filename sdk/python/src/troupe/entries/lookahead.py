@@ -37,7 +37,7 @@ class _Model:
 
 
 def _members(call: ErrandCall) -> dict[str | None, Any]:
-    """Return the members of a request. One that is no object is its own member, without a name."""
+    """Return the members of a request. A plain value is its own member, without a name."""
     request: Any = call.request
     members: dict[str | None, Any] = request if request.__class__ is dict else {None: request}
     return members
