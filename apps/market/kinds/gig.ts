@@ -1,7 +1,7 @@
 import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, table } from "troupe";
 import { z } from "zod";
 import { Order } from "./order.ts";
-import { internal, newId, SEATS_MAX } from "./shared.ts";
+import { internal, SEATS_MAX, stableId } from "./shared.ts";
 import { Site } from "./site.ts";
 
 export type Listing = { id: string; org: string; by: string; title: string; startsAt: number; cents: number };
@@ -36,7 +36,7 @@ export class Gig extends Entity {
     if (this.isOff || this.now >= gig.startsAt) throw failedPrecondition("This gig is no longer on sale.");
     if (this.seats[seat - 1] !== "free") throw alreadyExists(`Seat ${seat} is taken. Please choose another.`);
 
-    const order = newId(this.now);
+    const order = stableId(this.now, this.key, this.caller.name, this.id, seat);
     this.orders.set(String(seat), order);
     this.mark({ seat, as: "held" });
     this.also(Order, order).open({ gig, seat }); // one transaction: there is no held seat without an order

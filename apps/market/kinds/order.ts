@@ -1,4 +1,4 @@
-import { type Calls, Entity, failedPrecondition, type GivenUp, notFound, type Outcome } from "troupe";
+import { alreadyExists, type Calls, Entity, failedPrecondition, type GivenUp, notFound, type Outcome } from "troupe";
 import { Gig, type Listing } from "./gig.ts";
 import { Ledger } from "./ledger.ts";
 import { createPayment, refundPayment, type Signed, signed, verify } from "./payments.ts";
@@ -37,6 +37,7 @@ export class Order extends Entity {
   payment: string | null = null; // the provider's id, once the buyer has been charged
 
   open({ gig, seat }: { gig: Listing; seat: number }): void {
+    if (this.saved) throw alreadyExists("This order exists already.");
     const heldUntil = this.now + settings.HOLD_SECONDS * 1000;
     this.saved = { order: this.id, gig, seat, status: "held", heldUntil };
     this.buyer = this.caller.name;

@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { z } from "zod";
 
 /** Declares a method that only other entities can call. */
@@ -17,6 +17,15 @@ export const id = z.string().min(1).max(255);
 /** Returns an id that cannot be guessed, and that sorts by time. */
 export function newId(now: number): string {
   return Math.floor(now).toString(36).padStart(9, "0") + randomBytes(12).toString("hex");
+}
+
+/**
+ * Returns an id that sorts by the second, and that only someone who knows all parts can guess. A transaction that runs
+ * again gets the same id, unless a new second has begun, so the entity that was loaded for it is the right one.
+ */
+export function stableId(now: number, ...parts: unknown[]): string {
+  const hash = createHash("sha256").update(JSON.stringify(parts)).digest("hex");
+  return (Math.floor(now / 1000) * 1000).toString(36).padStart(9, "0") + hash.slice(0, 24);
 }
 
 /** Posts to an external service. Throws unless it succeeds, so that the calling task is retried. */
