@@ -110,7 +110,11 @@ static bool check_failure(struct member_client *c, const struct rpc_result *r)
             combined__fail(w, c->order, "it gets the refusal of order %u", refusal->order->number);
         return false;
     }
-    w->stats.combined.full_backlogs += strstr(c->error, "`backlog-max`") != NULL;
+    if (strstr(c->error, "`backlog-max`") != NULL) {
+        w->stats.combined.full_backlogs++;
+        if (c->order->steps != NULL) /* the node has refused this run's own effect */
+            c->order->steps->is_final = false;
+    }
     if (c->order->is_invalid && r->status == TROUPE_INVALID_ARGUMENT)
         return false;
     if (r->status == TROUPE_INVALID_ARGUMENT || r->status == TROUPE_DATA_LOSS ||
