@@ -371,6 +371,14 @@ static bool must_not_follow(const struct writer *w, const struct message *m)
     return w->a->joins != 0 && !kind_worker_method(w->k, m->method)->repeatable;
 }
 
+/* Returns whether later calls may follow one that could use `also`. A worker that keeps to its room
+ * ends the errand if the call does. So the refusals of a sold-out sale share their errands. */
+static bool is_left_to_worker(const struct writer *w, const struct message *m)
+{
+    return w->a->errand.has_room && w->a->joins == 0 && !w->a->e->in_transaction &&
+           !locks__is_transaction(w->es, m);
+}
+
 /* Messages, up to the first one that the node answers by itself, or whose payload is no JSON. */
 static void put_messages(struct writer *w)
 {
@@ -386,9 +394,13 @@ static void put_messages(struct writer *w)
             return;
         if (w->a->e->slowed && backlog__slows(w->es, m) && allowance-- == 0)
             return;
-        bool is_last = w->a->e->in_transaction || locks__may_be_transaction(w->es, m);
-        bool joins = l->prev != mailbox && !is_last &&
-                     errands__may_batch(w->a, LIST_ENTRY(l->prev, struct message, link), m);
+        bool may_transact = w->a->e->in_transaction || locks__may_be_transaction(w->es, m);
+        bool is_last = may_transact && !is_left_to_worker(w, m);
+        const struct message *previous =
+            l->prev == mailbox ? NULL : LIST_ENTRY(l->prev, struct message, link);
+        bool joins = previous != NULL && !may_transact &&
+                     !locks__may_be_transaction(w->es, previous) &&
+                     errands__may_batch(w->a, previous, m);
         bool is_alone = travels_alone(w, m);
         if (!has_room(w, payload.len, joins) || (is_alone && w->n > 0) || must_not_follow(w, m))
             return;

@@ -316,11 +316,34 @@ static void a_long_timer_name_needs_the_feature_and_survives_a_handoff(void **st
     assert_non_null(strstr(manual.call, result));
 }
 
+/* The worker ends the errand at the call that does use `also`, so the next one has not run. */
+static void calls_that_may_use_also_share_an_errand(void **state)
+{
+    (void)state;
+    const char *adds = "['durable',7,{'paid':7},[['also','till','b','pay',null]]]";
+    struct testcluster_peer *p = begin_many(1);
+    finish_with(next_invocation(), adds, 1);
+    expect(p, TROUPE_OK, "7");
+
+    char results[128];
+    snprintf(results, sizeof results, "['refused','ALREADY_EXISTS','taken'],%s", adds);
+    p = begin_many(3);
+    struct invocation all = next_invocation();
+    assert_int_equal(all.calls_n, 3);
+    finish_with(all, results, 1);
+    struct invocation rest = next_invocation();
+    assert_int_equal(rest.calls_n, 1);
+    assert_false(rest.again);
+    finish_with(rest, adds, 1);
+    expect(p, TROUPE_OK, "7");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_node_agrees_with_the_table_of_effects),
         TEST(the_room_shrinks_with_use),
+        TEST(calls_that_may_use_also_share_an_errand),
         TEST(the_room_holds_when_the_limit_falls_during_an_errand),
         TEST(a_slowed_entity_gets_small_errands),
         TEST(a_kind_in_c_is_no_certain_recipient),
