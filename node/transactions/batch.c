@@ -8,7 +8,9 @@
 
 #include "node/transactions/transactions_impl.h"
 
-enum { CHUNK_BYTES = 2048 };
+enum { CHUNK_BYTES = 2048, OPEN_COMMITS = 4, OPEN_MS_MAX = 16 };
+
+_Static_assert((int)OPEN_MS_MAX < (int)BATCH_WAIT_MS, "a batch closes before it preempts");
 
 /* ---- growing ---- */
 
@@ -286,10 +288,19 @@ bool batch__is_intact(const struct transactions *ts, const struct transaction_ba
     return !survey(ts, b).broken;
 }
 
+/* A batch's entities stand still during its commit. So it takes transactions for several times as
+ * long, if enough are waiting. */
+static uint64_t open_ns(const struct transactions *ts)
+{
+    uint64_t ns = OPEN_COMMITS * UINT64_C(1000) * ts->entities->commit_us;
+    ns = ns < OPEN_MS_MAX * NS_PER_MS ? ns : OPEN_MS_MAX * NS_PER_MS;
+    return ns > BATCH_OPEN_MS * NS_PER_MS ? ns : BATCH_OPEN_MS * NS_PER_MS;
+}
+
 bool batch__review(struct transactions *ts, struct transaction_batch *b, bool may_send)
 {
     struct survey s = survey(ts, b);
-    uint64_t closes_ns = b->made_ns + BATCH_OPEN_MS * NS_PER_MS;
+    uint64_t closes_ns = b->made_ns + open_ns(ts);
     uint64_t preempts_ns = b->made_ns + BATCH_WAIT_MS * NS_PER_MS;
     if (s.broken) {
         batch__restart(ts, b, RESTART_LATER);

@@ -10,7 +10,7 @@ enum {
     PATIENCE_MS = 5,        /* before a younger transaction gives way; doubles with each restart */
     ASK_PATIENCE_MS = 50,   /* the same behind an `ask`, and up to as much again */
     UNAVAILABLE_MS = 50,    /* between attempts while a participant cannot be reached */
-    BATCH_OPEN_MS = 4,      /* a batch that could be sent takes more transactions for this long */
+    BATCH_OPEN_MS = 4,      /* a batch that could be sent stays open at least this long */
     BATCH_WAIT_MS = 20,     /* a batch waits this long for a transaction that runs on top of it */
     BATCH_LATE_MS = 200,    /* after AGREE_MS, until a batch that could not be sent is given up */
     READ_REPEATS_MAX = 3,   /* of the readers, in one attempt */
