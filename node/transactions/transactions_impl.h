@@ -103,6 +103,8 @@ struct transaction {
     bool was_slow;   /* a participant that could be reached has not agreed in time */
     bool calls_read; /* FROM_CLIENT: all calls are of methods that read */
     bool is_saved;   /* of a transaction with one participant: the store has what that has read */
+    bool is_dry_run; /* the attempt only finds participants, and then steps aside (loading.c) */
+    bool is_loading; /* the attempt is undone, and waits for its parts with `only_loads` */
     /* FROM_PEER. last: the transaction waits for no other lock. */
     bool last, wants_reply, reports_unloaded, answered;
     uint64_t first_hash; /* see Prepare in peer.proto */
@@ -112,9 +114,6 @@ struct transaction {
     struct list line_link; /* with `awaited` */
     uint64_t idle_ns;      /* with `awaited`: when its locks were last seen to delay nothing */
 
-    /* See loading.c. */
-    bool is_dry_run;     /* the attempt only finds participants, and then steps aside */
-    bool is_loading;     /* the attempt is undone, and waits for its parts with `only_loads` */
     struct aside *aside; /* has the message while is_loading; or NULL */
 
     struct part *parts[RPC_TRANSACTION_CALLS_MAX];

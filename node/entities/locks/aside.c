@@ -218,8 +218,10 @@ bool asides_return(struct entities *es)
 
 void asides_close(struct entities *es)
 {
-    while (!list_is_empty(&es->locks->ready)) {
-        struct aside *a = LIST_ENTRY(es->locks->ready.next, struct aside, ready);
+    struct list *ready = &es->locks->ready;
+    for (struct list *l = ready->next, *next; l != ready; l = next) {
+        struct aside *a = LIST_ENTRY(l, struct aside, ready);
+        next = l->next;
         letters_free(&a->messages);
         destroy(es, a);
     }
