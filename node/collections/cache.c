@@ -11,7 +11,7 @@ enum {
     BOUND_BYTES_MAX = ENTRY_KEY_BYTES_MAX + 1,
     AHEAD_STEP = 32,          /* entries by which each miss extends the next read-ahead */
     AHEAD_VALUE_BYTES = 256,  /* allowed for each of these entries */
-    AHEAD_PAUSE_MISSES = 256, /* after an eviction, because further entries would not stay */
+    AHEAD_PAUSE_MISSES = 512, /* after an eviction, because further entries would not stay */
 };
 
 _Static_assert(sizeof(struct entry_change) <= ITEM_OVERHEAD_BYTES, "the overhead is realistic");
@@ -43,7 +43,7 @@ static struct entry_change *item_before(const struct entry_cache *cache, struct 
     return overlay_next(cache->root, key, true, false);
 }
 
-/* Returns the item that has the key, or in whose gap it lies, or NULL. */
+/* Returns the item that has the key, or in whose span it lies, or NULL. */
 static struct entry_change *item_around(const struct entry_cache *cache, struct troupe_bytes key)
 {
     return overlay_next(cache->root, key, true, true);
@@ -69,7 +69,7 @@ static size_t cost(const struct entry_change *item)
     return (size_t)ITEM_OVERHEAD_BYTES + item->key_len + item->value_len;
 }
 
-/* Adds an item whose key and gap are known. Returns NULL if out of memory. */
+/* Adds an item whose key and span are known. Returns NULL if out of memory. */
 static struct entry_change *insert(struct entry_cache *cache, struct store_entry entry, bool exists)
 {
     INVARIANT(entry.key.len <= BOUND_BYTES_MAX && entry.value.len <= UINT32_MAX);
@@ -78,7 +78,7 @@ static struct entry_change *insert(struct entry_cache *cache, struct store_entry
         return NULL;
     cache->seed++;
     *item = (struct entry_change){
-        .known = {.key = true, .gap = true},
+        .known = {.key = true, .span = true},
         .priority = (uint32_t)name_text_hash(troupe_bytes(&cache->seed, sizeof cache->seed)),
         .version = entry.version,
         .value_len = (uint32_t)entry.value.len,
@@ -95,7 +95,7 @@ static struct entry_change *insert(struct entry_cache *cache, struct store_entry
     return item;
 }
 
-/* The previous item's gap grows, so the caller must correct it. */
+/* The previous item's span grows, so the caller must correct it. */
 static void discard(struct entry_cache *cache, struct entry_change *item)
 {
     overlay_remove(&cache->root, item);
@@ -132,10 +132,17 @@ void cache_trim(struct entry_cache *cache, size_t bytes_max)
         struct entry_change *item = LIST_ENTRY(cache->items.next, struct entry_change, link);
         struct entry_change *previous = item_before(cache, entry_change_key(item));
         if (previous != NULL)
-            previous->known.gap = false;
+            previous->known.span = false;
         discard(cache, item);
         cache->misses = -AHEAD_PAUSE_MISSES;
     }
+}
+
+void cache_drop_before(struct entry_cache *cache, struct troupe_bytes key)
+{
+    struct entry_change *item, *first = item_around(cache, key);
+    while (first != NULL && (item = item_before(cache, entry_change_key(first))) != NULL)
+        discard(cache, item);
 }
 
 /* ---- learning ---- */
@@ -145,8 +152,8 @@ static bool open_range(struct entry_cache *cache, struct troupe_bytes from, bool
 {
     struct entry_change *previous = item_before(cache, from);
     if (previous != NULL && is_successor(entry_change_key(previous), from))
-        previous->known.gap = true;
-    return has_item || (previous != NULL && previous->known.gap) ||
+        previous->known.span = true;
+    return has_item || (previous != NULL && previous->known.span) ||
            insert(cache, (struct store_entry){.key = from}, false) != NULL;
 }
 
@@ -154,14 +161,14 @@ static bool open_range(struct entry_cache *cache, struct troupe_bytes from, bool
 static bool close_range(struct entry_cache *cache, struct troupe_bytes to)
 {
     struct entry_change *last = item_before(cache, to);
-    INVARIANT(last != NULL && last->known.gap);
+    INVARIANT(last != NULL && last->known.span);
     if (!is_successor(entry_change_key(last), to)) {
         last = insert(cache, (struct store_entry){.key = to}, false);
         if (last == NULL)
             return false;
         last->known.key = false;
     }
-    last->known.gap = false;
+    last->known.span = false;
     return true;
 }
 
@@ -170,7 +177,7 @@ static void replace(struct entry_cache *cache, struct troupe_bytes from, struct 
                     const struct store_entry *entries, size_t n)
 {
     struct entry_change *item = item_around(cache, to);
-    bool continues = item != NULL && (item->known.gap || compare(item, to) == 0);
+    bool continues = item != NULL && (item->known.span || compare(item, to) == 0);
     while ((item = item_before(cache, to)) != NULL && compare(item, from) >= 0)
         discard(cache, item);
     bool has_memory = true, has_first = false;
@@ -207,16 +214,16 @@ void cache_update(struct entry_cache *cache, const struct entry_change *change)
     struct store_entry entry = {entry_change_key(change), entry_change_value(change),
                                 change->version};
     const struct entry_change *item = item_around(cache, entry.key);
-    if (item != NULL && (item->known.gap || compare(item, entry.key) == 0))
+    if (item != NULL && (item->known.span || compare(item, entry.key) == 0))
         replace(cache, entry.key, successor(entry.key, room), &entry, !change->removed);
 }
 
 /* ---- reading ---- */
 
-/* Returns whether the item's gap is known, as far as it lies in the range. */
-static bool knows_gap(const struct entry_change *item, const struct store_range *range)
+/* Returns whether the item's span is known, as far as it lies in the range. */
+static bool knows_span(const struct entry_change *item, const struct store_range *range)
 {
-    return item->known.gap || is_successor(entry_change_key(item), range->to);
+    return item->known.span || is_successor(entry_change_key(item), range->to);
 }
 
 /* Adds the item's entry to the answer, if it has one. Returns whether the answer is full. */
@@ -230,7 +237,7 @@ static bool take(const struct entry_change *item, struct store_range *range, siz
     return range->entries_n == range->limit || *bytes >= range->bytes_max;
 }
 
-/* A gap depends on the items at both of its ends, so both count as used. */
+/* A span depends on the items at both of its ends, so both count as used. */
 static bool read_forward(struct entry_cache *cache, struct store_range *range)
 {
     size_t bytes = 0;
@@ -246,7 +253,7 @@ static bool read_forward(struct entry_cache *cache, struct store_range *range)
         if ((is_inside && take(item, range, &bytes)) ||
             is_successor(entry_change_key(item), range->to))
             return true;
-        if (!item->known.gap)
+        if (!item->known.span)
             return false;
     }
     touch(cache, item);
@@ -257,9 +264,9 @@ static bool read_backward(struct entry_cache *cache, struct store_range *range)
 {
     size_t bytes = 0;
     struct entry_change *item = item_before(cache, range->to);
-    if (item != NULL && item->known.gap)
+    if (item != NULL && item->known.span)
         touch(cache, item_after(cache, entry_change_key(item)));
-    for (; item != NULL && knows_gap(item, range);
+    for (; item != NULL && knows_span(item, range);
          item = item_before(cache, entry_change_key(item))) {
         int order = compare(item, range->from);
         touch(cache, item);
@@ -293,7 +300,7 @@ bool cache_plan_ahead(struct entry_cache *cache, const struct store_range *misse
 {
     cache->misses += cache->misses * AHEAD_STEP < ENTRIES_READ_MAX;
     const struct entry_change *item = item_around(cache, missed->from);
-    if (cache->misses <= 0 || (item != NULL && item->known.gap))
+    if (cache->misses <= 0 || (item != NULL && item->known.span))
         return false;
     uint32_t limit = (uint32_t)cache->misses * AHEAD_STEP;
     limit = limit < ENTRIES_READ_MAX ? limit : ENTRIES_READ_MAX;

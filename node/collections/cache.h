@@ -1,8 +1,8 @@
 /* Remembers what the store has returned of one collection: values, and which keys are absent.
  *
  * The cache is a tree of *items* in key order. An item says whether its own key is known, and
- * whether the *gap* up to the next item is known to have no keys. Nothing is known before the first
- * item. README.md explains why the cache is exact.
+ * whether the *span* up to the next item is known to have no keys. Nothing is known before the
+ * first item. README.md explains why the cache is exact.
  *
  * No function fails: without memory, the cache forgets everything. */
 #ifndef TROUPE_NODE_COLLECTIONS_CACHE_H
@@ -30,6 +30,8 @@ void cache_init(struct entry_cache *cache, uint64_t seed);
 void cache_clear(struct entry_cache *cache);
 /* Frees the least recently used items until at most bytes_max are left. */
 void cache_trim(struct entry_cache *cache, size_t bytes_max);
+/* Frees the items that say nothing about this key or later ones. */
+void cache_drop_before(struct entry_cache *cache, struct troupe_bytes key);
 
 /* Remembers a range that the store has answered. Its `to` must not be empty. */
 void cache_add(struct entry_cache *cache, const struct store_range *answer);

@@ -13,7 +13,7 @@ struct entry_change {
     union {
         uint64_t number;
         struct {
-            bool key, gap;
+            bool key, span;
         } known; /* in a cache */
     };
     uint32_t priority;  /* random */

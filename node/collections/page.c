@@ -4,6 +4,7 @@
 #include "common/base/invariant.h"
 
 enum { CHUNK_BYTES = 2048, EXPECTED_VALUE_BYTES = 4096, WANTED_BYTES_MIN = 64 << 10 };
+enum { RECALLS_MAX = 8 }; /* for one read; many deleted keys would otherwise make a long step */
 
 void page_init(struct page *p, struct troupe_bytes from, struct troupe_bytes to, uint32_t limit,
                bool reverse)
@@ -184,8 +185,12 @@ int page_merge(struct page *p, const struct collection *c, struct arena *arena,
 struct store_range page_wanted(struct page *p, const struct collection *c)
 {
     INVARIANT(!p->complete && p->limit > 0);
-    /* The log may grow before the store reads it, so the range does not end at `next`. */
-    struct bounds b = unread(p, (struct bounds){bounds_of(p, c).from, p->to});
+    /* A log may grow before the store reads it, and its cached last page should outlast a push. So
+     * a range that reaches `next` has no end. */
+    struct bounds b = bounds_of(p, c);
+    if (collection_is_log(c) && entry_key_compare(p->to, entry_seq_key(c->next, p->next)) >= 0)
+        b.to = ENTRY_KEYS_END;
+    b = unread(p, b);
     bool first = p->answers_n == 0;
     p->asked_low = first || c->low > p->asked_low ? c->low : p->asked_low;
     return (struct store_range){
@@ -254,8 +259,9 @@ int page_add(struct page *p, const struct collection *c, const struct store_rang
 
 int page_recall(struct page *p, struct collection *c, struct arena *arena, struct page_result *out)
 {
-    /* The overlay still has every change, so the cache can follow the collection from its start. */
-    if (c != NULL && c->floor == 0 && c->cache.root == NULL && c->cache.misses >= 0)
+    /* The overlay still has every change, so the cache can follow a table from its start. */
+    if (c != NULL && !collection_is_log(c) && c->floor == 0 && c->cache.root == NULL &&
+        c->cache.misses >= 0)
         cache_add(&c->cache,
                   &(struct store_range){.to = ENTRY_KEYS_END, .limit = 1, .bytes_max = 1});
     int rc = page_merge(p, c, arena, out);
@@ -264,7 +270,8 @@ int page_recall(struct page *p, struct collection *c, struct arena *arena, struc
     while (rc == TROUPE_EBUSY) {
         struct store_range range = page_wanted(p, c);
         range.applied = c->floor;
-        if (!cache_read(&c->cache, &range, arena) || page_add(p, c, &range) != 0) {
+        if (p->answers_n == RECALLS_MAX || !cache_read(&c->cache, &range, arena) ||
+            page_add(p, c, &range) != 0) {
             page_restart(p); /* these answers would be void as soon as `floor` rises */
             return TROUPE_EBUSY;
         }

@@ -10,6 +10,7 @@ enum {
     SLACK_SHARE = 64,                     /* of `memory-max`: the excess from which caches shrink */
     TABLE_CACHE_BYTES_MAX = 32 << 20,
     LOG_CACHE_BYTES_MAX = 4 << 20, /* a log needs no cache to know its absent keys */
+    SHRINK_BYTES_MAX = 1 << 20,    /* that caches give to entities in one step */
 };
 
 static uint64_t lower(uint64_t a, uint64_t b)
@@ -28,11 +29,14 @@ static uint64_t node_limit(const struct entities *es)
 
 void caching__count(struct entities *es, struct entity_entries *own)
 {
+    uint8_t low[ENTRY_SEQ_BYTES];
     size_t bytes = 0;
     for (struct list *l = own->set.all.next; l != &own->set.all; l = l->next) {
         struct collection *c = collection_at(l);
         if (c->cache.bytes == 0)
             continue;
+        if (collection_is_log(c))
+            cache_drop_before(&c->cache, entry_seq_key(c->low, low));
         cache_trim(&c->cache,
                    lower(collection_is_log(c) ? LOG_CACHE_BYTES_MAX : TABLE_CACHE_BYTES_MAX,
                          node_limit(es) / 2));
@@ -59,6 +63,7 @@ static uint64_t excess_bytes(const struct entities *es)
     uint64_t excess = cached - lower(cached, node_limit(es));
     uint64_t over =
         max == 0 ? 0 : es->entity_bytes - lower(es->entity_bytes, max + max / SLACK_SHARE);
+    over = lower(over, SHRINK_BYTES_MAX);
     return lower(cached, excess > over ? excess : over);
 }
 

@@ -6,7 +6,7 @@
 
 #include "common/base/utf8.h"
 
-enum { BATCHES_N = 2, BATCH_BYTES = 16 << 20, PAUSE_MS = 50 };
+enum { BATCHES_N = 4, BATCH_BYTES = 16 << 20, PAUSE_MS = 50 };
 
 struct read {
     struct list link;
@@ -201,7 +201,7 @@ static void ask_store(struct entities *es, const struct entity *e, struct collec
     r->serial = e->extra->entries->serial;
     r->sent_ns = es->fx->now.mono_ns;
     r->floor = c->floor;
-    es->entries->figures.store_reads++;
+    es->entries->figures.store_reads += 1U + r->reads_ahead;
 }
 
 /* ---- answering ---- */

@@ -98,6 +98,42 @@ static void a_page_is_read_once_and_follows_later_writes(void **state)
     assert_int_equal(figures().cached_bytes, 0);
 }
 
+/* The SDKs end each range of a log at `next`. */
+static enum troupe_outcome reads_last_page(struct troupe_ctx *ctx)
+{
+    const struct troupe_range range = {.before =
+                                           troupe_seq_key(ctx, troupe_entries_next(ctx, "lines")),
+                                       .limit = 20,
+                                       .reverse = true};
+    assert_int_equal(troupe_entries_read(ctx, "lines", &range, troupe_reply_later(ctx)), 0);
+    return TROUPE_UNCHANGED;
+}
+
+static enum troupe_outcome trims(struct troupe_ctx *ctx)
+{
+    assert_int_equal(troupe_entries_trim(ctx, "lines", 10), 0);
+    return TROUPE_DURABLE;
+}
+
+static void the_last_page_outlasts_a_push_but_not_a_trim(void **state)
+{
+    (void)state;
+    journal_reader = counts;
+    for (int i = 0; i < 10; i++)
+        say("a");
+    unload();
+    assert_int_equal(run(reads_last_page), TROUPE_OK);
+    say("b");
+    assert_int_equal(run(reads_last_page), TROUPE_OK);
+    assert_int_equal(found_n, 11);
+    uint64_t bytes = figures().cached_bytes;
+    assert_int_equal(run(trims), TROUPE_OK);
+    assert_true(figures().cached_bytes < bytes / 4);
+    assert_int_equal(run(reads_last_page), TROUPE_OK);
+    assert_int_equal(found_n, 2);
+    assert_int_equal(figures().store_reads, 1);
+}
+
 static void a_small_table_is_whole_after_one_read(void **state)
 {
     (void)state;
@@ -205,6 +241,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_page_is_read_once_and_follows_later_writes),
+        TEST(the_last_page_outlasts_a_push_but_not_a_trim),
         TEST(a_small_table_is_whole_after_one_read),
         TEST(a_large_table_becomes_whole_with_use),
         TEST(concurrent_misses_read_ahead_once),

@@ -2,7 +2,7 @@
 #include "node/entities/collections/entries_read.h"
 #include "tests/sim/collections/journal.h"
 
-enum { LINES_N = 3 * STORE_RANGES_MAX }; /* more than the node's batches hold */
+enum { LINES_N = 5 * STORE_RANGES_MAX }; /* more than the node's batches hold */
 
 static uint32_t found_n, failed_n;
 

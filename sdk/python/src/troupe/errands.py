@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 
 from .batches import Batches, has_batches
 from .ended import seal
-from .entries.lookahead import ReadEntries
+from .entries.prefetch import ReadEntries, Reader
 from .entries.turn import EntriesTurn
 from .errors import Refused
 from .faults import Mistake
@@ -61,7 +61,7 @@ class Errands:
         # Exceptions that fail only their own call. World lets pytest.fail and Ctrl-C through.
         self.faults: tuple[type[BaseException], ...] = (BaseException,)
         self._wait = wait
-        self._read = read
+        self._read = None if read is None else Reader(read)
 
     def waits(self, errand: Errand) -> bool:
         """Tell whether an errand may have to wait for something."""

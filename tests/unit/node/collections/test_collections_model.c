@@ -247,6 +247,8 @@ static void step(void)
         step_transaction();
     else if (what == 14 && find() != NULL && below(3) == 0)
         cache_trim(&find()->cache, below(find()->cache.bytes + 1));
+    else if (what == 15 && find() != NULL && w.is_log)
+        cache_drop_before(&find()->cache, key_of(find()->low % KEYS_N));
     else
         step_read();
 }

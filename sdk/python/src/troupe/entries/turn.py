@@ -16,22 +16,22 @@ from ..values import jsontext
 from ..values.records import Misfit
 from .declared import Declared
 from .journal import Journal
-from .lookahead import Lookahead, ReadEntries
 from .migration import move_entries
+from .prefetch import Prefetch, Reader
 
 
 class EntriesTurn(Turn):
     """Keeps each call's writes if the call succeeds, and ends its reads with it."""
 
-    __slots__ = ("_fetches", "_in_view", "_lookahead", "_read", "_reads", "journal")
+    __slots__ = ("_fetches", "_in_view", "_prefetch", "_read", "_reads", "journal")
 
-    def __init__(self, read: ReadEntries | None) -> None:
+    def __init__(self, read: Reader | None) -> None:
         """Prepare a turn. Without ``read``, the collections begin empty."""
         self._read = read
         self._reads: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of the current call
         self._fetches: set[Future[Any]] = set()
         self._in_view = False
-        self._lookahead: Lookahead | None = None  # from the first read on
+        self._prefetch: Prefetch | None = None  # from the first read on
 
     def open(self, kind: Kind, errand: Errand, host: Host) -> Turn:
         """Begin an invocation, and return the turn."""
@@ -65,23 +65,24 @@ class EntriesTurn(Turn):
     async def fetch(self, of: Declared, request: list[Any]) -> Page:
         """Return the node's reply to a read."""
         assert self._read is not None
-        lookahead = self._lookahead = self._lookahead or Lookahead(self.errand, self._read)
-        if (page := lookahead.recall(request)) is not None:
+        prefetch = self._prefetch = self._prefetch or Prefetch(self.errand, self._read)
+        call = self.call
+        if (page := prefetch.recall(call, request)) is not None:
             return page
-        future, is_shared = lookahead.send(self.call, of, request)
+        future, is_shared = prefetch.send(call, of, request)
         self._fetches.add(future)
         try:
             page = await future
         finally:
             self._fetches.discard(future)
         if is_shared and page:  # _finish answers with None
-            lookahead.keep(request, page)
+            prefetch.keep(call, request, page)
         return page
 
     def end_reads(self) -> None:
         """Abandon the reads that were sent early, because the invocation has ended."""
-        if self._lookahead is not None:
-            self._lookahead.close()
+        if self._prefetch is not None:
+            self._prefetch.close()
 
     # ---- the end of a call ----
 

@@ -6,7 +6,7 @@ import type { Surroundings } from "../surroundings.ts";
 import type { Turn } from "../turn.ts";
 import type { CollectionField } from "./field.ts";
 import type { Host, Use } from "./handle.ts";
-import { Lookahead } from "./lookahead.ts";
+import { Prefetch } from "./prefetch.ts";
 import { Writes } from "./writes.ts";
 
 const NO_LOGS: LogBounds = new Map();
@@ -32,15 +32,15 @@ class Read<T> extends Promise<T> {
 
 export class Access implements Host {
   readonly writes: Writes;
+  readonly prefetch: Prefetch;
   readonly #turn: Turn;
-  readonly #lookahead: Lookahead;
   readonly #waiting = new Map<(why: Error) => void, CollectionField>(); // the unanswered reads, by their `reject`
   readonly #open = new Map<Read<unknown>, CollectionField>(); // the reads whose results the call has not received
   #hasFailedRead = false;
 
   constructor(turn: Turn, around: Surroundings, { calls, logs = NO_LOGS }: Errand) {
     this.#turn = turn;
-    this.#lookahead = new Lookahead(calls, (query) => around.read(turn, query));
+    this.prefetch = new Prefetch(turn, around, calls);
     this.writes = new Writes(logs, (effect) => turn.add(effect));
     this.writes.verifies = turn.kind.fields.verifies;
   }
@@ -66,20 +66,22 @@ export class Access implements Host {
   }
 
   fetch(entity: Entity, field: CollectionField, query: unknown[]): Page | Promise<Page> {
-    const turn = this.#turn.of(entity);
-    const page = this.#lookahead.fetch(turn.call, field, query);
+    this.#turn.of(entity);
+    const page = this.prefetch.fetch(field, query);
     if (!(page instanceof Promise)) return page;
     return new Promise((resolve, reject) => {
       this.#waiting.set(reject, field);
       page.then(
         (value) => this.#waiting.delete(reject) && resolve(value),
-        (why: Error) => this.#waiting.delete(reject) && reject(why),
+        (why: unknown) => this.#waiting.delete(reject) && reject(why as Error),
       );
     });
   }
 
   track<T>(field: CollectionField, result: Promise<T>): Promise<T> {
-    const read = new Read<T>((resolve, reject) => void result.then(resolve, reject));
+    const read: Read<T> = new Read<T>((resolve, reject) => {
+      result.then((value) => (this.#open.has(read) ? resolve(value) : reject(new UsedTooLate(field.title))), reject);
+    });
     this.#open.set(read, field);
     read.onDelivery = (hasFailed) => {
       if (this.#open.delete(read) && hasFailed) this.#hasFailedRead = true;

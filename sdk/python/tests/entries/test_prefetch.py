@@ -34,12 +34,21 @@ class Chat(Entity):
         return value["likes"]
 
     @read
+    async def twice(self) -> None:
+        await self.lines.last(1)
+        await self.lines.last(1)
+
+    @read
+    async def pair(self, a: str, b: str, c: str) -> None:
+        await asyncio.gather(*map(self.seen.has, (a, b, c)))
+
+    @read
     async def many(self, a: str, b: str, c: str, d: str, e: str) -> None:
         for key in (a, b, c, d, e):
             await self.seen.has(key)
 
 
-class Lookahead(unittest.TestCase):
+class Prefetch(unittest.TestCase):
     def setUp(self) -> None:
         self.loop = asyncio.new_event_loop()
         self.addCleanup(self.loop.close)
@@ -47,6 +56,7 @@ class Lookahead(unittest.TestCase):
         self.open: list[tuple[list[Any], Any]] = []
         self.futures: list[Any] = []
         self.is_down = True
+        self.errands = Errands({"chat": kind_of(Chat)}, Mock(), lambda _, work: work, self.send)
 
     def send(self, _: int, request: list[Any]) -> Any:
         if not self.open:
@@ -69,10 +79,9 @@ class Lookahead(unittest.TestCase):
         self.open = []
 
     def invoke(self, method: str, *requests: Any) -> list[Any]:
-        errands = Errands({"chat": kind_of(Chat)}, Mock(), lambda _, work: work, self.send)
         calls: Any = [["call", method, request, 0, 1, {}] for request in requests]
         errand = errands_of([[1, "chat", "a", None, 0, False, calls, {"lines": [1, 5]}]])[0]
-        results = json.loads(self.loop.run_until_complete(errands.run_side_by_side(errand)))[1]
+        results = json.loads(self.loop.run_until_complete(self.errands.run_side_by_side(errand)))[1]
         return [result[1] for result in results]
 
     def say(self, *ids: Any) -> list[Any]:
@@ -101,6 +110,17 @@ class Lookahead(unittest.TestCase):
         self.assertEqual([1, 1, 1], self.invoke("page", None, None, None))
         self.assertEqual(1, len(self.futures))
 
-    def test_only_the_first_reads_of_a_call_are_a_model(self) -> None:
+    def test_only_the_first_reads_of_a_call_are_repeated_for_later_calls(self) -> None:
         self.invoke("many", *[{name: prefix + name for name in "abcde"} for prefix in "xy"])
         self.assertEqual([2, 2, 2, 2, 1, 1], [len(keys) for keys in self.trips])
+
+    def test_a_call_that_repeats_its_read_waits_for_the_node(self) -> None:
+        self.invoke("twice", None, None)
+        self.assertEqual(3, len(self.trips))
+
+    def test_a_worker_has_a_limited_number_of_early_reads(self) -> None:
+        self.invoke("say", {"text": "hi", "id": "a"}, {"text": "skip", "id": "unused"})
+        for _ in range(2):
+            self.trips.clear()
+            self.invoke("pair", *[{name: f"{name}{i}" for name in "abc"} for i in range(64)])
+            self.assertEqual(3 + 128, len(self.trips[0]))

@@ -8,8 +8,17 @@ import { kindOf } from "../../src/worker/kinds.ts";
 import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
+const continued: boolean[] = [];
+
 class Chat extends Entity {
-  static override calls = { say: "durable", line: "read", page: "read", many: "read" } as const;
+  static override calls = {
+    say: "durable",
+    line: "read",
+    page: "read",
+    many: "read",
+    twice: "read",
+    fail: "read",
+  } as const;
   seen = table<number>();
   lines = log<{ likes: number; at: Date }>();
 
@@ -26,6 +35,18 @@ class Chat extends Entity {
   async page() {
     const [entry] = await this.lines.last(1);
     return [++entry!.value.likes, entry!.value.at.getTime()];
+  }
+
+  async twice() {
+    await this.lines.last(1);
+    await this.lines.last(1);
+  }
+
+  async fail(fails: boolean) {
+    const read = this.lines.last(1).then(() => continued.push(fails));
+    read.catch(() => {});
+    if (fails) throw unavailable("no");
+    await read;
   }
 
   async many(keys: Record<string, string>) {
@@ -97,11 +118,33 @@ test("equal reads are sent once, and each call gets its own copy", async () => {
   assert.deepEqual([replies, trips.flat().length], [Array(3).fill([1, 7]), 1]);
 });
 
-test("only the first reads of a call are a model", async () => {
+test("only the first reads of a call are repeated for later calls", async () => {
   const request = (prefix: string) => Object.fromEntries([..."123456"].map((name) => [name, prefix + name]));
   const { trips } = await invoke("many", request("a"), request("b"));
   assert.deepEqual(
     trips.map((keys) => keys.length),
     [2, 2, 2, 2, 1, 1, 1, 1],
   );
+});
+
+test("a call that repeats its read waits for the node", async () => {
+  assert.equal((await invoke("twice", null, null)).trips.length, 3);
+});
+
+test("the code after a shared read does not run if its call has failed", async () => {
+  await invoke("fail", false, true, false);
+  assert.deepEqual(continued, [false, false]);
+});
+
+test("a worker has a limited number of early reads", () => {
+  let reads = 0;
+  const around = { ...NOBODY, features: new Set(["entries"]), read: () => new Promise(() => reads++) };
+  const errands = new Errands(new Map([["k", kindOf(Chat)]]), around);
+  const calls = Array.from({ length: 64 }, (_, i): CallFrame => ["call", "say", { id: `k${i}` }, 0, 1, {}]);
+  const run = (n: number) => errands.run(decodeErrand([n, "k", `e${n}`, null, 0, false, calls, {}]), () => {});
+  for (const n of [1, 2, 3, 4]) run(n);
+  assert.equal(reads, 4 + 128);
+  errands.cancel(1);
+  run(5);
+  assert.equal(reads, 4 + 128 + 64);
 });

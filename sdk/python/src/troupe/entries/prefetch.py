@@ -1,9 +1,9 @@
 """Spares an invocation's calls a round trip to the node for each read.
 
 The node's entries stay the same during an invocation, so a read may be sent early, and its result
-may be used twice. The first call that reads in a method is the model for that method's later calls.
-If its key is a member of its request, their keys are read with it. Otherwise its result is kept for
-them. A wrong guess only wastes a read.
+may be used twice. The first call that reads in a method shows what that method's later calls will
+read. If its key is a member of its request, their keys are read with it. Otherwise its result is
+kept for them. A wrong guess only wastes a read.
 """
 
 from __future__ import annotations
@@ -23,12 +23,32 @@ from .declared import Declared
 ReadEntries: TypeAlias = "Callable[[int, list[Any]], Future[Page]]"
 _Query: TypeAlias = tuple[Any, ...]  # a `read` request, from its name on
 
-_MODEL_READS_MAX = 4  # of one call; a method that reads in a loop is no model
+_FIRST_READS_MAX = 4  # of the first call's reads, only these are repeated for later calls
+_EARLY_MAX = 128  # unused early reads of all invocations; each can bring a value of 1 MiB
 _SEQ_MAX = 2**53
 
 
 @dataclass
-class _Model:
+class Reader:
+    """Reads entries for all invocations of a connection."""
+
+    send: ReadEntries
+    early_n: int = 0
+
+
+@dataclass
+class _Kept:
+    """A result that several calls read."""
+
+    page: Page
+    texts: list[str | None]  # a method may change what it has read, so lists and objects are JSON
+    # The last call that got it. If that call reads again, it must wait, or its loop would block the
+    # worker.
+    user: ErrandCall
+
+
+@dataclass
+class _First:
     """The first call that has read in a method."""
 
     call: ErrandCall
@@ -43,9 +63,9 @@ def _members(call: ErrandCall) -> dict[str | None, Any]:
     return members
 
 
-def _keys_of(model: ErrandCall, key: Any, followers: list[ErrandCall]) -> list[Any] | None:
-    """Return the followers' keys, or None if the model's key is not in its request."""
-    for name, value in _members(model).items():
+def _keys_of(first: ErrandCall, key: Any, followers: list[ErrandCall]) -> list[Any] | None:
+    """Return the followers' keys, or None if the first call's key is not in its request."""
+    for name, value in _members(first).items():
         if value == key:
             return [_members(call).get(name) for call in followers]
     return None
@@ -59,44 +79,43 @@ def _is_key(of: Declared, key: Any) -> bool:
     return not of.is_log or 0 < key < _SEQ_MAX
 
 
-class Lookahead:
+class Prefetch:
     """Sends the reads of one invocation."""
 
-    __slots__ = ("_early", "_errand", "_kept", "_models", "_read")
+    __slots__ = ("_early", "_errand", "_firsts", "_kept", "_reader")
 
-    def __init__(self, errand: Errand, read_entries: ReadEntries) -> None:
+    def __init__(self, errand: Errand, reader: Reader) -> None:
         """Prepare the reads of an invocation."""
         self._errand = errand
-        self._read = read_entries
-        self._models: dict[str, _Model] = {}
+        self._reader = reader
+        self._firsts: dict[str, _First] = {}
         self._early: dict[_Query, Future[Page]] = {}  # each is used once
-        # A method may change what it has read, so lists and objects are kept as JSON, too.
-        self._kept: dict[_Query, tuple[Page, list[str | None]]] = {}
+        self._kept: dict[_Query, _Kept] = {}
 
-    def recall(self, request: list[Any]) -> Page | None:
+    def recall(self, call: ErrandCall, request: list[Any]) -> Page | None:
         """Return a copy of a result that was kept."""
-        if (kept := self._kept.get(tuple(request))) is None:
+        kept = self._kept.get(tuple(request))
+        if kept is None or kept.user is call:
             return None
-        page, texts = kept
+        kept.user = call
         rows = [
             row if text is None else Row(row.key, read(text), row.version)
-            for row, text in zip(page.rows, texts, strict=True)
+            for row, text in zip(kept.page.rows, kept.texts, strict=True)
         ]
-        return Page(rows, page.truncated)
+        return Page(rows, kept.page.truncated)
 
-    def keep(self, request: list[Any], page: Page) -> None:
+    def keep(self, call: ErrandCall, request: list[Any], page: Page) -> None:
         """Keep a result for later calls."""
         with suppress(ValueError, RecursionError):  # other code has written the value
-            self._kept[tuple(request)] = (
-                page,
-                [write(v) if isinstance(v, (dict, list)) else None for _, v, _ in page.rows],
-            )
+            texts = [write(v) if isinstance(v, (dict, list)) else None for _, v, _ in page.rows]
+            self._kept[tuple(request)] = _Kept(page, texts, call)
 
     def send(self, call: ErrandCall, of: Declared, request: list[Any]) -> tuple[Future[Page], bool]:
         """Return the future for the node's reply, and whether to keep that reply."""
         future = self._early.pop(tuple(request), None)
+        self._reader.early_n -= future is not None
         if future is None or (future.done() and future.exception() is not None):
-            future = self._read(self._errand.number, request)
+            future = self._reader.send(self._errand.number, request)
         followers = self._followers_of(call)
         if not followers:
             return future, False
@@ -110,22 +129,25 @@ class Lookahead:
         """Abandon the reads that no call has needed."""
         for future in self._early.values():
             future.cancel()
+        self._reader.early_n -= len(self._early)
         self._early.clear()
 
     def _followers_of(self, call: ErrandCall) -> list[ErrandCall]:
-        """Count a read, and return the calls for which it is the model."""
+        """Count a read, and return the calls that are expected to read likewise."""
         calls = self._errand.calls
         if len(calls) == 1 or call.type != "call":
             return []
-        if (model := self._models.get(call.name)) is None:
+        if (first := self._firsts.get(call.name)) is None:
             later = calls[calls.index(call) + 1 :]
             followers = [c for c in later if c.type == "call" and c.name == call.name]
-            model = self._models[call.name] = _Model(call, followers)
-        model.reads += 1
-        return model.followers if model.call is call and model.reads <= _MODEL_READS_MAX else []
+            first = self._firsts[call.name] = _First(call, followers)
+        first.reads += 1
+        return first.followers if first.call is call and first.reads <= _FIRST_READS_MAX else []
 
     def _send_early(self, query: _Query) -> None:
-        if query not in self._early and query not in self._kept:
-            future = self._early[query] = self._read(self._errand.number, list(query))
-            # asyncio logs a failure that nobody has looked at.
-            future.add_done_callback(lambda done: done.cancelled() or done.exception())
+        if self._reader.early_n == _EARLY_MAX or query in self._early or query in self._kept:
+            return
+        self._reader.early_n += 1
+        future = self._early[query] = self._reader.send(self._errand.number, list(query))
+        # asyncio logs a failure that nobody has looked at.
+        future.add_done_callback(lambda done: done.cancelled() or done.exception())
