@@ -28,9 +28,10 @@ export function mayOutliveCall(cls: Function, base: Function): boolean {
 
 /** Makes each later write to the entity's fields throw, also inside of their arrays, objects, maps and sets. */
 export function seal(entity: object): void {
+  const title = entity.constructor.name; // accessors that refer to the entity would keep its invocation in memory
   for (const [name, value] of Object.entries(entity) as [string, unknown][]) {
     const refuse = (): never => {
-      throw new UsedTooLate(`${entity.constructor.name}.${name}`, LATE_WRITE);
+      throw new UsedTooLate(`${title}.${name}`, LATE_WRITE);
     };
     let view: unknown;
     Reflect.defineProperty(entity, name, { get: () => (view ??= readOnly(value, refuse, new Map())), set: refuse });

@@ -73,7 +73,7 @@ export class Access implements Host {
       this.#waiting.set(reject, field);
       page.then(
         (value) => this.#waiting.delete(reject) && resolve(value),
-        (why: unknown) => this.#waiting.delete(reject) && reject(why as Error),
+        (why: unknown) => this.#waiting.delete(reject) && reject(why),
       );
     });
   }

@@ -1,3 +1,22 @@
+const HANDLES = Symbol("handles");
+
+/**
+ * All entities of a class share these functions. V8 keeps accessors until a full garbage collection, so a closure for each
+ * entity would keep its whole invocation in memory that long.
+ */
+function accessorOf(field: CollectionField, index: number): PropertyDescriptor {
+  return {
+    enumerable: false,
+    configurable: false,
+    get(this: { [HANDLES]: TableHandle[] }) {
+      return this[HANDLES][index];
+    },
+    set() {
+      throw new TypeError(`${field.title} is a ${field.type} and cannot be assigned: use its methods, such as clear()`);
+    },
+  };
+}
+
 /** The collections that a class declares, and how they are kept apart from its state. */
 import { Refused } from "../../errors.ts";
 import { read, write } from "../../values.ts";
@@ -15,10 +34,12 @@ const NAME_BYTES_MAX = 63;
 export class Collections {
   readonly all: readonly CollectionField[];
   readonly #renames: Renames;
+  readonly #accessors: readonly PropertyDescriptor[];
 
   private constructor(all: readonly CollectionField[], renames: Renames) {
     this.all = all;
     this.#renames = renames;
+    this.#accessors = all.map(accessorOf);
   }
 
   /** Returns the collections of a new entity, if it has any, and hides them from its state. Throws a TypeError. */
@@ -42,22 +63,15 @@ export class Collections {
 
   /** Connects a new entity's handles to their entries. The fields stop being enumerable, so they are not state. */
   bind(entity: object, host: Host): void {
-    for (const field of this.all) {
+    const handles = this.all.map((field, i) => {
       const handle: unknown = Reflect.get(entity, field.name);
       if (!(handle instanceof TableHandle))
         throw new TypeError(`${field.title} must be a ${field.type} in every entity`);
       handle.bind({ entity, field, host });
-      Object.defineProperty(entity, field.name, {
-        enumerable: false,
-        configurable: false,
-        get: () => handle,
-        set() {
-          throw new TypeError(
-            `${field.title} is a ${field.type} and cannot be assigned: use its methods, such as clear()`,
-          );
-        },
-      });
-    }
+      Object.defineProperty(entity, field.name, this.#accessors[i]!);
+      return handle;
+    });
+    Object.defineProperty(entity, HANDLES, { value: handles });
   }
 
   /** Returns a state without its members that have a collection's name. Passes those with data to `take`. */

@@ -91,7 +91,7 @@ class Merge {
 
   addStored(row: Row): void {
     this.addOwn(row.key);
-    if (this.#own[this.#used - 1]?.key !== row.key) this.#add(row);
+    if (this.#used === 0 || this.#own[this.#used - 1]!.key !== row.key) this.#add(row);
   }
 
   #add(row: Row | undefined): void {
