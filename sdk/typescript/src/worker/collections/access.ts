@@ -71,10 +71,7 @@ export class Access implements Host {
     if (!(page instanceof Promise)) return page;
     return new Promise((resolve, reject) => {
       this.#waiting.set(reject, field);
-      page.then(
-        (value) => this.#waiting.delete(reject) && resolve(value),
-        (why: unknown) => this.#waiting.delete(reject) && reject(why),
-      );
+      void page.then(resolve, reject).then(() => this.#waiting.delete(reject));
     });
   }
 
