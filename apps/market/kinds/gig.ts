@@ -36,7 +36,7 @@ export class Gig extends Entity {
     if (this.isOff || this.now >= gig.startsAt) throw failedPrecondition("This gig is no longer on sale.");
     if (this.seats[seat - 1] !== "free") throw alreadyExists(`Seat ${seat} is taken. Please choose another.`);
 
-    const order = stableId(this.now, this.key, this.caller.name, this.id, seat);
+    const order = stableId(this.now, this.key, this.caller.name, seat);
     this.orders.set(String(seat), order);
     this.mark({ seat, as: "held" });
     this.also(Order, order).open({ gig, seat }); // one transaction: there is no held seat without an order
