@@ -15,7 +15,6 @@ struct transaction *coordinator__begin(struct transactions *ts, enum transaction
         return NULL;
     t->identity = t->rank = locks_identity(ts->entities, m);
     t->again = m->restarts_n > 0 || locks_is_repeat(m);
-    loading__note_dry_run(t);
     return t;
 }
 
@@ -334,13 +333,8 @@ void coordinator__advance(struct transaction *t)
         return;
     }
     admission__note_answers(t);
-    if (t->refuser == NULL && (part = find_refuser(t)) != NULL) {
-        if (t->is_dry_run) {
-            loading__step_aside(t);
-            return;
-        }
+    if (t->refuser == NULL && (part = find_refuser(t)) != NULL)
         begin_refusal(t, part);
-    }
     if (t->refuser != NULL) {
         conclude_refusal(t);
         return;
@@ -349,7 +343,7 @@ void coordinator__advance(struct transaction *t)
         end_attempt(t, part);
         return;
     }
-    if (loading__steps_aside(t) || (!t->is_dry_run && admission__hold(t)))
+    if (loading__steps_aside(t) || admission__hold(t))
         return;
     send_local(t);
     if (find_state(t, PARTICIPANT_REFUSED) != NULL || !send_remote(t))
@@ -358,10 +352,7 @@ void coordinator__advance(struct transaction *t)
         if (!part_has_agreed(t->parts[i]) || !t->parts[i]->expanded)
             return;
     }
-    if (t->is_dry_run)
-        loading__step_aside(t);
-    else
-        complete(t);
+    complete(t);
 }
 
 /* Returns whether the attempt has spent its time in methods, so that a retry would fail as well. An

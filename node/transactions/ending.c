@@ -99,19 +99,8 @@ void ending__roll_back(struct transaction *t)
     retry_reminder(t, RETRY_AT_ONCE, NULL);
 }
 
-/* Only its real run decides what becomes of a follower, which must stay behind its predecessors. */
-static bool ends_dry_run(struct transaction *t)
-{
-    if (!t->is_dry_run)
-        return false;
-    loading__step_aside(t);
-    return true;
-}
-
 void ending__restart(struct transaction *t, enum restart how)
 {
-    if (ends_dry_run(t))
-        return;
     ending__roll_back(t);
     struct message *m = transaction__take_message(t);
     if (m != NULL) {
@@ -128,8 +117,6 @@ void ending__abort(struct transaction *t, enum troupe_status status, struct trou
     struct transactions *ts = t->ts;
     char text[ERROR_TEXT_BYTES];
     va_list args;
-    if (ends_dry_run(t))
-        return;
     va_start(args, format);
     struct rpc_error error = error_vformat(text, status, cause, format, args);
     va_end(args);
@@ -162,8 +149,6 @@ static bool has_time_left(const struct transaction *t)
 void ending__postpone(struct transaction *t, const struct part *part)
 {
     struct transactions *ts = t->ts;
-    if (ends_dry_run(t))
-        return;
     if (!has_time_left(t) && part != NULL && part->outdated_n > 0) {
         ending__abort(t, TROUPE_ABORTED, NOT_STARTED(NODE),
                       "%s kept changing while the transaction read other entities. "
@@ -182,7 +167,12 @@ void ending__postpone(struct transaction *t, const struct part *part)
     struct message *m = take_message(t);
     m->restarts_n += m->restarts_n == 0;
     m->postponed_ms = age_clock_ms(ts) | 1;
-    calls_park(ts->calls, m);
-    calls_retry_at(ts->calls, now_ns(ts) + UNAVAILABLE_MS * NS_PER_MS);
+    uint64_t until_ns = now_ns(ts) + UNAVAILABLE_MS * NS_PER_MS;
+    if (aside_postpone(ts->entities, m, until_ns)) {
+        wake_at(ts, until_ns);
+    } else {
+        calls_park(ts->calls, m);
+        calls_retry_at(ts->calls, until_ns);
+    }
     transaction__free(t);
 }

@@ -54,11 +54,9 @@ static bool is_awaited(const struct transaction *t)
     return false;
 }
 
-/* A reminder remembers only its restarts. */
+/* A reminder has no message that could wait. */
 bool loading__may_step_aside(const struct transaction *t)
 {
-    if (t->origin == FROM_REMINDER)
-        return t->restarts_n + 1 < t->parts_n;
     return t->origin != FROM_PEER && t->m != NULL && !t->m->detached &&
            t->parts_n > t->m->loaded_parts_n && calls_may_wait(t->ts->calls);
 }
@@ -67,8 +65,6 @@ bool loading__may_step_aside(const struct transaction *t)
 static bool should_step_aside(const struct transaction *t)
 {
     const struct participant *first = &t->parts[0]->p;
-    if (t->is_dry_run)
-        return needs_load(t) || conflicts__is_blocked(t);
     return t->refuser == NULL && first->state == PARTICIPANT_AGREED && first->lock != NULL &&
            loading__may_step_aside(t) && is_awaited(t) && needs_load(t);
 }
@@ -78,26 +74,16 @@ static bool should_step_aside(const struct transaction *t)
 /* Returns false if out of memory. */
 static bool hold_aside(struct transaction *t)
 {
-    if (t->aside == NULL && t->m != NULL)
-        t->aside = aside_hold(t->ts->entities, t->m, t->parts_n);
-    return t->aside != NULL || t->m == NULL;
-}
-
-void loading__note_dry_run(struct transaction *t)
-{
-    t->is_dry_run = message_is_dry_run(t->m);
-    t->m->transaction &= (uint8_t)~MESSAGE_DRY_RUN;
-    if (t->is_dry_run)
-        hold_aside(t); /* exists already */
+    t->aside = aside_hold(t->ts->entities, t->m);
+    return t->aside != NULL;
 }
 
 /* The loads begin when the transaction's news are handled. */
 static void begin_loads(struct transaction *t)
 {
-    t->is_dry_run = false;
     t->is_loading = true;
-    if (t->m != NULL)
-        aside_add(t->ts->entities, t->aside, t->m, t->parts_n);
+    t->m->loaded_parts_n = (uint8_t)t->parts_n;
+    aside_add(t->ts->entities, t->aside, t->m);
     for (uint32_t i = 0; i < t->parts_n; i++) {
         struct part *part = t->parts[i];
         part->place = part->p.only_loads ? PART_UNSENT : PART_RELEASED;
@@ -113,31 +99,22 @@ static void choose_loads(struct transaction *t)
         t->parts[i]->p.only_loads = !has_answered(t->parts[i]);
 }
 
-void loading__step_aside(struct transaction *t)
-{
-    if (t->m != NULL && !calls_may_wait(t->ts->calls)) {
-        t->is_dry_run = false;
-        ending__abort(t, TROUPE_RESOURCE_EXHAUSTED, NOT_STARTED(NODE),
-                      "too many calls are already waiting: retry later");
-        return;
-    }
-    choose_loads(t);
-    admission__forget(t);
-    ending__roll_back(t);
-    begin_loads(t);
-}
-
 bool loading__steps_aside(struct transaction *t)
 {
     if (!should_step_aside(t) || !hold_aside(t))
         return false;
-    loading__step_aside(t);
+    choose_loads(t);
+    admission__forget(t);
+    ending__roll_back(t);
+    begin_loads(t);
     return true;
 }
 
 bool loading__goes_first(struct transaction *t)
 {
-    if (!t->is_dry_run && !(loading__may_step_aside(t) && needs_load(t) && hold_aside(t)))
+    bool waits =
+        aside_is_ahead_of(t->ts->entities, t->m) || (loading__may_step_aside(t) && needs_load(t));
+    if (!waits || !hold_aside(t))
         return false;
     if (!calls_may_wait(t->ts->calls)) {
         message_shed(t->ts->calls, transaction__take_message(t),

@@ -301,7 +301,7 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     part->outcome = 0;
     prepare.number = part->number = name_text_hash(troupe_bytes(unique, sizeof unique));
     *(part->p.only_loads ? &prepare.load : &prepare.call) = pack_binary(call);
-    prepare.report_unloaded = !part->is_unloaded && (t->is_dry_run || loading__may_step_aside(t));
+    prepare.report_unloaded = !part->is_unloaded && loading__may_step_aside(t);
     prepare.coordinator = pack_binary(troupe_bytes_of(t->coordinator));
     prepare.first_hash = t->parts[0]->p.is_reader ? 0 : t->parts[0]->hash;
     prepare.born_ms = t->born_ms;

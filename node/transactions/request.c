@@ -103,7 +103,7 @@ struct participant *request__begin(void *data, struct message *m, const char *en
         message_decline(ts->calls, m, TROUPE_FAILED_PRECONDITION, TRANSACTION_OLD_NODES);
         return NULL;
     }
-    if (move_to_writer(ts, m))
+    if (!aside_is_ahead_of(ts->entities, m) && move_to_writer(ts, m))
         return NULL;
     struct transaction *t = coordinator__begin(ts, FROM_CLIENT, m, entity);
     if (t == NULL) {

@@ -160,8 +160,7 @@ void transactions_collect(struct transactions *ts)
     review_running(ts);
     if (take_news(ts))
         wake_at(ts, now_ns(ts)); /* for another review */
-    if (asides_return(ts->entities))
-        wake_at(ts, now_ns(ts));
+    wake_at(ts, asides_return(ts->entities));
     commit__flush(ts);
     remote__flush(ts);
 }

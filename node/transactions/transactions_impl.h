@@ -103,7 +103,6 @@ struct transaction {
     bool was_slow;   /* a participant that could be reached has not agreed in time */
     bool calls_read; /* FROM_CLIENT: all calls are of methods that read */
     bool is_saved;   /* of a transaction with one participant: the store has what that has read */
-    bool is_dry_run; /* the attempt only finds participants, and then steps aside (loading.c) */
     bool is_loading; /* the attempt is undone, and waits for its parts with `only_loads` */
     /* FROM_PEER. last: the transaction waits for no other lock. */
     bool last, wants_reply, reports_unloaded, answered;
@@ -275,15 +274,11 @@ void admission__review(struct transactions *ts);
 /* Returns whether the part is known to wait for its entity's load, or would if it were sent. */
 bool loading__is_needed(const struct part *part);
 bool loading__may_step_aside(const struct transaction *t);
-/* Sets is_dry_run of a new transaction from its message. */
-void loading__note_dry_run(struct transaction *t);
-/* Makes a client's transaction wait for loads before it runs, if it has to. Returns whether it
- * does; it may be freed then. */
+/* Makes a client's transaction wait before it runs, for loads or behind an aside. Returns whether
+ * it does; it may be freed then. */
 bool loading__goes_first(struct transaction *t);
-/* Steps aside if the transaction should, and returns whether it has. It may be freed then. */
+/* Steps aside if the transaction should, and returns whether it has. */
 bool loading__steps_aside(struct transaction *t);
-/* Ends a dry run, whatever has become of it. May free the transaction. */
-void loading__step_aside(struct transaction *t);
 /* Requests the loads, and frees the transaction when they are done or its time is over. */
 void loading__advance(struct transaction *t);
 
@@ -305,7 +300,7 @@ enum reads_verdict {
 /* Checks the readers of a transaction whose parts have all agreed, and repeats them if needed. */
 enum reads_verdict reads__confirm(struct transaction *t);
 
-/* ---- ending.c: an ending frees the transaction, but a dry run steps aside instead ---- */
+/* ---- ending.c: an ending frees the transaction ---- */
 
 enum restart {
     RESTART_NOW,

@@ -390,7 +390,7 @@ static void put_messages(struct writer *w)
         if (!is_for_worker(m) || (w->a->e->tabled && !tables_in__lets_run(w->es, w->a->e, m)) ||
             is_duplicate(w, m) || !errands__may_run(w->es, m) || !joins_chain(w, m))
             return;
-        if (!locks__may_send(w->es, m, w->n == 0))
+        if (!locks__may_send(w->es, m))
             return;
         if (w->a->e->slowed && backlog__slows(w->es, m) && allowance-- == 0)
             return;

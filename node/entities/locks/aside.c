@@ -1,28 +1,34 @@
-/* Messages that wait outside of their entity's mailbox, because their transaction has stepped aside
- * until its participants are loaded (node/transactions/loading.c).
+/* Messages that wait outside of their entity's mailbox, because their transaction waits for its
+ * participants to be loaded (node/transactions/loading.c) or to become reachable.
  *
- * Other callers may overtake such a message, but its *followers* may not: the later calls of the
- * same request, or, if an entity has sent it, all later messages of entities. They join its *aside*
- * when their turn comes, and all return to the front of the mailbox together.
- *
- * A follower that may be a transaction first gets a *dry run*, which is always rolled back. That
- * finds its participants, so that they are loaded during the same wait. */
+ * Other callers may overtake such a message, but the *later calls* of its source may not: those of
+ * the same request, or, if an entity has sent it, the calls and casts of all entities. They join
+ * its *aside* when their turn comes, without running. All return to the front of the mailbox
+ * together. */
 #include <stdlib.h>
 
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
 
-enum { DRY_RUNS_MS = 20 };
+/* Identifies messages that must keep their order. */
+struct source {
+    enum {
+        SOURCE_ENTITIES, /* all of them, because a message from another node names no sender */
+        SOURCE_REQUEST,
+        SOURCE_CLIENT, /* its forwarded batches, because a node may split one into several */
+    } type;
+    uint64_t id;
+};
 
 /* Heap-allocated. Does not keep its entity in memory. */
 struct aside {
     struct aside *next;   /* in its bucket */
     struct list ready;    /* in locks.ready while waits_n is 0 */
-    struct list messages; /* of one entity and one source, in their order */
-    uint64_t since_ns;
+    struct list messages; /* of one entity, in their order */
+    struct source source;
+    uint64_t until_ns; /* the messages stay at least until then */
     uint32_t bucket;
-    uint32_t waits_n; /* transactions that wait for loads, and dry runs */
-    uint8_t parts_n;  /* of the transaction that has begun the aside */
+    uint32_t waits_n; /* transactions that wait for loads */
 };
 
 static struct message *message_at(const struct list *link)
@@ -30,32 +36,58 @@ static struct message *message_at(const struct list *link)
     return LIST_ENTRY((uintptr_t)link, struct message, link);
 }
 
-/* Returns NULL for all entities, because a message from another node does not name its sender. */
-static const struct runtime_request *source_of(const struct message *m)
+/* ---- finding ---- */
+
+static struct source client_of(const struct message *m)
 {
-    return m->type != MESSAGE_REQUEST || message_is_of_entity(m) ? NULL : m->request;
+    return (struct source){SOURCE_CLIENT, m->request->rpc->client};
 }
 
-static uint32_t bucket_of(const struct message *m)
+/* A single forwarded call is its own source. Otherwise all the users behind one client or gateway
+ * would wait for each other's loads. */
+static struct source source_of(const struct message *m)
 {
-    uint64_t mixed = (m->hash ^ (uintptr_t)source_of(m)) * UINT64_C(0x9E3779B97F4A7C15);
+    if (m->type != MESSAGE_REQUEST || message_is_of_entity(m))
+        return (struct source){SOURCE_ENTITIES, 0};
+    if (m->request->from_peer && m->request->rpc->calls_n > 1)
+        return client_of(m);
+    return (struct source){SOURCE_REQUEST, (uintptr_t)m->request};
+}
+
+static uint32_t bucket_of(const struct message *m, struct source source)
+{
+    uint64_t mixed = (m->hash ^ source.id) * UINT64_C(0x9E3779B97F4A7C15);
     return (uint32_t)(mixed >> 32) % ASIDE_BUCKETS;
 }
 
-static bool follows(const struct message *m, const struct aside *a)
+static bool is_for_entity_of(const struct aside *a, const struct message *m)
 {
-    if (list_is_empty(&a->messages) || message_participant(m) != NULL)
-        return false;
-    const struct message *first = message_at(a->messages.next);
-    return m->hash == first->hash && source_of(m) == source_of(first);
+    const struct message *first = list_is_empty(&a->messages) ? NULL : message_at(a->messages.next);
+    return first != NULL && m->hash == first->hash && m->kind == first->kind &&
+           troupe_bytes_equal(message_id(m), message_id(first));
 }
 
+static struct aside *find_of(const struct entities *es, const struct message *m,
+                             struct source source)
+{
+    for (struct aside *a = es->locks->asides[bucket_of(m, source)]; a != NULL; a = a->next) {
+        if (a->source.type == source.type && a->source.id == source.id && is_for_entity_of(a, m))
+            return a;
+    }
+    return NULL;
+}
+
+/* Returns the aside that the message must not overtake, or NULL. Events, replies and the calls of
+ * participants have no order relative to calls. */
 static struct aside *find(const struct entities *es, const struct message *m)
 {
-    struct aside *a = es->asides_n == 0 ? NULL : es->locks->asides[bucket_of(m)];
-    while (a != NULL && !follows(m, a))
-        a = a->next;
-    return a;
+    if (es->asides_n == 0 || m->type == MESSAGE_EVENT || m->type == MESSAGE_REPLY ||
+        message_participant(m) != NULL)
+        return NULL;
+    struct source source = source_of(m);
+    if (source.type == SOURCE_REQUEST && m->request->from_peer) /* may be the end of a batch */
+        source = client_of(m);
+    return find_of(es, m, source);
 }
 
 static void destroy(struct entities *es, struct aside *a)
@@ -71,15 +103,13 @@ static void destroy(struct entities *es, struct aside *a)
 
 /* ---- transactions ---- */
 
-struct aside *aside_hold(struct entities *es, const struct message *m, uint32_t parts_n)
+struct aside *aside_hold(struct entities *es, const struct message *m)
 {
     struct aside *a = find(es, m);
     if (a == NULL && (a = malloc(sizeof *a)) != NULL) {
-        uint32_t bucket = bucket_of(m);
-        *a = (struct aside){.next = es->locks->asides[bucket],
-                            .since_ns = es->fx->now.mono_ns,
-                            .bucket = bucket,
-                            .parts_n = (uint8_t)parts_n};
+        struct source source = source_of(m);
+        uint32_t bucket = bucket_of(m, source);
+        *a = (struct aside){.next = es->locks->asides[bucket], .source = source, .bucket = bucket};
         list_init(&a->ready);
         list_init(&a->messages);
         es->locks->asides[bucket] = a;
@@ -92,10 +122,9 @@ struct aside *aside_hold(struct entities *es, const struct message *m, uint32_t 
     return a;
 }
 
-void aside_add(struct entities *es, struct aside *a, struct message *m, uint32_t parts_n)
+void aside_add(struct entities *es, struct aside *a, struct message *m)
 {
     INVARIANT(a->waits_n > 0 && calls_may_wait(es->calls));
-    m->loaded_parts_n = (uint8_t)(parts_n > a->parts_n ? parts_n : a->parts_n);
     message_wait(es->calls, m, &a->messages);
 }
 
@@ -106,37 +135,45 @@ void aside_release(struct entities *es, struct aside *a)
         list_push(&es->locks->ready, &a->ready);
 }
 
-/* ---- followers ---- */
-
-/* Each dry run adds a wait, so they end soon after the first transaction has stopped waiting. */
-static bool starts_dry_runs(const struct entities *es, const struct aside *a)
+/* The messages of entities share one source, which must not stand still for a whole outage. */
+bool aside_postpone(struct entities *es, struct message *m, uint64_t until_ns)
 {
-    return a->waits_n > 0 && (message_at(a->messages.next)->waiter != NULL ||
-                              es->fx->now.mono_ns - a->since_ns < DRY_RUNS_MS * NS_PER_MS);
+    bool is_in_batch = source_of(m).type != SOURCE_ENTITIES && m->request->rpc->calls_n > 1;
+    struct aside *a = is_in_batch || find(es, m) != NULL ? aside_hold(es, m) : NULL;
+    if (a == NULL)
+        return false;
+    a->until_ns = until_ns;
+    message_wait(es->calls, m, a->messages.next);
+    aside_release(es, a);
+    return true;
 }
 
-static bool gets_dry_run(const struct entities *es, const struct entity *e, const struct aside *a,
-                         const struct message *m)
+/* ---- later calls ---- */
+
+bool aside_is_ahead_of(const struct entities *es, const struct message *m)
 {
-    return starts_dry_runs(es, a) && m->loaded_parts_n < a->parts_n &&
-           locks__may_be_transaction(es, m) && !locks__is_duplicate(es, e, m);
+    return find(es, m) != NULL;
 }
 
-/* Returns whether the message has joined an aside instead. Otherwise it runs, possibly dry. */
-static bool defer(struct entities *es, const struct entity *e, struct message *m,
-                  enum entity_input input)
+/* A client's transaction lists its participants, so they can be loaded during the same wait. Only
+ * while the first message waits for its own, or a stream of them could hold the aside for ever. */
+static bool loads_ahead(const struct aside *a, const struct message *m)
+{
+    return m->type == MESSAGE_REQUEST && m->method == METHOD_TRANSACTION &&
+           m->loaded_parts_n == 0 && message_at(a->messages.next)->waiter != NULL;
+}
+
+/* Returns whether the message has joined an aside. */
+static bool defer(struct entities *es, struct message *m)
 {
     struct aside *a = find(es, m);
-    bool has_run = input == INPUT_RESULT;
-    bool is_dry = a != NULL && (has_run ? message_is_dry_run(m) : gets_dry_run(es, e, a, m));
-    m->transaction =
-        (uint8_t)((m->transaction & ~MESSAGE_DRY_RUN) | (is_dry ? MESSAGE_DRY_RUN : 0));
-    if (a == NULL || is_dry)
+    if (a == NULL || loads_ahead(a, m))
         return false;
     message_wait(es->calls, m, &a->messages);
     return true;
 }
 
+/* A worker's result is never put aside, because the method would have to run again. */
 bool locks__intercept(struct entities *es, struct entity *e, struct message *m,
                       enum entity_input input)
 {
@@ -144,7 +181,7 @@ bool locks__intercept(struct entities *es, struct entity *e, struct message *m,
     if (p != NULL && p->only_loads) {
         participant__drop_letter(es, p);
         participant_tell(p, PARTICIPANT_UNAVAILABLE);
-    } else if (input == INPUT_TASK || input == INPUT_FROZEN || !defer(es, e, m, input)) {
+    } else if (input == INPUT_TASK || input == INPUT_RESULT || !defer(es, m)) {
         return false;
     }
     if (e->in_transaction)
@@ -152,12 +189,23 @@ bool locks__intercept(struct entities *es, struct entity *e, struct message *m,
     return true;
 }
 
-bool locks__may_send(const struct entities *es, const struct message *m, bool is_first)
+bool locks__may_send(const struct entities *es, const struct message *m)
 {
     const struct participant *p = message_participant(m);
-    if (p != NULL)
-        return !p->only_loads;
-    return message_is_dry_run(m) ? is_first : find(es, m) == NULL;
+    return p != NULL ? !p->only_loads : find(es, m) == NULL;
+}
+
+void asides__take_later_calls(struct entities *es, struct entity *e)
+{
+    for (struct list *l = e->mailbox.next, *next; l != &e->mailbox; l = next) {
+        struct message *m = message_at(l);
+        struct aside *a = m->detached ? NULL : find(es, m);
+        next = l->next;
+        if (a == NULL)
+            continue;
+        message_unlink(es->calls, m);
+        message_wait(es->calls, m, &a->messages);
+    }
 }
 
 bool aside__takes_restart(struct entities *es, struct message *m)
@@ -171,12 +219,12 @@ bool aside__takes_restart(struct entities *es, struct message *m)
 /* ---- returning ---- */
 
 /* Nothing can be put in front of a message that a worker has. */
-static bool has_follower_at_worker(const struct entities *es, struct entity *e,
-                                   const struct aside *a)
+static bool has_later_call_at_worker(const struct entities *es, struct entity *e,
+                                     const struct aside *a)
 {
     const struct list *end = errands__first_unsent(es, e);
     for (const struct list *l = e->mailbox.next; l != end; l = l->next) {
-        if (follows(message_at(l), a))
+        if (find(es, message_at(l)) == a)
             return true;
     }
     return false;
@@ -190,30 +238,34 @@ static bool return_messages(struct entities *es, struct aside *a)
     const struct message *m = message_at(a->messages.next);
     struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
     bool is_active = e != NULL && e->phase == ENTITY_ACTIVE;
-    if (is_active && has_follower_at_worker(es, e, a))
+    if (is_active && has_later_call_at_worker(es, e, a))
         return false;
     if (is_active && es->self->phase == RUNTIME_SERVING) {
         locks__put_first(es, e, &a->messages);
         return true;
     }
-    if (e != NULL && !is_active) /* the mailbox has later messages */
+    if (e != NULL && !is_active) /* the mailbox may have later calls */
         mailbox__return(es, e);
     calls_return(es->calls, &a->messages);
     return true;
 }
 
-bool asides_return(struct entities *es)
+uint64_t asides_return(struct entities *es)
 {
-    uint32_t before_n = es->asides_n;
+    uint64_t now_ns = es->fx->now.mono_ns, next_ns = UINT64_MAX;
     struct list *ready = &es->locks->ready;
     /* The last one first, so that the first one ends up in front. */
     for (struct list *l = ready->prev, *prev; l != ready; l = prev) {
         struct aside *a = LIST_ENTRY(l, struct aside, ready);
         prev = l->prev;
-        if (return_messages(es, a))
+        if (now_ns < a->until_ns) {
+            next_ns = a->until_ns < next_ns ? a->until_ns : next_ns;
+        } else if (return_messages(es, a)) {
             destroy(es, a);
+            next_ns = now_ns;
+        }
     }
-    return es->asides_n != before_n;
+    return next_ns;
 }
 
 void asides_close(struct entities *es)

@@ -286,23 +286,23 @@ void locks_retry_reminder(struct entities *es, const struct store_key *entity, u
 
 /* ---- messages whose transaction waits for loads (aside.c) ---- */
 
-static inline bool message_is_dry_run(const struct message *m)
-{
-    return (m->transaction & MESSAGE_DRY_RUN) != 0;
-}
-
 /* Returns false if the call's entity, which this node owns, has to wait for the store before it can
  * run anything. */
 bool locks_is_loaded(const struct entities *es, const struct rpc_call *call, uint64_t hash);
-/* Returns the aside that the message follows, or else a new one, or NULL if out of memory. Its
- * messages stay there until aside_release. parts_n: the participants of the message's transaction.
- */
-struct aside *aside_hold(struct entities *es, const struct message *m, uint32_t parts_n);
+/* Returns the aside that the message must not overtake, or else a new one, or NULL if out of
+ * memory. Its messages stay there until aside_release. */
+struct aside *aside_hold(struct entities *es, const struct message *m);
 /* Appends the message, which can keep its waiter. Requires calls_may_wait. */
-void aside_add(struct entities *es, struct aside *a, struct message *m, uint32_t parts_n);
+void aside_add(struct entities *es, struct aside *a, struct message *m);
 void aside_release(struct entities *es, struct aside *a);
-/* Gives the messages of released asides back to their entities. Returns whether there were any. */
-bool asides_return(struct entities *es);
+/* Keeps the message and the later calls of its batch aside until that time. Returns false, and does
+ * nothing, if it is in no batch or memory is short. */
+bool aside_postpone(struct entities *es, struct message *m, uint64_t until_ns);
+/* Returns whether the message has to wait in an aside, behind an earlier one of its source. */
+bool aside_is_ahead_of(const struct entities *es, const struct message *m);
+/* Gives the messages of released asides back to their entities. Returns when the next turn is due:
+ * now if there were any. */
+uint64_t asides_return(struct entities *es);
 /* Frees all asides, which must be released, with their letters. */
 void asides_close(struct entities *es);
 

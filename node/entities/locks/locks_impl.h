@@ -28,12 +28,14 @@ static inline bool message_is_ask(const struct message *m)
 
 /* ---- aside.c ---- */
 
-/* Takes a message that must not run: a follower, or a call that only loads its entity. Returns
- * whether it has. Otherwise sets or clears MESSAGE_DRY_RUN. */
+/* Takes a message that must not run: one behind an aside, or a call that only loads its entity.
+ * Returns whether it has. */
 bool locks__intercept(struct entities *es, struct entity *e, struct message *m,
                       enum entity_input input);
-/* Returns whether a worker may get the message now. is_first: as the first call of an errand. */
-bool locks__may_send(const struct entities *es, const struct message *m, bool is_first);
+/* Returns whether a worker may get the message now. */
+bool locks__may_send(const struct entities *es, const struct message *m);
+/* Moves the messages of the mailbox that must not overtake an aside into it. */
+void asides__take_later_calls(struct entities *es, struct entity *e);
 /* Puts a restarted message in front of the aside that has later messages of its source. Returns
  * false if there is none. */
 bool aside__takes_restart(struct entities *es, struct message *m);
@@ -61,9 +63,6 @@ void lock__count_waits(struct entities *es, struct entity_lock *lock, uint32_t w
 bool locks__is_transaction(const struct entities *es, const struct message *m);
 /* Returns whether the message may well run as a transaction; a worker decides that. */
 bool locks__may_be_transaction(const struct entities *es, const struct message *m);
-/* Returns whether the entity would answer the message without running a handler. */
-bool locks__is_duplicate(const struct entities *es, const struct entity *e,
-                         const struct message *m);
 /* Moves waiting messages to the front of the mailbox, behind the calls of participants. */
 void locks__put_first(struct entities *es, struct entity *e, struct list *messages);
 /* Returns whether the entity's lock waits, through a participant's `ask`, for this message. */

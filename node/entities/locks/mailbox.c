@@ -1,5 +1,6 @@
 /* The mailbox of an entity that takes part in transactions: which messages may run on top of a
  * batch, and where the calls of transactions wait. */
+#include "node/entities/admin/purge.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
@@ -66,7 +67,7 @@ void locks__refuse_circles(struct entities *es, struct entity *e)
 
 /* ---- joining a batch ---- */
 
-bool locks__is_duplicate(const struct entities *es, const struct entity *e, const struct message *m)
+static bool is_duplicate(const struct entities *es, const struct entity *e, const struct message *m)
 {
     if (m->sent)
         return receiving__has_answer(es, entity__plans(e), m);
@@ -87,7 +88,7 @@ static bool may_join(const struct entities *es, const struct entity_lock *lock,
     bool reads =
         es->kinds->all[m->kind].worker != NULL && (flags_of(es, m) & TROUPE_METHOD_READ) != 0;
     return lock->access == LOCK_OPEN && (m->transaction & MESSAGE_ALONE) == 0 &&
-           (reads || locks__may_be_transaction(es, m)) && !locks__is_duplicate(es, lock->e, m);
+           (reads || locks__may_be_transaction(es, m)) && !is_duplicate(es, lock->e, m);
 }
 
 /* A map's constraints must see the rows of each transaction, not only those of the last one. */
@@ -253,7 +254,7 @@ void locks__put_first(struct entities *es, struct entity *e, struct list *messag
     while (!list_is_empty(messages)) {
         struct message *m = message_at(messages->next);
         message_unlink(es->calls, m);
-        if (!mailbox__push(es, e, m))
+        if ((e->purged && purge__refuses(es, e, m)) || !mailbox__push(es, e, m))
             continue;
         move_before(m, rest);
         first = first == NULL ? &m->link : first;

@@ -53,5 +53,7 @@ struct message *mailbox__pop(struct entities *es, struct entity *e)
 void mailbox__return(struct entities *es, struct entity *e)
 {
     subscriber__miss_waiting(es, e); /* later events would overtake them */
+    if (es->asides_n != 0)
+        asides__take_later_calls(es, e);
     calls_return(es->calls, &e->mailbox);
 }

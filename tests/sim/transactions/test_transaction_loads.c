@@ -6,6 +6,16 @@ enum { TRIP_MS = 100, CROWD = 40, CROWD_MAX = 1000 };
 static uint32_t loads_n;
 static uint64_t began_ns;
 
+uint64_t __real_name_hash(struct troupe_bytes kind, struct troupe_bytes id);
+uint64_t __wrap_name_hash(struct troupe_bytes kind, struct troupe_bytes id);
+
+/* Gives all ids that begin with "twin" the same hash. */
+uint64_t __wrap_name_hash(struct troupe_bytes kind, struct troupe_bytes id)
+{
+    bool is_twin = id.len > 4 && memcmp(id.data, "twin", 4) == 0;
+    return __real_name_hash(kind, is_twin ? troupe_bytes_of("twin") : id);
+}
+
 static void count_loads(struct testcluster *tc, uint32_t n, const struct store_request *request,
                         struct testcluster_fate *fate)
 {
@@ -89,14 +99,15 @@ static void participants_load_side_by_side(void **state)
         assert_string_equal(balance(0, TEXT("fan%zu", i)), "1");
 }
 
-static void the_participants_of_one_request_load_side_by_side(void **state)
+static void the_calls_of_one_request_restart_once_each(void **state)
 {
-    assert_in_range(run_crowd(adds, CROWD, CROWD), 1, 4);
+    assert_in_range(run_crowd(adds, CROWD, CROWD), CROWD, CROWD + 4);
+    assert_in_range(conflicts(), CROWD - 1, CROWD);
 }
 
 static void each_link_of_a_chain_loads_side_by_side(void **state)
 {
-    assert_in_range(run_crowd(adds_a_chain, CROWD, CROWD), 2, 12);
+    assert_in_range(run_crowd(adds_a_chain, CROWD, 1), 2, 12);
 }
 
 static void a_thousand_callers_share_their_loads(void **state)
@@ -115,29 +126,27 @@ static void readers_load_side_by_side(void **state)
     assert_in_range(run_crowd(lists_a_reader, CROWD, 1), 1, 4);
 }
 
-static void a_reminder_steps_aside(void **state)
+static void a_reminder_runs_once_however_long_its_loads_take(void **state)
 {
-    assert_reply(run(ann, TEXT("remind 50 (also %s (add 1))", unloaded_beside(bob))), "100");
-    make_loads_take(5);
-    testcluster_run(&t, 45);
-    for (int i = 0; i < 30; i++) {
-        struct testcluster_peer *read = begin_call(0, wallet_call(ann, "balance", ""));
-        testcluster_run(&t, 1);
-        assert_reply(finish(read), "100");
-    }
-    assert_int_equal(conflicts(), 1);
-    assert_int_equal(loads_n, 1);
+    const char *script = "add 1";
+    for (int i = 0; i < 15; i++)
+        script = TEXT("%s; also %s (add 1)", script, unloaded_beside(bob));
+    assert_reply(run(ann, TEXT("remind 50 (%s)", script)), "100");
+    make_loads_take(TRIP_MS);
+    testcluster_run(&t, 70);
+    assert_string_equal(balance(0, ann), "101");
+    assert_int_equal(conflicts(), 0);
 }
 
-static void messages_load_side_by_side(void **state)
+static void single_forwarded_calls_load_side_by_side(void **state)
 {
-    const char *script = "add 0";
-    for (size_t i = 0; i < 10; i++)
-        script = TEXT("%s; cast %s (log %zu; also fan%zu (add 1))", script, ann, i, i);
+    struct testcluster_peer *calls[CROWD];
     make_loads_take(TRIP_MS);
-    assert_reply(run(bob, script), "100");
-    testcluster_run(&t, 4 * TRIP_MS);
-    assert_reply(call(0, ann, "entries", ""), "0123456789");
+    for (size_t i = 0; i < CROWD; i++)
+        calls[i] = begin_call(1, adds(i));
+    for (size_t i = 0; i < CROWD; i++)
+        assert_int_equal(finish(calls[i]).status, TROUPE_OK);
+    assert_in_range(trips(), 1, 3);
 }
 
 /* ---- one transaction ---- */
@@ -233,6 +242,106 @@ static void an_entitys_messages_keep_their_order(void **state)
     assert_reply(call(0, ann, "entries", ""), "abc");
 }
 
+/* Leaves ann's cast "log a" in an aside for so long. */
+static void put_a_cast_aside(uint64_t ms)
+{
+    make_loads_take(ms);
+    assert_reply(run(bob, TEXT("cast %s (log a; also %s (add 1))", ann, unloaded_beside(cat))),
+                 "100");
+    testcluster_run(&t, 10);
+    assert_string_equal(balance(0, ann), "100");
+    assert_int_equal(conflicts(), 1);
+    t.load_ns = 0;
+}
+
+/* The second cast is still in the mailbox when the partition freezes. */
+static void a_handoff_keeps_the_order(void **state)
+{
+    put_a_cast_aside(800);
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.back_ns = 500 * TESTCLUSTER_MS};
+    struct testcluster_peer *blocker = begin(0, ann, "add 1");
+    assert_reply(call(1, bob, "plain", TEXT("cast %s (log b)", ann)), "100");
+    testcluster_run(&t, 10);
+    testcluster_send(&t, 0, "$node", "self", "drain", 0, CALL_MS);
+    assert_reply(finish(blocker), "101");
+    testcluster_run(&t, 2000);
+    assert_int_equal(owned(0), 0);
+    assert_reply(call(1, ann, "entries", ""), "ab");
+}
+
+/* A node forwards 512 calls in one request. */
+static void a_batch_that_is_forwarded_in_pieces_keeps_its_order(void **state)
+{
+    static struct rpc_call calls[514];
+    for (size_t n = 513; n <= 514; n++) {
+        for (size_t i = 0; i < n; i++)
+            calls[i] = wallet_call(ann, "balance", "");
+        calls[500] = wallet_call(ann, "run", TEXT("log a; also %s (add 1)", unloaded_beside(ann)));
+        calls[512] = wallet_call(ann, "plain", "log b");
+        make_loads_take(TRIP_MS);
+        assert_reply(finish(testcluster_begin(&t, 1, calls, n, CALL_MS)), "100");
+    }
+    assert_reply(call(0, ann, "entries", ""), "abab");
+}
+
+static void a_batch_keeps_its_order_while_a_participant_is_unreachable(void **state)
+{
+    struct rpc_call calls[] = {wallet_call(ann, "run", TEXT("log a; also %s (add 1)", bob)),
+                               wallet_call(ann, "plain", "log b")};
+    t.nodes[1].refuses = TROUPE_UNAVAILABLE;
+    struct testcluster_peer *request = testcluster_begin(&t, 0, calls, 2, CALL_MS);
+    testcluster_run(&t, 200);
+    assert_reply(run(ann, "log X"), "100");
+    t.nodes[1].refuses = TROUPE_OK;
+    assert_reply(finish(request), "100");
+    assert_reply(call(0, ann, "entries", ""), "Xab");
+}
+
+/* The transaction only reads ann, so it would move on to bob. */
+static void a_transaction_that_begins_with_a_read_keeps_its_place(void **state)
+{
+    struct rpc_call calls[] = {wallet_call(ann, "run", pay(1, unloaded_beside(bob))),
+                               STEPS({ann, "balance", ""}, {bob, "run", "add 1"})};
+    make_loads_take(TRIP_MS);
+    struct testcluster_peer *request = testcluster_begin(&t, 0, calls, 2, CALL_MS);
+    testcluster_run(&t, TRIP_MS / 2);
+    assert_string_equal(balance(0, bob), "100");
+    assert_reply(finish(request), "99");
+    assert_string_equal(balance(0, bob), "101");
+}
+
+static void a_reply_does_not_wait(void **state)
+{
+    put_a_cast_aside(5 * TRIP_MS);
+    assert_reply(call(0, ann, "plain", TEXT("call %s (add 1)", bob)), "100");
+    testcluster_run(&t, 10 * TRIP_MS);
+    assert_reply(call(0, ann, "entries", ""), "ra");
+}
+
+static void entities_with_the_same_hash_share_no_aside(void **state)
+{
+    struct rpc_call calls[] = {wallet_call("twin1", "run", "add 1; also far (add 1)"),
+                               wallet_call("twin1", "plain", "add 10"),
+                               wallet_call("twin2", "run", "add 100; also away (add 1)"),
+                               wallet_call("twin2", "plain", "add 1000")};
+    assert_reply(run("twin1", "add 1; also twin2 (add 1)"), "1");
+    make_loads_take(TRIP_MS);
+    assert_reply(finish(testcluster_begin(&t, 0, calls, 4, CALL_MS)), "2");
+    assert_string_equal(balance(0, "twin1"), "12");
+    assert_string_equal(balance(0, "twin2"), "1101");
+}
+
+static void a_cast_in_an_aside_does_not_recreate_a_purged_entity(void **state)
+{
+    put_a_cast_aside(5 * TRIP_MS);
+    assert_int_equal(call(0, ann, "$purge", "").status, TROUPE_OK);
+    assert_string_equal(balance(0, ann), "0"); /* loads the entity */
+    testcluster_run(&t, 10 * TRIP_MS);
+    assert_reply(call(0, ann, "entries", ""), "");
+}
+
 /* ---- memory and stops ---- */
 
 static void participants_that_are_unloaded_at_once_do_not_starve_a_crowd(void **state)
@@ -258,13 +367,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_1_AND_3_NODES(participants_load_side_by_side),
-        ON_1_AND_3_NODES(the_participants_of_one_request_load_side_by_side),
+        ON_1_AND_3_NODES(the_calls_of_one_request_restart_once_each),
         ON_1_AND_3_NODES(each_link_of_a_chain_loads_side_by_side),
         ON_1_AND_3_NODES(a_thousand_callers_share_their_loads),
         ON_1_AND_3_NODES(clients_transactions_load_before_they_run),
         ON_1_AND_3_NODES(readers_load_side_by_side),
-        ON_1_AND_3_NODES(a_reminder_steps_aside),
-        ON_1_AND_3_NODES(messages_load_side_by_side),
+        ON_1_AND_3_NODES(a_reminder_runs_once_however_long_its_loads_take),
+        ON_NODES(3, single_forwarded_calls_load_side_by_side),
         ON_1_AND_3_NODES(an_entity_that_nobody_waits_for_is_not_restarted),
         ON_1_AND_3_NODES(a_call_that_comes_during_the_load_does_not_wait),
         ON_1_AND_3_NODES(a_load_that_takes_too_long_aborts_the_transaction),
@@ -272,6 +381,13 @@ int main(void)
         ON_1_AND_3_NODES(a_participant_that_differs_in_each_run_restarts_once),
         ON_1_AND_3_NODES(the_calls_of_a_request_keep_their_order),
         ON_1_AND_3_NODES(an_entitys_messages_keep_their_order),
+        ON_NODES(3, a_handoff_keeps_the_order),
+        ON_NODES(3, a_batch_that_is_forwarded_in_pieces_keeps_its_order),
+        ON_NODES(2, a_batch_keeps_its_order_while_a_participant_is_unreachable),
+        ON_1_AND_3_NODES(a_transaction_that_begins_with_a_read_keeps_its_place),
+        ON_NODES(1, a_reply_does_not_wait),
+        ON_NODES(1, entities_with_the_same_hash_share_no_aside),
+        ON_NODES(1, a_cast_in_an_aside_does_not_recreate_a_purged_entity),
         WALLETS(participants_that_are_unloaded_at_once_do_not_starve_a_crowd),
         ON_NODES(1, a_node_stops_while_calls_wait_for_loads),
     };

@@ -62,8 +62,8 @@ static void a_participant_cannot_ask_for_a_change(void **state)
     expect(p, TROUPE_OK, "2");
 }
 
-/* The second payment's first run is dry: its refusal counts for nothing. */
-static void calls_of_one_request_run_again_in_order_after_a_load(void **state)
+/* The second payment does not use `also`, although its method has done so. */
+static void a_call_behind_a_transaction_that_steps_aside_runs_once(void **state)
 {
     struct rpc_call calls[] = {till_call("a", "pay", sequence + 1),
                                till_call("a", "pay", sequence + 2), till_call("a", "get", 0)};
@@ -71,21 +71,36 @@ static void calls_of_one_request_run_again_in_order_after_a_load(void **state)
     struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 3, LONG_MS);
     struct invocation first = next_invocation();
     answer(first, PAYS(2, ALSO("far")));
-    struct invocation second = next_invocation();
-    assert_int_equal(second.calls_n, 1);
-    answer(second, REFUSES);
     assert_false(testcluster_until(&t, has_invocation, 0, 90));
 
     struct invocation again = next_invocation();
     assert_true(again.again && again.random == first.random);
     answer(again, PAYS(2, ALSO("far")));
     answer(next_invocation(), PAYS(1));
-    again = next_invocation();
-    assert_true(again.again && again.random == second.random);
-    answer(again, PAYS(3));
+    struct invocation second = next_invocation();
+    assert_true(!second.again && second.random != first.random);
+    answer(second, PAYS(3));
     answer(next_invocation(), "['read',33,null,[]]");
     expect(p, TROUPE_OK, "33");
     expect_paid("a", 3);
+    expect_no_invocation();
+}
+
+static void events_do_not_keep_a_cast_aside(void **state)
+{
+    cause("['subscribe','news']");
+    struct rpc_call call = till_call("b", "pay", ++sequence);
+    testcluster_begin(&t, 0, &call, 1, LONG_MS);
+    answer(next_invocation(), PAYS(2, "['cast','till','a','pay',null],"
+                                      "['publish','news',1],['publish','news',2]"));
+    struct invocation cast = next_invocation();
+    t.load_ns = 100 * TESTCLUSTER_MS;
+    answer(cast, PAYS(2, ALSO("far")));
+    struct invocation event = next_invocation();
+    assert_non_null(strstr(manual.call, "event"));
+    testcluster_run(&t, 200);
+    answer(event, PAYS(2));
+    assert_int_equal(next_invocation().random, cast.random);
 }
 
 /* Lets the payment ask till/c, and then add till/b. */
@@ -391,6 +406,47 @@ static void a_hot_entity_shares_a_commit(void **state)
     assert_int_equal(t.fault.n, 2);
 }
 
+/* Makes n payments that wait together and take 1 ms each. Returns the number of their commits. */
+static uint32_t commits_of_payments(uint32_t n)
+{
+    struct testcluster_peer *last = NULL;
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = n;
+    for (uint32_t i = 0; i < n; i++)
+        last = begin_payment();
+    for (uint32_t i = 0; i < n; i++) {
+        struct invocation first = next_invocation();
+        testcluster_run(&t, 1);
+        answer(first, PAYS(2, ALSO("b")));
+        answer(next_invocation(), PAYS(2));
+    }
+    expect(last, TROUPE_OK, "2");
+    return n - t.fault.n;
+}
+
+static void a_batch_stays_open_for_four_commit_times(void **state)
+{
+    assert_int_equal(commits_of_payments(4), 1); /* a commit takes 1 ms */
+    assert_int_equal(commits_of_payments(7), 2);
+    t.save_ns = 2 * TESTCLUSTER_MS;
+    commits_of_payments(1);
+    assert_int_equal(commits_of_payments(11), 1);
+    assert_int_equal(commits_of_payments(15), 2);
+    t.save_ns = 50 * TESTCLUSTER_MS;
+    commits_of_payments(1);
+    assert_int_equal(commits_of_payments(15), 1);
+    assert_int_equal(commits_of_payments(19), 2);
+}
+
+static void a_lone_caller_does_not_wait_for_a_batch_to_close(void **state)
+{
+    t.save_ns = 3 * TESTCLUSTER_MS;
+    commits_of_payments(1);
+    uint64_t began_ns = t.now.mono_ns;
+    commits_of_payments(1);
+    assert_in_range((t.now.mono_ns - began_ns) / TESTCLUSTER_MS, 5, 7);
+}
+
 static void a_result_on_top_of_a_batch_waits_for_the_commit(void **state)
 {
     struct testcluster_peer *p[2];
@@ -484,7 +540,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_refusal_restores_the_state),
         TEST(a_participant_cannot_ask_for_a_change),
-        TEST(calls_of_one_request_run_again_in_order_after_a_load),
+        TEST(a_call_behind_a_transaction_that_steps_aside_runs_once),
+        TEST(events_do_not_keep_a_cast_aside),
         TEST(a_method_can_read_before_also),
         TEST(a_method_cannot_write_before_also),
         TEST(a_transaction_gives_way_to_an_ask_that_it_waits_for),
@@ -503,6 +560,8 @@ int main(void)
         TEST(a_transaction_outlives_its_caller),
         TEST(a_result_with_also_outlives_its_caller),
         TEST(a_hot_entity_shares_a_commit),
+        TEST(a_batch_stays_open_for_four_commit_times),
+        TEST(a_lone_caller_does_not_wait_for_a_batch_to_close),
         TEST(a_result_on_top_of_a_batch_waits_for_the_commit),
         TEST(a_rollback_drops_the_results_on_top_of_the_batch),
         TEST(a_retry_waits_for_a_clients_transaction),

@@ -65,6 +65,8 @@ static int run_effect(struct troupe_ctx *ctx, const struct command *c)
     }
     if (is(c, "cast"))
         return troupe_cast(ctx, "wallet", argument, "run", c->script);
+    if (is(c, "call"))
+        return troupe_call(ctx, "wallet", argument, "run", c->script, 1000, 0);
     if (is(c, "send"))
         return troupe_send(ctx, "wallet", argument, "run", c->script, 0);
     if (is(c, "hint"))
@@ -148,6 +150,8 @@ static enum troupe_outcome on_info(struct troupe_ctx *ctx, void *state,
     char text[TEXT_BYTES] = "";
     if (info->type == TROUPE_INFO_REMINDER || info->type == TROUPE_INFO_TIMER)
         return run_script(ctx, state, info->payload);
+    if (info->type == TROUPE_INFO_REPLY)
+        return run_script(ctx, state, troupe_bytes_of("log r"));
     if (info->type != TROUPE_INFO_ENTRIES)
         return TROUPE_UNCHANGED;
     for (size_t i = 0; i < info->entries_n; i++) {

@@ -13,6 +13,7 @@
  *   try N                the same, but replies "no" instead of refusing
  *   also ID (SCRIPT)     adds `run` of another wallet to the transaction
  *   cast ID (SCRIPT)     the same as a cast, or with `send` as a durable send
+ *   call ID (SCRIPT)     the same as a call, whose reply appends "r" to the log
  *   fresh (SCRIPT)       `also`, for another new wallet in each run
  *   hint ID (SCRIPT)     a durable send to `volatile`
  *   remind MS (SCRIPT)   runs the script later as a transaction, or with `timer` as a timer

@@ -18,7 +18,7 @@
 
 /* JSON in these tests has single quotes. */
 #define TILL_HELLO(more_methods)                                                                   \
-    "{'protocol':1,'kinds':[{'name':'till','handles':['reminder','timer'],'methods':"              \
+    "{'protocol':1,'kinds':[{'name':'till','handles':['reminder','timer','event'],'methods':"      \
     "[" more_methods "{'name':'pay','timeout_ms':60000},{'name':'get','keep':'read'}]}]}"
 #define FIRST_HELLO TILL_HELLO("{'name':'refund','internal':true},{'name':'tip'},")
 #define PAID        "['durable',7,{'paid':7},[]]"

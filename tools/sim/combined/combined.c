@@ -85,11 +85,11 @@ bool combined__excuses(struct world *w, const struct order *o, enum excuse excus
     return excuse_if(w, excuse, o->timeline != w->timeline);
 }
 
-WRAP(void, aside_add, (struct entities * es, struct aside *a, struct message *m, uint32_t parts_n))
+WRAP(void, aside_add, (struct entities * es, struct aside *a, struct message *m))
 {
     if (troupe_bytes_equal(es->kinds->all[m->kind].name, troupe_bytes_of(member_kind.name)))
         the_world->stats.combined.stepped_aside++;
-    __real_aside_add(es, a, m, parts_n);
+    __real_aside_add(es, a, m);
 }
 
 void combined_print(const struct world *w)
