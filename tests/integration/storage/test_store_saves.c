@@ -595,6 +595,29 @@ static void a_load_keeps_one_plan_that_reads_by_key(void **state)
     assert_int_equal(plans, 0);
 }
 
+static void a_plan_of_an_empty_table_drops_wakes_by_key(void **state)
+{
+    static const char DROP[] = "SELECT troupe.wake_drop(t.id(), '{5,5}', '{k,k}', '{7,none}')";
+    static const char READ[] = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_all_tables"
+                               " WHERE relid = 'troupe.wake'::regclass";
+    begin(CONTRACT_DEADLINE_MS);
+    sql("DELETE FROM troupe.wake");
+    sql("VACUUM FULL ANALYZE troupe.wake");
+    sql("BEGIN");
+    sql(pg_op(PG_BY_KEY)->sql);
+    sql(DROP);
+    sql("INSERT INTO troupe.wake (cluster_id, pid, kind, id, due_ms, reminders_n, sends_n, "
+        "parked_n)"
+        " SELECT t.id(), 5, 'k', g::text::bytea, g, 1, 0, 0 FROM generate_series(1, 2000) g");
+    long before = sql(READ);
+    sql(DROP);
+    long read = sql(READ) - before, left = sql("SELECT count(*) FROM troupe.wake");
+    sql("ROLLBACK");
+    end();
+    assert_in_range(read, 1, 2);
+    assert_int_equal(left, 1999);
+}
+
 static void a_locked_row_is_gone_around(void **state)
 {
     struct contract_request q;
@@ -830,6 +853,7 @@ int main(void)
         cmocka_unit_test(wrong_beliefs_change_nothing),
         cmocka_unit_test(a_plan_of_a_small_table_reads_by_key),
         cmocka_unit_test(a_load_keeps_one_plan_that_reads_by_key),
+        cmocka_unit_test(a_plan_of_an_empty_table_drops_wakes_by_key),
         cmocka_unit_test(a_locked_row_is_gone_around),
         cmocka_unit_test(a_pair_holds_up_no_save),
         cmocka_unit_test(a_rescue_sees_the_claim_that_it_has_waited_for),
