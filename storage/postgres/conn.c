@@ -258,10 +258,11 @@ static void arrive(struct pg_conn *c)
 }
 
 /* Returns why a server that takes no writes is of no use. Where there is only one, that is for the
- * database to say, and what a pooler has behind it may change. */
+ * database to say, and what a pooler has behind it may change. The extra connection never writes,
+ * so the database would never say it. */
 static const char *on_takes_writes(struct pg_conn *c, const PGresult *result)
 {
-    bool is_only = c->dial.hosts.n == 1 && !pg_dial_has_more(c);
+    bool is_only = c->dial.hosts.n == 1 && !pg_dial_has_more(c) && !pg_extra_is(c);
     c->takes_writes = strcmp(PQgetvalue(result, 0, 0), "off") == 0;
     return c->takes_writes || is_only ? NULL : "the server is read-only";
 }

@@ -14,6 +14,9 @@
 enum {
     HANGS_MS = 1000,
     AWAY_MS = 100, /* then other connections are the better choice */
+    /* So they are for a write that a much later one has overtaken: it probably waits for a lock. */
+    OVERTAKEN_MS = 10,
+    AWAY_LOAD = 2 * PG_PIPELINE_MAX, /* outweighs the preferences of postgres.c */
     SLOW_FOR_MS = 60000,
 };
 
@@ -70,6 +73,10 @@ bool pg_hang_is_sure(struct pg_conn *c, uint64_t now_ms)
 unsigned pg_hang_load(const struct pg_conn *c, uint64_t now_ms)
 {
     const struct pg_task *t = head_of(c);
-    bool away = t != NULL && (t->extra_ms > 0 || now_ms - t->sent_ms > AWAY_MS);
-    return c->in_flight + (away ? PG_PIPELINE_MAX : 0);
+    if (t == NULL)
+        return 0;
+    bool overtaken =
+        store_op_writes(c->head->op) && c->store->hang.written_ms > t->sent_ms + OVERTAKEN_MS;
+    bool away = overtaken || t->extra_ms > 0 || now_ms - t->sent_ms > AWAY_MS;
+    return c->in_flight + (away ? AWAY_LOAD : 0);
 }

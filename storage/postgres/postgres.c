@@ -1,6 +1,7 @@
 /* The Postgres store: requests wait for a connection and go to the one that has the least to do.
  * The lease has a connection of its own, so that a renewal never queues behind a large commit.
- * Reads avoid connections that carry a write, for the same reason (extra.c). */
+ * Reads avoid connections that carry a write, for the same reason (extra.c). Without an extra
+ * connection, writes avoid the last of three or more while entities or entries are being read. */
 #include "storage/postgres/postgres.h"
 
 #include <limits.h>
@@ -10,6 +11,8 @@
 
 #include "common/base/invariant.h"
 #include "storage/store_impl.h"
+
+enum { READING_MS = 1000 };
 
 /* ---- requests ---- */
 
@@ -62,6 +65,12 @@ static bool carries_write(const struct pg_conn *c)
     return r != NULL;
 }
 
+static bool is_kept_for_reads(const struct pg_store *s, unsigned i, uint64_t now_ms)
+{
+    bool has_extra = s->conns_n > s->steady_n && s->conns[s->steady_n].state == PG_READY;
+    return i > 2 && i == s->steady_n - 1 && !has_extra && now_ms < s->reading_until_ms;
+}
+
 /* Returns the best of the connections that can take a request, or NULL. The extra connection comes
  * last, so that it falls idle when the others suffice. */
 static struct pg_conn *least_busy(struct pg_store *s, bool reads)
@@ -71,7 +80,8 @@ static struct pg_conn *least_busy(struct pg_store *s, bool reads)
     uint64_t now_ms = pg_now_ms(s);
     for (unsigned i = 1; i < (reads ? s->conns_n : s->steady_n); i++) {
         struct pg_conn *c = &s->conns[i];
-        unsigned load = pg_hang_load(c, now_ms) + (reads && carries_write(c) ? PG_PIPELINE_MAX : 0);
+        bool avoided = reads ? carries_write(c) : is_kept_for_reads(s, i, now_ms);
+        unsigned load = pg_hang_load(c, now_ms) + (avoided ? PG_PIPELINE_MAX : 0);
         if (!pg_conn_can_take(c) || load >= least)
             continue;
         best = c;
@@ -116,6 +126,8 @@ static void submit(struct store *base, struct store_request *r)
     s->outstanding++;
     if (t != NULL)
         t->submitted_ms = pg_now_ms(s);
+    if (r->op == STORE_LOAD || r->op == STORE_ENTRIES)
+        s->reading_until_ms = pg_now_ms(s) + READING_MS;
     if (r->op == STORE_REGISTER)
         s->lease_ttl_ms = r->u.reg.ttl_ms;
     if (t == NULL)

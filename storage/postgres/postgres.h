@@ -289,6 +289,7 @@ struct pg_store {
     unsigned conns_n;
     unsigned steady_n; /* connections that stay open; the extra one may follow them */
     struct pg_extra extra;
+    uint64_t reading_until_ms;                     /* until then, more loads are expected */
     struct pg_conn scout;                          /* see redial.c; it carries no requests */
     uint64_t scout_until_ms;                       /* 0: there is none */
     bool scout_arrived;                            /* at one of the hosts */

@@ -19,7 +19,9 @@
  * transaction, and its answer counts for the server that this look finds.
  *
  * With store-timeline = none nobody is asked (managed services may not tell), and every connection
- * is taken to lead to the same server. */
+ * that can write is taken to lead to the same server. A read-only server may be a standby or a
+ * former primary, with old data. It refuses writes by itself, but a connection may carry only
+ * reads, so each read checks that its transaction could write. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,7 +55,7 @@ const char *pg_server_question(const struct pg_store *s)
 const char *pg_server_columns(const struct pg_store *s)
 {
     if (!pg_server_is_asked(s))
-        return "";
+        return ", pg_catalog.current_setting('transaction_read_only')";
     return s->prepare ? ", " TIMELINE : ", " TIMELINE ", " SYSTEM;
 }
 
@@ -135,8 +137,12 @@ const char *pg_server_met(struct pg_conn *c, const PGresult *result)
 const char *pg_server_told(struct pg_conn *c, const PGresult *result)
 {
     int fields = PQnfields(result);
-    if (!pg_server_is_asked(c->store) || PQntuples(result) != 1 || fields <= SETTINGS_COLUMNS)
+    if (PQntuples(result) != 1 || fields <= SETTINGS_COLUMNS)
         return NULL;
+    if (!pg_server_is_asked(c->store)) {
+        bool is_writable = strcmp(PQgetvalue(result, 0, SETTINGS_COLUMNS), "off") == 0;
+        return is_writable || store_op_writes(c->head->op) ? NULL : "the server is read-only";
+    }
     const struct pg_server found = {.timeline = read_number(result, SETTINGS_COLUMNS),
                                     .system = fields > SETTINGS_COLUMNS + 1
                                                   ? read_number(result, SETTINGS_COLUMNS + 1)

@@ -47,8 +47,9 @@ static unsigned rows_statement(const struct pg_store *s, const struct store_requ
     return pg_save_has_plans(&r->u.save) ? PG_SAVE_PLANS : STORE_SAVE;
 }
 
-/* Returns whether the statement is a usual one that is no function with settings of its own. */
-static bool is_plain_statement(unsigned rows)
+/* Returns whether the statement needs PG_BY_KEY. The others are rare, or call a function that has
+ * its own planner settings. */
+static bool needs_by_key(unsigned rows)
 {
     return rows == PG_SAVE_ONE || rows == PG_SAVE_ONE_PUTS || rows == STORE_SAVE ||
            rows == PG_SAVE_PLANS;
@@ -69,7 +70,7 @@ unsigned pg_save_statements(const struct pg_store *s, const struct store_request
     if (pg_history_is_checked(r))
         statements[n++] = PG_CHECK_HISTORY;
     /* PG_BY_KEY lasts for the transaction, and must not reach the application's tables. */
-    if (is_plain_statement(rows) && !pg_tables_are_written(r))
+    if (needs_by_key(rows) && !pg_tables_are_written(r))
         statements[n++] = PG_BY_KEY;
     statements[n++] = rows;
     if (sections)

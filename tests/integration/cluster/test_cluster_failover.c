@@ -215,7 +215,7 @@ static void the_others_tell_a_node_that_nothing_breaks(void **state)
     assert_true(cluster_wait(&c, has_noticed, NULL, NOTICE_MS));
     load_wait_acks(&load, &c, ACKS, ACKS_MS);
     wait_until(&standby,
-               "SELECT count(*) = 4 FROM pg_stat_activity WHERE application_name = 'third'",
+               "SELECT count(*) IN (4, 5) FROM pg_stat_activity WHERE application_name = 'third'",
                NOTICE_MS);
     load_wait_acks(&load, &c, ACKS, ACKS_MS);
     load_stop(&load);

@@ -1,15 +1,18 @@
-/* The extra connection of the PostgreSQL store: when it is opened, refused and given back. A save
- * that waits for an advisory lock in a trigger stands for a slow commit. */
+/* The extra connection of the PostgreSQL store: when it is opened, refused and given back; and
+ * which connection a request takes. A save that waits for an advisory lock in a trigger stands for
+ * a slow commit. */
 #include <string.h>
 
 #include "storage/postgres/postgres.h"
 #include "tests/integration/fixtures/pg_fixture.h"
 #include "tests/integration/fixtures/pooler_fixture.h"
+#include "tests/integration/fixtures/tcp_switch.h"
 #include "tests/unit/storage/contract/parts.h"
 
-enum { SERVER_LIMIT = 97, CROWD_MAX = 100 };
+enum { SERVER_LIMIT = 97, CROWD_MAX = 100, QUEUED_MAX = 16 };
 
-static struct pg_fixture server;
+static struct pg_fixture server, standby;
+static struct tcp_switch port;
 static struct pooler_fixture pooler;
 static bool has_server;
 static char owner_url[CONTRACT_URL_BYTES], plain_url[CONTRACT_URL_BYTES];
@@ -20,11 +23,20 @@ static PGconn *crowd[CROWD_MAX];
 static size_t crowd_n;
 static struct contract_request save;
 static uint64_t generation, epoch;
+static struct contract_request queued[QUEUED_MAX];
+static size_t queued_n;
 
 #define UNTIL(condition)                                                                           \
     for (uint64_t until_ms = pg_now_ms(pg) + CONTRACT_DEADLINE_MS; !(condition);                   \
          contract_turn(&s))                                                                        \
     assert_true(pg_now_ms(pg) < until_ms)
+
+/* Waits until the extra connection is closed, for another reason than that it was idle. */
+#define UNTIL_GIVEN_BACK()                                                                         \
+    do {                                                                                           \
+        pg->extra.wanted_until_ms = UINT64_MAX;                                                    \
+        UNTIL(extra->state == PG_DOWN);                                                            \
+    } while (0)
 
 static void sql(const char *text)
 {
@@ -66,8 +78,7 @@ static void on_tick(uv_timer_t *timer)
 {
 }
 
-/* Opens a store with one connection besides the lease's, as each of a machine's nodes has. */
-static void begin(const char *url, bool prepares)
+static void begin_with(struct store_options options)
 {
     static int clusters_n;
     char errmsg[STORE_ERRMSG_BYTES], cluster[16];
@@ -78,21 +89,34 @@ static void begin(const char *url, bool prepares)
     uv_loop_init(&s.loop);
     uv_timer_init(&s.loop, &s.tick);
     uv_timer_start(&s.tick, on_tick, 10, 10);
-    const struct store_options options = {.url = url,
-                                          .cluster = cluster,
-                                          .partitions = CONTRACT_PARTITIONS,
-                                          .loop = &s.loop,
-                                          .connections = 1,
-                                          .extra_connection = true,
-                                          .statement_timeout_ms = CONTRACT_DEADLINE_MS,
-                                          .prepared_statements = prepares,
-                                          .log = on_log};
+    options.cluster = cluster;
+    options.partitions = CONTRACT_PARTITIONS;
+    options.loop = &s.loop;
+    options.statement_timeout_ms = CONTRACT_DEADLINE_MS;
+    options.log = on_log;
     assert_int_equal(store_open(&s.store, &options, errmsg), 0);
     pg = (struct pg_store *)(void *)s.store;
-    extra = &pg->conns[2];
+    extra = &pg->conns[pg->steady_n];
     generation = contract_must_register(&s, "a", 1);
     epoch = contract_must_claim(&s, "a", generation, 5);
+    for (unsigned i = 0; i < pg->steady_n; i++)
+        UNTIL(pg->conns[i].state == PG_READY);
     s.warns_n = 0;
+}
+
+/* Opens a store with one connection besides the lease's, as each of a machine's nodes has. */
+static void begin(const char *url, bool prepares)
+{
+    begin_with((struct store_options){
+        .url = url, .connections = 1, .extra_connection = true, .prepared_statements = prepares});
+}
+
+static void finish_queued(void)
+{
+    while (queued_n > 0) {
+        assert_int_equal(contract_wait(&s, &queued[--queued_n]), 0);
+        contract_free(&queued[queued_n]);
+    }
 }
 
 static void fill(size_t n)
@@ -110,9 +134,13 @@ static int end(void **state)
     if (pg == NULL)
         return 0;
     fill(0);
+    sql("ALTER SYSTEM RESET default_transaction_read_only");
+    sql("SELECT pg_reload_conf()");
+    finish_queued();
     contract_close(&s);
     pooler_fixture_close(&pooler);
     pg = NULL;
+    sql("BEGIN READ WRITE; ALTER ROLE plain RESET ALL; COMMIT");
     sql("ALTER ROLE plain LOGIN CONNECTION LIMIT -1; ALTER DATABASE postgres CONNECTION LIMIT -1");
     return 0;
 }
@@ -190,6 +218,7 @@ static void it_is_given_back_when_idle(void **state)
     assert_true(gets_extra());
     pg->extra.wanted_until_ms = 1;
     load(); /* the steady connection is free */
+    assert_int_equal(pg->extra.wanted_until_ms, 1);
     UNTIL(extra->state == PG_DOWN);
     assert_int_equal(s.warns_n, 0);
 }
@@ -199,7 +228,7 @@ static void it_is_given_back_when_another_connection_is_lost(void **state)
     begin(plain_url, true);
     assert_true(gets_extra());
     pg_conn_break(&pg->conns[1], "the test closes it");
-    UNTIL(extra->state == PG_DOWN);
+    UNTIL_GIVEN_BACK();
     load();
 }
 
@@ -209,7 +238,7 @@ static void a_quarter_of_the_server_stays_free(void **state)
     fill(SERVER_LIMIT - SERVER_LIMIT / 4 - 3);
     UNTIL(gets_extra()); /* the sessions of other tests may still be ending */
     fill(crowd_n + 1);
-    UNTIL(extra->state == PG_DOWN);
+    UNTIL_GIVEN_BACK();
     assert_false(gets_extra());
     fill(SERVER_LIMIT - 2);
     assert_false(gets_extra());
@@ -247,6 +276,125 @@ static void none_is_opened_behind_a_pooler(void **state)
     assert_int_equal(extra->failures, 0);
 }
 
+/* ---- the choice of a connection ---- */
+
+/* Submits a load or a save, and returns the index of the connection that has taken it. */
+static unsigned queue(enum store_op op)
+{
+    static struct store_row rows[QUEUED_MAX];
+    static char ids[QUEUED_MAX][2];
+    struct contract_request *q = &queued[queued_n];
+    struct store_row *row = &rows[queued_n];
+    ids[queued_n][0] = (char)('a' + queued_n);
+    *row = contract_row(5, ids[queued_n++], epoch, 1, "state");
+    contract_init(q, op);
+    if (op == STORE_LOAD)
+        q->r.u.load = (struct store_load){.keys = &row->key, .keys_n = 1};
+    else
+        q->r.u.save =
+            (struct store_save){.name = "a", .generation = generation, .rows = row, .rows_n = 1};
+    contract_submit(&s, q);
+    unsigned i = 0;
+    while (i < pg->conns_n && pg->conns[i].tail != &q->r.next)
+        i++;
+    return i;
+}
+
+static void set_age(size_t request, uint64_t ms)
+{
+    struct pg_task *t = queued[request].r.impl;
+    t->sent_ms = pg_now_ms(pg) - ms;
+}
+
+static void reads_prefer_a_commit_to_a_silent_connection(void **state)
+{
+    begin_with((struct store_options){.url = plain_url, .connections = 2});
+    assert_int_equal(queue(STORE_LOAD), 1);
+    set_age(0, 200);
+    assert_int_equal(queue(STORE_SAVE), 2);
+    assert_int_equal(queue(STORE_LOAD), 2);
+}
+
+static void saves_avoid_one_that_was_overtaken(void **state)
+{
+    begin_with((struct store_options){.url = plain_url, .connections = 2});
+    assert_int_equal(queue(STORE_SAVE), 1);
+    set_age(0, 20);
+    pg->hang.written_ms = pg_now_ms(pg);
+    assert_int_equal(queue(STORE_SAVE), 2);
+    assert_int_equal(queue(STORE_SAVE), 2);
+}
+
+static void one_of_three_is_kept_for_reads_while_there_are_any(void **state)
+{
+    begin_with((struct store_options){.url = plain_url, .connections = 3});
+    for (unsigned i = 1; i <= 3; i++)
+        assert_int_equal(queue(STORE_SAVE), i);
+    finish_queued();
+    load();
+    assert_int_not_equal(pg->reading_until_ms, 0);
+    pg->reading_until_ms = UINT64_MAX;
+    for (unsigned i = 0; i < 4; i++)
+        assert_in_range(queue(STORE_SAVE), 1, 2);
+    assert_int_equal(queue(STORE_LOAD), 3);
+}
+
+/* ---- read-only servers, with store-timeline = none ---- */
+
+static void none_is_opened_to_a_read_only_server(void **state)
+{
+    begin_with((struct store_options){
+        .url = plain_url, .connections = 1, .extra_connection = true, .timeline_none = true});
+    sql("ALTER ROLE plain SET default_transaction_read_only = on");
+    assert_false(gets_extra());
+    assert_int_equal(extra->failures, 1);
+}
+
+static void a_server_that_became_read_only_answers_no_read(void **state)
+{
+    begin_with((struct store_options){.url = plain_url, .connections = 1, .timeline_none = true});
+    sql("ALTER SYSTEM SET default_transaction_read_only = on");
+    sql("SELECT pg_reload_conf()");
+    UNTIL(pg_fixture_is(&server, "postgres",
+                        "SELECT current_setting('transaction_read_only')::bool"));
+    queue(STORE_LOAD);
+    UNTIL(queued[0].done || pg->conns[1].state == PG_DOWN);
+    assert_false(queued[0].done);
+    assert_string_equal(pg->last_error, "the server is read-only");
+}
+
+static void a_standby_answers_no_read(void **state)
+{
+    char path[TCP_SWITCH_PATH_BYTES], url[CONTRACT_URL_BYTES];
+    struct contract_request q;
+    if (!has_server)
+        skip();
+    pg_fixture_follow(&standby, &server);
+    snprintf(path, sizeof path, "%s/.s.PGSQL.5432", server.dir);
+    tcp_switch_open(&port, path);
+    snprintf(url, sizeof url, "postgresql://plain@127.0.0.1:%d/postgres", port.port);
+    pg_fixture_sql(&standby, "postgres", "SELECT pg_wal_replay_pause()");
+    begin_with((struct store_options){.url = url, .connections = 2, .timeline_none = true});
+    begin_save();
+    finish_save();
+    snprintf(path, sizeof path, "%s/.s.PGSQL.5432", standby.dir);
+    tcp_switch_steer(&port, path);
+    pg_conn_break(&pg->conns[1], "the test closes it");
+    UNTIL(pg->conns[1].state == PG_READY);
+    assert_true(contract_must_load(&s, &q, 5, "x"));
+    contract_free(&q);
+}
+
+static int end_standby(void **state)
+{
+    end(state);
+    if (has_server) {
+        tcp_switch_close(&port);
+        pg_fixture_close(&standby);
+    }
+    return 0;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -257,6 +405,12 @@ int main(void)
         cmocka_unit_test_teardown(the_limits_of_the_role_and_the_database_count, end),
         cmocka_unit_test_teardown(a_refusal_is_quiet, end),
         cmocka_unit_test_teardown(none_is_opened_behind_a_pooler, end),
+        cmocka_unit_test_teardown(reads_prefer_a_commit_to_a_silent_connection, end),
+        cmocka_unit_test_teardown(saves_avoid_one_that_was_overtaken, end),
+        cmocka_unit_test_teardown(one_of_three_is_kept_for_reads_while_there_are_any, end),
+        cmocka_unit_test_teardown(none_is_opened_to_a_read_only_server, end),
+        cmocka_unit_test_teardown(a_server_that_became_read_only_answers_no_read, end),
+        cmocka_unit_test_teardown(a_standby_answers_no_read, end_standby),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
