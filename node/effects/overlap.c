@@ -4,10 +4,10 @@
 #include "storage/store.h"
 
 enum {
-    NEAR_NS = 1000000, /* up to this floor, a commit's time is mostly work */
+    NEAR_NS = 1000000, /* up to this base, a commit's time is mostly work */
     SMALL_ROWS = 8,
     SMALL_BYTES = 64 << 10,
-    /* Of the floor. At 200, a call would be as quick if it waited for the commit before. */
+    /* Of the base. At 200, a call would be as quick if it waited for the commit before. */
     SLOW_PERCENT = 175,
 };
 
@@ -21,22 +21,36 @@ static bool is_small(const struct store_row *rows, size_t rows_n)
     return bytes <= SMALL_BYTES;
 }
 
-static void measure_floor(struct overlap *o, uint64_t took_ns, bool small)
+static bool is_mapped(const struct store_row *rows, size_t rows_n)
 {
-    if (o->alone.n == 0 || took_ns < o->alone.least_ns)
-        o->alone.least_ns = took_ns;
-    o->alone.has_small |= small;
-    if (++o->alone.n < OVERLAP_SAMPLES)
-        return;
-    if (o->alone.has_small)
-        o->floor_ns = o->alone.least_ns;
-    o->alone.n = 0;
-    o->alone.has_small = false;
+    for (size_t i = 0; i < rows_n; i++) {
+        if (rows[i].tables != STORE_TABLES_NOTHING)
+            return true;
+    }
+    return false;
 }
 
-static void add_to_trial(struct overlap *o, uint64_t took_ns)
+static void measure_base(struct overlap_base *b, uint64_t took_ns, bool was_first, bool small)
 {
-    o->trial.slow_n += took_ns * 100 > o->floor_ns * SLOW_PERCENT;
+    if (took_ns < b->ns)
+        b->ns = took_ns;
+    if (!was_first)
+        return;
+    if (b->alone.n == 0 || took_ns < b->alone.least_ns)
+        b->alone.least_ns = took_ns;
+    b->alone.has_small |= small;
+    if (++b->alone.n < OVERLAP_SAMPLES)
+        return;
+    if (b->alone.has_small)
+        b->ns = b->alone.least_ns;
+    b->alone.n = 0;
+    b->alone.has_small = false;
+}
+
+/* Without a base the trial fails, and the base is measured during the pause. */
+static void add_to_trial(struct overlap *o, uint64_t took_ns, uint64_t base_ns)
+{
+    o->trial.slow_n += took_ns * 100 > base_ns * SLOW_PERCENT;
     if (++o->trial.n < OVERLAP_SAMPLES)
         return;
     if (o->trial.slow_n <= OVERLAP_SAMPLES / 2)
@@ -53,19 +67,19 @@ void overlap_note(struct overlap *o, uint64_t sent_ns, uint64_t now_ns,
     uint64_t took_ns = now_ns - sent_ns;
     bool was_first = sent_ns >= o->answered_ns; /* no commit has ended during this one */
     o->answered_ns = now_ns;
-    if (took_ns < o->floor_ns)
-        o->floor_ns = took_ns;
-    if (was_first)
-        measure_floor(o, took_ns, is_small(rows, rows_n));
-    else if (overlap_pays(o))
-        add_to_trial(o, took_ns);
+    bool small = is_small(rows, rows_n), mapped = is_mapped(rows, rows_n);
+    measure_base(&o->base, took_ns, was_first, small);
+    if (mapped)
+        measure_base(&o->mapped_base, took_ns, was_first, small);
+    if (!was_first && overlap_pays(o))
+        add_to_trial(o, took_ns, mapped ? o->mapped_base.ns : o->base.ns);
     if (o->pause_left_n > 0)
         o->pause_left_n--;
 }
 
 bool overlap_pays(const struct overlap *o)
 {
-    return o->floor_ns > NEAR_NS && o->pause_left_n == 0;
+    return o->base.ns > NEAR_NS && o->pause_left_n == 0;
 }
 
 size_t overlap_rows_needed(const struct overlap *o, size_t fresh_n, bool awaited)

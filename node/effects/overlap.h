@@ -1,4 +1,5 @@
-/* Decides when a node starts a commit while others are in flight. Saves and transactions share it.
+/* Decides when a node starts a commit while others are in flight. Saves and transactions follow
+ * the same rule, each with their own measurements.
  *
  * Near the database, commits go one after the other: each gathers what arrived during the last,
  * and few large commits cost less than many small ones. A call then takes up to two commit times.
@@ -7,11 +8,12 @@
  *
  * Two measurements tell these cases apart, as the base and the actual round trip do in TCP Vegas:
  *
- *   the floor   is the shortest recent commit time. Only a small commit with none ahead of it can
- *               raise the floor, so size and queueing do not count as distance.
- *   a trial     compares overlapping commits with the floor. If most take much longer, they queue
+ *   the base    is the shortest recent commit time. Only a small commit with none ahead of it can
+ *               raise the base, so size and queueing do not count as distance.
+ *   a trial     compares overlapping commits with the base. If most take much longer, they queue
  *               for a disk, a processor or a single writer. Overlapping then pauses, for twice as
- *               long after each failed trial.
+ *               long after each failed trial. Commits that write mapped tables take longer by
+ *               themselves, so they are compared with a base of their own.
  *
  * A zeroed struct is ready, and assumes a near database. */
 #ifndef TROUPE_NODE_EFFECTS_OVERLAP_H
@@ -24,20 +26,25 @@
 enum {
     OVERLAP_ROWS = 32,     /* waiting rows that justify each further commit at any distance */
     OVERLAP_AWAY_MS = 100, /* an older commit no longer counts: it may have met a lock, or hang */
-    OVERLAP_SAMPLES = 16,  /* commits per measurement of the floor, and per trial */
+    OVERLAP_SAMPLES = 16,  /* commits per measurement of the base, and per trial */
     OVERLAP_PAUSE_MAX = 2048, /* commits */
 };
 
 struct store_row;
 
-struct overlap {
-    uint64_t floor_ns;
-    uint64_t answered_ns; /* of the latest commit */
+struct overlap_base {
+    uint64_t ns; /* 0: not measured yet */
     struct {
         uint64_t least_ns;
         uint32_t n;
         bool has_small;
-    } alone; /* the next floor */
+    } alone; /* the next base */
+};
+
+struct overlap {
+    struct overlap_base base;        /* of all commits */
+    struct overlap_base mapped_base; /* of those that write mapped tables */
+    uint64_t answered_ns;            /* of the latest commit */
     struct {
         uint32_t n, slow_n;
     } trial;

@@ -371,7 +371,7 @@ struct entities {
     uint32_t load_failures;   /* consecutive failed loads */
     uint32_t load_batch_size; /* current limit of keys per request: see persist/batch_size.c */
     struct save_batch *saves; /* array of saves_in_flight_max batches */
-    struct overlap overlap;   /* of saves and transactions */
+    struct overlap save_overlap, transaction_overlap;
     uint32_t saves_used;
     bool hurried;             /* a save became urgent after entities_collect flushed */
     uint8_t kinds_held_n;     /* kinds with a tripped breaker */

@@ -179,7 +179,7 @@ static void start(struct node *n)
         .save_rows_max = 16,
         .load_keys_max = 16,
         .loads_in_flight_max = 2,
-        .saves_in_flight_max = 2,
+        .saves_in_flight_max = run->number % 2 == 1 ? 8 : 2, /* odd runs are far: faults/disk.c */
         .entities_max =
             group_is_on(w, GROUP_EVICTIONS) ? 1 + dice_below(&w->dice, ENTITIES_MAX) : 0,
         .outage_grace_ms = n->outage_grace_ms,

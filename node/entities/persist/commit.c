@@ -221,6 +221,7 @@ static void finish_batch(struct entities *es, struct save_batch *b)
     b->used = false;
     INVARIANT(es->saves_used > 0);
     es->saves_used--;
+    arena_reset(&b->arena);
     arena_reset(&b->outputs);
 }
 
@@ -235,7 +236,8 @@ static void note_speed(struct entities *es, const struct save_batch *b, uint32_t
 {
     uint64_t took_ns = es->fx->now.mono_ns - b->sent_ns + 1;
     save__count_commit(es, b->sent_ns);
-    overlap_note(&es->overlap, b->sent_ns, es->fx->now.mono_ns, b->rows + b->done_n, b->part_n);
+    overlap_note(&es->save_overlap, b->sent_ns, es->fx->now.mono_ns, b->rows + b->done_n,
+                 b->part_n);
     es->rows_saved_n += rows;
     if (rows >= OVERLAP_ROWS) {
         uint64_t rate = rows * NS_PER_S / took_ns;

@@ -19,9 +19,16 @@
 
 enum {
     SAVE_FILL_MS = 20, /* for one commit */
-    /* The other flights only hide distance: more large commits would just queue at the store. */
+    /* The other flights only hide distance: more large commits would just queue at the store. They
+     * carry only changes that somebody waits for, up to a share of save_bytes_max. */
     GATHERED_FLIGHTS_MAX = 3,
+    SMALL_FLIGHT_DIVISOR = 16,
 };
+
+static bool gathers(const struct entities *es, const struct save_batch *b)
+{
+    return b - es->saves < GATHERED_FLIGHTS_MAX;
+}
 
 /* Entities that were dropped meanwhile are in no table: nobody else knows them. */
 static void save_free_dropped(struct entities *es, const struct save_batch *b)
@@ -118,7 +125,7 @@ int save__capture(struct entities *es, struct entity *e, struct arena *arena, st
 static struct entity *next_entity(struct entities *es, const struct save_batch *b)
 {
     struct entity *e = entity__pop(b->around ? &es->locked.queue : &es->durable_queue);
-    return e != NULL || b->around ? e : entity__pop(&es->due_queue);
+    return e != NULL || b->around || !gathers(es, b) ? e : entity__pop(&es->due_queue);
 }
 
 /* States whose kind takes long to write them leave with several commits, so that the node has time
@@ -132,10 +139,12 @@ static bool takes_long(const struct entities *es, const struct save_batch *b, ui
 
 static void save_fill(struct entities *es, struct save_batch *b)
 {
-    size_t bytes = 0;
+    size_t bytes = 0, bytes_max = es->self->config.save_bytes_max;
+    if (!gathers(es, b))
+        bytes_max = bytes_max / SMALL_FLIGHT_DIVISOR + 1;
     struct entity *e;
     uint64_t began_ns = turn_clock_ns(&es->fx->turn);
-    while (b->rows_n < es->self->config.save_rows_max && bytes < es->self->config.save_bytes_max &&
+    while (b->rows_n < es->self->config.save_rows_max && bytes < bytes_max &&
            !takes_long(es, b, began_ns) && (e = next_entity(es, b)) != NULL) {
         INVARIANT(e->saving == 0 && !entity__is_clean(e));
         uint32_t pid = entity__pid(es, e);
@@ -242,14 +251,14 @@ static uint64_t away_ns(const struct entities *es, uint32_t *fresh_n)
 }
 
 /* Returns whether enough waits to justify one more commit in flight. */
-static bool is_worth_a_flight(const struct entities *es)
+static bool is_worth_a_flight(const struct entities *es, const struct save_batch *b)
 {
     uint32_t fresh_n, n = 0;
     bool awaited = !list_is_empty(&es->durable_queue);
-    if (es->saves_used >= GATHERED_FLIGHTS_MAX && !(awaited && overlap_pays(&es->overlap)))
+    if (!gathers(es, b) && !(awaited && overlap_pays(&es->save_overlap)))
         return false;
     away_ns(es, &fresh_n);
-    size_t needed = overlap_rows_needed(&es->overlap, fresh_n, awaited);
+    size_t needed = overlap_rows_needed(&es->save_overlap, fresh_n, awaited);
     const struct list *queues[] = {&es->durable_queue, &es->due_queue};
     for (size_t q = 0; q < 2; q++) {
         for (const struct list *l = queues[q]->next; l != queues[q] && n < needed; l = l->next)
@@ -265,10 +274,11 @@ static void begin_flight(struct entities *es, struct save_batch *b, bool around)
     b->oldest_ns = b->risk_ns = UINT64_MAX;
     b->moved_ns = es->fx->now.mono_ns;
     b->around = around;
-    arena_reset(&b->arena);
     save_fill(es, b);
-    if (b->rows_n == 0)
+    if (b->rows_n == 0) {
+        arena_reset(&b->arena);
         return;
+    }
     b->used = true;
     save__next_part(es, b);
     es->saves_used++;
@@ -290,7 +300,7 @@ void save__flush(struct entities *es)
         es->locked.retry_ns = es->fx->now.mono_ns + LOCKED_RETRY_MS * NS_PER_MS;
         begin_flight(es, b, true);
     }
-    while (is_worth_a_flight(es) && (b = free_batch(es)) != NULL)
+    while ((b = free_batch(es)) != NULL && is_worth_a_flight(es, b))
         begin_flight(es, b, false);
 }
 

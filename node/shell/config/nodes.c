@@ -13,8 +13,10 @@
 
 enum {
     CORES_PER_NODE = 2,
-    BYTES_PER_NODE = 512 << 20, /* a container without a CPU limit sees all cores of its host */
-    PORT_STEP = 100,            /* with 10, the ninth node would take 7780, the usual HTTP port */
+    BYTES_PER_NODE = 512 << 20,  /* a container without a CPU limit sees all cores of its host */
+    PORT_STEP = 100,             /* with 10, the ninth node would take 7780, the usual HTTP port */
+    REQUESTS_PER_CONNECTION = 4, /* the depth of the PostgreSQL store's pipelines */
+    SAVES_IN_FLIGHT_MAX = 8,
     DERIVED_BYTES = CONFIG_TEXT_BYTES + 80,
 };
 
@@ -154,6 +156,13 @@ static int check_last(const struct config *config, char errmsg[CONFIG_ERRMSG_BYT
 static uint64_t default_store_connections(const struct config *config)
 {
     return config->nodes > 1 ? 1 : 3;
+}
+
+uint32_t nodes_saves_in_flight(const struct config *config)
+{
+    uint64_t n = config->store_connections * REQUESTS_PER_CONNECTION;
+    return begins(config->store, "postgres") && n < SAVES_IN_FLIGHT_MAX ? (uint32_t)n
+                                                                        : SAVES_IN_FLIGHT_MAX;
 }
 
 void nodes_use_one(struct config *config)

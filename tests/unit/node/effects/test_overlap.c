@@ -15,6 +15,7 @@ struct database {
     uint64_t network_us;        /* commits spend this time side by side */
     uint64_t commit_us, row_us; /* commits spend these times one after the other */
     size_t row_bytes;
+    uint64_t tables_us; /* three of four commits write mapped tables, side by side */
 };
 
 static struct overlap overlap;
@@ -48,6 +49,8 @@ static struct outcome run(struct database db, size_t callers_n, bool measures)
         }
         for (; first < next && flights[first % FLIGHTS].done_us <= now_us; first++) {
             size_t n = flights[first % FLIGHTS].rows_n;
+            rows[0].tables =
+                db.tables_us > 0 && first % 4 > 0 ? STORE_TABLES_STATE : STORE_TABLES_NOTHING;
             if (measures)
                 overlap_note(&overlap, flights[first % FLIGHTS].sent_us * NS_PER_US,
                              now_us * NS_PER_US, rows, n);
@@ -60,7 +63,8 @@ static struct outcome run(struct database db, size_t callers_n, bool measures)
         outcome.overlaps_n += waiting_n <= out_n * OVERLAP_ROWS;
         free_us = (free_us > now_us ? free_us : now_us) + db.commit_us + waiting_n * db.row_us;
         flights[next % FLIGHTS].sent_us = now_us;
-        flights[next % FLIGHTS].done_us = free_us + db.network_us;
+        flights[next % FLIGHTS].done_us =
+            free_us + db.network_us + (next % 4 > 0 ? db.tables_us : 0);
         flights[next++ % FLIGHTS].rows_n = waiting_n;
         waiting_n = 0;
     }
@@ -82,6 +86,7 @@ static void far_calls_take_about_one_round_trip(void **state)
     assert_in_range(run(FAR, 4, false).call_us, 4000, 4600);
     assert_in_range(run(FAR, 4, true).call_us, 2200, 2400);
     assert_in_range(run(FAR, 16, true).call_us, 2200, 3000);
+    assert_in_range(run(FAR, 64, true).overlaps_n, COMMITS / 2, COMMITS + FLIGHTS);
 }
 
 static void changes_that_nobody_awaits_still_gather(void **state)
@@ -113,6 +118,15 @@ static void a_queue_is_not_distance(void **state)
     }
 }
 
+static void mapped_tables_are_not_a_queue(void **state)
+{
+    struct database mapped = FAR, serial = {.commit_us = 5000, .row_us = 10, .tables_us = 1};
+    mapped.tables_us = 2500;
+    assert_in_range(run(mapped, 4, true).overlaps_n, COMMITS * 9 / 10, COMMITS + FLIGHTS);
+    reset(state);
+    assert_in_range(run(serial, 4, true).overlaps_n, 0, COMMITS / 20);
+}
+
 static void a_change_of_distance_is_followed(void **state)
 {
     struct database farther = {.network_us = 20000, .commit_us = 200};
@@ -129,6 +143,7 @@ int main(void)
         cmocka_unit_test_setup(changes_that_nobody_awaits_still_gather, reset),
         cmocka_unit_test_setup(size_is_not_distance, reset),
         cmocka_unit_test_setup(a_queue_is_not_distance, reset),
+        cmocka_unit_test_setup(mapped_tables_are_not_a_queue, reset),
         cmocka_unit_test_setup(a_change_of_distance_is_followed, reset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

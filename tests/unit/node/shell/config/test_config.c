@@ -651,6 +651,12 @@ static void auto_follows_cores_memory_and_the_store(void **state)
                 config.store_connections_auto);
     take("--nodes 4 --store-connections 3", "");
     assert_true(config.store_connections == 3 && !config.store_connections_auto);
+    take("--nodes 4 --store postgres://db/x", "");
+    assert_int_equal(nodes_saves_in_flight(&config), 4);
+    take("--nodes 1 --store postgres://db/x", "");
+    assert_int_equal(nodes_saves_in_flight(&config), 8);
+    take("--nodes 4 --store sqlite:x", "");
+    assert_int_equal(nodes_saves_in_flight(&config), 8);
     refuse("--nodes 0", "expected 1 to 100");
     refuse("--nodes all", "not a number or auto");
     refuse("--nodes 2 --store memory:", "several nodes need");
