@@ -10,7 +10,7 @@ enum {
     SLACK_SHARE = 64,                     /* of `memory-max`: the excess from which caches shrink */
     TABLE_CACHE_BYTES_MAX = 32 << 20,
     LOG_CACHE_BYTES_MAX = 4 << 20, /* a log needs no cache to know its absent keys */
-    SHRINK_BYTES_MAX = 1 << 20,    /* that caches give to entities in one step */
+    SHRINK_BYTES_MAX = 1 << 20,    /* given to entities in one step */
 };
 
 static uint64_t lower(uint64_t a, uint64_t b)

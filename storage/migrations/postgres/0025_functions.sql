@@ -1,0 +1,1 @@
+-- Only the functions change: troupe.wake_drop finds rows by key, even with a plan that was made on an empty table.
