@@ -15,7 +15,7 @@ struct source {
     enum {
         SOURCE_ENTITIES, /* all of them, because a message from another node names no sender */
         SOURCE_REQUEST,
-        SOURCE_CLIENT, /* its forwarded batches, because a node may split one into several */
+        SOURCE_CLIENT, /* all forwarded batches of a client; a node may split a batch */
     } type;
     uint64_t id;
 };
