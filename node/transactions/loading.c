@@ -9,6 +9,8 @@
  * whose participant is unloaded again, or differs in each run, waits with its locks instead. */
 #include "node/transactions/transactions_impl.h"
 
+enum { GATHER_MS = 4 };
+
 #define OUTCOME(name) TROUPE__PEER__PREPARED__OUTCOME__##name
 
 static uint32_t pid_of(const struct part *part)
@@ -179,9 +181,30 @@ static void time_out(struct transaction *t, const struct part *late)
     }
 }
 
+/* A busy entity finds one participant after the other, and a query for each would cost more than
+ * the transaction. So while the entity has other work, loads begin together, every GATHER_MS. */
+static bool gathers_loads(struct transaction *t)
+{
+    struct transactions *ts = t->ts;
+    uint64_t next_ns = ts->loads_ns + GATHER_MS * NS_PER_MS;
+    bool has_unsent = false;
+    for (uint32_t i = 0; i < t->parts_n; i++)
+        has_unsent |= t->parts[i]->place == PART_UNSENT;
+    if (!has_unsent || t->m == NULL || now_ns(ts) == ts->loads_ns)
+        return false;
+    if (now_ns(ts) < next_ns && locks_has_other_work(ts->entities, t->m)) {
+        wake_at(ts, next_ns);
+        return true;
+    }
+    ts->loads_ns = now_ns(ts);
+    return false;
+}
+
 void loading__advance(struct transaction *t)
 {
     const struct part *late = NULL;
+    if (gathers_loads(t))
+        return;
     for (uint32_t i = 0; i < t->parts_n; i++) {
         if (t->parts[i]->place == PART_UNSENT)
             request_load(t->parts[i]);

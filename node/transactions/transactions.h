@@ -40,6 +40,7 @@ struct transactions {
     struct transaction_line *lines[TRANSACTION_LINE_BUCKETS]; /* by the hash of the entity */
     uint64_t next_ns;
     uint64_t review_lines_ns;
+    uint64_t loads_ns;      /* when transactions that have stepped aside last began loads */
     uint64_t review_all_ns; /* until then, only the oldest running transactions are reviewed */
     uint32_t clock_lead_ms; /* see age_clock_ms */
     struct transaction_figures figures;

@@ -466,14 +466,17 @@ static void put_found(struct writer *w)
     end_call(w->t);
 }
 
-/* Returns whether a worker may have run what is asked. */
+/* Returns whether a worker may have run what is asked, without a result that the node has used.
+ * Workers guard such a run against hanging, which is slow. A restarted transaction's method has
+ * returned before, so only its call has `again`. */
 static bool is_again(const struct worker_entity *a)
 {
     const struct list *mailbox = &a->e->mailbox;
     if (a->errand.again || a->info != NULL || a->todo != 0 || list_is_empty(mailbox) ||
         errands__is_offering(a))
         return a->errand.again;
-    return LIST_ENTRY(mailbox->next, struct message, link)->errand != 0;
+    const struct message *first = LIST_ENTRY(mailbox->next, struct message, link);
+    return first->errand != 0 && first->restarts_n == 0;
 }
 
 /* From the kind on to the list of calls. */

@@ -103,6 +103,12 @@ static void destroy(struct entities *es, struct aside *a)
 
 /* ---- transactions ---- */
 
+bool locks_has_other_work(const struct entities *es, const struct message *m)
+{
+    const struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    return e != NULL && e->mailbox_n > 0;
+}
+
 struct aside *aside_hold(struct entities *es, const struct message *m)
 {
     struct aside *a = find(es, m);

@@ -289,6 +289,8 @@ void locks_retry_reminder(struct entities *es, const struct store_key *entity, u
 /* Returns false if the call's entity, which this node owns, has to wait for the store before it can
  * run anything. */
 bool locks_is_loaded(const struct entities *es, const struct rpc_call *call, uint64_t hash);
+/* Returns whether other messages are waiting in the mailbox of the message's entity. */
+bool locks_has_other_work(const struct entities *es, const struct message *m);
 /* Returns the aside that the message must not overtake, or else a new one, or NULL if out of
  * memory. Its messages stay there until aside_release. */
 struct aside *aside_hold(struct entities *es, const struct message *m);

@@ -86,6 +86,47 @@ static void a_call_behind_a_transaction_that_steps_aside_runs_once(void **state)
     expect_no_invocation();
 }
 
+/* An SDK runs a repeated invocation under a watchdog, which doubles the cost of a short method. */
+static void a_restart_marks_the_call_but_not_the_invocation(void **state)
+{
+    t.load_ns = 100 * TESTCLUSTER_MS;
+    begin_payment();
+    struct invocation first = next_invocation();
+    begin(0, "get", 0, LONG_MS);
+    answer(first, PAYS(2, ALSO("far")));
+    answer(next_invocation(), "['read',1,null,[]]");
+    struct invocation again = next_invocation();
+    assert_true(again.again && again.random == first.random);
+    assert_false(again.is_repeated);
+}
+
+static void a_busy_entity_gathers_the_loads_of_its_transactions(void **state)
+{
+    enum { PAYMENTS = 12, LOADS_MAX = 100 };
+    char result[96];
+    t.fault.op = STORE_LOAD;
+    t.fault.n = LOADS_MAX; /* counts the loads down */
+    t.load_ns = 100 * TESTCLUSTER_MS;
+    for (int i = 0; i < PAYMENTS; i++)
+        begin_payment();
+    for (int i = 0; i < PAYMENTS; i++) {
+        struct invocation first = next_invocation();
+        assert_false(first.again);
+        testcluster_run(&t, 1);
+        snprintf(result, sizeof result, PAYS(2, ALSO("far%d")), i);
+        answer(first, result);
+    }
+    testcluster_run(&t, 10);
+    assert_in_range(LOADS_MAX - t.fault.n, 3, 4);
+
+    uint64_t began_ns = t.now.mono_ns;
+    for (int i = 0; i < 2 * PAYMENTS; i++) { /* the gathered loads were all in flight together */
+        snprintf(result, sizeof result, PAYS(2, ALSO("far%d")), i / 2);
+        answer(next_invocation(), i % 2 == 0 ? result : PAYS(1));
+    }
+    assert_in_range((t.now.mono_ns - began_ns) / TESTCLUSTER_MS, 0, 110);
+}
+
 static void events_do_not_keep_a_cast_aside(void **state)
 {
     cause("['subscribe','news']");
@@ -541,6 +582,8 @@ int main(void)
         TEST(a_refusal_restores_the_state),
         TEST(a_participant_cannot_ask_for_a_change),
         TEST(a_call_behind_a_transaction_that_steps_aside_runs_once),
+        TEST(a_restart_marks_the_call_but_not_the_invocation),
+        TEST(a_busy_entity_gathers_the_loads_of_its_transactions),
         TEST(events_do_not_keep_a_cast_aside),
         TEST(a_method_can_read_before_also),
         TEST(a_method_cannot_write_before_also),

@@ -33,6 +33,7 @@ struct invocation {
     uint64_t joins;     /* bit i: call i has `joins` */
     uint64_t on_behalf; /* bit i: the caller of call i has `on_behalf` */
     bool again;         /* of the first call, as an SDK computes it */
+    bool is_repeated;   /* the whole invocation has `again` */
 };
 
 static struct testcluster t;
@@ -84,6 +85,7 @@ static inline void on_worker(struct testcluster *tc, uint32_t n, struct worker_f
             .number = json_integer_value(json_array_get(errand, 0)),
             .random = json_integer_value(json_array_get(first, 4)),
             .calls_n = json_array_size(calls),
+            .is_repeated = json_is_true(json_array_get(errand, 5)),
             .again = json_is_true(json_array_get(errand, 5)) ||
                      json_is_true(json_object_get(json_array_get(first, 5), "again")),
         };
