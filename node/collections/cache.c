@@ -318,8 +318,8 @@ bool cache_plan_ahead(struct entry_cache *cache, const struct store_range *misse
     ahead->from = successor(ahead->from, room);
     if (item == NULL || !item->known.key || len == BOUND_BYTES_MAX)
         ahead->from.len = len;
-    bool is_paging = missed->limit > 1 && !missed->reverse &&
-                     troupe_bytes_equal(missed->to, ENTRY_KEYS_END) &&
-                     troupe_bytes_equal(missed->from, ahead->from);
-    return !is_paging;
+    bool is_covered = missed->limit >= limit && !missed->reverse &&
+                      troupe_bytes_equal(missed->to, ENTRY_KEYS_END) &&
+                      troupe_bytes_equal(missed->from, ahead->from);
+    return !is_covered;
 }

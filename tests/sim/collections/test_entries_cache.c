@@ -134,11 +134,21 @@ static void the_last_page_outlasts_a_push_but_not_a_trim(void **state)
     assert_int_equal(figures().store_reads, 1);
 }
 
+static enum troupe_outcome reads_first_tags(struct troupe_ctx *ctx)
+{
+    const struct troupe_range range = {.limit = 5};
+    assert_int_equal(troupe_entries_read(ctx, "tags", &range, troupe_reply_later(ctx)), 0);
+    return TROUPE_UNCHANGED;
+}
+
 static void a_small_table_is_whole_after_one_read(void **state)
 {
     (void)state;
     store_tags("a", 30);
     assert_int_equal(trips_for(0, 100), 1);
+    store_tags("b", 30);
+    run_at(reads_first_tags);
+    assert_int_equal(trips_for(0, 100), 0);
 }
 
 static void a_large_table_becomes_whole_with_use(void **state)
