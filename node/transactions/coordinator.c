@@ -180,7 +180,10 @@ static struct part *find_state(const struct transaction *t, enum participant_sta
 static struct part *find_refuser(struct transaction *t)
 {
     struct part *part = find_state(t, PARTICIPANT_REFUSED);
-    return part != NULL || expand(t) ? part : t->parts[0];
+    if (part != NULL || expand(t))
+        return part;
+    INVARIANT(t->parts[0] != NULL);
+    return t->parts[0];
 }
 
 /* A refusal tells of the states that it has seen, so the locks on batches stay until it is given.
