@@ -1,16 +1,19 @@
 /* Entries that were read stay in memory, within limits. The tests count requests to the store. */
 #include "tests/sim/collections/journal.h"
 
-enum { VALUE_BYTES = 20, MEMORY_BYTES = 2 << 20 };
+enum { VALUE_BYTES = 20, MEMORY_BYTES = 2 << 20, LARGE_BYTES = 750 << 10 };
 
 static uint32_t trips_n, tags_n, wanted, found_n;
 static const char *journal_id;
+static uint8_t large[LARGE_BYTES];
 
 static void count_trips(struct testcluster *cluster, uint32_t n, const struct store_request *r,
                         struct testcluster_fate *fate)
 {
     (void)cluster, (void)n, (void)fate;
     trips_n += r->op == STORE_ENTRIES;
+    if (r->op == STORE_ENTRIES)
+        assert_in_range(r->u.entries.ranges_n, 1, STORE_RANGES_MAX);
 }
 
 /* Consecutive numbers get keys that are far apart, like random IDs. */
@@ -177,6 +180,88 @@ static void concurrent_misses_read_ahead_once(void **state)
     assert_in_range(figures().store_reads, 30, 41 + 2);
 }
 
+static enum troupe_outcome fills_a_batch(struct troupe_ctx *ctx)
+{
+    for (int i = 0; i < STORE_RANGES_MAX - 1; i++)
+        assert_int_equal(troupe_entry_get(ctx, "lines", troupe_seq_key(ctx, 1), 0), 0);
+    return gets_tag(ctx);
+}
+
+static void a_read_ahead_does_not_overfill_a_batch(void **state)
+{
+    (void)state;
+    say("a");
+    store_tags("a", 30);
+    trips_n = wanted = 0;
+    run_at(fills_a_batch);
+    assert_int_equal(trips_n, 2);
+    assert_int_equal(figures().store_reads, STORE_RANGES_MAX + 1);
+}
+
+static void refuse_reads_ahead(struct testcluster *cluster, uint32_t n,
+                               const struct store_request *r, struct testcluster_fate *fate)
+{
+    count_trips(cluster, n, r, fate);
+    if (r->op == STORE_ENTRIES && r->u.entries.ranges_n > 1)
+        *fate =
+            (struct testcluster_fate){.lost = true, .refused = true, .error = TROUPE_EUNAVAILABLE};
+}
+
+static void a_refused_read_ahead_does_not_fail_the_read(void **state)
+{
+    (void)state;
+    store_tags("a", 30);
+    t.on_store = refuse_reads_ahead;
+    assert_int_equal(trips_for(0, 1), 2);
+}
+
+static struct runtime_stats node_stats(void)
+{
+    struct runtime_stats stats;
+    testcluster_stats(&t, 0, &stats);
+    return stats;
+}
+
+static void the_caches_of_all_collections_count_as_memory(void **state)
+{
+    (void)state;
+    say("a");
+    store_tags("a", 30);
+    trips_for(0, 1);
+    struct runtime_stats before = node_stats();
+    run_at(reads_last_page);
+    uint64_t added = figures().cached_bytes - before.entries.cached_bytes;
+    assert_in_range(added, 1, 1 << 10);
+    assert_int_equal(node_stats().memory_bytes - before.memory_bytes, added);
+}
+
+static enum troupe_outcome appends_large_lines(struct troupe_ctx *ctx)
+{
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(troupe_entry_append(ctx, "lines", troupe_bytes(large, sizeof large), NULL),
+                         0);
+    return TROUPE_DIRTY;
+}
+
+static enum troupe_outcome gets_line(struct troupe_ctx *ctx)
+{
+    assert_int_equal(
+        troupe_entry_get(ctx, "lines", troupe_seq_key(ctx, wanted), troupe_reply_later(ctx)), 0);
+    return TROUPE_UNCHANGED;
+}
+
+static void a_log_caches_at_most_four_mebibytes(void **state)
+{
+    (void)state;
+    journal_reader = counts;
+    assert_int_equal(run(appends_large_lines), TROUPE_OK);
+    assert_int_equal(run(appends_large_lines), TROUPE_OK);
+    unload();
+    for (wanted = 1; wanted <= 6; wanted++)
+        assert_int_equal(run(gets_line), TROUPE_OK);
+    assert_in_range(figures().cached_bytes, 5 * LARGE_BYTES, 4 << 20);
+}
+
 static void a_table_that_is_only_written_is_not_cached(void **state)
 {
     (void)state;
@@ -247,6 +332,21 @@ static void the_least_recently_read_entity_loses_its_cache(void **state)
     assert_true(trips_for(0, 10) > 0);
 }
 
+static void caches_shrink_when_no_entity_can_be_unloaded(void **state)
+{
+    (void)state;
+    store_tags("a", 30);
+    restart_with_little_memory();
+    trips_for(0, 1);
+    assert_true(figures().cached_bytes > 0);
+    t.store_down = true;
+    run_at(appends_large_lines);
+    testcluster_run(&t, 100);
+    assert_true(node_stats().memory_bytes > MEMORY_BYTES);
+    assert_int_equal(figures().cached_bytes, 0);
+    t.store_down = false;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -255,10 +355,15 @@ int main(void)
         TEST(a_small_table_is_whole_after_one_read),
         TEST(a_large_table_becomes_whole_with_use),
         TEST(concurrent_misses_read_ahead_once),
+        TEST(a_read_ahead_does_not_overfill_a_batch),
+        TEST(a_refused_read_ahead_does_not_fail_the_read),
+        TEST(the_caches_of_all_collections_count_as_memory),
+        TEST(a_log_caches_at_most_four_mebibytes),
         TEST(a_table_that_is_only_written_is_not_cached),
         TEST(a_new_table_that_is_read_never_needs_the_store),
         TEST(a_table_above_the_limit_is_not_read_ahead),
         TEST(the_least_recently_read_entity_loses_its_cache),
+        TEST(caches_shrink_when_no_entity_can_be_unloaded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

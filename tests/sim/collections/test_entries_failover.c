@@ -91,6 +91,28 @@ static void a_row_loaded_before_a_known_failover_is_not_damage(void **state)
     assert_string_equal(list("lines"), "1:a");
 }
 
+static void fail_over_during_read(struct testcluster *cluster, uint32_t n,
+                                  const struct store_request *r, struct testcluster_fate *fate)
+{
+    (void)n;
+    if (r->op != STORE_ENTRIES)
+        return;
+    cluster->on_store = NULL;
+    store_memory_fail_over(cluster->store);
+    fate->back_ns = 3000 * TESTCLUSTER_MS;
+}
+
+static void an_answer_asked_for_before_a_failover_is_not_cached(void **state)
+{
+    (void)state;
+    say("a");
+    unload();
+    assert_true(store_memory_keep(t.store));
+    t.on_store = fail_over_during_read;
+    assert_string_equal(list("lines"), "1:a");
+    assert_int_equal(figures().store_reads, 2);
+}
+
 static void retained_changes_move_with_the_entity(void **state)
 {
     (void)state;
@@ -134,6 +156,7 @@ int main(void)
         TEST(a_read_notices_a_hidden_failover),
         TEST(a_fresh_row_that_does_not_match_its_entries_is_damage),
         TEST(a_row_loaded_before_a_known_failover_is_not_damage),
+        TEST(an_answer_asked_for_before_a_failover_is_not_cached),
         TEST(retained_changes_move_with_the_entity),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

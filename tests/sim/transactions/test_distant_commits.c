@@ -162,6 +162,19 @@ static void only_awaited_changes_take_a_further_flight(void **state)
     finish_calls();
 }
 
+static void a_change_that_nobody_awaits_gathers_at_a_distance(void **state)
+{
+    start_slow(TRIP_MS);
+    assert_int_equal(finish(begin_at_bag(100, "add")).status, TROUPE_OK);
+    put_apart(1, APART_MS);
+    open_calls[open_calls_n++] = begin_at_bag(100, "stop");
+    testcluster_run(&t, OVERLAP_AWAY_MS / 2);
+    assert_int_equal(saves_n, 1);
+    testcluster_run(&t, OVERLAP_AWAY_MS);
+    assert_int_equal(saves_n, 2);
+    finish_calls();
+}
+
 /* Four rows fit into a save, but not into a sixteenth of one. */
 static void limit_bytes(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
@@ -190,6 +203,7 @@ int main(void)
         WALLETS(eight_callers_have_a_flight_each_at_a_distance),
         WALLETS(eight_callers_share_three_flights_nearby),
         WALLETS(only_awaited_changes_take_a_further_flight),
+        WALLETS(a_change_that_nobody_awaits_gathers_at_a_distance),
         WALLETS(further_flights_are_small),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

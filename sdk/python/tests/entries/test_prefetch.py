@@ -12,9 +12,14 @@ from troupe.errands import Errands
 from troupe.frames import errands_of, page_of
 
 
-class Chat(Entity):
+class Chat(Entity, version=1):
     seen: Table[int]
     lines: Log[Any]
+    lists: Table[Any]
+
+    @classmethod
+    def upgrade_entry(cls, name: str, value: Any, version: int) -> Any:
+        raise AssertionError(f"a current entry was taken for one of version {version}")
 
     @durable
     async def say(self, text: str, id: Any) -> str:
@@ -32,6 +37,16 @@ class Chat(Entity):
         [(_, value)] = await self.lines.last(1)
         value["likes"] += 1
         return value["likes"]
+
+    @read
+    async def grow(self) -> Any:
+        value: Any = await self.lists.get("list")
+        value.append(1)
+        return len(value)
+
+    @read
+    async def large(self) -> list[int]:
+        return [seq for seq, _ in await self.lines.last(2)]
 
     @read
     async def twice(self) -> None:
@@ -68,13 +83,16 @@ class Prefetch(unittest.TestCase):
     def answer(self) -> None:
         """Answer all open reads. The first read of "down" fails, and "slow" gets no answer."""
         self.trips.append([request[1] for request, _ in self.open])
-        for (name, key, *_), future in self.open:
-            entries = [[key, 1, 0]] if key == "stored" else []
+        for (name, key, *rest), future in self.open:
+            entries: Any = [[key, [], 1]] if key in ("stored", "list") else []
             if key == "down" and self.is_down:
                 self.is_down = False
                 future.set_exception(Unavailable("down"))
+            elif name == "lines" and rest:  # a page has room for one line
+                before, limit, _ = rest
+                entries = [[before - 1, {"likes": 0}, 1]]
+                future.set_result(page_of({"entries": entries, "truncated": limit > 1}))
             elif key != "slow":
-                entries = [[4, {"likes": 0}, 0]] if name == "lines" else entries
                 future.set_result(page_of({"entries": entries}))
         self.open = []
 
@@ -109,6 +127,12 @@ class Prefetch(unittest.TestCase):
     def test_equal_reads_are_sent_once_and_each_call_gets_its_own_copy(self) -> None:
         self.assertEqual([1, 1, 1], self.invoke("page", None, None, None))
         self.assertEqual(1, len(self.futures))
+        self.assertEqual([1, 1, 1], self.invoke("grow", None, None, None))
+        self.assertEqual(2, len(self.futures))
+
+    def test_each_call_reads_on_after_a_truncated_result(self) -> None:
+        self.assertEqual([[3, 4], [3, 4]], self.invoke("large", None, None))
+        self.assertEqual(2, len(self.futures))
 
     def test_only_the_first_reads_of_a_call_are_repeated_for_later_calls(self) -> None:
         self.invoke("many", *[{name: prefix + name for name in "abcde"} for prefix in "xy"])

@@ -11,16 +11,22 @@ import { NOBODY } from "../../src/worker/surroundings.ts";
 const continued: boolean[] = [];
 
 class Chat extends Entity {
+  static override version = 1;
   static override calls = {
     say: "durable",
     line: "read",
     page: "read",
+    large: "read",
     many: "read",
     twice: "read",
     fail: "read",
   } as const;
   seen = table<number>();
   lines = log<{ likes: number; at: Date }>();
+
+  static override upgradeEntry(_name: string, _value: unknown, version: number): never {
+    assert.fail(`a current entry was taken for one of version ${version}`);
+  }
 
   async say({ id }: { id: string }) {
     if (await this.seen.has(id)) return "old";
@@ -35,6 +41,10 @@ class Chat extends Entity {
   async page() {
     const [entry] = await this.lines.last(1);
     return [++entry!.value.likes, entry!.value.at.getTime()];
+  }
+
+  async large() {
+    await this.lines.last(2);
   }
 
   async twice() {
@@ -59,7 +69,7 @@ async function invoke(method: string, ...requests: unknown[]) {
   const trips: unknown[][] = [];
   let [isOpen, isDown] = [false, true];
   const answer = (_: unknown, query: string) => {
-    const [name, key] = JSON.parse(`[${query}]`);
+    const [name, key, , limit] = JSON.parse(`[${query}]`);
     if (!isOpen) trips.push([]);
     isOpen = true;
     trips.at(-1)!.push(key);
@@ -69,8 +79,8 @@ async function invoke(method: string, ...requests: unknown[]) {
         isDown = false;
         throw unavailable("down");
       }
-      if (name === "lines") return { entries: [[4, { likes: 0, at: new Date(7) }, 0]] };
-      return { entries: key === "stored" ? [[key, 1, 0]] : [] };
+      if (name === "lines") return { entries: [[4, { likes: 0, at: new Date(7) }, 1]], truncated: limit === 2 };
+      return { entries: key === "stored" ? [[key, 1, 1]] : [] };
     });
   };
   const errands = new Errands(new Map([["k", kindOf(Chat)]]), {
@@ -116,6 +126,11 @@ test("an early read that has failed is repeated", async () => {
 test("equal reads are sent once, and each call gets its own copy", async () => {
   const { replies, trips } = await invoke("page", null, null, null);
   assert.deepEqual([replies, trips.flat().length], [Array(3).fill([1, 7]), 1]);
+});
+
+test("a truncated result fails each call that shares it", async () => {
+  const { replies, trips } = await invoke("large", null, null);
+  assert.deepEqual([replies, trips.length], [Array(2).fill("RESOURCE_EXHAUSTED"), 1]);
 });
 
 test("only the first reads of a call are repeated for later calls", async () => {

@@ -182,6 +182,95 @@ static void only_answers_that_stay_true_are_cached(void **state)
     assert_true(recalls(stored, table->base));
 }
 
+static struct store_range range_of(struct troupe_bytes from, struct troupe_bytes to)
+{
+    return (struct store_range){.from = from, .to = to, .limit = 10, .bytes_max = 1000};
+}
+
+static void a_value_that_reaches_the_byte_limit_ends_an_answer(void **state)
+{
+    struct store_range range = range_of(troupe_bytes_of("a"), ENTRY_KEYS_END);
+    struct store_range rest = range_of(troupe_bytes_of("b"), ENTRY_KEYS_END);
+    struct store_entry entry = {.key = range.from, .value = troupe_bytes(zeros, range.bytes_max)};
+    (void)state;
+    range.entries = &entry;
+    range.entries_n = 1;
+    cache_add(&table->cache, &range);
+    assert_false(cache_read(&table->cache, &rest, &arena));
+    assert_true(cache_read(&table->cache, &range, &arena));
+    assert_int_equal(range.entries_n, 1);
+}
+
+static void a_cache_counts_its_keys_and_values(void **state)
+{
+    struct store_range range = range_of(troupe_bytes_of(""), ENTRY_KEYS_END);
+    struct store_entry entry = {.key = troupe_bytes(zeros, 500), .value = troupe_bytes(zeros, 500)};
+    (void)state;
+    range.entries = &entry;
+    range.entries_n = 1;
+    cache_add(&table->cache, &range);
+    assert_in_range(table->cache.bytes, 1000, 1400);
+    cache_clear(&table->cache);
+    assert_int_equal(table->cache.bytes, 0);
+}
+
+static void the_key_between_two_cached_ranges_is_unknown(void **state)
+{
+    struct store_range below = range_of(troupe_bytes_of("a"), troupe_bytes_of("c"));
+    struct store_range above = range_of(troupe_bytes("c", 2), troupe_bytes_of("e"));
+    struct store_range range = range_of(below.to, above.to);
+    (void)state;
+    cache_add(&table->cache, &below);
+    cache_add(&table->cache, &above);
+    assert_false(cache_read(&table->cache, &range, &arena));
+    range.reverse = above.reverse = true;
+    assert_false(cache_read(&table->cache, &range, &arena));
+    assert_true(cache_read(&table->cache, &above, &arena));
+}
+
+static void a_read_ahead_does_not_extend_the_longest_bound(void **state)
+{
+    struct store_range range =
+        range_of(troupe_bytes(zeros, ENTRY_KEY_BYTES_MAX + 1), ENTRY_KEYS_END);
+    struct store_range missed = range_of(troupe_bytes_of("a"), troupe_bytes_of("b")), ahead;
+    (void)state;
+    range.reverse = true;
+    cache_add(&table->cache, &range);
+    assert_true(cache_read(&table->cache, &range, &arena));
+    cache_trim(&table->cache, table->cache.bytes - 1); /* evicts the upper bound */
+    table->cache.misses = 0;
+    assert_true(cache_plan_ahead(&table->cache, &missed, &arena, &ahead));
+    assert_true(troupe_bytes_equal(ahead.from, range.from));
+}
+
+/* Caches n entries, deletes them, and reads the first page. */
+static int recall_after_deleting(uint32_t n)
+{
+    struct page_result result;
+    struct store_range range = {.to = ENTRY_KEYS_END, .limit = n + 1, .bytes_max = 1};
+    range.entries = arena_calloc(&arena, n, sizeof *range.entries);
+    for (; range.entries_n < n; range.entries_n++) {
+        struct troupe_bytes key =
+            entry_seq_key(range.entries_n, arena_alloc(&arena, ENTRY_SEQ_BYTES));
+        range.entries[range.entries_n].key = key;
+        assert_int_equal(
+            collections_write(&cs, table, &(struct section_change){.key = key, .removed = true}),
+            0);
+    }
+    collections_keep(&cs);
+    cache_add(&table->cache, &range);
+    page_restart(&page);
+    return page_recall(&page, table, &arena, &result);
+}
+
+static void one_step_passes_a_limited_number_of_deleted_keys(void **state)
+{
+    (void)state;
+    assert_false(collections_forget(&cs, 11));
+    assert_int_equal(recall_after_deleting(2 * ENTRIES_READ_MAX), 0);
+    assert_int_equal(recall_after_deleting(8 * ENTRIES_READ_MAX), TROUPE_EBUSY);
+}
+
 static void damaged_changes_are_refused(void **state)
 {
     struct section_change change;
@@ -207,6 +296,11 @@ int main(void)
         TEST(a_page_is_read_again_when_its_oldest_answer_is_outdated),
         TEST(a_rollback_uncovers_the_stored_entry_of_an_earlier_answer),
         TEST(only_answers_that_stay_true_are_cached),
+        TEST(a_value_that_reaches_the_byte_limit_ends_an_answer),
+        TEST(a_cache_counts_its_keys_and_values),
+        TEST(the_key_between_two_cached_ranges_is_unknown),
+        TEST(a_read_ahead_does_not_extend_the_longest_bound),
+        TEST(one_step_passes_a_limited_number_of_deleted_keys),
         TEST(damaged_changes_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -106,6 +106,18 @@ static void size_is_not_distance(void **state)
     assert_int_equal(run(large, 4, true).overlaps_n, 0);
 }
 
+static void every_part_of_a_row_counts_toward_its_size(void **state)
+{
+    const struct troupe_bytes large = {.len = 1 << 20};
+    const struct store_row rows[] = {
+        {.state = large}, {.dedup = large}, {.plans = large}, {.json = large}, {0}};
+    for (size_t i = 0; i < 5; i++) {
+        for (int n = 0; n < OVERLAP_SAMPLES; n++, now_us += 5000)
+            overlap_note(&overlap, now_us * NS_PER_US, (now_us + 5000) * NS_PER_US, &rows[i], 1);
+        assert_int_equal(overlap_pays(&overlap), i == 4);
+    }
+}
+
 /* The model of a saturated server, and of SQLite on a slow disk. */
 static void a_queue_is_not_distance(void **state)
 {
@@ -116,6 +128,13 @@ static void a_queue_is_not_distance(void **state)
         run(serial, 1, true);
         assert_in_range(run(serial, callers_n, true).call_us, 0, plain_us * 102 / 100);
     }
+}
+
+static void overlapping_resumes_soon_after_a_long_queue(void **state)
+{
+    run((struct database){.commit_us = 5000, .row_us = 10}, 4, true);
+    assert_in_range(run(FAR, 4, true).overlaps_n, COMMITS - 2 * OVERLAP_PAUSE_MAX,
+                    COMMITS + FLIGHTS);
 }
 
 static void mapped_tables_are_not_a_queue(void **state)
@@ -142,7 +161,9 @@ int main(void)
         cmocka_unit_test_setup(far_calls_take_about_one_round_trip, reset),
         cmocka_unit_test_setup(changes_that_nobody_awaits_still_gather, reset),
         cmocka_unit_test_setup(size_is_not_distance, reset),
+        cmocka_unit_test_setup(every_part_of_a_row_counts_toward_its_size, reset),
         cmocka_unit_test_setup(a_queue_is_not_distance, reset),
+        cmocka_unit_test_setup(overlapping_resumes_soon_after_a_long_queue, reset),
         cmocka_unit_test_setup(mapped_tables_are_not_a_queue, reset),
         cmocka_unit_test_setup(a_change_of_distance_is_followed, reset),
     };
