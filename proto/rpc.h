@@ -90,6 +90,7 @@ struct rpc_request {
     uint32_t timeout_ms; /* after decoding: 1 to RPC_TIMEOUT_MS_MAX */
     uint32_t age_ms;     /* between nodes: see rpc.proto */
     uint64_t sent_ms;    /* between nodes: see rpc.proto */
+    uint64_t batch;      /* between nodes: see rpc.proto */
     uint64_t client;
     uint8_t hops;                    /* how often it has been forwarded from node to node */
     struct troupe_bytes cluster_uid; /* between nodes; whatever was sent */

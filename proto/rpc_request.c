@@ -125,6 +125,9 @@ bool rpc__request_read(struct troupe_bytes frame, struct rpc_request *request)
         case WIRE_TAG(20, WIRE_VARINT):
             request->sent_ms = field.value;
             break;
+        case WIRE_TAG(21, WIRE_VARINT):
+            request->batch = field.value;
+            break;
         case WIRE_TAG(19, WIRE_VARINT):
             request->from_entity = (uint32_t)field.value != 0;
             break;
@@ -254,6 +257,8 @@ size_t rpc_request_size(const struct rpc_request *request)
         size += 1 + wire_uint_size(1);
     if (request->sent_ms != 0)
         size += 1 + wire_uint_size(request->sent_ms);
+    if (request->batch != 0)
+        size += 1 + wire_uint_size(request->batch);
     for (size_t i = 0; i < request->calls_n; i++)
         size += rpc_call_size(&request->calls[i]);
     return size + (request->user.len == 0 ? 0 : request->calls_n); /* tags of two bytes */
@@ -286,6 +291,8 @@ size_t rpc_request_encode(const struct rpc_request *request, uint8_t *out)
         at = wire_put_varint(wire_put_varint(at, WIRE_TAG(19, WIRE_VARINT)), 1);
     if (request->sent_ms != 0)
         at = wire_put_varint(wire_put_varint(at, WIRE_TAG(20, WIRE_VARINT)), request->sent_ms);
+    if (request->batch != 0)
+        at = wire_put_varint(wire_put_varint(at, WIRE_TAG(21, WIRE_VARINT)), request->batch);
     return (size_t)(at - out);
 }
 

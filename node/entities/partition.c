@@ -5,6 +5,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/locks/locks_impl.h"
 #include "node/entities/tasks/tasks_impl.h"
 
 /* Entities that were set aside while the partition was in doubt go on. */
@@ -172,7 +173,7 @@ bool partition_save(struct entities *es, uint32_t pid)
 bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns)
 {
     const struct table *t = &es->partitions[pid];
-    bool quiet = true;
+    bool quiet = asides__return_partition(es, pid);
     if (waited_ns > 0)
         expire_all(es, t, waited_ns);
     partition_drop_stateless(es, pid); /* their messages wait for the partition */

@@ -401,6 +401,13 @@ static bool admit_letters(struct node_info *n)
     return true;
 }
 
+static uint64_t batch_of(struct router *router, struct runtime_request *of)
+{
+    if (of->batch == 0)
+        of->batch = of->from_peer ? of->rpc->batch : effects_random(router->fx) | 1;
+    return of->batch;
+}
+
 void forward_flush(struct router *router)
 {
     struct list waiting, *link;
@@ -422,6 +429,7 @@ void forward_flush(struct router *router)
             f->peer.rpc.age_ms = request_age_ms(f->of, router->fx);
             f->peer.rpc.sent_ms = links_clock_ms(router->members, n);
         }
+        f->peer.rpc.batch = f->of == NULL ? 0 : batch_of(router, f->of);
         f->peer.rpc.chain = f->of == NULL ? 0 : f->of->rpc->chain;
         f->peer.rpc.from_entity = f->of == NULL || f->of->from_entity;
         f->peer.rpc.traceparent = troupe_bytes_of(f->trace);

@@ -73,7 +73,7 @@ static bool should_step_aside(const struct transaction *t)
 
 /* ---- stepping aside ---- */
 
-/* Returns false if out of memory. */
+/* Returns false if the message cannot wait in an aside. */
 static bool hold_aside(struct transaction *t)
 {
     t->aside = aside_hold(t->ts->entities, t->m);

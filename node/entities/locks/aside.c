@@ -15,7 +15,7 @@ struct source {
     enum {
         SOURCE_ENTITIES, /* all of them, because a message from another node names no sender */
         SOURCE_REQUEST,
-        SOURCE_CLIENT, /* all forwarded batches of a client; a node may split a batch */
+        SOURCE_FORWARDED, /* all pieces of a request that another node has split */
     } type;
     uint64_t id;
 };
@@ -38,19 +38,12 @@ static struct message *message_at(const struct list *link)
 
 /* ---- finding ---- */
 
-static struct source client_of(const struct message *m)
-{
-    return (struct source){SOURCE_CLIENT, m->request->rpc->client};
-}
-
-/* A single forwarded call is its own source. Otherwise all the users behind one client or gateway
- * would wait for each other's loads. */
 static struct source source_of(const struct message *m)
 {
     if (m->type != MESSAGE_REQUEST || message_is_of_entity(m))
         return (struct source){SOURCE_ENTITIES, 0};
-    if (m->request->from_peer && m->request->rpc->calls_n > 1)
-        return client_of(m);
+    if (m->request->from_peer)
+        return (struct source){SOURCE_FORWARDED, m->request->rpc->batch};
     return (struct source){SOURCE_REQUEST, (uintptr_t)m->request};
 }
 
@@ -67,16 +60,6 @@ static bool is_for_entity_of(const struct aside *a, const struct message *m)
            troupe_bytes_equal(message_id(m), message_id(first));
 }
 
-static struct aside *find_of(const struct entities *es, const struct message *m,
-                             struct source source)
-{
-    for (struct aside *a = es->locks->asides[bucket_of(m, source)]; a != NULL; a = a->next) {
-        if (a->source.type == source.type && a->source.id == source.id && is_for_entity_of(a, m))
-            return a;
-    }
-    return NULL;
-}
-
 /* Returns the aside that the message must not overtake, or NULL. Events, replies and the calls of
  * participants have no order relative to calls. */
 static struct aside *find(const struct entities *es, const struct message *m)
@@ -85,9 +68,11 @@ static struct aside *find(const struct entities *es, const struct message *m)
         message_participant(m) != NULL)
         return NULL;
     struct source source = source_of(m);
-    if (source.type == SOURCE_REQUEST && m->request->from_peer) /* may be the end of a batch */
-        source = client_of(m);
-    return find_of(es, m, source);
+    struct aside *a = es->locks->asides[bucket_of(m, source)];
+    while (a != NULL &&
+           (a->source.type != source.type || a->source.id != source.id || !is_for_entity_of(a, m)))
+        a = a->next;
+    return a;
 }
 
 static void destroy(struct entities *es, struct aside *a)
@@ -111,9 +96,11 @@ bool locks_has_other_work(const struct entities *es, const struct message *m)
 
 struct aside *aside_hold(struct entities *es, const struct message *m)
 {
+    struct source source = source_of(m);
+    if (source.type == SOURCE_FORWARDED && source.id == 0) /* by an older node */
+        return NULL;
     struct aside *a = find(es, m);
     if (a == NULL && (a = malloc(sizeof *a)) != NULL) {
-        struct source source = source_of(m);
         uint32_t bucket = bucket_of(m, source);
         *a = (struct aside){.next = es->locks->asides[bucket], .source = source, .bucket = bucket};
         list_init(&a->ready);
@@ -144,7 +131,8 @@ void aside_release(struct entities *es, struct aside *a)
 /* The messages of entities share one source, which must not stand still for a whole outage. */
 bool aside_postpone(struct entities *es, struct message *m, uint64_t until_ns)
 {
-    bool is_in_batch = source_of(m).type != SOURCE_ENTITIES && m->request->rpc->calls_n > 1;
+    bool is_in_batch = source_of(m).type == SOURCE_FORWARDED ||
+                       (source_of(m).type == SOURCE_REQUEST && m->request->rpc->calls_n > 1);
     struct aside *a = is_in_batch || find(es, m) != NULL ? aside_hold(es, m) : NULL;
     if (a == NULL)
         return false;
@@ -250,7 +238,9 @@ static bool return_messages(struct entities *es, struct aside *a)
         locks__put_first(es, e, &a->messages);
         return true;
     }
-    if (e != NULL && !is_active) /* the mailbox may have later calls */
+    if (is_active) /* the mailbox may have later calls */
+        asides__take_later_calls(es, e);
+    else if (e != NULL)
         mailbox__return(es, e);
     calls_return(es->calls, &a->messages);
     return true;
@@ -272,6 +262,19 @@ uint64_t asides_return(struct entities *es)
         }
     }
     return next_ns;
+}
+
+/* The asides themselves stay until their transactions have noticed. */
+bool asides__return_partition(struct entities *es, uint32_t pid)
+{
+    bool returned = true;
+    for (size_t i = 0; es->asides_n != 0 && i < ASIDE_BUCKETS; i++) {
+        for (struct aside *a = es->locks->asides[i]; a != NULL; a = a->next) {
+            if (!list_is_empty(&a->messages) && message_at(a->messages.next)->pid == pid)
+                returned &= return_messages(es, a);
+        }
+    }
+    return returned;
 }
 
 void asides_close(struct entities *es)

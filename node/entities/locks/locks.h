@@ -292,7 +292,8 @@ bool locks_is_loaded(const struct entities *es, const struct rpc_call *call, uin
 /* Returns whether other messages are waiting in the mailbox of the message's entity. */
 bool locks_has_other_work(const struct entities *es, const struct message *m);
 /* Returns the aside that the message must not overtake, or else a new one, or NULL if out of
- * memory. Its messages stay there until aside_release. */
+ * memory or if an older node has forwarded the message. Its messages stay there until
+ * aside_release. */
 struct aside *aside_hold(struct entities *es, const struct message *m);
 /* Appends the message, which can keep its waiter. Requires calls_may_wait. */
 void aside_add(struct entities *es, struct aside *a, struct message *m);

@@ -266,9 +266,11 @@ static void a_handoff_keeps_the_order(void **state)
     testcluster_run(&t, 10);
     testcluster_send(&t, 0, "$node", "self", "drain", 0, CALL_MS);
     assert_reply(finish(blocker), "101");
+    testcluster_run(&t, 100);
+    assert_reply(call(1, bob, "plain", TEXT("cast %s (log c)", ann)), "100");
     testcluster_run(&t, 2000);
     assert_int_equal(owned(0), 0);
-    assert_reply(call(1, ann, "entries", ""), "ab");
+    assert_reply(call(1, ann, "entries", ""), "abc");
 }
 
 /* A node forwards 512 calls in one request. */
@@ -297,6 +299,21 @@ static void a_batch_keeps_its_order_while_a_participant_is_unreachable(void **st
     t.nodes[1].refuses = TROUPE_OK;
     assert_reply(finish(request), "100");
     assert_reply(call(0, ann, "entries", ""), "Xab");
+}
+
+static void a_forwarded_batch_holds_up_no_other_request(void **state)
+{
+    struct rpc_call calls[] = {
+        wallet_call(ann, "run", TEXT("log a; also %s (add 1)", unloaded_beside(ann))),
+        wallet_call(ann, "plain", "log b")};
+    struct rpc_call others[] = {wallet_call(ann, "plain", "log X"),
+                                wallet_call(ann, "plain", "log Y")};
+    make_loads_take(500);
+    struct testcluster_peer *request = testcluster_begin(&t, 1, calls, 2, CALL_MS);
+    testcluster_run(&t, 100);
+    assert_reply(finish(testcluster_begin(&t, 1, others, 2, CALL_MS)), "100");
+    assert_reply(finish(request), "100");
+    assert_reply(call(0, ann, "entries", ""), "XYab");
 }
 
 /* The transaction only reads ann, so it would move on to bob. */
@@ -384,6 +401,7 @@ int main(void)
         ON_NODES(3, a_handoff_keeps_the_order),
         ON_NODES(3, a_batch_that_is_forwarded_in_pieces_keeps_its_order),
         ON_NODES(2, a_batch_keeps_its_order_while_a_participant_is_unreachable),
+        ON_NODES(2, a_forwarded_batch_holds_up_no_other_request),
         ON_1_AND_3_NODES(a_transaction_that_begins_with_a_read_keeps_its_place),
         ON_NODES(1, a_reply_does_not_wait),
         ON_NODES(1, entities_with_the_same_hash_share_no_aside),

@@ -89,6 +89,7 @@ const char *rpc_oracle_encode_request(const struct rpc_request *request)
     message.chain = request->chain;
     message.age_ms = request->age_ms;
     message.sent_ms = request->sent_ms;
+    message.batch = request->batch;
     message.from_entity = request->from_entity;
     message.user = data_of(request->user);
     message.proof = request->proof;
@@ -200,6 +201,8 @@ static const char *compare_request(const struct rpc_request *ours,
         return "from_entity";
     if (ours->sent_ms != theirs->sent_ms)
         return "sent_ms";
+    if (ours->batch != theirs->batch)
+        return "batch";
     if (ours->acked != theirs->acked)
         return "what is acked";
     if (!same(ours->caller, theirs->caller) || !same(ours->token, theirs->token))

@@ -48,7 +48,7 @@ struct troupe_bytes journals__import_request(struct world *w, uint32_t seed)
     Troupe__Rpc__ImportEntries entries = TROUPE__RPC__IMPORT_ENTRIES__INIT;
     Troupe__Rpc__ImportRequest request = TROUPE__RPC__IMPORT_REQUEST__INIT;
     entries.collections = collections;
-    entries.n_collections = JOURNAL_COLLECTIONS;
+    entries.n_collections = s.last == 0 ? 1 : 2; /* the model has no log before the first append */
     request.entries = &entries;
     request.state_version_1 = UINT32_MAX;
     request.replace = true;

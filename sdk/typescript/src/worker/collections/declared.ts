@@ -1,3 +1,17 @@
+/** The collections that a class declares, and how they are kept apart from its state. */
+import { Refused } from "../../errors.ts";
+import { read, write } from "../../values.ts";
+import type { State } from "../fields.ts";
+import { typeOf } from "../judging.ts";
+import type { Renames } from "../renames.ts";
+import type { CollectionField } from "./field.ts";
+import { type Host, inMemory, TableHandle } from "./handle.ts";
+import { currentValues, upgradeAll, VersionedItems } from "./moved.ts";
+import type { Writes } from "./writes.ts";
+
+const COLLECTIONS_MAX = 16;
+const NAME_BYTES_MAX = 63;
+
 const HANDLES = Symbol("handles");
 
 /**
@@ -16,20 +30,6 @@ function accessorOf(field: CollectionField, index: number): PropertyDescriptor {
     },
   };
 }
-
-/** The collections that a class declares, and how they are kept apart from its state. */
-import { Refused } from "../../errors.ts";
-import { read, write } from "../../values.ts";
-import type { State } from "../fields.ts";
-import { typeOf } from "../judging.ts";
-import type { Renames } from "../renames.ts";
-import type { CollectionField } from "./field.ts";
-import { type Host, inMemory, TableHandle } from "./handle.ts";
-import { currentValues, upgradeAll, VersionedItems } from "./moved.ts";
-import type { Writes } from "./writes.ts";
-
-const COLLECTIONS_MAX = 16;
-const NAME_BYTES_MAX = 63;
 
 export class Collections {
   readonly all: readonly CollectionField[];
