@@ -1,10 +1,10 @@
 /* Decides when a node starts a commit while others are in flight. Saves and transactions follow
  * the same rule, each with their own measurements.
  *
- * Near the database, commits go one after the other: each gathers what arrived during the last,
+ * Near the database, commits go one at a time: each gathers what arrived during the last,
  * and few large commits cost less than many small ones. A call then takes up to two commit times.
  * At a distance most of a commit's time is spent on the network, where commits do not delay each
- * other, so a call that somebody waits for leaves at once.
+ * other, so a change that a caller waits for leaves at once.
  *
  * Two measurements tell these cases apart, as the base and the actual round trip do in TCP Vegas:
  *

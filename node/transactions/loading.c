@@ -80,7 +80,7 @@ static bool hold_aside(struct transaction *t)
     return t->aside != NULL;
 }
 
-/* The loads begin when the transaction's news are handled. */
+/* The loads begin when the transaction next advances. */
 static void begin_loads(struct transaction *t)
 {
     t->is_loading = true;

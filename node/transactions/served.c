@@ -142,7 +142,7 @@ static bool may_answer(const struct transaction *t)
            participant_has_safe_state(t->ts->entities, p, !refused && !t->reads_only);
 }
 
-/* The entity's load goes on without the call. */
+/* The entity's load continues without the call. */
 static void run(struct transaction *t)
 {
     part__run_here(t->parts[0]);

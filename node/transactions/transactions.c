@@ -109,7 +109,7 @@ static void review(struct transaction *t)
     bool served = t->origin == FROM_PEER;
     const struct part *conflict;
     wake_at(ts, t->until_ns);
-    if (t->is_loading) { /* no news tell of a load whose call waits behind others */
+    if (t->is_loading) { /* no event reports a load whose call is still queued */
         advance(t);
         return;
     }

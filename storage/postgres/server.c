@@ -20,7 +20,7 @@
  *
  * With store-timeline = none nobody is asked (managed services may not tell), and every connection
  * that can write is taken to lead to the same server. A read-only server may be a standby or a
- * former primary, with old data. It refuses writes by itself, but a connection may carry only
+ * former primary, with old data. The server refuses writes, but a connection may carry only
  * reads, so each read checks that its transaction could write. */
 #include <inttypes.h>
 #include <stdlib.h>

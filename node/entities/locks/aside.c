@@ -224,7 +224,7 @@ static bool has_later_call_at_worker(const struct entities *es, struct entity *e
     return false;
 }
 
-/* Returns false if the messages have to stay for now. */
+/* Returns false while a worker has a later call of the aside. */
 static bool return_messages(struct entities *es, struct aside *a)
 {
     if (list_is_empty(&a->messages))

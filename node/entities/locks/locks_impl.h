@@ -37,7 +37,7 @@ bool locks__may_send(const struct entities *es, const struct message *m);
 /* Moves the messages of the mailbox that must not overtake an aside into it. */
 void asides__take_later_calls(struct entities *es, struct entity *e);
 /* Ends the waits of a frozen partition's messages, which later ones would otherwise overtake at the
- * next owner. Returns false if some have to stay for now. */
+ * next owner. Returns false while a worker has a later call of one of them. */
 bool asides__return_partition(struct entities *es, uint32_t pid);
 /* Puts a restarted message in front of the aside that has later messages of its source. Returns
  * false if there is none. */

@@ -20,7 +20,7 @@
 enum {
     SAVE_FILL_MS = 20, /* for one commit */
     /* The other flights only hide distance: more large commits would just queue at the store. They
-     * carry only changes that somebody waits for, up to a share of save_bytes_max. */
+     * carry only changes that a caller waits for, up to a share of save_bytes_max. */
     GATHERED_FLIGHTS_MAX = 3,
     SMALL_FLIGHT_DIVISOR = 16,
 };

@@ -140,7 +140,7 @@ static const struct pg_op OPS[PG_OPS] = {
          .params = pg_history_params,
          .result = pg_history_result},
     /* Makes the next statements keep one plan, which reads by key. Left to itself, the server plans
-     * a load or a save of few rows anew each time, which takes many times longer than running it.
+     * a load or a save of few rows again each time, which takes many times longer than running it.
      * And a table that has grown faster than its statistics, as in an import, looks small enough
      * to be read whole. */
     [PG_BY_KEY] = {.name = "troupe_by_key",

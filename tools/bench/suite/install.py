@@ -12,7 +12,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 APPS = HERE / "apps"
 MARKET = ROOT / "apps/market"
-# These peers have their own packages, so that checking the apps' types skips them.
+# Peers with their own packages, which the type check of the apps skips.
 WORKERD = HERE / "workerd"
 BULLMQ = HERE / "bullmq"
 

@@ -14,7 +14,7 @@ from sandbox import Notes, Sandbox
 
 # The page's units, by those of troupe-bench. All others are rates.
 UNITS = {"ns": " ns", "us": " µs", "ms": MS, "s": " s", "bytes": " bytes"}
-# These figures count lost changes and failed calls.
+# The figures that count lost changes and failed calls.
 FAULTS = ": lost, in all rounds", ", failed"
 
 Figures = list[dict[str, Any]]

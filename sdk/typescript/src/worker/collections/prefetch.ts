@@ -132,7 +132,7 @@ export class Prefetch {
     try {
       this.#kept.set(text, { copy: copierOf(page), user });
     } catch {
-      // This SDK cannot write a value that other code has written, so each call reads it.
+      // A value from another language may not be serializable here, so each call reads it.
     }
     return page;
   }
