@@ -86,6 +86,8 @@ struct rpc_call {
     uint64_t after;             /* with sender: see rpc.proto */
 };
 
+enum { RPC_BATCH_SEVERAL = 1 }; /* a bit of rpc_request.batch */
+
 struct rpc_request {
     uint32_t timeout_ms; /* after decoding: 1 to RPC_TIMEOUT_MS_MAX */
     uint32_t age_ms;     /* between nodes: see rpc.proto */

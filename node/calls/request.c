@@ -16,6 +16,7 @@ int runtime_request_init(struct runtime_request *r, struct arena *arena,
     r->executed = r->from_peer = r->from_web = r->from_entity = r->from_end_user = false;
     r->speaker = NULL;
     r->origin = 0;
+    r->batch = 0;
     r->caller_left = NULL;
     r->arrived_ns = 0;
     list_init(&r->intake_link);

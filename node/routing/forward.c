@@ -403,8 +403,12 @@ static bool admit_letters(struct node_info *n)
 
 static uint64_t batch_of(struct router *router, struct runtime_request *of)
 {
-    if (of->batch == 0)
-        of->batch = of->from_peer ? of->rpc->batch : effects_random(router->fx) | 1;
+    if (of->from_peer)
+        return of->rpc->batch;
+    if (of->batch == 0) {
+        uint64_t number = (effects_random(router->fx) | 1) << 1; /* never 0 */
+        of->batch = number | (of->rpc->calls_n > 1 ? RPC_BATCH_SEVERAL : 0);
+    }
     return of->batch;
 }
 

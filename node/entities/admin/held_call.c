@@ -28,7 +28,7 @@ static bool waits(const struct entity *e, const struct entry_query *q)
 static void dropped(struct entities *es, const struct entry_query *q)
 {
     if (es != NULL)
-        calls_return(es->calls, &held_by(q)->waiting);
+        mailbox__reroute(es, &held_by(q)->waiting);
     free(held_by(q));
 }
 

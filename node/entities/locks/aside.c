@@ -42,7 +42,7 @@ static struct source source_of(const struct message *m)
 {
     if (m->type != MESSAGE_REQUEST || message_is_of_entity(m))
         return (struct source){SOURCE_ENTITIES, 0};
-    if (m->request->from_peer)
+    if (m->request->from_peer && m->request->rpc->batch != 0)
         return (struct source){SOURCE_FORWARDED, m->request->rpc->batch};
     return (struct source){SOURCE_REQUEST, (uintptr_t)m->request};
 }
@@ -94,11 +94,14 @@ bool locks_has_other_work(const struct entities *es, const struct message *m)
     return e != NULL && e->mailbox_n > 0;
 }
 
+bool aside_knows_later_calls(const struct message *m)
+{
+    return source_of(m).type != SOURCE_REQUEST || !m->request->from_peer;
+}
+
 struct aside *aside_hold(struct entities *es, const struct message *m)
 {
     struct source source = source_of(m);
-    if (source.type == SOURCE_FORWARDED && source.id == 0) /* by an older node */
-        return NULL;
     struct aside *a = find(es, m);
     if (a == NULL && (a = malloc(sizeof *a)) != NULL) {
         uint32_t bucket = bucket_of(m, source);
@@ -128,12 +131,20 @@ void aside_release(struct entities *es, struct aside *a)
         list_push(&es->locks->ready, &a->ready);
 }
 
-/* The messages of entities share one source, which must not stand still for a whole outage. */
+static bool is_in_batch(const struct message *m)
+{
+    struct source source = source_of(m);
+    if (source.type == SOURCE_FORWARDED)
+        return (source.id & RPC_BATCH_SEVERAL) != 0;
+    return source.type == SOURCE_REQUEST && m->request->rpc->calls_n > 1;
+}
+
+/* An aside returns to the front of the mailbox, so many of them could starve other calls during an
+ * outage. Only batches need one. The messages of entities share one source, which must not stand
+ * still for a whole outage. */
 bool aside_postpone(struct entities *es, struct message *m, uint64_t until_ns)
 {
-    bool is_in_batch = source_of(m).type == SOURCE_FORWARDED ||
-                       (source_of(m).type == SOURCE_REQUEST && m->request->rpc->calls_n > 1);
-    struct aside *a = is_in_batch || find(es, m) != NULL ? aside_hold(es, m) : NULL;
+    struct aside *a = is_in_batch(m) || find(es, m) != NULL ? aside_hold(es, m) : NULL;
     if (a == NULL)
         return false;
     a->until_ns = until_ns;
@@ -242,7 +253,7 @@ static bool return_messages(struct entities *es, struct aside *a)
         asides__take_later_calls(es, e);
     else if (e != NULL)
         mailbox__return(es, e);
-    calls_return(es->calls, &a->messages);
+    mailbox__reroute(es, &a->messages);
     return true;
 }
 

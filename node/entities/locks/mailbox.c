@@ -277,8 +277,7 @@ void locks_restart(struct entities *es, struct message *m)
     struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
     if (e == NULL || e->phase != ENTITY_ACTIVE || partition__waits(es, m->pid) != 0 ||
         es->self->phase != RUNTIME_SERVING) {
-        calls_park(es->calls, m);
-        calls_retry_now(es->calls);
+        mailbox__reroute_one(es, m);
         return;
     }
     struct list *first = errands__first_unsent(es, e);

@@ -50,10 +50,28 @@ struct message *mailbox__pop(struct entities *es, struct entity *e)
     return m;
 }
 
+void mailbox__reroute(struct entities *es, struct list *messages)
+{
+    if (list_is_empty(messages))
+        return;
+    /* Later messages may be parked already. A new round takes them behind the returned ones. */
+    if (partition__waits(es, LIST_ENTRY(messages->next, struct message, link)->pid) != 0)
+        calls_begin_retry(es->calls);
+    calls_return(es->calls, messages);
+}
+
+void mailbox__reroute_one(struct entities *es, struct message *m)
+{
+    struct list one;
+    list_init(&one);
+    list_push(&one, &m->link);
+    mailbox__reroute(es, &one);
+}
+
 void mailbox__return(struct entities *es, struct entity *e)
 {
     subscriber__miss_waiting(es, e); /* later events would overtake them */
     if (es->asides_n != 0)
         asides__take_later_calls(es, e);
-    calls_return(es->calls, &e->mailbox);
+    mailbox__reroute(es, &e->mailbox);
 }

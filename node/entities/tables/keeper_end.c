@@ -33,11 +33,8 @@ static void free_move(struct entities *es, struct keeper_move *mv)
 /* Has the call look for its entity anew, before all that has waited behind it. */
 static void call_again(struct entities *es, struct message *m)
 {
-    struct list one;
-    list_init(&one);
     if (m != NULL)
-        list_push(&one, &m->link);
-    calls_return(es->calls, &one);
+        mailbox__reroute_one(es, m);
 }
 
 static bool is_wanted(const struct entity *e, const struct keeper_move *mv)

@@ -1,4 +1,5 @@
 /* Transactions of ann whose other participants are not in memory, with a store that is far away. */
+#include "node/runtime/runtime_impl.h"
 #include "tests/sim/transactions/wallet_stories.h"
 
 enum { TRIP_MS = 100, CROWD = 40, CROWD_MAX = 1000 };
@@ -301,6 +302,64 @@ static void a_batch_keeps_its_order_while_a_participant_is_unreachable(void **st
     assert_reply(call(0, ann, "entries", ""), "Xab");
 }
 
+static void a_batch_of_an_older_node_keeps_its_order_during_an_outage(void **state)
+{
+    struct rpc_call calls[] = {wallet_call(ann, "run", TEXT("log a; also %s (add 1)", bob)),
+                               wallet_call(ann, "plain", "log b")};
+    t.nodes[1].refuses = TROUPE_UNAVAILABLE;
+    t.as_node = true;
+    struct testcluster_peer *request = testcluster_begin(&t, 0, calls, 2, CALL_MS);
+    t.as_node = false;
+    testcluster_run(&t, 200);
+    t.nodes[1].refuses = TROUPE_OK;
+    assert_reply(finish(request), "100");
+    assert_reply(call(0, ann, "entries", ""), "ab");
+}
+
+static bool has_aside(struct testcluster *tc, uint32_t n)
+{
+    return tc->nodes[n].rt->entities.asides_n > 0;
+}
+
+static void only_a_forwarded_batch_waits_in_an_aside_during_an_outage(void **state)
+{
+    for (size_t n = 1; n <= 2; n++) {
+        struct rpc_call calls[] = {wallet_call(ann, "run", TEXT("log a; also %s (add 1)", bob)),
+                                   wallet_call(ann, "balance", "")};
+        t.nodes[1].refuses = TROUPE_UNAVAILABLE;
+        struct testcluster_peer *request = testcluster_begin(&t, 2, calls, n, CALL_MS);
+        assert_int_equal(testcluster_until(&t, has_aside, 0, 500), n > 1);
+        t.nodes[1].refuses = TROUPE_OK;
+        assert_reply(finish(request), "100");
+    }
+}
+
+static bool is_frozen_for_ann(struct testcluster *tc, uint32_t n)
+{
+    return tc->nodes[n].rt->ownership.entries[entity_pid("wallet", ann)].state == OWNERSHIP_FROZEN;
+}
+
+/* The second call is parked while the first still has the lock. */
+static void a_batch_keeps_its_order_if_its_partition_freezes_during_an_attempt(void **state)
+{
+    struct rpc_call calls[] = {wallet_call(ann, "run", TEXT("log a; also %s (add 1)", bob)),
+                               wallet_call(ann, "plain", "log b")};
+    t.nodes[1].paused = true;
+    struct testcluster_peer *request = testcluster_begin(&t, 0, calls, 2, CALL_MS);
+    testcluster_run(&t, 10);
+    testcluster_send(&t, 0, "$node", "self", "drain", 0, CALL_MS);
+    assert_true(testcluster_until(&t, is_frozen_for_ann, 0, 900));
+    testcluster_run(&t, 10);
+    t.nodes[1].paused = false;
+    t.nodes[1].refuses = TROUPE_UNAVAILABLE;
+    testcluster_run(&t, 10);
+    t.nodes[1].refuses = TROUPE_OK;
+    assert_reply(finish(request), "100");
+    testcluster_run(&t, 2000);
+    assert_int_equal(owned(0), 0);
+    assert_reply(call(1, ann, "entries", ""), "ab");
+}
+
 static void a_forwarded_batch_holds_up_no_other_request(void **state)
 {
     struct rpc_call calls[] = {
@@ -401,6 +460,9 @@ int main(void)
         ON_NODES(3, a_handoff_keeps_the_order),
         ON_NODES(3, a_batch_that_is_forwarded_in_pieces_keeps_its_order),
         ON_NODES(2, a_batch_keeps_its_order_while_a_participant_is_unreachable),
+        ON_NODES(2, a_batch_of_an_older_node_keeps_its_order_during_an_outage),
+        ON_NODES(3, only_a_forwarded_batch_waits_in_an_aside_during_an_outage),
+        ON_NODES(3, a_batch_keeps_its_order_if_its_partition_freezes_during_an_attempt),
         ON_NODES(2, a_forwarded_batch_holds_up_no_other_request),
         ON_1_AND_3_NODES(a_transaction_that_begins_with_a_read_keeps_its_place),
         ON_NODES(1, a_reply_does_not_wait),
