@@ -1,8 +1,10 @@
-/* Asks a database server how many connections it allows. */
+/* The limits of connections to a database server. */
 #ifndef TROUPE_STORAGE_CONNECTIONS_H
 #define TROUPE_STORAGE_CONNECTIONS_H
 
 #include <stdbool.h>
+
+enum { STORE_REQUESTS_PER_CONNECTION = 4 }; /* in flight at once */
 
 /* Each is the lowest value among the role, the database and the server. */
 struct store_connections {

@@ -24,6 +24,7 @@
 #include <stdint.h>
 
 enum {
+    OVERLAP_SAVES_MAX = 8, /* in flight, by default */
     OVERLAP_ROWS = 32,     /* waiting rows that justify each further commit at any distance */
     OVERLAP_AWAY_MS = 100, /* an older commit no longer counts: it may have met a lock, or hang */
     OVERLAP_SAMPLES = 16,  /* commits per measurement of the base, and per trial */

@@ -35,7 +35,7 @@ static void fill_defaults(struct runtime_config *c)
     c->web_polls_max = or_default(c->web_polls_max, 10000);
     c->save_rows_max = or_default(c->save_rows_max, 1000);
     c->save_bytes_max = or_default(c->save_bytes_max, 4 << 20);
-    c->saves_in_flight_max = or_default(c->saves_in_flight_max, 8);
+    c->saves_in_flight_max = or_default(c->saves_in_flight_max, OVERLAP_SAVES_MAX);
     c->load_keys_max = or_default(c->load_keys_max, 1024);
     c->loads_in_flight_max = or_default(c->loads_in_flight_max, 4);
     c->state_bytes_max = or_default(c->state_bytes_max, 4 << 20);

@@ -35,13 +35,14 @@
 #include <libpq-fe.h>
 #include <uv.h>
 
+#include "storage/connections.h"
 #include "storage/postgres/params.h"
 #include "storage/postgres/verdict.h"
 #include "storage/request.h"
 #include "storage/store.h"
 
 enum {
-    PG_PIPELINE_MAX = 4,  /* requests under way on one connection */
+    PG_PIPELINE_MAX = STORE_REQUESTS_PER_CONNECTION,
     PG_CONNECT_MS = 5000, /* for one attempt */
     PG_BACKOFF_MS_MIN = 100,
     PG_BACKOFF_MS_MAX = 2000,

@@ -6,17 +6,17 @@
 #include <unistd.h>
 
 #include "common/base/node_name.h"
+#include "node/effects/overlap.h"
 #include "node/shell/config/config_impl.h"
 #include "node/shell/system/procfs.h"
 #include "node/shell/workers/socket.h"
+#include "storage/connections.h"
 #include "troupe/error.h"
 
 enum {
     CORES_PER_NODE = 2,
-    BYTES_PER_NODE = 512 << 20,  /* a container without a CPU limit sees all cores of its host */
-    PORT_STEP = 100,             /* with 10, the ninth node would take 7780, the usual HTTP port */
-    REQUESTS_PER_CONNECTION = 4, /* the depth of the PostgreSQL store's pipelines */
-    SAVES_IN_FLIGHT_MAX = 8,
+    BYTES_PER_NODE = 512 << 20, /* a container without a CPU limit sees all cores of its host */
+    PORT_STEP = 100,            /* with 10, the ninth node would take 7780, the usual HTTP port */
     DERIVED_BYTES = CONFIG_TEXT_BYTES + 80,
 };
 
@@ -160,9 +160,9 @@ static uint64_t default_store_connections(const struct config *config)
 
 uint32_t nodes_saves_in_flight(const struct config *config)
 {
-    uint64_t n = config->store_connections * REQUESTS_PER_CONNECTION;
-    return begins(config->store, "postgres") && n < SAVES_IN_FLIGHT_MAX ? (uint32_t)n
-                                                                        : SAVES_IN_FLIGHT_MAX;
+    uint64_t n = config->store_connections * STORE_REQUESTS_PER_CONNECTION;
+    return begins(config->store, "postgres") && n < OVERLAP_SAVES_MAX ? (uint32_t)n
+                                                                      : OVERLAP_SAVES_MAX;
 }
 
 void nodes_use_one(struct config *config)

@@ -150,10 +150,7 @@ void config_print(const struct config *config, FILE *out)
             snprintf(text, sizeof text, "%s", *(const bool *)value ? "on" : "off");
             break;
         default:
-            if (value == &config->store_connections && config->store_connections_auto)
-                snprintf(text, sizeof text, "auto"); /* a number would rule out the extra one */
-            else
-                config__format(o, *(const uint64_t *)value, text);
+            config__format(o, *(const uint64_t *)value, text);
         }
         fprintf(out, "%s = %s%s%s\n", o->name, quotes, text, quotes);
     }
