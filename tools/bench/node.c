@@ -305,7 +305,8 @@ int node_wait_persisted(struct bench *b, struct node *n, double timeout_s)
                       (unsigned long long)f.dirty);
 }
 
-int node_populate(struct bench *b, struct node *n, uint32_t entities, unsigned flags)
+static int populate(struct bench *b, struct node *n, uint32_t entities, unsigned flags,
+                    enum troupe_ack ack)
 {
     struct every_call calls = {
         .entities = entities,
@@ -313,6 +314,7 @@ int node_populate(struct bench *b, struct node *n, uint32_t entities, unsigned f
         .method = troupe_bytes_of("set"),
         .payload = SET_64,
         .flags = flags,
+        .ack = ack,
     };
     struct load_options options = {
         .client = n->client,
@@ -322,6 +324,16 @@ int node_populate(struct bench *b, struct node *n, uint32_t entities, unsigned f
     };
     struct load *load = load_start(b, &options);
     return load == NULL ? -1 : load_finish(b, load);
+}
+
+int node_populate(struct bench *b, struct node *n, uint32_t entities, unsigned flags)
+{
+    return populate(b, n, entities, flags, TROUPE_ACK_MEMORY);
+}
+
+int node_populate_saved(struct bench *b, struct node *n, uint32_t entities, unsigned flags)
+{
+    return populate(b, n, entities, flags, TROUPE_ACK_DURABLE);
 }
 
 int node_migrate(struct bench *b, const char *store_url)

@@ -45,6 +45,8 @@ int node_await_pairs(struct bench *b, struct node *n, uint32_t entities);
 int node_wait_persisted(struct bench *b, struct node *n, double timeout_s);
 /* Calls `set` on every counter from 0 on, so that all are resident. flags: as troupe_batch_add. */
 int node_populate(struct bench *b, struct node *n, uint32_t entities, unsigned flags);
+/* The same with durable calls, so that the caller need not wait for the save interval. */
+int node_populate_saved(struct bench *b, struct node *n, uint32_t entities, unsigned flags);
 /* At once, since nothing of it is wanted any more. A zeroed node is fine. */
 void node_stop(struct bench *b, struct node *n);
 /* Runs `troupe-node migrate`. */

@@ -100,7 +100,7 @@ static int prepare(struct durable *d)
     if (node_start(b, &d->node, d->database->node_url, "counter") != 0)
         return -1;
     bench_say("durable on %s: making %u entities", d->database->name, b->options->entities);
-    if (node_populate(b, &d->node, b->options->entities, TROUPE_CALL_NO_ID) != 0)
+    if (node_populate_saved(b, &d->node, b->options->entities, TROUPE_CALL_NO_ID) != 0)
         return -1;
     if (node_wait_persisted(b, &d->node, 600) != 0)
         return -1;

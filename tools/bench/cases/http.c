@@ -257,7 +257,7 @@ static int measure(struct http *h)
     char url[PATH_MAX];
     node_store_url(b, url);
     if (start_nginx(h) != 0 || node_start(b, &h->node, url, "counter") != 0 ||
-        node_populate(b, &h->node, b->options->entities, 0) != 0 ||
+        node_populate_saved(b, &h->node, b->options->entities, 0) != 0 ||
         node_wait_persisted(b, &h->node, 60) != 0)
         return -1;
     for (uint32_t i = 0; i < b->options->rounds; i++) {

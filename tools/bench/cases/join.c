@@ -37,7 +37,7 @@ static int prepare(struct join *j, const char *url)
             return -1;
     }
     if (node_await_balance(b, j->nodes, NODES - 1) != 0 ||
-        node_populate(b, &j->nodes[0], b->options->resident, TROUPE_CALL_NO_ID) != 0)
+        node_populate_saved(b, &j->nodes[0], b->options->resident, TROUPE_CALL_NO_ID) != 0)
         return -1;
     for (unsigned i = 0; i < NODES - 1; i++) {
         if (node_wait_persisted(b, &j->nodes[i], PERSIST_S_MAX) != 0)

@@ -105,7 +105,7 @@ static int age(struct bench *b, const char *url)
 
 static int save(struct warm *w, uint32_t entities)
 {
-    int rc = node_populate(w->b, &w->nodes[0], entities, TROUPE_CALL_NO_ID);
+    int rc = node_populate_saved(w->b, &w->nodes[0], entities, TROUPE_CALL_NO_ID);
     for (unsigned i = 0; i < NODES && rc == 0; i++)
         rc = node_wait_persisted(w->b, &w->nodes[i], PERSIST_S_MAX);
     return rc;

@@ -76,8 +76,12 @@ class Sandbox(ExitStack):
         self.folder = Path(self.enter_context(temporary)).resolve()
         self.folder.chmod(0o755)  # PostgreSQL may run as another user
 
-    def spawn(self, command: tuple[object, ...], **options: Any) -> Any:
-        words = list(map(str, command))
+    def spawn(
+        self, command: tuple[object, ...], stop_by: int = signal.SIGTERM, **options: Any
+    ) -> Any:
+        """Start a process, which receives `stop_by` if the benchmark is killed."""
+        guard = "setpriv", "--pdeathsig", signal.Signals(stop_by).name
+        words = [*guard, *map(str, command)]
         return subprocess.Popen(words, cwd=self.folder, env=self.environment, **options)
 
     def run(self, *command: object, stdin: str = "", **options: Any) -> str:
@@ -107,7 +111,8 @@ class Sandbox(ExitStack):
             "stdout": descriptor,
             "stderr": descriptor,
         }
-        server = Server(self.spawn(command, **files, **options), stop_by, Path(log))
+        process = self.spawn(command, stop_by, **files, **options)
+        server = Server(process, stop_by, Path(log))
         self.callback(server.stop)
         deadline = time.monotonic() + TIMEOUT_S
         while True:

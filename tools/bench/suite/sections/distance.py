@@ -154,7 +154,7 @@ def chats(box: Sandbox) -> Iterator[Sample]:
 
 def purchases(box: Sandbox) -> Iterator[Sample]:
     per_turn = math.ceil(PURCHASES_PER_S_MAX * box.options.seconds)
-    rows = {  # the kind, and the seats that one entity sells
+    rows = {  # the kind, and the most purchases in a turn
         "Purchases at one venue, unloaded wallets": ("hall", per_turn),
         f"Purchases at one venue with {SEATS} seats in its state": ("venue", SEATS),
     }
@@ -162,27 +162,25 @@ def purchases(box: Sandbox) -> Iterator[Sample]:
         return
     node = servers.Node(box, Database(box).url, servers.typescript_worker(box))
     system = HttpSystem("Troupe", box, node.port)
-    wallets = Group("wallet/w", per_turn * 2 * len(rows) * (box.options.rounds + 1))
+    per_round = 2 * sum(seats for _, seats in rows.values())
+    wallets = Group("wallet/w", per_round * (box.options.rounds + 1))
     system.send(wallets.each("open"), callers=256)
     node.restart()
     system.send(Group("counter/c", box.options.size(3000, 10)).each("add"))  # warms up
     unused, sales = iter(range(wallets.entities)), count()
 
     def sell(kind: str, seats: int, are_loaded: bool, seconds: float) -> float:
-        users = [f"w{i}" for i in islice(unused, per_turn)]
+        users = [f"w{i}" for i in islice(unused, seats)]
         if are_loaded:
             system.send((Call(f"wallet/{user}/balance") for user in users), callers=256)
-        # When a venue is sold out, the buyers continue at the next.
-        venues = Group(f"{kind}/v{next(sales)}-", math.ceil(per_turn / seats))
+        venue = Group(f"{kind}/v{next(sales)}-")
         calls = (
-            Call(
-                f"{venues.prefix}{i // seats}/buy",
-                json.dumps({"seat": str(i % seats), "user": user}),
-            )
-            for i, user in enumerate(users)
+            venue.any("buy", json.dumps({"seat": str(seat), "user": user}))
+            for seat, user in enumerate(users)
         )
-        replies = system.send(calls, seconds=seconds)
-        system.sums[venues] = len(replies)
+        # A venue's state grows with each sale, so both sides must sell all seats.
+        replies = system.send(calls, seconds=math.inf if kind == "venue" else seconds)
+        system.sums[venue] = len(replies)
         return rate(replies)
 
     for title, row in rows.items():
