@@ -52,6 +52,30 @@ static const char *unloaded_beside(const char *neighbour)
     return TEXT("%s", id);
 }
 
+static void drain(struct testcluster *tc, uint32_t n)
+{
+    testcluster_send(tc, n, "$node", "self", "drain", 0, CALL_MS);
+}
+
+/* Returns how many calls of the request have succeeded. The others must have the status `or_else`.
+ */
+static size_t finish_all(struct testcluster_peer *request, enum troupe_status or_else)
+{
+    size_t ok_n = 0;
+    uint64_t until_ns = t.now.mono_ns + 5000 * TESTCLUSTER_MS;
+    while (testcluster_answered(request) == NULL)
+        assert_true(testcluster_once(&t, until_ns));
+    const struct rpc_reply *reply = testcluster_answered(request);
+    for (size_t i = 0; i < reply->results_n; i++) {
+        if (reply->results[i].status == TROUPE_OK)
+            ok_n++;
+        else
+            assert_int_equal(reply->results[i].status, or_else);
+    }
+    testcluster_end(request);
+    return ok_n;
+}
+
 /* ---- crowds ---- */
 
 static struct rpc_call adds(size_t i)
@@ -256,7 +280,7 @@ static void put_a_cast_aside(uint64_t ms)
 }
 
 /* The second cast is still in the mailbox when the partition freezes. */
-static void a_handoff_keeps_the_order(void **state)
+static void leave_between_casts(void (*leave)(struct testcluster *tc, uint32_t n))
 {
     put_a_cast_aside(800);
     t.fault.op = STORE_TRANSACT;
@@ -265,13 +289,53 @@ static void a_handoff_keeps_the_order(void **state)
     struct testcluster_peer *blocker = begin(0, ann, "add 1");
     assert_reply(call(1, bob, "plain", TEXT("cast %s (log b)", ann)), "100");
     testcluster_run(&t, 10);
-    testcluster_send(&t, 0, "$node", "self", "drain", 0, CALL_MS);
+    leave(&t, 0);
     assert_reply(finish(blocker), "101");
+}
+
+static void a_handoff_keeps_the_order(void **state)
+{
+    leave_between_casts(drain);
     testcluster_run(&t, 100);
     assert_reply(call(1, bob, "plain", TEXT("cast %s (log c)", ann)), "100");
     testcluster_run(&t, 2000);
     assert_int_equal(owned(0), 0);
     assert_reply(call(1, ann, "entries", ""), "abc");
+}
+
+static void a_stop_keeps_the_order(void **state)
+{
+    leave_between_casts(testcluster_stop);
+    assert_true(testcluster_until(&t, is_down, 0, 5000));
+    assert_reply(call(1, ann, "entries", ""), "ab");
+}
+
+/* The second cast waits for ann's own load when the first returns. */
+static void an_entity_that_is_loaded_again_keeps_the_order(void **state)
+{
+    put_a_cast_aside(3 * TRIP_MS);
+    make_loads_take(5 * TRIP_MS);
+    assert_int_not_equal(call(0, ann, "plain", "crash").status, TROUPE_OK);
+    assert_reply(call(0, bob, "plain", TEXT("cast %s (log b)", ann)), "100");
+    testcluster_run(&t, 10 * TRIP_MS);
+    assert_int_equal(loads_n, 1);
+    assert_reply(call(0, ann, "entries", ""), "ab");
+}
+
+/* The first call's commit is lost while the others are in an aside. */
+static void a_call_that_restarts_stays_ahead_of_the_aside(void **state)
+{
+    struct rpc_call calls[] = {
+        wallet_call(ann, "run", TEXT("log a; also %s (add 1)", bob)),
+        wallet_call(ann, "run", TEXT("log b; also %s (add 1)", unloaded_beside(ann))),
+        wallet_call(ann, "run", "log c")};
+    make_loads_take(5 * TRIP_MS);
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME};
+    assert_int_equal(finish_all(testcluster_begin(&t, 0, calls, 3, CALL_MS), TROUPE_OK), 3);
+    assert_int_equal(conflicts(), 2);
+    assert_reply(call(0, ann, "entries", ""), "abc");
 }
 
 /* A node forwards 512 calls in one request. */
@@ -375,6 +439,55 @@ static void a_forwarded_batch_holds_up_no_other_request(void **state)
     assert_reply(call(0, ann, "entries", ""), "XYab");
 }
 
+static uint64_t batch_by_hops[3];
+
+static void note_batch_numbers(struct testcluster *tc, uint32_t n)
+{
+    for (const struct runtime_peer_request *r = tc->fx.peers; r != NULL; r = r->next) {
+        if (r->rpc.batch != 0 && r->rpc.hops < 3)
+            batch_by_hops[r->rpc.hops] = r->rpc.batch;
+    }
+}
+
+/* Otherwise the last node could not tell that two pieces belong together. */
+static void a_batch_that_is_forwarded_twice_keeps_its_number(void **state)
+{
+    t.collected = note_batch_numbers;
+    assert_reply(finish_steps(begin_call(2, STEPS({ann, "balance", ""}, {bob, "run", "add 1"}))),
+                 "100 101");
+    assert_int_not_equal(batch_by_hops[1], 0);
+    assert_int_equal(batch_by_hops[2], batch_by_hops[1]);
+}
+
+/* Makes the nodes forward as older ones do, which do not number their requests. */
+static void erase_batch_numbers(struct testcluster *tc, uint32_t n)
+{
+    for (struct runtime_peer_request *r = tc->fx.peers; r != NULL; r = r->next)
+        r->rpc.batch = 0;
+}
+
+static void an_older_nodes_batch_keeps_its_order(void **state)
+{
+    t.collected = erase_batch_numbers;
+    a_batch_that_is_forwarded_in_pieces_keeps_its_order(state);
+    assert_int_equal(conflicts(), 0);
+}
+
+static void an_older_nodes_batch_waits_for_an_unreachable_participant(void **state)
+{
+    struct rpc_call calls[] = {wallet_call(ann, "run", TEXT("log a; also %s (add 1)", cat)),
+                               wallet_call(ann, "plain", "log b"),
+                               STEPS({ann, "run", "log c"}, {bob, "run", "add 1"})};
+    t.collected = erase_batch_numbers;
+    t.nodes[2].refuses = TROUPE_UNAVAILABLE;
+    struct testcluster_peer *request = testcluster_begin(&t, 1, calls, 3, CALL_MS);
+    testcluster_run(&t, 200);
+    assert_reply(call(1, ann, "plain", "log X"), "100");
+    t.nodes[2].refuses = TROUPE_OK;
+    assert_reply(finish(request), "100");
+    assert_reply(call(0, ann, "entries", ""), "Xabc");
+}
+
 /* The transaction only reads ann, so it would move on to bob. */
 static void a_transaction_that_begins_with_a_read_keeps_its_place(void **state)
 {
@@ -428,6 +541,26 @@ static void participants_that_are_unloaded_at_once_do_not_starve_a_crowd(void **
     assert_in_range(conflicts(), 1, 2 * CROWD);
 }
 
+static void let_few_calls_wait(struct testcluster *tc, uint32_t n, struct runtime_config *config)
+{
+    config->calls_waiting_max = 8;
+}
+
+static void a_batch_that_may_not_wait_is_shed(void **state)
+{
+    struct rpc_call calls[CROWD];
+    t.tune = let_few_calls_wait;
+    start_wallets(1);
+    for (size_t i = 0; i < CROWD; i++)
+        calls[i] = lists(i);
+    make_loads_take(TRIP_MS);
+    size_t ok_n =
+        finish_all(testcluster_begin(&t, 0, calls, CROWD, CALL_MS), TROUPE_RESOURCE_EXHAUSTED);
+    assert_in_range(ok_n, 1, 8);
+    assert_string_equal(balance(0, ann), TEXT("%zu", 100 + ok_n));
+    assert_false(has_locks(&t, 0));
+}
+
 static void a_node_stops_while_calls_wait_for_loads(void **state)
 {
     struct rpc_call calls[] = {adds(0), adds(1)};
@@ -437,6 +570,57 @@ static void a_node_stops_while_calls_wait_for_loads(void **state)
     testcluster_stop(&t, 0);
     assert_int_equal(finish(request).status, TROUPE_UNAVAILABLE);
     assert_true(testcluster_until(&t, is_down, 0, 5000));
+}
+
+/* Sends calls that log "abcd" through node n, and returns when they are in an aside. They have no
+ * request ids, which would hide a second run. */
+static struct testcluster_peer *put_a_batch_aside(uint32_t n, const char *far)
+{
+    struct rpc_call calls[] = {wallet_call(ann, "run", TEXT("log a; also %s (add 1)", far)),
+                               wallet_call(ann, "run", "log b"),
+                               STEPS({ann, "run", "log c"}, {far, "run", "add 1"}),
+                               wallet_call(ann, "run", "log d")};
+    for (size_t i = 0; i < 4; i++)
+        calls[i].sequence = 0;
+    make_loads_take(TRIP_MS);
+    struct testcluster_peer *request = testcluster_begin(&t, n, calls, 4, CALL_MS);
+    testcluster_run(&t, 10);
+    assert_int_equal(conflicts(), 1);
+    assert_null(testcluster_answered(request));
+    return request;
+}
+
+/* Makes ann's node leave at each stage of the wait, with the participant on that node or another.
+ */
+static void leave_during_loads(void (*leave)(struct testcluster *tc, uint32_t n), uint32_t through)
+{
+    static const uint64_t DELAYS_MS[] = {0, 50, 88, 90, 91, 92, 93, 94, 96, 98, 100, 104};
+    for (size_t i = 0; i < 2 * sizeof DELAYS_MS / sizeof DELAYS_MS[0]; i++) {
+        begin_anew();
+        start_wallets(2);
+        const char *far = unloaded_beside(i % 2 == 0 ? ann : bob);
+        struct testcluster_peer *request = put_a_batch_aside(through, far);
+        testcluster_run(&t, DELAYS_MS[i / 2]);
+        leave(&t, 0);
+        assert_int_equal(finish_all(request, TROUPE_OK), 4);
+        assert_true(testcluster_until(&t, has_all, 1, 10000));
+        testcluster_run(&t, 2000);
+        assert_reply(call(1, ann, "entries", ""), "abcd");
+        assert_string_equal(balance(1, far), "2");
+        assert_false(has_locks(&t, 1));
+    }
+}
+
+static void calls_in_an_aside_run_once_when_their_partition_moves(void **state)
+{
+    leave_during_loads(drain, 0);
+    leave_during_loads(drain, 1);
+}
+
+static void calls_in_an_aside_run_once_when_their_node_stops(void **state)
+{
+    leave_during_loads(testcluster_stop, 0);
+    leave_during_loads(testcluster_stop, 1);
 }
 
 int main(void)
@@ -458,18 +642,27 @@ int main(void)
         ON_1_AND_3_NODES(the_calls_of_a_request_keep_their_order),
         ON_1_AND_3_NODES(an_entitys_messages_keep_their_order),
         ON_NODES(3, a_handoff_keeps_the_order),
+        ON_NODES(3, a_stop_keeps_the_order),
+        ON_NODES(1, an_entity_that_is_loaded_again_keeps_the_order),
+        ON_NODES(1, a_call_that_restarts_stays_ahead_of_the_aside),
         ON_NODES(3, a_batch_that_is_forwarded_in_pieces_keeps_its_order),
         ON_NODES(2, a_batch_keeps_its_order_while_a_participant_is_unreachable),
         ON_NODES(2, a_batch_of_an_older_node_keeps_its_order_during_an_outage),
         ON_NODES(3, only_a_forwarded_batch_waits_in_an_aside_during_an_outage),
         ON_NODES(3, a_batch_keeps_its_order_if_its_partition_freezes_during_an_attempt),
         ON_NODES(2, a_forwarded_batch_holds_up_no_other_request),
+        ON_NODES(3, a_batch_that_is_forwarded_twice_keeps_its_number),
+        ON_NODES(3, an_older_nodes_batch_keeps_its_order),
+        ON_NODES(3, an_older_nodes_batch_waits_for_an_unreachable_participant),
         ON_1_AND_3_NODES(a_transaction_that_begins_with_a_read_keeps_its_place),
         ON_NODES(1, a_reply_does_not_wait),
         ON_NODES(1, entities_with_the_same_hash_share_no_aside),
         ON_NODES(1, a_cast_in_an_aside_does_not_recreate_a_purged_entity),
         WALLETS(participants_that_are_unloaded_at_once_do_not_starve_a_crowd),
+        WALLETS(a_batch_that_may_not_wait_is_shed),
         ON_NODES(1, a_node_stops_while_calls_wait_for_loads),
+        WALLETS(calls_in_an_aside_run_once_when_their_partition_moves),
+        WALLETS(calls_in_an_aside_run_once_when_their_node_stops),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
