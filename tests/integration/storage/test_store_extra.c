@@ -249,10 +249,19 @@ static void the_limits_of_the_role_and_the_database_count(void **state)
     begin(plain_url, true);
     sql("ALTER ROLE plain CONNECTION LIMIT 12");
     assert_false(gets_extra());
+    assert_int_equal(extra->failures, 0); /* closing the connection again would count as one */
     sql("ALTER ROLE plain CONNECTION LIMIT 13; ALTER DATABASE postgres CONNECTION LIMIT 12");
     assert_false(gets_extra());
     sql("ALTER DATABASE postgres CONNECTION LIMIT 13");
     UNTIL(gets_extra());
+}
+
+/* Other nodes may have taken the room at the same time. */
+static void the_room_is_checked_again_as_soon_as_it_is_open(void **state)
+{
+    begin(plain_url, true);
+    assert_true(gets_extra());
+    assert_true(pg->extra.counted);
 }
 
 static void a_refusal_is_quiet(void **state)
@@ -403,6 +412,7 @@ int main(void)
         cmocka_unit_test_teardown(it_is_given_back_when_another_connection_is_lost, end),
         cmocka_unit_test_teardown(a_quarter_of_the_server_stays_free, end),
         cmocka_unit_test_teardown(the_limits_of_the_role_and_the_database_count, end),
+        cmocka_unit_test_teardown(the_room_is_checked_again_as_soon_as_it_is_open, end),
         cmocka_unit_test_teardown(a_refusal_is_quiet, end),
         cmocka_unit_test_teardown(none_is_opened_behind_a_pooler, end),
         cmocka_unit_test_teardown(reads_prefer_a_commit_to_a_silent_connection, end),

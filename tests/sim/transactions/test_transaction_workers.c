@@ -127,6 +127,109 @@ static void a_busy_entity_gathers_the_loads_of_its_transactions(void **state)
     assert_in_range((t.now.mono_ns - began_ns) / TESTCLUSTER_MS, 0, 110);
 }
 
+static void gathered_loads_begin_while_the_worker_is_busy(void **state)
+{
+    t.fault.op = STORE_LOAD;
+    t.fault.n = 2; /* counts the loads down */
+    t.load_ns = 100 * TESTCLUSTER_MS;
+    for (int i = 0; i < 3; i++)
+        begin_payment();
+    answer(next_invocation(), PAYS(2, ALSO("far")));
+    struct invocation second = next_invocation();
+    testcluster_run(&t, 1);
+    answer(second, PAYS(2, ALSO("away")));
+    testcluster_run(&t, 1);
+    assert_int_equal(t.fault.n, 1);
+    testcluster_run(&t, 4);
+    assert_int_equal(t.fault.n, 0);
+}
+
+/* The call that only loads till/far is still in its mailbox when the transaction begins again. */
+static void a_participant_that_is_busy_after_its_load_runs_once(void **state)
+{
+    struct rpc_call call = till_call("far", "get", 0);
+    t.load_ns = 100 * TESTCLUSTER_MS;
+    testcluster_begin(&t, 0, &call, 1, LONG_MS);
+    struct testcluster_peer *p = begin_payment();
+    struct invocation first = next_invocation();
+    begin(0, "get", 0, LONG_MS);
+    answer(first, PAYS(2, ALSO("far")));
+    answer(next_invocation(), "['read',1,null,[]]");
+
+    testcluster_run(&t, 90);
+    struct invocation busy = next_invocation(), again = busy;
+    again.number++; /* the next one of the same frame */
+    answer(again, PAYS(2, ALSO("far")));
+    testcluster_run(&t, 10);
+    answer(busy, "['read',0,null,[]]");
+    answer(next_invocation(), PAYS(1));
+    expect(p, TROUPE_OK, "2");
+    expect_paid("far", 1);
+    expect_no_invocation();
+}
+
+/* Makes till/b cast the method to till/a. */
+static void cast_from_b(const char *method)
+{
+    char result[96];
+    struct rpc_call call = till_call("b", "pay", ++sequence);
+    testcluster_begin(&t, 0, &call, 1, LONG_MS);
+    snprintf(result, sizeof result, PAYS(2, "['cast','till','a','%s',null]"), method);
+    answer(next_invocation(), result);
+}
+
+static void a_later_cast_does_not_go_to_the_worker_with_another_call(void **state)
+{
+    cast_from_b("pay");
+    struct invocation cast = next_invocation();
+    begin(0, "get", 0, LONG_MS);
+    cast_from_b("tip");
+    testcluster_run(&t, 20);
+    t.load_ns = 100 * TESTCLUSTER_MS;
+    answer(cast, PAYS(2, ALSO("far")));
+    struct invocation read = next_invocation();
+    assert_int_equal(read.calls_n, 1);
+    answer(read, "['read',1,null,[]]");
+    assert_int_equal(next_invocation().random, cast.random);
+}
+
+/* Makes the store find the next commit outdated, which postpones its transactions. */
+static void outdate_commit(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                           struct testcluster_fate *fate)
+{
+    if (request->op != STORE_TRANSACT)
+        return;
+    for (size_t i = 0; i < request->u.transact.rows_n; i++)
+        request->u.transact.rows[i].version = 0;
+    tc->on_store = NULL;
+}
+
+static void a_postponed_call_stays_ahead_of_one_at_the_worker(void **state)
+{
+    struct rpc_call calls[] = {till_call("a", "pay", sequence + 1),
+                               till_call("a", "pay", sequence + 2)};
+    t.on_store = outdate_commit;
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
+    struct invocation first = next_invocation();
+    answer(first, PAYS(2, ALSO("b")));
+    answer(next_invocation(), PAYS(2));
+    struct invocation second = next_invocation();
+    assert_int_not_equal(second.random, first.random);
+    testcluster_run(&t, 500);
+    answer(second, PAYS(3));
+
+    struct invocation again = next_invocation();
+    assert_int_equal(again.random, first.random);
+    answer(again, PAYS(2, ALSO("b")));
+    answer(next_invocation(), PAYS(2));
+    again = next_invocation();
+    assert_int_equal(again.random, second.random);
+    answer(again, PAYS(3));
+    expect(p, TROUPE_OK, "3");
+    expect_paid("a", 3);
+    expect_no_invocation();
+}
+
 static void events_do_not_keep_a_cast_aside(void **state)
 {
     cause("['subscribe','news']");
@@ -584,6 +687,10 @@ int main(void)
         TEST(a_call_behind_a_transaction_that_steps_aside_runs_once),
         TEST(a_restart_marks_the_call_but_not_the_invocation),
         TEST(a_busy_entity_gathers_the_loads_of_its_transactions),
+        TEST(gathered_loads_begin_while_the_worker_is_busy),
+        TEST(a_participant_that_is_busy_after_its_load_runs_once),
+        TEST(a_later_cast_does_not_go_to_the_worker_with_another_call),
+        TEST(a_postponed_call_stays_ahead_of_one_at_the_worker),
         TEST(events_do_not_keep_a_cast_aside),
         TEST(a_method_can_read_before_also),
         TEST(a_method_cannot_write_before_also),
