@@ -312,8 +312,9 @@ size_t route__requests(struct router *router, struct message *messages, size_t n
  * to a limit: two entities that answer each other for ever must not stop the node. */
 void route_run(struct router *router)
 {
-    for (int i = 0; i < RUN_MAX && calls_have_posted(router->calls) &&
-                    turn_has_time(&router->fx->turn, TURN_POSTED, 1);
+    for (int i = 0;
+         i < RUN_MAX && calls_have_posted(router->calls) && !calls_have_retried(router->calls) &&
+         turn_has_time(&router->fx->turn, TURN_POSTED, 1);
          i++)
         deliver(router, calls_take_posted(router->calls));
 }

@@ -275,8 +275,8 @@ void locks_restart(struct entities *es, struct message *m)
     if (aside__takes_restart(es, m))
         return;
     struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
-    if (e == NULL || e->phase != ENTITY_ACTIVE || partition__waits(es, m->pid) != 0 ||
-        es->self->phase != RUNTIME_SERVING) {
+    /* If the partition waits, the entity's next turn returns the whole mailbox, in order. */
+    if (e == NULL || e->phase != ENTITY_ACTIVE || es->self->phase >= RUNTIME_STOPPING) {
         mailbox__reroute_one(es, m);
         return;
     }

@@ -424,6 +424,33 @@ static void a_batch_keeps_its_order_if_its_partition_freezes_during_an_attempt(v
     assert_reply(call(1, ann, "entries", ""), "ab");
 }
 
+/* Only the first partition that is not quiet returns its mailboxes. The others still have their
+ * second calls when the commit turns out to be lost. */
+static void a_call_that_restarts_in_a_frozen_partition_stays_first(void **state)
+{
+    enum { WALLETS_N = 4 };
+    char ids[WALLETS_N][ID_BYTES];
+    struct testcluster_peer *requests[WALLETS_N];
+    for (int i = 0; i < WALLETS_N; i++)
+        find_wallet(ids[i], TEXT("w%d-", i), 0);
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = WALLETS_N;
+    t.fault.fate = (struct testcluster_fate){
+        .lost = true, .error = TROUPE_EOUTCOME, .back_ns = 800 * TESTCLUSTER_MS};
+    for (int i = 0; i < WALLETS_N; i++) {
+        struct rpc_call calls[] = {wallet_call(ids[i], "run", "log a"),
+                                   wallet_call(ids[i], "plain", "log b")};
+        requests[i] = testcluster_begin(&t, 0, calls, 2, CALL_MS);
+        testcluster_run(&t, OVERLAP_AWAY_MS + 5); /* so that each has its own commit */
+    }
+    t.fault.n = 0;
+    drain(&t, 0);
+    for (int i = 0; i < WALLETS_N; i++)
+        assert_int_equal(finish_all(requests[i], TROUPE_OK), 2);
+    for (int i = 0; i < WALLETS_N; i++)
+        assert_reply(call(1, ids[i], "entries", ""), "ab");
+}
+
 static void a_forwarded_batch_holds_up_no_other_request(void **state)
 {
     struct rpc_call calls[] = {
@@ -650,6 +677,7 @@ int main(void)
         ON_NODES(2, a_batch_of_an_older_node_keeps_its_order_during_an_outage),
         ON_NODES(3, only_a_forwarded_batch_waits_in_an_aside_during_an_outage),
         ON_NODES(3, a_batch_keeps_its_order_if_its_partition_freezes_during_an_attempt),
+        ON_NODES(2, a_call_that_restarts_in_a_frozen_partition_stays_first),
         ON_NODES(2, a_forwarded_batch_holds_up_no_other_request),
         ON_NODES(3, a_batch_that_is_forwarded_twice_keeps_its_number),
         ON_NODES(3, an_older_nodes_batch_keeps_its_order),
