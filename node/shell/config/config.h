@@ -20,7 +20,7 @@ enum {
 struct config {
     char name[CONFIG_TEXT_BYTES];
     uint64_t nodes;                          /* config_read resolves `auto` */
-    bool nodes_auto, store_connections_auto; /* no settings: whether Troupe chose these counts */
+    bool nodes_auto, store_connections_auto; /* no settings: derived from nodes = auto */
     char cluster[CONFIG_TEXT_BYTES];
     char store[CONFIG_TEXT_BYTES];
     char listen[CONFIG_TEXT_BYTES];
@@ -62,6 +62,7 @@ struct config {
     uint64_t lock_wait_ms;
     uint64_t store_connections;
     bool prepared_statements;
+    char extra_connection[CONFIG_TEXT_BYTES]; /* config_read resolves `auto` */
     char store_timeline[CONFIG_TEXT_BYTES];
     uint64_t memory_max, entities_max, backlog_max, warm_entities;
     uint64_t trail_max, copies_max;

@@ -178,12 +178,15 @@ int config__settle_nodes(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES]
         return config__fail(errmsg, "nodes cannot be combined with --instance; use the service "
                                     "troupe-node instead of troupe-node@N, or remove the setting");
     config->nodes_auto = config->nodes == CONFIG_AUTO;
-    config->store_connections_auto = config->store_connections == CONFIG_AUTO;
+    bool chooses_connections = config->store_connections == CONFIG_AUTO;
+    config->store_connections_auto = config->nodes_auto && chooses_connections;
+    if (strcmp(config->extra_connection, "auto") == 0) /* strncpy clears the rest */
+        strncpy(config->extra_connection, chooses_connections ? "on" : "off", sizeof "auto");
     if (config->nodes_auto)
         config->nodes = config_is_alone(config) || begins(config->store, "sqlite:")
                             ? 1
                             : nodes_for(procfs_cores(), procfs_memory_limit(""));
-    if (config->store_connections_auto)
+    if (chooses_connections)
         config->store_connections = default_store_connections(config);
     if (config->nodes == 1)
         return 0;

@@ -190,8 +190,10 @@ const struct config_option CONFIG_OPTIONS[] = {
      "PostgreSQL: total time for which migrate retries while other sessions hold locks"},
     {"store-connections", CONFIG_COUNT, AT(store_connections), "auto", 1, 64, "auto",
      "PostgreSQL: number of connections for loads and saves; the lease uses a separate connection. "
-     "auto: 3, or 1 if nodes is above 1, and one more for reads while they need it and the server "
-     "has room"},
+     "auto: 3, or 1 if nodes is above 1"},
+    {"extra-connection", CONFIG_CHOICE, AT(extra_connection), "auto", 0, 0, "auto|on|off",
+     "PostgreSQL: open one more connection for reads while they need it and the server has room. "
+     "auto: on, unless store-connections is a number"},
     {"prepared-statements", CONFIG_BOOL, AT(prepared_statements), "on", 0, 0, NULL,
      "PostgreSQL: use prepared statements; turn off behind a pooler in transaction mode"},
     {"store-timeline", CONFIG_CHOICE, AT(store_timeline), "require", 0, 0, "require|none",

@@ -338,6 +338,7 @@ static int set_choice(struct config *config, const struct config_option *o, cons
         text = is_choice(ON, text) ? "on" : is_choice(OFF, text) ? "off" : text;
     if (!is_choice(o->choices, text))
         return config__fail(errmsg, "%s: '%.80s' is not one of %s", o->name, text, o->choices);
+    memset(field(config, o), 0, CONFIG_TEXT_BYTES); /* equal settings have equal bytes */
     memcpy(field(config, o), text, strlen(text) + 1);
     return 0;
 }

@@ -649,8 +649,14 @@ static void auto_follows_cores_memory_and_the_store(void **state)
     take("--nodes Auto", "");
     assert_true(config.nodes == 1 && config.store_connections == 3 &&
                 config.store_connections_auto);
+    assert_string_equal(config.extra_connection, "on");
     take("--nodes 4 --store-connections 3", "");
     assert_true(config.store_connections == 3 && !config.store_connections_auto);
+    assert_string_equal(config.extra_connection, "off");
+    take("--store-connections 3 --extra-connection on", "");
+    assert_string_equal(config.extra_connection, "on");
+    take("--extra-connection off", "");
+    assert_string_equal(config.extra_connection, "off");
     take("--nodes 4 --store postgres://db/x", "");
     assert_int_equal(nodes_saves_in_flight(&config), 4);
     take("--nodes 1 --store postgres://db/x", "");
