@@ -129,6 +129,11 @@ class Cluster(Suffering):
         if self.workers and self.clients:
             self.workers.tick(self.nodes)
 
+    def troupe(self, nodes: list, *words: str) -> subprocess.CompletedProcess:
+        """Runs the CLI on the clients' machine, against the first of the nodes that replies."""
+        return self.clients.machine.run([os.path.join(self.programs, "troupe"), *words,
+                                         "--node", ",".join(node.address() for node in nodes)])
+
     def log_files(self):
         return [node.log for node in self.nodes] + self.store.log_files()
 

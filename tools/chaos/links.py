@@ -1,8 +1,6 @@
 """Cut links between nodes that still reach the database and the clients."""
-import os
 import random
 import re
-import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from faults import NetFault
@@ -28,12 +26,8 @@ class LinkCut(NetFault):
         pairs = [(first, other) for other in others] + [(other, first) for other in others if self.both_ways]
         return "links are cut: " + ", ".join(f"{a} to {b}" for a, b in pairs), pairs
 
-    def troupe(self, nodes: list, *words: str) -> subprocess.CompletedProcess:
-        return self.cluster.clients.machine.run([os.path.join(self.cluster.programs, "troupe"), *words,
-                                                 "--node", ",".join(node.address() for node in nodes)])
-
     def status(self) -> str:
-        return " ".join(self.troupe(self.cluster.nodes, "status").stdout.split())
+        return " ".join(self.cluster.troupe(self.cluster.nodes, "status").stdout.split())
 
     def is_possible(self) -> bool:
         """A report of the previous cut must not count for this one."""
@@ -46,7 +40,7 @@ class LinkCut(NetFault):
     def probe(self, nodes: list) -> str:
         """Calls entities through the first node. Returns the first error, or an empty string."""
         for number in range(PROBES):
-            output = self.troupe(nodes, "call", f"venue/probe-{number}", "get").stdout
+            output = self.cluster.troupe(nodes, "call", f"venue/probe-{number}", "get").stdout
             if "NOT_FOUND" not in output:  # only the owner can tell that the venue does not exist
                 return f"a call through {nodes[0].name} failed: {output}"
         return ""
