@@ -320,9 +320,11 @@ static int set_address(struct config *config, const struct config_option *o, con
 static bool is_choice(const char *choices, const char *text)
 {
     size_t len = strlen(text);
+    if (strchr(text, '|') != NULL)
+        return false;
     for (const char *p = choices; p != NULL; p = strchr(p, '|')) {
         p += *p == '|';
-        if (len > 0 && strncmp(p, text, len) == 0 && (p[len] == '|' || p[len] == '\0'))
+        if (len > 0 && strncasecmp(p, text, len) == 0 && (p[len] == '|' || p[len] == '\0'))
             return true;
     }
     return false;
@@ -338,8 +340,10 @@ static int set_choice(struct config *config, const struct config_option *o, cons
         text = is_choice(ON, text) ? "on" : is_choice(OFF, text) ? "off" : text;
     if (!is_choice(o->choices, text))
         return config__fail(errmsg, "%s: '%.80s' is not one of %s", o->name, text, o->choices);
-    memset(field(config, o), 0, CONFIG_TEXT_BYTES); /* equal settings have equal bytes */
-    memcpy(field(config, o), text, strlen(text) + 1);
+    char *to = field(config, o);
+    memset(to, 0, CONFIG_TEXT_BYTES); /* equal settings have equal bytes */
+    for (size_t i = 0; text[i] != '\0'; i++)
+        to[i] = (char)tolower((unsigned char)text[i]);
     return 0;
 }
 

@@ -161,6 +161,7 @@ static void strangers_are_kept_out(void **state)
         {"--tls-cert c --tls-key k --tls-ca a", "require", NULL},
         {"--tls require", "", "tls = require needs tls-cert, tls-key and tls-ca"},
         {"--tls maybe", "", "not one of off|accept|require"},
+        {"--tls accept|require", "", "not one of off|accept|require"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
@@ -641,6 +642,17 @@ static void commands_have_their_words(void **state)
     refuse("--create maybe", "auto");
 }
 
+static void choices_and_switches_take_any_letter_case(void **state)
+{
+    (void)state;
+    take("--extra-connection OFF --store-outage Fence --prepared-statements=False", "");
+    assert_string_equal(config.extra_connection, "off");
+    assert_string_equal(config.store_outage, "fence");
+    assert_false(config.prepared_statements);
+    take("--extra-connection AUTO", "");
+    assert_string_equal(config.extra_connection, "on");
+}
+
 static void auto_follows_cores_memory_and_the_store(void **state)
 {
     (void)state;
@@ -702,6 +714,7 @@ static void nodes_derive_their_settings(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(choices_and_switches_take_any_letter_case),
         cmocka_unit_test(auto_follows_cores_memory_and_the_store),
         cmocka_unit_test(nodes_derive_their_settings),
         cmocka_unit_test(addresses_follow_listen),
