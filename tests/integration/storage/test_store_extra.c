@@ -260,8 +260,13 @@ static void the_limits_of_the_role_and_the_database_count(void **state)
 static void the_room_is_checked_again_as_soon_as_it_is_open(void **state)
 {
     begin(plain_url, true);
-    assert_true(gets_extra());
-    assert_true(pg->extra.counted);
+    pg_extra_note_need(pg);
+    UNTIL(extra->state != PG_DOWN);
+    sql("ALTER ROLE plain CONNECTION LIMIT 12");
+    if (pg->extra.ask_ms > pg_now_ms(pg))
+        pg->extra.ask_ms = UINT64_MAX; /* the periodic check must not decide this test */
+    UNTIL(extra->state == PG_READY);
+    UNTIL_GIVEN_BACK();
 }
 
 static void a_refusal_is_quiet(void **state)
