@@ -138,7 +138,7 @@ static void drop_waiting(struct entities *es, struct planning *g)
 {
     for (struct list *l; (l = list_pop(&g->notices)) != NULL;)
         letter_free(letter_of(LIST_ENTRY(l, struct message, link)));
-    calls_return(es->calls, &g->reports);
+    mailbox__reroute(es, &g->reports);
 }
 
 void planning__forget(struct entities *es, struct entity *e)

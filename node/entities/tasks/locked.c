@@ -15,7 +15,7 @@ static void run_reports(struct entities *es, struct entity *e)
         message_unlink(es->calls, m);
         handler__run_traced(es, e, m, INPUT_TASK);
     }
-    calls_return(es->calls, reports);
+    mailbox__reroute(es, reports);
 }
 
 bool tasks__hold_report(struct entities *es, struct entity *e, struct message *m)

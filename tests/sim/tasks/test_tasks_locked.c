@@ -141,6 +141,49 @@ static void a_report_runs_when_the_lock_ends(void **state)
     assert_int_equal(task_first(entity__plans(e))->output.n, 1);
 }
 
+/* Leaves an outcome waiting for the lock of job/a, and a later cancel for its frozen partition. */
+static void freeze_between_report_and_cancel(uint32_t pid)
+{
+    struct rpc_call cancel = {.kind = troupe_bytes_of("job"),
+                              .id = troupe_bytes_of("a"),
+                              .method = troupe_bytes_of("cancel"),
+                              .payload = troupe_bytes_of("work")};
+    call("a", "start", "work");
+    t.save_ns = 400 * TESTCLUSTER_MS;
+    begin_transaction("outcomes", "start");
+    testcluster_run(&t, 100);
+    t.save_ns = 0;
+    say(0, "finish", "\"OK\",1");
+    ownership_freeze(&t.nodes[0].rt->ownership, pid);
+    testcluster_begin(&t, 0, &cancel, 1, 2000);
+    testcluster_run(&t, 10);
+    assert_false(is_unlocked(&t, 0));
+}
+
+static void assert_report_runs_first(uint32_t pid)
+{
+    testcluster_run(&t, 200);
+    handoff_confirmed(&t.nodes[0].rt->handoffs, pid);
+    testcluster_wake(&t, 0);
+    testcluster_run(&t, 500);
+    assert_outcomes("a", "OK(1)[];");
+}
+
+static void a_report_stays_first_if_the_lock_ends_in_a_frozen_partition(void **state)
+{
+    uint32_t pid = entity_pid("job", "a");
+    freeze_between_report_and_cancel(pid);
+    assert_report_runs_first(pid);
+}
+
+static void a_report_stays_first_if_its_entity_is_dropped(void **state)
+{
+    uint32_t pid = entity_pid("job", "a");
+    freeze_between_report_and_cancel(pid);
+    partition_drop(&t.nodes[0].rt->entities, pid, false);
+    assert_report_runs_first(pid);
+}
+
 static void a_committed_cancel_stops_the_attempt(void **state)
 {
     call("a", "start", "work");
@@ -260,6 +303,8 @@ int main(void)
         JOB_TEST(an_attempt_outlasts_handoffs_behind_a_lock),
         JOB_TEST(an_outcome_waits_for_a_slow_commit),
         JOB_TEST(a_report_runs_when_the_lock_ends),
+        JOB_TEST(a_report_stays_first_if_the_lock_ends_in_a_frozen_partition),
+        JOB_TEST(a_report_stays_first_if_its_entity_is_dropped),
         JOB_TEST(a_committed_cancel_stops_the_attempt),
         JOB_TEST(a_committed_deletion_stops_the_attempt),
         JOB_TEST(a_rollback_keeps_a_grant),
