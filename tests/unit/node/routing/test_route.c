@@ -357,6 +357,27 @@ static void a_letter_does_not_wait_for_ever(void **state)
     free(letter_of(reply));
 }
 
+static void a_letter_does_not_overtake_a_retry_round(void **state)
+{
+    (void)state;
+    struct troupe_bytes id = troupe_bytes_of("a"), none = troupe_bytes(NULL, 0);
+    uint64_t hash = name_hash(troupe_bytes_of("note"), id);
+    struct letter *l = letter_new(&parts->calls, MESSAGE_CALL, 0, NOTE_SET, hash, id, none, none);
+    calls_park(&parts->calls, &l->m);
+    post_letter();
+    give_away("a");
+    calls_begin_retry(&parts->calls); /* as when a mailbox is returned during a step */
+    route_run(&router);
+    route_go_on(&router);
+    route_run(&router);
+    forward_flush(&router);
+    struct runtime_peer_request *peer = node_parts_peer(parts);
+    assert_int_equal(peer->rpc.calls_n, 2);
+    assert_true(troupe_bytes_equal(peer->rpc.calls[0].method, troupe_bytes_of("set")));
+    assert_true(troupe_bytes_equal(peer->rpc.calls[1].method, troupe_bytes_of("read")));
+    node_parts_peer_answer(parts, peer, TROUPE_OK, none);
+}
+
 static void a_call_waits_until_its_partition_is_ours(void **state)
 {
     (void)state;
@@ -434,6 +455,7 @@ int main(void)
         STORY(a_call_waits_while_its_partition_is_on_its_way_here),
         STORY(an_owner_is_learned_if_it_can_be_one),
         STORY(a_letter_does_not_wait_for_ever),
+        STORY(a_letter_does_not_overtake_a_retry_round),
         STORY(a_call_waits_until_its_partition_is_ours),
         STORY(a_call_that_waits_is_refused_at_its_deadline),
         STORY(what_cannot_be_is_refused_at_once),
