@@ -111,6 +111,15 @@ static bool refuse_when_isolated(struct router *router, struct message *m)
     return true;
 }
 
+/* Returns whether the message is another node's cast for an entity that has moved on. That node has
+ * its acknowledgement, and will not repeat the cast. Casts of this node's entities do not qualify,
+ * because they may have been sent without a lease. */
+static bool is_cast_in_transit(const struct router *router, struct message *m)
+{
+    return m->type == MESSAGE_CAST && m->kind != KIND_TOPIC && letter_of(m)->hops > 0 &&
+           forward__target(router, m->pid) != NODE_NONE;
+}
+
 /* Letters may still run on what is resident while the node stops; calls may not. But entities that
  * go on writing to each other do not keep the node. */
 static bool refuse_when_stopping(struct router *router, struct message *m)
@@ -120,7 +129,8 @@ static bool refuse_when_stopping(struct router *router, struct message *m)
     uint64_t until_ns =
         m->type == MESSAGE_REPLY ? router->self->answers_until_ns : router->self->letters_until_ns;
     if (m->type != MESSAGE_REQUEST && router->self->phase == RUNTIME_STOPPING &&
-        router->fx->now.mono_ns < until_ns && entities_have_active(router->entities, m))
+        router->fx->now.mono_ns < until_ns &&
+        (entities_have_active(router->entities, m) || is_cast_in_transit(router, m)))
         return false;
     message_refuse(router->calls, m, TROUPE_UNAVAILABLE,
                    "the node is stopping: retry, on another node if possible");

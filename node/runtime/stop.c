@@ -107,7 +107,8 @@ uint64_t stop__due_ns(const struct runtime *rt)
  * another one. */
 static bool awaits_answers(const struct runtime *rt)
 {
-    return peers_are_out(&rt->peers) && rt->fx.now.mono_ns < rt->self.answers_until_ns;
+    bool asks = peers_are_out(&rt->peers) || !list_is_empty(&rt->router.forwarding);
+    return asks && rt->fx.now.mono_ns < rt->self.answers_until_ns;
 }
 
 /* Letters that have come in time may wait for their entity's turn, or for a worker. */

@@ -378,6 +378,34 @@ static void a_letter_does_not_overtake_a_retry_round(void **state)
     node_parts_peer_answer(parts, peer, TROUPE_OK, none);
 }
 
+static bool forwards_cast(uint8_t hops)
+{
+    struct troupe_bytes id = troupe_bytes_of("a"), none = troupe_bytes(NULL, 0);
+    uint64_t hash = name_hash(troupe_bytes_of("note"), id);
+    struct letter *l = letter_new(&parts->calls, MESSAGE_CAST, 0, NOTE_SET, hash, id, none, none);
+    l->hops = hops;
+    calls_post(&parts->calls, &l->m);
+    route_run(&router);
+    forward_flush(&router);
+    struct runtime_peer_request *peer = node_parts_peer(parts);
+    if (peer == NULL)
+        return false;
+    node_parts_peer_answer(parts, peer, TROUPE_OK, none);
+    return true;
+}
+
+static void a_stopping_node_forwards_other_nodes_casts_for_a_while(void **state)
+{
+    (void)state;
+    give_away("a");
+    parts->self.phase = RUNTIME_STOPPING;
+    parts->self.letters_until_ns = parts->fx.now.mono_ns + 100 * NS_PER_MS;
+    assert_true(forwards_cast(1));
+    assert_false(forwards_cast(0));
+    node_parts_pass(parts, 100);
+    assert_false(forwards_cast(1));
+}
+
 static void a_call_waits_until_its_partition_is_ours(void **state)
 {
     (void)state;
@@ -456,6 +484,7 @@ int main(void)
         STORY(an_owner_is_learned_if_it_can_be_one),
         STORY(a_letter_does_not_wait_for_ever),
         STORY(a_letter_does_not_overtake_a_retry_round),
+        STORY(a_stopping_node_forwards_other_nodes_casts_for_a_while),
         STORY(a_call_waits_until_its_partition_is_ours),
         STORY(a_call_that_waits_is_refused_at_its_deadline),
         STORY(what_cannot_be_is_refused_at_once),
