@@ -101,6 +101,33 @@ static void single_forwarded_calls_load_side_by_side(void **state)
     assert_in_range(trips(), 1, 3);
 }
 
+/* With so many requests, some share a bucket in the table of asides. */
+static void reads_pass_a_crowd_that_waits_for_loads(void **state)
+{
+    static struct testcluster_peer *reads[CROWD_MAX / 2];
+    make_loads_take(5 * TRIP_MS);
+    for (size_t i = 0; i < CROWD_MAX / 2; i++)
+        begin_call(0, adds(i));
+    testcluster_run(&t, 20);
+    for (size_t i = 0; i < CROWD_MAX / 2; i++)
+        reads[i] = begin_call(0, wallet_call(ann, "balance", ""));
+    for (size_t i = 0; i < CROWD_MAX / 2; i++)
+        assert_reply(finish(reads[i]), "100");
+    assert_int_equal(trips(), 0);
+}
+
+/* Each call of the first half puts the whole second half aside again. */
+static void later_transactions_request_their_loads_once(void **state)
+{
+    struct rpc_call calls[CROWD];
+    for (size_t i = 0; i < CROWD; i++)
+        calls[i] = i < CROWD / 2 ? adds(i) : STEPS({ann, "run", "add 1"}, {bob, "run", "add 1"});
+    make_loads_take(TRIP_MS);
+    t.forwarded = 0;
+    assert_int_equal(finish_all(testcluster_begin(&t, 0, calls, CROWD, CALL_MS), TROUPE_OK), CROWD);
+    assert_in_range(t.forwarded, 1, 5 * CROWD);
+}
+
 /* ---- one transaction ---- */
 
 static void an_entity_that_nobody_waits_for_is_not_restarted(void **state)
@@ -123,6 +150,52 @@ static void a_call_that_comes_during_the_load_does_not_wait(void **state)
     assert_int_equal(conflicts(), 1);
     assert_int_equal(loads_n, 1);
     assert_string_equal(balance(0, far), "1");
+}
+
+/* A slow commit makes the participant's call and a read meet in bob's mailbox. */
+static void calls_of_a_remote_participant_do_not_wait(void **state)
+{
+    make_loads_take(5 * TRIP_MS);
+    t.save_ns = 50 * TESTCLUSTER_MS;
+    begin(1, bob, "add 1");
+    struct testcluster_peer *payment =
+        begin(0, ann, TEXT("add 1; also %s (%s)", bob, pay(1, unloaded_beside(ann))));
+    testcluster_run(&t, 10);
+    assert_string_equal(balance(1, bob), "101");
+    assert_int_equal(trips(), 0);
+    assert_reply(finish(payment), "101");
+}
+
+static void a_postponed_call_does_not_wait_for_later_loads(void **state)
+{
+    struct rpc_call calls[] = {
+        wallet_call(ann, "run", pay(1, bob)),
+        STEPS({ann, "run", "add 1"}, {unloaded_beside(ann), "run", "add 1"})};
+    make_loads_take(8 * TRIP_MS);
+    t.nodes[1].refuses = TROUPE_UNAVAILABLE;
+    struct testcluster_peer *request = testcluster_begin(&t, 0, calls, 2, CALL_MS);
+    testcluster_run(&t, 20);
+    t.nodes[1].refuses = TROUPE_OK;
+    testcluster_run(&t, 2 * TRIP_MS);
+    assert_string_equal(balance(1, bob), "101");
+    assert_int_equal(finish_all(request, TROUPE_OK), 2);
+}
+
+/* The refusal waits for the save of the state that bob has seen. */
+static void a_refused_transaction_does_not_wait_for_loads(void **state)
+{
+    struct rpc_call durable = wallet_call(bob, "plain", "add 1");
+    durable.ack = TROUPE_ACK_DURABLE;
+    make_loads_take(5 * TRIP_MS);
+    t.save_ns = 50 * TESTCLUSTER_MS;
+    begin_call(0, durable);
+    struct testcluster_peer *payment =
+        begin(0, ann, TEXT("add 1; also %s (add -200); also far (add 1)", bob));
+    testcluster_run(&t, 10);
+    assert_null(testcluster_answered(payment));
+    assert_string_equal(balance(0, ann), "100");
+    assert_reply(finish(payment), refusal_by(bob));
+    assert_int_equal(trips(), 0);
 }
 
 static void a_load_that_takes_too_long_aborts_the_transaction(void **state)
@@ -191,6 +264,18 @@ static void a_batch_that_may_not_wait_is_shed(void **state)
     assert_false(has_locks(&t, 0));
 }
 
+static void a_transaction_that_may_not_wait_keeps_its_locks(void **state)
+{
+    t.tune = let_few_calls_wait;
+    start_wallets(2);
+    make_loads_take(TRIP_MS);
+    struct testcluster_peer *payment = begin(0, ann, pay(1, unloaded_beside(bob)));
+    for (size_t i = 0; i < CROWD; i++)
+        begin_call(0, wallet_call(ann, "balance", ""));
+    assert_reply(finish(payment), "99");
+    assert_int_equal(conflicts(), 0);
+}
+
 static void a_node_stops_while_calls_wait_for_loads(void **state)
 {
     struct rpc_call calls[] = {adds(0), adds(1)};
@@ -200,6 +285,17 @@ static void a_node_stops_while_calls_wait_for_loads(void **state)
     testcluster_stop(&t, 0);
     assert_int_equal(finish(request).status, TROUPE_UNAVAILABLE);
     assert_true(testcluster_until(&t, is_down, 0, 5000));
+}
+
+static void a_stopping_node_refuses_calls_that_leave_an_aside(void **state)
+{
+    struct rpc_call calls[] = {adds(0), wallet_call(ann, "plain", "add 1")};
+    make_loads_take(5 * TRIP_MS);
+    struct testcluster_peer *request = testcluster_begin(&t, 0, calls, 2, CALL_MS);
+    testcluster_run(&t, 20);
+    testcluster_stop(&t, 0);
+    assert_int_equal(finish_all(request, TROUPE_UNAVAILABLE), 0);
+    assert_in_range(trips(), 0, 5);
 }
 
 /* Sends calls that log "abcd" through node n, and returns when they are in an aside. They have no
@@ -264,14 +360,21 @@ int main(void)
         ON_1_AND_3_NODES(readers_load_side_by_side),
         ON_1_AND_3_NODES(a_reminder_runs_once_however_long_its_loads_take),
         ON_NODES(3, single_forwarded_calls_load_side_by_side),
+        ON_NODES(1, reads_pass_a_crowd_that_waits_for_loads),
+        ON_NODES(2, later_transactions_request_their_loads_once),
         ON_1_AND_3_NODES(an_entity_that_nobody_waits_for_is_not_restarted),
         ON_1_AND_3_NODES(a_call_that_comes_during_the_load_does_not_wait),
+        ON_NODES(2, calls_of_a_remote_participant_do_not_wait),
+        ON_NODES(2, a_postponed_call_does_not_wait_for_later_loads),
+        ON_NODES(1, a_refused_transaction_does_not_wait_for_loads),
         ON_1_AND_3_NODES(a_load_that_takes_too_long_aborts_the_transaction),
         ON_1_AND_3_NODES(a_caller_that_gives_up_leaves_nothing),
         ON_1_AND_3_NODES(a_participant_that_differs_in_each_run_restarts_once),
         WALLETS(participants_that_are_unloaded_at_once_do_not_starve_a_crowd),
         WALLETS(a_batch_that_may_not_wait_is_shed),
+        WALLETS(a_transaction_that_may_not_wait_keeps_its_locks),
         ON_NODES(1, a_node_stops_while_calls_wait_for_loads),
+        ON_NODES(1, a_stopping_node_refuses_calls_that_leave_an_aside),
         WALLETS(calls_in_an_aside_run_once_when_their_partition_moves),
         WALLETS(calls_in_an_aside_run_once_when_their_node_stops),
     };

@@ -1,15 +1,17 @@
 /* The order of ann's messages while a transaction waits for a load or an unreachable node. */
 #include "node/runtime/runtime_impl.h"
+#include "tests/sim/transactions/outdate.h"
 #include "tests/sim/transactions/wallet_loads.h"
 
 uint64_t __real_name_hash(struct troupe_bytes kind, struct troupe_bytes id);
 uint64_t __wrap_name_hash(struct troupe_bytes kind, struct troupe_bytes id);
 
-/* Gives all ids that begin with "twin" the same hash. */
+/* Gives all ids that begin with "twin" the same hash, in all kinds. */
 uint64_t __wrap_name_hash(struct troupe_bytes kind, struct troupe_bytes id)
 {
     bool is_twin = id.len > 4 && memcmp(id.data, "twin", 4) == 0;
-    return __real_name_hash(kind, is_twin ? troupe_bytes_of("twin") : id);
+    return is_twin ? __real_name_hash(troupe_bytes_of("wallet"), troupe_bytes_of("twin"))
+                   : __real_name_hash(kind, id);
 }
 
 /* The third call refuses unless the first two have run. */
@@ -130,6 +132,17 @@ static void a_call_that_restarts_stays_ahead_of_the_aside(void **state)
     assert_reply(call(0, ann, "entries", ""), "abc");
 }
 
+static void a_postponed_cast_stays_ahead_of_the_aside(void **state)
+{
+    const char *first = TEXT("cast %s (log a; also %s (add 1))", ann, bob);
+    const char *second = TEXT("cast %s (log b; also far (add 1))", ann);
+    make_loads_take(5 * TRIP_MS);
+    t.on_store = outdate_commit;
+    assert_reply(call(0, cat, "plain", TEXT("%s; %s", first, second)), "100");
+    testcluster_run(&t, 20 * TRIP_MS);
+    assert_reply(call(0, ann, "entries", ""), "ab");
+}
+
 /* A node forwards 512 calls in one request. */
 static void a_batch_that_is_forwarded_in_pieces_keeps_its_order(void **state)
 {
@@ -158,36 +171,29 @@ static void a_batch_keeps_its_order_while_a_participant_is_unreachable(void **st
     assert_reply(call(0, ann, "entries", ""), "Xab");
 }
 
-static void a_batch_of_an_older_node_keeps_its_order_during_an_outage(void **state)
-{
-    struct rpc_call calls[] = {wallet_call(ann, "run", TEXT("log a; also %s (add 1)", bob)),
-                               wallet_call(ann, "plain", "log b")};
-    t.nodes[1].refuses = TROUPE_UNAVAILABLE;
-    t.as_node = true;
-    struct testcluster_peer *request = testcluster_begin(&t, 0, calls, 2, CALL_MS);
-    t.as_node = false;
-    testcluster_run(&t, 200);
-    t.nodes[1].refuses = TROUPE_OK;
-    assert_reply(finish(request), "100");
-    assert_reply(call(0, ann, "entries", ""), "ab");
-}
-
 static bool has_aside(struct testcluster *tc, uint32_t n)
 {
     return tc->nodes[n].rt->entities.asides_n > 0;
 }
 
-static void only_a_forwarded_batch_waits_in_an_aside_during_an_outage(void **state)
+static void assert_only_a_batch_waits_aside(uint32_t through)
 {
     for (size_t n = 1; n <= 2; n++) {
         struct rpc_call calls[] = {wallet_call(ann, "run", TEXT("log a; also %s (add 1)", bob)),
                                    wallet_call(ann, "balance", "")};
         t.nodes[1].refuses = TROUPE_UNAVAILABLE;
-        struct testcluster_peer *request = testcluster_begin(&t, 2, calls, n, CALL_MS);
+        struct testcluster_peer *request = testcluster_begin(&t, through, calls, n, CALL_MS);
         assert_int_equal(testcluster_until(&t, has_aside, 0, 500), n > 1);
         t.nodes[1].refuses = TROUPE_OK;
         assert_reply(finish(request), "100");
+        testcluster_run(&t, 10); /* the next outage must not refuse bob's Finish */
     }
+}
+
+static void only_a_batch_waits_in_an_aside_during_an_outage(void **state)
+{
+    assert_only_a_batch_waits_aside(2);
+    assert_only_a_batch_waits_aside(0);
 }
 
 static bool is_frozen_for_ann(struct testcluster *tc, uint32_t n)
@@ -328,6 +334,35 @@ static void a_reply_does_not_wait(void **state)
     assert_reply(call(0, ann, "entries", ""), "ra");
 }
 
+static void a_participants_call_does_not_wait(void **state)
+{
+    put_a_cast_aside(5 * TRIP_MS);
+    assert_reply(run(bob, pay(1, ann)), "99");
+    assert_int_equal(trips(), 0);
+}
+
+static void a_handoff_of_another_partition_leaves_the_aside(void **state)
+{
+    put_a_cast_aside(5 * TRIP_MS);
+    partition_rest(&t.nodes[0].rt->entities, entity_pid("wallet", ann) ^ 1, 0);
+    assert_string_equal(balance(0, ann), "100");
+    assert_int_equal(trips(), 0);
+}
+
+static void a_cast_that_joins_an_aside_does_not_split_a_commit(void **state)
+{
+    put_a_cast_aside(9 * TRIP_MS);
+    t.save_ns = TRIP_MS * TESTCLUSTER_MS;
+    begin(0, ann, "add 1");
+    testcluster_run(&t, 20);
+    t.on_store = count_requests;
+    commits_n = 0;
+    begin(0, ann, "add 1");
+    assert_reply(call(0, bob, "plain", TEXT("cast %s (log b)", ann)), "100");
+    assert_reply(run(ann, "add 1"), "103");
+    assert_int_equal(commits_n, 1);
+}
+
 static void entities_with_the_same_hash_share_no_aside(void **state)
 {
     struct rpc_call calls[] = {wallet_call("twin1", "run", "add 1; also far (add 1)"),
@@ -339,6 +374,25 @@ static void entities_with_the_same_hash_share_no_aside(void **state)
     assert_reply(finish(testcluster_begin(&t, 0, calls, 4, CALL_MS)), "2");
     assert_string_equal(balance(0, "twin1"), "12");
     assert_string_equal(balance(0, "twin2"), "1101");
+}
+
+static void kinds_with_the_same_hash_share_no_aside(void **state)
+{
+    static struct troupe_kind purse_kind;
+    static const struct troupe_kind *const both[] = {&wallet_kind, &purse_kind};
+    purse_kind = wallet_kind;
+    purse_kind.name = "purse";
+    t.nodes[0].kinds = both;
+    t.nodes[0].kinds_n = 2;
+    start_wallets(1);
+    assert_string_equal(balance(0, "twin1"), "0");
+    struct rpc_call calls[] = {wallet_call("twin1", "run", "add 1; also far (add 1)"),
+                               wallet_call("twin1", "plain", "add 10"),
+                               wallet_call("twin1", "plain", "add 100")};
+    calls[2].kind = troupe_bytes_of("purse");
+    make_loads_take(TRIP_MS);
+    assert_int_equal(finish_all(testcluster_begin(&t, 0, calls, 3, CALL_MS), TROUPE_OK), 3);
+    assert_string_equal(balance(0, "twin1"), "11");
 }
 
 static void a_cast_in_an_aside_does_not_recreate_a_purged_entity(void **state)
@@ -360,10 +414,10 @@ int main(void)
         WALLETS(a_cast_follows_its_entity_during_a_stop),
         ON_NODES(1, an_entity_that_is_loaded_again_keeps_the_order),
         ON_NODES(1, a_call_that_restarts_stays_ahead_of_the_aside),
+        ON_NODES(1, a_postponed_cast_stays_ahead_of_the_aside),
         ON_NODES(3, a_batch_that_is_forwarded_in_pieces_keeps_its_order),
         ON_NODES(2, a_batch_keeps_its_order_while_a_participant_is_unreachable),
-        ON_NODES(2, a_batch_of_an_older_node_keeps_its_order_during_an_outage),
-        ON_NODES(3, only_a_forwarded_batch_waits_in_an_aside_during_an_outage),
+        ON_NODES(3, only_a_batch_waits_in_an_aside_during_an_outage),
         ON_NODES(3, a_batch_keeps_its_order_if_its_partition_freezes_during_an_attempt),
         ON_NODES(2, a_call_that_restarts_in_a_frozen_partition_stays_first),
         ON_NODES(2, a_forwarded_batch_holds_up_no_other_request),
@@ -372,7 +426,11 @@ int main(void)
         ON_NODES(3, an_older_nodes_batch_waits_for_an_unreachable_participant),
         ON_1_AND_3_NODES(a_transaction_that_begins_with_a_read_keeps_its_place),
         ON_NODES(1, a_reply_does_not_wait),
+        ON_NODES(1, a_participants_call_does_not_wait),
+        ON_NODES(1, a_handoff_of_another_partition_leaves_the_aside),
+        ON_NODES(1, a_cast_that_joins_an_aside_does_not_split_a_commit),
         ON_NODES(1, entities_with_the_same_hash_share_no_aside),
+        WALLETS(kinds_with_the_same_hash_share_no_aside),
         ON_NODES(1, a_cast_in_an_aside_does_not_recreate_a_purged_entity),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

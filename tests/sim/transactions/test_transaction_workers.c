@@ -2,6 +2,7 @@
 #include "tests/sim/workers/manual_worker.h"
 
 #include "proto/transaction.h"
+#include "tests/sim/transactions/outdate.h"
 
 #define ALSO(id)     "['also','till','" id "','pay',null]"
 #define PAYS(n, ...) "['durable'," #n ",{'paid':" #n "},[" __VA_ARGS__ "]]"
@@ -193,17 +194,6 @@ static void a_later_cast_does_not_go_to_the_worker_with_another_call(void **stat
     assert_int_equal(next_invocation().random, cast.random);
 }
 
-/* Makes the store find the next commit outdated, which postpones its transactions. */
-static void outdate_commit(struct testcluster *tc, uint32_t n, const struct store_request *request,
-                           struct testcluster_fate *fate)
-{
-    if (request->op != STORE_TRANSACT)
-        return;
-    for (size_t i = 0; i < request->u.transact.rows_n; i++)
-        request->u.transact.rows[i].version = 0;
-    tc->on_store = NULL;
-}
-
 static void a_postponed_call_stays_ahead_of_one_at_the_worker(void **state)
 {
     struct rpc_call calls[] = {till_call("a", "pay", sequence + 1),
@@ -245,6 +235,21 @@ static void events_do_not_keep_a_cast_aside(void **state)
     testcluster_run(&t, 200);
     answer(event, PAYS(2));
     assert_int_equal(next_invocation().random, cast.random);
+}
+
+static void a_tasks_report_does_not_wait_behind_a_cast(void **state)
+{
+    start_worker(0, "{'protocol':1,'tasks':[{'name':'job'}]}");
+    cause("['task','job','',null,'pay']");
+    testcluster_run(&t, 100);
+    cast_from_b("pay");
+    struct invocation cast = next_invocation();
+    begin(0, "get", 0, LONG_MS);
+    t.load_ns = 800 * TESTCLUSTER_MS;
+    answer(cast, PAYS(2, ALSO("far")));
+    finish(next_invocation(), "['read',1,null,[]]");
+    say(0, manual.workers_n, "{'finish':[[%lld,'OK',1]]}", manual.attempt);
+    assert_true(testcluster_until(&t, has_invocation, 0, 300));
 }
 
 /* Lets the payment ask till/c, and then add till/b. */
@@ -515,6 +520,20 @@ static void a_result_with_also_outlives_its_caller(void **state)
     expect_no_invocation();
 }
 
+static void a_result_without_a_caller_does_not_step_aside(void **state)
+{
+    struct testcluster_peer *p = begin(0, "pay", ++sequence, 100);
+    struct invocation first = next_invocation();
+    expect(p, TROUPE_UNKNOWN, "");
+    begin(0, "get", 0, LONG_MS);
+    testcluster_run(&t, 10);
+    answer(first, PAYS(2, ALSO("far")));
+    answer(next_invocation(), PAYS(7));
+    answer(next_invocation(), "['read',2,null,[]]");
+    expect_paid("a", 2);
+    expect_paid("far", 7);
+}
+
 /* Begins two payments. Returns the invocation of the second, which runs on top of the first one's
  * batch, once the commit of that batch is in flight. */
 static struct invocation begin_on_batch(struct testcluster_peer *p[2], struct testcluster_fate fate)
@@ -692,6 +711,7 @@ int main(void)
         TEST(a_later_cast_does_not_go_to_the_worker_with_another_call),
         TEST(a_postponed_call_stays_ahead_of_one_at_the_worker),
         TEST(events_do_not_keep_a_cast_aside),
+        TEST(a_tasks_report_does_not_wait_behind_a_cast),
         TEST(a_method_can_read_before_also),
         TEST(a_method_cannot_write_before_also),
         TEST(a_transaction_gives_way_to_an_ask_that_it_waits_for),
@@ -709,6 +729,7 @@ int main(void)
         TEST(the_late_result_of_a_participant_is_dropped),
         TEST(a_transaction_outlives_its_caller),
         TEST(a_result_with_also_outlives_its_caller),
+        TEST(a_result_without_a_caller_does_not_step_aside),
         TEST(a_hot_entity_shares_a_commit),
         TEST(a_batch_stays_open_for_four_commit_times),
         TEST(a_lone_caller_does_not_wait_for_a_batch_to_close),

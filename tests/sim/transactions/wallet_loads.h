@@ -9,8 +9,8 @@ enum { TRIP_MS = 100 };
 static uint32_t loads_n;
 static uint64_t began_ns;
 
-static inline void count_loads(struct testcluster *tc, uint32_t n, const struct store_request *request,
-                        struct testcluster_fate *fate)
+static inline void count_loads(struct testcluster *tc, uint32_t n,
+                               const struct store_request *request, struct testcluster_fate *fate)
 {
     loads_n += request->op == STORE_LOAD;
 }
