@@ -79,7 +79,7 @@ void overlap_note(struct overlap *o, uint64_t sent_ns, uint64_t now_ns,
 
 bool overlap_pays(const struct overlap *o)
 {
-    return o->base.ns > NEAR_NS && o->pause_left_n == 0;
+    return !o->single_writer && o->base.ns > NEAR_NS && o->pause_left_n == 0;
 }
 
 size_t overlap_rows_needed(const struct overlap *o, size_t fresh_n, bool awaited)

@@ -11,9 +11,9 @@
  *   the base    is the shortest recent commit time. Only a small commit with none ahead of it can
  *               raise the base, so size and queueing do not count as distance.
  *   a trial     compares overlapping commits with the base. If most take much longer, they queue
- *               for a disk, a processor or a single writer. Overlapping then pauses, for twice as
- *               long after each failed trial. Commits that write mapped tables take longer by
- *               themselves, so they are compared with a base of their own.
+ *               for a disk or a processor. Overlapping then pauses, for twice as long after each
+ *               failed trial. Commits that write mapped tables take longer by themselves, so they
+ *               are compared with a base of their own.
  *
  * A zeroed struct is ready, and assumes a near database. */
 #ifndef TROUPE_NODE_EFFECTS_OVERLAP_H
@@ -43,6 +43,7 @@ struct overlap_base {
 };
 
 struct overlap {
+    bool single_writer;              /* commits always queue, so a trial would only cost time */
     struct overlap_base base;        /* of all commits */
     struct overlap_base mapped_base; /* of those that write mapped tables */
     uint64_t answered_ns;            /* of the latest commit */

@@ -69,7 +69,8 @@ struct runtime_config {
     uint32_t lease_renew_ms; /* [1,000] */
     /* [600,000] A node that nobody could evict serves for this long without the store. */
     uint32_t outage_grace_ms;
-    bool outage_fence; /* store_outage = fence: stop serving at the lease's deadline in any case */
+    bool outage_fence;  /* store_outage = fence: stop serving at the lease's deadline in any case */
+    bool single_writer; /* the store commits one request at a time, as SQLite does */
     uint64_t entities_max; /* [unlimited] resident entities, beyond which the coldest are stopped */
     uint64_t memory_bytes_max;      /* [unlimited] the same by estimated memory */
     uint64_t entry_cache_bytes_max; /* [a quarter of that, or 256 MiB] of cached entries */

@@ -342,6 +342,8 @@ int save__init(struct entities *es)
 {
     uint32_t n = es->self->config.saves_in_flight_max;
     es->save_batch_size = es->self->config.save_rows_max;
+    es->save_overlap.single_writer = es->self->config.single_writer;
+    es->transaction_overlap.single_writer = es->self->config.single_writer;
     es->saves = calloc(n, sizeof *es->saves);
     if (es->saves == NULL)
         return TROUPE_ENOMEM;

@@ -158,11 +158,15 @@ static uint64_t default_store_connections(const struct config *config)
     return config->nodes > 1 ? 1 : 3;
 }
 
+bool nodes_have_single_writer(const struct config *config)
+{
+    return !begins(config->store, "postgres");
+}
+
 uint32_t nodes_saves_in_flight(const struct config *config)
 {
     uint64_t n = config->store_connections * STORE_REQUESTS_PER_CONNECTION;
-    return begins(config->store, "postgres") && n < OVERLAP_SAVES_MAX ? (uint32_t)n
-                                                                      : OVERLAP_SAVES_MAX;
+    return n < OVERLAP_SAVES_MAX ? (uint32_t)n : OVERLAP_SAVES_MAX;
 }
 
 void nodes_use_one(struct config *config)

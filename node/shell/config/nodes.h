@@ -19,6 +19,8 @@ int nodes_derive(struct config *config, unsigned index, char errmsg[CONFIG_ERRMS
 void nodes_print(const struct config *config, FILE *out);
 /* Changes the settings to those of a single node. */
 void nodes_use_one(struct config *config);
+/* Returns whether the store commits one request at a time. */
+bool nodes_have_single_writer(const struct config *config);
 /* Returns how many saves a node may have in flight. A save that had to wait for a connection would
  * look like a slow commit (node/effects/overlap.h). */
 uint32_t nodes_saves_in_flight(const struct config *config);

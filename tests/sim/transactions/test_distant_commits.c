@@ -80,6 +80,24 @@ static void transactions_overlap_only_at_a_distance(void **state)
     follows_the_distance(transfer);
 }
 
+static void use_one_writer(struct testcluster *tc, uint32_t n, struct runtime_config *config)
+{
+    config->single_writer = true;
+}
+
+static void a_slow_single_writer_still_gathers_commits(void **state)
+{
+    const caller starts[] = {put, transfer};
+    t.tune = use_one_writer;
+    start_one_node();
+    for (size_t i = 0; i < 2; i++) {
+        commit_alone(starts[i], TRIP_MS);
+        commits_n = saves_n = 0;
+        trips(starts[i]);
+        assert_int_equal(commits_n + saves_n, 2);
+    }
+}
+
 static void slow_transactions_do_not_pause_saves(void **state)
 {
     start_one_node();
@@ -199,6 +217,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WALLETS(saves_overlap_only_at_a_distance),
         WALLETS(transactions_overlap_only_at_a_distance),
+        WALLETS(a_slow_single_writer_still_gathers_commits),
         WALLETS(slow_transactions_do_not_pause_saves),
         WALLETS(eight_callers_have_a_flight_each_at_a_distance),
         WALLETS(eight_callers_share_three_flights_nearby),

@@ -118,7 +118,7 @@ static void every_part_of_a_row_counts_toward_its_size(void **state)
     }
 }
 
-/* The model of a saturated server, and of SQLite on a slow disk. */
+/* The model of a saturated server. */
 static void a_queue_is_not_distance(void **state)
 {
     struct database serial = {.commit_us = 5000, .row_us = 10};

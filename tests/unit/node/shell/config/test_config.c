@@ -673,8 +673,9 @@ static void auto_follows_cores_memory_and_the_store(void **state)
     assert_int_equal(nodes_saves_in_flight(&config), 4);
     take("--nodes 1 --store postgres://db/x", "");
     assert_int_equal(nodes_saves_in_flight(&config), 8);
+    assert_false(nodes_have_single_writer(&config));
     take("--nodes 4 --store sqlite:x", "");
-    assert_int_equal(nodes_saves_in_flight(&config), 8);
+    assert_true(nodes_have_single_writer(&config));
     refuse("--nodes 0", "expected 1 to 100");
     refuse("--nodes all", "not a number or auto");
     refuse("--nodes 2 --store memory:", "several nodes need");
