@@ -26,6 +26,7 @@ class Benchmark:
     rows: str = ""
     on_postgres: bool = False
     resident: int = 1_000_000
+    has_rounds: bool = True
 
 
 @dataclass(frozen=True)
@@ -105,7 +106,7 @@ def part(benchmark: Benchmark, *rows: Row) -> Part:
         if not box.options.wants(*(row.title for row in rows)):
             return
         # Two builds can alternate only between runs of the program.
-        rounds = box.options.rounds
+        rounds = box.options.rounds if benchmark.has_rounds else 1
         for turn, n in enumerate([1] * rounds if box.options.against else [rounds]):
             figures = figures_of(box, benchmark, turn, n)
             for row in rows:
@@ -224,7 +225,7 @@ ONE_NODE = [
 
 MEMORY = [
     part(
-        Benchmark("memory"),
+        Benchmark("memory", has_rounds=False),
         Row("Idle entity with 64 bytes of state", "memory: an idle entity of 64 bytes"),
         Row(
             "The same with one remembered reply",
