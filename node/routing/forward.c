@@ -311,7 +311,7 @@ static bool rests(struct router *router, struct message *m)
 {
     if (m->type == MESSAGE_REQUEST || letter_of(m)->hops < HOPS_MAX)
         return false;
-    letter_of(m)->hops = 0;
+    letter_of(m)->hops = 1; /* 0 would mean that an entity of this node has sent it */
     forward__retry_later(router, m);
     return true;
 }
@@ -447,6 +447,11 @@ void forward_flush(struct router *router)
         relay_ask(router->members, n->link.via, &f->peer);
     }
     list_splice(&router->forwarding, &waiting);
+}
+
+bool forward_is_flushed(const struct router *router)
+{
+    return list_is_empty(&router->forwarding);
 }
 
 void route_close(struct router *router)

@@ -89,6 +89,8 @@ uint32_t route_owner(const struct router *router, uint32_t pid);
 /* Sends the batches that have been filled. Once per collect, so that calls for one node that came
  * together leave together. */
 void forward_flush(struct router *router);
+/* Returns whether all batches have been sent. */
+bool forward_is_flushed(const struct router *router);
 /* Returns how many calls were sent to other nodes, so far. */
 uint64_t forward_count(const struct router *router);
 

@@ -8,7 +8,7 @@
 
 enum {
     ANSWERS_MS = 5000, /* a node that stops waits so long for answers of others … */
-    LETTERS_MS = 2000, /* … and for its entities to have told each other everything */
+    LETTERS_MS = 2000, /* … and for letters to be delivered or forwarded */
 };
 
 /* Drops what is left of partitions that have been lost: it cannot be persisted any more. */
@@ -40,7 +40,7 @@ void stop__begin(struct runtime *rt)
     claims_stop(&rt->ownership_part);
     topics_stop(&rt->topics);
     drop_lost(rt);
-    route_retry(&rt->router); /* refuses what waits */
+    route_retry(&rt->router); /* refuses or forwards what waits */
     entities_refuse_waiting(&rt->entities, false);
     entities_persist_all(&rt->entities);
 }
@@ -107,7 +107,7 @@ uint64_t stop__due_ns(const struct runtime *rt)
  * another one. */
 static bool awaits_answers(const struct runtime *rt)
 {
-    bool asks = peers_are_out(&rt->peers) || !list_is_empty(&rt->router.forwarding);
+    bool asks = peers_are_out(&rt->peers) || !forward_is_flushed(&rt->router);
     return asks && rt->fx.now.mono_ns < rt->self.answers_until_ns;
 }
 
@@ -117,9 +117,15 @@ static bool awaits_turns(const struct runtime *rt)
     return entities_are_behind(&rt->entities) && rt->fx.now.mono_ns < rt->self.letters_until_ns;
 }
 
+/* Returns whether a parked letter, such as another node's cast, will be retried in time. */
+static bool awaits_retry(const struct runtime *rt)
+{
+    return calls_next_ns(&rt->calls) < rt->self.letters_until_ns;
+}
+
 static bool is_busy(const struct runtime *rt)
 {
-    return awaits_turns(rt) || !entities_are_persisted(&rt->entities) ||
+    return awaits_turns(rt) || awaits_retry(rt) || !entities_are_persisted(&rt->entities) ||
            !calls_are_delivered(&rt->calls) || !intake_is_empty(&rt->router) ||
            handoff_is_out(&rt->handoffs) || (incoming_has_whole(&rt->handoffs) && rt->lease.held) ||
            transactions_are_busy(&rt->transactions) || awaits_answers(rt) ||

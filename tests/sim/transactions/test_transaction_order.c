@@ -90,20 +90,6 @@ static void a_stop_keeps_the_order(void **state)
     assert_reply(call(1, ann, "entries", ""), "abc");
 }
 
-/* ann moves to cat's node, and bob's node hears of that only later. */
-static void a_cast_follows_its_entity_during_a_stop(void **state)
-{
-    for (uint64_t ms = 0; ms < 12; ms++) {
-        begin_anew();
-        start_wallets(3);
-        testcluster_stop(&t, 0);
-        testcluster_run(&t, ms);
-        assert_reply(call(1, bob, "plain", TEXT("cast %s (log a)", ann)), "100");
-        assert_true(testcluster_until(&t, is_down, 0, 5000));
-        assert_reply(call(1, ann, "entries", ""), "a");
-    }
-}
-
 /* The second cast waits for ann's own load when the first returns. */
 static void an_entity_that_is_loaded_again_keeps_the_order(void **state)
 {
@@ -411,7 +397,6 @@ int main(void)
         ON_1_AND_3_NODES(an_entitys_messages_keep_their_order),
         ON_NODES(3, a_handoff_keeps_the_order),
         ON_NODES(3, a_stop_keeps_the_order),
-        WALLETS(a_cast_follows_its_entity_during_a_stop),
         ON_NODES(1, an_entity_that_is_loaded_again_keeps_the_order),
         ON_NODES(1, a_call_that_restarts_stays_ahead_of_the_aside),
         ON_NODES(1, a_postponed_cast_stays_ahead_of_the_aside),

@@ -3,3 +3,4 @@ foreach(concern commit rollback batches conflicts crowds failures loads order re
   troupe_test(test_transaction_${concern} LABELS sim SOURCES test_transaction_${concern}.c LIBS sim_wallet)
 endforeach()
 target_link_options(test_transaction_order PRIVATE LINKER:--wrap=name_hash)
+troupe_test(test_stop_casts LABELS sim SOURCES test_stop_casts.c LIBS sim_wallet)

@@ -242,7 +242,7 @@ static void a_letter_that_has_gone_far_rests_before_it_goes_on(void **state)
     forward_flush(&router);
     peer = node_parts_peer(parts);
     assert_non_null(peer);
-    assert_int_equal(peer->rpc.hops, 1);
+    assert_int_equal(peer->rpc.hops, 2);
     node_parts_peer_answer(parts, peer, TROUPE_OK, none);
 }
 
