@@ -7,8 +7,8 @@
 #include "node/runtime/runtime_impl.h"
 
 enum {
-    ANSWERS_MS = 5000, /* a node that stops waits so long for answers of others … */
-    LETTERS_MS = 2000, /* … and for letters to be delivered or forwarded */
+    ANSWERS_MS = 5000, /* limits the wait for replies from other nodes */
+    LETTERS_MS = 2000, /* limits the wait for letters to be delivered or forwarded */
 };
 
 /* Drops what is left of partitions that have been lost: it cannot be persisted any more. */

@@ -71,10 +71,10 @@ static void a_refused_cast_delays_a_stop_by_two_seconds(void **state)
     assert_true(stop_with_a_cast(0, 1));
     t.nodes[1].refuses = TROUPE_UNAVAILABLE;
     assert_false(testcluster_until(&t, is_down, 0, 2000));
-    assert_true(testcluster_until(&t, is_down, 0, 600)); /* it gossips its leave for 500 ms */
+    assert_true(testcluster_until(&t, is_down, 0, 600)); /* the last gossip takes 500 ms */
 }
 
-/* It may have been sent without a lease. */
+/* The cast may have been sent without a lease. */
 static void a_stop_drops_the_nodes_own_cast(void **state)
 {
     assert_true(stop_with_a_cast(0, 0));
