@@ -26,8 +26,9 @@ enum built_in_method {
     METHOD_OUTPUT,      /* reads the output of running tasks */
     METHOD_ENTRIES,     /* lists collections and reads their entries */
     METHOD_TRANSACTION, /* runs the calls in its payload as one transaction */
+    METHOD_ROLES,       /* a node asks for the roles of callers */
 };
-enum { BUILT_IN_FIRST = METHOD_IMPORT, BUILT_IN_END = METHOD_TRANSACTION + 1 };
+enum { BUILT_IN_FIRST = METHOD_IMPORT, BUILT_IN_END = METHOD_ROLES + 1 };
 
 enum built_in_flag {
     /* Only reads: the ACL's @read and HTTP GET allow it, and it is not audited. */

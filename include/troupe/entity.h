@@ -54,7 +54,7 @@ extern "C" {
 
 /* The interface version of this header. Nodes also load plugins built for versions back to
  * TROUPE_ENTITY_ABI_OLDEST, and do not read fields added since. */
-enum { TROUPE_ENTITY_ABI = 10, TROUPE_ENTITY_ABI_OLDEST = 1 };
+enum { TROUPE_ENTITY_ABI = 11, TROUPE_ENTITY_ABI_OLDEST = 1 };
 
 struct troupe_ctx; /* the current call; valid until the callback returns */
 
@@ -237,6 +237,25 @@ struct troupe_collection {
     const ProtobufCMessageDescriptor *value; /* the type of the values; NULL: opaque bytes */
 };
 
+/* Allows a method to the callers that have one of the roles. Since interface 11. */
+struct troupe_rule {
+    const char *method;
+    const char *roles; /* separated by spaces, such as "owner staff @self" */
+};
+
+/* Decides what clients may do with an entity. Whatever is not listed is denied. The built-in roles
+ * are @anybody, @user and @self. See docs/reference/policies.md. Since interface 11. */
+struct troupe_policy {
+    /* Gives the roles of troupe_caller(ctx), with troupe_role_add and troupe_parent_set. The result
+     * may depend only on the state, the id and the caller. Never runs for a caller without a name.
+     * A non-zero result is logged and denies. May be NULL if all rules use built-in roles. */
+    int (*roles)(struct troupe_ctx *ctx, const void *state);
+    const struct troupe_rule *calls;
+    size_t calls_n;
+    const char *view;   /* the roles that may read the view and watch; NULL: none */
+    const char *output; /* the roles that may read the output of tasks; NULL: none */
+};
+
 struct troupe_kind {
     const char *name; /* [a-z][a-z0-9_]*, at most 63 */
     const struct troupe_method *methods;
@@ -319,6 +338,10 @@ struct troupe_kind {
 
     /* `info` runs as a transaction for reminders and the outcomes of tasks: see troupe_also. */
     bool reminders_are_transactions;
+
+    /* ---- since interface 11 ---- */
+
+    const struct troupe_policy *policy; /* NULL: only the ACL decides */
 };
 
 struct troupe_plugin {
@@ -382,6 +405,15 @@ TROUPE_API const struct troupe_caller *troupe_caller(struct troupe_ctx *ctx);
 /* Returns a string claim of the caller, such as "email", valid until the callback returns. Returns
  * NULL if the claim is missing or not a string, or if out of memory. */
 TROUPE_API const char *troupe_claim(struct troupe_ctx *ctx, const char *name);
+
+/* ---- roles (since interface 11); only for troupe_policy.roles ---- */
+
+/* Gives the caller a role. Ignores NULL, and any name that a rule could not contain. More than 32
+ * roles deny the caller. */
+TROUPE_API void troupe_role_add(struct troupe_ctx *ctx, const char *role);
+/* Gives the caller all roles that it has in another entity and in that entity's parents. An empty
+ * id gives none. */
+TROUPE_API void troupe_parent_set(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id);
 
 /* ---- deferred replies (since interface 4) ---- */
 

@@ -11,6 +11,7 @@ int runtime_request_init(struct runtime_request *r, struct arena *arena,
     r->next = NULL;
     r->pending = rpc->calls_n;
     r->deadline_ns = 0;
+    r->access_ns = 0;
     r->losses_n = 0;
     r->deadline = NULL;
     r->executed = r->from_peer = r->from_web = r->from_entity = r->from_end_user = false;

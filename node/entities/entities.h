@@ -298,6 +298,7 @@ struct entities {
     struct effects *fx;
     struct calls *calls;
     struct kinds *kinds;
+    struct access *access;
     struct ownership *ownership;
     struct table *partitions;           /* the entities, one table per partition */
     struct stray *strays;               /* per partition: see plans/planning.h */
@@ -307,6 +308,7 @@ struct entities {
     const struct entities_watch *watch; /* NULL except in the test kit */
     struct hot *hot;                    /* cost profile (admin/hot.h); NULL while off */
 
+    struct list role_waits;    /* see policy/wait.c */
     struct list ended_outputs; /* see tasks/ended.h */
     size_t ended_outputs_bytes;
 

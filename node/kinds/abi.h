@@ -11,8 +11,9 @@ static inline size_t kind_abi_bytes(uint32_t abi)
         return offsetof(struct troupe_kind, wants_watchers);
     if (abi < 8)
         return offsetof(struct troupe_kind, collections);
-    return abi < 9 ? offsetof(struct troupe_kind, reminders_are_transactions)
-                   : sizeof(struct troupe_kind);
+    if (abi < 9)
+        return offsetof(struct troupe_kind, reminders_are_transactions);
+    return abi < 11 ? offsetof(struct troupe_kind, policy) : sizeof(struct troupe_kind);
 }
 
 #endif

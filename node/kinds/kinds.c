@@ -3,6 +3,7 @@
 
 #include "common/base/section.h"
 #include "node/kinds/kinds_impl.h"
+#include "node/kinds/policy.h"
 #include "proto/borrowed.h"
 
 static const struct troupe_kind_options KIND_DEFAULTS = {
@@ -119,7 +120,7 @@ int kinds__check(const struct troupe_kind *def, char *errmsg, size_t bytes)
                  method == NULL ? "" : method, why);
         return TROUPE_EINVAL;
     }
-    return 0;
+    return def->policy == NULL || policy_is_valid(def, errmsg, bytes) ? 0 : TROUPE_EINVAL;
 }
 
 /* Finds out whether a worker has the kind. */
@@ -153,6 +154,7 @@ void kinds__define(struct kind *k, const struct troupe_kind *def)
     const struct troupe_kind_options *o = &def->options, *d = &KIND_DEFAULTS;
     k->def = def;
     k->name = troupe_bytes_of(def->name);
+    k->is_protected |= def->policy != NULL;
     k->options.idle_timeout_ms = or_default(o->idle_timeout_ms, d->idle_timeout_ms);
     k->options.persist_interval_ms = or_default(o->persist_interval_ms, d->persist_interval_ms);
     k->options.mailbox_max = or_default(o->mailbox_max, d->mailbox_max);

@@ -75,6 +75,7 @@ struct kind {
     bool opening;           /* will probably open soon: calls wait */
     bool removed;           /* no worker declares the kind any more */
     bool paused; /* removed, or the workers' state version is not the cluster's: nothing runs */
+    bool is_protected;                /* has a policy, or has had one: see protection.c */
     const struct worker_kind *worker; /* runs its callbacks; NULL: this process does */
     struct kind_slots *slots; /* holds `def` after workers have changed the kind; else NULL */
     uint32_t revision;        /* counts the changes of the workers' code */
@@ -107,6 +108,7 @@ struct kind {
 
     /* Of this part. */
     bool closed_told; /* the log has told that nodes lack it */
+    bool lack_of_policy_logged;
 };
 
 /* All methods that workers have declared for a kind since the node started. */

@@ -69,6 +69,15 @@ void kinds__assign_maps(struct kinds *kinds);
 /* Gives each kind the map that the cluster's list names. Returns whether any map has changed. */
 bool kinds__learn_maps(struct kinds *kinds);
 
+/* ---- protection.c ---- */
+
+bool protection__is_entry(struct troupe_bytes name);
+/* Add the entries for this node's row, and those that the cluster's list should gain. */
+void protection__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
+void protection__propose(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
+/* Sets kind.is_protected from the code and the cluster's list. */
+void protection__review(struct kinds *kinds);
+
 /* ---- tally.c ---- */
 
 /* Makes room to count the calls of so many methods. Returns false if out of memory. */

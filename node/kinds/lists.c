@@ -47,7 +47,7 @@ static bool is_feature(struct troupe_bytes name)
 bool kinds_next(const char **list, struct troupe_bytes *name, uint32_t *version)
 {
     while (kinds__next_entry(list, name, version)) {
-        if (!kinds__is_map(*name) && !is_feature(*name))
+        if (!kinds__is_map(*name) && !is_feature(*name) && !protection__is_entry(*name))
             return true;
     }
     return false;

@@ -94,6 +94,7 @@ bool kinds_method_types(const struct kinds *kinds, struct troupe_bytes kind,
         break;
     case METHOD_LATER:
     case METHOD_TASK:
+    case METHOD_ROLES:
     case METHOD_TRANSACTION:
         break;
     }

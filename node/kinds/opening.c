@@ -18,6 +18,7 @@ static void write_mine(struct kinds *kinds)
             kinds__add(o->mine, kinds->all[i].name, kinds->all[i].def->state_version);
     }
     kinds__add_maps(o->mine, o->maps);
+    protection__add_own(kinds, o->mine);
     if (kinds->mixed.own.since_ms == 0) /* kinds_init does not know the time */
         kinds->mixed.own.since_ms = kinds->fx->now.wall_ms;
     interface_write(&kinds->mixed.own, o->mine, sizeof o->mine);
@@ -90,6 +91,7 @@ static void propose(struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1])
             kinds__add(is, kinds__feature_name(f), 0);
     }
     kinds__mark_raised(kinds, is);
+    protection__propose(kinds, is);
 }
 
 static void set(struct kinds *kinds)
@@ -198,6 +200,7 @@ static void review(struct kinds *kinds)
     if (kinds__learn_maps(kinds))
         tell_anew(kinds);
     mixed__review(kinds);
+    protection__review(kinds);
     set(kinds);
     bool changed = open_kinds(kinds);
     changed |= kinds__find_lacks(kinds);

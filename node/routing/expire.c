@@ -2,6 +2,7 @@
  * whether it was executed. */
 #include <stdio.h>
 
+#include "node/access/access.h"
 #include "node/routing/routing_impl.h"
 
 /* The partition has no owner, and this node does not take it. */
@@ -51,6 +52,7 @@ static void expire_call(struct router *router, struct message *m)
     bool away = m->waiter != NULL && m->waiter->what == KEPT_FOR_PEER;
     bool asking = m->waiter != NULL && m->waiter->what == KEPT_FOR_STORE;
     bool owed = m->waiter != NULL && m->waiter->what == KEPT_FOR_ENTITY;
+    bool lacks_roles = m->waiter != NULL && m->waiter->what == KEPT_FOR_ROLES;
     bool homeless = parked && m->mailbox_n == NULL && !ownership_is_held(router->ownership, m->pid);
     const struct kind *helpless = unserved(router, m);
     const char *coordinator = entities_lock_holder(m);
@@ -88,6 +90,8 @@ static void expire_call(struct router *router, struct message *m)
                         MAY_HAVE_RUN(RETRY_SAME_ID),
                         "the node that owns the entity did not reply in time; it may have executed "
                         "the call. Retry with the same request id");
+    } else if (lacks_roles) {
+        message_decline(router->calls, m, TROUPE_UNAVAILABLE, ACCESS_UNKNOWN_ROLES);
     } else if (m->hold == HOLD_FOR_CODE) {
         mixed_refuse(router->kinds, m);
     } else if (purge_ms > 0) {

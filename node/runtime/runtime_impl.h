@@ -5,6 +5,7 @@
 #ifndef TROUPE_NODE_RUNTIME_IMPL_H
 #define TROUPE_NODE_RUNTIME_IMPL_H
 
+#include "node/access/access.h"
 #include "node/handoff/handoff.h"
 #include "node/ops/ops.h"
 #include "node/reminders/reminders.h"
@@ -42,6 +43,7 @@ struct runtime {
     struct calls calls;
     struct workers workers;
     struct kinds kinds;
+    struct access access;
     struct peer_requests peers;
     struct members members;
     struct entities entities;

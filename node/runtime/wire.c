@@ -144,9 +144,20 @@ static void wire_transactions(struct runtime *rt)
     rt->transactions.ownership = &rt->ownership;
 }
 
+static void wire_access(struct runtime *rt)
+{
+    rt->access.self = &rt->self;
+    rt->access.fx = &rt->fx;
+    rt->access.calls = &rt->calls;
+    rt->access.ownership = &rt->ownership;
+    rt->entities.access = &rt->access;
+    rt->topics.access = &rt->access;
+}
+
 void wire(struct runtime *rt)
 {
     wire_below(rt);
+    wire_access(rt);
     wire_replicas(rt);
     wire_transactions(rt);
     wire_above(rt);

@@ -2,4 +2,4 @@
 troupe_library(troupe_node_topics
   SOURCES copy.c events.c follow.c hear.c interest.c listen.c news.c presence.c presence_report.c presence_seats.c
     publish.c read.c source.c subscribe.c table.c token.c topics.c view.c watch.c
-  PUBLIC troupe_node_membership troupe_node_peers)
+  PUBLIC troupe_node_access troupe_node_membership troupe_node_peers)

@@ -62,6 +62,7 @@ struct topics {
     struct effects *fx;
     struct calls *calls;
     struct kinds *kinds;
+    struct access *access;
     struct peer_requests *peers;
     struct members *members;
     const struct ownership *ownership;

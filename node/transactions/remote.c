@@ -4,6 +4,7 @@
  * participant then asks the store. */
 #include <stdlib.h>
 
+#include "node/access/access.h"
 #include "node/membership/links.h"
 #include "node/transactions/transactions_impl.h"
 #include "proto/unpack.h"
@@ -314,6 +315,9 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     prepare.reads_only = t->reads_only;
     prepare.direct = part->p.is_direct;
     prepare.must_read = part->p.must_read;
+    prepare.access = part->p.access;
+    if (part->p.is_direct)
+        prepare.access_age_ns = access_now(t->ts->entities->access) - part->p.access_ns;
     prepare.reader = part->p.is_reader;
     prepare.brief = reads__is_brief(part);
     prepare.repeats = part->p.repeats_n;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/built_in.h"
+#include "node/access/access.h"
 #include "node/transactions/transactions_impl.h"
 #include "proto/transaction.h"
 
@@ -82,6 +83,8 @@ static bool add_calls(struct transaction *t)
         part->is_named = true;
         part->position = (uint8_t)i;
         part->p.must_read = (m->must_read >> i & 1) != 0;
+        part->p.access = m->inner_access == NULL ? 0 : m->inner_access[i];
+        part->p.access_ns = access_time_of(t->ts->entities->access, m->request);
         part->p.is_reader = cannot_write(t->ts, m, &inner, i);
         part->p.client = n == 0 ? 0 : m->request->rpc->client;
         part->p.sequence = outer.sequence;

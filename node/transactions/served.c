@@ -3,6 +3,7 @@
  *
  * Once its row has left, a participant cannot give up by itself: the row may be committed at any
  * time. If no Finish arrives, the store decides (doubt.c). */
+#include "node/access/access.h"
 #include "node/transactions/transactions_impl.h"
 #include "proto/unpack.h"
 
@@ -191,6 +192,13 @@ static void adopt(struct transaction *t, const Troupe__Peer__Prepare *prepare)
     t->alone = true; /* a batch has one coordinator */
 }
 
+/* An older coordinator sends no age. Any unexpired roles can then deny, or none ever would. */
+static uint64_t access_time(const struct transactions *ts, const Troupe__Peer__Prepare *prepare)
+{
+    uint64_t time_ns = access_now(ts->entities->access), age_ns = prepare->access_age_ns;
+    return age_ns == 0 || age_ns > time_ns ? 0 : time_ns - age_ns;
+}
+
 void transactions_prepare(struct transactions *ts, struct message *m)
 {
     ProtobufCMessage *message;
@@ -225,6 +233,8 @@ void transactions_prepare(struct transactions *ts, struct message *m)
     part->number = prepare->number;
     part->p.only_loads = t->is_loading;
     part->p.must_read = prepare->must_read;
+    part->p.access = (uint8_t)prepare->access;
+    part->p.access_ns = access_time(ts, prepare);
     part->p.client = prepare->client;
     part->p.sequence = prepare->sequence;
     part->p.is_reader = prepare->reader;

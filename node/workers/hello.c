@@ -236,6 +236,46 @@ static int read_collections(struct reader *r, const json_t *from, struct troupe_
     return r->rc;
 }
 
+static void read_rules(struct reader *r, json_t *all, struct troupe_policy *policy)
+{
+    size_t n = json_object_size(all);
+    struct troupe_rule *calls = arena_calloc(r->arena, n + 1, sizeof *calls);
+    bool has_memory = calls != NULL;
+    void *at = json_object_iter(all);
+    for (size_t i = 0; has_memory && at != NULL; i++, at = json_object_iter_next(all, at)) {
+        calls[i].method = arena_printf(r->arena, "%s", json_object_iter_key(at));
+        calls[i].roles = text(r, all, json_object_iter_key(at), "");
+        has_memory = calls[i].method != NULL;
+    }
+    if (!has_memory)
+        fail_memory(r);
+    policy->calls = n == 0 ? NULL : calls;
+    policy->calls_n = n;
+}
+
+static int read_policy(struct reader *r, const json_t *kind, struct worker_kind *k)
+{
+    const json_t *from = json_object_get(kind, "policy");
+    json_t *calls = json_object_get(from, "calls");
+    const char *why;
+    if (from == NULL)
+        return r->rc;
+    if (!json_is_object(from) || (calls != NULL && !json_is_object(calls)))
+        return fail(r, "policy", "expected an object, whose `calls` is an object");
+    struct troupe_policy *policy = arena_calloc(r->arena, 1, sizeof *policy);
+    if (policy == NULL)
+        return fail_memory(r);
+    read_rules(r, calls, policy);
+    policy->view = text(r, from, "view", "");
+    policy->output = text(r, from, "output", "");
+    k->kind.policy = policy;
+    k->parent = text(r, from, "parent", NULL);
+    if (k->parent != NULL &&
+        (k->parent[0] == '$' || name_check_kind(troupe_bytes_of(k->parent), &why) != 0))
+        return fail(r, "parent", "expected the name of a kind");
+    return r->rc;
+}
+
 static int read_kind(struct reader *r, const json_t *from, const struct troupe_kind *callbacks,
                      struct worker_kind *k)
 {
@@ -260,7 +300,9 @@ static int read_kind(struct reader *r, const json_t *from, const struct troupe_k
     k->handles = read_handles(r, from);
     k->has_watchers_table = read_switch(r, from, "watchers_table", false);
     k->kind.wants_watchers = (k->handles & (1U << WORKER_WATCHERS)) != 0;
-    return read_collections(r, from, &k->kind) != 0 ? r->rc : read_methods(r, from, k);
+    if (read_policy(r, from, k) != 0 || read_collections(r, from, &k->kind) != 0)
+        return r->rc;
+    return read_methods(r, from, k);
 }
 
 uint64_t worker_hash(uint64_t hash, struct troupe_bytes more)
@@ -269,12 +311,25 @@ uint64_t worker_hash(uint64_t hash, struct troupe_bytes more)
     return name_text_hash(troupe_bytes(both, sizeof both));
 }
 
+static uint64_t shape_of_policy(const struct worker_kind *k, uint64_t kind)
+{
+    const struct troupe_policy *p = k->kind.policy;
+    if (p == NULL)
+        return 0;
+    uint64_t sum = worker_hash(kind, troupe_bytes_of(k->parent));
+    sum = worker_hash(worker_hash(sum, troupe_bytes_of(p->view)), troupe_bytes_of(p->output));
+    for (size_t i = 0; i < p->calls_n; i++)
+        sum += worker_hash(worker_hash(~kind, troupe_bytes_of(p->calls[i].method)),
+                           troupe_bytes_of(p->calls[i].roles));
+    return sum;
+}
+
 /* Adds up the hashes of the parts, so that their order does not matter. */
 static uint64_t shape_of(const struct worker_kind *k)
 {
     uint64_t kind = worker_hash((uint64_t)k->kind.state_version << 32 | k->handles,
                                 troupe_bytes_of(k->kind.name));
-    uint64_t sum = kind;
+    uint64_t sum = kind + shape_of_policy(k, kind);
     for (size_t i = 0; i < k->kind.collections_n; i++) {
         const struct troupe_collection *c = &k->kind.collections[i];
         sum += worker_hash(~kind + c->is_log, troupe_bytes_of(c->name));

@@ -57,6 +57,7 @@ struct worker_kind {
     unsigned handles;        /* bit 1 << enum worker_type for each callback that the kind has */
     bool has_watchers_table; /* see node/entities/run/announced.h */
     const struct worker_method *methods; /* in the order of kind.methods */
+    const char *parent; /* the kind from which the policy inherits roles, or NULL */
 };
 
 struct worker_task {

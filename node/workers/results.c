@@ -69,6 +69,10 @@ static bool read_result(struct json_scan *s, struct arena *arena, struct errand_
         good = read_value(s, &r->reply) && read_value(s, &r->effects);
     } else if (troupe_bytes_equal(what, troupe_bytes_of("omitted"))) {
         r->what = ERRAND_OMITTED;
+    } else if (troupe_bytes_equal(what, troupe_bytes_of("denied"))) {
+        *r = (struct errand_result){
+            .what = ERRAND_REFUSED, .status = TROUPE_PERMISSION_DENIED, .denied = true};
+        good = json_scan_next(s, ']') && json_scan_string(s, arena, &r->text);
     } else {
         bool failed = troupe_bytes_equal(what, troupe_bytes_of("failed"));
         r->what = failed ? ERRAND_FAILED : ERRAND_REFUSED;

@@ -16,7 +16,10 @@ struct errand_result {
     enum troupe_outcome keep;
     struct troupe_bytes reply, state, effects; /* state.len 0: the result has no new state */
     enum troupe_status status;                 /* set for a refused or failed call */
-    bool unfit;                /* the request does not fit the parameters, so no handler ran */
+    bool unfit; /* the request does not fit the parameters, so no handler ran */
+    /* The caller's roles do not suffice, so no handler ran. `text` is the id of a parent whose
+     * roles the node has yet to check, or empty. */
+    bool denied;
     struct troupe_bytes text;  /* the error message for `status` */
     struct troupe_bytes cause; /* as JSON; empty if the worker has given none */
 };

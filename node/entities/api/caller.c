@@ -6,7 +6,7 @@
 const struct troupe_caller *troupe_caller(struct troupe_ctx *ctx)
 {
     ctx->caller = behalf_read(context__behalf(ctx));
-    if (ctx->m != NULL && !message_is_on_behalf(ctx->m))
+    if (ctx->roles != NULL || (ctx->m != NULL && !message_is_on_behalf(ctx->m)))
         ctx->caller.on_behalf = false;
     return &ctx->caller;
 }

@@ -60,7 +60,7 @@ static bool run_next(struct entities *es, struct worker_entity *a,
     uint32_t i = a->taken_n++;
     a->result = result;
     a->undone = false;
-    if (a->todo != 0) {
+    if (a->todo != 0 && !a->skips_todo) {
         a->random = errands__number(a);
         run_todo(es, a);
     } else if (a->info != NULL && errands__is_timed(a->info)) {
@@ -141,7 +141,7 @@ static bool is_write_next(const struct worker_entity *a)
     if (a->info != NULL || list_is_empty(&a->e->mailbox))
         return false;
     const struct message *m = LIST_ENTRY(a->e->mailbox.next, struct message, link);
-    return m->errand == errands__mark(a, a->taken_n) &&
+    return m->errand == errands__mark(a, a->taken_n) && !method_is_built_in(m->method) &&
            (a->es->kinds->all[m->kind].def->methods[m->method].flags & TROUPE_METHOD_READ) == 0;
 }
 

@@ -78,6 +78,7 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
     errands__free_detached(ctx->es, NULL, a->detached);
     list_remove(&a->wants);
     free((void *)(uintptr_t)a->state.data);
+    free((void *)(uintptr_t)a->parent.data);
     errands__forget_offers(a);
     letter_free(a->batch_view);
     errands__drop_held(a);

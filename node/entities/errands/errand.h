@@ -27,7 +27,8 @@ struct worker_entity {
     struct list wants; /* link in es->worker_queue, which errands__flush processes */
     struct entities *es;
     struct entity *e;
-    struct troupe_bytes state;          /* JSON, heap-allocated; len 0: no state yet */
+    struct troupe_bytes state;  /* JSON, heap-allocated; len 0: no state yet */
+    struct troupe_bytes parent; /* its id when a worker last named it; heap-allocated, or empty */
     const struct worker_kind *declared; /* the code that the entity runs with; see reload.c */
     uint32_t revision;                  /* kind.revision when `declared` was set */
     uint32_t version; /* state version; below the kind's until `upgrade` has run */
@@ -50,6 +51,7 @@ struct worker_entity {
     uint64_t asked;        /* the errand's serial number on this node */
     uint64_t chain;        /* the call chain (ask.c) that the errand's calls belong to; 0: none */
     uint32_t taken_n;      /* results applied so far */
+    bool skips_todo;       /* the errand has $roles ahead of a delayed `start` */
     uint32_t questions_n;  /* unfinished calls from the entity's handlers to other entities */
     uint64_t asks_ns;      /* when the latest of them began */
     uint64_t asks_hash;    /* of the entity that got the latest, until it answers; or 0 */

@@ -4,6 +4,7 @@
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/policy/guard.h"
 #include "node/entities/tables/entry_keys.h"
 
 /* While both wait, so many timers or reminders alternate with so many messages. Slow ones end their
@@ -77,7 +78,8 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
             a->found = true;
         return true;
     }
-    if (a->todo != 0 && !next_goes_before_start(e)) {
+    bool has_todo = a->todo != 0 && !guard__delays_start(a);
+    if (has_todo && !next_goes_before_start(e)) {
         a->found = true;
         return true;
     }
@@ -85,7 +87,7 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
         entry_keys__apply_pending(es, e);
         return true;
     }
-    if (e->due && a->todo == 0 && !is_turn_of_messages(a)) {
+    if (e->due && !has_todo && !is_turn_of_messages(a)) {
         e->due = false;
         entity__wake(es, e);
         return true;

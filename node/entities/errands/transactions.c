@@ -55,7 +55,8 @@ bool errands__lacks_result(const struct entities *es, const struct entity *e)
 
 void errands__note_also(struct worker_entity *a, struct message *m, const struct errand_result *r)
 {
-    if (m->type == MESSAGE_EVENT || m->type == MESSAGE_REPLY || !errands__result_has_also(r))
+    if (m->type == MESSAGE_EVENT || m->type == MESSAGE_REPLY || method_is_built_in(m->method) ||
+        !errands__result_has_also(r))
         return;
     m->transaction |= MESSAGE_TRANSACTS;
     a->es->kinds->all[m->kind].uses_also[m->method] = true;

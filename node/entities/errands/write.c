@@ -6,6 +6,7 @@
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/policy/guard.h"
 #include "node/entities/tables/tables_in.h"
 #include "node/entities/tasks/record.h"
 
@@ -390,7 +391,8 @@ static void put_messages(struct writer *w)
         if (!is_for_worker(m) || (w->a->e->tabled && !tables_in__lets_run(w->es, w->a->e, m)) ||
             is_duplicate(w, m) || !errands__may_run(w->es, m) || !joins_chain(w, m))
             return;
-        if (!locks__may_send(w->es, m))
+        enum rule_verdict access = guard__applies(w->k, m) ? guard__screen(w->k, m) : RULE_ALLOWS;
+        if (access == RULE_DENIES || !locks__may_send(w->es, m))
             return;
         if (w->a->e->slowed && backlog__slows(w->es, m) && allowance-- == 0)
             return;
@@ -429,6 +431,10 @@ static void put_messages(struct writer *w)
         }
         if (m->sent && w->a->errand.has_room)
             put_flag(w->t, "\"message\":true");
+        if (access == RULE_NEEDS_ROLES) {
+            put_flag(w->t, "\"access\":");
+            guard__put_access(w->a, m, w->t);
+        }
         end_extra(w->t, again);
         if (message_has_caller(m))
             put_caller(w, m);
@@ -438,6 +444,23 @@ static void put_messages(struct writer *w)
         if (is_alone || is_uncertain(w, m))
             return;
     }
+}
+
+/* Writes the first message if it is a call of $roles, which no other message follows. */
+static bool put_roles(struct writer *w)
+{
+    const struct list *mailbox = &w->a->e->mailbox;
+    struct message *m =
+        list_is_empty(mailbox) ? NULL : LIST_ENTRY(mailbox->next, struct message, link);
+    if (m == NULL || m->method != METHOD_ROLES || w->k->def->policy == NULL)
+        return false;
+    mark(w, m);
+    next_call(w, WORKER_TIMEOUT_MS);
+    begin_call(w->es->fx->now.wall_ms, w->t, "roles", "", roles__callers_json(m, w->t->arena),
+               m->random);
+    end_extra(w->t, false);
+    end_call(w->t);
+    return true;
 }
 
 /* An event, or word of a send that was given up, is a message, too: the first one. */
@@ -512,10 +535,12 @@ static void put_own(struct writer *w)
 {
     bool again = is_again(w->a);
     put_entity(w, w->a->state, w->a->version);
-    put_todo(w);
+    w->a->skips_todo = w->a->todo != 0 && w->a->info == NULL && guard__delays_start(w->a);
+    if (!w->a->skips_todo)
+        put_todo(w);
     if (w->a->info != NULL)
         put_found(w);
-    else
+    else if (!put_roles(w) && !w->a->skips_todo)
         put_messages(w);
     if (again)
         w->a->first_runs = 0;

@@ -1,5 +1,6 @@
 /* Messages that wait outside of their entity's mailbox, because their transaction waits for its
- * participants to be loaded (node/transactions/loading.c) or to become reachable.
+ * participants to be loaded (node/transactions/loading.c) or to become reachable, or because their
+ * caller's roles are being fetched (policy/wait.c).
  *
  * Other callers may overtake such a message, but the *later calls* of its source may not: those of
  * the same request, or, if an entity has sent it, the calls and casts of all entities. They join
@@ -164,8 +165,9 @@ bool aside_is_ahead_of(const struct entities *es, const struct message *m)
  * while the first message waits for its own, or a stream of them could hold the aside for ever. */
 static bool loads_ahead(const struct aside *a, const struct message *m)
 {
+    const struct waiter *waiter = message_at(a->messages.next)->waiter;
     return m->type == MESSAGE_REQUEST && m->method == METHOD_TRANSACTION &&
-           m->loaded_parts_n == 0 && message_at(a->messages.next)->waiter != NULL;
+           m->loaded_parts_n == 0 && waiter != NULL && waiter->what == KEPT_FOR_COMMIT;
 }
 
 /* Returns whether the message has joined an aside. */

@@ -52,8 +52,10 @@ struct participant {
     bool in_batch;           /* another participant of the transaction runs on top of a batch */
     bool is_reader;          /* the method is declared to read, so the lock can be given up */
     bool is_brief;           /* of a reader: a repeat is cheap, so it can yield early */
-    bool only_loads;   /* the call loads its entity, and ends as UNAVAILABLE instead of running */
-    uint8_t repeats_n; /* how often the reader has run before in this attempt */
+    bool only_loads;    /* the call loads its entity, and ends as UNAVAILABLE instead of running */
+    uint8_t repeats_n;  /* how often the reader has run before in this attempt */
+    uint8_t access;     /* with is_direct: bits of enum access_mark */
+    uint64_t access_ns; /* with is_direct: see access_query.since_ns */
     uint64_t client, sequence; /* the request id of a client's transaction, unless is_first; or 0 */
     uint64_t identity;         /* the same in all attempts of the transaction */
 

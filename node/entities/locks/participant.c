@@ -62,6 +62,7 @@ struct letter *participant__letter(struct entities *es, struct participant *p,
     }
     l->m.transaction = MESSAGE_PARTICIPATES | (p->is_direct ? MESSAGE_DIRECT : 0);
     l->m.denied_if_write = p->must_read; /* a reload can change the method meanwhile */
+    l->m.access = p->access & (ACCESS_BYPASS | ACCESS_NEEDS_POLICY);
     l->caller_hash = p->identity;
     l->again = p->again;
     l->owner = &p->owner;

@@ -76,6 +76,7 @@ struct troupe_ctx {
     struct list letters;   /* sent by this callback; held back until it ends */
     uint32_t letters_n;
     struct participant *participant; /* set if the callback runs in a transaction */
+    struct own_roles *roles;         /* set while a policy's `roles` runs */
     struct letter *view;             /* the view that this callback has set; NULL: none */
     enum troupe_status status;
     struct troupe_bytes payload;

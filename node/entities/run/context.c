@@ -16,6 +16,7 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
     list_init(&ctx->letters);
     ctx->letters_n = 0;
     ctx->participant = NULL;
+    ctx->roles = NULL;
     ctx->view = NULL;
     ctx->status = TROUPE_OK;
     ctx->payload = troupe_bytes(NULL, 0);

@@ -14,6 +14,7 @@
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/policy/guard.h"
 #include "node/entities/run/dangling.h"
 #include "node/entities/tables/tables_in.h"
 #include "node/entities/tasks/tasks_impl.h"
@@ -238,12 +239,28 @@ static void run_lost(struct troupe_ctx *ctx)
     conclude(ctx, TROUPE_UNCHANGED);
 }
 
+/* Returns whether the policy lets a built-in method run now. If not, m is consumed. */
+static bool admit_built_in(struct entities *es, struct entity *e, struct message *m,
+                           enum entity_input input)
+{
+    struct troupe_ctx ctx;
+    begin(&ctx, es, e, m, input);
+    enum guard_step step = guard__check(&ctx);
+    if (step == GUARD_RUN)
+        context__close(&ctx);
+    else if (step == GUARD_DENY)
+        conclude(&ctx, guard__deny(&ctx, m, troupe_bytes(NULL, 0)));
+    return step == GUARD_RUN;
+}
+
 static void run_built_in(struct entities *es, struct entity *e, struct message *m,
                          enum entity_input input)
 {
     void (*run)(struct troupe_ctx *) = NULL;
     if (!method_has(m->method, BUILT_IN_VISITS))
         entity__use(es, e);
+    if (guard__applies(&es->kinds->all[e->kind], m) && !admit_built_in(es, e, m, input))
+        return;
     switch ((enum built_in_method)m->method) {
     case METHOD_IMPORT:
         run = import__run;
@@ -268,6 +285,9 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
         break;
     case METHOD_OUTPUT:
         run = tasks__read_output;
+        break;
+    case METHOD_ROLES:
+        run = roles__run;
         break;
     case METHOD_LATER:
         run = run_lost;
@@ -375,14 +395,18 @@ void handler__run(struct entities *es, struct entity *e, struct message *m, enum
         conclude(&ctx, TROUPE_UNCHANGED);
         return;
     }
+    enum guard_step step = guard__applies(ctx.kind, m) ? guard__check(&ctx) : GUARD_RUN;
+    if (step == GUARD_TAKEN)
+        return;
     if (__builtin_expect((flags & TROUPE_METHOD_TRANSACTION) != 0 || m->transaction != 0 ||
                              e->in_transaction,
                          0)) {
-        locks__run(&ctx, run_callback, input);
+        locks__run(&ctx, step == GUARD_DENY ? guard__deny : run_callback, input);
         return;
     }
     struct troupe_bytes payload = message_payload(m);
-    int outcome = !read && limit__is_near(es, e, payload.len)
+    int outcome = step == GUARD_DENY ? guard__deny(&ctx, m, payload)
+                  : !read && limit__is_near(es, e, payload.len)
                       ? limit__run(&ctx, m, payload, run_callback)
                       : run_callback(&ctx, m, payload);
     if (ctx.kind->breaker.tripped && outcome_is_valid(outcome))

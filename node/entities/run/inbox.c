@@ -6,6 +6,7 @@
 #include "node/entities/admin/purge.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/policy/guard.h"
 #include "node/entities/tables/tables_in.h"
 #include "node/entities/tasks/tasks_impl.h"
 
@@ -120,6 +121,13 @@ static bool overtakes(struct entities *es, struct entity *e, struct message *m)
 {
     if (m->sent)
         return planning__take_notice(es, e, m);
+    if (m->method == METHOD_ROLES && e->phase == ENTITY_ACTIVE && !e->tabled) {
+        struct list one; /* roles must be renewed in time, even behind a crowd */
+        list_init(&one);
+        list_push(&one, &m->link);
+        locks__put_first(es, e, &one);
+        return true;
+    }
     /* An operator must be able to see and drop the backlog that slows the entity. */
     bool may =
         method_has(m->method, BUILT_IN_OVERTAKES) || (m->method == METHOD_PLANS && e->slowed);
@@ -133,6 +141,9 @@ static bool overtakes(struct entities *es, struct entity *e, struct message *m)
 
 void entities_deliver(struct entities *es, struct message *m)
 {
+    if ((m->method == METHOD_ROLES && roles__answer_early(es, m)) ||
+        (guard__applies(&es->kinds->all[m->kind], m) && guard__refuses(es, m)))
+        return;
     if (method_has(m->method, BUILT_IN_NO_STATE) && m->type != MESSAGE_REPLY &&
         !tables_in__guards(es, m)) {
         purge__run(es, m);

@@ -4,7 +4,7 @@
 
 #include "troupe/entity.h"
 
-enum { KINDS_PRESENT_ABI = 9 }; /* since this interface the structs of a kind are as they are now */
+enum { KINDS_PRESENT_ABI = 11 }; /* the last interface that changed the structs of a kind */
 
 /* Writes the plugin's kind i as the present header has it; what the older header lacked is 0. The
  * plugin's interface is below KINDS_PRESENT_ABI. Converted methods are on the heap, for as long as

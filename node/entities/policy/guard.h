@@ -1,0 +1,71 @@
+/* Applies a kind's policy to the messages of clients, and answers $roles. See
+ * node/access/README.md. */
+#ifndef TROUPE_NODE_ENTITIES_POLICY_GUARD_H
+#define TROUPE_NODE_ENTITIES_POLICY_GUARD_H
+
+#include "node/access/access.h"
+#include "node/entities/errands/errand.h"
+
+/* ---- screen.c: decisions that need no entity ---- */
+
+/* Returns whether a policy may have a say about the message. */
+static inline bool guard__applies(const struct kind *k, const struct message *m)
+{
+    return __builtin_expect(k->is_protected || (m->access & ACCESS_NEEDS_POLICY) != 0, 0);
+}
+
+/* Decides the message by its method and its caller's name. */
+enum rule_verdict guard__screen(const struct kind *k, const struct message *m);
+/* Returns the rule for a message, or NULL. */
+const char *guard__rule(const struct kind *k, const struct message *m);
+/* Refuses a message that no role could allow, before its entity is loaded. Returns whether it has.
+ */
+bool guard__refuses(struct entities *es, struct message *m);
+/* Fails the call with its denial, in place of the handler. */
+int guard__deny(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload);
+
+/* ---- turn.c: decisions in the entity's turn ---- */
+
+enum guard_step {
+    GUARD_RUN,
+    GUARD_DENY,
+    GUARD_TAKEN, /* the message waits or has its answer, and the context is closed */
+};
+
+enum guard_step guard__check(struct troupe_ctx *ctx);
+/* Returns whether a worker's `start` has to wait, because nobody with access has used the entity.
+ */
+bool guard__delays_start(const struct worker_entity *a);
+/* Writes the value of a call's `access` (docs/reference/worker-protocol.md). */
+void guard__put_access(const struct worker_entity *a, const struct message *m, struct json_text *t);
+
+/* ---- wait.c ---- */
+
+/* Keeps a client's call in an aside until the query is decided. Consumes m. */
+void guard__wait(struct entities *es, struct message *m, const struct access_query *q,
+                 const char *rule);
+void guard__close(struct entities *es);
+
+/* ---- callback.c: troupe_policy.roles ---- */
+
+struct own_roles {
+    char list[ROLE_LIST_BYTES];
+    char parent_kind[NAME_KIND_BYTES_MAX + 1];
+    uint8_t parent_id[NAME_ID_BYTES_MAX];
+    uint8_t parent_id_len; /* 0: no parent */
+    const char *error;     /* static, or NULL */
+};
+
+/* Runs the callback of a kind in C. After an error, the caller has no roles and no parent. */
+void roles__evaluate(struct entities *es, struct entity *e, struct troupe_bytes caller,
+                     struct own_roles *roles);
+
+/* ---- roles_call.c: $roles ---- */
+
+/* Answers the call if it needs no turn of the entity. Returns whether it has. */
+bool roles__answer_early(struct entities *es, struct message *m);
+void roles__run(struct troupe_ctx *ctx);
+/* Returns the call's callers as a JSON array in the arena. */
+struct troupe_bytes roles__callers_json(const struct message *m, struct arena *arena);
+
+#endif

@@ -1,0 +1,96 @@
+/* Decides what a policy can decide without the entity, and words the denials. */
+#include <stdio.h>
+
+#include "node/entities/policy/guard.h"
+
+/* Entities, tasks and nodes are trusted. */
+static bool is_from_client(const struct message *m)
+{
+    if (m->type != MESSAGE_REQUEST)
+        return (m->transaction & MESSAGE_DIRECT) != 0;
+    return !m->sent && !m->request->from_entity;
+}
+
+/* The calls inside a transaction are checked one by one, and $later continues an admitted call. */
+static bool is_exempt(const struct message *m)
+{
+    return !is_from_client(m) ||
+           method_has(m->method, BUILT_IN_OPERATES | BUILT_IN_HAS_CALLS | BUILT_IN_CONTINUES);
+}
+
+/* A client can undo any call of its own transaction, so the method's author has to agree. */
+static bool is_undeclared_write(const struct kind *k, const struct message *m)
+{
+    return (m->transaction & MESSAGE_DIRECT) != 0 && !method_is_built_in(m->method) &&
+           (k->def->methods[m->method].flags & (TROUPE_METHOD_READ | TROUPE_METHOD_TRANSACTION)) ==
+               0;
+}
+
+const char *guard__rule(const struct kind *k, const struct message *m)
+{
+    const struct troupe_policy *policy = k->def->policy;
+    if (policy == NULL)
+        return NULL;
+    if (!method_is_built_in(m->method))
+        return policy_rule(policy, k->def->methods[m->method].name);
+    return m->method == METHOD_VIEW     ? policy->view
+           : m->method == METHOD_OUTPUT ? policy->output
+                                        : NULL;
+}
+
+enum rule_verdict guard__screen(const struct kind *k, const struct message *m)
+{
+    uint8_t room[BEHALF_BYTES_MAX];
+    if (!guard__applies(k, m) || is_exempt(m) ||
+        (k->is_protected && (m->access & ACCESS_BYPASS) != 0))
+        return RULE_ALLOWS;
+    if (is_undeclared_write(k, m))
+        return RULE_DENIES;
+    const char *name = behalf_read(message_behalf(m, room)).name;
+    return rule_decide(guard__rule(k, m), troupe_bytes_of(name), message_id(m));
+}
+
+static struct rpc_error denial(char text[ERROR_TEXT_BYTES], const struct kind *k,
+                               const struct message *m)
+{
+    uint8_t room[BEHALF_BYTES_MAX];
+    const char *kind = k->def->name, *method = kind_method_name(k, m->method);
+    if (k->is_protected && k->def->policy == NULL)
+        return error_format(
+            text, TROUPE_PERMISSION_DENIED, NOT_STARTED(NODE),
+            "the policy of %s was removed. Restore it, or run: troupe kinds forget '$access.%s'",
+            kind, kind);
+    if (is_undeclared_write(k, m) && guard__rule(k, m) != NULL)
+        return error_format(text, TROUPE_PERMISSION_DENIED, NOT_STARTED(NODE),
+                            "a client's transaction could undo %s of %s. If that is harmless, "
+                            "declare the method as \"transaction\"",
+                            method, kind);
+    char action[NAME_KIND_BYTES_MAX + sizeof "call  of"];
+    snprintf(action, sizeof action, "call %s of", method);
+    const struct access_query q = {
+        .kind = k->name, .id = message_id(m), .caller = message_behalf(m, room)};
+    return access_denial(text, &q, action);
+}
+
+/* A method that a reload has removed gets the error for that instead. */
+bool guard__refuses(struct entities *es, struct message *m)
+{
+    const struct kind *k = &es->kinds->all[m->kind];
+    char text[ERROR_TEXT_BYTES];
+    if (guard__screen(k, m) != RULE_DENIES ||
+        (k->worker != NULL && !method_is_built_in(m->method) &&
+         kind_worker_method(k, m->method) == NULL))
+        return false;
+    message_refuse_with(es->calls, m, denial(text, k, m));
+    return true;
+}
+
+int guard__deny(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload)
+{
+    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    char text[ERROR_TEXT_BYTES];
+    (void)payload;
+    if (a != NULL && !method_is_built_in(m->method))
+        a->result = NULL;
+    return context__fail_with(ctx, denial(text, ctx->kind, m));
+}
