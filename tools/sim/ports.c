@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/invariant.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/mutants/wire.h"
 #include "tools/sim/workers/processes.h"
@@ -264,7 +265,7 @@ static void send_back(struct exchange *x, int error)
         (x->answered != NULL && world_chance(w, w->loss_per_mille)))
         return;
     x->sent_back = true;
-    exchange_at(x, at, answer_arrives);
+    exchange_at(x, at + combined_answer_delay_ns(w, &x->rpc), answer_arrives);
 }
 
 static void request_arrives(struct world *w, void *data)
@@ -288,6 +289,7 @@ static void request_arrives(struct world *w, void *data)
     INVARIANT(rc == 0);
     x->request.from_peer = x->answered == NULL;
     x->request.speaker = x->request.from_peer ? x->asker->node->name : NULL; /* by certificate */
+    combined_authorize(&x->request);
     list_push(&n->run->held, &x->held); /* with the agenda's reference */
     run_step(n->run, &(struct runtime_event){.type = RUNTIME_REQUEST, .u.request = &x->request});
 }

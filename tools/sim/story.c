@@ -191,5 +191,6 @@ bool story_tell(struct world *w, const struct world_options *options)
     journals_settle(w);
     clients_judge(w);
     combined_test_leases(w);
+    combined_test_revocation(w);
     return !w->failed;
 }

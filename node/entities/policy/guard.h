@@ -60,6 +60,12 @@ struct own_roles {
 void roles__evaluate(struct entities *es, struct entity *e, struct troupe_bytes caller,
                      struct own_roles *roles);
 
+/* ---- stamp.c ---- */
+
+/* Returns a number that changes whenever a caller's roles may have changed, or 0 if there is none.
+ */
+uint64_t roles__stamp(struct entities *es, struct entity *e);
+
 /* ---- roles_call.c: $roles ---- */
 
 /* Answers the call if it needs no turn of the entity. Returns whether it has. */

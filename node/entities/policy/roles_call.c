@@ -1,29 +1,8 @@
 /* The built-in method $roles (proto/roles.proto). Its reply passes the gate like any other, so it
  * never shows a change that may be undone. */
-#include "node/entities/locks/locks.h"
 #include "node/entities/policy/guard.h"
 #include "proto/unpack.h"
 #include "roles.pb-c.h"
-
-/* Returns a number that changes whenever a caller's roles may have changed, or 0.
- * The rows of a table-backed entity change without a new version. */
-static uint64_t stamp_of(struct entities *es, struct entity *e)
-{
-    if (e->phase != ENTITY_ACTIVE || e->tabled || entity__extra(e) == NULL)
-        return 0;
-    const struct worker_entity *a = errands__worker_entity(es, e);
-    if (e->extra->stamp == 0)
-        e->extra->stamp = ++es->locks->stamps_n;
-    const uint64_t parts[] = {name_text_hash(troupe_bytes_of(es->self->config.name)),
-                              es->self->generation,
-                              es->fx->opened_ns,
-                              e->extra->stamp,
-                              e->version,
-                              e->extra->volatile_n,
-                              es->kinds->all[e->kind].revision,
-                              a == NULL ? 0 : a->todo};
-    return name_text_hash(troupe_bytes(parts, sizeof parts)) | 1;
-}
 
 static void describe_policy(const struct kind *k, Troupe__Peer__Roles *reply)
 {
@@ -53,7 +32,7 @@ bool roles__answer_early(struct entities *es, struct message *m)
     struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
     if (e != NULL && e->phase == ENTITY_ACTIVE && k->def->policy != NULL) {
         entity__use(es, e);
-        reply.stamp = stamp_of(es, e);
+        reply.stamp = roles__stamp(es, e);
     }
     m->losses_n = es->ownership->losses_n;
     m->executed = m->request->executed = true; /* the reply needs the lease */
@@ -177,7 +156,7 @@ static int answer(struct troupe_ctx *ctx, struct worker_entity *a,
         if (!(a == NULL ? ask_plugin(ctx, request, &reply)
                         : read_result(a, result, request->n_callers, &reply)))
             return context__fail(ctx, TROUPE_UNAVAILABLE, "the policy has given no roles");
-        reply.stamp = stamp_of(ctx->es, ctx->e);
+        reply.stamp = roles__stamp(ctx->es, ctx->e);
     }
     struct troupe_bytes packed = pack_message(arena, &reply.base);
     if (packed.data == NULL)

@@ -5,13 +5,40 @@
 #include "tools/sim/combined/model.h"
 #include "tools/sim/json.h"
 
-/* Two users differ only in their claims. */
-static const struct troupe_caller users[MEMBER_USERS] = {
+/* Two users differ only in their claims, and so do two guests. */
+static const struct troupe_caller users[MEMBER_USERS + MEMBER_GUESTS] = {
     {.name = "", .claims = "{}", .through = ""},
     {.name = "ann", .proof = TROUPE_PROOF_JWT, .claims = "{\"shop\":1}", .through = ""},
     {.name = "ann", .proof = TROUPE_PROOF_JWT, .claims = "{\"shop\":2}", .through = ""},
     {.name = "bob", .proof = TROUPE_PROOF_IMPERSONATED, .claims = "{}", .through = "backend"},
+    {.name = "cid", .proof = TROUPE_PROOF_JWT, .claims = "{\"shop\":1}", .through = ""},
+    {.name = "cid", .proof = TROUPE_PROOF_JWT, .claims = "{\"shop\":2}", .through = ""},
+    {.name = "dee", .proof = TROUPE_PROOF_IMPERSONATED, .claims = "{}", .through = "backend"},
 };
+
+uint32_t combined__find_user(struct troupe_bytes name, struct troupe_bytes claims)
+{
+    for (uint32_t user = 1; user < MEMBER_USERS + MEMBER_GUESTS; user++) {
+        if (troupe_bytes_equal(name, troupe_bytes_of(users[user].name)) &&
+            troupe_bytes_equal(claims.len == 0 ? troupe_bytes_of("{}") : claims,
+                               troupe_bytes_of(users[user].claims)))
+            return user;
+    }
+    return 0;
+}
+
+void combined_authorize(struct runtime_request *r)
+{
+    static uint8_t bypass[RPC_TRANSACTION_CALLS_MAX];
+    for (size_t i = 0; i < r->rpc->calls_n; i++) {
+        if (!troupe_bytes_equal(r->rpc->calls[i].kind, troupe_bytes_of(member_kind.name)) ||
+            r->rpc->from_entity ||
+            user_is_guest(combined__find_user(r->rpc->caller, r->rpc->claims)))
+            continue;
+        r->calls[i].access = ACCESS_BYPASS;
+        r->calls[i].inner_access = memset(bypass, ACCESS_BYPASS, sizeof bypass);
+    }
+}
 
 void combined__sign(struct rpc_request *rpc, uint32_t user)
 {

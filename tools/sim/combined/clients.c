@@ -8,6 +8,7 @@
 enum {
     FIRST_CLIENT_ID = 14000,
     BURST_MAX = 4,
+    GUEST_PER_MILLE = 300,
     TIMEOUT_MS_MIN = 200,
     TIMEOUT_MS_MAX = 2000,
     SLACK_MS = 200,
@@ -117,17 +118,20 @@ static bool check_failure(struct member_client *c, const struct rpc_result *r)
     }
     if (c->order->is_invalid && r->status == TROUPE_INVALID_ARGUMENT)
         return false;
+    bool is_denied = r->status == TROUPE_PERMISSION_DENIED || r->status == TROUPE_UNAUTHENTICATED;
+    if (is_denied)
+        combined__check_denied(w, c->order);
     if (r->status == TROUPE_INVALID_ARGUMENT || r->status == TROUPE_DATA_LOSS ||
-        r->status == TROUPE_INTERNAL || r->status == TROUPE_PERMISSION_DENIED)
+        r->status == TROUPE_INTERNAL)
         combined__fail(w, c->order, "it gets %s", c->error);
-    if (c->sequence == 0 && clients_says_not_done(r)) {
+    if (c->sequence == 0 && (is_denied || clients_says_not_done(r))) {
         c->order->not_executed = true;
         if (is_committed(w, c->order))
             combined__fail(w, c->order, "it is stored, but gets %s", c->error);
     }
     if (cause.reason == TROUPE_REASON_ISOLATED) /* clients then use another node */
         c->node = NODES_MAX;
-    return r->status != TROUPE_OUT_OF_RANGE && r->status != TROUPE_ALREADY_EXISTS;
+    return !is_denied && r->status != TROUPE_OUT_OF_RANGE && r->status != TROUPE_ALREADY_EXISTS;
 }
 
 static void answered(void *data, uint64_t ticket, const struct rpc_reply *reply,
@@ -199,6 +203,7 @@ static void begin(struct member_client *c, struct order *o, bool lists, bool has
                                 .ticket = c->ticket,
                                 .give_up_ns = w->now_ns + world_while(w, GIVE_UP_MS_MAX * WORLD_MS),
                                 .error = "no answer"};
+    o->is_listed = lists;
     c->ack = group_is_on(w, GROUP_REPLICAS) && world_chance(w, 500) ? TROUPE_ACK_REPLICA
                                                                     : TROUPE_ACK_MEMORY;
     if (has_id) { /* the nodes' clocks differ, so the client has an ID for each of them */
@@ -223,7 +228,9 @@ void combined__burst(struct world *w)
         if (all->clients[i].order != NULL)
             continue;
         if (begun++ == 0 || world_chance(w, 500))
-            user = (uint32_t)dice_below(&w->dice, MEMBER_USERS);
+            user = (uint32_t)(world_chance(w, GUEST_PER_MILLE)
+                                  ? MEMBER_USERS + dice_below(&w->dice, MEMBER_GUESTS)
+                                  : dice_below(&w->dice, MEMBER_USERS));
         bool lists = world_chance(w, 350);
         struct order *o = lists ? combined__draw_list(w, all->active[slot], user)
                                 : combined__draw_call(w, all->active[slot], user);

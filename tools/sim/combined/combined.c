@@ -87,7 +87,8 @@ bool combined__excuses(struct world *w, const struct order *o, enum excuse excus
 
 WRAP(void, aside_add, (struct entities * es, struct aside *a, struct message *m))
 {
-    if (troupe_bytes_equal(es->kinds->all[m->kind].name, troupe_bytes_of(member_kind.name)))
+    if (m->waiter != NULL && /* a call that waits for roles has none yet */
+        troupe_bytes_equal(es->kinds->all[m->kind].name, troupe_bytes_of(member_kind.name)))
         the_world->stats.combined.stepped_aside++;
     __real_aside_add(es, a, m);
 }
@@ -108,6 +109,11 @@ void combined_print(const struct world *w)
            s->listed, s->refusals, s->mixed_callers, s->repeated_keys, s->lost_parts,
            s->reported_losses, s->cut_transactions, s->stepped_aside, s->healthy_tasks,
            s->dead_tasks);
+    printf("           guests: %" PRIu64 " calls with own and %" PRIu64
+           " with inherited roles, %" PRIu64 " denied; %" PRIu64 " deliveries, %" PRIu64
+           " denied; %" PRIu64 " revocations\n",
+           s->own_roles, s->inherited_roles, s->denied_calls, s->deliveries, s->denied_watches,
+           s->revocations);
 }
 
 void combined_configure(struct world *w, struct runtime_config *config)
@@ -131,10 +137,12 @@ void combined_open(struct world *w)
     arena_init(&all->scratch, 16 << 10, 0);
     all->think_ms = (uint32_t)THINK_MS_MIN << dice_below(&w->dice, 3);
     all->has_relays = world_chance(w, 500);
+    all->has_slow_roles = world_chance(w, 250);
     all->next_id = 1000 + (uint32_t)dice_below(&w->dice, 8000); /* varies the partitions */
     for (uint32_t slot = 0; slot < MEMBERS_ACTIVE; slot++)
         combined__add_member(w, slot);
     combined__start_clients(w);
+    combined__start_watchers(w);
 }
 
 void combined_close(struct world *w)

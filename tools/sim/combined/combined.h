@@ -19,6 +19,7 @@ enum member_method {
 extern const struct troupe_kind member_kind;
 /* Runs a call of member_kind in a scripted worker. */
 enum script_outcome member_script(struct script_call *c);
+struct script_roles member_script_roles(const struct script_call *c, struct troupe_bytes caller);
 
 void combined_open(struct world *w);
 void combined_close(struct world *w);
@@ -26,6 +27,11 @@ void combined_close(struct world *w);
 void combined_configure(struct world *w, struct runtime_config *config);
 /* Prints the workload's line of a run's summary. */
 void combined_print(const struct world *w);
+
+/* Acts as an ACL that exempts all clients but the guests from the members' policy. */
+void combined_authorize(struct runtime_request *r);
+/* Returns the extra time that the answer to a node's request takes. */
+uint64_t combined_answer_delay_ns(struct world *w, const struct rpc_request *rpc);
 
 /* Checks the store after a request has taken effect. */
 void combined_committed(struct world *w, const struct store_request *request);
@@ -45,8 +51,10 @@ void combined_collected(const struct run *run);
 const char *combined_probe_cut(struct world *w);
 /* Stops the clients, and waits until everything that must take effect has done so. */
 void combined_settle(struct world *w);
-/* Starts long tasks, injects one more fault, and checks their leases. Call it last. */
+/* Starts long tasks, injects one more fault, and checks their leases. */
 void combined_test_leases(struct world *w);
+/* Grants and revokes an inherited role while the members are otherwise idle. Call it last. */
+void combined_test_revocation(struct world *w);
 
 /* ---- the code of a task process ---- */
 

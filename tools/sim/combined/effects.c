@@ -8,6 +8,7 @@ enum {
     ASK_TIMEOUT_MS = 300,
     REMOVE_EVERY = 5,
     RELAY_PER_MILLE = 400,
+    ROLE_PER_MILLE = 350,
     RELAY_BYTES = SMALL_BACKLOG_BYTES / 2,
 };
 
@@ -264,6 +265,38 @@ static int publish_in_c(struct troupe_ctx *ctx, const struct step *step, const s
     return troupe_publish(ctx, MEMBER_TOPIC, REQUEST(step, child));
 }
 
+/* ---- show and roles ---- */
+
+static void show_in_worker(struct script_call *c, const struct step *step,
+                           const struct order *child)
+{
+    const char *json = script_json(c, &step->number, sizeof step->number);
+    (void)child;
+    script_effect(c, "[\"publish\",null,%s],[\"view\",%s]", json, json);
+}
+
+static int show_in_c(struct troupe_ctx *ctx, const struct step *step, const struct order *child)
+{
+    struct text text = step_text(step);
+    (void)child;
+    int rc = troupe_view_set(ctx, troupe_bytes_of(text.chars));
+    return rc != 0 ? rc : troupe_publish(ctx, NULL, troupe_bytes_of(text.chars));
+}
+
+/* Parents can form cycles, and chains beyond the limit. */
+static struct member *choose_roles(struct world *w, struct order *o)
+{
+    for (uint32_t guest = 0; guest < MEMBER_GUESTS; guest++)
+        o->roles.guests |= (uint32_t)world_chance(w, ROLE_PER_MILLE) << guest;
+    o->roles.parent = (uint32_t)dice_below(&w->dice, 1 + MEMBERS_PERMANENT);
+    return o->member;
+}
+
+static void change_roles(struct step *step)
+{
+    step->state.roles = step->order->roles;
+}
+
 /* ---- delete: it is the handler's outcome ---- */
 
 /* A member is deleted at most once, and only after the store has had a state of it. An empty state
@@ -313,6 +346,8 @@ const struct effect member_effects[EFFECTS] = {
                      choose_self, NULL, task_in_worker, task_in_c},
     [EFFECT_EVENT] = {"event", 80, MESSAGE | CHILD_ANONYMOUS, LOCAL, choose_listener, NULL,
                       publish_in_worker, publish_in_c},
+    [EFFECT_SHOW] = {"show", 250, EFFECT_WRITES, 0, choose_self, NULL, show_in_worker, show_in_c},
+    [EFFECT_ROLES] = {"roles", 120, EFFECT_WRITES, 0, choose_roles, change_roles, NULL, NULL},
     [EFFECT_DELETE] = {"delete", 40, EFFECT_WRITES, 0, choose_deleted, clear_state, NULL, NULL},
 };
 

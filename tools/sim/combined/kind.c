@@ -132,6 +132,27 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
     free(state);
 }
 
+static int give_roles(struct troupe_ctx *ctx, const void *state)
+{
+    const struct member_roles roles = ((const struct member_state *)state)->roles;
+    const struct troupe_caller *caller = troupe_caller(ctx);
+    if (roles_include(roles, combined__find_user(troupe_bytes_of(caller->name),
+                                                 troupe_bytes_of(caller->claims))))
+        troupe_role_add(ctx, MEMBER_ROLE);
+    if (roles.parent != 0)
+        troupe_parent_set(ctx, "member",
+                          combined__world()->combined->active[roles.parent - 1]->key.id);
+    return 0;
+}
+
+static const struct troupe_rule rules[MEMBER_METHODS] = {
+    {"read", MEMBER_ROLE},        {"soon", MEMBER_ROLE}, {"durable", MEMBER_ROLE},
+    {"transaction", MEMBER_ROLE}, {"ask", MEMBER_ROLE},
+};
+
+static const struct troupe_policy policy = {
+    .roles = give_roles, .calls = rules, .calls_n = MEMBER_METHODS, .view = MEMBER_ROLE};
+
 static const struct troupe_method methods[MEMBER_METHODS] = {
     [MEMBER_READ] = {.name = "read", .flags = TROUPE_METHOD_READ},
     [MEMBER_SOON] = {.name = "soon"},
@@ -156,4 +177,5 @@ const struct troupe_kind member_kind = {
     .collections = &table,
     .collections_n = 1,
     .reminders_are_transactions = true,
+    .policy = &policy,
 };

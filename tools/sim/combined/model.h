@@ -14,6 +14,9 @@ enum {
     MEMBER_KEYS = 3,    /* in the table */
     MEMBER_CLIENTS = 6, /* one more makes the calls that must succeed */
     MEMBER_USERS = 4,   /* user 0 is anonymous */
+    MEMBER_GUESTS = 3,  /* further users, to whom the policy applies */
+    GUEST_WATCHERS = 3,
+    REVOCATION_MS = 5000,
     KEY_BUCKETS = 1024,
     SMALL_BACKLOG_BYTES = 64 << 10, /* `backlog-max` in runs with relays */
 };
@@ -21,15 +24,22 @@ enum {
 #define MEMBER_TABLE   "table"
 #define MEMBER_TOPIC   "members"
 #define MEMBER_TASK    "job"
+#define MEMBER_ROLE    "friend"
 #define MEMBER_REFUSAL "refused by step "
 #define MEMBER_CODE    "by_step" /* a refusal's data is the number of its step */
 
 #define EFFECT_BIT(effect) (1U << (effect))
 
+struct member_roles {
+    uint32_t guests; /* a bit for each guest that has MEMBER_ROLE */
+    uint32_t parent; /* 1 + the slot of a permanent member; 0: none */
+};
+
 struct member_state {
     uint32_t head;                 /* the last step; 0: none */
     uint32_t entries[MEMBER_KEYS]; /* the step that the table has under each key; 0: none */
     uint32_t subscriptions;        /* events that came with an unknown gap before them */
+    struct member_roles roles;
 };
 
 /* The payload of every call, message, reminder and event. */
@@ -44,9 +54,10 @@ struct member {
     struct store_key key;
     uint32_t slot; /* the index in combined.active, also after it was replaced */
     struct order *orders;
-    struct order *deletion; /* the only order that deletes the member; or NULL */
-    struct step *stored;    /* the head of the stored state; NULL: the state is empty */
-    uint64_t version;       /* of the last row that a request has written */
+    struct order *deletion;  /* the only order that deletes the member; or NULL */
+    struct step *stored;     /* the head of the stored state; NULL: the state is empty */
+    uint64_t version;        /* of the last row that a request has written */
+    uint64_t empty_until_ns; /* as step.replaced_ns, for the state before the first step */
     /* The run that has a lost transaction of the member in memory, and must report it; or NULL. */
     const struct run *reporter;
     uint64_t lost_version, lost_timeline;
@@ -67,6 +78,8 @@ struct order {
     struct order *transaction, *next_part; /* the first part, or NULL; the following part */
     enum member_method method;
     uint32_t user, depth;
+    struct member_roles roles; /* with EFFECT_ROLES */
+    uint64_t drawn_ns;
     uint32_t refusals; /* how many runs refuse; UINT32_MAX: all */
     bool is_invalid;   /* the node refuses, not the handler: an effect is invalid */
     uint32_t delay_ms; /* of the reminder, or of the task's first attempt, that causes the order */
@@ -78,6 +91,8 @@ struct order {
     uint32_t steps_n;
     struct member_attempt *attempts; /* of the task that causes the order; the latest first */
     bool acknowledged;
+    bool was_denied;
+    bool is_listed;    /* the first call of a client's transaction */
     bool not_executed; /* the only attempt was answered so */
     bool is_stored, was_stored;
     bool is_hidden; /* a deletion hides whether the order has taken effect */
@@ -104,6 +119,7 @@ struct step {
     bool again;         /* in a worker */
     bool is_final;      /* in a worker: only a fault can make the call run in another errand */
     struct step *next_in_bucket;
+    uint64_t replaced_ns; /* when the store got a later step; 0: the state may still be current */
     struct member_state state; /* after the step */
     bool refuses;
     bool is_stored;     /* the stored state descends from the step */
@@ -133,6 +149,18 @@ struct member_client {
     char error[200]; /* of the last attempt */
 };
 
+/* A guest who polls one member at one node, and reads its view there. */
+struct guest_watcher {
+    struct world *w;
+    struct member *member;
+    uint32_t user, node;
+    char token[48];
+    uint64_t ticket, asked_ns, next_ns;
+    uint64_t leaves_ns; /* the watcher then chooses anew */
+    uint64_t served_ns, denied_ns;
+    bool polls; /* the current request is a poll */
+};
+
 /* An array of pointers whose index is the element's number. Number 0 is NULL. */
 struct registry {
     void **all;
@@ -146,6 +174,11 @@ struct combined {
     struct step *by_key[KEY_BUCKETS];
     struct order *changed; /* orders that have just entered or left the store */
     struct member_client clients[MEMBER_CLIENTS + 1];
+    struct guest_watcher watchers[GUEST_WATCHERS];
+    /* When a release that gives no roles was first deployed, and when it was seen in force; or 0.
+     */
+    uint64_t ban_begun_ns, banned_ns;
+    bool has_slow_roles; /* answers of $roles are late during the faults */
     uint32_t think_ms;
     bool has_relays;             /* the run has relays, and a small `backlog-max` */
     uint64_t served_ns;          /* when a client last got OK */
@@ -186,6 +219,16 @@ extern const char *const member_keys[MEMBER_KEYS];
 static inline bool order_has(const struct order *o, enum effect_id effect)
 {
     return (o->effects & EFFECT_BIT(effect)) != 0;
+}
+
+static inline bool user_is_guest(uint32_t user)
+{
+    return user >= MEMBER_USERS;
+}
+
+static inline bool roles_include(struct member_roles roles, uint32_t user)
+{
+    return user_is_guest(user) && (roles.guests >> (user - MEMBER_USERS) & 1) != 0;
 }
 
 /* Returns whether the effect that causes the order has the flag. */
@@ -235,9 +278,34 @@ struct order *combined__draw_list(struct world *w, struct member *m, uint32_t us
 struct order *combined__make_probe(struct world *w, uint32_t slot);
 /* Returns a call that starts a task, whose first attempt takes so long. */
 struct order *combined__make_task(struct world *w, struct member *m, uint32_t ms);
+/* Returns a call that replaces the member's roles. */
+struct order *combined__make_roles(struct world *w, struct member *m, struct member_roles roles);
+/* Returns a user's transaction that changes `m` and `other`; a plain read if `other` is NULL. */
+struct order *combined__make_visit(struct world *w, struct member *m, struct member *other,
+                                   uint32_t user);
+
+/* ---- roles.c ---- */
+
+/* Notes that the store has a new state of the member. */
+void combined__note_head(struct world *w, struct member *m, bool failed_over);
+/* Checks that the policy allows a client's order in this state. */
+void combined__check_admitted(struct world *w, const struct order *o, struct member_roles roles);
+/* Checks that the policy may have denied the order. */
+void combined__check_denied(struct world *w, struct order *o);
+/* Check an answer that the watcher's node has given at at_ns or later. */
+void combined__check_delivery(const struct guest_watcher *g, uint64_t at_ns);
+void combined__check_denied_watch(const struct guest_watcher *g);
+
+/* ---- watchers.c ---- */
+
+void combined__start_watchers(struct world *w);
+/* Makes the watcher stay with that member and user, at a random node. */
+void combined__watch(struct guest_watcher *g, struct member *m, uint32_t user, uint64_t ms);
 
 /* ---- callers.c ---- */
 
+/* Returns the user with that name and those claims, or 0. */
+uint32_t combined__find_user(struct troupe_bytes name, struct troupe_bytes claims);
 /* Makes the request one of that user. */
 void combined__sign(struct rpc_request *rpc, uint32_t user);
 /* Check the caller that `who` sees for an order. */

@@ -18,6 +18,7 @@ static struct order *add_order(struct world *w, struct member *m, uint32_t user)
     *o = (struct order){.member = m,
                         .next_of_member = m->orders,
                         .user = user,
+                        .drawn_ns = w->now_ns,
                         .timeline = failover_is_shaking(w) ? UINT64_MAX : w->timeline,
                         .claims_n = w->owners[m->key.pid].claims_n};
     o->number = combined__register(&w->combined->orders, o);
@@ -158,8 +159,13 @@ struct order *combined__draw_list(struct world *w, struct member *m, uint32_t us
         listed[i] = add_order(w, w->combined->active[slot], user);
         join(listed[0], listed[i]);
     }
-    for (uint32_t i = 0; i < n; i++)
-        draw_effects(w, listed[i], ~0U);
+    for (uint32_t i = 0; i < n; i++) {
+        /* In C, a read of entries is an effect, which a guest's reading call may not have here. */
+        draw_effects(w, listed[i], user_is_guest(user) ? ~EFFECT_BIT(EFFECT_READ) : ~0U);
+        bool is_plain = listed[i]->method == MEMBER_SOON || listed[i]->method == MEMBER_DURABLE;
+        if (user_is_guest(user) && is_plain && world_chance(w, 900)) /* or else it is denied */
+            listed[i]->method = MEMBER_TRANSACTION;
+    }
     return listed[0];
 }
 
@@ -183,5 +189,27 @@ struct order *combined__make_task(struct world *w, struct member *m, uint32_t ms
     o->effects = EFFECT_BIT(EFFECT_STATE) | EFFECT_BIT(EFFECT_TASK);
     o->method = outcome->method = MEMBER_DURABLE;
     outcome->delay_ms = ms;
+    return o;
+}
+
+struct order *combined__make_roles(struct world *w, struct member *m, struct member_roles roles)
+{
+    struct order *o = add_order(w, m, 1);
+    o->effects = EFFECT_BIT(EFFECT_STATE) | EFFECT_BIT(EFFECT_SHOW) | EFFECT_BIT(EFFECT_ROLES);
+    o->method = MEMBER_DURABLE;
+    o->roles = roles;
+    return o;
+}
+
+struct order *combined__make_visit(struct world *w, struct member *m, struct member *other,
+                                   uint32_t user)
+{
+    struct order *o = add_order(w, m, user);
+    if (other == NULL)
+        return o;
+    struct order *part = add_order(w, other, user);
+    o->effects = part->effects = EFFECT_BIT(EFFECT_STATE);
+    o->method = part->method = MEMBER_TRANSACTION;
+    join(o, part);
     return o;
 }

@@ -133,3 +133,13 @@ enum script_outcome member_script(struct script_call *c)
         troupe_bytes_equal(sim_json_string(c->json, "status"), troupe_bytes_of("ok")));
     return run(c, request);
 }
+
+struct script_roles member_script_roles(const struct script_call *c, struct troupe_bytes caller)
+{
+    struct member_roles roles = member_unpack(c->state).roles;
+    uint32_t user =
+        combined__find_user(sim_json_string(caller, "name"), sim_json_member(caller, "claims"));
+    return (struct script_roles){
+        .role = roles_include(roles, user) && !c->release->gives_no_roles ? MEMBER_ROLE : "",
+        .parent = roles.parent == 0 ? "" : c->w->combined->active[roles.parent - 1]->id};
+}

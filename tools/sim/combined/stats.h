@@ -19,6 +19,8 @@ enum effect_id {
     EFFECT_REMINDER,
     EFFECT_TASK,
     EFFECT_EVENT,
+    EFFECT_SHOW,  /* sets the view, and publishes to the member's own topic */
+    EFFECT_ROLES, /* replaces the guests' roles and the parent */
     EFFECT_DELETE,
     EFFECTS,
 };
@@ -39,7 +41,11 @@ struct combined_stats {
     uint64_t reported_losses;    /* of such parts, by the nodes that had them in memory */
     uint64_t cut_transactions;   /* committed during a lasting cut */
     uint64_t stepped_aside;      /* transactions that have waited for loads without their locks */
-    uint64_t healthy_tasks, dead_tasks; /* attempts that leases.c has followed to their end */
+    uint64_t healthy_tasks, dead_tasks;  /* attempts that leases.c has followed to their end */
+    uint64_t own_roles, inherited_roles; /* calls of guests that have run with such a role */
+    uint64_t denied_calls, denied_watches;
+    uint64_t deliveries;  /* of views and events to guests */
+    uint64_t revocations; /* that revocation.c has followed to their end */
 };
 
 /* Returns the name of an effect. */

@@ -99,6 +99,7 @@ struct step *combined__run(struct world *w, const char *id, struct member_state 
     if (step->parent != NULL && step->parent->refuses && !step->parent->order->is_invalid)
         combined__fail(w, o, "it runs on the state of step %u, which has refused", state.head);
     combined__check_cause(w, o, step->cause);
+    combined__check_admitted(w, o, state.roles);
     if (order_has(o, EFFECT_STATE))
         step->state.head = step->number;
     for (int effect = 0; effect < EFFECTS; effect++) {

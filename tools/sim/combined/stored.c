@@ -96,6 +96,7 @@ static void read_row(struct world *w, struct member *m, bool failed_over)
     m->version = failed_over ? m->version : row.version;
     if (head != m->stored || head == NULL)
         take_head(w, m, head, failed_over);
+    combined__note_head(w, m, failed_over);
     combined__check_stored_plans(w, m, &row);
 }
 

@@ -151,6 +151,18 @@ enum mutant {
     MUTANT_PLANS_UNREAD,       /* an entity runs without the plans in its entries */
     MUTANT_DELETION_DROPS,     /* a deletion drops the messages in entries */
     MUTANT_EQUAL_REFUSED,      /* a full entity refuses a sender that is as full */
+    /* Mutants of policies. */
+    MUTANT_AGE_FROM_REPLY,   /* the age of cached roles counts from the reply */
+    MUTANT_FAILURE_RENEWS,   /* a failed renewal extends cached roles */
+    MUTANT_STAMP_NO_CHANGES, /* the stamp ignores changes of state and entries */
+    MUTANT_STAMP_NO_RELOADS, /* the stamp ignores reloads */
+    MUTANT_CLAIMS_IGNORED,   /* the cache of roles ignores claims */
+    MUTANT_OWN_ROLES_CACHED, /* a call's own roles come from the cache */
+    MUTANT_PARENT_UNNOTICED, /* a worker uses the verdict for an earlier parent */
+    MUTANT_FIRST_CALL_ONLY,  /* a transaction checks only its first call */
+    MUTANT_CACHE_DENIES,     /* roles from before a request deny it */
+    MUTANT_COPY_UNCHECKED,   /* a copied view skips the policy */
+    MUTANT_OLD_FOLLOWER,     /* a node that enforces no policies gets protected events */
     /* Mutants of the scripted worker, which then sees what a broken node would send. */
     MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */

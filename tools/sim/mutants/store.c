@@ -6,6 +6,7 @@
 #include "common/base/invariant.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/fatal_callbacks.h"
+#include "tools/sim/mutants/access.h"
 #include "tools/sim/mutants/backlogs.h"
 #include "tools/sim/mutants/cache.h"
 #include "tools/sim/mutants/combined.h"
@@ -55,6 +56,7 @@ void mutant_open(struct world *w)
     mutant_groups_open(w->mutant);
     mutant_transactions_open(w->mutant);
     mutant_combined_open(w->mutant);
+    mutant_access_open(w->mutant);
     mutant_backlogs_open(w->mutant);
     if (w->mutant == MUTANT_NONE)
         return;

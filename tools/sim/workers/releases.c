@@ -112,6 +112,15 @@ void releases_begin(struct world *w)
     world_at(w, w->now_ns + 2 * WORLD_S, step, NULL);
 }
 
+static void deploy_everywhere(struct world *w, bool gives_no_roles)
+{
+    struct releases *rs = w->releases;
+    set_current(w,
+                (struct release){++rs->made_n, rs->current.version, ALL_FEATURES, gives_no_roles});
+    while (rs->next_node < w->nodes_n)
+        deploy_to_next_node(w);
+}
+
 void releases_end(struct world *w)
 {
     struct releases *rs = w->releases;
@@ -119,9 +128,12 @@ void releases_end(struct world *w)
         return;
     rs->ended = true;
     meters_rest(w);
-    set_current(w, (struct release){++rs->made_n, rs->current.version, ALL_FEATURES});
-    while (rs->next_node < w->nodes_n)
-        deploy_to_next_node(w);
+    deploy_everywhere(w, false);
+}
+
+void releases_withdraw_roles(struct world *w)
+{
+    deploy_everywhere(w, true);
 }
 
 struct release releases_on_disk(const struct world *w, uint32_t node)

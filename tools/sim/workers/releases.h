@@ -22,7 +22,8 @@ enum feature {
 struct release {
     uint32_t number; /* 0: the run has no releases */
     uint32_t version;
-    unsigned features; /* bits of enum feature */
+    unsigned features;   /* bits of enum feature */
+    bool gives_no_roles; /* the members' policy gives nobody a role */
 };
 
 static inline bool release_has(const struct release *r, enum feature feature)
@@ -38,6 +39,8 @@ void releases_close(struct world *w);
 void releases_begin(struct world *w);
 /* Gives all nodes a last release with all features, so that every message can be delivered. */
 void releases_end(struct world *w);
+/* Gives all nodes one more release, with gives_no_roles. */
+void releases_withdraw_roles(struct world *w);
 
 struct release releases_on_disk(const struct world *w, uint32_t node);
 /* Returns whether the feature was deployed to a node by then, and has not been withdrawn since. */

@@ -7,6 +7,8 @@
 
 #include "common/base/invariant.h"
 #include "proto/json/scan.h"
+#include "tools/sim/json.h"
+#include "tools/sim/workers/policy.h"
 #include "tools/sim/workers/room.h"
 #include "tools/sim/workloads/meters.h"
 #include "tools/sim/world.h"
@@ -192,7 +194,10 @@ static void put_kind(struct json_text *t, const struct script_kind *k, size_t fi
                          (flags & TROUPE_METHOD_INTERNAL) != 0 ? ",\"internal\":true" : "",
                          (flags & TROUPE_METHOD_TRANSACTION) != 0 ? ",\"transaction\":true" : ""));
     }
-    json_text_put_literal(t, "]}");
+    json_text_put_literal(t, "]");
+    if (def->policy != NULL)
+        script_declare_policy(t, def);
+    json_text_put_literal(t, "}");
 }
 
 void script_hello(struct json_text *t, const struct release *release, unsigned omitted)
@@ -289,7 +294,9 @@ static void read_call(struct script_call *c, const struct script_kind *k, struct
     while (c->type < WORKER_TYPES_N && strcmp(type, worker_type_names[c->type]) != 0)
         c->type++;
     INVARIANT(c->type == WORKER_TYPES_N || (k->handles & 1U << c->type) != 0);
-    while (c->type == WORKER_TYPES_N && strcmp(c->name, k->def->methods[c->method].name) != 0)
+    c->asks_roles = strcmp(type, "roles") == 0;
+    while (c->type == WORKER_TYPES_N && !c->asks_roles &&
+           strcmp(c->name, k->def->methods[c->method].name) != 0)
         INVARIANT(++c->method < k->def->methods_n);
 }
 
@@ -314,6 +321,7 @@ struct errand_run {
     bool next_joins; /* the next call may share a batch with the current one */
     bool in_batch;   /* the last result has left out its state */
     struct troupe_bytes callers[CALLS_MAX];
+    bool awaits_parent[CALLS_MAX]; /* the node may send the denied call again */
     uint32_t calls_n;
     bool has_room, near_batch;
     struct script_room room;
@@ -367,6 +375,23 @@ static bool next_joins(struct json_scan calls)
            memmem(call.data, call.len, JOINS, strlen(JOINS)) != NULL;
 }
 
+/* Returns whether the next call's caller has an earlier call that waits for inherited roles. */
+static bool next_would_overtake(const struct errand_run *r, struct json_scan calls)
+{
+    struct troupe_bytes call;
+    if (r->kind->def->policy == NULL || !json_scan_value(&calls, &call))
+        return false;
+    struct troupe_bytes caller = sim_json_element(call, 6);
+    if (caller.len > 0 && caller.data[0] != '{')
+        caller = r->callers[sim_json_number(caller)];
+    for (uint32_t i = 0; caller.len > 0 && i < r->calls_n; i++) {
+        if (r->awaits_parent[i] && troupe_bytes_equal(sim_json_string(r->callers[i], "name"),
+                                                      sim_json_string(caller, "name")))
+            return true;
+    }
+    return false;
+}
+
 /* Returns whether the node will use the next call's result after this one. */
 static bool is_certain(struct errand_run *r, const struct script_call *c,
                        enum script_outcome outcome)
@@ -401,6 +426,12 @@ static void put_result(struct errand_run *r, struct script_call *c, enum script_
     }
     if (outcome == SCRIPT_UNAVAILABLE) {
         json_text_put_literal(t, "[\"refused\",\"UNAVAILABLE\",\"a read has failed\"]");
+        return;
+    }
+    if (outcome == SCRIPT_DENIED || outcome == SCRIPT_ROLES) {
+        json_text_put_literal(t, outcome == SCRIPT_DENIED
+                                     ? arena_printf(t->arena, "[\"denied\",\"%s\"]", c->text)
+                                     : arena_printf(t->arena, "[\"read\",%s,null,[]]", c->text));
         return;
     }
     if (outcome == SCRIPT_REFUSED) {
@@ -489,9 +520,12 @@ enum script_message script_run(struct world *w, const struct release *release,
         c.near_batch = r.near_batch |= r.next_joins;
         if (again && w->mutant == MUTANT_ERRAND_KEPT && r.kind->def == script_kinds[0].def)
             r.kind->run(&c); /* the run that was not answered has left its change */
-        enum script_outcome outcome = r.kind->run(&c);
+        enum script_outcome outcome =
+            r.kind->def->policy != NULL ? script_run_with_policy(r.kind, &c) : r.kind->run(&c);
+        r.awaits_parent[c.index] = outcome == SCRIPT_DENIED && c.text[0] != '\0';
         bool reads = c.waits_for_read;
-        if (c.has_also || (outcome != SCRIPT_WAITS && !is_certain(&r, &c, outcome))) {
+        if (c.has_also || (more && next_would_overtake(&r, calls)) ||
+            (outcome != SCRIPT_WAITS && !is_certain(&r, &c, outcome))) {
             ran_all = !more;
             more = r.next_joins = false;
         }

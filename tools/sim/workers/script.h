@@ -28,6 +28,8 @@ enum script_outcome {
     SCRIPT_UNFIT,       /* the request does not fit the parameters */
     SCRIPT_FAILED,      /* as if the handler had thrown an exception */
     SCRIPT_UNAVAILABLE, /* a read has failed */
+    SCRIPT_DENIED,      /* script_call.text is the parent that the node has to check, or "" */
+    SCRIPT_ROLES,       /* script_call.text is the reply, as JSON */
     SCRIPT_WAITS,       /* script_ask or script_read has returned false */
 };
 
@@ -68,10 +70,15 @@ struct script_call {
     /* For script.c. */
     const char *complaint;
     uint32_t index; /* among the calls of the errand */
-    bool has_also, waits_for_read;
+    bool has_also, waits_for_read, asks_roles;
     struct json_text effects, question;
     const struct script_answer *answer; /* NULL: the question has not been asked yet */
     struct json_scan *reads;            /* the answers that no read has taken yet */
+};
+
+/* A caller's one role, and the id of a parent of the same kind. Each may be "". */
+struct script_roles {
+    const char *role, *parent;
 };
 
 struct script_kind {
@@ -80,6 +87,8 @@ struct script_kind {
     bool plain_state;              /* the handler reads and writes the state's JSON itself */
     enum script_outcome (*run)(struct script_call *c);
     unsigned unbatched; /* bits of the methods that are not repeatable, and get no batches */
+    /* Required if `def` has a policy. The caller is JSON. */
+    struct script_roles (*roles)(const struct script_call *c, struct troupe_bytes caller);
 };
 
 enum { SCRIPT_KINDS = 13 };
