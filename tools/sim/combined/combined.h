@@ -19,6 +19,7 @@ enum member_method {
 extern const struct troupe_kind member_kind;
 /* Runs a call of member_kind in a scripted worker. */
 enum script_outcome member_script(struct script_call *c);
+/* Returns the roles of a caller, given as JSON, in the call's state. */
 struct script_roles member_script_roles(const struct script_call *c, struct troupe_bytes caller);
 
 void combined_open(struct world *w);

@@ -482,5 +482,5 @@ const struct script_kind script_kinds[SCRIPT_KINDS] = {
      false, wallet_script, 0},
     {&member_kind,
      1U << WORKER_START | 1U << WORKER_REMINDER | 1U << WORKER_SENT | 1U << WORKER_EVENT, false,
-     member_script, 1U << MEMBER_ASK, member_script_roles},
+     member_script, 1U << MEMBER_ASK},
 };

@@ -2,8 +2,8 @@
 #include "tools/sim/workers/policy.h"
 
 #include "node/kinds/policy.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/json.h"
-#include "tools/sim/world.h"
 
 void script_declare_policy(struct json_text *t, const struct troupe_kind *def)
 {
@@ -17,13 +17,13 @@ void script_declare_policy(struct json_text *t, const struct troupe_kind *def)
     json_text_put_literal(t, "}}");
 }
 
-static enum script_outcome list_roles(const struct script_kind *k, struct script_call *c)
+static enum script_outcome list_roles(struct script_call *c)
 {
     struct script_roles roles = {"", ""};
     struct troupe_bytes caller;
     const char *lists = "";
     for (size_t i = 0; (caller = sim_json_element(c->json, i)).len > 0; i++) {
-        roles = k->roles(c, caller);
+        roles = member_script_roles(c, caller);
         lists = arena_printf(c->arena, "%s,[\"%s\"]", lists, roles.role);
     }
     c->text = arena_printf(c->arena, "[\"%s\"%s]", roles.parent, lists);
@@ -34,10 +34,10 @@ enum script_outcome script_run_with_policy(const struct script_kind *k, struct s
 {
     struct troupe_bytes access = sim_json_member(c->extra, "access");
     if (c->asks_roles)
-        return list_roles(k, c);
+        return list_roles(c);
     if (access.len == 0)
         return k->run(c);
-    struct script_roles roles = k->roles(c, c->caller);
+    struct script_roles roles = member_script_roles(c, c->caller);
     const char *parent = arena_printf(c->arena, "\"%s\"", roles.parent);
     bool is_checked = access.data[0] == '[' &&
                       (troupe_bytes_equal(sim_json_element(access, 0), troupe_bytes_of(parent)) ||

@@ -1,4 +1,4 @@
-/* A scripted worker's part in a policy (docs/reference/worker-protocol.md). */
+/* A scripted worker's part in the members' policy (docs/reference/worker-protocol.md). */
 #ifndef TROUPE_TOOLS_SIM_WORKERS_POLICY_H
 #define TROUPE_TOOLS_SIM_WORKERS_POLICY_H
 

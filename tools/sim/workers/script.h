@@ -87,8 +87,6 @@ struct script_kind {
     bool plain_state;              /* the handler reads and writes the state's JSON itself */
     enum script_outcome (*run)(struct script_call *c);
     unsigned unbatched; /* bits of the methods that are not repeatable, and get no batches */
-    /* Required if `def` has a policy. The caller is JSON. */
-    struct script_roles (*roles)(const struct script_call *c, struct troupe_bytes caller);
 };
 
 enum { SCRIPT_KINDS = 13 };

@@ -1,0 +1,2 @@
+troupe_test(test_access_calls LABELS sim SOURCES test_access_calls.c folder.c LIBS sim_nodes)
+troupe_test(test_access_workers LABELS sim SOURCES test_access_workers.c folder.c LIBS troupe_testcluster PkgConfig::JANSSON)
