@@ -79,6 +79,7 @@ nav:
       - reference/settings.md
       - reference/configuration.md
       - reference/acl.md
+      - reference/policies.md
       - reference/maps.md
       - reference/sql-entries.md
       - reference/metrics.md
