@@ -33,6 +33,11 @@ enum guard_step {
 };
 
 enum guard_step guard__check(struct troupe_ctx *ctx);
+/* Closes the context, and answers a denied message. Returns whether the message may run. */
+bool guard__settle(struct troupe_ctx *ctx, enum guard_step step);
+/* Returns whether the message may take its entity from the application's tables. If not, m is
+ * consumed. */
+bool guard__admits_take(struct entities *es, struct entity *e, struct message *m);
 /* Returns whether a worker's `start` has to wait, because nobody with access has used the entity.
  */
 bool guard__delays_start(const struct worker_entity *a);

@@ -161,7 +161,7 @@ bool guard__delays_start(const struct worker_entity *a)
 
 /* ---- all kinds ---- */
 
-/* Checks all roles in the cache: for a built-in method, or before a worker's `start`. */
+/* Checks all roles in the cache: for a built-in method, or before a worker's `start` or a take. */
 static enum guard_step check_without_state(struct troupe_ctx *ctx)
 {
     const struct access_query q = query_for(ctx->es, ctx->m, ctx->caller_room);
@@ -187,6 +187,16 @@ static enum guard_step check(struct troupe_ctx *ctx, struct worker_entity *a)
     return method_is_built_in(m->method) ? check_without_state(ctx) : check_in_plugin(ctx);
 }
 
+/* Returns an admitted message to the mailbox if a delayed `start` has to run first. */
+static enum guard_step after_start(struct troupe_ctx *ctx, enum guard_step step)
+{
+    const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    if (step != GUARD_RUN || a == NULL || !awaits_start(a))
+        return step;
+    handler__conclude(ctx, ERRAND_ASKED);
+    return GUARD_TAKEN;
+}
+
 enum guard_step guard__check(struct troupe_ctx *ctx)
 {
     struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
@@ -196,9 +206,28 @@ enum guard_step guard__check(struct troupe_ctx *ctx)
         !method_is_built_in(m->method))
         p->must_read |= (ctx->kind->def->methods[m->method].flags & TROUPE_METHOD_TRANSACTION) == 0;
     enum guard_step step = check(ctx, a);
-    if (step != GUARD_RUN || a == NULL || !awaits_start(a) ||
-        (m->method != METHOD_VIEW && m->method != METHOD_GET))
-        return step;
-    handler__conclude(ctx, ERRAND_ASKED); /* the answer depends on the delayed `start` */
-    return GUARD_TAKEN;
+    return m->method == METHOD_VIEW || m->method == METHOD_GET ? after_start(ctx, step) : step;
+}
+
+bool guard__admits_take(struct entities *es, struct entity *e, struct message *m)
+{
+    const struct kind *k = &es->kinds->all[e->kind];
+    struct troupe_ctx ctx;
+    if (!guard__applies(k, m) || method_is_built_in(m->method))
+        return true;
+    enum rule_verdict verdict = m->may_start ? RULE_ALLOWS : guard__screen(k, m);
+    enum guard_step step = verdict == RULE_ALLOWS ? GUARD_RUN : GUARD_DENY;
+    context__open(&ctx, es, e, m);
+    if (verdict == RULE_NEEDS_ROLES)
+        step = check_without_state(&ctx);
+    return guard__settle(&ctx, after_start(&ctx, step));
+}
+
+bool guard__settle(struct troupe_ctx *ctx, enum guard_step step)
+{
+    if (step == GUARD_RUN)
+        context__close(ctx);
+    else if (step == GUARD_DENY)
+        handler__conclude(ctx, guard__deny(ctx, ctx->m, troupe_bytes(NULL, 0)));
+    return step == GUARD_RUN;
 }

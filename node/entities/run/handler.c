@@ -245,12 +245,7 @@ static bool admit_built_in(struct entities *es, struct entity *e, struct message
 {
     struct troupe_ctx ctx;
     begin(&ctx, es, e, m, input);
-    enum guard_step step = guard__check(&ctx);
-    if (step == GUARD_RUN)
-        context__close(&ctx);
-    else if (step == GUARD_DENY)
-        conclude(&ctx, guard__deny(&ctx, m, troupe_bytes(NULL, 0)));
-    return step == GUARD_RUN;
+    return guard__settle(&ctx, guard__check(&ctx));
 }
 
 static void run_built_in(struct entities *es, struct entity *e, struct message *m,

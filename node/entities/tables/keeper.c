@@ -5,6 +5,7 @@
 #include "node/entities/admin/purge.h"
 #include "node/entities/collections/entries.h"
 #include "node/entities/dedup/overflow.h"
+#include "node/entities/policy/guard.h"
 #include "node/entities/tables/tables_in.h"
 
 enum {
@@ -139,7 +140,9 @@ bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
     breaker__not_tried(es, e);
     if (asked)
         run(es, e, m);
-    else
+    else if (guard__admits_take(es, e, m))
         keeper__take(es, e, m);
+    else
+        tables_in__forget_fresh(e);
     return true;
 }

@@ -1,0 +1,58 @@
+/* A policy on entities that the application's tables keep. A leaf's name is its owner. */
+#include "troupe/entity.h"
+
+static struct troupe_kind protected_leaf;
+#define STORIES_KINDS &protected_leaf
+#include "tests/sim/fixtures/keeper_stories.h"
+
+static int roles(struct troupe_ctx *ctx, const void *state)
+{
+    if (strcmp(((const Leaf *)state)->name, troupe_caller(ctx)->name) == 0)
+        troupe_role_add(ctx, "owner");
+    return 0;
+}
+
+static enum troupe_status call_as(const char *user, const char *id, const char *method)
+{
+    static struct troupe_caller caller = {.proof = TROUPE_PROOF_JWT};
+    caller.name = user;
+    t.caller = &caller;
+    return testcluster_call(&t, 0, "leaf", id, method, troupe_bytes(NULL, 0), 0, 5000).status;
+}
+
+static void a_denied_call_takes_nothing(void **state)
+{
+    begin(1, true, true);
+    set("1", "ann", 5);
+    assert_int_equal(call_as("bob", "1", "add"), TROUPE_PERMISSION_DENIED);
+    assert_int_equal(call_as("bob", "2", "add"), TROUPE_PERMISSION_DENIED);
+    assert_int_equal(asked[STORE_KEEPER], 0);
+    set("1", "ann", 7);
+    assert_int_equal(call_as("ann", "1", "add"), TROUPE_OK);
+    assert_false(tables_keep("1"));
+    assert_int_equal(price_in_rows("1"), 8);
+}
+
+static void the_application_can_revoke_a_role(void **state)
+{
+    begin(1, true, true);
+    set("1", "ann", 5);
+    assert_int_equal(call_as("ann", "1", "$view"), TROUPE_OK);
+    set("1", "bob", 5);
+    for (int ms = 0; call_as("ann", "1", "$view") != TROUPE_PERMISSION_DENIED; ms += 100) {
+        assert_true(ms < 5000);
+        testcluster_run(&t, 100);
+    }
+}
+
+int main(void)
+{
+    static const struct troupe_rule rule = {"add", "owner"};
+    static const struct troupe_policy policy = {
+        .roles = roles, .calls = &rule, .calls_n = 1, .view = "owner"};
+    const struct CMUnitTest tests[] = {STORY(a_denied_call_takes_nothing),
+                                       STORY(the_application_can_revoke_a_role)};
+    protected_leaf = leaf_kind;
+    protected_leaf.policy = &policy;
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
