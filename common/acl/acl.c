@@ -44,6 +44,7 @@ static const char READY_MADE[] = "allow * $node status\n"
                                  "allow observe $node last_reload\n"
                                  "allow operate * *\n"
                                  "allow operate * $*\n"
+                                 "allow operate * $bypass\n"
                                  "allow operate $* *\n";
 
 int acl_open(struct acl **out, struct troupe_bytes file, char errmsg[ACL_ERRMSG_BYTES])
@@ -72,6 +73,7 @@ int acl_open(struct acl **out, struct troupe_bytes file, char errmsg[ACL_ERRMSG_
         return rc;
     }
     acl__weigh_roles(acl);
+    acl__find_bypasses(acl);
     *out = acl;
     return 0;
 }

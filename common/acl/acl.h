@@ -28,10 +28,15 @@ enum {
 /* In binds: the user of a signed token, and who has that role in it. */
 #define ACL_JWT   "jwt:"
 #define ACL_CLAIM "role:"
+/* In rules, in the place of a method. */
+#define ACL_POLICY "@policy"
+#define ACL_BYPASS "$bypass"
+/* In the place of a file's path: see acl_open_default. */
+#define ACL_DEFAULT "@default"
 
 struct acl;
 
-/* A method that there is. */
+/* A method that there is. The method ACL_POLICY says that the kind has a policy. */
 struct acl_method {
     const char *kind, *method;
     bool reads; /* it changes nothing */
@@ -40,6 +45,9 @@ struct acl_method {
 /* Reads a file, whose lines common/base/text.h has made plain. Errors: TROUPE_EINVAL, and errmsg
  * says line, column and what is wrong; TROUPE_ENOMEM. */
 int acl_open(struct acl **acl, struct troupe_bytes file, char errmsg[ACL_ERRMSG_BYTES]);
+/* Opens the rules of an application without a file: policies decide about all clients, and the
+ * cluster secret and the Unix user `uid` may operate. Returns 0 or TROUPE_ENOMEM. */
+int acl_open_default(struct acl **acl, unsigned uid, char errmsg[ACL_ERRMSG_BYTES]);
 /* Makes the table. May be left out: then decisions take longer, and nobody knows which methods
  * read. TROUPE_ENOMEM. */
 int acl_compile(struct acl *acl, const struct acl_method *methods, size_t n);
@@ -111,7 +119,8 @@ void acl_let_secret_operate(struct acl *acl);
 enum acl_verdict {
     ACL_DENIED,
     ACL_ALLOWED,
-    ACL_DEPENDS, /* on whether the method changes something, which only who has the kind knows */
+    ACL_DEPENDS,   /* on whether the method changes something, which only who has the kind knows */
+    ACL_BY_POLICY, /* only `@policy` allows the call, so the kind must have a policy */
 };
 
 struct acl_call {
@@ -120,9 +129,20 @@ struct acl_call {
 
 enum acl_verdict acl_decide(const struct acl *acl, const char *caller,
                             const struct acl_standing *has, const struct acl_call *call);
-/* Returns whether the call is allowed if its method only reads, or if it does not. */
-bool acl_allows_if(const struct acl *acl, const char *caller, const struct acl_standing *has,
-                   const struct acl_call *call, bool reads);
+/* Decides the call for a method that only reads, or that does not. Never returns ACL_DEPENDS. */
+enum acl_verdict acl_decide_if(const struct acl *acl, const char *caller,
+                               const struct acl_standing *has, const struct acl_call *call,
+                               bool reads);
+/* Decides a watch. An entity's topic needs both `$topic poll` and `$view`, or else `@policy`.
+ * Sets *call to the call whose rules decide. Never returns ACL_DEPENDS. */
+enum acl_verdict acl_decide_watch(const struct acl *acl, const char *caller,
+                                  const struct acl_standing *has, struct troupe_bytes topic,
+                                  struct acl_call *call);
+
+enum acl_bypass { ACL_BYPASS_NONE, ACL_BYPASS_ALL, ACL_BYPASS_SOME };
+
+/* Returns for which entities the roles have `$bypass`. For ACL_BYPASS_SOME, ask acl_decide. */
+enum acl_bypass acl_bypass(const struct acl *acl, const struct acl_standing *has);
 
 /* Decides whether a call that is allowed by itself may be a part of a client's transaction, in
  * which the client can have it undone. ACL_DEPENDS: only if its method reads, or is declared as a

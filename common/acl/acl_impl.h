@@ -17,6 +17,7 @@ struct acl_rule {
     bool denies;
     bool names_ids; /* the rule is not for all ids */
     bool reads;     /* only for methods that change nothing: "@read" */
+    bool by_policy; /* only for the requests that a policy decides: "@policy" */
     bool is_strict; /* in a file of version 2: a wildcard allows no built-in method but $view */
     const char *role, *kind, *id, *method; /* patterns; in acl.text, as are all texts */
 };
@@ -45,6 +46,7 @@ struct acl_token {
 struct acl_cell {
     struct troupe_bytes kind, method; /* in acl.names; kind.len 0: the place is free */
     uint64_t allowed, denied;         /* roles that are, whatever the id */
+    uint64_t by_policy;               /* roles that have `@policy`, whatever the id */
     uint64_t denied_ids;              /* roles to which some ids are denied */
     size_t groups_at, groups_n;       /* in acl.index: those for the method that name ids */
     bool reads;
@@ -69,6 +71,9 @@ struct acl {
     uint64_t mighty;       /* see users.c */
     uint64_t secret_roles; /* of @secret, besides those that are bound */
     uint64_t unclaimable;  /* roles that a claim does not give by their name */
+    /* Roles with an `allow` of `$bypass` for all entities, with any such rule, and with a `deny`.
+     */
+    uint64_t bypass_all, bypass_some, bypass_denied;
     bool expects_claims, expects_logins;
     bool is_strict; /* the file starts with `version 2` */
     const char *roles[ACL_ROLES_MAX];
@@ -117,6 +122,8 @@ const struct acl_group *acl__search_next(const struct acl *acl, struct acl_searc
 bool acl__add_bind(struct acl *acl, const struct acl_bind *bind);
 bool acl__add_token(struct acl *acl, const struct acl_token *token);
 
+/* Finds which roles have `$bypass`, when all lines have been read. */
+void acl__find_bypasses(struct acl *acl);
 /* Finds which roles are mighty, when all lines have been read. */
 void acl__weigh_roles(struct acl *acl);
 

@@ -87,7 +87,7 @@ static bool fill(struct acl *acl, struct acl_cell *c)
         if ((r->reads && !c->reads) || !acl__is_for(r, c->kind, c->method))
             continue;
         if (!r->names_ids)
-            *(r->denies ? &c->denied : &c->allowed) |= g->roles;
+            *(r->denies ? &c->denied : r->by_policy ? &c->by_policy : &c->allowed) |= g->roles;
         else if (!note(acl, c, r->group))
             return false;
         else if (r->denies)
@@ -175,7 +175,7 @@ static enum reads reads_of(const struct acl_cell *cell, const struct acl_call *c
 
 /* The first rules of each sort that are for a call. */
 struct findings {
-    const struct acl_rule *denies, *allows, *maybe;
+    const struct acl_rule *denies, *allows, *maybe, *by_policy;
     bool may_deny; /* if the method reads */
 };
 
@@ -185,7 +185,10 @@ static void weigh(struct findings *f, const struct acl_rule *r, enum reads reads
     bool sure = !r->reads || reads == READS;
     if (!sure && reads == READS_NOT)
         return;
-    const struct acl_rule **first = r->denies ? &f->denies : sure ? &f->allows : &f->maybe;
+    const struct acl_rule **first = r->denies      ? &f->denies
+                                    : r->by_policy ? &f->by_policy
+                                    : sure         ? &f->allows
+                                                   : &f->maybe;
     if (r->denies && !sure)
         f->may_deny = true;
     else if (*first == NULL)
@@ -194,9 +197,11 @@ static void weigh(struct findings *f, const struct acl_rule *r, enum reads reads
 
 static enum acl_verdict verdict(const struct findings *f)
 {
-    if (f->denies != NULL || (f->allows == NULL && f->maybe == NULL))
+    if (f->denies != NULL || (f->allows == NULL && f->maybe == NULL && f->by_policy == NULL))
         return ACL_DENIED;
-    return f->allows != NULL && !f->may_deny ? ACL_ALLOWED : ACL_DEPENDS;
+    if (f->may_deny)
+        return ACL_DEPENDS;
+    return f->allows != NULL ? ACL_ALLOWED : f->maybe != NULL ? ACL_DEPENDS : ACL_BY_POLICY;
 }
 
 /* Whom a rule is compared with. */
@@ -249,7 +254,7 @@ static enum acl_verdict by_groups(const struct acl *acl, const char *caller,
 static enum acl_verdict by_id(const struct acl *acl, const struct acl_cell *c, const char *caller,
                               const struct acl_standing *has, struct troupe_bytes id)
 {
-    bool allowed = (c->allowed & has->roles) != 0;
+    bool allowed = (c->allowed & has->roles) != 0, by_policy = (c->by_policy & has->roles) != 0;
     for (size_t i = 0; i < c->groups_n; i++) {
         const struct acl_group *g = &acl->groups[acl->index[c->groups_at + i]];
         if ((allowed && !g->first.denies) ||
@@ -257,9 +262,9 @@ static enum acl_verdict by_id(const struct acl *acl, const struct acl_cell *c, c
             continue;
         if (g->first.denies)
             return ACL_DENIED;
-        allowed = true;
+        *(g->first.by_policy ? &by_policy : &allowed) = true;
     }
-    return allowed ? ACL_ALLOWED : ACL_DENIED;
+    return allowed ? ACL_ALLOWED : by_policy ? ACL_BY_POLICY : ACL_DENIED;
 }
 
 enum acl_verdict acl_decide(const struct acl *acl, const char *caller,
@@ -276,10 +281,11 @@ enum acl_verdict acl_decide(const struct acl *acl, const char *caller,
     return by_id(acl, c, caller, has, call->id);
 }
 
-bool acl_allows_if(const struct acl *acl, const char *caller, const struct acl_standing *has,
-                   const struct acl_call *call, bool reads)
+enum acl_verdict acl_decide_if(const struct acl *acl, const char *caller,
+                               const struct acl_standing *has, const struct acl_call *call,
+                               bool reads)
 {
-    return by_groups(acl, caller, has, call, reads ? READS : READS_NOT) == ACL_ALLOWED;
+    return by_groups(acl, caller, has, call, reads ? READS : READS_NOT);
 }
 
 bool acl__denies(const struct acl *acl, const char *caller, const struct acl_standing *has,
@@ -316,7 +322,10 @@ enum acl_verdict acl_explain(const struct acl *acl, const char *caller,
             (!rule->names_ids || acl__glob(rule->id, who.name, call->id)))
             weigh(&f, rule, reads);
     }
-    const struct acl_rule *r = f.denies != NULL ? f.denies : f.allows != NULL ? f.allows : f.maybe;
+    const struct acl_rule *r = f.denies != NULL   ? f.denies
+                               : f.allows != NULL ? f.allows
+                               : f.maybe != NULL  ? f.maybe
+                                                  : f.by_policy;
     *reason = (struct acl_reason){0};
     if (r != NULL) {
         reason->line = r->line;

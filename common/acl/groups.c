@@ -73,7 +73,7 @@ uint64_t acl__group_roles(const struct acl_group *g, const char *caller, struct 
 
 bool acl__is_wildcard_grant(const struct acl_rule *r)
 {
-    return !r->denies && r->method[0] != '$';
+    return !r->denies && !r->by_policy && r->method[0] != '$';
 }
 
 /* Returns whether a rule has to name the method in order to allow it. */
@@ -93,9 +93,19 @@ static struct troupe_bytes ruling_method(struct troupe_bytes method)
                : method;
 }
 
+static bool is_decided_by_policy(struct troupe_bytes method)
+{
+    return method.len > 0 && (method.data[0] != '$' || built_in_named(method) == METHOD_VIEW);
+}
+
 bool acl__is_for(const struct acl_rule *r, struct troupe_bytes kind, struct troupe_bytes method)
 {
     method = ruling_method(method);
+    if (r->by_policy)
+        return is_decided_by_policy(method) && acl__glob_kind(r->kind, kind);
+    if (troupe_bytes_equal(method, troupe_bytes_of(ACL_BYPASS)) &&
+        strcmp(r->method, ACL_BYPASS) != 0)
+        return false;
     if (acl__is_wildcard_grant(r) && must_be_named(r, method))
         return false;
     return acl__glob_kind(r->kind, kind) && (r->reads || acl__glob(r->method, NULL, method));

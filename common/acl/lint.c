@@ -123,7 +123,30 @@ static bool is_for_all_kinds(const char *method)
             acl__glob(method, NULL, troupe_bytes_of(method_built_in(b)->name)))
             return true;
     }
-    return acl__glob(method, NULL, troupe_bytes_of("@read"));
+    return strcmp(method, ACL_BYPASS) == 0 || acl__glob(method, NULL, troupe_bytes_of("@read"));
+}
+
+/* Returns whether `@policy` names a kind that the node has, but without a policy. */
+static bool is_for_no_policy(const struct lint *d, const struct acl_rule *r)
+{
+    bool has_kind = false;
+    for (size_t i = 0; i < d->methods_n; i++) {
+        if (strcmp(d->methods[i].kind, r->kind) != 0)
+            continue;
+        if (strcmp(d->methods[i].method, ACL_POLICY) == 0)
+            return false;
+        has_kind = true;
+    }
+    return has_kind && tell(d, r->line, "this rule allows nothing: there is no policy in the kind",
+                            r->kind, (struct nearest){NULL, 0});
+}
+
+static bool is_bypass_for_all(const struct lint *d, const struct acl_rule *r)
+{
+    return !r->denies && strcmp(r->method, ACL_BYPASS) == 0 &&
+           (r->roles == UINT64_MAX || (r->roles & (d->acl->anybody | d->acl->all_signed)) != 0) &&
+           tell(d, r->line, "every user bypasses the policy of", r->kind,
+                (struct nearest){NULL, 0});
 }
 
 /* Returns whether the kind has no such method: perhaps it is an id, and the method was left out. */
@@ -134,6 +157,8 @@ static bool is_for_no_method(const struct lint *d, const struct acl_rule *r)
     if (built_in_named(troupe_bytes_of(r->method)) == METHOD_OUTPUT)
         return tell(d, r->line, "this rule has no effect, because the rules for $view apply to",
                     r->method, meant);
+    if (r->by_policy)
+        return is_for_no_policy(d, r);
     if (is_for_all_kinds(r->method))
         return false;
     for (size_t i = 0; i < d->methods_n; i++) {
@@ -234,7 +259,7 @@ static bool is_rule_doubtful(const struct lint *d, const struct acl_rule *r)
     bool first = d->acl->groups[r->group].line == r->line;
     return r->line > 0 &&
            (is_for_nobody(d, r) || (first && (is_for_no_kind(d, r) || is_for_no_method(d, r))) ||
-            is_id_with_kind(d, r) || is_id_of_other_language(d, r));
+            is_id_with_kind(d, r) || is_id_of_other_language(d, r) || is_bypass_for_all(d, r));
 }
 
 bool acl_lint(const struct acl *acl, const struct acl_method *methods, size_t n, size_t *next,

@@ -115,7 +115,7 @@ static int check_id(struct parser *p, const char *word)
 /* Says what is probably missing: who thinks of an entity forgets the method. */
 static int check_method(struct parser *p, const char *word)
 {
-    if (strcmp(word, "@read") == 0 || can_be_name(word))
+    if (strcmp(word, "@read") == 0 || strcmp(word, ACL_POLICY) == 0 || can_be_name(word))
         return 0;
     if (p->words_n == 5)
         return fail(p, word, "'%.60s' is not a valid method; use @read for all read-only methods",
@@ -178,6 +178,16 @@ static void join_id(struct parser *p)
     p->words_n = 5;
 }
 
+static int check_policy_rule(struct parser *p, const struct acl_rule *rule)
+{
+    if (rule->denies)
+        return fail(p, rule->method, "@policy works only with allow; deny a method, or *");
+    if (rule->kind[0] == '$')
+        return fail(p, rule->kind, "'%.60s' cannot have a policy; name the entity's kind",
+                    rule->kind);
+    return 0;
+}
+
 static int take_rule(struct parser *p)
 {
     static const char form[] = "ROLE KIND [ID] METHOD";
@@ -196,6 +206,7 @@ static int take_rule(struct parser *p)
     rule.method = p->words[p->words_n - 1];
     rule.names_ids = strcmp(rule.id, "*") != 0;
     rule.reads = strcmp(rule.method, "@read") == 0;
+    rule.by_policy = strcmp(rule.method, ACL_POLICY) == 0;
     rule.is_strict = acl->is_strict;
     int rc = take_role(p, rule.role, &rule.roles);
     if (rc == 0)
@@ -204,6 +215,8 @@ static int take_rule(struct parser *p)
         rc = check_id(p, rule.id);
     if (rc == 0)
         rc = check_method(p, rule.method);
+    if (rc == 0 && rule.by_policy)
+        rc = check_policy_rule(p, &rule);
     if (rc != 0)
         return rc;
     struct acl_rule *rules = acl__grow(acl->rules, acl->rules_n, sizeof *rules);

@@ -2,9 +2,9 @@
  * in their name. They may have chosen their names themselves, so a name that the file has for
  * somebody else must not bring his power:
  *
- * - A mighty role, which reaches `$node`, `$purge`, `$import` or `$keeper`, or impersonates, comes
- * only by a bind that says `jwt:NAME` or `role:NAME`, or by a claim; and never to somebody who is
- * impersonated.
+ * - A mighty role, which reaches `$node`, `$purge`, `$import`, `$keeper` or `$bypass`, or
+ *   impersonates, comes only by a bind that says `jwt:NAME` or `role:NAME`, or by a claim; and
+ *   never to an impersonated user.
  * - A name that has a mighty role is taken, and for signed tokens so is the owner of a `token`
  *   line. Its namesake gets only what every user gets.
  *
@@ -68,7 +68,8 @@ static bool is_mighty(const struct acl_rule *r)
     if (r->denies || r->roles == UINT64_MAX)
         return false;
     if (r->kind[0] != '$')
-        return r->method[0] == '$' && matches_operators_method(r->method);
+        return r->method[0] == '$' &&
+               (strcmp(r->method, ACL_BYPASS) == 0 || matches_operators_method(r->method));
     for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++)
         if (strcmp(r->method, harmless[i]) == 0)
             return false;

@@ -87,6 +87,8 @@ static void refuse_unknown(struct router *router, struct message *m, struct trou
                        router->self->config.name, shown(name), (const char *)name.data);
         return;
     }
+    if (route__deny_unknown(router, m))
+        return;
     kinds_list_own(router->kinds, known, sizeof known);
     if (router->kinds->n == 0)
         snprintf(known, sizeof known, "none: start it with --kinds FILE.so");
@@ -105,6 +107,8 @@ static bool was_forwarded(const struct message *m)
 void route__refuse_method(struct router *router, struct message *m, const struct kind *k)
 {
     char why[KINDS_WHY_BYTES];
+    if (route__deny_unknown(router, m))
+        return;
     kind_explain_no_method(k, m->request->rpc->calls[m->index].method, why);
     request_fail_as(router->calls, m, TROUPE_UNIMPLEMENTED, NOT_STARTED(NO_METHOD), "%s", why);
 }

@@ -328,9 +328,12 @@ static bool awaits_code(struct router *router, struct message *m, uint32_t node)
     return hold != HOLD_NONE;
 }
 
-/* Refuses a transaction that an older owner would run without a check. Returns whether it did. */
+/* Refuses a call that an older owner would run without a check. Returns whether it did. */
 static bool refuse_unchecked(struct router *router, struct message *m)
 {
+    if (m->type == MESSAGE_REQUEST && (m->access & ACCESS_NEEDS_POLICY) != 0 &&
+        !method_has(m->method, BUILT_IN_CONTINUES))
+        return route__refuse_unprotected(router, m, &m->request->rpc->calls[m->index]);
     if (m->type != MESSAGE_REQUEST || !m->owner_must_check ||
         kinds_allow_feature(router->kinds, FEATURE_GRANTS))
         return false;

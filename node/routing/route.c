@@ -285,6 +285,8 @@ static bool resolve(struct router *router, struct message *m)
         m->sent = m->request->from_peer;
         m->is_joint = m->sent && call->is_joint;
     }
+    if (m->inner_access != NULL && route__refuse_unprotected_parts(router, m))
+        return false;
     if (k == NULL)
         return true;
     if (method_has(m->method, BUILT_IN_FROM_COPY) && topics_read_view(router->topics, m))

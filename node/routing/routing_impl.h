@@ -40,6 +40,17 @@ bool route__closed(struct router *router, struct message *m);
 /* Refuses a call to a method that the kind does not have. */
 void route__refuse_method(struct router *router, struct message *m, const struct kind *k);
 
+/* ---- unprotected.c: each returns whether it has refused the message ---- */
+
+/* Denies a call of an unknown kind or method if only `@policy` allows it. The usual error would
+ * list the known names. */
+bool route__deny_unknown(struct router *router, struct message *m);
+/* Refuses the message unless all nodes protect the kind of `call`. */
+bool route__refuse_unprotected(struct router *router, struct message *m,
+                               const struct rpc_call *call);
+/* Does the same for each call of a $transaction that only `@policy` allows. */
+bool route__refuse_unprotected_parts(struct router *router, struct message *m);
+
 /* ---- follow.c ---- */
 
 /* Reads a call of $later that comes from a node: m->later is set then. False: it is none. */

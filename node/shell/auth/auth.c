@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "node/shell/auth/auth_impl.h"
 #include "node/shell/config/development.h"
@@ -66,15 +67,20 @@ static int check_public(const struct auth *g, const struct acl *acl, char errmsg
     return TROUPE_EINVAL;
 }
 
+static bool has_file(const struct auth *g)
+{
+    return strcmp(g->path, ACL_DEFAULT) != 0;
+}
+
 static int take_file(struct auth *g, const char *text, char errmsg[AUTH_ERRMSG_BYTES])
 {
     char why[ACL_ERRMSG_BYTES], warnings[AUTH_ERRMSG_BYTES];
     struct auth_rules *rules = calloc(1, sizeof *rules);
     if (rules != NULL)
         *rules = (struct auth_rules){.text = strdup(text), .catalog = catalog_current(g->kinds)};
-    int rc = rules == NULL || rules->text == NULL
-                 ? TROUPE_ENOMEM
-                 : acl_open(&rules->acl, troupe_bytes_of(text), why);
+    int rc = rules == NULL || rules->text == NULL ? TROUPE_ENOMEM
+             : has_file(g) ? acl_open(&rules->acl, troupe_bytes_of(text), why)
+                           : acl_open_default(&rules->acl, geteuid(), why);
     if (rc == 0 && would_lock_out(g, rules->acl)) {
         snprintf(why, sizeof why, "the file has no rules; to deny all access, write: deny * * *");
         rc = TROUPE_EINVAL;
@@ -132,6 +138,8 @@ int auth_reload(struct auth *g, bool *changed, char errmsg[AUTH_ERRMSG_BYTES])
     /* The rules in force follow the kinds even if the file has become invalid. */
     if (g->rules != NULL && g->rules->catalog != catalog_current(g->kinds))
         rc = take_file(g, g->rules->text, errmsg);
+    if (!has_file(g))
+        return g->rules == NULL ? take_file(g, "", errmsg) : rc;
     if (rc == 0)
         rc = auth_text_read(&g->text, g->path, ACL_FILE_BYTES_MAX, &other, errmsg);
     if (rc != 0 || !other)

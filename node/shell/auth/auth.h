@@ -35,7 +35,7 @@ struct auth_signed {
 };
 
 /* Reads the ACL, and the keys unless tokens is NULL. Returns TROUPE_EINVAL or TROUPE_ENOMEM, and
- * errmsg says what is wrong with a file. kinds lives longer. */
+ * errmsg says what is wrong with a file. path may be ACL_DEFAULT. kinds lives longer. */
 int auth_open(struct auth **auth, const char *path, bool secret_operates,
               const struct auth_signed *tokens, const struct catalog_slot *kinds,
               char errmsg[AUTH_ERRMSG_BYTES]);

@@ -1,5 +1,5 @@
 /* Shared by the files that implement auth.h. auth.c has the rules, and keys.c the keys of signed
- * tokens. token_cache.c finds a token's owner, and check.c authorizes requests. claimed_caller.c
+ * tokens. token_cache.c finds a token's owner, and check.h authorizes requests. claimed_caller.c
  * works without an ACL. */
 #ifndef TROUPE_NODE_SHELL_AUTH_AUTH_IMPL_H
 #define TROUPE_NODE_SHELL_AUTH_AUTH_IMPL_H
@@ -79,11 +79,13 @@ struct auth_poller {
 struct auth_session {
     struct auth_rules *rules; /* by which all of this was found */
     unsigned version;
+    const struct catalog_slot *kinds;
     struct auth_caller own;      /* of the connection */
     struct auth_caller other;    /* of the last forwarded request, or who was impersonated last */
     struct cached_token *cached; /* the last one that was accepted, perhaps by earlier rules */
     const struct auth_caller *caller; /* of the request being looked at; NULL: not proved */
     bool has_dev_login;               /* of the same request */
+    enum acl_bypass bypass;           /* of the same request */
     struct auth_poller pollers[AUTH_POLLERS];
     int64_t crowded_until_ms; /* polls may wait with more tokens than pollers has */
 };

@@ -56,7 +56,7 @@ int auth_compile(struct acl *acl, const struct catalog *kinds, char warnings[AUT
         n++;
     n += 2; /* of $topic */
     for (size_t i = 0; i < kinds->n; i++)
-        n += kinds->kinds[i]->methods_n + BUILT_IN_END - BUILT_IN_FIRST;
+        n += kinds->kinds[i]->methods_n + BUILT_IN_END - BUILT_IN_FIRST + 1 /* policy */;
     struct acl_method *methods = calloc(n, sizeof *methods);
     if (methods == NULL)
         return TROUPE_ENOMEM;
@@ -70,6 +70,8 @@ int auth_compile(struct acl *acl, const struct catalog *kinds, char warnings[AUT
             if (!method_has(b, BUILT_IN_READS | BUILT_IN_CONTINUES | BUILT_IN_NODES_ONLY))
                 methods[at++] = (struct acl_method){k->name, method_built_in(b)->name, false};
         }
+        if (k->policy != NULL)
+            methods[at++] = (struct acl_method){k->name, ACL_POLICY, false};
         for (size_t m = 0; m < k->methods_n; m++)
             methods[at++] = (struct acl_method){k->name, k->methods[m].name,
                                                 (k->methods[m].flags & TROUPE_METHOD_READ) != 0};

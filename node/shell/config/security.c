@@ -3,6 +3,7 @@
  * that he wants it otherwise. */
 #include <string.h>
 
+#include "common/acl/acl.h"
 #include "common/tls/networks.h"
 #include "node/shell/config/config_impl.h"
 #include "troupe/error.h"
@@ -79,9 +80,6 @@ static int check_signed_tokens(const struct config *c, char errmsg[CONFIG_ERRMSG
                                    "the jwt-* settings need jwt-keys: `discover`, or the URL or "
                                    "file of the identity provider's public keys (JWKS)");
     }
-    if (c->acl[0] == '\0')
-        return config__fail(errmsg, "jwt-keys needs acl: without an ACL, every client has full "
-                                    "access, even without a token");
     if (c->jwt_issuer[0] == '\0' || c->jwt_audience[0] == '\0')
         return config__fail(errmsg,
                             "jwt-keys needs %s, or tokens issued for other applications would be "
@@ -92,6 +90,8 @@ static int check_signed_tokens(const struct config *c, char errmsg[CONFIG_ERRMSG
 
 int config__check_security(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES])
 {
+    if (config->jwt_keys[0] != '\0' && config->acl[0] == '\0')
+        snprintf(config->acl, sizeof config->acl, ACL_DEFAULT);
     if (config__check_origins(config, errmsg) != 0 || check_signed_tokens(config, errmsg) != 0 ||
         check_proxy(config, errmsg) != 0)
         return TROUPE_EINVAL;

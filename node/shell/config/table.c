@@ -105,10 +105,12 @@ const struct config_option CONFIG_OPTIONS[] = {
      "role of clients that have the cluster secret, in addition to the roles that the ACL binds to "
      "@secret"},
     {"acl", CONFIG_TEXT, AT(acl), "", 0, 1000, NULL,
-     "access control list file; without one, every client that can connect has full access"},
+     "access control list file, or @default to let users do only what policies allow. jwt-keys "
+     "implies @default. Without an ACL, every client that can connect may operate the node and "
+     "call all kinds that have no policy"},
     {"jwt-keys", CONFIG_TEXT, AT(jwt_keys), "", 0, 1000, NULL,
      "the identity provider's public keys (JWKS) for verifying JWTs: a file, an HTTPS URL, or "
-     "discover to find the URL from jwt-issuer; requires acl. If the keys cannot be read, the "
+     "discover to find the URL from jwt-issuer. If the keys cannot be read, the "
      "previous ones stay active. An empty key set revokes all keys"},
     {"jwt-ca", CONFIG_TEXT, AT(jwt_ca), "", 0, 1000, NULL,
      "file with the CA certificates for downloading jwt-keys (default: the system's)"},
@@ -244,7 +246,8 @@ const struct config_option CONFIG_OPTIONS[] = {
      "IPv4 and IPv6 (default: none)"},
     {"http-tls", CONFIG_CHOICE, AT(http_tls), "on", 0, 0, "on|off|proxy",
      "on: use TLS if the other ports do. proxy: serve plain HTTP on any address, behind a proxy "
-     "that terminates TLS; requires acl. off: serve plain HTTP on loopback, for local browsers or "
+     "that terminates TLS; requires acl or jwt-keys. off: serve plain HTTP on loopback, for local "
+     "browsers or "
      "kubectl port-forward; HTTP clients then need no certificate, so set an ACL"},
     {"http-proxies", CONFIG_LIST, AT(http_proxies), "", 0, 1000, NULL,
      "comma-separated addresses or networks of your proxies, such as 10.0.0.0/8, or `private` for "

@@ -184,7 +184,7 @@ static void print_steps(const struct project *p, const struct dockerfile *d, con
            "To get a database too, follow the first lines of compose.yaml.\n",
            name, name);
     if (!project_has(p, "acl", acl))
-        printf("\nThere is no file %s, so the application denies all calls from browsers. "
+        printf("\nThere is no file %s, so browsers can call only kinds that have a policy. "
                "See docs/guides/authentication.md.\n",
                acl);
     if (d->copies_env)

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/acl/acl.h"
 #include "common/os/variable.h"
 #include "tools/cli/common/cli.h"
 #include "tools/cli/common/settings.h"
@@ -31,8 +32,8 @@ static const char epilogue[] =
     "  TROUPE_SECRET  shared by nodes and operators; required with PostgreSQL\n"
     "  TROUPE_*       any node setting, such as TROUPE_STOP_BUDGET=25s (default: 8s)\n"
     "\n"
-    "The file `acl` next to FILE says what other callers may do; without it, nothing. Pages\n"
-    "come from `dist` or `page` next to FILE. See docs/operations/deploy.md.\n"
+    "Other callers may do what the kinds' policies allow, unless a file `acl` next to FILE has\n"
+    "other rules. Pages come from `dist` or `page` next to FILE. See docs/operations/deploy.md.\n"
     "\n"
     "Signals and exit codes are those of troupe-node.";
 
@@ -78,7 +79,7 @@ static const char *anchor(char *path, size_t size)
     return path;
 }
 
-/* A node without an ACL would let everyone call everything, and an empty one denies all. */
+/* A node without an ACL would let everyone call everything. */
 static void choose_acl(struct start *s)
 {
     const char *given = start_given(s, "acl");
@@ -86,8 +87,8 @@ static void choose_acl(struct start *s)
         return;
     bool found = project_has(&s->project, "acl", s->acl);
     if (!found)
-        note("only clients with the secret can call. To admit users, write the file ", s->acl);
-    node_command_add(&s->given, "acl", found ? anchor(s->acl, sizeof s->acl) : "/dev/null");
+        note("users can call only kinds that have a policy, because there is no file ", s->acl);
+    node_command_add(&s->given, "acl", found ? anchor(s->acl, sizeof s->acl) : ACL_DEFAULT);
 }
 
 /* A container uses its own /tmp, because its other files may be read-only or shared. */

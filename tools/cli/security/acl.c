@@ -12,7 +12,7 @@ static const char about[] =
     "Checks whether the ACL allows a call, and shows the deciding rule. Without a caller,\n"
     "validates the file, warns about suspicious lines, and lists the wildcards that also\n"
     "allow `$get`. The command does not contact a node, so it cannot know which methods\n"
-    "are read-only.\n"
+    "are read-only, or what a kind's policy allows.\n"
     "\n"
     "CALLER is a user (alice), a JWT user (jwt:ann), a local process (uid:1000), a node\n"
     "(node:n1), `@secret` (a client with only the cluster secret) or `@anybody`.\n"
@@ -22,6 +22,7 @@ static const char about[] =
     "  troupe acl check alice venue/42 book\n"
     "  troupe acl check jwt:ann venue/42 book --roles seller\n"
     "  troupe acl check jwt:ann venue/42 '$transaction'\n"
+    "  troupe acl check hooks venue/42 '$bypass'\n"
     "  troupe acl check shop venue/42 book --user ann   # shop impersonates ann";
 
 static const char epilogue[] =
@@ -47,12 +48,28 @@ struct asker {
 
 static const char *verdict_text(enum acl_verdict verdict, int built_in)
 {
+    if (verdict == ACL_BY_POLICY)
+        return "it depends on the kind's policy (see troupe access); without one, not allowed";
     if (verdict != ACL_DEPENDS)
         return verdict == ACL_ALLOWED ? "allowed" : "not allowed";
     return built_in == METHOD_TRANSACTION
                ? "it depends on the calls: an end user's must be read-only or declared as "
                  "\"transaction\""
                : "it depends on whether the method is read-only (see troupe methods)";
+}
+
+/* Returns whether the call watches a topic that only `@policy` opens, and then sets *why. */
+static bool is_watch_by_policy(const struct acl *acl, const char *caller,
+                               const struct acl_standing *has, const struct acl_call *call,
+                               struct acl_reason *why)
+{
+    struct acl_call view;
+    if (!troupe_bytes_equal(call->kind, troupe_bytes_of("$topic")) ||
+        !troupe_bytes_equal(call->method, troupe_bytes_of("poll")) ||
+        acl_decide_watch(acl, caller, has, call->id, &view) != ACL_BY_POLICY)
+        return false;
+    acl_explain(acl, caller, has, &view, why);
+    return true;
 }
 
 static int explain(const struct acl *acl, const char *caller, struct acl_standing has,
@@ -64,6 +81,8 @@ static int explain(const struct acl *acl, const char *caller, struct acl_standin
     enum acl_verdict verdict = acl_explain(acl, caller, &has, call, &why);
     if (built_in == METHOD_TRANSACTION && has.roles != 0)
         verdict = acl_decide_transaction(acl, caller, &has, call);
+    if (is_watch_by_policy(acl, caller, &has, call, &why))
+        verdict = ACL_BY_POLICY;
     acl_roles_text(acl, has.roles, roles, sizeof roles);
     printf("%s\n", verdict_text(verdict, built_in));
     printf("  roles of %s: %s\n  ", caller, roles[0] == '\0' ? "none" : roles);

@@ -27,6 +27,12 @@ int acl_file_read(const char *command, const char *path, bool may_lack, struct a
                   bool *ends)
 {
     char errmsg[TEXT_FILE_ERRMSG_BYTES], why[ACL_ERRMSG_BYTES] = "", *text = NULL;
+    if (strcmp(path, ACL_DEFAULT) == 0) {
+        *ends = true;
+        if (may_lack)
+            return fail(command, path, "the default ACL cannot be changed; name a file with --acl");
+        return acl_open_default(acl, geteuid(), why) == 0 ? 0 : fail(command, path, why);
+    }
     bool lacks = may_lack && access(path, F_OK) != 0 && errno == ENOENT;
     if (!lacks && text_file_read(path, ACL_FILE_BYTES_MAX, &text, errmsg) != 0) {
         fprintf(stderr, "troupe %s: %s\n", command, errmsg);

@@ -1,0 +1,75 @@
+/* Where the ACL meets the policies of kinds: the default rules, watches, and `$bypass`. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/acl/acl_impl.h"
+#include "common/base/name.h"
+
+#define DEFAULT_RULES                                                                              \
+    "version 2\n"                                                                                  \
+    "bind app @anybody\n"                                                                          \
+    "allow app * @policy\n"                                                                        \
+    "bind operate @secret uid:%u\n"
+
+int acl_open_default(struct acl **acl, unsigned uid, char errmsg[ACL_ERRMSG_BYTES])
+{
+    char text[sizeof DEFAULT_RULES + sizeof "4294967295"];
+    snprintf(text, sizeof text, DEFAULT_RULES, uid);
+    int rc = acl_open(acl, troupe_bytes_of(text), errmsg);
+    if (rc != 0)
+        return rc;
+    (*acl)->unclaimable = UINT64_MAX; /* a JWT's role `write` would open kinds without a policy */
+    acl_expect_logins(*acl);
+    return 0;
+}
+
+/* ---- watches ---- */
+
+static bool has_policy_rule(const struct acl *acl, const char *caller,
+                            const struct acl_standing *has, const struct acl_call *call)
+{
+    struct acl_search search = acl__search(call->kind, call->method);
+    for (const struct acl_group *g; (g = acl__search_next(acl, &search)) != NULL;)
+        if (g->first.by_policy && acl__is_for(&g->first, call->kind, call->method) &&
+            (acl__group_roles(g, caller, call->id) & has->roles) != 0)
+            return true;
+    return false;
+}
+
+enum acl_verdict acl_decide_watch(const struct acl *acl, const char *caller,
+                                  const struct acl_standing *has, struct troupe_bytes topic,
+                                  struct acl_call *call)
+{
+    struct acl_call view = {.method = troupe_bytes_of("$view")};
+    *call = (struct acl_call){troupe_bytes_of("$topic"), topic, troupe_bytes_of("poll")};
+    enum acl_verdict poll = acl_decide(acl, caller, has, call);
+    if (!name_split_topic(topic, &view.kind, &view.id))
+        return poll;
+    if (poll == ACL_DENIED &&
+        (!has_policy_rule(acl, caller, has, &view) || acl__denies(acl, caller, has, call)))
+        return ACL_DENIED;
+    *call = view;
+    enum acl_verdict verdict = acl_decide(acl, caller, has, &view);
+    return verdict == ACL_ALLOWED && poll == ACL_DENIED ? ACL_BY_POLICY : verdict;
+}
+
+/* ---- $bypass ---- */
+
+void acl__find_bypasses(struct acl *acl)
+{
+    for (const struct acl_rule *r = acl->rules; r < acl->rules + acl->rules_n; r++) {
+        if (strcmp(r->method, ACL_BYPASS) != 0)
+            continue;
+        *(r->denies ? &acl->bypass_denied : &acl->bypass_some) |= r->roles;
+        if (!r->denies && !r->names_ids && strcmp(r->kind, "*") == 0)
+            acl->bypass_all |= r->roles;
+    }
+}
+
+enum acl_bypass acl_bypass(const struct acl *acl, const struct acl_standing *has)
+{
+    if ((has->roles & acl->bypass_some) == 0)
+        return ACL_BYPASS_NONE;
+    bool has_denial = ((has->roles | has->withheld) & acl->bypass_denied) != 0;
+    return (has->roles & acl->bypass_all) != 0 && !has_denial ? ACL_BYPASS_ALL : ACL_BYPASS_SOME;
+}

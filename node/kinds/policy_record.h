@@ -1,0 +1,39 @@
+/* Reads the cluster's record of the kinds that have a policy. protection.c writes it. */
+#ifndef TROUPE_NODE_KINDS_POLICY_RECORD_H
+#define TROUPE_NODE_KINDS_POLICY_RECORD_H
+
+#include "node/kinds/kinds.h"
+
+#define POLICY_RECORD_PREFIX "$access."
+
+enum { POLICY_RECORD_BYTES = sizeof POLICY_RECORD_PREFIX + NAME_KIND_BYTES_MAX };
+
+/* Returns the kind's entry in lists of kinds, or no bytes for an invalid name. */
+static inline struct troupe_bytes policy_record_name(struct troupe_bytes kind,
+                                                     char room[POLICY_RECORD_BYTES])
+{
+    size_t prefix = sizeof POLICY_RECORD_PREFIX - 1;
+    if (kind.len == 0 || kind.len > NAME_KIND_BYTES_MAX)
+        return troupe_bytes("", 0);
+    memcpy(room, POLICY_RECORD_PREFIX, sizeof POLICY_RECORD_PREFIX);
+    memcpy(room + prefix, kind.data, kind.len);
+    return troupe_bytes(room, prefix + kind.len);
+}
+
+/* Returns whether every node that can own the kind's entities protects them. */
+static inline bool policy_is_recorded(const struct kinds *kinds, struct troupe_bytes kind)
+{
+    char room[POLICY_RECORD_BYTES];
+    return kinds_have_opened(kinds, policy_record_name(kind, room));
+}
+
+/* Returns whether this or another active node has a policy for the kind. */
+static inline bool policy_is_declared(const struct kinds *kinds, struct troupe_bytes kind)
+{
+    char room[POLICY_RECORD_BYTES];
+    const struct kind *k = kinds_named(kinds, kind);
+    return (k != NULL && k->served && k->def->policy != NULL) ||
+           kinds_has_somebody(kinds, policy_record_name(kind, room));
+}
+
+#endif
