@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/entities/dedup/scope.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/locks/locks_impl.h"
 
@@ -62,7 +63,7 @@ static struct deferred *make_own(struct troupe_ctx *ctx)
         return NULL;
     }
     if (m->type == MESSAGE_REQUEST) {
-        client = m->request->rpc->client;
+        client = scope__id(ctx->es, m).client;
         sequence = m->request->rpc->calls[m->index].sequence;
     }
     struct deferred *l = deferred__new(ctx->es, e, draw_number(ctx), client, sequence);

@@ -4,6 +4,7 @@
 
 #include "node/entities/dedup/dedup_impl.h"
 #include "node/entities/dedup/overflow.h"
+#include "node/entities/dedup/scope.h"
 
 void dedup_call__account(struct entities *es, struct entity *e, size_t before)
 {
@@ -27,7 +28,7 @@ void dedup_call__remember(struct troupe_ctx *ctx, enum troupe_outcome outcome)
 {
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
-    struct dedup_id id = message_request_id(ctx->m);
+    struct dedup_id id = scope__id(es, ctx->m);
     struct dedup_time time = dedup_time(es, e);
     struct dedup_reply reply = {
         .status = (uint8_t)ctx->status,
@@ -107,7 +108,7 @@ bool dedup_call__knows(const struct entities *es, const struct entity *e,
     struct dedup_id id = message_request_id(m);
     struct dedup_time time = dedup_time(es, e);
     struct dedup_found found;
-    enum dedup_verdict verdict = dedup_look(window, &id, &time, &found);
+    enum dedup_verdict verdict = scope__look(es, m, window, &id, &time, &found);
     return verdict == DEDUP_DONE || verdict == DEDUP_OLD;
 }
 
@@ -116,9 +117,11 @@ static inline enum dedup_verdict look_up(const struct entities *es, const struct
 {
     struct dedup_id id = message_request_id(m);
     struct dedup_time time = dedup_time(es, e);
-    enum dedup_verdict verdict = dedup_look(e->dedup, &id, &time, found);
-    if (verdict == DEDUP_NEW && rpc_client_is_key(id.client) &&
-        dedup_was_rejected(e->dedup, &id, &time, request_age_ms(m->request, es->fx), &found->reply))
+    enum dedup_verdict verdict = scope__look(es, m, e->dedup, &id, &time, found);
+    if (verdict != DEDUP_NEW || !rpc_client_is_key(id.client))
+        return verdict;
+    id = scope__id(es, m);
+    if (dedup_was_rejected(e->dedup, &id, &time, request_age_ms(m->request, es->fx), &found->reply))
         return DEDUP_DONE;
     return verdict;
 }
@@ -156,7 +159,7 @@ void dedup_call__lost(struct troupe_ctx *ctx)
                   "nodes. Read the state before trying again");
     if (ctx->m->type == MESSAGE_REQUEST && message_bears_id(ctx->m)) {
         struct dedup_id id = message_request_id(ctx->m);
-        if (dedup_look(ctx->e->dedup, &id, &time, &found) == DEDUP_DONE)
+        if (scope__look(ctx->es, ctx->m, ctx->e->dedup, &id, &time, &found) == DEDUP_DONE)
             reply_again(ctx, &found.reply);
     }
     breaker__not_tried(ctx->es, ctx->e);

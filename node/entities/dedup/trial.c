@@ -5,6 +5,7 @@
 
 #include "node/entities/dedup/archive_impl.h"
 #include "node/entities/dedup/overflow.h"
+#include "node/entities/dedup/scope.h"
 
 bool dedup_trial__copy(const struct dedup *window, struct dedup **copy)
 {
@@ -22,7 +23,7 @@ bool dedup_trial__add(const struct troupe_ctx *ctx, struct troupe_bytes reply)
     if (!dedup_call__has_id(ctx, TROUPE_METHOD_NO_IDS))
         return true;
     overflow__postpone(ctx->es, ctx->e);
-    const struct dedup_id id = message_request_id(ctx->m);
+    const struct dedup_id id = scope__id(ctx->es, ctx->m);
     const struct dedup_time time = dedup_time(ctx->es, ctx->e);
     return !dedup_call__has_answer(ctx->es, ctx->e, ctx->m) &&
            dedup_add(&ctx->e->dedup, &id, &time, &(struct dedup_reply){.payload = reply}) == 0;

@@ -4,6 +4,7 @@
 
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/dedup/overflow.h"
+#include "node/entities/dedup/scope.h"
 #include "node/entities/deferred/deferred.h"
 
 /* ---- waiting ---- */
@@ -33,12 +34,13 @@ struct deferred *deferred__new(struct entities *es, struct entity *e, uint64_t n
 }
 
 /* Nearly every call is newer than all that are waited for. */
-static struct deferred *find_retried(const struct entity *e, const struct message *m)
+static struct deferred *find_retried(const struct entities *es, const struct entity *e,
+                                     const struct message *m)
 {
     const struct entity_extra *x = e->extra;
     if (m->type != MESSAGE_REQUEST || m->request->rpc->client == 0)
         return NULL;
-    uint64_t client = m->request->rpc->client;
+    uint64_t client = scope__id(es, m).client;
     uint64_t sequence = m->request->rpc->calls[m->index].sequence;
     if (sequence == 0 || (sequence > x->deferred_newest && !rpc_id_is_key(client, sequence)))
         return NULL;
@@ -116,7 +118,7 @@ static void answer(struct entities *es, struct entity *e, const struct deferred 
 bool deferred__joins(struct entities *es, struct entity *e, struct message *m)
 {
     bool comes = method_has(m->method, BUILT_IN_CONTINUES);
-    struct deferred *l = comes ? deferred__find(e, m->later) : find_retried(e, m);
+    struct deferred *l = comes ? deferred__find(e, m->later) : find_retried(es, e, m);
     if (l == NULL)
         return false;
     breaker__not_tried(es, e);

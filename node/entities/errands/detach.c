@@ -10,6 +10,7 @@
  * that has only detached read calls left is cancelled. */
 #include <stdlib.h>
 
+#include "node/entities/dedup/scope.h"
 #include "node/entities/errands/errand.h"
 
 enum { RECENT_MAX = 256 };
@@ -65,7 +66,8 @@ static struct message *find_retry(const struct worker_entity *a, const struct me
     for (uint32_t n = 0; n < RECENT_MAX && l != &copy->link; n++, l = l->prev) {
         struct message *m = message_at(l);
         if ((m->type == MESSAGE_REQUEST || m->type == MESSAGE_CALL) && m->method == copy->method &&
-            !errands__is_in_errand(a, m) && errands__identity(m) == copy->random)
+            !errands__is_in_errand(a, m) && errands__identity(m) == copy->random &&
+            scope__is_shared(a->es, m, copy))
             first = m;
     }
     return first;

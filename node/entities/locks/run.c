@@ -2,6 +2,7 @@
  * stays unanswered. See locks.h. */
 #include <stdio.h>
 
+#include "node/entities/dedup/scope.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
@@ -181,7 +182,7 @@ static bool has_executed(const struct troupe_ctx *ctx, const struct participant 
     const struct dedup_time time = dedup_time(ctx->es, ctx->e);
     struct dedup_found found;
     return id.client != 0 && id.sequence != 0 &&
-           dedup_look(ctx->e->dedup, &id, &time, &found) == DEDUP_DONE &&
+           scope__look(ctx->es, ctx->m, ctx->e->dedup, &id, &time, &found) == DEDUP_DONE &&
            found.reply.status == TROUPE_OK;
 }
 

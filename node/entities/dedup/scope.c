@@ -1,0 +1,77 @@
+/* See scope.h. */
+#include "node/entities/dedup/scope.h"
+
+#include "common/base/checksums/sha256.h"
+#include "node/kinds/policy_record.h"
+
+enum { WORD_BYTES = sizeof(uint64_t) };
+
+/* An entity's key is the same for all users on whose behalf it calls. */
+static bool is_from_client(const struct message *m)
+{
+    return m->type == MESSAGE_REQUEST ? !m->sent && !m->request->from_entity
+                                      : (m->transaction & MESSAGE_DIRECT) != 0;
+}
+
+/* Claims do not count, because a retry may have a renewed token. */
+static const char *caller_of(const struct message *m, uint8_t room[BEHALF_BYTES_MAX])
+{
+    struct troupe_caller caller = behalf_read(message_behalf(m, room));
+    return caller.proof == TROUPE_PROOF_SECRET ? "@secret" : caller.name;
+}
+
+/* Rows contain the result, so it must never change. */
+static uint64_t scoped_client(const struct message *m, uint64_t client)
+{
+    uint8_t room[BEHALF_BYTES_MAX], digest[SHA256_BYTES];
+    uint8_t text[2 * WORD_BYTES + RPC_CALLER_BYTES_MAX];
+    size_t len = 0;
+    for (size_t i = 0; i < WORD_BYTES; i++) {
+        text[len++] = (uint8_t)(client >> (8 * i));
+        text[len++] = (uint8_t)(m->hash >> (8 * i));
+    }
+    for (const char *name = caller_of(m, room); *name != '\0' && len < sizeof text; name++)
+        text[len++] = (uint8_t)*name;
+    sha256_digest(troupe_bytes(text, len), digest);
+    uint64_t hash = 0;
+    for (size_t i = 0; i < WORD_BYTES; i++)
+        hash = hash << 8 | digest[i];
+    return rpc_key_client(hash);
+}
+
+static bool writes_scoped(const struct entities *es, const struct message *m)
+{
+    return policy_is_recorded(es->kinds, es->kinds->all[m->kind].name);
+}
+
+uint64_t scope__client_of_key(const struct entities *es, const struct message *m, uint64_t client)
+{
+    return is_from_client(m) && writes_scoped(es, m) ? scoped_client(m, client) : client;
+}
+
+enum dedup_verdict scope__look_for_key(const struct entities *es, const struct message *m,
+                                       const struct dedup *window, const struct dedup_id *id,
+                                       const struct dedup_time *time, struct dedup_found *found)
+{
+    if (!is_from_client(m))
+        return dedup_look(window, id, time, found);
+    const struct dedup_id scoped = {scoped_client(m, id->client), id->sequence, id->acked};
+    enum dedup_verdict verdict = dedup_look(window, &scoped, time, found);
+    if (verdict != DEDUP_NEW)
+        return verdict;
+    verdict = dedup_look(window, id, time, found);
+    if (verdict == DEDUP_DONE && writes_scoped(es, m)) {
+        found->reply.kept = false;
+        found->reply.payload = troupe_bytes("", 0);
+    }
+    return verdict;
+}
+
+bool scope__is_shared(const struct entities *es, const struct message *a, const struct message *b)
+{
+    uint8_t room_a[BEHALF_BYTES_MAX], room_b[BEHALF_BYTES_MAX];
+    if (!es->kinds->all[a->kind].is_protected || (!is_from_client(a) && !is_from_client(b)))
+        return true;
+    return is_from_client(a) && is_from_client(b) &&
+           strcmp(caller_of(a, room_a), caller_of(b, room_b)) == 0;
+}

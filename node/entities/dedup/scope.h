@@ -1,0 +1,48 @@
+/* Keeps the idempotency keys of different callers apart, in kinds with a policy.
+ *
+ * A stored reply is replayed before the policy is checked, keys can be guessed, and an RPC client
+ * can send any request id. So the owner stores a client's key under its *scoped id*: a SHA-256 hash
+ * of the id, the caller's name and the entity. Other request ids are random, and stay as they are.
+ *
+ * Scoped ids are written only once the cluster has recorded the policy, because all nodes then look
+ * for them. A key that was stored earlier still stops a retry, but its reply is withheld. */
+#ifndef TROUPE_NODE_ENTITIES_DEDUP_SCOPE_H
+#define TROUPE_NODE_ENTITIES_DEDUP_SCOPE_H
+
+#include "node/entities/run/callback.h"
+
+/* Implement the functions below for the keys of protected kinds. */
+uint64_t scope__client_of_key(const struct entities *es, const struct message *m, uint64_t client);
+enum dedup_verdict scope__look_for_key(const struct entities *es, const struct message *m,
+                                       const struct dedup *window, const struct dedup_id *id,
+                                       const struct dedup_time *time, struct dedup_found *found);
+
+static inline bool scope__applies(const struct entities *es, const struct message *m,
+                                  uint64_t client)
+{
+    return rpc_client_is_key(client) && es->kinds->all[m->kind].is_protected;
+}
+
+/* Returns the id under which the reply to a request's call is to be stored. */
+static inline struct dedup_id scope__id(const struct entities *es, const struct message *m)
+{
+    struct dedup_id id = message_request_id(m);
+    if (scope__applies(es, m, id.client))
+        id.client = scope__client_of_key(es, m, id.client);
+    return id;
+}
+
+/* Like dedup_look, for an id as the message's caller has sent it. */
+static inline enum dedup_verdict scope__look(const struct entities *es, const struct message *m,
+                                             const struct dedup *window, const struct dedup_id *id,
+                                             const struct dedup_time *time,
+                                             struct dedup_found *found)
+{
+    return scope__applies(es, m, id->client) ? scope__look_for_key(es, m, window, id, time, found)
+                                             : dedup_look(window, id, time, found);
+}
+
+/* Returns whether a message may get the reply to another one with the same request id. */
+bool scope__is_shared(const struct entities *es, const struct message *a, const struct message *b);
+
+#endif
