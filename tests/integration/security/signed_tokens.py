@@ -269,7 +269,7 @@ def keys_are_rotated(process):
 
 
 def settings_have_to_fit():
-    for options, words in ((["--jwt-keys", "jwks.json"], "needs acl"), (["--jwt-issuer", "x"], "need jwt-keys"),
+    for options, words in ((["--jwt-keys", "jwks.json"], "needs jwt-issuer"), (["--jwt-issuer", "x"], "need jwt-keys"),
                            (["--acl", "acl", "--jwt-keys", "jwks.json", "--jwt-issuer", "x"], "needs jwt-audience"),
                            (["--acl", "acl", "--jwt-keys", "acl", "--jwt-issuer", "x", "--jwt-audience", "x"], "jwt-keys: acl")):
         done = subprocess.run([NODE, "--kinds", "counter.so", "--store", "memory:", "--listen", "127.0.0.1:0", *options],

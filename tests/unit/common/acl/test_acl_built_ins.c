@@ -65,7 +65,7 @@ static const struct column COLUMNS[] = {
 };
 
 /* Per column, Y: the ACL allows the method in both versions of the file; 1: only in version 1.
- * The node refuses $later and $task from all clients, whatever the ACL says. */
+ * The node refuses $later, $task and $roles from all clients, whatever the ACL says. */
 static const char *const ROWS[][2] = {
     /*                abcdef ghijklmn opqrstuvwxy zABC D */
     {"$import",      "....Y. ........ ........... ..Y. Y"},
@@ -78,6 +78,7 @@ static const char *const ROWS[][2] = {
     {"$plans",       "..Y.Y. 111Y111Y ........... ..Y. Y"},
     {"$later",       "..Y.Y. 111Y111Y 1111111Y11Y ..Y. Y"},
     {"$task",        "..Y.Y. 111Y111Y 1111111Y11Y ..Y. Y"},
+    {"$roles",       "..Y.Y. 111Y111Y 1111111Y11Y .1Y. Y"},
     /* The row says who may put the writing method `book` into a transaction. */
     {"$transaction", "..Y.Y. YY1Y111Y ........... ..Y. Y"},
 };
