@@ -6,5 +6,5 @@ troupe_library(troupe_proto
     rpc_request.c transaction.c unpack.c ${json_source} ${map_source}
   PUBLIC troupe_base PkgConfig::PROTOBUF_C
   PRIVATE PkgConfig::JANSSON m)
-troupe_protobuf(troupe_proto gossip.proto inventory.proto keeper.proto peer.proto plans.proto roles.proto rpc.proto status.proto
+troupe_protobuf(troupe_proto access.proto gossip.proto inventory.proto keeper.proto peer.proto plans.proto roles.proto rpc.proto status.proto
   telemetry.proto topic.proto)

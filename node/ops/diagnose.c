@@ -115,6 +115,14 @@ static void diagnose_kinds(const struct ops *ops, const Troupe__Rpc__NodeStatus 
         troubles_add(list, CAUSE_KIND_CLOSED, s->kinds_closed[i],
                      "kind %s is not open because other nodes do not have it: see `troupe kinds`",
                      s->kinds_closed[i]);
+    for (size_t i = 0; i < ops->kinds->n; i++) {
+        const struct kind *k = &ops->kinds->all[i];
+        if (k->is_protected && k->def->policy == NULL && !k->removed)
+            troubles_add(list, CAUSE_POLICY_REMOVED, k->def->name,
+                         "it denies clients' calls to kind %s, whose policy was removed: restore "
+                         "the policy, or run `troupe kinds forget '$access.%s'`",
+                         k->def->name, k->def->name);
+    }
     for (size_t i = 0; i < s->n_kinds_held; i++) {
         const char *held = s->kinds_held[i];
         const char *kind = arena_printf(list->arena, "%.*s", (int)strcspn(held, ":"), held);

@@ -2,6 +2,7 @@
  * given up be forgotten (forget_kind), so that nobody misses it. */
 #include <stdio.h>
 
+#include "node/kinds/policy_record.h"
 #include "node/ops/ops_impl.h"
 #include "proto/unpack.h"
 
@@ -122,6 +123,14 @@ static bool read_name(struct ops *ops, struct message *m, struct troupe_bytes *n
     return true;
 }
 
+/* Returns whether the name is the record of a policy that a node still has. */
+static bool is_declared_policy(const struct ops *ops, struct troupe_bytes name)
+{
+    size_t prefix = strlen(POLICY_RECORD_PREFIX);
+    return name.len > prefix && memcmp(name.data, POLICY_RECORD_PREFIX, prefix) == 0 &&
+           policy_is_declared(ops->kinds, troupe_bytes(name.data + prefix, name.len - prefix));
+}
+
 static bool begin_forget(struct ops *ops, struct message *m, struct store_request *request)
 {
     const struct kinds_open *o = kinds_opened(ops->kinds);
@@ -136,6 +145,9 @@ static bool begin_forget(struct ops *ops, struct message *m, struct store_reques
         request_fail(ops->calls, m, TROUPE_NOT_FOUND,
                      "no kind '%.*s' has been opened in this cluster: see `troupe kinds`",
                      (int)name.len, (const char *)name.data);
+    else if (is_declared_policy(ops, name))
+        request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
+                     "a node still has this policy: first deploy code without it to all nodes");
     else if (has != NULL)
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
                      "node %s has kind %.*s, or does not report its kinds: restart the nodes "

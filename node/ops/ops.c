@@ -3,6 +3,7 @@
  * changed is in drain.c and evict.c, and what only the store knows in ask.c. */
 #include <stdio.h>
 
+#include "access.pb-c.h"
 #include "inventory.pb-c.h"
 #include "node/ops/names.h"
 #include "node/ops/ops_impl.h"
@@ -81,6 +82,8 @@ static const struct method {
      ops__tasks, false},
     {"saved_tasks", &troupe__rpc__saved_tasks_request__descriptor,
      &troupe__rpc__saved_tasks__descriptor, NULL, NULL, ops__saved_tasks, false},
+    {"access", &troupe__rpc__access_request__descriptor, &troupe__rpc__access__descriptor, NULL,
+     NULL, ops__access, false},
 };
 
 enum { METHODS_N = sizeof methods / sizeof methods[0] };

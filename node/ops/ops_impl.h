@@ -41,6 +41,11 @@ static inline void ops__changed(struct ops *ops)
         ops->cached[i].packed = troupe_bytes(NULL, 0);
 }
 
+/* ---- access.c ---- */
+
+/* Answers the call, once the roles have arrived. */
+void ops__access(struct ops *ops, struct message *m);
+
 /* ---- busy.c ---- */
 
 /* Adds what keeps the node busy, if something does. */

@@ -46,6 +46,11 @@ const struct cause_info causes[CAUSES] = {
                          "Call the entity less often, or make its handler faster.",
                          "Do not add or restart nodes: an entity always runs on a single node.",
                          "kind"},
+    [CAUSE_POLICY_REMOVED] =
+        {"policy_removed", CRITICAL, "A kind has lost its policy",
+         "Deploy the code with the policy again.",
+         "Do not run `troupe kinds forget '$access.KIND'` unless the ACL alone protects the kind.",
+         "kind"},
     [CAUSE_TASK_UNSERVED] =
         {"task_unserved", DEGRADED, "No worker runs a queued task",
          "Deploy a worker that has the task, or run `troupe tasks --task NAME --cancel`.", "",

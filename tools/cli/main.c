@@ -97,6 +97,7 @@ static const struct {
 
     {ACCESS, "cert", command_cert, "create and revoke TLS certificates"},
     {ACCESS, "token", command_token, "create, sign and check client tokens"},
+    {ACCESS, "access", command_access, "explain what a user may do with an entity"},
     {ACCESS, "acl", command_acl, "validate an ACL or check whether it allows a call"},
 };
 

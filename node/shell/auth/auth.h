@@ -90,8 +90,8 @@ void auth_check_without_rules(const char *name, bool has_dev_login, struct runti
                               struct rpc_request *rpc);
 /* Returns when the token ends that the last look has accepted, in ms since 1970; 0: never. */
 int64_t auth_token_ends_ms(const struct auth_session *session);
-/* Checks the topics of a watch. Call it after JSON was turned into messages, as topics stand in the
- * payload. */
+/* Checks the topics of a watch, and adds the ACL's part to `$node access`. Both read payloads, so
+ * call it after JSON was turned into messages. */
 void auth_check_topics(const struct auth_session *session, struct runtime_request *request,
                        const struct rpc_request *rpc);
 /* Returns whether the connection's last token, and those that its polls may wait with, are still

@@ -102,6 +102,16 @@ static bool is_answer(const struct runtime_request *r, const struct rpc_call *ca
     return r->from_peer && method_has(built_in_named(call->method), BUILT_IN_CONTINUES);
 }
 
+/* Returns whether dev_login_exempt_tools has marked the call, and its kind has a policy. */
+static bool is_from_tool(const struct auth_session *s, const struct message *m,
+                         const struct rpc_call *call)
+{
+    if (!s->has_dev_login || m->access != ACCESS_BYPASS)
+        return false;
+    const struct troupe_kind *kind = catalog_kind(s->kinds, call->kind);
+    return kind != NULL && kind->policy != NULL;
+}
+
 /* A backend that impersonates a user gets the reply itself, and decides what the user sees. */
 static bool is_end_user(const struct auth_session *s, const struct runtime_request *r)
 {
@@ -132,9 +142,26 @@ void auth_check(struct auth *g, struct auth_session **session, const char *name,
             polls = true;
         else if (rpc_call_is_transaction(c))
             auth__authorize_transaction(s, r, i, outdated);
-        else if (!is_answer(r, c))
+        else if (!is_answer(r, c) && !is_from_tool(s, &r->calls[i], c))
             authorize(s, r, i, &call, outdated);
     }
     if (polls && !r->from_peer && rpc->token.len > 0)
         auth__note_poll(s, rpc);
+}
+
+static bool is_access_inquiry(const struct rpc_call *call)
+{
+    return troupe_bytes_equal(call->kind, troupe_bytes_of("$node")) &&
+           troupe_bytes_equal(call->method, troupe_bytes_of("access"));
+}
+
+void auth_check_topics(const struct auth_session *s, struct runtime_request *r,
+                       const struct rpc_request *rpc)
+{
+    for (size_t i = 0; i < rpc->calls_n && s != NULL && s->caller != NULL; i++) {
+        if (auth__is_poll(&rpc->calls[i]) && !r->calls[i].finished)
+            auth__authorize_poll(s, r, i, rpc->calls[i].payload);
+        else if (is_access_inquiry(&rpc->calls[i]) && !r->calls[i].finished)
+            auth__explain(s, r, i);
+    }
 }

@@ -75,6 +75,17 @@ static inline bool auth__lacks_policy(const struct auth_session *s, struct troup
 void auth__authorize_transaction(const struct auth_session *s, struct runtime_request *r, size_t i,
                                  bool outdated);
 
+/* ---- topics.c ---- */
+
+/* Authorizes each watch of the poll i. The first denied watch refuses the whole poll. */
+void auth__authorize_poll(const struct auth_session *s, struct runtime_request *r, size_t i,
+                          struct troupe_bytes payload);
+
+/* ---- explain.c ---- */
+
+/* Sets the field `acl` in the payload of call i, which is `$node access`. */
+void auth__explain(const struct auth_session *s, struct runtime_request *r, size_t i);
+
 /* ---- refusal.c ---- */
 
 /* why: NULL if there was no memory for it. */

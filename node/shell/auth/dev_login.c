@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/built_in.h"
 #include "node/shell/config/development.h"
 
 #define INVALID "invalid development token: "
@@ -115,4 +116,16 @@ bool dev_login_is_tooling(const struct acl_call *call)
             troupe_bytes_equal(call->id, troupe_bytes_of("pages")) &&
             (troupe_bytes_equal(call->method, troupe_bytes_of("$view")) ||
              troupe_bytes_equal(call->method, troupe_bytes_of("$output"))));
+}
+
+void dev_login_exempt_tools(struct runtime_request *r)
+{
+    const struct rpc_request *rpc = r->rpc;
+    if (rpc->token.len > 0 || rpc->user.len > 0)
+        return;
+    for (size_t i = 0; i < rpc->calls_n; i++) {
+        int method = built_in_named(rpc->calls[i].method);
+        if (method == METHOD_GET || method == METHOD_PLANS || method == METHOD_ENTRIES)
+            r->calls[i].access = ACCESS_BYPASS;
+    }
 }

@@ -6,6 +6,7 @@
 
 #include "common/acl/acl.h"
 #include "common/jwt/jwt.h"
+#include "node/calls/calls.h"
 
 /* The `through` of a caller whom an anonymous client impersonates. */
 #define DEV_LOGIN_THROUGH "dev"
@@ -22,5 +23,9 @@ bool dev_login_is_withheld(struct troupe_bytes token);
 const char *dev_login_read(struct troupe_bytes token, struct jwt_identity *who);
 /* Returns whether `troupe dev`, its page reloading or the dashboard needs the call. */
 bool dev_login_is_tooling(const struct acl_call *call);
+/* Exempts the calls with which tools inspect an entity from its policy, if the request has no
+ * credentials. Call it before auth_check, for a request that has the login and comes from no
+ * application's page. */
+void dev_login_exempt_tools(struct runtime_request *r);
 
 #endif

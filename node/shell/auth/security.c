@@ -63,7 +63,8 @@ static uint64_t now_ms(void)
     return clock_now().mono_ns / 1000000;
 }
 
-static int open_shares(struct security *s, atomic_ullong *refused, char errmsg[TLS_ERRMSG_BYTES])
+static int open_user_limits(struct security *s, atomic_ullong *refused,
+                            char errmsg[TLS_ERRMSG_BYTES])
 {
     s->shares = shares_open(&(struct shares_options){
         .calls_max = (uint32_t)s->config->user_calls_max,
@@ -72,7 +73,9 @@ static int open_shares(struct security *s, atomic_ullong *refused, char errmsg[T
         .refused = refused,
         .now_ms = now_ms,
     });
-    if (s->shares != NULL)
+    if (s->auth != NULL)
+        s->denials = denials_open(now_ms);
+    if (s->shares != NULL && (s->auth == NULL || s->denials != NULL))
         return 0;
     snprintf(errmsg, TLS_ERRMSG_BYTES, "out of memory");
     return TROUPE_ENOMEM;
@@ -111,7 +114,7 @@ int security_open(struct security *s, const struct config *c, const struct catal
         rc = open_auth(s, kinds, errmsg);
     if (rc == 0 && c->audit_file[0] != '\0')
         rc = audit_open(&s->audit, c->audit_file, level_of(c), kinds, errmsg);
-    return rc == 0 ? open_shares(s, beyond_share, errmsg) : rc;
+    return rc == 0 ? open_user_limits(s, beyond_share, errmsg) : rc;
 }
 
 void security_close(struct security *s)
@@ -122,6 +125,8 @@ void security_close(struct security *s)
     s->auth = NULL;
     audit_close(s->audit);
     s->audit = NULL;
+    denials_close(s->denials);
+    s->denials = NULL;
     shares_close(s->shares);
     s->shares = NULL;
 }

@@ -11,6 +11,7 @@
 #include "node/effects/self.h"
 #include "node/shell/auth/audit.h"
 #include "node/shell/auth/auth.h"
+#include "node/shell/auth/denials.h"
 #include "node/shell/auth/shares.h"
 #include "node/shell/config/config.h"
 
@@ -18,6 +19,7 @@ struct security {
     const struct config *config;
     struct tls_context *tls; /* NULL: tls = off */
     struct auth *auth;       /* NULL: no ACL */
+    struct denials *denials; /* NULL: no ACL */
     struct shares *shares;
     struct audit *audit; /* NULL: nothing is recorded */
     char bad_rules[AUTH_ERRMSG_BYTES], bad_keys[AUTH_ERRMSG_BYTES];

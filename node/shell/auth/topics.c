@@ -13,8 +13,8 @@ static enum acl_verdict decide_watch(const struct auth_session *s, struct troupe
     return verdict == ACL_BY_POLICY && auth__lacks_policy(s, call->kind) ? ACL_DENIED : verdict;
 }
 
-static void look_at_poll(const struct auth_session *s, struct runtime_request *r, size_t i,
-                         struct troupe_bytes payload)
+void auth__authorize_poll(const struct auth_session *s, struct runtime_request *r, size_t i,
+                          struct troupe_bytes payload)
 {
     ProtobufCMessage *message;
     if (unpack_message(r->arena, &troupe__rpc__poll_request__descriptor, payload, &message) != 0) {
@@ -34,12 +34,4 @@ static void look_at_poll(const struct auth_session *s, struct runtime_request *r
                               auth__marks(s, &call, verdict == ACL_BY_POLICY)))
             return;
     }
-}
-
-void auth_check_topics(const struct auth_session *s, struct runtime_request *r,
-                       const struct rpc_request *rpc)
-{
-    for (size_t i = 0; i < rpc->calls_n && s != NULL && s->caller != NULL; i++)
-        if (auth__is_poll(&rpc->calls[i]) && !r->calls[i].finished)
-            look_at_poll(s, r, i, rpc->calls[i].payload);
 }

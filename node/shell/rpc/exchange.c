@@ -8,6 +8,8 @@
 #include "common/base/invariant.h"
 #include "node/gateway/gateway.h"
 #include "node/shell/auth/audit.h"
+#include "node/shell/auth/denials.h"
+#include "node/shell/auth/dev_login.h"
 #include "node/shell/config/development.h"
 #include "node/shell/core/json_calls.h"
 #include "node/shell/log/log.h"
@@ -205,6 +207,10 @@ static void answer(struct rpc_exchange *e)
     struct rpc_server *s = e->conn->server;
     struct rpc_reply *reply = &e->request.reply;
     shares_give_calls(&e->counted, &e->request);
+    uint32_t denied_n =
+        s->options.denials == NULL ? 0 : denials_count(s->options.denials, &e->request);
+    if (denied_n > 0)
+        atomic_fetch_add(&e->conn->denied_n, denied_n);
     json_calls_out(s->core->rt, &e->request);
     if (s->options.audit != NULL && !s->options.from_peer)
         record(e);
@@ -310,10 +316,14 @@ static void look_and_translate(struct rpc_exchange *e)
     struct rpc_conn *c = e->conn;
     struct auth *auth = c->server->options.auth;
     const char *name = rpc__conn_name(c);
+    if (development_is_on())
+        dev_login_exempt_tools(&e->request);
     if (auth != NULL)
         auth_check(auth, &c->session, name, development_is_on(), &e->request, &e->rpc);
     else
         auth_check_without_rules(name, development_is_on(), &e->request, &e->rpc);
+    if (c->server->options.denials != NULL)
+        denials_throttle(c->server->options.denials, &e->request);
     count_for_user(e);
     json_calls_in(c->server->core->rt, &e->request, &e->rpc);
     if (auth != NULL)

@@ -62,9 +62,10 @@ struct rpc_options {
     uint32_t idle_ms; /* a connection on which nothing happens for so long is closed; 0 = never */
     uint32_t hello_ms, stalled_ms; /* 0 = the above */
     struct tls_context *tls;       /* NULL: without TLS; lives longer than the server */
-    struct auth *auth;     /* NULL: everybody may do everything; lives longer than the server */
-    struct audit *audit;   /* NULL: nothing is recorded; lives longer than the server */
-    struct shares *shares; /* NULL: no user is limited; lives longer than the server */
+    struct auth *auth;       /* NULL: everybody may do everything; lives longer than the server */
+    struct audit *audit;     /* NULL: nothing is recorded; lives longer than the server */
+    struct denials *denials; /* NULL: denials by policies are not throttled */
+    struct shares *shares;   /* NULL: no user is limited; lives longer than the server */
     struct port_counts *counts; /* NULL: nothing is counted; lives longer than the server */
 };
 

@@ -61,13 +61,14 @@ struct rpc_conn {
         size_t begin, end, capacity;
         nng_time since_ms; /* when the frame began that is not whole yet; 0 = not looked at */
     } in;
-    bool answered;       /* our half of the handshake is on its way */
-    bool greeted;        /* theirs has come */
-    bool sliced;         /* long bursts run in slices: see in.c */
-    uint32_t rest_ms;    /* before it is read on, see throttle.c */
-    bool rests;          /* written under gate: the receiver's operation is that rest */
-    bool leaves;         /* it is not welcome any more */
-    atomic_bool doubted; /* see reauth.c */
+    bool answered;        /* our half of the handshake is on its way */
+    bool greeted;         /* theirs has come */
+    bool sliced;          /* long bursts run in slices: see in.c */
+    uint32_t rest_ms;     /* before it is read on, see throttle.c */
+    atomic_uint denied_n; /* anonymous calls that policies denied since the last request */
+    bool rests;           /* written under gate: the receiver's operation is that rest */
+    bool leaves;          /* it is not welcome any more */
+    atomic_bool doubted;  /* see reauth.c */
     nng_time opened_ms;
 
     char name[ACL_CALLER_BYTES];  /* see rpc__conn_name */

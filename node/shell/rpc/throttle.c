@@ -50,7 +50,7 @@ void rpc__refused(struct rpc_exchange *e)
 {
     struct rpc_reply *reply = &e->request.reply;
     struct rpc_conn *c = e->conn;
-    uint32_t n = 0;
+    uint32_t n = atomic_load(&c->denied_n) == 0 ? 0 : atomic_exchange(&c->denied_n, 0);
     for (size_t i = 0; i < reply->results_n; i++)
         n += is_refused(&reply->results[i]);
     if (n == 0)

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "node/shell/auth/audit.h"
+#include "node/shell/auth/dev_login.h"
 #include "node/shell/core/json_calls.h"
 #include "node/shell/system/clock.h"
 #include "node/shell/web/web_impl.h"
@@ -38,15 +39,6 @@ static void record(const struct web *w, const struct runtime_request *r, const c
     audit_request(audit, &who, r);
 }
 
-static void finish(struct web *w, struct web_job *e)
-{
-    atomic_fetch_sub(&w->jobs_n, 1);
-    shares_give_calls(&e->counted, &e->request);
-    json_calls_out(w->core->rt, &e->request);
-    record(w, &e->request, e->caller, e->client);
-    e->on_done(e);
-}
-
 /* Throttles a client that authorization refuses repeatedly, as on the RPC port (rpc/throttle.c),
  * and says so in the reply. Returns how long the client has to wait. A proxy's own address is never
  * throttled, or one of its clients could slow down all others. */
@@ -69,6 +61,17 @@ static uint32_t wait_for(struct web *w, struct runtime_request *r, const struct 
     return wait_ms;
 }
 
+static void finish(struct web *w, struct web_job *e)
+{
+    atomic_fetch_sub(&w->jobs_n, 1);
+    shares_give_calls(&e->counted, &e->request);
+    if (w->security->denials != NULL && denials_count(w->security->denials, &e->request) > 0)
+        e->wait_ms = wait_for(w, &e->request, e->client);
+    json_calls_out(w->core->rt, &e->request);
+    record(w, &e->request, e->caller, e->client);
+    e->on_done(e);
+}
+
 /* name: the connection's. */
 static void look(struct web *w, const char *name, bool has_dev_login, struct runtime_request *r,
                  struct rpc_request *rpc)
@@ -77,6 +80,21 @@ static void look(struct web *w, const char *name, bool has_dev_login, struct run
         auth_check(w->security->auth, session_for(w, name), name, has_dev_login, r, rpc);
     else
         auth_check_without_rules(name, has_dev_login, r, rpc);
+}
+
+/* Returns whether the page at this host's root has made the call. Any local program can claim that,
+ * so it only keeps an application's pages from relying on what production denies. */
+static bool is_from_dashboard(const struct web_job *e, struct arena *arena)
+{
+    const struct http_request *http = e->is_http_call ? ((const struct web_call *)e)->http : NULL;
+    if (http == NULL)
+        return false;
+    struct troupe_bytes host = http_find(http, "host");
+    const char *root = host.len == 0
+                           ? NULL
+                           : arena_printf(arena, "%s://%.*s/", http->tls ? "https" : "http",
+                                          (int)host.len, (const char *)host.data);
+    return root != NULL && troupe_bytes_equal(http_find(http, "referer"), troupe_bytes_of(root));
 }
 
 void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
@@ -97,8 +115,12 @@ void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
     e->request.from_web = true;
     e->request.caller_left = left;
     e->request.arrived_ns = e->arrived_ns;
+    if (e->has_dev_login && is_from_dashboard(e, arena))
+        dev_login_exempt_tools(&e->request);
     if (!e->trusted)
         look(w, e->caller, e->has_dev_login, &e->request, e->rpc);
+    if (w->security->denials != NULL && !e->of_streams)
+        denials_throttle(w->security->denials, &e->request);
     if (!e->trusted && !e->of_streams)
         shares_take_calls(w->security->shares, NULL, &e->request, &e->counted);
     json_calls_in(w->core->rt, &e->request, e->rpc);
@@ -195,6 +217,7 @@ static bool is_brief(const struct runtime_request *finished)
 {
     const struct web_job *job = finished->data;
     return finished->next == NULL && job->is_http_call && finished->reply.results_n == 1 &&
+           finished->reply.results[0].status != TROUPE_UNAUTHENTICATED && /* may start a timer */
            finished->reply.results[0].payload.len <= BRIEF_BYTES_MAX;
 }
 

@@ -21,6 +21,7 @@ static const char about[] =
     "\n"
     "`forget NAME` unregisters a kind that no node runs any more. Its entities stay in the\n"
     "store. To list the methods of a kind, use `troupe methods KIND`.\n"
+    "`forget '$access.KIND'` reopens a kind whose policy was removed.\n"
     "\n"
     "Examples:\n"
     "  troupe kinds\n"
@@ -229,6 +230,9 @@ static bool has_agreed(const char *name)
                         "Nodes older than 0.5 will take partitions, but cannot load entities that "
                         "still have a backlog or many idempotency keys. Continue?") ==
                OPTIONS_GO_ON;
+    if (strncmp(name, "$access.", strlen("$access.")) == 0)
+        return ask_back("kinds", "Only the ACL will protect this kind, and without an ACL every "
+                                 "client can use it. Continue?") == OPTIONS_GO_ON;
     if (strcmp(name, "$entries") == 0)
         return ask_back("kinds",
                         "Nodes older than 0.4 will take partitions, but cannot load entities that "

@@ -22,6 +22,7 @@ struct common {
     bool json;
 };
 
+int command_access(int argc, char **argv);
 int command_acl(int argc, char **argv);
 int command_call(int argc, char **argv);
 int command_cert(int argc, char **argv);

@@ -118,16 +118,20 @@ static void print_call(const struct dev *d, FILE *file)
         return;
     }
     const Troupe__Rpc__Method *m = choose_method(all);
+    const struct dev_access access = dev_access_ask(&d->node, all->kind, ASK_MS);
     fprintf(file, "    %s%s%s ", program, d->is_usual ? "" : " --node ",
             d->is_usual ? "" : d->node.address);
     output_call(file, all->kind, "1", m->name, m->request);
-    if (d->options.acl != NULL && !d->options.no_login)
+    if ((d->options.acl != NULL || access.needs_user) && !d->options.no_login)
         fprintf(file, " --user ann");
     if (d->options.inspect)
         fprintf(file, " --timeout 1h");
     if (d->pages[0] != '\0')
         fprintf(file, "\n    http://%s/app/", d->node.http);
     fprintf(file, "\n    http://%s/#/entity/%s/1", d->node.http, all->kind);
+    if (d->options.acl == NULL && access.unprotected[0] != '\0')
+        fprintf(file, "\n\ndev: in production, users cannot call kinds without a policy: %s",
+                access.unprotected);
     protobuf_c_message_free_unpacked(&all->base, NULL);
 }
 

@@ -123,6 +123,17 @@ const char *dev_node_read(struct dev_node *node, size_t *len);
 /* Returns whether the process has ended, and its exit code, or 128 and the signal's number. */
 bool dev_node_has_ended(struct dev_node *node, int *code);
 
+/* ---- dev_access.c ---- */
+
+struct dev_access {
+    bool needs_user;       /* the given kind has a policy */
+    char unprotected[256]; /* the kinds without a policy, if any other kind has one */
+};
+
+/* Asks the node which kinds have a policy. A kind without an answer is left out. */
+struct dev_access dev_access_ask(const struct dev_node *node, const char *kind,
+                                 uint32_t timeout_ms);
+
 /* ---- dev_check.c ---- */
 
 /* A check of the code on disk against the node's data. Zero-initialized. */

@@ -98,7 +98,9 @@ int dev_options_parse(struct dev_options *o, int argc, char **argv)
         TEXT_OPTION("store", &o->store, "URL",
                     "postgres://USER@HOST/DATABASE, sqlite:FILE or memory:\n"
                     "(default: SQLite in the data directory)"),
-        TEXT_OPTION("acl", &o->acl, "FILE", "access control list; reloaded when saved"),
+        TEXT_OPTION("acl", &o->acl, "FILE",
+                    "access control list, reloaded when saved; @default has the\nrules of "
+                    "production without a file"),
         TEXTS_OPTION("kinds", &o->kinds, "FILE",
                      "C plugin to load; the node restarts when it is rebuilt.\nCan be repeated"),
         TEXTS_OPTION("set", &settings, "NAME=VALUE", "a node setting; can be repeated"),

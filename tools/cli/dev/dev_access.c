@@ -1,0 +1,52 @@
+/* Finds out which kinds have a policy, for the hints of `troupe dev`. */
+#include <stdio.h>
+#include <string.h>
+
+#include "access.pb-c.h"
+#include "proto/pack.h"
+#include "tools/cli/cluster/view.h"
+#include "tools/cli/common/connect.h"
+#include "tools/cli/dev/dev.h"
+
+/* Returns false without an answer. A question about an anonymous caller loads no entity. */
+static bool ask(struct troupe_client *client, const char *kind, uint32_t timeout_ms,
+                bool *is_protected)
+{
+    struct view view;
+    Troupe__Rpc__AccessRequest request = TROUPE__RPC__ACCESS_REQUEST__INIT;
+    request.kind = pack_text(kind);
+    request.id = pack_binary(troupe_bytes_of("1"));
+    void *reply = view_call(client, "access", &request.base, &troupe__rpc__access__descriptor,
+                            timeout_ms, &view);
+    if (reply == NULL)
+        return false;
+    *is_protected = strcmp(((Troupe__Rpc__Access *)reply)->protection, "none") != 0;
+    troupe__rpc__access__free_unpacked(reply, NULL);
+    return true;
+}
+
+struct dev_access dev_access_ask(const struct dev_node *node, const char *kind, uint32_t timeout_ms)
+{
+    char errmsg[256];
+    struct dev_access found = {0};
+    struct troupe_client *client;
+    struct view view;
+    bool has_policies = false, is_protected;
+    if (client_open(&client, node->address, timeout_ms, errmsg, sizeof errmsg) != 0)
+        return found;
+    view_ask(client, VIEW_STATUS, timeout_ms, &view);
+    for (size_t i = 0; view.status != NULL && i < view.status->n_kinds; i++) {
+        const char *name = view.status->kinds[i];
+        size_t len = strlen(found.unprotected);
+        if (!ask(client, name, timeout_ms, &is_protected))
+            continue;
+        has_policies |= is_protected;
+        found.needs_user |= is_protected && strcmp(name, kind) == 0;
+        if (!is_protected)
+            snprintf(found.unprotected + len, sizeof found.unprotected - len, "%s%s",
+                     len == 0 ? "" : ", ", name);
+    }
+    view_close(&view);
+    troupe_client_close(client);
+    return has_policies ? found : (struct dev_access){0};
+}
