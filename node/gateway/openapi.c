@@ -71,6 +71,7 @@ static const char TOPICS[] =
     "\"type\":\"array\",\"items\":{\"type\":\"string\"}}},{\"name\":\"ids\",\"in\":\"query\","
     "\"schema\":{\"enum\":[\"each\",\"sparse\"]}},"
     "{\"name\":\"renew\",\"in\":\"query\",\"schema\":{\"enum\":[true]}},"
+    "{\"name\":\"views\",\"in\":\"query\",\"schema\":{\"enum\":[1]}},"
     "{\"name\":\"lag\",\"in\":\"query\","
     "\"schema\":{\"type\":\"string\",\"enum\":[\"resync\",\"latest\",\"close\"]}}],\"responses\":{"
     "\"200\":{\"description\":\"Server-sent events.\",\"content\":{\"text/event-stream\":{"

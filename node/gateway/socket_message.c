@@ -90,6 +90,11 @@ static bool is_label(const json_t *value)
            (json_is_string(value) && json_string_length(value) <= N_BYTES_MAX);
 }
 
+static bool is_boolean(const json_t *value)
+{
+    return json_is_boolean(value);
+}
+
 static bool is_topics(const json_t *value)
 {
     for (size_t i = 0; i < json_array_size(value); i++) {
@@ -149,6 +154,7 @@ static const struct shape of_topics = {
      {"lag", is_text_or_null, A_TEXT},
      {"ids", is_text_or_null, A_TEXT},
      {"id", is_text_or_null, A_TEXT},
+     {"views", is_boolean, "true or false"},
      {"n", NULL, NULL}}};
 
 static const struct key *find_key(const struct shape *shape, const char *name)
@@ -315,16 +321,20 @@ struct troupe_bytes gateway_socket_reply(const struct gateway_config *config, st
 
 /* ---- topics ---- */
 
-static bool say_watch(struct saying *s, struct stream *stream, const json_t *topics)
+static bool say_watch(struct saying *s, struct stream *stream, const json_t *topics,
+                      const json_t *views)
 {
     for (size_t i = 0; i < json_array_size(topics); i++) {
         const json_t *topic = json_array_get(topics, i);
-        const char *why =
-            stream__add(stream, troupe_bytes(json_string_value(topic), json_string_length(topic)));
+        struct troupe_bytes name =
+            troupe_bytes(json_string_value(topic), json_string_length(topic));
+        const char *why = stream__add(stream, name);
         if (why != NULL) {
             refuse(s, why);
             return false;
         }
+        if (views != NULL)
+            stream__find(stream, name)->wants_views = json_is_true(views);
     }
     return true;
 }
@@ -359,7 +369,7 @@ static void say_topics(struct saying *s, struct troupe_bytes state, const json_t
         return;
     }
     say_unwatch(&stream, json_object_get(message, "unwatch"));
-    if (!say_watch(s, &stream, watch))
+    if (!say_watch(s, &stream, watch, json_object_get(message, "views")))
         return;
     stream__resume(s->arena, &stream, member_text(s->arena, message, "id"));
     s->said->what = GATEWAY_MESSAGE_TOPICS;

@@ -1,6 +1,7 @@
 /* See stream.h. The state is lines: the caller's token, the lag, how often ids come, and the user
  * in whose name he watches, if any; then TOKEN TOPIC for each topic, after a '!' if it is faulty.
- * Names are percent-encoded. */
+ * The view token is a third word, which exists if the topic wants views. Names are percent-encoded.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -68,6 +69,10 @@ struct troupe_bytes stream__write(struct arena *arena, const struct stream *s)
         json_text_put(&t, (const char *)topic->token.data, topic->token.len);
         json_text_put_literal(&t, " ");
         gateway__encode(&t, topic->name);
+        if (topic->wants_views) {
+            json_text_put_literal(&t, " ");
+            json_text_put_literal(&t, topic->view_token == NULL ? "-" : topic->view_token);
+        }
         json_text_put_literal(&t, "\n");
     }
     return t.is_full ? troupe_bytes(NULL, 0) : troupe_bytes(t.data, t.len);
@@ -91,8 +96,12 @@ bool stream__read(struct arena *arena, struct troupe_bytes state, struct stream 
         if (topic->is_faulty)
             gateway__take(&name, '!');
         topic->token = arena_copy(arena, gateway__take(&name, ' '));
-        if (topic->token.data == NULL || gateway__decode(arena, name, false, &topic->name) != NULL)
+        if (topic->token.data == NULL ||
+            gateway__decode(arena, gateway__take(&name, ' '), false, &topic->name) != NULL)
             return false;
+        topic->wants_views = name.len > 0;
+        if (name.len > 1)
+            topic->view_token = (const char *)arena_copy(arena, name).data;
         s->topics_n++;
     }
     return true;

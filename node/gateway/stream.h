@@ -14,6 +14,8 @@ struct stream_topic {
     struct troupe_bytes token; /* likewise; of the last event that was told. Empty: from now on */
     char hash[STREAM_HASH_BYTES + 1]; /* of the name, for ids; "": not reckoned yet */
     bool is_faulty;                   /* the client knows that the entity is broken */
+    bool wants_views;
+    const char *view_token; /* NULL: none */
 };
 
 struct stream {

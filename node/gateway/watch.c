@@ -58,6 +58,34 @@ static bool take_ids(struct work *w, struct stream *s)
                            gateway__show(w->arena, p->value));
 }
 
+/* Returns N of "views=N" in Accept, or 0. */
+static size_t accepted_views(const struct work *w)
+{
+    static const char name[] = "views=";
+    struct troupe_bytes accept = w->request->accept;
+    const uint8_t *at =
+        accept.len == 0 ? NULL : memmem(accept.data, accept.len, name, strlen(name));
+    size_t n = 0;
+    if (at == NULL)
+        return 0;
+    for (at += strlen(name);
+         at < accept.data + accept.len && *at >= '0' && *at <= '9' && n < GATEWAY_TOPICS_MAX; at++)
+        n = n * 10 + (size_t)(*at - '0');
+    return n;
+}
+
+/* The query asks for the views of all topics, and Accept for those of the first N. */
+static bool take_views(struct work *w, struct stream *s)
+{
+    const struct param *p = gateway__param(w, "views");
+    size_t n = p != NULL ? s->topics_n : accepted_views(w);
+    for (size_t i = 0; i < s->topics_n; i++)
+        s->topics[i].wants_views = i < n;
+    return p == NULL || troupe_bytes_equal(p->value, troupe_bytes_of("1")) ||
+           gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "views=%s: expected 1",
+                           gateway__show(w->arena, p->value));
+}
+
 /* Browsers send Last-Event-ID only by themselves; a page that opens a stream anew says it in the
  * query. What the browser knows is later. */
 static void take_id(struct work *w, struct stream *s)
@@ -82,10 +110,10 @@ void gateway__route_watch(struct work *w)
     struct gateway_response *r = &w->route->response;
     struct stream s = {.topics = arena_calloc(w->arena, GATEWAY_TOPICS_MAX, sizeof *s.topics)};
     if (!gateway__take_token(w) || (s.topics != NULL && !take_topics(w, &s)) || !take_lag(w, &s) ||
-        !take_ids(w, &s) || !take_renew(w))
+        !take_ids(w, &s) || !take_renew(w) || !take_views(w, &s))
         return;
     take_id(w, &s);
-    if (!gateway__end_params(w, "topic, lag, ids, renew and last_event_id"))
+    if (!gateway__end_params(w, "topic, lag, ids, renew, views and last_event_id"))
         return;
     s.caller = w->route->rpc.token;
     s.user = w->route->rpc.user;
@@ -117,6 +145,9 @@ static bool pack_poll(struct arena *arena, const struct stream *s, struct rpc_ca
         watches[i].token = pack_text(stream__poll_token(&s->topics[i]));
         watches[i].lag = s->lag;
         watches[i].faults = s->topics[i].token.len == 0 && !s->topics[i].is_faulty;
+        watches[i].views = s->topics[i].wants_views;
+        if (s->topics[i].view_token != NULL)
+            watches[i].view_token = pack_text(s->topics[i].view_token);
         poll.watches[i] = &watches[i];
     }
     poll.n_watches = s->topics_n;

@@ -9,6 +9,7 @@ static void clear(struct topics *ts, struct topic_view *v)
     free(v->data);
     v->data = NULL;
     v->len = 0;
+    v->digest = 0;
     v->fault = 0;
     list_remove(&v->fault_link);
 }
@@ -59,6 +60,16 @@ struct troupe_bytes view__bytes(const struct topic *t)
     if (t->view == NULL || t->view->state != VIEW_KNOWN)
         return troupe_bytes(NULL, 0);
     return troupe_bytes(t->view->data, t->view->len);
+}
+
+uint64_t view__digest(const struct topic *t)
+{
+    struct troupe_bytes view = view__bytes(t);
+    if (view.data == NULL)
+        return DIGEST_OF_NO_VIEW;
+    if (t->view->digest == 0)
+        t->view->digest = name_text_hash(view) | 1;
+    return t->view->digest;
 }
 
 struct topic_view *view__use(struct topics *ts, struct topic *t)

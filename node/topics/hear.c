@@ -65,6 +65,7 @@ static bool hear(struct topics *ts, struct source *s, const Troupe__Peer__TopicN
     struct topic *t = topic__find(ts, name, name_topic_hash(name));
     if (t == NULL || t->source != s || !t->told)
         return true; /* nobody wants it any more */
+    t->is_marked = news->is_protected || (news->moved && t->is_marked);
     if (news->after != NULL && !take_events(ts, t, news))
         return false;
     if (news->view_told)
@@ -76,10 +77,14 @@ static bool hear(struct topics *ts, struct source *s, const Troupe__Peer__TopicN
     if (news->view_late && t->view != NULL) {
         view__forget(ts, t);
         t->view->state = VIEW_ASKED; /* it comes without being asked for again */
+        t->view->late = true;
         t->view->fault = news->view_fault < TROUPE_STATUS_COUNT ? (uint8_t)news->view_fault : 0;
     }
     if (news->moved)
         topic__lose_source(ts, t);
+    else if (t->wants_copy && (t->has_policy || !t->is_marked))
+        view__is_ready(ts, t);
+    t->wants_copy = false;
     topic__wake(ts, t);
     return true;
 }

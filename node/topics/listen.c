@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "common/base/node_name.h"
-#include "node/topics/topics_impl.h"
+#include "node/topics/policy.h"
 #include "proto/pack.h"
 #include "proto/unpack.h"
 
@@ -130,8 +130,9 @@ static void add_view(struct answer *a, Troupe__Peer__TopicNews *out, struct inte
     i->view_due = false;
 }
 
-static Troupe__Peer__TopicNews *add_topic(struct answer *a, const struct topic *t)
+static Troupe__Peer__TopicNews *add_topic(struct answer *a, struct interest *i)
 {
+    const struct topic *t = i->topic;
     Troupe__Peer__TopicNews *out = arena_alloc(a->arena, sizeof *out);
     if (a->news.topics == NULL)
         a->news.topics =
@@ -142,9 +143,24 @@ static Troupe__Peer__TopicNews *add_topic(struct answer *a, const struct topic *
     }
     troupe__peer__topic_news__init(out);
     out->topic = pack_binary(topic_name(t));
+    i->is_marked = policy__protects(t);
+    out->is_protected = i->is_marked;
     a->news.topics[a->news.n_topics++] = out;
     a->bytes += t->len + 32;
     return out;
+}
+
+/* Tells an older node only that its copy of the view is void, or that the topic has moved. */
+static void withhold(struct answer *a, struct interest *i, bool leaves)
+{
+    Troupe__Peer__TopicNews *out = leaves || !i->is_marked ? add_topic(a, i) : NULL;
+    if (out == NULL)
+        return;
+    out->view_late = true;
+    out->moved = leaves;
+    i->view_due = i->view;
+    if (leaves)
+        interest__forget(i);
 }
 
 /* False: its view is still to come, and the events with it. They do not wait for an entity that
@@ -153,10 +169,17 @@ static bool tell(struct answer *a, struct interest *i)
 {
     struct topic *t = i->topic;
     bool leaves = t->epoch == 0 || a->ts->ownership->entries[t->pid].going;
+    if (!policy__may_follow(i->listener, t)) {
+        withhold(a, i, leaves);
+        return true;
+    }
     bool ready = leaves || !i->view || view__is_ready(a->ts, t);
-    if (!ready && !view__is_late(t))
+    if (!ready && !view__is_late(t)) {
+        if (i->is_marked != policy__protects(t)) /* the mark does not wait */
+            add_topic(a, i);
         return false;
-    Troupe__Peer__TopicNews *out = add_topic(a, t);
+    }
+    Troupe__Peer__TopicNews *out = add_topic(a, i);
     if (out == NULL)
         return false;
     const struct topic_event *first;
@@ -329,6 +352,7 @@ static bool follows(struct topics *ts, struct listener *l, const Troupe__Peer__L
         forget_interests(l);
         l->generation = listen->from_generation;
         l->session = listen->session;
+        l->enforces = listen->enforces_policies;
     } else if (l->session != listen->session || l->generation != listen->from_generation ||
                l->number + 1 != listen->number) {
         return false;

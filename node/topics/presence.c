@@ -88,20 +88,19 @@ bool presence__is_wanted(const struct topics *ts, struct troupe_bytes topic)
            name_check_id(id, &why) == 0;
 }
 
-void presence__enter(struct topics *ts, struct poll *poll)
+void presence__enter(struct topics *ts, struct watch *w)
 {
+    struct poll *poll = w->poll;
     const struct rpc_request *rpc = poll->m->request->rpc;
     if (!behalf_has_caller(rpc) || rpc->proof == TROUPE_PROOF_SECRET ||
         rpc->caller.len > RPC_CALLER_BYTES_MAX)
         return;
-    for (struct watch *w = poll->watches; w < poll->watches + poll->n; w++) {
-        struct presence *p =
-            presence__is_wanted(ts, topic_name(w->topic)) ? presence__take(ts, w->topic) : NULL;
-        w->seat = p == NULL ? NULL : seats__take(ts, p, rpc->caller, REPORTER_SELF);
-        if (w->seat != NULL)
-            w->seat->polls_n++;
-        poll->is_seated |= w->seat != NULL;
-    }
+    struct presence *p =
+        presence__is_wanted(ts, topic_name(w->topic)) ? presence__take(ts, w->topic) : NULL;
+    w->seat = p == NULL ? NULL : seats__take(ts, p, rpc->caller, REPORTER_SELF);
+    if (w->seat != NULL)
+        w->seat->polls_n++;
+    poll->is_seated |= w->seat != NULL;
 }
 
 static void update_by(struct topics *ts, struct presence *p, uint64_t ns)

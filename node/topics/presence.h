@@ -100,8 +100,8 @@ static inline void presence__move(struct topics *ts, const struct topic *t)
 struct presence *presence__take(struct topics *ts, struct topic *t);
 /* Returns whether the topic's entity wants to know its watchers. */
 bool presence__is_wanted(const struct topics *ts, struct troupe_bytes topic);
-/* Seats the caller of a poll that is being held. */
-void presence__enter(struct topics *ts, struct poll *poll);
+/* Seats the caller of an admitted watch. */
+void presence__enter(struct topics *ts, struct watch *w);
 /* Releases w->seat, which must be set. */
 void presence__leave(struct topics *ts, const struct watch *w);
 /* Handles an entity's notice. */
@@ -116,6 +116,8 @@ void presence__flush(struct topics *ts);
 /* Returns the seat, which is added if necessary. NULL: over a limit, or out of memory. */
 struct seat *seats__take(struct topics *ts, struct presence *p, struct troupe_bytes name,
                          uint64_t reporter);
+/* Lets the user's seat on this node expire now, unless it has a poll. */
+void seats__end_grace(struct topics *ts, struct presence *p, struct troupe_bytes name);
 /* Removes expired seats. Returns when the next one expires, or UINT64_MAX. */
 uint64_t seats__expire(struct topics *ts, struct presence *p);
 /* Writes the distinct names, each with its NUL, unless `to` is NULL. Returns their length. */
@@ -127,6 +129,8 @@ void presence__free(struct topics *ts, struct topic *t);
 
 /* Sends the queued reports. */
 void report__send_all(struct topics *ts);
+/* Lets the seats expire that were reported by nodes that do not enforce policies. */
+void report__drop_unchecked(struct topics *ts, struct presence *p);
 /* Answers a peer's call of the method `watchers` of $topic. */
 void report__receive(struct topics *ts, struct message *m);
 

@@ -96,6 +96,17 @@ struct seat *seats__take(struct topics *ts, struct presence *p, struct troupe_by
     return s;
 }
 
+void seats__end_grace(struct topics *ts, struct presence *p, struct troupe_bytes name)
+{
+    if (name.len == 0)
+        return;
+    uint32_t i = search(p, name, REPORTER_SELF);
+    if (!has_name(p, i, name) || p->seats[i]->reporter != REPORTER_SELF)
+        return;
+    p->seats[i]->until_ns = 0;
+    presence__wake(ts, p);
+}
+
 uint64_t seats__expire(struct topics *ts, struct presence *p)
 {
     uint64_t next_ns = UINT64_MAX;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/task_event.h"
+#include "node/topics/policy.h"
 #include "node/topics/presence.h"
 #include "proto/json/json.h"
 #include "proto/pack.h"
@@ -220,7 +221,8 @@ static void take_letter(struct topics *ts, const struct letter *l)
 void topics_take(struct topics *ts, struct message *m)
 {
     if (m->type == MESSAGE_REQUEST) {
-        publish_call(ts, m);
+        if (!policy__refuses_publish(ts, m))
+            publish_call(ts, m);
         return;
     }
     take_letter(ts, letter_of(m));

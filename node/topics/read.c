@@ -1,6 +1,6 @@
 /* Calls of $view on a node that does not own the entity. A caller that is content with a view of
  * some age gets the copy that came with the news of the entity's topic, if that is young enough. */
-#include "node/topics/topics_impl.h"
+#include "node/topics/policy.h"
 #include "proto/unpack.h"
 
 /* KIND:ID in the buffer; len 0: that is no topic. */
@@ -36,7 +36,13 @@ bool topics_read_view(struct topics *ts, struct message *m)
     char name[NAME_ID_BYTES_MAX];
     uint32_t age_ms = ownership_is_held(ts->ownership, m->pid) ? 0 : max_age_ms(m);
     struct troupe_bytes topic = age_ms == 0 ? troupe_bytes(NULL, 0) : topic_of(ts, m, name);
-    struct topic *t = topic.len == 0 ? NULL : topic__take(ts, topic);
+    if (topic.len == 0 || !policy__may_read_copy(ts, m, topic__find(ts, topic, m->hash)))
+        return false;
+    struct topic *t = topic__take(ts, topic);
+    if (t != NULL && !t->heard) { /* only the owner may have a policy */
+        t->wants_copy = true;
+        return false;
+    }
     if (t == NULL || !view__is_ready(ts, t) || t->source == NULL || t->view == NULL)
         return false;
     source__check_clocks(ts);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/membership/links.h"
+#include "node/topics/policy.h"
 #include "node/topics/presence.h"
 
 enum {
@@ -197,6 +198,7 @@ struct topic *topic__take(struct topics *ts, struct troupe_bytes name)
     t->pid = name_partition(hash, ts->self->partition_bits);
     t->len = (uint8_t)name.len;
     memcpy(t->name, name.data, name.len);
+    t->has_policy = policy__is_declared(ts, name);
     t->chain = ts->buckets[hash & (ts->buckets_n - 1)];
     ts->buckets[hash & (ts->buckets_n - 1)] = t;
     ts->topics_n++;

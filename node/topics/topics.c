@@ -1,6 +1,7 @@
 /* The face of this part: see topics.h. */
 #include <stdlib.h>
 
+#include "node/topics/policy.h"
 #include "node/topics/presence.h"
 
 enum { UNHEARD_MS = 3000 /* gossip has told of a topic's new owner by then */ };
@@ -8,7 +9,7 @@ enum { UNHEARD_MS = 3000 /* gossip has told of a topic's new owner by then */ };
 void topics_init(struct topics *ts)
 {
     struct list *lists[] = {&ts->polls,   &ts->ready, &ts->news,   &ts->listeners, &ts->rings,
-                            &ts->sources, &ts->views, &ts->bursts, &ts->faults};
+                            &ts->sources, &ts->views, &ts->bursts, &ts->faults,    &ts->deferred};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);
 }
@@ -142,6 +143,7 @@ void topics_flush(struct topics *ts)
     topic__follow_ownership(ts);
     source__check_clocks(ts);
     bool ticks = ts->fx->now.mono_ns >= ts->tick_ns;
+    policy__review(ts, ticks);
     if (ts->presences != NULL && ts->self->phase < RUNTIME_STOPPING) {
         presence__flush(ts);
         if (ticks)
@@ -156,6 +158,7 @@ void topics_flush(struct topics *ts)
         listen__tick(ts);
         watch__tick(ts);
     }
+    notify__wake_deferred(ts);
     listen__flush(ts);
     if (ts->self->phase == RUNTIME_SERVING)
         watch__flush(ts);
@@ -169,6 +172,10 @@ uint64_t topics_next_ns(const struct topics *ts)
     if (ts->self->phase >= RUNTIME_STOPPING)
         return UINT64_MAX;
     uint64_t next = ts->topics_n == 0 ? UINT64_MAX : ts->tick_ns;
+    if (!list_is_empty(&ts->deferred) && ts->deferred_ns < next)
+        next = ts->deferred_ns;
+    if (ts->presences != NULL && !list_is_empty(&ts->presences->due))
+        return ts->fx->now.mono_ns;
     uint64_t source = source__next_ns(ts);
     return source < next ? source : next;
 }

@@ -93,6 +93,13 @@ struct topics {
     } origins[POLLS_MAX]; /* connections that have polls here */
     uint32_t origins_n;
 
+    struct list deferred; /* polls whose next view has to wait: see notify.c */
+    uint64_t deferred_ns; /* when the first of them is due */
+
+    /* The state at the last policy__review. */
+    bool was_protected[KINDS_MAX];
+    uint64_t kind_list_hash;
+
     struct list listeners; /* other nodes that follow topics of ours */
     struct list sources;   /* other nodes whose topics we follow */
     uint64_t session;      /* the latest one of ours with a source */

@@ -64,6 +64,7 @@ struct topic_view {
     struct list link; /* in topics.views */
     struct topic *of;
     uint8_t *data;
+    uint64_t digest; /* of data; 0: not computed yet */
     uint32_t len;
     uint8_t state;
     bool late;              /* the entity could not answer when it was asked last */
@@ -89,10 +90,14 @@ struct topic {
     uint64_t epoch;   /* ours since this one; 0: it is not ours */
     uint64_t counted; /* events of last.epoch above this number have numbers without a gap */
     uint32_t pid;
-    bool silent; /* the entity has set a view, and no event has followed */
-    bool heard;  /* `last` says something */
-    bool told;   /* the source knows that we are interested */
-    bool over;   /* the node is to be told that we are not */
+    uint32_t view_watches_n; /* admitted watches that want changed views */
+    bool has_policy;         /* see policy__is_declared */
+    bool is_marked;          /* the source has said that the topic is protected */
+    bool wants_copy;         /* a reader wants the view, if the first news show no protection */
+    bool silent;             /* the entity has set a view, and no event has followed */
+    bool heard;              /* `last` says something */
+    bool told;               /* the source knows that we are interested */
+    bool over;               /* the node is to be told that we are not */
     uint8_t len;
     char name[]; /* with NUL */
 };
@@ -150,21 +155,39 @@ struct watch {
     struct seat *seat; /* the caller's presence, or NULL */
     struct position since;
     uint8_t lag; /* Troupe__Rpc__Lag */
-    bool wants_fault;
+    bool wants_fault, wants_views;
+    bool is_admitted;          /* the watch was allowed at some time during this poll */
+    uint8_t marks;             /* bits of enum access_mark */
+    uint8_t verdict;           /* enum access_verdict, of the latest check */
+    bool hides_tasks;          /* that check has denied ACCESS_OUTPUT */
+    uint32_t view_ms;          /* from the view token, or 0 */
+    uint64_t view_digest;      /* from the view token, or 0 */
+    struct watch_pause *pause; /* see policy_watch.c; usually NULL */
 };
 
 struct poll {
     struct topics *topics;
     struct timer timer; /* of type TIMER_POLL */
-    struct list link, ready;
+    struct list link, ready, deferred;
     struct message *m;
     struct watch *watches;
     size_t n;
     uint64_t begun_ns, origin;
+    uint64_t end_ns;    /* when the timer fires */
+    uint64_t looked_ns; /* when the poll was last checked for news */
+    bool is_periodic;   /* that check is repeated every ACCESS_RECHECK_MS */
+    bool confirms;      /* see POLICY_CONFIRM_MS */
     bool json;
     bool is_seated; /* some watch has a seat */
     bool doubts;    /* waits until a source has told more than the caller knows */
 };
+
+/* Has the next flush check the poll for news. */
+static inline void poll__wake(struct topics *ts, struct poll *p)
+{
+    if (list_is_empty(&p->ready))
+        list_push(&ts->ready, &p->ready);
+}
 
 void watch__poll(struct topics *ts, struct message *m);
 void watch__fire(struct topics *ts, struct timer *timer);
@@ -172,13 +195,15 @@ void watch__fire(struct topics *ts, struct timer *timer);
 void watch__flush(struct topics *ts);
 /* Looks again at who knew more than this node did: a source has told all that it knew then. */
 void watch__confirm(struct topics *ts);
-/* Answers those whose callers send no more. */
+/* Answers those whose callers send no more, and wakes periodic polls. */
 void watch__tick(struct topics *ts);
 /* Answers all of them: this node stops. */
 void watch__stop(struct topics *ts, struct rpc_error error);
 
 /* ---- news.c: the answer to a poll; token.c ---- */
 
+/* Returns whether the watch's next news may include a task event. */
+bool news__may_have_task(const struct watch *w);
 /* Packs what there is to tell; no topics: there is nothing yet. False: out of memory. */
 bool news__pack(struct topics *ts, struct poll *p, struct arena *arena, size_t *topics_n,
                 struct troupe_bytes *packed);
@@ -187,8 +212,29 @@ char *token__text(struct arena *arena, struct position at);
 /* Reads a token. False: it is none. Empty text is nowhere. */
 bool token__parse(const char *text, struct position *at);
 
+/* ---- notify.c: changed views for watchers ---- */
+
+enum view_update {
+    UPDATE_NONE,
+    UPDATE_DUE,
+    UPDATE_AWAITED, /* the view is being read, and the events wait for it */
+};
+
+/* Makes the watch receive changed views, if its topic belongs to an entity. */
+void notify__begin(struct watch *w, const char *token);
+/* Returns whether the watch gets the view now. Asks for the view if necessary. */
+enum view_update notify__decide(struct topics *ts, const struct watch *w);
+/* Returns a view token, or NULL if out of memory. A watcher's first view is no change: its token
+ * has no time, so that new streams can share a poll. */
+char *notify__token(const struct topics *ts, struct arena *arena, uint64_t digest, bool is_change);
+void notify__wake_deferred(struct topics *ts);
+
 /* ---- copy.c: what is known of views ---- */
 
+enum { DIGEST_OF_NO_VIEW = 2 };
+
+/* Returns the digest of view__bytes, which is never 0. */
+uint64_t view__digest(const struct topic *t);
 /* Makes place for the topic's view, which somebody wants to see. NULL: out of memory. */
 struct topic_view *view__use(struct topics *ts, struct topic *t);
 /* Returns the topic's view; data NULL: it has none, or it is not known. */
@@ -243,7 +289,8 @@ struct listener {
     uint64_t generation, session;
     struct message *asks[PLACES]; /* NULL: none */
     uint64_t asked_ns[PLACES];
-    bool over; /* the one that is held has waited for long enough */
+    bool over;     /* the one that is held has waited for long enough */
+    bool enforces; /* the node checks its watchers against policies */
 };
 
 /* Another node's interest in a topic of ours. */
@@ -253,6 +300,7 @@ struct interest {
     struct listener *listener;
     struct position sent; /* what that node has */
     bool view, view_due;  /* it keeps a copy of the view, and that is not the latest one */
+    bool is_marked;       /* the last news said that the topic is protected */
 };
 
 /* Tells the topic's news to whoever waits for them, here or on other nodes, with the next flush. */

@@ -5,7 +5,7 @@
  *
  * Word of a new view comes before the events that the view tells of, and the entity's answer behind
  * them. So a copy is never older than the topic's last event here. */
-#include "node/topics/topics_impl.h"
+#include "node/topics/policy.h"
 
 enum {
     FAULT_RETRY_MS = 1000,
@@ -43,6 +43,8 @@ void view__refused(struct topics *ts, struct topic *t, struct rpc_error error)
     struct topic_view *v = t->view;
     uint64_t now_ns = ts->fx->now.mono_ns;
     v->state = VIEW_LATER;
+    if (!v->late && t->view_watches_n > 0) /* their events need not wait any longer */
+        topic__wake(ts, t);
     v->late = true;
     if (cause_of(error).reason != TROUPE_REASON_FAULT)
         return;
@@ -101,7 +103,8 @@ bool view__is_ready(struct topics *ts, struct topic *t)
 static bool is_followed(const struct topic *t)
 {
     for (struct list *l = t->interests.next; l != &t->interests; l = l->next) {
-        if (LIST_ENTRY(l, struct interest, of_topic)->view)
+        const struct interest *i = LIST_ENTRY(l, struct interest, of_topic);
+        if (i->view && policy__may_follow(i->listener, t))
             return true;
     }
     return false;
@@ -111,7 +114,7 @@ void view__changed(struct topics *ts, struct topic *t)
 {
     if (t->view != NULL && t->view->state == VIEW_KNOWN)
         view__forget(ts, t); /* else: what has been asked for tells it */
-    if (!is_followed(t))
+    if (t->view_watches_n == 0 && !is_followed(t))
         return;
     view__is_ready(ts, t);
     interest__wake(t, true);
