@@ -40,7 +40,7 @@ bool route__refuse_unprotected(struct router *router, struct message *m,
     }
     kinds_look_for_news(router->kinds);
     message_decline(router->calls, m, TROUPE_UNAVAILABLE,
-                    "the kind's policy is not yet in force on all nodes. Retry after the deploy");
+                    "the kind's policy is not yet in effect on all nodes. Retry after the deploy");
     return true;
 }
 

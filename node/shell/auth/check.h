@@ -46,7 +46,7 @@ bool auth__authenticate(struct auth *g, struct auth_session **session, const cha
 
 /* ---- check.c ---- */
 
-/* What the ACL grants to a call, by whether its method turns out to read or to write. */
+/* The ACL's permission for a call, by whether its method turns out to read or to write. */
 struct auth_grant {
     bool if_read, if_write;
     bool needs_policy;

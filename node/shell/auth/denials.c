@@ -62,15 +62,16 @@ void denials_throttle(struct denials *d, struct runtime_request *r)
             "not executed: policies have denied this user too often: retry later");
 }
 
-/* A call that this node's ACL has refused was never routed, so it has no kind. */
-static bool is_denied(const struct runtime_request *r, size_t i)
+/* The denials of this node's ACL have already counted against the address. */
+bool denials_has(const struct runtime_request *r, size_t i)
 {
     const struct rpc_result *result = &r->reply.results[i];
     if (result->status != TROUPE_PERMISSION_DENIED && result->status != TROUPE_UNAUTHENTICATED)
         return false;
     const struct rpc_error error = {(enum troupe_status)result->status, result->message,
                                     result->cause};
-    return r->calls[i].kind != KIND_NONE && cause_of(error).reason == TROUPE_REASON_NODE;
+    return !(r->calls[i].denied_if_read && r->calls[i].denied_if_write) &&
+           cause_of(error).reason == TROUPE_REASON_NODE;
 }
 
 uint32_t denials_count(struct denials *d, const struct runtime_request *r)
@@ -78,7 +79,7 @@ uint32_t denials_count(struct denials *d, const struct runtime_request *r)
     uint8_t key[SHA256_BYTES];
     uint32_t n = 0;
     for (size_t i = 0; i < r->reply.results_n; i++)
-        n += is_denied(r, i);
+        n += denials_has(r, i);
     if (n == 0 || !has_user(r->rpc))
         return n;
     key_of(r->rpc, key);

@@ -17,6 +17,8 @@ void denials_close(struct denials *d);
 
 /* Refuses the calls of an authenticated request while its user is throttled. */
 void denials_throttle(struct denials *d, struct runtime_request *r);
+/* Returns whether the runtime has denied call i of a finished request. */
+bool denials_has(const struct runtime_request *r, size_t i);
 /* Counts the runtime's denials in a finished request against its user. If it has no user, returns
  * their number, for the throttle of the address. Otherwise returns 0. */
 uint32_t denials_count(struct denials *d, const struct runtime_request *r);

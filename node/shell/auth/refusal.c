@@ -6,12 +6,19 @@
 
 enum { ID_SHOWN_BYTES = 100, ROLES_SHOWN_BYTES = 100 };
 
+/* The flags tell denials.c that the ACL, and no policy, has denied the call. */
+static void deny(struct runtime_request *r, size_t i, enum troupe_status status, const char *why)
+{
+    r->calls[i].denied_if_read = r->calls[i].denied_if_write = true;
+    runtime_request_refuse(r, i, status, why);
+}
+
 void auth__refuse_all(struct runtime_request *r, enum troupe_status status, const char *why)
 {
     if (why == NULL)
         why = AUTH_NO_MEMORY;
     for (size_t i = 0; i < r->reply.results_n; i++)
-        runtime_request_refuse(r, i, status, why);
+        deny(r, i, status, why);
 }
 
 void auth__refuse_with(const struct auth_session *s, struct runtime_request *r, size_t i,
@@ -19,18 +26,17 @@ void auth__refuse_with(const struct auth_session *s, struct runtime_request *r, 
 {
     char id[ID_SHOWN_BYTES], roles[ROLES_SHOWN_BYTES];
     if (advice[0] == '\0' && auth__is_developer(s, s->caller)) {
-        runtime_request_refuse(r, i, TROUPE_UNAUTHENTICATED,
-                               "not executed: authentication required. Under `troupe dev`, use "
-                               "--user NAME or the token dev:NAME");
+        deny(r, i, TROUPE_UNAUTHENTICATED,
+             "not executed: authentication required. Under `troupe dev`, use "
+             "--user NAME or the token dev:NAME");
         return;
     }
     if (advice[0] == '\0' && auth__is_unknown(s->caller)) {
-        runtime_request_refuse(r, i, TROUPE_UNAUTHENTICATED,
-                               r->from_web
-                                   ? "not executed: authentication required. Send `Authorization: "
-                                     "Bearer TOKEN`, or present a user certificate"
-                                   : "not executed: authentication required. Provide a token "
-                                     "(troupe --token-file) or a user certificate (--tls-cert)");
+        deny(r, i, TROUPE_UNAUTHENTICATED,
+             r->from_web ? "not executed: authentication required. Send `Authorization: "
+                           "Bearer TOKEN`, or present a user certificate"
+                         : "not executed: authentication required. Provide a token "
+                           "(troupe --token-file) or a user certificate (--tls-cert)");
         return;
     }
     name_escape(call->id, id, sizeof id);
@@ -44,9 +50,8 @@ void auth__refuse_with(const struct auth_session *s, struct runtime_request *r, 
                                      : "; other roles of that name are withheld from JWTs and "
                                        "impersonation: see troupe acl check",
         advice);
-    runtime_request_refuse(
-        r, i, auth__is_unknown(s->caller) ? TROUPE_UNAUTHENTICATED : TROUPE_PERMISSION_DENIED,
-        text != NULL ? text : "not executed: the ACL does not allow it");
+    deny(r, i, auth__is_unknown(s->caller) ? TROUPE_UNAUTHENTICATED : TROUPE_PERMISSION_DENIED,
+         text != NULL ? text : "not executed: the ACL does not allow it");
 }
 
 void auth__refuse(const struct auth_session *s, struct runtime_request *r, size_t i,

@@ -67,7 +67,7 @@ struct rpc_conn {
     uint32_t rest_ms;     /* before it is read on, see throttle.c */
     atomic_uint denied_n; /* anonymous calls that policies denied since the last request */
     bool rests;           /* written under gate: the receiver's operation is that rest */
-    bool leaves;          /* it is not welcome any more */
+    bool leaves;          /* access was revoked; the connection is closing */
     atomic_bool doubted;  /* see reauth.c */
     nng_time opened_ms;
 

@@ -61,11 +61,21 @@ static uint32_t wait_for(struct web *w, struct runtime_request *r, const struct 
     return wait_ms;
 }
 
+/* Counts a policy's denial. Returns whether it also counts against the address. That holds for a
+ * stream's poll, because denials_throttle would end the user's other watches. */
+static bool count_denial(struct web *w, const struct web_job *e)
+{
+    const struct runtime_request *r = &e->request;
+    return denials_count(w->security->denials, r) > 0 ||
+           (e->of_streams && r->reply.results_n > 0 && r->rpc->through.len == 0 &&
+            denials_has(r, 0));
+}
+
 static void finish(struct web *w, struct web_job *e)
 {
     atomic_fetch_sub(&w->jobs_n, 1);
     shares_give_calls(&e->counted, &e->request);
-    if (w->security->denials != NULL && denials_count(w->security->denials, &e->request) > 0)
+    if (w->security->denials != NULL && count_denial(w, e))
         e->wait_ms = wait_for(w, &e->request, e->client);
     json_calls_out(w->core->rt, &e->request);
     record(w, &e->request, e->caller, e->client);
@@ -166,6 +176,8 @@ bool web__may_watch(struct web_call *c)
     r->from_web = true;
     look(w, c->caller, c->job.has_dev_login, r, rpc);
     auth_check_topics(w->session, r, rpc);
+    if (w->security->denials != NULL)
+        denials_throttle(w->security->denials, r);
     record(w, r, c->caller, &c->http->client);
     if (r->reply.results[0].status == TROUPE_OK)
         return true;
