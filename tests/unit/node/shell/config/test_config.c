@@ -76,6 +76,9 @@ static void a_proxy_needs_an_acl(void **state)
     take("--http-listen [::]:8080 --http-tls proxy --acl acl --http-proxies private", "");
     assert_null(config_open_address(&config));
     refuse("--http-listen [::]:8080 --http-tls proxy --insecure on", "needs acl");
+    take("--http-listen [::]:8080 --http-tls proxy --jwt-keys k --jwt-issuer i --jwt-audience a",
+         "");
+    assert_string_equal(config.acl, "@default");
     refuse("--http-listen [::]:8080 --http-tls proxy --acl acl --listen 0.0.0.0:7700", "listen: ");
     refuse("--http-listen [::]:8080 --http-tls no --acl acl", "http-tls = off");
     refuse("--http-proxies 10.0.0.1 --http-proxies nginx", "http-proxies: 'nginx'");
