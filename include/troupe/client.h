@@ -257,7 +257,7 @@ struct troupe_news {
     struct troupe_bytes payload;
     const char *json; /* the payload as JSON, with TROUPE_WATCH_JSON and a known type; else "" */
     bool has_view;
-    bool gap;        /* for TROUPE_NEWS_STATE: true after a gap, false at the start */
+    bool gap;        /* for TROUPE_NEWS_STATE: whether the view follows a gap */
     uint64_t missed; /* events missed before this update; 0 if unknown */
     enum troupe_status status;
     const char *message;
@@ -279,6 +279,7 @@ enum troupe_watch_policy {
 enum {
     TROUPE_WATCH_JSON = 1,  /* also deliver events and views as JSON */
     TROUPE_WATCH_TASKS = 2, /* also deliver the output of tasks, as `{"$task":…}` events */
+    TROUPE_WATCH_VIEWS = 4, /* also deliver TROUPE_NEWS_STATE whenever the view changes */
 };
 
 /* Opens a watch. The topic "venue:42" belongs to the entity venue/42; other names are also valid.

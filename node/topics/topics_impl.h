@@ -159,7 +159,7 @@ struct watch {
     bool is_admitted;          /* the watch was allowed at some time during this poll */
     uint8_t marks;             /* bits of enum access_mark */
     uint8_t verdict;           /* enum access_verdict, of the latest check */
-    bool hides_tasks;          /* that check has denied ACCESS_OUTPUT */
+    bool hides_tasks;          /* ACCESS_OUTPUT is denied */
     uint32_t view_ms;          /* from the view token, or 0 */
     uint64_t view_digest;      /* from the view token, or 0 */
     struct watch_pause *pause; /* see policy_watch.c; usually NULL */
@@ -175,7 +175,7 @@ struct poll {
     uint64_t begun_ns, origin;
     uint64_t end_ns;    /* when the timer fires */
     uint64_t looked_ns; /* when the poll was last checked for news */
-    bool is_periodic;   /* that check is repeated every ACCESS_RECHECK_MS */
+    bool is_periodic;   /* the poll is checked every ACCESS_RECHECK_MS */
     bool confirms;      /* see POLICY_CONFIRM_MS */
     bool json;
     bool is_seated; /* some watch has a seat */

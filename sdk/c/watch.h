@@ -34,7 +34,7 @@ struct troupe_watch {
     uint8_t policy, flags;
     uint64_t missed; /* skipped events that the next delivered event has to report */
     ring_spot spot;
-    char token[WATCH_TOKEN_BYTES];
+    char token[WATCH_TOKEN_BYTES], view_token[WATCH_TOKEN_BYTES];
     char topic[];
 };
 

@@ -1,5 +1,6 @@
 /* What a poll's answer means for the watches. One News of the wire becomes a state, if what it
  * tells does not follow what they had, and then its events. */
+#include <stdio.h>
 #include <string.h>
 
 #include "common/base/task_event.h"
@@ -12,7 +13,7 @@ static void keep_token(struct troupe_watch *w, const char *token)
         memcpy(w->token, token, len + 1);
 }
 
-static void tell_state(struct troupe_watch *w, const Troupe__Rpc__News *from, bool begins)
+static void tell_state(struct troupe_watch *w, const Troupe__Rpc__News *from, bool gap)
 {
     struct troupe_news news = {
         .type = TROUPE_NEWS_STATE,
@@ -21,8 +22,8 @@ static void tell_state(struct troupe_watch *w, const Troupe__Rpc__News *from, bo
         .payload = troupe_bytes(from->view.data, from->view.len),
         .json = from->view_json,
         .has_view = from->has_view,
-        .gap = !begins,
-        .missed = from->missed,
+        .gap = gap,
+        .missed = gap ? from->missed : 0,
         .message = "",
     };
     watch_tell(w, &news);
@@ -30,7 +31,7 @@ static void tell_state(struct troupe_watch *w, const Troupe__Rpc__News *from, bo
 
 static void tell_events(struct troupe_watch *w, const Troupe__Rpc__News *from)
 {
-    w->missed = from->n_events == 0 ? 0 : w->missed + from->missed;
+    w->missed = from->resync && from->n_events == 0 ? 0 : w->missed + from->missed;
     for (size_t i = 0; i < from->n_events; i++) {
         const Troupe__Rpc__Event *e = from->events[i];
         struct troupe_news news = {
@@ -55,6 +56,8 @@ static void take(struct troupe_watch *w, const Troupe__Rpc__News *news)
     bool begins = w->token[0] == '\0';
     w->untried = false;
     keep_token(w, news->token);
+    if (news->has_view || news->view_token[0] != '\0')
+        snprintf(w->view_token, sizeof w->view_token, "%s", news->view_token);
     if (news->resync && !begins && w->policy == TROUPE_WATCH_CLOSE) {
         struct troupe_news end = {.type = TROUPE_NEWS_END,
                                   .topic = w->topic,
@@ -68,8 +71,10 @@ static void take(struct troupe_watch *w, const Troupe__Rpc__News *news)
         return;
     }
     if (news->resync && news->n_events == 0) /* else the latest event is what was wanted */
-        tell_state(w, news, begins);
+        tell_state(w, news, !begins);
     tell_events(w, news);
+    if (news->view_changed)
+        tell_state(w, news, false);
 }
 
 void watch_take_news(struct troupe_watch *w, const Troupe__Rpc__News *news)

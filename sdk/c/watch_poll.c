@@ -52,7 +52,8 @@ static bool take(struct poll *p, struct troupe_watch *w)
         return false;
     uint16_t *at = find(p, troupe_bytes_of(w->topic));
     struct troupe_watch *same = *at == 0 ? NULL : p->places[*at - 1];
-    if (same != NULL && (same->policy != w->policy || strcmp(same->token, w->token) != 0))
+    if (same != NULL && (same->policy != w->policy || strcmp(same->token, w->token) != 0 ||
+                         strcmp(same->view_token, w->view_token) != 0))
         return false;
     if (same == NULL && p->n == PLACES_MAX)
         return false;
@@ -233,6 +234,8 @@ static bool fill(struct poll *p, uint32_t wait_ms)
         all[i].topic = p->places[i]->topic;
         all[i].token = p->places[i]->token;
         all[i].faults = true;
+        all[i].views = (first->flags & TROUPE_WATCH_VIEWS) != 0;
+        all[i].view_token = p->places[i]->view_token;
         all[i].lag = (Troupe__Rpc__Lag)p->places[i]->policy;
         request.watches[request.n_watches++] = &all[i];
     }

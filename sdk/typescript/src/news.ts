@@ -23,7 +23,7 @@ export interface News {
   readonly token: string;
   /** The published value. Undefined if the update carries `now` or `task`. */
   readonly event?: any;
-  /** The entity's view, sent at the start and after a gap. Replaces all earlier updates. */
+  /** The entity's view, sent at the start, after a gap, and with `views` after a change. Replaces all earlier updates. */
   readonly now?: any;
   /** A task's output, with the option `tasks`. If `missed` is -1, its last items may be missing. */
   readonly task?: TaskOutput;
@@ -50,6 +50,8 @@ export interface WatchOptions {
   latest?: boolean;
   /** Also delivers the output of the entity's tasks, starting with the output so far. */
   tasks?: boolean;
+  /** Also delivers `now` whenever the entity's view changes, and `now: null` when it disappears. */
+  views?: boolean;
   /** Closes the watch when aborted. */
   signal?: AbortSignal;
 }

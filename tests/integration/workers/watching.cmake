@@ -1,5 +1,6 @@
 troupe_script_test(watching SCRIPT watching.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
+troupe_script_test(watching_access SCRIPT watching_access.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_script_test(watching_text SCRIPT watching_text.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_script_test(presence_leaving SCRIPT presence_leaving.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
-set_tests_properties(watching_text presence_leaving PROPERTIES SKIP_RETURN_CODE 77)
+set_tests_properties(watching_access watching_text presence_leaving PROPERTIES SKIP_RETURN_CODE 77)
 troupe_test_options(presence_leaving GROUP chaos)

@@ -33,7 +33,7 @@ struct watch_options {
     int topics_n;
     const char *from;
     uint32_t count;
-    bool latest, tasks;
+    bool latest, tasks, views;
 };
 
 static struct {
@@ -90,7 +90,8 @@ static int open_watches(const struct watch_options *o, struct troupe_client *cli
 {
     const char *from = o->from;
     enum troupe_watch_policy policy = o->latest ? TROUPE_WATCH_LATEST : TROUPE_WATCH_RESYNC;
-    unsigned flags = TROUPE_WATCH_JSON | (o->tasks ? TROUPE_WATCH_TASKS : 0);
+    unsigned flags = TROUPE_WATCH_JSON | (o->tasks ? TROUPE_WATCH_TASKS : 0) |
+                     (o->views ? TROUPE_WATCH_VIEWS : 0);
     char token[TOKEN_BYTES];
     state.left = o->count;
     state.open = (size_t)o->topics_n;
@@ -164,6 +165,7 @@ int command_watch(int argc, char **argv)
         NUMBER_OPTION("count", &o.count, 1, UINT32_MAX, "N", "exit after N events"),
         FLAG_OPTION("latest", &o.latest, "print only the last of events that arrive together"),
         FLAG_OPTION("tasks", &o.tasks, "also print new output of the entity's tasks"),
+        FLAG_OPTION("views", &o.views, "also print the entity's view whenever it changes"),
         {0},
     };
     const struct usage usage = USAGE("watch", "TOPIC...", 1, TOPICS_MAX, &o.common, options);

@@ -91,7 +91,7 @@ export class Feed {
     const topic = this.#topics.get(name) ?? new Topic(name);
     this.#topics.set(name, topic);
     topic.add(watcher);
-    if (!this.#asked.includes(topic)) this.#change();
+    if (!this.#asked.includes(topic) || (watcher.views && !topic.hasViews)) this.#change();
     else if (this.#stands) watcher.connected(true);
     if (!this.#runs) void this.#run();
   }
@@ -177,7 +177,10 @@ export class Feed {
 
   async #listen(ending: AbortController): Promise<Refused | undefined> {
     const guard = new Guard(() => ending.abort());
-    const wanted = { topics: this.#asked.map(({ name }) => name), latest: this.#latest, id: this.#place.id };
+    for (const topic of this.#asked) topic.reconnect();
+    const withViews = this.#asked.filter((topic) => topic.hasViews);
+    const topics = [...new Set([...withViews, ...this.#asked])].map(({ name }) => name);
+    const wanted = { topics, views: withViews.length, latest: this.#latest, id: this.#place.id };
     try {
       return await listen(this.#nodes, wanted, this.#earOf(guard), ending.signal);
     } finally {
@@ -199,7 +202,7 @@ export class Feed {
       retry: (ms) => (this.#retryMs = ms),
       renew: () => this.#change(),
       fault: (names, why) => {
-        for (const name of names) this.#topics.get(name)?.end(why);
+        for (const topic of this.#asked) if (names.includes(topic.name)) this.#drop(topic, why);
         this.#change();
       },
       tell: (told) => this.#tell(told),
@@ -241,11 +244,17 @@ export class Feed {
     }
   }
 
+  /** Ends a topic's watches, so that the next one starts from the current view. */
+  #drop(topic: Topic, why: Refused): void {
+    topic.end(why);
+    if (this.#place.forget(topic)) this.#topics.delete(topic.name);
+  }
+
   /** Ends the watch that was refused. If it is one of several, the topics part, until it is alone. */
   #refuse(why: Refused): void {
     const half = this.#asked.slice(0, this.#asked.length >> 1);
     if (half.length === 0 || why.status === "UNAUTHENTICATED") {
-      for (const topic of this.#asked) topic.end(why);
+      for (const topic of this.#asked) this.#drop(topic, why);
       return;
     }
     const other = new Feed(this.#nodes, { latest: this.#latest, id: this.#place.id }, this.#take);

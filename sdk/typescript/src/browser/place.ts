@@ -10,6 +10,7 @@ export class Place {
   readonly #isGiven: boolean; // from elsewhere, for the topics that there will be
   #topics = new Set<Topic>(); // with a part in the id, for certain
   #whole: readonly Topic[] | undefined; // a stream's topics, when all have one
+  readonly #prefixes = new WeakMap<Topic, string>(); // of the parts that came with updates
 
   constructor(id: string) {
     this.id = id;
@@ -26,6 +27,16 @@ export class Place {
     const whose = part.slice(0, part.indexOf(":") + 1);
     this.id = [...this.id.split(",").filter((other) => other && !other.startsWith(whose)), part].join(",");
     this.#topics.add(topic);
+    this.#prefixes.set(topic, whose);
+  }
+
+  /** Removes a topic's part from the id. Returns false if that part is unknown. */
+  forget(topic: Topic): boolean {
+    const prefix = this.#prefixes.get(topic);
+    if (!prefix) return false;
+    const others = this.id.split(",").filter((part) => !part.startsWith(prefix));
+    this.id = others.join(",");
+    return true;
   }
 
   /** Takes an id that a stream with these topics has told. Returns whether others may have parts in it than before. */

@@ -14,6 +14,8 @@ import { readTold, type Told } from "./told.ts";
 /** The topics of a stream, and where it begins. */
 export interface Wanted {
   topics: readonly string[];
+  /** The number of topics, counted from the first, that ask for changed views. */
+  views?: number;
   /** When several events arrive together, delivers only the last one. */
   latest: boolean;
   /** Where the last stream stood in all its topics; empty: from now on. */
@@ -41,7 +43,7 @@ export interface Ear {
   retry(ms: number): void;
   /** The node wants a new stream at once. */
   renew(): void;
-  /** The entities of these topics keep failing to start. */
+  /** These topics are denied, or their entities keep failing to start. */
   fault(topics: readonly string[], why: Refused): void;
   /** An update, or undefined for an event that cannot be read. */
   tell(told: Told | undefined): void;
@@ -50,13 +52,13 @@ export interface Ear {
 /** Listens until the stream ends, however. Returns the refusal if it is one for good. */
 export async function listen(
   nodes: Nodes,
-  { topics, latest, id }: Wanted,
+  { topics, views, latest, id }: Wanted,
   ear: Ear,
   signal: AbortSignal,
 ): Promise<Refused | undefined> {
   const { address } = nodes;
   const query = topics.map((topic) => `topic=${encodeURIComponent(topic)}`).join("&");
-  const headers = { Accept: ACCEPT, ...(id && { "Last-Event-ID": id }) };
+  const headers = { Accept: views ? `${ACCEPT}; views=${views}` : ACCEPT, ...(id && { "Last-Event-ID": id }) };
   try {
     const response = await nodes.fetch(`/v1/watch?${query}${latest ? "&lag=latest" : ""}`, { headers, signal });
     if (!response.ok || !response.body) return await refusalFor(nodes, address, response, ear);

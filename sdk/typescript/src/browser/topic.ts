@@ -3,8 +3,17 @@ import type { Refused } from "../errors.ts";
 import type { News } from "../news.ts";
 import type { Told } from "./told.ts";
 
+/** A view that the node keeps current, or undefined if the node has not confirmed that. */
+export type Pushed = { view: unknown } | undefined;
+
+/** The key of an internal watch option: a function that gets each `Pushed`, before the update itself. */
+export const ON_PUSHED = Symbol();
+
 /** Hears a topic. */
 export interface Watcher {
+  readonly views: boolean | undefined;
+  readonly latest: boolean | undefined;
+  readonly pushed: ((pushed: Pushed) => void) | undefined;
   hear(news: News): void;
   /** Told when it changes. */
   connected(is: boolean): void;
@@ -23,6 +32,10 @@ export class Topic {
   readonly #watchers = new Set<Watcher>();
   #past: News[] | undefined = []; // undefined: it is too long, or must not be replayed
   #hasBegun = false;
+  #digest: string | undefined; // of the last view
+  #pushed: Pushed;
+  /** Whether the latest connection has asked for changed views. */
+  hasViews = false;
 
   constructor(name: string) {
     this.name = name;
@@ -38,9 +51,23 @@ export class Topic {
     return this.#watchers.size > 0;
   }
 
+  /** Prepares for a new connection, whose node may be too old to send changed views. */
+  reconnect(): void {
+    this.hasViews = [...this.#watchers].some(({ views }) => views);
+    if (!this.hasViews) this.#digest = undefined;
+    this.#push(undefined);
+  }
+
+  #push(pushed: Pushed): void {
+    this.#pushed = pushed;
+    for (const watcher of [...this.#watchers]) watcher.pushed?.(pushed);
+  }
+
   /** Tells a new watcher the past, and from now on the news. */
   add(watcher: Watcher): void {
     this.#watchers.add(watcher);
+    watcher.pushed?.(this.#pushed);
+    if (watcher.latest && !watcher.views) return;
     for (const news of this.#past ?? []) watcher.hear(news);
   }
 
@@ -50,7 +77,16 @@ export class Topic {
   }
 
   /** Tells what a stream has told. */
-  hear({ type, value, missed: known }: Told, token: string): void {
+  hear({ type, value, missed: known, digest, changed }: Told, token: string): void {
+    const isRepeated = digest === this.#digest;
+    if (type !== "event") {
+      this.#digest = digest;
+      this.#push(digest ? { view: changed ? (value ?? undefined) : value } : undefined);
+    }
+    if (changed) {
+      if (!isRepeated) this.#tellChange({ topic: this.name, token, now: value, missed: 0 });
+      return;
+    }
     const isEvent = type === "event";
     const missed = known ?? (isEvent || (type === "view" && !this.#hasBegun) ? 0 : -1);
     this.#hasBegun = true;
@@ -65,6 +101,12 @@ export class Topic {
     this.#past = undefined;
   }
 
+  #tellChange(news: News): void {
+    this.#hasBegun = true;
+    this.#past = news.now === null ? [] : [news];
+    for (const watcher of [...this.#watchers]) if (watcher.views) watcher.hear(news);
+  }
+
   #tell(news: News, isEvent: boolean): void {
     if (!isEvent) this.#past = "now" in news ? [news] : [];
     else if (this.#past?.length === PAST_MAX) this.#past = undefined;
@@ -77,8 +119,9 @@ export class Topic {
     for (const watcher of [...this.#watchers]) watcher.connected(is);
   }
 
-  /** Ends all watches. */
+  /** Ends all watches. Later watchers do not get the past, which the user may no longer be allowed to see. */
   end(why?: Refused): void {
+    if (this.#hasBegun) this.forgetPast();
     for (const watcher of [...this.#watchers]) watcher.end(why);
     this.#watchers.clear();
   }

@@ -4,7 +4,7 @@ import type { News, WatchOptions } from "../news.ts";
 import { allowProxies } from "../opaque.ts";
 import { Outputs, type ReadOutput } from "../outputs.ts";
 import { Reading } from "../reading.ts";
-import type { Watcher } from "./topic.ts";
+import { ON_PUSHED, type Watcher } from "./topic.ts";
 import type { Watching } from "./watching.ts";
 
 /** Watch options for the browser client, including callbacks to use instead of a loop. */
@@ -62,6 +62,9 @@ export class PageWatch extends Reading {
     });
     this.#begun.catch(() => {}); // the news tell it, too
     const watcher: Watcher = {
+      views: options.views,
+      latest: options.latest,
+      pushed: (options as { [ON_PUSHED]?: Watcher["pushed"] })[ON_PUSHED],
       hear: (news) => this.#outputs.hear(news),
       connected: (is) => this.#connected(is),
       end: (why) => this.#end(why),

@@ -8,12 +8,14 @@ export interface Wanted {
   token: string;
   /** Of several events only the last one counts. */
   latest: boolean;
+  /** Identifies the last view. Undefined: changed views are not wanted. */
+  viewToken: string | undefined;
 }
 
 /** Writes a poll, which waits for so long at most. With `leave`, it ends the caller's other polls of these topics. */
 export function pollRequest(wanted: readonly Wanted[], waitMs: number, leave = false): Buffer {
   const poll = new Writer();
-  for (const { topic, token, latest } of wanted)
+  for (const { topic, token, latest, viewToken } of wanted)
     poll.bytes(
       1,
       new Writer()
@@ -21,6 +23,8 @@ export function pollRequest(wanted: readonly Wanted[], waitMs: number, leave = f
         .text(2, token)
         .number(3, latest ? 1 : 0)
         .number(4, token ? 0 : 1)
+        .number(5, Number(viewToken !== undefined))
+        .text(6, viewToken ?? "")
         .finish(),
     );
   return poll.number(2, waitMs).number(3, 1).number(4, Number(leave)).finish();
@@ -40,6 +44,9 @@ export interface TopicNews {
   resync: boolean;
   missed: number;
   view: Published | undefined;
+  viewToken?: string;
+  /** The view has changed or disappeared, after the events. */
+  viewChanged?: boolean;
   /** A status code and a message, if the entity keeps failing to start. */
   fault?: number;
   faultMessage?: string;
@@ -66,6 +73,8 @@ function readNews(message: Buffer): TopicNews {
     else if (of.field === 8) view.json = of.text();
     else if (of.field === 9) news.fault = of.number();
     else if (of.field === 10) news.faultMessage = of.text();
+    else if (of.field === 11) news.viewToken = of.text();
+    else if (of.field === 12) news.viewChanged = of.number() !== 0;
   }
   return news;
 }

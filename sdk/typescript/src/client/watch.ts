@@ -42,6 +42,7 @@ export class TopicWatch extends Reading {
       user,
       latest,
       token: after,
+      viewToken: options.views ? "" : undefined,
       get isFull() {
         return heard.length >= unread.max;
       },
@@ -98,6 +99,9 @@ export class TopicWatch extends Reading {
       this.#outputs.hear(newsOf({ topic, token: event.token, missed }, "event", event));
       missed = 0;
     }
+    if (!of.viewChanged) return;
+    const change = { topic, token, missed: 0 };
+    this.#outputs.hear(of.view ? newsOf(change, "now", of.view) : { ...change, now: null });
   }
 
   #put(news: News): void {

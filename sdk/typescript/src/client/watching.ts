@@ -50,6 +50,8 @@ export interface Watcher {
   readonly latest: boolean;
   /** Up to where it has heard everything; empty: it has not begun. */
   token: string;
+  /** Identifies the last view. Undefined: changed views are not wanted. */
+  viewToken: string | undefined;
   /** Enough waits to be read. */
   readonly isFull: boolean;
   /** Takes what a poll says of its topic. */
@@ -66,6 +68,9 @@ interface State {
 }
 
 type Taken = Map<string, Watcher[]>;
+
+const wantSame = (a: Watcher, b: Watcher) =>
+  a.token === b.token && a.latest === b.latest && a.viewToken === b.viewToken;
 
 /** The polls of a client. */
 export class Watching {
@@ -160,7 +165,7 @@ export class Watching {
       if (!same) {
         if (taken.size > 0 && (alone || state.suspect || taken.size === most)) continue;
         taken.set(watcher.topic, [watcher]);
-      } else if (same[0]!.token === watcher.token && same[0]!.latest === watcher.latest) {
+      } else if (wantSame(same[0]!, watcher)) {
         same.push(watcher);
       } else {
         continue;
@@ -229,6 +234,7 @@ export class Watching {
         if (!this.#all.has(watcher)) continue;
         watcher.hear(news);
         watcher.token = news.token || watcher.token;
+        if (watcher.viewToken !== undefined && (news.viewToken || news.view)) watcher.viewToken = news.viewToken ?? "";
       }
     }
     // Where there was news, there will be more: apart from the others.

@@ -68,6 +68,7 @@ const WATCH_NAMES = {
   after: "since from cursor lasteventid resumeafter startafter",
   latest: "",
   tasks: "task",
+  views: "view",
   signal: SIGNAL_NAMES,
 };
 

@@ -29,7 +29,7 @@ export interface LiveEntity<View> {
 }
 
 /**
- * Returns an entity's view, and renders the component again when the entity publishes an event.
+ * Returns an entity's view, and renders the component again when the view changes.
  *
  * ```ts
  * const { view, status } = useEntity(troupe, "room", "lobby");

@@ -1,10 +1,11 @@
 /**
- * Keeps a copy of an entity's view current. A watch delivers the view once, and then only events. Each event is either
- * applied by a reducer, or makes us read the view again. One read is in flight at a time, so replies cannot overtake
- * each other and a burst of events costs few requests.
+ * Keeps a copy of an entity's view current. A reducer applies each event. Without one, the node pushes changed views.
+ * Until it confirms that, each event makes us read the view again. One read is in flight at a time, so replies cannot
+ * overtake each other and a burst of events costs few requests.
  */
 import type { Client } from "../browser/client.ts";
 import { pause } from "../browser/pause.ts";
+import { ON_PUSHED, type Pushed } from "../browser/topic.ts";
 import { Refused } from "../errors.ts";
 import type { ConnectionStatus, News, TaskOutput } from "../news.ts";
 
@@ -23,6 +24,8 @@ export const CONNECTING: Snapshot = { status: "connecting" };
 export type Reducer = (view: any, event: any) => unknown;
 
 const RETRY_MS = 1000;
+/** A pushed view follows its events within this time, if it has changed. */
+const PUSH_MS = 250;
 /** The refusals of a read that another attempt would not cure. */
 const FINAL = new Set(["UNAUTHENTICATED", "PERMISSION_DENIED", "INVALID_ARGUMENT", "UNIMPLEMENTED"]);
 
@@ -40,6 +43,7 @@ export class LiveView {
   #reads = 0; // the number of the latest read
   readonly #ended = new Map<string, number>(); // by key: the read that will show the task's outcome
   #isConnected: boolean | undefined;
+  #isPushed = false;
   #isReadFailing = false;
   #isStale = false; // an event has arrived since the latest read began
   #isFromWatch = false; // a view from a read may already include later events, so it cannot be reduced
@@ -58,6 +62,7 @@ export class LiveView {
     this.#notify = notify;
     const watch = client.watch(`${kind}:${id}`, {
       tasks,
+      ...(!reduce && { views: true, [ON_PUSHED]: (pushed: Pushed) => this.#takePushed(pushed) }),
       signal: this.#watching.signal,
       hear: (news) => this.#hear(news),
       refused: (why) => this.#end(why),
@@ -70,12 +75,26 @@ export class LiveView {
     watch.next().then(end, end); // with `hear`, this settles only when the watch ends
   }
 
+  get hasFailed(): boolean {
+    return this.#watching.signal.aborted && this.snapshot.status === "failed";
+  }
+
   close(): void {
     this.#watching.abort();
     this.#cancelRead();
   }
 
+  #takePushed(pushed: Pushed): void {
+    this.#isPushed = pushed !== undefined;
+    if (!pushed) return;
+    this.#cancelRead();
+    this.#removeEnded(Infinity);
+    this.#known = pushed;
+    this.#publish();
+  }
+
   #hear(news: News): void {
+    if (this.#isPushed && !news.task) return;
     if (news.task) {
       this.#hearTask(news.task);
     } else if (!("event" in news)) {
@@ -108,12 +127,18 @@ export class LiveView {
     const tasks = this.#tasks ?? [];
     if (task.ended) {
       this.#ended.set(task.key, this.#reads + Number(this.#isStale));
-      if (!this.#reading) this.#removeEnded(Infinity);
+      if (this.#isPushed) setTimeout(() => this.#expireEnded(), PUSH_MS);
+      else if (!this.#reading) this.#removeEnded(Infinity);
     } else {
       const isKnown = tasks.some(({ key }) => key === task.key);
       this.#ended.delete(task.key);
       this.#tasks = isKnown ? tasks.map((old) => (old.key === task.key ? task : old)) : [...tasks, task];
     }
+  }
+
+  #expireEnded(): void {
+    if (!this.#reading) this.#removeEnded(Infinity);
+    this.#publish();
   }
 
   #removeEnded(completedRead: number): void {
@@ -167,6 +192,7 @@ export class LiveView {
     if (this.#watching.signal.aborted) return;
     const next: Snapshot = { status: this.#status, ...this.#known, ...(this.#tasks && { tasks: this.#tasks }) };
     const { status, view, tasks } = this.snapshot;
+    if (status === "failed" && next.status !== "live") return; // a previous attempt's error stays until this one works
     if (next.status === status && next.tasks === tasks && next.view === view && view !== undefined) return;
     this.snapshot = next;
     this.#notify();

@@ -2,7 +2,7 @@
 
 /** The options of `useEntity`. They need not be memoized. */
 export interface EntityOptions<View> {
-  /** Returns the view after an event, without changing its arguments. Default: the view is read again after events. */
+  /** Returns the view after an event, without changing its arguments. Default: the node sends each changed view. */
   reduce?: ((view: View, event: any) => View) | undefined;
   /**
    * The view to show on the server, and in the browser until the live view arrives. After a change of the client, the

@@ -31,9 +31,20 @@ export function newStore(client: Client<any>, kind: string, id: string, reduce?:
   const all: Subscriptions = reduce ? new Map() : shared.get(client)!;
   const key = `${sessionOf(client)} ${tasks} ${kind}/${id}`;
   const notify = () => all.get(key)?.listeners.forEach((listener) => listener());
-  const start = () => new LiveView(client, kind, id, reduce, tasks, notify);
+  const start = (snapshot = CONNECTING) =>
+    Object.assign(new LiveView(client, kind, id, reduce, tasks, notify), { snapshot });
+  const retry = () => {
+    const subscription = all.get(key);
+    if (subscription?.live.snapshot.status !== "failed") return;
+    subscription.live.close();
+    subscription.live = start();
+    notify();
+  };
   return {
     subscribe(listener) {
+      // The failure stays visible meanwhile. Otherwise a component that is mounted to show it would cause a loop.
+      const failed = all.get(key);
+      if (failed?.live.hasFailed) failed.live = start(failed.live.snapshot);
       const subscription = all.get(key) ?? { live: start(), listeners: new Set() };
       all.set(key, subscription);
       subscription.listeners.add(listener);
@@ -46,11 +57,6 @@ export function newStore(client: Client<any>, kind: string, id: string, reduce?:
     },
     snapshot: () => all.get(key)?.live.snapshot ?? CONNECTING,
     serverSnapshot: () => CONNECTING,
-    retry() {
-      const subscription = all.get(key);
-      if (subscription?.live.snapshot.status !== "failed") return;
-      subscription.live = start();
-      notify();
-    },
+    retry,
   };
 }

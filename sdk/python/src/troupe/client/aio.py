@@ -158,7 +158,13 @@ class AsyncClient(Options):
         return call
 
     def watch(
-        self, topic: str, *, after: str = "", latest: bool = False, tasks: bool = False
+        self,
+        topic: str,
+        *,
+        after: str = "",
+        latest: bool = False,
+        tasks: bool = False,
+        views: bool = False,
     ) -> AsyncWatch:
         """Watch a topic: ``async for update in troupe.watch("chat:lobby"): …``. See ``Client``.
 
@@ -170,7 +176,9 @@ class AsyncClient(Options):
         owner = self._owner or self
         if owner._watching is None:
             owner._watching = Watching(core)
-        return AsyncWatch(self, core, owner._watching, topic, after, latest, self._user, tasks)
+        return AsyncWatch(
+            self, core, owner._watching, topic, after, latest, self._user, tasks, views
+        )
 
     async def close(self) -> None:
         """Cancel pending calls and close all watches."""
@@ -232,6 +240,7 @@ class AsyncWatch(AsyncIterator[News], Uncopied):
         latest: bool,
         user: bytes,
         tasks: bool = False,
+        views: bool = False,
     ) -> None:
         """Start the watch. Called by ``AsyncClient.watch``."""
         self._client = client  # which lives as long as this
@@ -239,7 +248,7 @@ class AsyncWatch(AsyncIterator[News], Uncopied):
         self._heard: asyncio.Queue[Heard] = asyncio.Queue()
         self._watching = watching
         self._watcher = Watcher(
-            topic, after, latest, self._heard.put_nowait, self._heard.qsize, user, tasks
+            topic, after, latest, self._heard.put_nowait, self._heard.qsize, user, tasks, views
         )
         self._first: Heard | None = None
         watching.add(self._watcher)

@@ -343,10 +343,11 @@ def read_status(message: bytes) -> NodeStatus:
 
 
 def poll_request(
-    watches: Iterable[tuple[str, str, bool]], wait_ms: int, *, leave: bool = False
+    watches: Iterable[tuple[str, str, bool, str | None]], wait_ms: int, *, leave: bool = False
 ) -> bytes:
-    """Write a poll of topics: name, token, and whether only the latest event counts.
+    """Write a poll of topics: name, token, whether only the latest event counts, and view token.
 
+    A view token of None asks for no changed views.
     With ``leave``, it ends the caller's other polls of these topics.
     """
     parts = [
@@ -355,9 +356,10 @@ def poll_request(
             put_bytes(1, topic.encode())
             + put_bytes(2, token.encode())
             + put_number(3, latest)
-            + put_number(4, not token),
+            + put_number(4, not token)
+            + (b"" if view is None else put_number(5, 1) + put_bytes(6, view.encode())),
         )
-        for topic, token, latest in watches
+        for topic, token, latest, view in watches
     ]
     return b"".join((*parts, put_number(2, wait_ms), put_number(3, 1), put_number(4, leave)))
 
@@ -383,6 +385,8 @@ class TopicNews(NamedTuple):
     view: bytes
     fault: Result | None = None
     """The error of an entity that keeps failing to start."""
+    view_token: str = ""
+    view_changed: bool = False
 
 
 def read_poll_reply(message: bytes) -> list[TopicNews]:
@@ -415,6 +419,8 @@ def _read_news(message: bytes) -> TopicNews:
         view_json=_text(parts.get(8, b"")),
         view=parts.get(7, b""),
         fault=fault,
+        view_token=_text(parts.get(11, b"")),
+        view_changed=bool(numbers.get(12, 0)),
     )
 
 

@@ -168,7 +168,13 @@ class Client(Options):
         return answer_of(self._open().call(body, timeout, self._user, keyed), on_ack, on_warning)
 
     def watch(
-        self, topic: str, *, after: str = "", latest: bool = False, tasks: bool = False
+        self,
+        topic: str,
+        *,
+        after: str = "",
+        latest: bool = False,
+        tasks: bool = False,
+        views: bool = False,
     ) -> Watch:
         """Watch a topic until closed: ``for update in troupe.watch("chat:lobby"): …``.
 
@@ -176,10 +182,13 @@ class Client(Options):
         it has one, and then events in order. Gaps are reported in ``missed``. Pass an update's
         token as ``after`` to resume from it. With ``latest``, only the last of several events that
         arrive together is delivered. With ``tasks``, the watch also yields the live output of the
-        entity's tasks, beginning with what they have emitted so far.
+        entity's tasks, beginning with what they have emitted so far. With ``views``, it yields the
+        view whenever that changes.
         """
         check_name(topic, "a topic")
-        return Watch(self, self._open(), topic, after, latest, self._timeout, self._user, tasks)
+        return Watch(
+            self, self._open(), topic, after, latest, self._timeout, self._user, tasks, views
+        )
 
     def close(self) -> None:
         """Cancel pending calls and close all watches."""
@@ -227,6 +236,7 @@ class Watch(Iterator[News], Uncopied):
         timeout: float,
         user: bytes,
         tasks: bool = False,
+        views: bool = False,
     ) -> None:
         """Start the watch. Called by ``Client.watch``."""
         self._client = client  # which lives as long as this
@@ -236,7 +246,7 @@ class Watch(Iterator[News], Uncopied):
             queue.Queue() if is_green() else queue.SimpleQueue()
         )
         self._watcher = Watcher(
-            topic, after, latest, self._heard.put, self._heard.qsize, user, tasks
+            topic, after, latest, self._heard.put, self._heard.qsize, user, tasks, views
         )
         self._first: Heard | None = None
         thread.core.tell(thread.watching.add, self._watcher)
