@@ -21,7 +21,7 @@ from children import wait
 from worker_node import BUILD, DEADLINE_S, NO_PROXY, SDK, Node
 
 sys.path.insert(0, SDK)
-from troupe import Client, Refused  # noqa: E402
+from troupe import Client, Refused
 
 Updates = Iterator[dict[str, Any]]
 
