@@ -66,6 +66,8 @@ static bool hear(struct topics *ts, struct source *s, const Troupe__Peer__TopicN
     if (t == NULL || t->source != s || !t->told)
         return true; /* nobody wants it any more */
     t->is_marked = news->is_protected || (news->moved && t->is_marked);
+    if (t->is_marked && !t->heard) /* the owner has ignored any request for the view */
+        view__free(ts, t);
     if (news->after != NULL && !take_events(ts, t, news))
         return false;
     if (news->view_told)
@@ -82,9 +84,6 @@ static bool hear(struct topics *ts, struct source *s, const Troupe__Peer__TopicN
     }
     if (news->moved)
         topic__lose_source(ts, t);
-    else if (t->wants_copy && (t->has_policy || !t->is_marked))
-        view__is_ready(ts, t);
-    t->wants_copy = false;
     topic__wake(ts, t);
     return true;
 }

@@ -173,6 +173,9 @@ static bool tell(struct answer *a, struct interest *i)
         withhold(a, i, leaves);
         return true;
     }
+    /* A new follower may not know of the policy yet, and may be asking for a stranger. */
+    if (i->sent.epoch == 0 && policy__protects(t))
+        i->view = i->view_due = false;
     bool ready = leaves || !i->view || view__is_ready(a->ts, t);
     if (!ready && !view__is_late(t)) {
         if (i->is_marked != policy__protects(t)) /* the mark does not wait */

@@ -39,10 +39,6 @@ bool topics_read_view(struct topics *ts, struct message *m)
     if (topic.len == 0 || !policy__may_read_copy(ts, m, topic__find(ts, topic, m->hash)))
         return false;
     struct topic *t = topic__take(ts, topic);
-    if (t != NULL && !t->heard) { /* only the owner may have a policy */
-        t->wants_copy = true;
-        return false;
-    }
     if (t == NULL || !view__is_ready(ts, t) || t->source == NULL || t->view == NULL)
         return false;
     source__check_clocks(ts);

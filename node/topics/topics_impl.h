@@ -93,7 +93,6 @@ struct topic {
     uint32_t view_watches_n; /* admitted watches that want changed views */
     bool has_policy;         /* see policy__is_declared */
     bool is_marked;          /* the source has said that the topic is protected */
-    bool wants_copy;         /* a reader wants the view, if the first news show no protection */
     bool silent;             /* the entity has set a view, and no event has followed */
     bool heard;              /* `last` says something */
     bool told;               /* the source knows that we are interested */
