@@ -28,6 +28,7 @@ export {
   Unanswered,
   unavailable,
 } from "./errors.ts";
+export { type Policy, policy, type PolicyOptions, type Roles, type Rule } from "./worker/policy/api.ts";
 export { onUnwatch, onWatch } from "./worker/presence.ts";
 export {
   type Outcome,

@@ -6,6 +6,7 @@ import type { Caller } from "../worker/caller.ts";
 import type { TableRange } from "../worker/collections/api.ts";
 import type { When } from "../worker/entity.ts";
 import type { OptionRules } from "./check.ts";
+import type { PolicyOptions } from "../worker/policy/api.ts";
 import { TIMEOUT_NAMES } from "./clients.ts";
 
 const DELAY_NAMES = "delay delayms afterms in wait duetime countdown";
@@ -121,6 +122,12 @@ export const WORLD: OptionRules<WorldOptions> = {
   title: "World",
   known: { seed: "", now: "time date start", tasks: "task" },
   misplaced: [["caller timeout", "pass it to `world.get`"]],
+};
+
+export const POLICY: OptionRules<PolicyOptions> = {
+  title: "policy",
+  known: { roles: "", parent: "", calls: "methods", view: "watch", output: "" },
+  isClosed: true,
 };
 
 export const WORLD_CALL: OptionRules<CallTerms> = {

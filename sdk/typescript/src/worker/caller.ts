@@ -20,10 +20,25 @@ export interface Caller {
 /** Converts a caller of the worker protocol. Without one, the caller is anonymous. */
 export function callerOf(told: Identity | undefined): Caller {
   if (told === undefined) return { name: "", proof: "none", claims: {}, through: "", onBehalf: false };
+  return withClaims(told, told.claims === undefined ? {} : structuredClone(told.claims)); // other calls share them
+}
+
+/** Converts a caller without the cost of copying its claims, which are frozen instead. */
+export function readOnlyCallerOf(told: Identity): Caller {
+  return withClaims(told, told.claims === undefined ? {} : frozen(told.claims));
+}
+
+function frozen<T>(value: T): T {
+  if (typeof value !== "object" || Object.isFrozen(value) || ArrayBuffer.isView(value)) return value;
+  for (const key in value) frozen(value[key]);
+  return Object.freeze(value);
+}
+
+function withClaims(told: Identity, claims: Caller["claims"]): Caller {
   return {
     name: told.name,
     proof: told.proof as Proof,
-    claims: told.claims === undefined ? {} : structuredClone(told.claims), // other calls share them
+    claims,
     through: told.through ?? "",
     onBehalf: told.on_behalf ?? false,
   };

@@ -11,18 +11,24 @@ const IMMEDIATE =
   /\.(?:map|flatMap|filter|find\w*|some|every|reduce|sort|toSorted|forEach)\(\s*(?:\([^()]*\)|[\w$]+)\s*=>/g;
 /** Matches code that can run later with `this`, or that passes `this` on. */
 const MAY_KEEP_THIS = /=>|\b(?:async|function|yield)\b|\bthis\b(?!\s*[.[])/;
+/** Matches the start of a policy, in which `this` is the class. */
+const POLICY_START = /\bstatic\s+[\w$]+\s*=[^;={]*\(\s*this\s*,/;
 
 const LATE_WRITE = { cause: "the change would be lost; await all work in the method, or use a timer or a task" };
 
-/** Returns whether the code of a class, up to `base`, could use an entity after a method has returned. */
-export function mayOutliveCall(cls: Function, base: Function): boolean {
+/**
+ * Returns whether the code of a class, up to `base`, could use an entity after a method has returned. The function
+ * `roles` of its policy only reads, and does not count.
+ */
+export function mayOutliveCall(cls: Function, base: Function, roles?: Function): boolean {
   if (cls === base) return false;
   const members = Object.values(Object.getOwnPropertyDescriptors(cls.prototype as object)); // decorators replace them
   const sources = members.flatMap(({ value }) => (typeof value === "function" ? [String(value)] : []));
   sources.push(String(cls).replace(/^[^{]*/, "")); // with accessors and private methods
+  const withoutPolicy = (source: string) => source.replace(POLICY_START, "").replace(String(roles ?? ""), "");
   return (
-    sources.some((source) => MAY_KEEP_THIS.test(source.replace(IMMEDIATE, ""))) ||
-    mayOutliveCall(Object.getPrototypeOf(cls) as Function, base)
+    sources.some((source) => MAY_KEEP_THIS.test(withoutPolicy(source).replace(IMMEDIATE, ""))) ||
+    mayOutliveCall(Object.getPrototypeOf(cls) as Function, base, roles)
   );
 }
 

@@ -120,7 +120,10 @@ export class Entity {
   readonly #turn: Turn = next?.take(this) ?? Turn.byHand(this);
 
   get #live(): Turn {
-    return this.#turn.of(this);
+    const turn = this.#turn.of(this);
+    if (turn.isInRoles)
+      throw new TypeError("`roles` can only read its arguments, the fields, the collections and `id`");
+    return turn;
   }
 
   // ---- the call under way ----

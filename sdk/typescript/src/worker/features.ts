@@ -13,6 +13,7 @@ const SINCE = {
   entries: "0.4",
   transactions: "0.4",
   causes: "0.5",
+  access: "0.5",
 };
 export type Feature = keyof typeof SINCE;
 const needed = new Map<Feature, string>();

@@ -44,6 +44,7 @@ export function describe(kind: Kind): object {
       type,
       value: schemaOf(schema, "input"),
     })),
+    policy: kind.policy?.describe(),
     events: schemaOf(events, "output"),
   };
 }

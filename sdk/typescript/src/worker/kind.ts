@@ -13,6 +13,9 @@ import { Mistake } from "./faults.ts";
 import { ADDED_NAMES, Fields, type State } from "./fields.ts";
 import { jsonSchemaOf } from "./jsonschema.ts";
 import { type Members, membersOf } from "./parameters.ts";
+import type { PolicyOptions } from "./policy/api.ts";
+import { findPolicy } from "./policy/find.ts";
+import { Rules } from "./policy/rules.ts";
 import { keepingWatchers, onUnwatch, onWatch } from "./presence.ts";
 import { Statics } from "./statics.ts";
 
@@ -61,6 +64,7 @@ export class Kind {
   readonly unwatchHook: Method | undefined;
   readonly fields: Fields;
   readonly statics: Statics;
+  readonly policy: Rules | undefined;
   /** Whether an entity has to be sealed after its call. */
   readonly mayOutliveCall: boolean;
   /** Problems that do not prevent the class from running. */
@@ -88,8 +92,10 @@ export class Kind {
     this.#lookAtRenames();
     this.#own.set("$check", checkerOf(this));
     this.statics = new Statics(cls, base);
-    this.mayOutliveCall = mayOutliveCall(cls, base);
     this.#lookAtMethods(change);
+    const policy = findPolicy(this, base);
+    this.policy = policy && this.#rulesOf(policy);
+    this.mayOutliveCall = mayOutliveCall(cls, base, policy?.roles);
     this.view = this.has("view");
     if (this.own("onStart")?.isAsync) throw this.mistake(HOLDS_UP, "onStart");
     this.#lookAtAddedHook("onTaken", 0);
@@ -101,6 +107,14 @@ export class Kind {
   /** Whether the class wants to know who watches its entities. */
   get hasPresence(): boolean {
     return (this.watchHook ?? this.unwatchHook) !== undefined;
+  }
+
+  #rulesOf(policy: PolicyOptions): Rules {
+    try {
+      return new Rules(this, policy);
+    } catch (error) {
+      throw this.mistake(`has an invalid policy: ${(error as Error).message}`);
+    }
   }
 
   #presenceHook(name: Hook, alias: symbol): Method | undefined {

@@ -1,4 +1,5 @@
 /** Connects an entity's collections to its turn: which call may use them, and the reads that wait for the node. */
+import type { Refused } from "../../errors.ts";
 import type { Entity } from "../entity.ts";
 import { UsedTooLate } from "../faults.ts";
 import type { Errand, LogBounds, Page } from "../protocol/messages.ts";
@@ -33,6 +34,8 @@ class Read<T> extends Promise<T> {
 export class Access implements Host {
   readonly writes: Writes;
   readonly prefetch: Prefetch;
+  /** The node's error for a read of the current call, even if the handler has caught it. */
+  nodeError: Refused | undefined;
   readonly #turn: Turn;
   readonly #waiting = new Map<(why: Error) => void, CollectionField>(); // the unanswered reads, by their `reject`
   readonly #open = new Map<Read<unknown>, CollectionField>(); // the reads whose results the call has not received
@@ -49,6 +52,21 @@ export class Access implements Host {
     return this.#turn.request;
   }
 
+  /** The number of reads whose results the call has not received. */
+  get openReads(): number {
+    return this.#open.size;
+  }
+
+  /** Whether the call has begun a read without awaiting it. */
+  get hasIgnoredRead(): boolean {
+    return this.#open.size > 0 && [...this.#open.keys()].some(({ isAwaited }) => !isAwaited);
+  }
+
+  /** Whether `rejectReads` has anything to do. */
+  get needsReset(): boolean {
+    return this.#open.size > 0 || this.#hasFailedRead;
+  }
+
   beginCall(): void {
     this.writes.beginCall();
   }
@@ -61,6 +79,8 @@ export class Access implements Host {
       const hook = turn.isInView ? `${turn.kind.cls.name}.view` : turn.title;
       throw new TypeError(`${hook} cannot ${use} the entries of ${field.name}: use a method`);
     }
+    if (use === "write" && turn.isInRoles)
+      throw new TypeError(`${turn.title} cannot write the entries of ${field.name}`);
     if (use === "write" && turn.method.terms.keep === "read")
       throw new TypeError(`${turn.title} is "read" in \`calls\` and cannot write the entries of ${field.name}`);
   }
@@ -71,7 +91,11 @@ export class Access implements Host {
     if (!(page instanceof Promise)) return page;
     return new Promise((resolve, reject) => {
       this.#waiting.set(reject, field);
-      void page.then(resolve, reject).then(() => this.#waiting.delete(reject));
+      const fail = (error: Refused): void => {
+        if (this.#waiting.has(reject)) this.nodeError = error;
+        reject(error);
+      };
+      void page.then(resolve, fail).then(() => this.#waiting.delete(reject));
     });
   }
 
@@ -101,5 +125,6 @@ export class Access implements Host {
     this.#waiting.clear();
     this.#open.clear();
     this.#hasFailedRead = false;
+    this.nodeError = undefined;
   }
 }

@@ -4,6 +4,8 @@
  *
  * The first call that reads in a method shows what that method's later calls will read. If its key is its request, or a
  * member of it, their keys are read with it. Otherwise its result is kept for them. A wrong guess only wastes a read.
+ *
+ * The reads of a policy's `roles` are all kept. If a key is the caller's name, the later callers' names are read with it.
  */
 import { read, write } from "../../values.ts";
 import { decodePage, type ErrandCall, type Page } from "../protocol/messages.ts";
@@ -67,6 +69,7 @@ export class Prefetch {
   readonly #firsts = new Map<string, First>();
   readonly #early = new Map<string, Promise<Page>>(); // each is used once
   readonly #kept = new Map<string, Kept>();
+  #readByName: Set<CollectionField> | undefined; // the tables in which all callers' names were read early
 
   constructor(turn: Turn, around: Surroundings, calls: readonly ErrandCall[]) {
     this.#turn = turn;
@@ -84,6 +87,11 @@ export class Prefetch {
       return kept.copy();
     }
     const page = this.#takeEarly(text) ?? this.#ask(text);
+    if (this.#turn.isInRoles) {
+      if (call === this.#calls.at(-1)) return page;
+      if (query.length === 1 && query[0] === call.caller?.name) this.#askForLaterCallers(field, call);
+      return page.then((page) => this.#keep(text, page, call));
+    }
     const followers = this.#followersOf(call);
     if (followers.length === 0) return page;
     const find = query.length === 1 ? finderOf(call.request, query[0]) : undefined;
@@ -111,6 +119,16 @@ export class Prefetch {
       this.#firsts.set(call.name, first);
     }
     return first.call === call && first.reads++ < FIRST_READS_MAX ? first.followers : [];
+  }
+
+  #askForLaterCallers(field: CollectionField, call: ErrandCall): void {
+    if ((this.#readByName ??= new Set()).has(field)) return;
+    this.#readByName.add(field);
+    for (const { extra, caller } of this.#calls.slice(this.#calls.indexOf(call) + 1)) {
+      const name = caller?.name;
+      if (extra.access !== undefined && name !== call.caller?.name && isKey(field, name))
+        this.#askEarly(textOf(field, [name]));
+    }
   }
 
   #askEarly(text: string): void {

@@ -1,0 +1,109 @@
+/** A kind's policy, validated against its class. */
+import { kindName, NAME } from "../../names.ts";
+import { checkOptions } from "../../options/check.ts";
+import { POLICY } from "../../options/entities.ts";
+import type { KindClass } from "../../types.ts";
+import { isWellFormed } from "../../unicode.ts";
+import type { Caller } from "../caller.ts";
+import type { Entity } from "../entity.ts";
+import type { Kind, Method } from "../kind.ts";
+import type { PolicyOptions } from "./api.ts";
+import { BUILT_IN_ROLES, isRoleName, ROLES_MAX } from "./roles.ts";
+
+const ID_BYTES_MAX = 255;
+
+export class Rules {
+  /** Runs the roles function for a caller. */
+  readonly roles: Method;
+  /** How often roles were computed. */
+  runs = 0;
+  /** Whether the roles function was seen to change a state. */
+  hasChangedState = false;
+  readonly #calls = new Map<string, readonly string[]>(); // by the method's external name
+  readonly #view: readonly string[];
+  readonly #output: readonly string[];
+  readonly #parent: Parent | undefined;
+
+  /** Throws a TypeError if the policy is invalid. */
+  constructor(kind: Kind, options: PolicyOptions) {
+    checkOptions(POLICY, options);
+    const { roles = () => undefined, parent, calls = {}, view, output } = options;
+    if (typeof roles !== "function") throw new TypeError("`roles` must be a function");
+    if (typeof calls !== "object" || calls === null || Symbol.iterator in calls)
+      throw new TypeError('`calls` must be an object, such as { cancel: "owner" }');
+    for (const [name, rule] of Object.entries(calls)) this.#calls.set(externalName(kind, name), ruleOf(name, rule));
+    this.#view = ruleOf("view", view);
+    this.#output = ruleOf("output", output);
+    if (new Set([...this.#calls.values(), this.#view, this.#output].flat().filter(isRoleName)).size > ROLES_MAX)
+      throw new TypeError(`a policy can have ${ROLES_MAX} roles at most`);
+    this.#parent = parent === undefined ? undefined : parentOf(kind, parent);
+    this.roles = {
+      ...kind.builtIn("roles", "read"),
+      isAsync: roles.constructor.name === "AsyncFunction",
+      run(caller: Caller) {
+        return roles(this, caller);
+      },
+    };
+  }
+
+  /** Returns whether a method's rule lists one of a caller's own roles. */
+  allows(method: string, roles: string | readonly string[]): boolean {
+    if (typeof roles !== "string") return roles.some((role) => this.allows(method, role));
+    return this.#calls.get(method)?.includes(roles) === true && roles[0] !== "@";
+  }
+
+  /** Returns the ID of an entity's parent, or `""` if the field holds no valid ID. */
+  parentId(entity: Entity): string {
+    const id: unknown = this.#parent && Reflect.get(entity, this.#parent.field);
+    if (!id) return "";
+    if (typeof id === "number" || typeof id === "bigint") return String(id);
+    const isValid = typeof id === "string" && id.length <= ID_BYTES_MAX && !id.includes("\0") && isWellFormed(id);
+    return isValid ? id : "";
+  }
+
+  /** Returns the policy as `hello` has it. A parent class has its final name only once all files are loaded. */
+  describe(): object {
+    const parent = this.#parent?.kind;
+    return {
+      calls: Object.fromEntries([...this.#calls].map(([method, rule]) => [method, rule.join(" ")])),
+      view: this.#view.join(" "),
+      output: this.#output.join(" "),
+      parent: parent === undefined || typeof parent === "string" ? parent : kindName(parent),
+    };
+  }
+}
+
+interface Parent {
+  readonly kind: string | KindClass;
+  readonly field: string;
+}
+
+function parentOf({ fields, cls }: Kind, given: unknown): Parent {
+  const [kind, field] = Array.isArray(given) && given.length === 2 ? (given as unknown[]) : [];
+  const isKind = typeof kind === "string" ? NAME.test(kind) : typeof kind === "function" && "calls" in kind;
+  if (!isKind || typeof field !== "string")
+    throw new TypeError('`parent` must be a kind and a field, such as [Org, "orgId"] or ["org", "orgId"]');
+  if (!fields.has(field)) throw new TypeError(`\`parent\` names ${field}, which is not a field of ${cls.name}'s state`);
+  const initial = fields.initial[fields.renames.stored.get(field) ?? field] ?? "";
+  if (!["string", "number", "bigint"].includes(typeof initial))
+    throw new TypeError(`\`parent\` names ${field}, which must hold a string or a number`);
+  return { kind: kind as Parent["kind"], field };
+}
+
+function externalName(kind: Kind, name: string): string {
+  const method = [...kind.methods.values()].find((each) => each.name === name);
+  if (method === undefined) throw new TypeError(`${name} has a rule, but is not a method in \`static calls\``);
+  if (method.terms.internal) throw new TypeError(`${name} has a rule, but is internal, so no client can call it`);
+  return method.outside;
+}
+
+function ruleOf(name: string, given: unknown = []): string[] {
+  return [given].flat().map((role: unknown) => {
+    if (typeof role !== "string") throw new TypeError(`the rule for ${name} must be a role or an array of roles`);
+    if (BUILT_IN_ROLES.has(role) || isRoleName(role)) return role;
+    const expected = role.startsWith("@")
+      ? "the built-in roles are @anybody, @user and @self"
+      : "a role must have 1 to 63 bytes, without spaces, commas or `*`";
+    throw new TypeError(`the rule for ${name} has the role ${JSON.stringify(role)}, but ${expected}`);
+  });
+}
