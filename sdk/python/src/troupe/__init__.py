@@ -26,6 +26,7 @@ from .errors import (
     Unimplemented,
     Unknown,
 )
+from .policy.api import Policy
 from .tasks.context import BlockingTask, Task, TaskContext
 from .tasks.definition import task
 from .tasks.outcome import Outcome
@@ -54,6 +55,7 @@ __all__ = [
     "OutOfRange",
     "Outcome",
     "PermissionDenied",
+    "Policy",
     "Refused",
     "ResourceExhausted",
     "Table",

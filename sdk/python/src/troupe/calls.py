@@ -6,13 +6,13 @@ from collections.abc import Callable
 from typing import Any
 
 from .errors import BadValue
-from .kinds import NAME, Kind
+from .kinds import Kind
+from .limits import ID_BYTES_MAX, NAME
 from .methods import Method
 from .values.jsontext import code, is_whole, write
 from .values.untyped import check_depth
 
 __tracebackhide__ = True  # pytest shows tracebacks without this file
-_ID_BYTES_MAX = 255
 
 
 class Calls:
@@ -79,7 +79,7 @@ def address(kind: str, id: str) -> str:
     """Return an entity's kind and id, as effects have them."""
     given: Any = id
     is_text = isinstance(given, str)
-    if not is_text or not is_whole(id) or not 1 <= len(id.encode()) <= _ID_BYTES_MAX:
+    if not is_text or not is_whole(id) or not 1 <= len(id.encode()) <= ID_BYTES_MAX:
         error = BadValue if is_text else ValueError  # a wrong type is a mistake in the code
-        raise error(f"an id must be a str of 1 to {_ID_BYTES_MAX} bytes, not {code(given)}")
+        raise error(f"an id must be a str of 1 to {ID_BYTES_MAX} bytes, not {code(given)}")
     return f'"{kind}",{write(id)}'

@@ -24,6 +24,7 @@ from .kinds import Kind, Options, known, snake
 from .limits import check_name, check_size
 from .methods import Method
 from .participants import add_participant, check_may_ask, check_no_transaction
+from .policy.api import Policy
 from .refusals import write_refusal
 from .tasks.definition import TaskFunction
 from .tasks.effects import cancel_effect, start_effect
@@ -102,6 +103,7 @@ class Entity:
     _turn: Turn
     __troupe_kind__: str
     __troupe_options__: Options
+    __troupe_policy__: Policy  # absent if the class neither declares nor inherits one
 
     def __init_subclass__(
         cls,
@@ -118,6 +120,7 @@ class Entity:
         on_watch: str = "",
         on_unwatch: str = "",
         upgrade_entry: str = "",
+        access: Policy | None = None,
     ) -> None:
         """Make the class a kind.
 
@@ -134,6 +137,7 @@ class Entity:
         :param on_watch: the method to use as this hook, if the hook's own name is taken
         :param on_unwatch: the same for :meth:`on_unwatch`
         :param upgrade_entry: the same for :meth:`upgrade_entry`
+        :param access: the policy, which decides what clients may do [that of the base class]
         """
         super().__init_subclass__()
         unhide_types(cls)
@@ -148,6 +152,8 @@ class Entity:
             "request_window_ms": None if request_window is None else milliseconds(request_window),
             "request_ids_max": request_ids_max,
         }
+        if access is not None:
+            cls.__troupe_policy__ = access
         cls.__troupe_kind__ = kind or snake(cls.__name__)
         cls.__troupe_options__ = Options(
             where=caller(),

@@ -16,6 +16,7 @@ from .errors import Refused
 from .faults import Mistake
 from .frames import UNREADABLE, Errand, ErrandCall
 from .kinds import Kind
+from .policy.turn import GuardedEntriesTurn, GuardedTurn
 from .room import Room
 from .turn import PREPARES, SURELY_FITS, Ask, Host, Turn
 from .values.jsontext import write
@@ -25,7 +26,7 @@ Wait: TypeAlias = Callable[[Turn, Awaitable[Any]], Awaitable[Any]]
 
 _logger = logging.getLogger("troupe")
 _OMITTED = '["omitted"]'  # instead of a result that does not fit; the node sends the call again
-_ERRORS = ('["refused"', '["failed"', '["unfit"')
+_ERRORS = ('["refused"', '["failed"', '["unfit"', '["denied"')
 
 
 def _add_last(results: list[str], result: str, room: Room | None) -> None:
@@ -68,6 +69,8 @@ class Errands:
         kind = self.kinds.get(errand.kind)
         if kind is None or not kind.waits:
             return False
+        if kind.policy and kind.policy.waits and any(call.needs_roles for call in errand.calls):
+            return True
         for call in errand.calls:
             if call.type in PREPARES:
                 continue
@@ -84,10 +87,8 @@ class Errands:
         kind = self.kinds.get(errand.kind)
         if kind is None:
             return self._refuse(errand)
-        self.turn = turn = (
-            EntriesTurn(self._read).open(kind, errand, self.host)
-            if kind.collections
-            else Turn().open(kind, errand, self.host)
+        self.turn = turn = (Turn() if kind.is_plain else self._new_turn(kind)).open(
+            kind, errand, self.host
         )
         call = errand.calls[0]
         if turn.has_several or call.type != "call":
@@ -102,6 +103,12 @@ class Errands:
             seal(turn.made)
         turn.made = None  # which refers to the turn; no need for a garbage collection
         return f"[{errand.number},[{results}]]"
+
+    def _new_turn(self, kind: Kind) -> Turn:
+        """Return a turn for a kind with a policy or collections."""
+        if kind.policy is None:
+            return EntriesTurn(self._read)
+        return GuardedEntriesTurn(self._read) if kind.collections else GuardedTurn()
 
     def _run_calls(self, turn: Turn, calls: list[ErrandCall]) -> str:
         """Return the results of the calls, or of the first ones."""
@@ -152,11 +159,7 @@ class Errands:
     async def run_side_by_side(self, errand: Errand) -> str:
         """Return the answer to an errand while others run, too."""
         kind = self.kinds[errand.kind]
-        turn = (
-            EntriesTurn(self._read).open(kind, errand, self.host)
-            if kind.collections
-            else Turn().open(kind, errand, self.host)
-        )
+        turn = (Turn() if kind.is_plain else self._new_turn(kind)).open(kind, errand, self.host)
         results: list[str] = []
         size = 0
         room = Room(errand.room) if errand.room else None

@@ -13,6 +13,7 @@ answers that contain one are refused. The rest of the frame is served.
 from __future__ import annotations
 
 import json
+import marshal
 from collections.abc import Callable, Mapping
 from copy import deepcopy
 from typing import Any, NamedTuple, TypeAlias
@@ -38,13 +39,22 @@ def _caller_of(told: _Object | None) -> Caller:
     if told is None:
         return Caller()
     claims = told.get("claims")  # other calls share them
-    return Caller(
-        told["name"],
-        told["proof"],
-        deepcopy(claims) if claims else {},
-        told.get("through", ""),
-        told.get("on_behalf", False),
-    )
+    # A policy needs the caller of each call, and a frozen dataclass has a slow `__init__`.
+    caller = object.__new__(Caller)
+    fields = caller.__dict__
+    fields["name"] = told["name"]
+    fields["proof"] = told["proof"]
+    fields["claims"] = _copy_claims(claims) if claims else {}
+    fields["through"] = told.get("through", "")
+    fields["on_behalf"] = told.get("on_behalf", False)
+    return caller
+
+
+def _copy_claims(claims: Any) -> Any:
+    try:
+        return marshal.loads(marshal.dumps(claims))
+    except ValueError:  # a value is not of a built-in type
+        return deepcopy(claims)
 
 
 def cause_of(told: _Object | None) -> Cause | None:
@@ -82,6 +92,17 @@ class ErrandCall:
     def caller(self) -> Caller:
         """The identity of the caller."""
         return _caller_of(self.origin)
+
+    @property
+    def caller_name(self) -> str:
+        """The name of the caller, or ""."""
+        name: str = self.origin["name"] if self.origin else ""
+        return name
+
+    @property
+    def needs_roles(self) -> bool:
+        """Whether the policy's roles method has to run for this call."""
+        return "access" in (self.extra or _NOTHING) or self.type == "roles"
 
     @property
     def again(self) -> bool:
@@ -139,6 +160,15 @@ class ErrandCall:
         c.type, c.name, c.request, c.origin = type, self.name, self.request, None
         c.now_ms, c.random, c.extra = self.now_ms, self.random, self.extra
         return c
+
+    def parent_allows(self, id: str) -> bool | None:
+        """Return the node's verdict on the roles inherited from this parent, if it has one."""
+        access = (self.extra or _NOTHING)["access"]
+        return None if access is True or access[0] != id else access[1] is True
+
+    def callers(self) -> list[Caller]:
+        """Return the callers about which a ``roles`` call asks."""
+        return [_caller_of(told) for told in self.request]
 
     def failed_send(self) -> FailedSend:
         """Return what a ``sent`` call reports."""
@@ -561,7 +591,7 @@ def _result_of(elements: list[Any]) -> Result:
     verdict = elements[0]
     if verdict in ("refused", "unfit", "failed"):
         return Result(verdict, elements[2 if verdict == "refused" else 1], [])
-    if verdict == "omitted":
+    if verdict in ("omitted", "denied"):
         return Result(verdict, "", [])
     effects = elements[2 if verdict == "batched" else 3]
     return Result(verdict, "", [Effect(*_padded(effect, "", None)) for effect in effects])

@@ -20,7 +20,9 @@ from .entries.declared import is_entry_upgrader
 from .faults import Mistake, short
 from .fields import WATCHERS, Fields, warnings_of
 from .frames import ErrandCall, FailedSend
+from .limits import NAME
 from .methods import Method, no_answer
+from .policy.rules import Rules, check_placement
 from .shared import SharedData
 from .tasks.definition import TaskFunction
 from .tasks.outcome import receiver_of
@@ -28,7 +30,6 @@ from .values.compiled import answerer_of
 from .values.hints import hint_of
 from .values.records import Misfit, Schema, Unsuitable
 
-NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")
 _METHODS_MAX = 250
 _HOLDS_UP = "awaiting would block the entity"
 
@@ -98,12 +99,16 @@ class Kind:
             self.events = hint_of(self.options.events or Any, open=True)
         except Unsuitable as why:
             raise self.mistake(f"has events that are not JSON serializable: {why}") from None
+        check_placement(cls, self.mistake)
         self.fields = Fields(cls, base, self.mistake)
         self.collections = self.fields.collections
         self.take_over = self.fields.take_over
         self.same_objects = self.fields.same_objects
         self.shared = SharedData(cls, self.fields.annotations, self.mistake)
         self.methods = self._look_at_methods()
+        policy = getattr(cls, "__troupe_policy__", None)
+        self.policy = None if policy is None else Rules(self, policy)
+        self.is_plain = policy is None and not self.collections  # needs no subclass of Turn
         self._own: dict[str, Method] = {}
         self._receivers: dict[str, Method] = {}
         # By name. Tests can define several tasks of one name in a process.
@@ -313,6 +318,8 @@ class Kind:
             return self.own("on_event"), {"topic": name, "event": request}
         if reason == "check":
             return self._checker, request
+        if reason == "roles":
+            return self.policy.method if self.policy else None, request
         if reason == "sent":
             hook = self.own("on_given_up")
             return hook, hook and _given_up_arguments(hook, call.failed_send())
@@ -342,6 +349,8 @@ class Kind:
             about["watchers_table"] = True
         if self.collections:
             about["collections"] = [each.describe() for each in self.collections.values()]
+        if self.policy is not None:
+            about["policy"] = self.policy.describe()
         if self.options.events is not None:
             about["events"] = self.events.schema
         if view := self.own("view"):

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import re
+
 from .errors import BadValue, TooLarge
 from .values.jsontext import code, is_whole
 
+NAME = re.compile(r"[a-z][a-z0-9_]{0,62}")  # of a kind or method
+ID_BYTES_MAX = 255
 MESSAGE_BYTES_MAX = 256 << 10  # of one `send`
 QUESTION_BYTES_MAX = 15 << 20  # of `ask`; it has to fit into a frame
 PLAN_BYTES_MAX = 4096  # the arguments of a reminder or a timer

@@ -41,6 +41,8 @@ def load(names: list[str], *, strict: bool = False) -> Application:
     """Return what files and modules define or import. Raises Mistake."""
     kinds = _kinds(names, strict)
     for kind in kinds.values():
+        if kind.policy is not None:
+            need("access", f"the policy of {kind.cls.__name__}")
         for collection in kind.collections.values():
             need("entries", collection.title)
         for hook in kind.presence.values():

@@ -4,6 +4,9 @@ The node's entries stay the same during an invocation, so a read may be sent ear
 may be used twice. The first call that reads in a method shows what that method's later calls will
 read. If its key is a member of its request, their keys are read with it. Otherwise its result is
 kept for them. A wrong guess only wastes a read.
+
+The reads of a policy's roles method are all kept. If a key is the caller's name, the later callers'
+names are read with it.
 """
 
 from __future__ import annotations
@@ -82,7 +85,7 @@ def _is_key(of: Declared, key: Any) -> bool:
 class Prefetch:
     """Sends the reads of one invocation."""
 
-    __slots__ = ("_early", "_errand", "_firsts", "_kept", "_reader")
+    __slots__ = ("_early", "_errand", "_firsts", "_kept", "_read_by_name", "_reader")
 
     def __init__(self, errand: Errand, reader: Reader) -> None:
         """Prepare the reads of an invocation."""
@@ -91,6 +94,7 @@ class Prefetch:
         self._firsts: dict[str, _First] = {}
         self._early: dict[_Query, Future[Page]] = {}  # each is used once
         self._kept: dict[_Query, _Kept] = {}
+        self._read_by_name: tuple[str, ...] = ()  # the tables in which all callers were read early
 
     def recall(self, call: ErrandCall, request: list[Any]) -> Page | None:
         """Return a copy of a result that was kept."""
@@ -112,10 +116,7 @@ class Prefetch:
 
     def send(self, call: ErrandCall, of: Declared, request: list[Any]) -> tuple[Future[Page], bool]:
         """Return the future for the node's reply, and whether to keep that reply."""
-        future = self._early.pop(tuple(request), None)
-        self._reader.early_n -= future is not None
-        if future is None or (future.done() and future.exception() is not None):
-            future = self._reader.send(self._errand.number, request)
+        future = self._take_or_send(request)
         followers = self._followers_of(call)
         if not followers:
             return future, False
@@ -124,6 +125,26 @@ class Prefetch:
             if key != request[1] and _is_key(of, key):
                 self._send_early((of.name, key))
         return future, keys is None or request[1] in keys
+
+    def send_for_roles(
+        self, call: ErrandCall, of: Declared, request: list[Any]
+    ) -> tuple[Future[Page], bool]:
+        """Do as ``send`` does, for a policy's roles method."""
+        future, calls = self._take_or_send(request), self._errand.calls
+        if request[1:] == [call.caller_name] and of.name not in self._read_by_name:
+            self._read_by_name += (of.name,)
+            for later in calls[calls.index(call) + 1 :]:
+                name = later.caller_name
+                if later.needs_roles and name != request[1] and _is_key(of, name):
+                    self._send_early((of.name, name))
+        return future, call is not calls[-1]
+
+    def _take_or_send(self, request: list[Any]) -> Future[Page]:
+        future = self._early.pop(tuple(request), None)
+        self._reader.early_n -= future is not None
+        if future is None or (future.done() and future.exception() is not None):
+            future = self._reader.send(self._errand.number, request)
+        return future
 
     def close(self) -> None:
         """Abandon the reads that no call has needed."""

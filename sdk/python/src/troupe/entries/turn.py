@@ -62,14 +62,15 @@ class EntriesTurn(Turn):
             raise TypeError(f"{title} needs `await`: define {self.method.title} with `async def`")
         self._reads.append((title, read))
 
-    async def fetch(self, of: Declared, request: list[Any]) -> Page:
+    async def fetch(self, of: Declared, request: list[Any], *, for_roles: bool = False) -> Page:
         """Return the node's reply to a read."""
         assert self._read is not None
         prefetch = self._prefetch = self._prefetch or Prefetch(self.errand, self._read)
         call = self.call
         if (page := prefetch.recall(call, request)) is not None:
             return page
-        future, is_shared = prefetch.send(call, of, request)
+        send = prefetch.send_for_roles if for_roles else prefetch.send
+        future, is_shared = send(call, of, request)
         self._fetches.add(future)
         try:
             page = await future

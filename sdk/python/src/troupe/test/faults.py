@@ -99,7 +99,8 @@ class Faults(logging.Filter):
 
     def _note(self, entity: str, call: ErrandCall, result: Result) -> None:
         """Note the result of a call, if it is a fault: only who is called can refuse."""
-        if result.verdict == "failed" or (result.verdict == "refused" and call.type != "call"):
+        is_called = call.type in ("call", "roles")
+        if result.verdict == "failed" or (result.verdict == "refused" and not is_called):
             text = result.text
             error = self._take_error(text)
             if isinstance(error, Internal) and error.__cause__ is None:

@@ -1,0 +1,1 @@
+"""Policies: what clients may do with the entities of a kind."""

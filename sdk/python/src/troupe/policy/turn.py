@@ -1,0 +1,177 @@
+"""The turn of an entity with a policy (docs/reference/worker-protocol.md#policies).
+
+Other kinds use the plain turns, and pay nothing for it. The roles method gets the object on which
+the method will run, so the state is not copied. Changes are noticed as for ``@read`` (reading.py).
+"""
+
+from __future__ import annotations
+
+import logging
+from asyncio import gather
+from typing import Any, TypeAlias
+
+from ..callers import Caller
+from ..entries.turn import EntriesTurn
+from ..errors import PermissionDenied, Refused
+from ..frames import ErrandCall
+from ..methods import Method
+from ..reading import Before, before, changed
+from ..turn import Turn
+from ..values.jsontext import write
+from .restricted import Restricted, RestrictedWithReads
+from .roles import checked_roles, usable_roles
+from .rules import Rules
+
+_Own: TypeAlias = "list[str] | Exception"  # a caller's own roles, or why the method has failed
+
+_logger = logging.getLogger("troupe")
+
+
+class _Denied(PermissionDenied):
+    """Ends a call. The text is the ID of a parent whose roles the node has yet to check, or ""."""
+
+
+class GuardedTurn(Turn):
+    """Checks the caller's own roles before a method reads its request."""
+
+    __slots__ = ()
+
+    def begin(self, call: ErrandCall, method: Method | None, request: Any) -> Any:
+        """Run a method if the policy admits its call, or answer a ``roles`` call."""
+        if method is None or not call.needs_roles:
+            return Turn.begin(self, call, method, request)
+        kind, entity = self.kind, self.entity
+        rules = kind.policy
+        assert rules is not None
+        self.call, self.effects, self.method = call, [], method
+        if entity is None or (
+            (same := kind.same_objects) and not same(entity.__dict__, self._loaded)
+        ):
+            entity = self._load()
+        if rules.waits:
+            self.method = rules.waiting.get(call.name, method)
+            return self._begin_async(rules, method, request)
+        if method is rules.method:
+            return self._reply(rules, self._list_roles(rules, call.callers()))
+        self._admit(rules, self._roles_of(rules, call.caller))
+        if method.reads:
+            self._before = before(method, entity.__dict__, kind.strict)
+        return method.call(entity, request)
+
+    async def _begin_async(self, rules: Rules, method: Method, request: Any) -> Any:
+        if method is rules.method:
+            return self._reply(rules, await self._await_roles(rules, self.call.callers()))
+        self._admit(rules, (await self._await_roles(rules, [self.call.caller]))[0])
+        self.method = method
+        if method.reads:
+            self._before = before(method, self.entity.__dict__, self.kind.strict)
+        reply = method.call(self.entity, request)
+        return await reply if method.waits else reply
+
+    # ---- computing roles ----
+
+    def _roles_of(self, rules: Rules, caller: Caller) -> _Own:
+        entity, method = self.entity, rules.method
+        fields = entity.__dict__
+        noted = before(method, fields, self.kind.strict or method.blamed)
+        restricted = entity._turn = Restricted()
+        restricted.turn = self
+        try:
+            result = rules.function(entity, caller) if caller.name else None
+            roles: _Own = [result] if type(result) is str else checked_roles(result)
+        except Exception as why:  # noqa: BLE001  # logged once for all callers
+            roles = why
+        finally:
+            entity._turn = self
+        if noted[1] is None and fields == noted[0]:  # nearly always
+            return roles
+        return self._change_since(rules, noted) or roles
+
+    def _list_roles(self, rules: Rules, callers: list[Caller]) -> list[_Own]:
+        noted = before(rules.method, self.entity.__dict__, self.kind.strict or rules.method.blamed)
+        found = [self._roles_of(rules, caller) for caller in callers]
+        misuse = self._change_since(rules, noted)  # later callers have seen the change
+        return [misuse or roles for roles in found]
+
+    async def _await_roles(self, rules: Rules, callers: list[Caller]) -> list[_Own]:
+        """Return each caller's roles. Their reads overlap. Raises Unavailable if one has failed."""
+
+        async def roles_of(caller: Caller) -> _Own:
+            try:
+                return checked_roles(caller.name and await rules.function(entity, caller))
+            except Exception as why:  # noqa: BLE001  # logged once for all callers
+                return why
+
+        entity = self.entity
+        noted = before(rules.method, entity.__dict__, self.kind.strict or rules.method.blamed)
+        restricted = entity._turn = RestrictedWithReads(self)
+        try:
+            each = list(map(roles_of, callers))
+            found = [await each[0]] if len(each) == 1 else await gather(*each)
+        finally:
+            entity._turn = self
+            misuse = restricted.close_reads()
+        if restricted.node_error is not None:
+            raise restricted.node_error
+        misuse = misuse or self._change_since(rules, noted)
+        return [misuse or roles for roles in found]
+
+    def _change_since(self, rules: Rules, noted: Before) -> TypeError | None:
+        names = changed(noted, self.entity.__dict__)
+        if not names:
+            return None
+        rules.method.blamed = True
+        return TypeError(f"{rules.method.title} gives roles and cannot change {', '.join(names)}")
+
+    def _log(self, rules: Rules, why: Exception) -> None:
+        place = {"troupe_hook": (f"{self.kind.name}/{self.id}", rules.method.name)}
+        _logger.error("%s failed", rules.method.title, exc_info=why, extra=place)
+
+    # ---- results ----
+
+    def _admit(self, rules: Rules, roles: _Own) -> None:
+        """Raise _Denied unless the current call may run."""
+        if not isinstance(roles, list):
+            self._log(rules, roles)
+            raise _Denied("")
+        if not rules.allowed[self.call.name].isdisjoint(roles):
+            return
+        parent = rules.parent_id(self.entity)
+        allows = self.call.parent_allows(parent) if parent else False
+        if not allows:
+            raise _Denied(parent if allows is None else "")
+
+    def _reply(self, rules: Rules, found: list[_Own]) -> list[Any]:
+        """Return the reply to a ``roles`` call."""
+        failures = [why for why in found if isinstance(why, Exception)]
+        if failures:
+            self._log(rules, failures[0])
+        self._before = (self.entity.__dict__, None)  # any change is already reported
+        lists = (usable_roles(roles) if isinstance(roles, list) else None for roles in found)
+        return [rules.parent_id(self.entity), *lists]
+
+    def refused(self, why: Refused) -> str:
+        """Return the result of a call that is denied or refused."""
+        if isinstance(why, _Denied):
+            self.entity = None
+            if why.text:
+                self._keep_order()
+            return f'["denied",{write(why.text)}]'
+        if self.call.type == "roles":
+            self.entity = None
+            return self._refusal(why)
+        return super().refused(why)
+
+    def _keep_order(self) -> None:
+        """End the invocation before the caller's next call, because this one may come again."""
+        calls, name = self.errand.calls, self.call.caller_name
+        for i in range(calls.index(self.call) + 1, len(calls)):
+            if calls[i].caller_name == name:
+                del calls[i:]
+                return
+
+
+class GuardedEntriesTurn(EntriesTurn, GuardedTurn):
+    """The turn of an entity with a policy and collections."""
+
+    __slots__ = ()
