@@ -178,7 +178,8 @@ struct combined {
     /* When a release that gives no roles was first deployed, and when it was seen in force; or 0.
      */
     uint64_t ban_begun_ns, banned_ns;
-    bool has_slow_roles; /* answers of $roles are late during the faults */
+    bool has_old_follower; /* see old_follower.c */
+    bool has_slow_roles;   /* answers of $roles are late during the faults */
     uint32_t think_ms;
     bool has_relays;             /* the run has relays, and a small `backlog-max` */
     uint64_t served_ns;          /* when a client last got OK */
@@ -301,6 +302,10 @@ void combined__check_denied_watch(const struct guest_watcher *g);
 void combined__start_watchers(struct world *w);
 /* Makes the watcher stay with that member and user, at a random node. */
 void combined__watch(struct guest_watcher *g, struct member *m, uint32_t user, uint64_t ms);
+
+/* ---- old_follower.c ---- */
+
+void combined__draw_old_follower(struct world *w);
 
 /* ---- callers.c ---- */
 

@@ -4,6 +4,7 @@
 #include "node/access/access_impl.h"
 #include "node/entities/locks/locks.h"
 #include "node/entities/policy/guard.h"
+#include "node/topics/policy.h"
 #include "tools/sim/wrap.h"
 
 static enum mutant is;
@@ -99,4 +100,17 @@ WRAP(void, participant_call,
     if (is == MUTANT_FIRST_CALL_ONLY && !p->is_first)
         p->access = ACCESS_BYPASS;
     __real_participant_call(es, p, call);
+}
+
+/* ---- topics ---- */
+
+WRAP(bool, policy__may_read_copy,
+     (struct topics * ts, const struct message *m, const struct topic *t))
+{
+    return is == MUTANT_COPY_UNCHECKED || __real_policy__may_read_copy(ts, m, t);
+}
+
+WRAP(bool, policy__may_follow, (const struct listener *l, const struct topic *t))
+{
+    return is == MUTANT_OLD_FOLLOWER || __real_policy__may_follow(l, t);
 }
