@@ -95,7 +95,7 @@ TROUPE_API enum troupe_status world_call_bytes(struct world *w, const char *enti
 TROUPE_API enum troupe_status world_call_json(struct world *w, const char *entity,
                                               const char *method, const char *json);
 /* Sets the caller of later calls to a user authenticated by JWT. NULL restores the anonymous
- * default. No ACL is checked. Retries keep their original caller. */
+ * default. Policies apply, but no ACL. Retries keep their original caller. */
 TROUPE_API void world_as(struct world *w, const char *name);
 /* Like world_as, with a full identity, which is copied:
  *
@@ -105,6 +105,9 @@ TROUPE_API void world_as(struct world *w, const char *name);
  * TROUPE_PROOF_IMPERSONATED if `through` is set. With `on_behalf`, calls come from an entity and
  * may reach internal methods; the name is then optional. */
 TROUPE_API void world_as_caller(struct world *w, const struct troupe_caller *caller);
+/* Like world_as, but calls, transactions and views bypass policies until another caller is set. Use
+ * it to set up a state. The name may be NULL. */
+TROUPE_API void world_as_trusted(struct world *w, const char *name);
 /* Retries the last call with the same request ID, as a client does after a lost reply. */
 TROUPE_API enum troupe_status world_retry(struct world *w);
 
@@ -277,10 +280,11 @@ struct world_event {
 /* Returns event i of those published since world_forget, with or without subscribers, or NULL if i
  * is out of range. An event is published once its entity's durable changes are committed. */
 TROUPE_API const struct world_event *world_published(struct world *w, size_t i);
-/* Publishes an event as a client would. Subscribed entities receive it a few ms later. */
+/* Publishes an event as a trusted client would. Subscribed entities receive it a few ms later. */
 TROUPE_API void world_publish(struct world *w, const char *topic, struct troupe_bytes payload);
 
-/* Returns the entity's view as a message of the kind's view type, or NULL if it has none. */
+/* Returns the entity's view as a message of the kind's view type, or NULL if it has none.
+ * Under a policy, this is a call by the current caller: a denial returns NULL and sets `status`. */
 TROUPE_API const void *world_view(struct world *w, const char *entity);
 /* Like world_view, but returns the serialized bytes. */
 TROUPE_API struct troupe_bytes world_view_bytes(struct world *w, const char *entity);
@@ -288,11 +292,16 @@ TROUPE_API struct troupe_bytes world_view_bytes(struct world *w, const char *ent
 /* ---- watchers ---- */
 
 /* Opens a connection on which the user watches the entity, and waits until the entity knows. The
- * connection is reopened after restarts and moves. A user can have several. */
+ * connection is reopened after restarts and moves. A user can have several. If the current caller
+ * has the user's name, its claims apply. */
 TROUPE_API void world_watch(struct world *w, const char *entity, const char *user);
 /* Closes one such connection. The entity learns of it about 5 s after the user's last one closes.
  * Returns false if the user is not watching. */
 TROUPE_API bool world_unwatch(struct world *w, const char *entity, const char *user);
+/* Returns TROUPE_PERMISSION_DENIED if a policy has refused or ended the user's latest watch of the
+ * entity, and otherwise TROUPE_OK. A watch ends within 5 s of a revocation. */
+TROUPE_API enum troupe_status world_watch_status(struct world *w, const char *entity,
+                                                 const char *user);
 
 /* ---- tasks ----
  * The test acts as the worker. Every task has 5 attempts and a timeout of 10 minutes. */

@@ -33,6 +33,7 @@ const char *caller__set(struct world *w, const struct troupe_caller *caller)
     const char *why = check(&rpc);
     w->p->caller_len = why == NULL ? behalf_write(&rpc, w->p->caller).len : 0;
     w->p->on_behalf = caller != NULL && caller->on_behalf;
+    w->p->is_trusted = false;
     return why;
 }
 
@@ -44,6 +45,7 @@ void caller__give(const struct world *w, struct asked *a)
         world__misuse("out of memory");
     a->caller = behalf_read(behalf);
     a->caller.on_behalf = w->p->on_behalf;
+    a->is_trusted = w->p->is_trusted;
     if (a->caller.on_behalf)
         a->call.behalf = behalf;
 }
@@ -58,4 +60,10 @@ void world_as_caller(struct world *w, const struct troupe_caller *caller)
 void world_as(struct world *w, const char *name)
 {
     world_as_caller(w, &(struct troupe_caller){.name = name});
+}
+
+void world_as_trusted(struct world *w, const char *name)
+{
+    world_as(w, name);
+    w->p->is_trusted = true;
 }

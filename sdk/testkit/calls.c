@@ -68,8 +68,19 @@ static void send(struct world *w, struct asked *a)
     a->outcome = WORLD_NOT_RUN;
     t->acked = acked(w);
     t->caller = &a->caller;
+    t->trusts = a->is_trusted;
     a->peer = testcluster_begin(t, a->node, &call, 1, w->timeout_ms == 0 ? 5000 : w->timeout_ms);
     t->caller = NULL;
+    t->trusts = false;
+}
+
+struct testcluster_peer *calls__begin_trusted(struct world *w, struct rpc_call *call,
+                                              uint32_t timeout_ms)
+{
+    w->p->t.trusts = true;
+    struct testcluster_peer *peer = testcluster_begin(&w->p->t, w->p->node, call, 1, timeout_ms);
+    w->p->t.trusts = false;
+    return peer;
 }
 
 void calls__reconnect(struct world *w)
@@ -180,7 +191,8 @@ void calls__close(struct world *w)
 
 const struct troupe_method *calls__method(const struct troupe_kind *kind, const char *name)
 {
-    static const struct troupe_method built_in[] = {{.name = "$entries"}, {.name = "$transaction"}};
+    static const struct troupe_method built_in[] = {
+        {.name = "$entries"}, {.name = "$transaction"}, {.name = "$view"}, {.name = "$output"}};
     for (size_t i = 0; i < kind->methods_n; i++) {
         if (strcmp(kind->methods[i].name, name) == 0)
             return &kind->methods[i];

@@ -202,10 +202,11 @@ struct call {
     struct troupe_bytes request;
 };
 
-/* Reads name, proof, claims, through and on_behalf, which may all be missing, for the next call. */
-static void read_caller(struct run *r)
+/* Reads proof, claims, through, on_behalf and trusted, which may all be missing, for the next call.
+ */
+static void read_caller(struct run *r, const char *name)
 {
-    struct troupe_caller caller = {.name = text_or_null(r, "a caller's name")};
+    struct troupe_caller caller = {.name = name};
     const char *proof = text_or_null(r, "a caller's proof");
     struct troupe_bytes claims = value(r);
     caller.claims = claims.len == 0 ? NULL : (const char *)arena_copy(&r->arena, claims).data;
@@ -215,6 +216,7 @@ static void read_caller(struct run *r)
            strcmp(behalf_proof_word(caller.proof), proof) != 0)
         caller.proof++;
     const char *why = caller__set(r->w, &caller);
+    r->w->p->is_trusted = troupe_bytes_equal(value(r), troupe_bytes_of("true"));
     if (why != NULL)
         fail(r, "%s", why);
 }
@@ -267,7 +269,7 @@ static struct call read_call(struct run *r)
     const char *why;
     c.request = value(r);
     r->w->timeout_ms = (uint32_t)number_or(r, "the time limit", 0);
-    read_caller(r);
+    read_caller(r, text_or_null(r, "a caller's name"));
     if (has_failed(r))
         return c;
     (void)name_parse(troupe_bytes_of(c.entity), &kind, &id, &why);
@@ -519,9 +521,42 @@ static void run_watch(struct run *r)
     const char *why = watchers__check(name, user);
     if (why != NULL)
         fail(r, "%s", why);
+    read_caller(r, user);
     if (has_failed(r))
         return;
     world_watch(r->w, name, user);
+    json_text_put_uint(&r->out, r->w->p->latest_watcher->number);
+    rest(r);
+}
+
+/* Reads the number of a watch. Returns NULL if there is no such watch. */
+static struct watcher *read_watcher(struct run *r)
+{
+    uint64_t n = number(r, "the watch number");
+    struct watcher *u = r->w->p->latest_watcher;
+    while (u != NULL && u->number != n)
+        u = u->earlier;
+    if (u == NULL)
+        fail(r, "watch %llu does not exist", (unsigned long long)n);
+    return u;
+}
+
+static void run_watch_error(struct run *r)
+{
+    const struct watcher *u = read_watcher(r);
+    if (u == NULL || u->status == TROUPE_OK)
+        return;
+    json_text_put_literal(&r->out, "[");
+    put_text(r, NULL, troupe_status_name((int)u->status));
+    put_text(r, NULL, u->text);
+    json_text_put_literal(&r->out, "]");
+}
+
+static void run_close_watch(struct run *r)
+{
+    struct watcher *u = read_watcher(r);
+    if (u != NULL)
+        watchers__close(r->w, u);
     rest(r);
 }
 
@@ -753,6 +788,8 @@ static const struct {
     {"lose_attempt", run_lose_attempt},
     {"watch", run_watch},
     {"unwatch", run_unwatch},
+    {"watch_error", run_watch_error},
+    {"close_watch", run_close_watch},
     {"sent", run_sent},
     {"published", run_published},
     {"participants", run_participants},

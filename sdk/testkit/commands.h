@@ -5,9 +5,10 @@
  * when all is done that needs no waiting. A task that never waits has then ended, and its outcome
  * is delivered; other tasks keep running.
  *
- * ["call", entity, method, request, timeout_ms, user, proof, claims, through, on_behalf]
+ * ["call", entity, method, request, timeout_ms, user, proof, claims, through, on_behalf, trusted]
  *     If on_behalf is true, the call comes from an entity, and may reach internal methods. The
- *     user may still be null. "begin" has the same arguments. The method may be "$entries".
+ *     user may still be null. If trusted is true, no policy applies. "begin" has the same
+ *     arguments. The method may be "$entries", "$view" or "$output".
  * ["call", entity, "$transaction", [[entity, method, request], ...], timeout_ms, ...]
  *     Runs a client's transaction; `entity` is that of its first call. The reply is a list with one
  *     reply for each call.
@@ -18,8 +19,11 @@
  *     in struct world_task. `input` and `output` are JSON values, and `status` is a name.
  * ["lose_attempt", entity, task, label]
  *     See world_task_lose. The attempt gets `cancel`. It is an error if no such attempt runs.
- * ["watch", entity, user], ["unwatch", entity, user]
+ * ["watch", entity, user, proof, claims, through], ["unwatch", entity, user]
  *     See world_watch. It is an error to unwatch as a user who is not watching.
+ * ["watch_error", n], ["close_watch", n]
+ *     Take the number that "watch" has returned. The error is null, or [status, text] if a policy
+ *     has refused or ended the watch.
  * ["reminders", entity]
  *     Omits tasks. Only a calendar reminder has the members `cron` and `zone`.
  * ["published"]

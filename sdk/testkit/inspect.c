@@ -100,7 +100,7 @@ bool look__call(struct world *w, const struct place *at, const char *method,
         .kind = at->kind, .id = at->id, .method = troupe_bytes_of(method), .payload = payload};
     if (!world__enter(w))
         world__misuse("%s", w->p->text);
-    struct testcluster_peer *peer = testcluster_begin(&w->p->t, w->p->node, &call, 1, 5000);
+    struct testcluster_peer *peer = calls__begin_trusted(w, &call, 5000);
     while (testcluster_answered(peer) == NULL)
         (void)world__once(w, w->p->t.now.mono_ns + 1000 * TESTCLUSTER_MS);
     const struct rpc_result *result = &testcluster_answered(peer)->results[0];

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/task_event.h"
+#include "node/runtime/runtime_impl.h"
 #include "proto/pack.h"
 #include "proto/unpack.h"
 #include "sdk/testkit/world_impl.h"
@@ -67,7 +68,7 @@ void world_publish(struct world *w, const char *topic, struct troupe_bytes paylo
                             .id = troupe_bytes_of(topic),
                             .method = troupe_bytes_of("publish"),
                             .payload = pack_message(&w->p->shown, &request.base)};
-    struct testcluster_peer *peer = testcluster_begin(&w->p->t, w->p->node, &call, 1, PUBLISH_MS);
+    struct testcluster_peer *peer = calls__begin_trusted(w, &call, PUBLISH_MS);
     while (testcluster_answered(peer) == NULL)
         (void)world__once(w, w->p->t.now.mono_ns + 1000 * TESTCLUSTER_MS);
     testcluster_end(peer);
@@ -78,7 +79,11 @@ struct troupe_bytes world_view_bytes(struct world *w, const char *entity)
 {
     struct troupe_bytes view;
     struct place at = look__find(w, entity);
-    return look__ask(w, &at, "$view", &view) ? view : troupe_bytes(NULL, 0);
+    if (at.rt == NULL || !kinds_named(&at.rt->kinds, at.kind)->is_protected)
+        return look__ask(w, &at, "$view", &view) ? view : troupe_bytes(NULL, 0);
+    if (world_call(w, entity, "$view", NULL) != TROUPE_OK)
+        return troupe_bytes(NULL, 0);
+    return arena_copy(&w->p->shown, w->payload);
 }
 
 const void *world_view(struct world *w, const char *entity)

@@ -15,7 +15,6 @@ static void begin_poll(struct world *w, struct watcher *u)
     struct testcluster *t = &w->p->t;
     Troupe__Rpc__Watch watch = TROUPE__RPC__WATCH__INIT, *watches = &watch;
     Troupe__Rpc__PollRequest request = TROUPE__RPC__POLL_REQUEST__INIT;
-    const struct troupe_caller caller = {.name = u->user, .proof = TROUPE_PROOF_JWT};
     struct arena arena;
     u->node = w->p->second == TESTCLUSTER_NODES_MAX ? w->p->node : w->p->second;
     u->run = t->nodes[u->node].run;
@@ -30,7 +29,7 @@ static void begin_poll(struct world *w, struct watcher *u)
                             .id = troupe_bytes_of(u->topic),
                             .method = troupe_bytes_of("poll"),
                             .payload = pack_message(&arena, &request.base)};
-    t->caller = &caller;
+    t->caller = &u->user;
     u->poll = testcluster_begin(t, u->node, &call, 1, POLL_MS);
     u->poll->request.caller_left = &u->left;
     t->caller = NULL;
@@ -44,6 +43,12 @@ static void end_poll(struct world *w, struct watcher *u)
     if (rpc->results_n == 1 && rpc->results[0].status == TROUPE_OK)
         reply = troupe__rpc__poll_reply__unpack(NULL, rpc->results[0].payload.len,
                                                 rpc->results[0].payload.data);
+    if (rpc->results_n == 1 && rpc->results[0].status == TROUPE_PERMISSION_DENIED) {
+        struct troupe_bytes text = rpc->results[0].message;
+        u->status = TROUPE_PERMISSION_DENIED;
+        u->text = world__print(&w->p->lasting, "%.*s", (int)text.len, (const char *)text.data);
+        u->left = true;
+    }
     if (reply == NULL)
         u->retry_ns = w->p->t.now.mono_ns + RETRY_MS * TESTCLUSTER_MS;
     else if (reply->n_news > 0)

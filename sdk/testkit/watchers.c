@@ -24,6 +24,26 @@ const char *watchers__check(const char *entity, const char *user)
     return NULL;
 }
 
+/* Returns the test's caller if that has the user's name, so that its claims count. */
+static struct troupe_caller identity_of(struct world *w, const char *user)
+{
+    struct troupe_bytes behalf =
+        arena_copy(&w->p->lasting, troupe_bytes(w->p->caller, w->p->caller_len));
+    if (behalf.data == NULL)
+        world__misuse("out of memory");
+    struct troupe_caller caller = behalf_read(behalf);
+    caller.on_behalf = false;
+    if (strcmp(caller.name, user) == 0)
+        return caller;
+    return (struct troupe_caller){.name = world__print(&w->p->lasting, "%s", user),
+                                  .proof = TROUPE_PROOF_JWT};
+}
+
+static bool is_watch_of(const struct watcher *u, const char *topic, const char *user)
+{
+    return strcmp(u->topic, topic) == 0 && strcmp(u->user.name, user) == 0;
+}
+
 void world_watch(struct world *w, const char *entity, const char *user)
 {
     const char *why = watchers__check(entity, user);
@@ -31,22 +51,39 @@ void world_watch(struct world *w, const char *entity, const char *user)
     if (why != NULL || u == NULL)
         world__misuse("world_watch: %s", why == NULL ? "out of memory" : why);
     u->topic = topic_of(w, entity);
-    u->user = world__print(&w->p->lasting, "%s", user);
+    u->user = identity_of(w, user);
+    u->earlier = w->p->latest_watcher;
+    u->number = u->earlier == NULL ? 1 : u->earlier->number + 1;
     u->next = w->p->watchers;
-    w->p->watchers = u;
+    w->p->watchers = w->p->latest_watcher = u;
     world_advance(w, ARRIVE_MS);
+}
+
+void watchers__close(struct world *w, struct watcher *u)
+{
+    u->left = true;
+    while (u->poll != NULL)
+        world_advance(w, STEP_MS);
 }
 
 bool world_unwatch(struct world *w, const char *entity, const char *user)
 {
     const char *topic = topic_of(w, entity);
     struct watcher *u = w->p->watchers;
-    while (u != NULL && (u->left || strcmp(u->topic, topic) != 0 || strcmp(u->user, user) != 0))
+    while (u != NULL && (u->left || !is_watch_of(u, topic, user)))
         u = u->next;
     if (u == NULL)
         return false;
-    u->left = true;
-    while (u->poll != NULL)
-        world_advance(w, STEP_MS);
+    watchers__close(w, u);
     return true;
+}
+
+enum troupe_status world_watch_status(struct world *w, const char *entity, const char *user)
+{
+    const char *topic = topic_of(w, entity);
+    for (const struct watcher *u = w->p->latest_watcher; u != NULL; u = u->earlier) {
+        if (is_watch_of(u, topic, user))
+            return u->status;
+    }
+    world__misuse("world_watch_status: %s has never watched %s", user, entity);
 }

@@ -42,6 +42,7 @@ struct asked {
     struct arena arena; /* of the call: it may be made again */
     struct rpc_call call;
     struct troupe_caller caller;
+    bool is_trusted;
     const struct troupe_method *method;
     struct testcluster_peer *peer;
     uint32_t node, run; /* of the test cluster, that had it */
@@ -159,7 +160,7 @@ struct world_private {
     struct arena request;             /* the payload of the next call */
     uint8_t caller[BEHALF_BYTES_MAX]; /* of the next call: proto/behalf.h */
     size_t caller_len;
-    bool on_behalf;
+    bool on_behalf, is_trusted;
 
     struct record *records[WORLD_RECORDS];
     struct world_run slowest;
@@ -179,7 +180,8 @@ struct world_private {
     struct arena lasting; /* holds declarations and watchers until the world closes */
     struct task_declaration *declarations;
     struct watcher *watchers;
-    uint64_t watched_until_ns; /* time may not leap before this */
+    struct watcher *latest_watcher; /* open or not */
+    uint64_t watched_until_ns;      /* time may not leap before this */
 };
 
 /* ---- report.c ---- */
@@ -285,7 +287,12 @@ void world__restart_task_worker(struct world *w, uint32_t n, uint64_t worker);
 
 struct watcher {
     struct watcher *next;
-    const char *topic, *user;
+    struct watcher *earlier; /* links all watchers, including the closed ones */
+    uint64_t number;         /* from 1, in the order of opening */
+    const char *topic;
+    struct troupe_caller user;
+    enum troupe_status status; /* not OK: a policy has ended the watch */
+    const char *text;          /* the message for `status` */
     char token[WORLD_NAME_BYTES];
     struct testcluster_peer *poll; /* NULL: none is in progress */
     uint32_t node, run;            /* where the poll is */
@@ -295,6 +302,8 @@ struct watcher {
 
 /* Renews the polls that have ended. */
 void watchers__poll(struct world *w);
+/* Closes a watch, unless it has ended. */
+void watchers__close(struct world *w, struct watcher *u);
 /* Returns why the user cannot watch the entity, or NULL. */
 const char *watchers__check(const char *entity, const char *user);
 
@@ -334,6 +343,9 @@ enum troupe_status calls__call(struct world *w, const char *entity, const struct
                                struct troupe_bytes payload);
 uint64_t calls__begin(struct world *w, const char *entity, const char *method,
                       struct troupe_bytes payload);
+/* Begins one of the kit's own calls, which no policy checks. */
+struct testcluster_peer *calls__begin_trusted(struct world *w, struct rpc_call *call,
+                                              uint32_t timeout_ms);
 /* The handler of a call of the test has returned. */
 void calls__ran(struct world *w, uint64_t sequence, int outcome);
 /* Nodes have ended or begun: calls that got lost with one are made again, with their request ids.

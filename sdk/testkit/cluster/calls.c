@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "proto/transaction.h"
 #include "sdk/testkit/cluster/impl.h"
 
 void testcluster_put_caller(struct rpc_request *rpc, const struct troupe_caller *caller)
@@ -11,6 +12,30 @@ void testcluster_put_caller(struct rpc_request *rpc, const struct troupe_caller 
     rpc->proof = (uint8_t)caller->proof;
     rpc->claims = troupe_bytes_of(caller->claims == NULL ? "" : caller->claims);
     rpc->through = troupe_bytes_of(caller->through == NULL ? "" : caller->through);
+}
+
+static void bypass_policy(struct testcluster_peer *p, size_t i)
+{
+    p->request.calls[i].access = ACCESS_BYPASS;
+    if (!rpc_call_is_transaction(&p->rpc.calls[i]))
+        return;
+    uint8_t *marks = arena_alloc(&p->arena, RPC_TRANSACTION_CALLS_MAX);
+    INVARIANT(marks != NULL);
+    p->request.calls[i].inner_access = memset(marks, ACCESS_BYPASS, RPC_TRANSACTION_CALLS_MAX);
+}
+
+/* Recognizes a forwarded call by its sequence number and method. */
+void testcluster__mark_trusted(const struct testcluster *t, struct testcluster_peer *p)
+{
+    for (struct list *at = t->peers.next; t->has_trusted && at != &t->peers; at = at->next) {
+        const struct testcluster_peer *client = LIST_ENTRY(at, struct testcluster_peer, link);
+        for (size_t i = 0; client->is_trusted && client->done_ns == 0 && i < p->rpc.calls_n; i++) {
+            const struct rpc_call *trusted = &client->rpc.calls[0], *call = &p->rpc.calls[i];
+            if (call->sequence == trusted->sequence &&
+                troupe_bytes_equal(call->method, trusted->method))
+                bypass_policy(p, i);
+        }
+    }
 }
 
 struct testcluster_peer *testcluster_begin(struct testcluster *t, uint32_t n,
@@ -30,6 +55,11 @@ struct testcluster_peer *testcluster_begin(struct testcluster *t, uint32_t n,
         rpc.cluster_uid = troupe_bytes_of(t->cluster_uid);
     struct testcluster_peer *p = testcluster__peer_new(t, &rpc);
     p->is_client = true;
+    if (t->trusts) {
+        INVARIANT(calls_n == 1);
+        p->is_trusted = t->has_trusted = true;
+        bypass_policy(p, 0);
+    }
     p->request.from_peer = t->as_node;
     p->request.from_entity = t->caller != NULL && t->caller->on_behalf;
     p->request.speaker = t->speaker;

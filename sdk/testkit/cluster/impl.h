@@ -37,6 +37,7 @@ struct testcluster_peer {
     struct rpc_request rpc;
     struct list link; /* in testcluster.peers */
     bool is_client;
+    bool is_trusted;                 /* a client's call that bypasses policies */
     struct runtime_peer_request *of; /* NULL: a client's, or of a node that is no more */
     uint32_t from, from_run;
     uint32_t in;                /* the node that has it now, or TESTCLUSTER_NODES_MAX */
@@ -50,6 +51,11 @@ struct testcluster_peer {
 void testcluster__push(struct testcluster *t, struct testcluster_event event);
 /* The node is told, and what it wants done then is done. */
 void testcluster__step(struct testcluster *t, uint32_t n, const struct runtime_event *event);
+
+/* ---- calls.c ---- */
+
+/* Exempts the calls of trusted clients from policies, as the ACL of each node would. */
+void testcluster__mark_trusted(const struct testcluster *t, struct testcluster_peer *p);
 
 /* ---- store.c ---- */
 

@@ -120,8 +120,10 @@ struct testcluster {
     bool store_down;
     bool trace; /* the runtimes' log, to stdout */
     const struct troupe_caller
-        *caller; /* of clients' calls, as authentication would find him; NULL: nobody. With
-                    on_behalf the calls are an entity's, and name their caller themselves. */
+        *caller;      /* of clients' calls, as authentication would find him; NULL: nobody. With
+                         on_behalf the calls are an entity's, and name their caller themselves. */
+    bool trusts;      /* clients' calls bypass policies; only for requests of one call */
+    bool has_trusted; /* private: there was such a call */
     const char *traceparent; /* of clients' calls; NULL: none */
     uint64_t spent_ns;       /* by handlers, in the step under way: they may add to it */
     uint64_t forwarded;      /* peer requests delivered */

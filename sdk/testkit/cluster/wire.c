@@ -74,6 +74,7 @@ struct testcluster_peer *testcluster__peer_new(struct testcluster *t, const stru
     INVARIANT(rc == 0);
     p->request.data = p;
     p->in = TESTCLUSTER_NODES_MAX;
+    testcluster__mark_trusted(t, p);
     list_init(&p->link);
     list_push(&t->peers, &p->link);
     return p;

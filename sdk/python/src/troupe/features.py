@@ -16,19 +16,20 @@ class NodeTooOld(Exception):
     """The node lacks a feature that the application needs."""
 
 
-def _message(feature: str, user: str) -> str:
+def why_missing(feature: str, user: str) -> str:
+    """Return the error message for a feature that the node lacks."""
     return f'{user} needs the node feature "{feature}"; upgrade the node to Troupe {_SINCE[feature]} or later'
 
 
 def need(feature: str, user: str) -> None:
     """Make the worker exit on a node without a feature. ``user`` names the code that needs it."""
-    _needed.setdefault(feature, _message(feature, user))
+    _needed.setdefault(feature, why_missing(feature, user))
 
 
 def use(feature: str, user: str) -> None:
     """Raise NodeTooOld if the node lacks a feature whose use shows only during a call."""
     if feature in _missing:
-        raise NodeTooOld(_message(feature, user))
+        raise NodeTooOld(why_missing(feature, user))
 
 
 def adopt(features: frozenset[str]) -> None:

@@ -136,7 +136,7 @@ class Calls(unittest.TestCase):
             def upgrade(cls, state: dict[str, Any], version: int) -> dict[str, Any]:
                 return {"user": state["buyer"]}
 
-        calls = ["upgrade", "", None, 0, 1, {}], roles("ann", "bob")
+        calls: Any = ["upgrade", "", None, 0, 1, {}], roles("ann", "bob")
         self.assertEqual(
             ["read", ["", ["buyer"], []], None, []], self.invoke(Newer, {"buyer": "ann"}, *calls)[1]
         )
@@ -172,8 +172,8 @@ class Calls(unittest.TestCase):
             self.assertEqual([DENIED], self.invoke(cls, None, call("ann", "edit")))
 
     def test_a_method_that_misbehaves_denies_and_leaves_no_trace(self) -> None:
-        calls = call("ann", "edit"), ["call", "edit", None, 0, 1, {}], roles("ann")
-        edited = ["durable", None, {"n": 1, "tags": []}, []]
+        calls: Any = call("ann", "edit"), ["call", "edit", None, 0, 1, {}], roles("ann")
+        edited: Any = ["durable", None, {"n": 1, "tags": []}, []]
         for kinds, error in [
             (notes(True), "must be a str"),
             (notes(["owner", 1]), "must be a str"),

@@ -5,6 +5,7 @@ import unittest
 from contextlib import closing
 from enum import Enum
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 from uuid import UUID
 
@@ -57,7 +58,9 @@ class Declaration(unittest.TestCase):
     def test_a_parent_can_have_a_uuid(self) -> None:
         rules, id = kind_of(Folder).policy, UUID(int=7)
         assert rules is not None
-        self.assertEqual(["", str(id)], [rules.parent_id(Folder(up=up)) for up in (None, id)])
+        self.assertEqual(
+            ["", str(id)], [rules.parent_id(SimpleNamespace(up=up)) for up in (None, id)]
+        )
 
     def test_invalid_options_are_errors(self) -> None:
         cases: list[tuple[Any, str]] = [

@@ -132,7 +132,7 @@ export const POLICY: OptionRules<PolicyOptions> = {
 
 export const WORLD_CALL: OptionRules<CallTerms> = {
   title: "world.get",
-  known: { timeout: TIMEOUT_NAMES, caller: "user as asuser" },
+  known: { timeout: TIMEOUT_NAMES, caller: "user as asuser", trusted: "bypass" },
   misplaced: [["claims proof onbehalf", "pass it inside `caller`"]],
 };
 

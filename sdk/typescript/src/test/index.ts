@@ -1,4 +1,5 @@
 export type { Participant, ParticipantFailure } from "./participants.ts";
+export type { Watcher } from "./watchers.ts";
 export {
   type CallTerms,
   type InWorld,
@@ -7,7 +8,6 @@ export {
   type Reminder,
   type Sent,
   type Unsent,
-  type Watcher,
   World,
   type WorldOptions,
 } from "./world.ts";

@@ -1,4 +1,5 @@
 /** The world of a test, and what it tells of its entities. */
+import { Refused } from "../errors.ts";
 import { allowProxies, Opaque, unwrap } from "../opaque.ts";
 import { checkOptions, checkOptionsIfObject } from "../options/check.ts";
 import { WHICH_TASK, WORLD, WORLD_CALL, WORLD_CALLER, WORLD_PUT } from "../options/entities.ts";
@@ -23,6 +24,7 @@ import { Faults } from "./faults.ts";
 import { Hand } from "./hand.ts";
 import { type Participant, type ParticipantFailure, failEach } from "./participants.ts";
 import { Program } from "./program.ts";
+import { GuardedWatchers, type Watcher } from "./watchers.ts";
 
 /** Options for a test world. */
 export interface WorldOptions {
@@ -39,10 +41,12 @@ export interface CallTerms {
   /** The timeout in ms of virtual time. Default: 5000. */
   timeout?: number;
   /**
-   * The caller: `"ann"`, or `{ name: "ann", claims: { shop: 7 } }`. `proof` defaults to `"jwt"`. No ACL is checked.
-   * Internal methods need `{ onBehalf: true }`.
+   * The caller: `"ann"`, or `{ name: "ann", claims: { shop: 7 } }`. `proof` defaults to `"jwt"`. Policies apply,
+   * but no ACL. Internal methods need `{ onBehalf: true }`.
    */
   caller?: string | Partial<Caller>;
+  /** If `true`, policies do not apply, as for a client with `$bypass`. Use it to set up a state. */
+  trusted?: boolean;
 }
 
 /** An event that an entity has published. */
@@ -105,24 +109,25 @@ export interface PendingTask {
   onBehalfOf?: string;
 }
 
-/** A user's connection to an entity, from {@link World.watch}. */
-export interface Watcher {
-  /** Closes the connection. After the user's last one, advance the time by 10 s to see `onUnwatch`. */
-  close(): Promise<void>;
-}
-
 /** Returns how long a call may take, and who makes it, as JSON. */
 function wordsOf(terms: CallTerms): string[] {
   checkOptions(WORLD_CALL, terms);
-  const { timeout = 5000, caller = {} } = terms;
+  const { timeout = 5000, caller = {}, trusted } = terms;
   checkOptionsIfObject(WORLD_CALLER, caller);
   const { name, proof, claims, through, onBehalf } =
     typeof caller === "string" ? ({ name: caller } as Partial<Caller>) : caller;
-  return [timeout, name, proof, claims, through, onBehalf].map((word) => write(word ?? null, "a caller"));
+  return [timeout, name, proof, claims, through, onBehalf, trusted].map((word) => write(word ?? null, "a caller"));
 }
 
 function behalfOf(caller: string): { onBehalfOf?: string } {
   return caller === "" ? {} : { onBehalfOf: caller };
+}
+
+/** The entity and the caller for which a proxy stands. */
+interface Named {
+  name: string;
+  kind: Kind;
+  terms: CallTerms;
 }
 
 declare const of: unique symbol;
@@ -164,8 +169,9 @@ export class World extends Opaque {
   readonly #faults = new Faults();
   readonly #program: Program;
   readonly #hand: Hand;
-  readonly #names = new WeakMap<object, { name: string; kind: Kind }>();
+  readonly #names = new WeakMap<object, Named>();
   readonly #awaited: string[] = []; // calls whose answers are still to be asked for
+  readonly #watchers = new GuardedWatchers((...words) => this.#tell(...words));
   #hear: (message: Message) => void = () => {};
   #last: Promise<unknown>;
   #closed = false;
@@ -186,6 +192,10 @@ export class World extends Opaque {
     for (const [name, task] of named) this.#declare(name, task);
   }
 
+  get #hasPolicy(): boolean {
+    return [...this.#kinds.values()].some(({ policy }) => policy !== undefined);
+  }
+
   // ---- commands ----
 
   /** Waits for the next answer of the world. */
@@ -193,6 +203,8 @@ export class World extends Opaque {
     const answer = new Promise<any>((resolve, reject) => {
       this.#hear = (message) => {
         if (message.type === "result") resolve(message.value);
+        else if (message.type === "welcome" && this.#hasPolicy && !message.features.has("access"))
+          reject(new Error(whyMissing("access", "a policy")));
         else if (message.type === "welcome") resolve(undefined);
         else if (message.type === "error") reject(new Error(message.text));
         else if (message.type === "refused") reject(new Error(`troupe-world: ${message.reason}`));
@@ -225,6 +237,7 @@ export class World extends Opaque {
   /** Does as `#tell` does, and throws what has gone wrong without anybody hearing of it. */
   async #do(command: string, ...words: (string | undefined)[]): Promise<any> {
     const result = await this.#tell(command, ...words);
+    await this.#watchers.update();
     this.#faults.check(this.#awaited);
     return result;
   }
@@ -250,7 +263,7 @@ export class World extends Opaque {
     const entity: object = standIn(own, id, (_, { outside }, request) =>
       this.#call(name, outside, write(request, "the request"), terms),
     );
-    this.#names.set(entity, { name, kind: own });
+    this.#names.set(entity, { name, kind: own, terms });
     return entity as InWorld<K>;
   }
 
@@ -280,6 +293,7 @@ export class World extends Opaque {
     this.#awaited.push(...titles);
     return new Begun(async () => {
       const { status, reply, cause } = decodeEnding(await this.#tell("wait", String(await number)));
+      await this.#watchers.update();
       for (const title of titles) this.#awaited.splice(this.#awaited.indexOf(title), 1);
       if (status !== "OK") {
         const refusal = this.#faults.refusal(status, reply, cause);
@@ -291,7 +305,7 @@ export class World extends Opaque {
     });
   }
 
-  #named(entity: AnyInWorld): { name: string; kind: Kind } {
+  #named(entity: AnyInWorld): Named {
     const known = this.#names.get(unwrap(entity));
     if (known === undefined) throw new TypeError('expected an entity of this world, such as world.get(Venue, "opera")');
     return known;
@@ -350,9 +364,17 @@ export class World extends Opaque {
     return (await this.#tell("state", this.#nameOf(entity))) !== null;
   }
 
-  /** Returns the entity's view, or `null` if it has none yet. */
+  /** Returns the entity's view, or `null` if it has none yet. A policy applies to the proxy's caller. */
   view(entity: AnyInWorld): Promise<any> {
-    return this.#tell("view", this.#nameOf(entity));
+    const { name, kind, terms } = this.#named(entity);
+    if (kind.policy === undefined) return this.#tell("view", this.#nameOf(entity));
+    return this.#call(name, "$view", "null", terms).then(
+      (view) => view ?? null,
+      (error: unknown) => {
+        if (error instanceof Refused && error.status === "NOT_FOUND") return null;
+        throw error;
+      },
+    );
   }
 
   /** Returns an entity's reminders, earliest first. */
@@ -402,17 +424,21 @@ export class World extends Opaque {
     await this.#tell("forget");
   }
 
-  /** Publishes an event as an external client would. */
+  /** Publishes an event as a trusted external client would. */
   async publish(topic: string, event: unknown): Promise<void> {
     await this.#do("publish", write(topic, "a topic"), write(event, "event"));
   }
 
-  /** Starts watching an entity as a user, which runs `onWatch`. */
-  async watch(entity: AnyInWorld, user: string): Promise<Watcher> {
-    const words = [this.#nameOf(entity), write(user, "a user")];
+  /** Starts watching an entity as a user, which runs `onWatch`. Default: the proxy's caller. Rejects if that is denied. */
+  async watch(entity: AnyInWorld, user?: string | Partial<Caller>): Promise<Watcher> {
+    const { kind, terms } = this.#named(entity);
+    const [, name, ...identity] = wordsOf({ caller: user ?? terms.caller ?? {} });
+    const words = [this.#nameOf(entity), name];
+    const number: unknown = await this.#do("watch", ...words, ...identity);
+    if (kind.policy !== undefined) return this.#watchers.add(String(number), (...words) => this.#do(...words));
     let closed: Promise<unknown> | undefined;
-    await this.#do("watch", ...words);
     return {
+      error: undefined,
       close: async () => {
         await (closed ??= this.#do("unwatch", ...words));
       },
@@ -442,6 +468,13 @@ export class World extends Opaque {
       input: task.input ?? undefined,
       ...behalfOf(caller),
     }));
+  }
+
+  /** Returns the output of an entity's running tasks, as a client reads it. A policy applies to the proxy's caller. */
+  async output(entity: AnyInWorld): Promise<{ name: string; label: string; items: any[] }[]> {
+    const { name, terms } = this.#named(entity);
+    const { tasks }: { tasks: any[] } = await this.#call(name, "$output", "null", terms);
+    return tasks.map(({ name, label, items }) => ({ name, label, items }));
   }
 
   /** Loses a running attempt, as if its worker had died. Default: the entity's first running attempt. */
@@ -573,6 +606,7 @@ export class World extends Opaque {
     if (this.#closed) return;
     await this.#last;
     this.#closed = true;
+    this.#watchers.clear();
     this.#program.busy(true);
     this.#program.connection.end();
     this.#hand.tasks.abortAll();

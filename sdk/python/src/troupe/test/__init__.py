@@ -13,16 +13,19 @@ and moves work as in production. Methods run in the test's thread, so breakpoint
 method's exception becomes the cause of the error that the test receives.
 """
 
-from .tasks import PendingTask
+from .tasks import Output, PendingTask
+from .watchers import Watcher
 from .world import Begun, Participant, Published, Reminder, Sent, Unsent, World
 
 __all__ = [
     "Begun",
+    "Output",
     "Participant",
     "PendingTask",
     "Published",
     "Reminder",
     "Sent",
     "Unsent",
+    "Watcher",
     "World",
 ]

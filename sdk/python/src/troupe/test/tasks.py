@@ -37,6 +37,15 @@ class PendingTask:
     on_behalf_of: str  # the name of a caller
 
 
+@dataclass(frozen=True)
+class Output:
+    """The output of a running task, as a client reads it."""
+
+    name: str
+    label: str
+    items: list[Any]  # as JSON values
+
+
 class _TaskLine(Connection):
     def __init__(self, line: Connection) -> None:
         self.link, self.pid, self._line = line.link, line.pid, line

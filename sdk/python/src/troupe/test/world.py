@@ -18,8 +18,9 @@ from ..client.transactions import Part, Transaction
 from ..connection import Closed
 from ..durations import Duration, milliseconds
 from ..entity import Entity, copy_of, kind_of
-from ..errors import Internal, Refused, refused
+from ..errors import Internal, NotFound, Refused, refused
 from ..faults import Mistake, TookTooLong
+from ..features import why_missing
 from ..fields import WATCHERS
 from ..frames import (
     Answers,
@@ -42,7 +43,8 @@ from ..worker import Worker
 from .faults import Faults
 from .loop import WorldLoop, apart
 from .program import Line
-from .tasks import PendingTask, WorldRunner
+from .tasks import Output, PendingTask, WorldRunner
+from .watchers import Watcher
 
 if TYPE_CHECKING:
     from typing_extensions import Self
@@ -134,7 +136,8 @@ class Begun(Coroutine[Any, Any, T]):
 class _Entity(Calls):
     """Stands for an entity of a world."""
 
-    __slots__ = ()
+    __slots__ = ("__troupe_terms__",)
+    __troupe_terms__: list[str]  # of its calls; see `_terms`
 
     def __getattr__(self, name: str) -> Callable[..., Any]:
         if name in self._kind.fields.members:
@@ -171,11 +174,15 @@ def _name(entity: Entity | None) -> str:
     raise TypeError(f'expected an entity of a world, such as world(Venue, "opera"), not {entity!r}')
 
 
-def _terms(timeout: Duration, caller: Caller | str | None) -> list[str]:
+def _terms(timeout: Duration, caller: Caller | str | None, trusted: bool = False) -> list[str]:
     """Return how long a call may take, and who makes it, as JSON."""
     who = caller if isinstance(caller, Caller) else Caller(caller or "")
-    words = (who.name, who.proof, dict(who.claims), who.through, who.on_behalf)
+    words = (who.name, who.proof, dict(who.claims), who.through, who.on_behalf, trusted)
     return [str(milliseconds(timeout)), *map(write, words)]
+
+
+def _terms_of(entity: Entity) -> list[str]:
+    return cast(_Entity, entity).__troupe_terms__
 
 
 class World:
@@ -245,7 +252,10 @@ class World:
         elif isinstance(message, Welcome):
             features = message.features & {"causes", "finishes"}  # tasks get no welcome
             self._hand.errands.host.features = self._runner.features = features
-            self._answers.append(("welcome", None))
+            if "access" in message.features or not any(k.policy for k in self._kinds.values()):
+                self._answers.append(("welcome", None))
+            else:
+                self._answers.append(("refused", why_missing("access", "a policy")))
         elif isinstance(message, Unwelcome):
             self._answers.append(("refused", message.reason))
         elif isinstance(message, Do) and self._loop is not None:
@@ -358,32 +368,50 @@ class World:
 
     # ---- entities ----
 
-    def _stand_in(self, cls: type[Entity], id: str, leave: Callable[..., Any]) -> Any:
+    def _stand_in(
+        self, cls: type[Entity], id: str, terms: list[str], leave: Callable[..., Any]
+    ) -> Any:
         kind = self._kinds.get(kind_of(cls).name)
         if kind is None or kind.cls is not cls:
             raise ValueError(f"this world has no {cls.__name__}: World({cls.__name__}, …)")
-        return _Entity(kind, id, partial(leave, write(f"{kind.name}/{id}")))
+        entity = _Entity(kind, id, partial(leave, write(f"{kind.name}/{id}")))
+        entity.__troupe_terms__ = terms
+        return entity
 
     def __call__(
-        self, kind: type[E], id: str, *, timeout: Duration = 5, caller: Caller | str | None = None
+        self,
+        kind: type[E],
+        id: str,
+        *,
+        timeout: Duration = 5,
+        caller: Caller | str | None = None,
+        trusted: bool = False,
     ) -> E:
         """Return a proxy for calling an entity: ``world(Venue, "opera").free()``.
 
         A rejected call raises the method's exception, such as ``NotFound``.
 
         ``caller`` sets the caller: ``"ann"``, or ``Caller("ann", claims={"shop": 7})``. ``proof``
-        defaults to ``"jwt"``. No ACL is checked. ``Caller(on_behalf=True)`` can call internal
-        methods.
+        defaults to ``"jwt"``. ``Caller(on_behalf=True)`` can call internal methods.
+
+        Policies apply, but no ACL. Use ``trusted=True`` to bypass them and set up a state.
         """
+        terms = _terms(timeout, caller, trusted)
 
         def leave(name: str, method: Method, request: str) -> Any:
-            answer = self._tell("call", name, write(method.name), request, *_terms(timeout, caller))
+            answer = self._tell("call", name, write(method.name), request, *terms)
             return self._reply(method, answer)
 
-        return cast(E, self._stand_in(kind, id, leave))
+        return cast(E, self._stand_in(kind, id, terms, leave))
 
     def begin(
-        self, kind: type[E], id: str, *, timeout: Duration = 5, caller: Caller | str | None = None
+        self,
+        kind: type[E],
+        id: str,
+        *,
+        timeout: Duration = 5,
+        caller: Caller | str | None = None,
+        trusted: bool = False,
     ) -> type[E]:
         """Return an entity proxy whose calls do not wait for the reply.
 
@@ -393,11 +421,12 @@ class World:
 
         Use :meth:`wait` to get the reply.
         """
+        terms = _terms(timeout, caller, trusted)
 
         def leave(name: str, method: Method, request: str) -> Begun[Any]:
             call = (read(name), method.name)
             self._faults.awaited.append(call)
-            number = self._do("begin", name, write(method.name), request, *_terms(timeout, caller))
+            number = self._do("begin", name, write(method.name), request, *terms)
 
             def wait() -> Any:
                 answer = self._tell("wait", str(number))
@@ -406,7 +435,7 @@ class World:
 
             return Begun(wait)
 
-        return cast("type[E]", self._stand_in(kind, id, leave))
+        return cast("type[E]", self._stand_in(kind, id, terms, leave))
 
     def wait(self, begun: Coroutine[Any, Any, T]) -> T:
         """Advance time until a :meth:`begin` call completes, and return its reply.
@@ -421,7 +450,7 @@ class World:
     # ---- transactions ----
 
     def transaction(
-        self, *, timeout: Duration = 5, caller: Caller | str | None = None
+        self, *, timeout: Duration = 5, caller: Caller | str | None = None, trusted: bool = False
     ) -> Transaction:
         """Collect calls that take effect together or not at all, like ``Client.transaction``.
 
@@ -429,7 +458,7 @@ class World:
         """
 
         def run(parts: list[Part]) -> list[Any]:
-            first, terms = write(parts[0].entity), _terms(timeout, caller)
+            first, terms = write(parts[0].entity), _terms(timeout, caller, trusted)
             calls = ",".join(
                 f"[{write(entity)},{write(method)},{request or 'null'}]"
                 for entity, method, request in parts
@@ -544,9 +573,23 @@ class World:
         return self._tell("state", _name(entity)) is not None
 
     def view(self, entity: Entity) -> Any:
-        """Return the entity's view, or ``None`` if it has none yet."""
-        shown, view = self._tell("view", _name(entity)), self._kind_of(entity).own("view")
+        """Return the entity's view, or ``None`` if it has none yet.
+
+        A policy applies to the proxy's caller.
+        """
+        name, kind = _name(entity), self._kind_of(entity)
+        try:
+            shown = (
+                self._call_built_in(entity, "$view") if kind.policy else self._tell("view", name)
+            )
+        except NotFound:
+            return None
+        view = kind.own("view")
         return shown if shown is None or view is None else view.reply.read(shown)
+
+    def _call_built_in(self, entity: Entity, method: str) -> Any:
+        words = _name(entity), write(method), "null", *_terms_of(entity)
+        return self._answer(*self._tell("call", *words))
 
     def _kind_of(self, entity: Entity) -> Kind:
         return self._kinds[str(entity).partition("/")[0]]
@@ -596,12 +639,21 @@ class World:
         self._tell("forget")
 
     def publish(self, topic: str, event: object) -> None:
-        """Publish an event as an external client would."""
+        """Publish an event as a trusted external client would."""
         self._do("publish", write(topic), write_public(event))
 
-    def watch(self, entity: Entity, user: str) -> None:
-        """Open one watch of an entity as a user. The user's first one runs ``on_watch``."""
-        self._do("watch", _name(entity), write(user))
+    def watch(self, entity: Entity, user: Caller | str | None = None) -> Watcher:
+        """Open one watch of an entity as a user. The user's first one runs ``on_watch``.
+
+        The default user is the proxy's caller. Raises ``PermissionDenied`` if a policy refuses.
+        """
+        name = _name(entity)
+        _, *identity = _terms_of(entity) if user is None else _terms(0, user)
+        number = write(self._do("watch", name, *identity))
+        watcher = Watcher(lambda command: self._do(command, number))
+        if self._kind_of(entity).policy and (error := watcher.error):
+            raise error
+        return watcher
 
     def unwatch(self, entity: Entity, user: str) -> None:
         """Close one of a user's watches. ``on_unwatch`` runs about 5 seconds after the last."""
@@ -615,6 +667,11 @@ class World:
             PendingTask(*(task[member.name] for member in fields(PendingTask)))
             for task in self._do("tasks", _name(entity))
         ]
+
+    def output(self, entity: Entity) -> list[Output]:
+        """Return the output of an entity's running tasks. A policy applies to the proxy's caller."""
+        tasks = self._call_built_in(entity, "$output")["tasks"]
+        return [Output(task["name"], task["label"], task["items"]) for task in tasks]
 
     def stub_task(self, task: TaskFunction[..., Any] | str, function: Callable[..., Any]) -> None:
         """Replace a task's function in this world, from its next attempt on.
