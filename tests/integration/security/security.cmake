@@ -23,3 +23,4 @@ troupe_test_options(test_ports_fuzz LABELS sanitized COST 100)
 troupe_test_options(ports_fuzz_soak GROUP soak COST 100)
 
 troupe_script_test(secret_role SCRIPT secret_role.py ${CMAKE_BINARY_DIR})
+troupe_script_test(acl_policies SCRIPT policies.py ${CMAKE_BINARY_DIR})

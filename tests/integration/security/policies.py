@@ -1,0 +1,278 @@
+"""Tests policies together with the ACL, under `troupe start`, in a cluster and under `troupe dev`.
+
+policies.py BUILD
+"""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+from children import DEADLINE_S, Child, read_if_exists, wait
+from node_launcher import Node
+from ports import free_address
+
+BIN = Path(sys.argv[1]).absolute() / "bin"
+SDK = Path(__file__).absolute().parents[3] / "sdk/python/src"
+JWT = ("jwt-keys=jwks.json", "jwt-issuer=troupe", "jwt-audience=troupe")
+ACCESS = """, access=Policy(
+    roles="roles_of", parent=("folder", "above"), view="owner",
+    calls={"make": "@user", "add": "owner", "slow": "owner", "total": "owner"})"""
+APP = f"""
+import asyncio
+from pathlib import Path
+from troupe import Caller, Entity, Policy, durable, read
+
+class Folder(Entity{ACCESS}):
+    owner: str = ""
+    above: str = ""
+    count: int = 0
+
+    def roles_of(self, caller: Caller) -> str | None:
+        return "owner" if caller.name == self.owner or caller.claims.get("admin") else None
+
+    @durable
+    def make(self, owner: str = "", above: str = "") -> None:
+        self.owner, self.above = owner, above
+
+    @durable
+    def add(self) -> int:
+        self.count += 1
+        return self.count
+
+    @durable
+    async def slow(self) -> str:
+        Path("started").touch()
+        while not Path("finish").exists():
+            await asyncio.sleep(0.02)
+        return "secret"
+
+    @read
+    def total(self) -> int:
+        return self.count
+
+class Plain(Entity):
+    count: int = 0
+
+    @durable
+    def add(self) -> None:
+        self.count += 1
+"""
+RULES = """version 2
+bind app @anybody
+allow app * @policy
+bind impersonate jwt:backend
+bind hooks jwt:hook
+allow hooks folder a $bypass
+bind operate jwt:root
+"""
+
+
+def troupe(*words: str, code: int | None = 0) -> str:
+    done = subprocess.run(
+        [BIN / "troupe", *words], capture_output=True, text=True, timeout=DEADLINE_S, check=False
+    )
+    assert code in (None, done.returncode), done
+    return (done.stdout + done.stderr).strip()
+
+
+class Site:
+    """A node's two ports for clients."""
+
+    def __init__(self) -> None:
+        self.rpc, self.web = free_address(), free_address()
+        self.settings = (f"listen={self.rpc}", f"http-listen={self.web}")
+
+    def run(self, who: str, *words: str, code: int | None = 0) -> str:
+        token = ("--token-file", f"{who}.jwt") if who else ()
+        return troupe("--node", self.rpc, "--timeout", "30s", *token, *words, code=code)
+
+    def http(self, who: str, path: str, body: object = None, **headers: str) -> tuple[int, str]:
+        headers["Content-Type"] = "application/json"
+        if who:
+            headers["Authorization"] = "Bearer " + Path(f"{who}.jwt").read_text().strip()
+        with contextlib.closing(http.client.HTTPConnection(self.web, timeout=DEADLINE_S)) as link:
+            if body is None:
+                link.request("GET", f"/v1/{path}", headers=headers)
+            else:
+                link.request("POST", f"/v1/{path}?timeout_ms=30000", json.dumps(body), headers)
+            response = link.getresponse()
+            return response.status, response.read().decode()
+
+    def call(self, who: str, path: str, **headers: str) -> int:
+        return self.http(who, f"call/{path}", {}, **headers)[0]
+
+
+@contextlib.contextmanager
+def project(command: str, ready: str, *settings: str) -> Iterator[Site]:
+    site, log = Site(), Path("project.log")
+    options = [f"--set={each}" for each in (*site.settings, *settings)]
+    words = [str(BIN / "troupe"), command, "app.py", "--data", tempfile.mkdtemp(dir="."), *options]
+    with log.open("wb") as out:
+        child = Child(words, log, stdout=out, stderr=out, start_new_session=True)
+    try:
+        wait("the node is ready", lambda: ready in read_if_exists(log))
+        yield site
+    finally:
+        os.killpg(child.pid, signal.SIGTERM)
+        child.wait(DEADLINE_S)
+
+
+def uuid7() -> str:
+    digits = f"{time.time_ns() // 10**6:012x}"
+    return f"{digits[:8]}-{digits[8:]}-7000-8000-000000000000"
+
+
+def users_get_what_policies_allow(site: Site) -> None:
+    site.run("ann", "call", "folder/a", "make", '{"owner": "ann"}')
+    site.run("ann", "call", "folder/b", "make", '{"above": "a"}')
+    assert [site.call(who, "folder/b/add") for who in ("ann", "bob", "")] == [200, 403, 401]
+    for path in "plain/1/add", "folder/a/$get", "folder/a/$plans", "folder/a/nope", "nope/1/add":
+        status, text = site.http("ann", f"call/{path}", {})
+        assert status == 403 and "total" not in text, (path, status, text)
+    assert "has no policy" in site.run("ann", "call", "plain/1", "add", code=1)
+    assert "PERMISSION_DENIED" in site.run("ann", "publish", "folder:a", "1", code=1)
+    for topic in "news", "news:1", "plain:1", "folder:a":
+        assert "PERMISSION_DENIED" in site.run("bob", "watch", topic, code=1)
+    for who, method, status in ("ann", "total", 200), ("bob", "total", 403), ("ann", "add", 403):
+        calls = [{"kind": "folder", "id": name, "method": method} for name in "ab"]
+        found = site.http(who, "transaction", {"calls": calls})
+        assert found[0] == status, found
+
+
+def decisions_are_explained(site: Site, operator: str) -> None:
+    said = site.run(operator, "access", "ann", "folder/b")
+    assert "in folder/b: none\nroles of ann in parent folder/a: owner" in said, said
+    assert "allowed  a role in folder/a matches (rule: owner)" in said, said
+    assert "no role matches" in site.run(operator, "access", "bob", "folder/b", "add", code=1)
+    site.run(operator, "access", "bob", "folder/b", "add", "--claims", ' {"admin": true}')
+    site.run(operator, "access", "bob", "folder/b", "--claims", "[]", code=2)
+    site.run(operator, "access", "@anybody", "folder/b", "make", code=1)
+    assert "NOT_FOUND" in site.run(operator, "access", "ann", "folder/b", "nope", code=1)
+    plain = json.loads(site.run(operator, "access", "ann", "plain/1", "--json"))
+    assert (plain["protection"], plain["methods"][0]["why"]) == ("none", "the ACL denies it")
+    assert "PERMISSION_DENIED" in site.run("ann", "access", "ann", "folder/b", code=1)
+
+
+def an_event_reaches_a_watcher(site: Site, *options: str) -> None:
+    def has_heard() -> bool:
+        site.run("", "publish", "folder:a", "1")
+        return watcher.poll() is not None
+
+    command = [str(BIN / "troupe"), "--node", site.rpc, "watch", "folder:a", "--count", "1"]
+    watcher = subprocess.Popen([*command, "--timeout", "30s", *options])
+    try:
+        wait("the watcher has an event", has_heard)
+    finally:
+        watcher.kill()
+    assert watcher.wait() == 0
+
+
+def a_running_call_keeps_its_reply_from_strangers(site: Site) -> None:
+    words = ("call", "folder/a", "slow", "--key", uuid7())
+    hasty = (*words, "--timeout", "500ms")
+    wait("the call runs", lambda: site.run("ann", *hasty, code=None) and Path("started").exists())
+    command = [str(BIN / "troupe"), "--node", site.rpc, "--token-file", "bob.jwt", *words]
+    with subprocess.Popen([*command, "--timeout", "30s"], stderr=subprocess.PIPE) as stranger:
+        inspect = ("call", "$node/self", "inspect", '{"kind": "folder", "id": "YQ=="}')
+        wait("both calls wait", lambda: json.loads(site.run("", *inspect))["mailbox"] >= 2)
+        Path("finish").touch()
+        assert b"PERMISSION_DENIED" in stranger.communicate(timeout=DEADLINE_S)[1]
+    assert site.run("ann", *words) == '"secret"'
+
+
+def a_removed_policy_is_reported(site: Site) -> None:
+    forget = ("kinds", "forget", "$access.folder", "--yes")
+    assert "still has this policy" in site.run("", *forget, code=1)
+    Path("app.py").write_text(APP.replace(ACCESS, ""))
+    site.run("", "reload")
+    wait("status says so", lambda: "policy was removed" in site.run("", "status", code=None))
+    site.run("", *forget)
+    assert "policy was removed" not in site.run("", "status", code=None)
+    assert site.call("ann", "folder/a/add") == 403
+    Path("app.py").write_text(APP)
+
+
+def start_needs_no_file() -> None:
+    os.environ["TROUPE_SECRET"] = "s" * 32
+    with project("start", '"msg":"ready"', *JWT, "audit-file=audit.log", "worker-timeout=60s") as site:
+        users_get_what_policies_allow(site)
+        refused = [json.loads(line) for line in Path("audit.log").read_text().splitlines()]
+        assert (refused[0]["caller"], refused[0]["entity"]) == ("bob", "folder/b"), refused
+        assert "ann" in site.run("", "get", "folder/a")
+        an_event_reaches_a_watcher(site)
+        an_event_reaches_a_watcher(site, "--token-file", "ann.jwt")
+        decisions_are_explained(site, "")
+        a_running_call_keeps_its_reply_from_strangers(site)
+        a_removed_policy_is_reported(site)
+    del os.environ["TROUPE_SECRET"]
+
+
+def denials_are_throttled(site: Site) -> None:
+    bob, ann = {"Troupe-User": "bob"}, {"Troupe-User": "ann"}
+
+    def is_throttled(who: str, **headers: str) -> bool:
+        replies = (site.http(who, "call/folder/a/$output", {}, **headers) for _ in range(100))
+        return any("too often" in text for _, text in replies)
+
+    wait("bob is throttled", lambda: is_throttled("backend", **bob))
+    assert site.call("backend", "folder/a/add", **ann) == 200
+    wait("bob recovers", lambda: site.call("backend", "folder/a/add", **bob) == 403)
+    wait("an anonymous address is throttled", lambda: is_throttled(""))
+
+
+def owners_mark_forwarded_calls() -> None:
+    Path("rules").write_text(RULES)
+    shared = (*JWT, "acl=rules", "store=sqlite:two.db", f"worker={sys.executable} -m troupe app.py")
+    sites = Site(), Site()
+    with contextlib.ExitStack() as stack:
+        for number, site in enumerate(sites):
+            options = [f"--{each}" for each in (*shared, *site.settings)]
+            stack.enter_context(Node(BIN / "troupe-node", *options, name=f"n{number}")).wait_ready()
+        for site in sites:
+            users_get_what_policies_allow(site)
+            decisions_are_explained(site, "root")
+            assert [site.call("hook", f"folder/{name}/add") for name in "ab"] == [200, 403]
+            assert "$bypass" in site.run("root", "access", "hook", "folder/a", "add")
+        denials_are_throttled(sites[0])
+
+
+def dev_exempts_only_its_tools(*settings: str) -> None:
+    with project("dev", "folder/1 add --user ann", *settings) as site:
+        assert ("without a policy: plain" in Path("project.log").read_text()) == (not settings)
+        site.run("", "call", "folder/a", "make", '{"owner": "ann"}', "--user", "ann")
+        assert "UNAUTHENTICATED" in site.run("", "call", "folder/a", "add", code=1)
+        assert "ann" in site.run("", "get", "folder/a")
+        site.run("", "get", "folder/a", "--user", "ann", code=1)
+        site.run("", "access", "ann", "folder/a", "add")
+        dashboard = f"http://{site.web}/"
+        assert site.call("", "folder/a/$get", Referer=dashboard) == 200
+        assert site.call("", "folder/a/$get", Referer=dashboard + "app/") == 401
+        assert site.call("", "folder/a/$get", Referer=dashboard, Via="1.1 tunnel") == 401
+
+
+def main() -> None:
+    os.environ["PYTHONPATH"] = str(SDK)
+    with tempfile.TemporaryDirectory() as work:
+        os.chdir(work)
+        Path("app.py").write_text(APP)
+        troupe("token", "key")
+        for who in "ann", "bob", "backend", "hook", "root":
+            Path(f"{who}.jwt").touch(0o600)
+            Path(f"{who}.jwt").write_text(troupe("token", "sign", "--for", who).split()[0])
+        start_needs_no_file()
+        owners_mark_forwarded_calls()
+        dev_exempts_only_its_tools()
+        dev_exempts_only_its_tools("acl=@default")
+
+
+main()
