@@ -180,6 +180,7 @@ struct combined {
     uint64_t ban_begun_ns, banned_ns;
     bool has_old_follower; /* see old_follower.c */
     bool has_slow_roles;   /* answers of $roles are late during the faults */
+    bool delays_fetches;   /* all answers with roles are as late as they can be */
     uint32_t think_ms;
     bool has_relays;             /* the run has relays, and a small `backlog-max` */
     uint64_t served_ns;          /* when a client last got OK */

@@ -43,18 +43,37 @@ static void revoke_by_release(struct world *w, struct member *m)
     }
 }
 
+static void watch(struct world *w, struct member *m, uint32_t user)
+{
+    for (uint32_t i = 0; i < GUEST_WATCHERS; i++)
+        combined__watch(&w->combined->watchers[i], m, user, UINT32_MAX);
+}
+
+/* Revokes a role while the answers that grant it are still on their way. */
+static void revoke_during_fetch(struct world *w, struct member *m)
+{
+    complete(w, combined__make_roles(w, m, (struct member_roles){.guests = 1U << 1}));
+    w->combined->delays_fetches = true;
+    watch(w, m, GUEST + 1);
+    world_run(w, w->now_ns + LOOK_MS * WORLD_MS);
+    complete(w, combined__make_roles(w, m, (struct member_roles){0}));
+    world_run(w, w->now_ns + 2 * WORLD_MS * REVOCATION_MS);
+    w->combined->delays_fetches = false;
+}
+
 void combined_test_revocation(struct world *w)
 {
     if (w->combined == NULL || w->failed || w->combined->has_old_follower || !world_chance(w, 300))
         return;
     struct member *parent = w->combined->active[2], *child = w->combined->active[3];
     story_wait_for_calm(w);
+    if (w->combined->has_slow_roles)
+        revoke_during_fetch(w, parent);
     complete(w, combined__make_roles(w, parent, (struct member_roles){.guests = 1}));
     complete(w, combined__make_roles(w, child, (struct member_roles){.parent = 1 + parent->slot}));
     /* The transaction could not commit if the child waited for roles while the parent is locked. */
     complete(w, combined__make_visit(w, parent, child, GUEST));
-    for (uint32_t i = 0; i < GUEST_WATCHERS; i++)
-        combined__watch(&w->combined->watchers[i], child, GUEST, UINT32_MAX);
+    watch(w, child, GUEST);
     await_watchers(w, false);
     if (group_is_on(w, GROUP_RELEASES))
         revoke_by_release(w, parent);

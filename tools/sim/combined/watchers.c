@@ -131,8 +131,10 @@ void combined__start_watchers(struct world *w)
 
 uint64_t combined_answer_delay_ns(struct world *w, const struct rpc_request *rpc)
 {
-    if (w->combined == NULL || !w->combined->has_slow_roles || w->quiet || rpc->calls_n == 0 ||
+    if (w->combined == NULL || !w->combined->has_slow_roles || rpc->calls_n == 0 ||
         built_in_named(rpc->calls[0].method) != METHOD_ROLES)
         return 0;
-    return world_chance(w, 500) ? dice_below(&w->dice, SLOW_ROLES_MS * WORLD_MS) : 0;
+    if (w->combined->delays_fetches && rpc->calls[0].payload.len > 0)
+        return SLOW_ROLES_MS * WORLD_MS;
+    return !w->quiet && world_chance(w, 500) ? dice_below(&w->dice, SLOW_ROLES_MS * WORLD_MS) : 0;
 }
