@@ -10,6 +10,7 @@ int main(void)
 {
     struct world *w = world_open(troupe_plugin());
 
+    world_as(w, "ann");
     assert(world_call_json(w, "sample/1", "write", "{\"text\": \"hello\"}") == TROUPE_OK);
     assert(w->outcome == TROUPE_DURABLE);
 
@@ -20,6 +21,11 @@ int main(void)
     const Sample__State *reply = world_reply(w);
     assert(strcmp(reply->text, "hello") == 0);
     assert(reply->changes == 1);
+
+    world_as(w, "bob"); /* the policy lets only the author erase the text */
+    assert(world_call(w, "sample/1", "erase", NULL) == TROUPE_PERMISSION_DENIED);
+    world_as(w, "ann");
+    assert(world_call(w, "sample/1", "erase", NULL) == TROUPE_OK);
 
     world_close(w);
     return 0;

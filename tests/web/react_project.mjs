@@ -39,7 +39,7 @@ async function visit(url) {
 
 test("its_test_and_type_check_pass", () => {
   assert.ok(fs.lstatSync(file("node_modules/troupe")).isSymbolicLink());
-  assert.match(sh("npm test && npm run check"), /pass 1\b/);
+  assert.match(sh("npm test && npm run check"), /pass 2\b/);
 }, slow);
 
 test("two_users_share_a_board_in_development", async () => {

@@ -2,7 +2,7 @@
 
 import unittest
 
-from troupe import InvalidArgument
+from troupe import InvalidArgument, PermissionDenied
 from troupe.test import World
 
 from app import Sample
@@ -17,3 +17,13 @@ class SampleTest(unittest.TestCase):
                 one.write(text="")
             world.crash()  # restarts the node; saved state survives
             self.assertEqual(one.show(), "hello")
+
+    def test_only_the_author_sees_the_previous_text(self) -> None:
+        with World(Sample) as world:
+            ann = world(Sample, "1", caller="ann")
+            bob = world(Sample, "1", caller="bob")
+            bob.write(text="draft")
+            ann.write(text="hello")
+            self.assertEqual(ann.previous(), "draft")
+            with self.assertRaises(PermissionDenied):
+                bob.previous()

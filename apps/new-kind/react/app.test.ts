@@ -14,3 +14,10 @@ test("only the author can remove a message", async () => {
   await ann.remove({ id });
   await assert.rejects(ann.remove({ id }), { status: "NOT_FOUND" });
 });
+
+test("the policy requires a login", async () => {
+  const world = new World(Sample);
+  const anonymous = world.get(Sample, "1");
+  await assert.rejects(anonymous.post({ text: "hello" }), { status: "UNAUTHENTICATED" });
+  await assert.rejects(world.view(anonymous), { status: "UNAUTHENTICATED" });
+});

@@ -26,7 +26,7 @@ await vite.listen();
 console.log(`Open the application: ${vite.resolvedUrls.local[0]}\n`);
 
 // A second signal would make `troupe dev` stop without saving, so only this script sends it one.
-const troupe = spawn("troupe", ["dev", "app.ts", "--acl", "acl", ...args], { stdio: "inherit", detached: true });
+const troupe = spawn("troupe", ["dev", "app.ts", ...args], { stdio: "inherit", detached: true });
 troupe.on("error", (error) => {
   console.error(`Cannot run troupe: ${error.message}. Check that it is on the PATH.`);
   process.exit(1);

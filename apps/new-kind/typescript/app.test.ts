@@ -12,3 +12,13 @@ test("the text survives a crash", async () => {
   await world.crash(); // restarts the node; saved state survives
   assert.equal(await one.show(), "hello");
 });
+
+test("only the author sees the previous text", async () => {
+  const world = new World(Sample);
+  const ann = world.get(Sample, "1", { caller: "ann" });
+  const bob = world.get(Sample, "1", { caller: "bob" });
+  await bob.write({ text: "draft" });
+  await ann.write({ text: "hello" });
+  assert.equal(await ann.previous(), "draft");
+  await assert.rejects(bob.previous(), { status: "PERMISSION_DENIED" });
+});

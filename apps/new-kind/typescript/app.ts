@@ -1,18 +1,28 @@
 /** The kind `sample`: each entity stores a string and counts its changes. */
-import { type Calls, Entity, invalidArgument } from "troupe";
+import { type Calls, Entity, invalidArgument, policy } from "troupe";
 
 export class Sample extends Entity {
   static override kind = "sample";
   // The methods that clients can call. A durable method replies after its change is committed.
-  static override calls = { write: "durable", show: "read" } satisfies Calls<Sample>;
+  static override calls = { write: "durable", show: "read", previous: "read" } satisfies Calls<Sample>;
+  // Clients may do only what is listed. To require a login, replace @anybody with @user.
+  static access = policy(this, {
+    roles: (entity, caller) => entity.author === caller.name && "author",
+    calls: { write: "@anybody", show: "@anybody", previous: "author" },
+    view: "@anybody",
+  });
 
   // The entity's state, with its default values.
   text = "";
   changes = 0;
+  author = "";
+  replaced = "";
 
   /** Replaces the text and returns the number of changes. */
   write({ text }: { text: string }): number {
     if (!text) throw invalidArgument("text: must not be empty");
+    this.author = this.caller.name;
+    this.replaced = this.text;
     this.text = text;
     this.changes++;
     this.publish(this.view()); // to all pages that watch this entity
@@ -22,6 +32,11 @@ export class Sample extends Entity {
   /** Returns the text. */
   show(): string {
     return this.text;
+  }
+
+  /** Returns the text that the author has replaced. */
+  previous(): string {
+    return this.replaced;
   }
 
   /** Returns the snapshot that a new watcher receives. */

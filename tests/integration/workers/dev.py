@@ -54,7 +54,7 @@ def check_code(dev, app, env):
     if (said := call(write, env)) != "111":
         fail(f"the old code says {said}")
 
-    change(app, "self.text = = text", "self.text = text", "def write", "def put")
+    change(app, "self.text = = text", "self.text = text", "def write", "def put", '"write"', '"put"')
     dev.wait_for("the new code has taken over")
     put = dev.wait_for(r"troupe .*call shop/1 put .*").group()
     if (said := call(put, env)) != "211":
@@ -62,9 +62,9 @@ def check_code(dev, app, env):
 
     change(app, "changes", "edits")
     dev.wait_for(r"warning: shop.changes: the field has data.*shop/1")
-    change(app, "class Shop(Entity)", 'class Store(Entity)')
+    change(app, "class Shop(Entity", "class Store(Entity")
     dev.wait_for(r"warning: shop: the kind has data")
-    change(app, "class Store(Entity)", 'class Shop(Entity, renamed={"edits": "changes"})')
+    change(app, "class Store(Entity", 'class Shop(Entity, renamed={"edits": "changes"}')
     dev.wait_for("the new code has taken over")
     return put
 

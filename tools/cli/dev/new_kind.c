@@ -35,7 +35,7 @@ static const char epilogue[] =
 
 /* Placeholders of the templates: the name; in Python, the base class; in TypeScript, the line that
  * says which kind a class is, and the place of the package. */
-static const char placeholder[] = "sample", base_class[] = "(Entity)",
+static const char placeholder[] = "sample", base_class[] = "(Entity,",
                   kind_line[] = "  static override kind = \"sample\";\n",
                   package_place[] = "@package@";
 enum { PLACEHOLDER_LEN = sizeof placeholder - 1, PATH_BYTES = NAME_KIND_BYTES_MAX + 32 };
@@ -45,10 +45,9 @@ enum { PLACEHOLDER_LEN = sizeof placeholder - 1, PATH_BYTES = NAME_KIND_BYTES_MA
 struct spellings {
     char lower[NAME_KIND_BYTES_MAX + 1], camel[NAME_KIND_BYTES_MAX + 8],
         upper[NAME_KIND_BYTES_MAX + 1];
-    char base[NAME_KIND_BYTES_MAX +
-              24];                  /* (Entity), or more, behind the name of a class in Python */
-    bool is_class;                  /* the name of the class tells the kind */
-    char package[SHARE_PATH_BYTES]; /* the folder of the package for TypeScript */
+    char base[NAME_KIND_BYTES_MAX + 24]; /* replaces base_class */
+    bool is_class;                       /* the name of the class tells the kind */
+    char package[SHARE_PATH_BYTES];      /* the folder of the package for TypeScript */
 };
 
 static void spell(struct spellings *s, const char *name)
@@ -82,8 +81,9 @@ static bool leads_back(const char *class, const char *kind)
  * the files use. */
 static void spell_class(struct spellings *s)
 {
-    static const char *const taken[] = {"Entity", "InvalidArgument", "World", "True", "False",
-                                        "None",   "Calls",           "Kinds"};
+    static const char *const taken[] = {
+        "Entity", "InvalidArgument", "World",  "True",   "False",           "None",
+        "Calls",  "Kinds",           "Caller", "Policy", "PermissionDenied"};
     bool is_taken = false;
     for (size_t i = 0; i < sizeof taken / sizeof taken[0]; i++)
         is_taken = is_taken || strcmp(s->camel, taken[i]) == 0;
@@ -94,7 +94,7 @@ static void spell_class(struct spellings *s)
     if (s->is_class)
         snprintf(s->base, sizeof s->base, "%s", base_class);
     else
-        snprintf(s->base, sizeof s->base, "(Entity, kind=\"%s\")", s->lower);
+        snprintf(s->base, sizeof s->base, "(Entity, kind=\"%s\",", s->lower);
 }
 
 /* The spelling of the new name that belongs where text begins with the old one, or NULL. */

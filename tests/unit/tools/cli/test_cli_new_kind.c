@@ -114,14 +114,15 @@ static void a_class_of_python_says_its_kind_if_need_be(void **state)
     static const struct {
         const char *name, *class;
     } cases[] = {
-        {"shop", "class Shop(Entity):"},
-        {"chat_room", "class ChatRoom(Entity):"},
-        {"a_bc2_d", "class ABc2D(Entity):"},
-        {"a_b", "class AB(Entity, kind=\"a_b\"):"},
-        {"room_", "class Room(Entity, kind=\"room_\"):"},
-        {"room_1", "class Room1(Entity, kind=\"room_1\"):"},
-        {"none", "class NoneKind(Entity, kind=\"none\"):"},
-        {"entity", "class EntityKind(Entity, kind=\"entity\"):"},
+        {"shop", "class Shop(Entity, access=access):"},
+        {"chat_room", "class ChatRoom(Entity, access=access):"},
+        {"a_bc2_d", "class ABc2D(Entity, access=access):"},
+        {"a_b", "class AB(Entity, kind=\"a_b\", access=access):"},
+        {"room_", "class Room(Entity, kind=\"room_\", access=access):"},
+        {"room_1", "class Room1(Entity, kind=\"room_1\", access=access):"},
+        {"none", "class NoneKind(Entity, kind=\"none\", access=access):"},
+        {"entity", "class EntityKind(Entity, kind=\"entity\", access=access):"},
+        {"policy", "class PolicyKind(Entity, kind=\"policy\", access=access):"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char dir[32], file[64];
@@ -140,7 +141,7 @@ static void a_react_project_links_the_local_package(void **state)
     assert_int_equal(new_kind_in("tea_room", "react", "react"), EXIT_OK);
     assert_non_null(strstr(content("react/package.json"), "\"troupe\": \"file:/"));
     assert_non_null(strstr(content("react/app.ts"), "class TeaRoom extends Entity"));
-    assert_non_null(strstr(content("react/acl"), "$topic tea_room:* poll"));
+    assert_non_null(strstr(content("react/src/Board.tsx"), "useEntity(troupe, \"tea_room\""));
 }
 
 static void a_class_of_typescript_says_its_kind_if_need_be(void **state)
