@@ -58,7 +58,8 @@ class Snippets(unittest.TestCase):
         self.desk = self.world(Desk, "a")
 
     def test_they_are_in_guides_py(self) -> None:
-        source = unindent((HERE / "guides.py").read_text())
+        files = "guides.py", "policy/test_policy_world.py"
+        source = unindent("".join((HERE / file).read_text() for file in files))
         snippets = [text for language, name, text in BLOCKS if language == "python" and not name]
         self.assertTrue(snippets)
         self.assertEqual([], [text for text in snippets if unindent(text) not in source])

@@ -33,7 +33,8 @@ const unindent = (text: string) => text.replace(/^ +/gm, "");
 
 describe("the pieces", needs("troupe-world"), () => {
   test("they are in kinds/manual.ts", () => {
-    const source = unindent(readFileSync(kindsSource("manual.ts"), "utf8"));
+    const files = [kindsSource("manual.ts"), join(root, "tests/policy/policy_world.test.ts")];
+    const source = unindent(files.map((file) => readFileSync(file, "utf8")).join(""));
     const pieces = blocks.filter(({ language, file }) => language === "ts" && file === undefined);
     assert.ok(pieces.length > 0);
     for (const { text } of pieces) assert.ok(source.includes(unindent(text)), text);

@@ -82,6 +82,18 @@ class Policies(unittest.TestCase):
         with World(Broken) as world:
             self.assertRaisesRegex(Internal, "a bug", world(Broken, "1", caller="ann").add_gig)
 
+    def test_the_example_of_the_testing_guide(self) -> None:
+        with World(Org, Booking) as world:
+            org = world(Org, "acme", trusted=True)
+            org.set_role("ann", "owner")
+            world(Booking, "7", trusted=True).open("acme", "bob")
+
+            booking = world(Booking, "7", caller="ann")
+            watcher = world.watch(booking)
+            org.set_role("ann", "")
+            world.advance(seconds=5)
+            assert isinstance(watcher.error, PermissionDenied)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -81,3 +81,25 @@ test("an exception in roles reaches the test", async (t) => {
   t.after(() => world.close());
   await assert.rejects(world.get(Broken, "1", { caller: "ann" }).addGig(), /a bug/);
 });
+
+test("many callers get their roles from one table at once", async (t) => {
+  const { world } = await setUp(t);
+  const names = [...Array.from({ length: 40 }, (_, i) => `user${i}`), "ann"];
+  const calls = names.map((caller) => world.get(Booking, "7", { caller }).cancel());
+  for (const call of calls.slice(0, -1)) await assert.rejects(call, DENIED);
+  assert.equal(await calls.at(-1), "cancelled");
+});
+
+test("the example of docs/guides/testing.md", async (t) => {
+  const world = new World(Org, Booking);
+  t.after(() => world.close());
+  const org = world.get(Org, "acme", { trusted: true });
+  await org.setRole({ user: "ann", role: "owner" });
+  await world.get(Booking, "7", { trusted: true }).open({ org: "acme", user: "bob" });
+
+  const booking = world.get(Booking, "7", { caller: "ann" });
+  const watcher = await world.watch(booking);
+  await org.setRole({ user: "ann", role: "" });
+  await world.advance(5000);
+  assert.equal(watcher.error?.status, "PERMISSION_DENIED");
+});

@@ -68,7 +68,7 @@ class RestrictedWithReads(Restricted):
         return page
 
     def close_reads(self) -> TypeError | None:
-        """Return the error for a read that was not awaited. It is truthy, and would admit anybody."""
+        """Return the error for a read that was not awaited. Being truthy, it could admit any user."""
         error = None
         for title, read in self._reads:
             if getcoroutinestate(read) == CORO_CREATED:

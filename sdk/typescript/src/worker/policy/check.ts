@@ -19,7 +19,7 @@ import type { Rules } from "./rules.ts";
 /** A caller's own roles, or `null` if the function has failed. */
 type Own = string | readonly string[] | null;
 
-// A promise is truthy, so `members.has(name) && "member"` would admit everybody.
+// A promise is truthy, so `members.has(name) && "member"` would admit every user.
 const MISSING_AWAIT = "`roles` reads a collection: an `await` is missing";
 
 /** Ends a call that the policy does not admit. */
