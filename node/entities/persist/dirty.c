@@ -21,7 +21,7 @@ void save__enqueue(struct entities *es, struct entity *e)
         entity__enqueue(e, QUEUE_LOCKED, &es->locked.queue, false);
     else if ((e->durable > e->saved && !e->late) || copies__is_due(e))
         entity__enqueue(e, QUEUE_DURABLE, &es->durable_queue, false);
-    else if (e->late || e->phase != ENTITY_ACTIVE || e->stop_idle ||
+    else if (e->late || e->phase != ENTITY_ACTIVE || e->stop_idle || e->slowed ||
              es->self->phase == RUNTIME_STOPPING || system__unsaved_bytes(e) > ENTRIES_EARLY_BYTES)
         entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
     else
