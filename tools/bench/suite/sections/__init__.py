@@ -9,6 +9,7 @@ from sections import (
     market,
     native,
     peers,
+    policies,
     tables,
     take,
     tasks,
@@ -30,5 +31,6 @@ SECTIONS = {
     "recovery": Section(native.RECOVERY),
     "http": Section(native.HTTP),
     "authentication": Section(native.AUTHENTICATION),
+    "policies": Section([policies.rates, policies.missing_ids]),
     "tables": Section([tables.import_export, tables.mapped_rows, *take.PARTS]),
 }
