@@ -24,7 +24,7 @@ struct flight {
     struct arena arena;
     struct list link;          /* in access.flights */
     struct list entries;       /* of a fetch; empty for probes */
-    struct subject **subjects; /* one for each call */
+    struct subject **subjects; /* in the order of the calls */
     uint64_t asked_ns;
     uint32_t node; /* the owner of all subjects */
 };

@@ -28,7 +28,7 @@ struct worker_entity {
     struct entities *es;
     struct entity *e;
     struct troupe_bytes state;  /* JSON, heap-allocated; len 0: no state yet */
-    struct troupe_bytes parent; /* its id when a worker last named it; heap-allocated, or empty */
+    struct troupe_bytes parent; /* the id that a worker last named; heap-allocated, or empty */
     const struct worker_kind *declared; /* the code that the entity runs with; see reload.c */
     uint32_t revision;                  /* kind.revision when `declared` was set */
     uint32_t version; /* state version; below the kind's until `upgrade` has run */

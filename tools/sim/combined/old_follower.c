@@ -47,7 +47,7 @@ WRAP(bool, hear__news, (struct topics * ts, struct source *s, const Troupe__Peer
     struct world *w = combined__world();
     for (size_t i = 0; has_old_follower(w) && i < news->n_topics; i++) {
         if (reveals_member(news->topics[i]) && is_old(w, troupe_bytes_of(ts->self->config.name)))
-            world_fail(w, "%s enforces no policies, but gets the news of a member",
+            world_fail(w, "%s enforces no policies, but gets the events of a member",
                        ts->self->config.name);
     }
     return __real_hear__news(ts, s, news);

@@ -45,7 +45,7 @@ struct combined_stats {
     uint64_t own_roles, inherited_roles; /* calls of guests that have run with such a role */
     uint64_t denied_calls, denied_watches;
     uint64_t deliveries;  /* of views and events to guests */
-    uint64_t revocations; /* that revocation.c has followed to their end */
+    uint64_t revocations; /* completed checks of revocation.c */
 };
 
 /* Returns the name of an effect. */
