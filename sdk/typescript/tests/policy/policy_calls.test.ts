@@ -153,6 +153,7 @@ test("a roles function that misbehaves denies, and leaves no trace", async () =>
     [(note) => note.tags.push("x"), /cannot change/],
     [(note) => note.members.set("ann", "owner"), /cannot write/],
     [(note) => note.members.has("eve"), /`await` is missing/],
+    [(note) => note.members.has("eve").then(Boolean, () => false), /`await` is missing/],
     [(note) => note.now, /can only read/],
     [(note) => note.publish(1), /can only read/],
     [(note) => note.delete(), /can only read/],

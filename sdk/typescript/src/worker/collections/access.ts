@@ -57,11 +57,6 @@ export class Access implements Host {
     return this.#open.size;
   }
 
-  /** Whether the call has begun a read without awaiting it. */
-  get hasIgnoredRead(): boolean {
-    return this.#open.size > 0 && [...this.#open.keys()].some(({ isAwaited }) => !isAwaited);
-  }
-
   /** Whether `rejectReads` has anything to do. */
   get needsReset(): boolean {
     return this.#open.size > 0 || this.#hasFailedRead;

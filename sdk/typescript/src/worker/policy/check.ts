@@ -122,7 +122,7 @@ export class RolesCheck {
   }
 
   #misuse(): string | undefined {
-    if (this.#entries?.hasIgnoredRead) return MISSING_AWAIT;
+    if (this.#entries?.openReads) return MISSING_AWAIT; // perhaps before an async helper
     if (hasValues(this.#entity, this.#values) && (this.#state === undefined || this.#hasState())) return undefined;
     this.#rules.hasChangedState = true;
     return "`roles` cannot change the entity's fields";
