@@ -94,6 +94,7 @@ static void begin(struct web_call *c, struct web_stream *s)
     list_init(&s->group_link);
     list_push(&w->streams, &s->link);
     s->written_ms = uv_now(&w->loop);
+    s->client = c->http->client;
     s->renew_ms = c->route.renews ? s->written_ms + GATEWAY_RENEW_MS : UINT64_MAX;
     answer(c, s);
     if (s->http == NULL) { /* it was no valid handshake */

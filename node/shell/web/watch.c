@@ -198,10 +198,8 @@ void web__watch(struct web_stream *s, struct troupe_bytes state, const char *cal
         return;
     }
     g->poll.has_dev_login = s->has_dev_login;
-    if (sockets) { /* of others it was asked before whether they may watch */
-        g->client = s->origin->client;
-        g->poll.client = &g->client;
-    }
+    g->client = s->client;
+    g->poll.client = &g->client;
     put_in(w, g, hash);
     join(g, s);
     ask(g);

@@ -89,7 +89,7 @@ struct web_group {
     uint64_t hash;
     struct troupe_bytes state;
     char caller[ACL_CALLER_BYTES];
-    struct http_client client; /* for auditors: where the first of the sockets comes from */
+    struct http_client client; /* of the first stream, for the audit log and the throttle */
 };
 
 struct web_stream {
@@ -101,6 +101,7 @@ struct web_stream {
     uint64_t written_ms;
     uint64_t renew_ms; /* when it ends if it has presence; UINT64_MAX: never */
     bool has_presence;
+    struct http_client client;
     struct web_origin *origin; /* of a WebSocket */
     bool has_dev_login;        /* of the request that opened the stream */
     struct share *seat;        /* for whom it is counted; NULL: nobody */
