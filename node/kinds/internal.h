@@ -4,6 +4,7 @@
 #ifndef TROUPE_NODE_KINDS_INTERNAL_H
 #define TROUPE_NODE_KINDS_INTERNAL_H
 
+#include "node/calls/origin.h"
 #include "node/kinds/kinds.h"
 
 /* The format of the refusal; takes the names of the method and the kind. */
@@ -13,7 +14,7 @@
 static inline bool internal_method_refuses(const struct kind *k, const struct message *m)
 {
     return (k->def->methods[m->method].flags & TROUPE_METHOD_INTERNAL) != 0 &&
-           m->type == MESSAGE_REQUEST && !m->sent && !m->request->from_entity;
+           m->type == MESSAGE_REQUEST && message_is_from_client(m);
 }
 
 #endif

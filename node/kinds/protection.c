@@ -3,22 +3,10 @@
  * A node lists "$access.KIND" in its row if its code has a policy for the kind. When all nodes do,
  * the entry joins the cluster's list, where it stays until `troupe kinds forget`. Older nodes do
  * not know the entry, and therefore take no partitions. */
-#include <stdio.h>
-
 #include "node/kinds/kinds_impl.h"
+#include "node/kinds/policy_record.h"
 
-#define ACCESS_PREFIX "$access."
-
-enum {
-    PREFIX_BYTES = sizeof ACCESS_PREFIX - 1,
-    ENTRY_BYTES = PREFIX_BYTES + NAME_KIND_BYTES_MAX + 1
-};
-
-static struct troupe_bytes entry_of(struct troupe_bytes kind, char text[ENTRY_BYTES])
-{
-    snprintf(text, ENTRY_BYTES, ACCESS_PREFIX "%.*s", (int)kind.len, (const char *)kind.data);
-    return troupe_bytes_of(text);
-}
+enum { PREFIX_BYTES = sizeof POLICY_RECORD_PREFIX - 1 };
 
 static bool declares_policy(const struct kind *k)
 {
@@ -27,15 +15,15 @@ static bool declares_policy(const struct kind *k)
 
 bool protection__is_entry(struct troupe_bytes name)
 {
-    return name.len > PREFIX_BYTES && memcmp(name.data, ACCESS_PREFIX, PREFIX_BYTES) == 0;
+    return name.len > PREFIX_BYTES && memcmp(name.data, POLICY_RECORD_PREFIX, PREFIX_BYTES) == 0;
 }
 
 void protection__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
 {
-    char text[ENTRY_BYTES];
+    char text[POLICY_RECORD_BYTES];
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
         if (declares_policy(k))
-            kinds__add(list, entry_of(k->name, text), 0);
+            kinds__add(list, policy_record_name(k->name, text), 0);
     }
 }
 
@@ -55,12 +43,12 @@ static bool runs_unprotected(const struct kinds_open *o, struct troupe_bytes kin
 
 void protection__propose(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
 {
-    char text[ENTRY_BYTES];
+    char text[POLICY_RECORD_BYTES];
     uint32_t version;
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
         if (!declares_policy(k) || !kinds_find(list, k->name, &version))
             continue;
-        struct troupe_bytes entry = entry_of(k->name, text);
+        struct troupe_bytes entry = policy_record_name(k->name, text);
         if (!kinds_find(list, entry, &version) && !runs_unprotected(&kinds->opened, k->name, entry))
             kinds__add(list, entry, 0);
     }
@@ -68,10 +56,8 @@ void protection__propose(const struct kinds *kinds, char list[STORE_KINDS_BYTES_
 
 void protection__review(struct kinds *kinds)
 {
-    char text[ENTRY_BYTES];
     for (struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
-        k->is_protected =
-            k->def->policy != NULL || kinds_have_opened(kinds, entry_of(k->name, text));
+        k->is_protected = k->def->policy != NULL || policy_is_recorded(kinds, k->name);
         bool lacks_policy = k->is_protected && k->def->policy == NULL && !k->removed;
         if (lacks_policy && !k->lack_of_policy_logged)
             log_add(kinds->fx, RUNTIME_ERROR,

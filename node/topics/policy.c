@@ -1,21 +1,17 @@
 /* Decides which topics are protected, and who may follow, read or publish to them. See policy.h. */
 #include "node/topics/policy.h"
 
-#include <stdio.h>
-
+#include "node/calls/origin.h"
+#include "node/kinds/policy_record.h"
 #include "node/topics/presence.h"
 
 bool policy__is_declared(const struct topics *ts, struct troupe_bytes topic)
 {
     struct troupe_bytes kind, id;
-    char entry[sizeof "$access." + NAME_KIND_BYTES_MAX];
     if (!name_split_topic(topic, &kind, &id))
         return false;
     const struct kind *k = kinds_named(ts->kinds, kind);
-    if (k != NULL)
-        return k->is_protected;
-    snprintf(entry, sizeof entry, "$access.%.*s", (int)kind.len, (const char *)kind.data);
-    return kinds_have_opened(ts->kinds, troupe_bytes_of(entry));
+    return k != NULL ? k->is_protected : policy_is_recorded(ts->kinds, kind);
 }
 
 static void review_topic(struct topics *ts, struct topic *t)
@@ -51,11 +47,6 @@ bool policy__may_follow(const struct listener *l, const struct topic *t)
     return l->enforces || !policy__protects(t);
 }
 
-static bool is_trusted(const struct message *m)
-{
-    return m->sent || m->request->from_entity;
-}
-
 /* The call never waits here. Missing roles are fetched for the caller's next read. */
 bool policy__may_read_copy(struct topics *ts, const struct message *m, const struct topic *t)
 {
@@ -63,7 +54,7 @@ bool policy__may_read_copy(struct topics *ts, const struct message *m, const str
     uint8_t room[BEHALF_BYTES_MAX];
     bool applies = k->is_protected || (t != NULL && policy__protects(t)) ||
                    (m->access & ACCESS_NEEDS_POLICY) != 0;
-    if (!applies || is_trusted(m))
+    if (!applies || !message_is_from_client(m))
         return true;
     const struct access_query q = {
         .kind = k->name, .id = message_id(m), .caller = message_behalf(m, room)};
@@ -76,7 +67,7 @@ bool policy__refuses_publish(struct topics *ts, struct message *m)
     char text[ERROR_TEXT_BYTES];
     bool allowed = policy__is_declared(ts, message_id(m)) ? (m->access & ACCESS_BYPASS) != 0
                                                           : (m->access & ACCESS_NEEDS_POLICY) == 0;
-    if (allowed || is_trusted(m))
+    if (allowed || !message_is_from_client(m))
         return false;
     const struct access_query q = {
         .kind = troupe_bytes_of("$topic"), .id = message_id(m), .caller = message_behalf(m, room)};

@@ -2,16 +2,10 @@
 #include "node/entities/dedup/scope.h"
 
 #include "common/base/checksums/sha256.h"
+#include "node/calls/origin.h"
 #include "node/kinds/policy_record.h"
 
 enum { WORD_BYTES = sizeof(uint64_t) };
-
-/* An entity's key is the same for all users on whose behalf it calls. */
-static bool is_from_client(const struct message *m)
-{
-    return m->type == MESSAGE_REQUEST ? !m->sent && !m->request->from_entity
-                                      : (m->transaction & MESSAGE_DIRECT) != 0;
-}
 
 /* Claims do not count, because a retry may have a renewed token. */
 static const char *caller_of(const struct message *m, uint8_t room[BEHALF_BYTES_MAX])
@@ -46,14 +40,14 @@ static bool writes_scoped(const struct entities *es, const struct message *m)
 
 uint64_t scope__client_of_key(const struct entities *es, const struct message *m, uint64_t client)
 {
-    return is_from_client(m) && writes_scoped(es, m) ? scoped_client(m, client) : client;
+    return message_is_from_client(m) && writes_scoped(es, m) ? scoped_client(m, client) : client;
 }
 
 enum dedup_verdict scope__look_for_key(const struct entities *es, const struct message *m,
                                        const struct dedup *window, const struct dedup_id *id,
                                        const struct dedup_time *time, struct dedup_found *found)
 {
-    if (!is_from_client(m))
+    if (!message_is_from_client(m))
         return dedup_look(window, id, time, found);
     const struct dedup_id scoped = {scoped_client(m, id->client), id->sequence, id->acked};
     enum dedup_verdict verdict = dedup_look(window, &scoped, time, found);
@@ -70,8 +64,9 @@ enum dedup_verdict scope__look_for_key(const struct entities *es, const struct m
 bool scope__is_shared(const struct entities *es, const struct message *a, const struct message *b)
 {
     uint8_t room_a[BEHALF_BYTES_MAX], room_b[BEHALF_BYTES_MAX];
-    if (!es->kinds->all[a->kind].is_protected || (!is_from_client(a) && !is_from_client(b)))
+    if (!es->kinds->all[a->kind].is_protected ||
+        (!message_is_from_client(a) && !message_is_from_client(b)))
         return true;
-    return is_from_client(a) && is_from_client(b) &&
+    return message_is_from_client(a) && message_is_from_client(b) &&
            strcmp(caller_of(a, room_a), caller_of(b, room_b)) == 0;
 }

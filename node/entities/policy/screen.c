@@ -1,20 +1,13 @@
 /* Decides what a policy can decide without the entity, and words the denials. */
 #include <stdio.h>
 
+#include "node/calls/origin.h"
 #include "node/entities/policy/guard.h"
-
-/* Entities, tasks and nodes are trusted. */
-static bool is_from_client(const struct message *m)
-{
-    if (m->type != MESSAGE_REQUEST)
-        return (m->transaction & MESSAGE_DIRECT) != 0;
-    return !m->sent && !m->request->from_entity;
-}
 
 /* The calls inside a transaction are checked one by one, and $later continues an admitted call. */
 static bool is_exempt(const struct message *m)
 {
-    return !is_from_client(m) ||
+    return !message_is_from_client(m) ||
            method_has(m->method, BUILT_IN_OPERATES | BUILT_IN_HAS_CALLS | BUILT_IN_CONTINUES);
 }
 
