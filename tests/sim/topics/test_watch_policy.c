@@ -131,6 +131,23 @@ static void a_stranger_gets_nothing_until_admitted(void **state)
     assert_string_equal(x->seen, "![v]");
 }
 
+static void a_new_entity_does_not_replay_the_events_of_a_deleted_one(void **state)
+{
+    start(true);
+    const struct watcher *a = open_tab("a");
+    pass(100);
+    const struct watcher earlier = *a;
+    call("say", "secret");
+    call("close", "");
+    pass(100);
+    assert_non_null(strstr(a->seen, "secret"));
+    call("admit", "x");
+    struct watcher *x = open_tab("x");
+    memcpy(x->token, earlier.token, sizeof x->token);
+    pass(100);
+    assert_string_equal(x->seen, "!");
+}
+
 static void the_owners_policy_counts(void **state)
 {
     start(false);
@@ -338,6 +355,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         AT_BOTH(a_stranger_gets_nothing_until_admitted),
+        AT_BOTH(a_new_entity_does_not_replay_the_events_of_a_deleted_one),
         AT(follower, the_owners_policy_counts),
         AT_BOTH(revocation_ends_a_quiet_watch_and_its_presence),
         AT_BOTH(a_new_policy_reaches_open_watches),
