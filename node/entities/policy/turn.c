@@ -205,8 +205,9 @@ enum guard_step guard__check(struct troupe_ctx *ctx)
     if (p != NULL && p->is_direct && (m->access & ACCESS_BYPASS) == 0 &&
         !method_is_built_in(m->method))
         p->must_read |= (ctx->kind->def->methods[m->method].flags & TROUPE_METHOD_TRANSACTION) == 0;
-    enum guard_step step = check(ctx, a);
-    return m->method == METHOD_VIEW || m->method == METHOD_GET ? after_start(ctx, step) : step;
+    bool reads_state = m->method == METHOD_VIEW || m->method == METHOD_GET;
+    enum guard_step step = check(ctx, a); /* may free the message */
+    return reads_state ? after_start(ctx, step) : step;
 }
 
 bool guard__admits_take(struct entities *es, struct entity *e, struct message *m)
