@@ -8,6 +8,8 @@ void access_init(struct access *a)
     list_init(&a->fetches);
     list_init(&a->flights);
     list_init(&a->woken);
+    for (size_t i = 0; i < ACCESS_GROUPS; i++)
+        list_init(&a->groups[i].waiting);
 }
 
 void access_close(struct access *a)
@@ -48,6 +50,6 @@ void access_flush(struct access *a)
 
 bool access_has_work(const struct access *a)
 {
-    return !list_is_empty(&a->woken) || !list_is_empty(&a->probes) ||
-           (!list_is_empty(&a->fetches) && a->fetches_n < FETCHES_MAX);
+    return !list_is_empty(&a->woken) || !list_is_empty(&a->probes) || !list_is_empty(&a->fetches) ||
+           a->may_fetch;
 }

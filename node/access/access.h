@@ -14,11 +14,18 @@ enum {
     ACCESS_ENTRIES_MAX = 100000,
     ACCESS_PARENTS_MAX = 3,
     ACCESS_CALLERS_MAX = 256, /* in one call of $roles */
+    ACCESS_GROUPS = 64,
 };
 
 #define ACCESS_UNKNOWN_ROLES                                                                       \
     "the caller's roles cannot be determined, because the entity or its parent does not answer. "  \
     "Retry later"
+
+/* Limits the fetches for one kind on one node, so that a stuck one does not delay the others. */
+struct fetch_group {
+    struct list waiting; /* subjects whose fetch has not been sent */
+    uint32_t flights_n;
+};
 
 struct access {
     /* Set by node/runtime/wire.c. */
@@ -32,10 +39,12 @@ struct access {
     struct list items;           /* the least recently used first */
     struct list probes, fetches; /* subjects for which such a request is to be sent */
     struct list flights, woken;
+    struct fetch_group groups[ACCESS_GROUPS]; /* by hash */
     uint64_t seed, clock_ns;
     uint64_t jumped_ns; /* answers to earlier requests are void */
     int64_t clock_offset_ms;
     uint32_t subjects_n, entries_n, fetches_n;
+    bool may_fetch; /* a group may have room for a waiting subject */
 };
 
 void access_init(struct access *a);

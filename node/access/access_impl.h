@@ -5,8 +5,6 @@
 #include "node/access/access.h"
 #include "roles.pb-c.h"
 
-enum { FETCHES_MAX = 1024 /* in flight */ };
-
 /* The first member of a subject and of an entry. Only cache__trim frees one. */
 struct cache_item {
     struct cache_item *next; /* in its bucket */
@@ -20,7 +18,7 @@ struct cache_item {
 
 /* A subject's requests of one type. At most one is in flight. */
 struct lane {
-    struct list link;  /* in access.probes or access.fetches */
+    struct list link;  /* in access.probes, access.fetches or a fetch_group */
     uint64_t retry_ns; /* after a failure, nothing is sent before this time */
     bool is_out;
 };

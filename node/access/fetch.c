@@ -14,6 +14,9 @@ enum {
     PROBE_TIMEOUT_MS = 1500,
     FETCH_TIMEOUT_MS = 4000,
     RETRY_MS = 200,
+    GROUP_FETCHES_MAX = 256, /* in flight */
+    GROUP_FETCHES_MIN = 16,  /* the limit while the node has FETCHES_MANY in flight */
+    FETCHES_MANY = 1024,
 };
 
 _Static_assert((int)FETCH_TIMEOUT_MS < (int)ACCESS_LIFETIME_MS, "an answer arrives unexpired");
@@ -25,6 +28,7 @@ struct flight {
     struct list link;          /* in access.flights */
     struct list entries;       /* of a fetch; empty for probes */
     struct subject **subjects; /* in the order of the calls */
+    struct fetch_group *group; /* of a fetch; NULL for probes */
     uint64_t asked_ns;
     uint32_t node; /* the owner of all subjects */
 };
@@ -111,12 +115,16 @@ static void free_flight(struct flight *f)
 /* Ends a flight. `results` is NULL if it could not be sent. */
 static void land(struct access *a, struct flight *f, const struct rpc_result *results)
 {
-    bool is_fetch = !list_is_empty(&f->entries);
+    bool is_fetch = f->group != NULL;
     for (size_t i = 0; i < f->rpc.calls_n; i++) {
         struct subject *s = f->subjects[i];
         finish(a, s, is_fetch ? &s->fetch : &s->probe, results != NULL && store(f, s, &results[i]));
     }
-    a->fetches_n -= is_fetch;
+    if (is_fetch) {
+        a->fetches_n--;
+        f->group->flights_n--;
+        a->may_fetch |= !list_is_empty(&f->group->waiting);
+    }
     clear(&f->entries);
     free_flight(f);
 }
@@ -178,12 +186,16 @@ static void launch(struct access *a, struct flight *f)
     UPCALL(a->fx->upcalls, asks, &f->request);
 }
 
+static uint32_t owner_of(const struct access *a, const struct subject *s)
+{
+    return a->ownership->entries[name_partition(s->item.hash, a->self->partition_bits)].node;
+}
+
 /* Returns the flight of `filling` that takes the subject's probe, or NULL if out of memory. */
 static struct flight *flight_for_probe(const struct access *a, const struct subject *s,
                                        struct list *filling)
 {
-    uint32_t node =
-        a->ownership->entries[name_partition(s->item.hash, a->self->partition_bits)].node;
+    uint32_t node = owner_of(a, s);
     for (struct list *l = filling->prev; l != filling; l = l->prev) {
         struct flight *f = LIST_ENTRY(l, struct flight, link);
         if (f->node == node && f->rpc.calls_n < PROBES_MAX)
@@ -214,7 +226,7 @@ static void send_probes(struct access *a)
         launch(a, LIST_ENTRY(l, struct flight, link));
 }
 
-static void send_fetch(struct access *a, struct subject *s)
+static void send_fetch(struct access *a, struct subject *s, struct fetch_group *group)
 {
     ProtobufCBinaryData callers[ACCESS_CALLERS_MAX];
     Troupe__Peer__RolesRequest request = TROUPE__PEER__ROLES_REQUEST__INIT;
@@ -233,6 +245,8 @@ static void send_fetch(struct access *a, struct subject *s)
     }
     s->fetch.is_out = true;
     a->fetches_n++;
+    f->group = group;
+    group->flights_n++;
     add_call(f, s, pack_message(&f->arena, &request.base));
     if (f->rpc.calls[0].payload.data == NULL)
         land(a, f, NULL);
@@ -240,11 +254,29 @@ static void send_fetch(struct access *a, struct subject *s)
         launch(a, f);
 }
 
+/* A renewal goes first, so that a flood of new entities lets no roles expire. */
+static void join_group(struct access *a, struct subject *s)
+{
+    struct list *waiting =
+        &a->groups[(name_text_hash(s->kind) + owner_of(a, s)) % ACCESS_GROUPS].waiting;
+    bool renews = LIST_ENTRY(s->wanted.next, struct role_entry, fetch_link)->item.asked_ns != 0;
+    list_push(renews ? waiting->next : waiting, &s->fetch.link);
+    a->may_fetch = true;
+}
+
 void fetch__send(struct access *a)
 {
+    struct list *l;
     send_probes(a);
-    for (struct list *l; a->fetches_n < FETCHES_MAX && (l = list_pop(&a->fetches)) != NULL;)
-        send_fetch(a, LIST_ENTRY(l, struct subject, fetch.link));
+    while ((l = list_pop(&a->fetches)) != NULL)
+        join_group(a, LIST_ENTRY(l, struct subject, fetch.link));
+    for (struct fetch_group *g = a->groups; a->may_fetch && g < a->groups + ACCESS_GROUPS; g++) {
+        while (g->flights_n <
+                   (a->fetches_n < FETCHES_MANY ? GROUP_FETCHES_MAX : GROUP_FETCHES_MIN) &&
+               (l = list_pop(&g->waiting)) != NULL)
+            send_fetch(a, LIST_ENTRY(l, struct subject, fetch.link), g);
+    }
+    a->may_fetch = false;
 }
 
 void fetch__close(struct access *a)

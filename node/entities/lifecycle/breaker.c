@@ -130,6 +130,8 @@ bool breaker__refuses(struct entities *es, struct message *m)
     struct kind *k = &es->kinds->all[m->kind];
     struct breaker *b = &k->breaker;
     uint64_t now = es->fx->now.mono_ns;
+    if (now >= b->until_ns && m->method == METHOD_ROLES) /* the trial call may need them */
+        return false;
     if (now >= b->until_ns && m->type != MESSAGE_REPLY && !method_is_built_in(m->method)) {
         /* The last one has not come back yet: what it waits for takes longer than that. */
         hold(es, b, b->probe != 0 ? b->hold_ms * 2 : b->hold_ms);

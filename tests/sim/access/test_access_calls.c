@@ -216,6 +216,23 @@ static void an_unreachable_parent_stops_only_inherited_roles(void **state)
     EXPECT(TROUPE_OK, "ann", first, "add");
 }
 
+static void a_stuck_node_delays_no_other_roles(void **state)
+{
+    start_two();
+    set(first, "ann", "");
+    t.answer_ns = 20000 * TESTCLUSTER_MS;
+    for (unsigned i = 0; i < 3000; i++) {
+        char id[16];
+        snprintf(id, sizeof id, "%u", i);
+        const struct access_query q = {.kind = troupe_bytes_of("folder"),
+                                       .id = troupe_bytes_of(id),
+                                       .caller = troupe_bytes("\3bob\0\0", 7)};
+        assert_int_equal(access_check_roles(&t.nodes[0].rt->access, &q, "owner"), ACCESS_PENDING);
+    }
+    struct testcluster_answer a = call("ann", first, "$view");
+    assert_true(a.status == TROUPE_OK && a.took_ns < 100 * TESTCLUSTER_MS);
+}
+
 static void a_request_keeps_its_order_while_roles_are_fetched(void **state)
 {
     start_two();
@@ -359,6 +376,7 @@ int main(void)
         STORY(a_chain_has_three_parents),
         STORY(a_failing_callback_denies),
         STORY(an_unreachable_parent_stops_only_inherited_roles),
+        STORY(a_stuck_node_delays_no_other_roles),
         STORY(a_request_keeps_its_order_while_roles_are_fetched),
         STORY(each_call_of_a_transaction_is_checked),
         STORY(a_thousand_callers_share_a_few_requests),
