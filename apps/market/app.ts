@@ -1,4 +1,4 @@
-/** The market's kinds and tasks. Troupe runs what this file exports, and the file `acl` decides who may call it. */
+/** The market's kinds and tasks. Troupe runs what this file exports, and each kind's policy decides who may call it. */
 import { Gig } from "./kinds/gig.ts";
 import { Ledger } from "./kinds/ledger.ts";
 import { Order } from "./kinds/order.ts";
@@ -11,4 +11,11 @@ export { mailDigest } from "./kinds/mail.ts";
 export { createPayment, refundPayment } from "./kinds/payments.ts";
 
 /** The pages import this type to get typed calls and views. */
-export type Kinds = { gig: typeof Gig; order: typeof Order; org: typeof Org; site: typeof Site; user: typeof User };
+export type Kinds = {
+  gig: typeof Gig;
+  ledger: typeof Ledger;
+  order: typeof Order;
+  org: typeof Org;
+  site: typeof Site;
+  user: typeof User;
+};

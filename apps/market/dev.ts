@@ -22,7 +22,7 @@ const { url, services } = await startStandIns({ market });
 console.log(`Open the market: ${market}\nRead its mail:   ${url}/mail\n`);
 
 // A second signal would make `troupe dev` stop without saving, so only this script sends it one.
-const args = ["dev", "app.ts", "--acl", "acl", "--http-port", port, ...process.argv.slice(2)];
+const args = ["dev", "app.ts", "--http-port", port, ...process.argv.slice(2)];
 const troupe = spawn("troupe", args, { stdio: "inherit", detached: true, env: { ...process.env, ...services } });
 troupe.on("error", (error) => {
   console.error(`Cannot run troupe: ${error.message}. Check that it is on the PATH.`);

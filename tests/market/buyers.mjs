@@ -95,6 +95,7 @@ export class Crowd {
     crowd.organiser = crowd.person(`organiser-${run}`);
     crowd.buyers = Array.from({ length: buyers }, (_, i) => crowd.person(`buyer-${run}-${i}`));
     crowd.org = `org/${run}`;
+    crowd.ledger = `ledger/${run}`;
     await crowd.organiser.call(crowd.org, "create", { name: `Promoter ${run}` });
     while (crowd.gigs.length < gigs) await crowd.#announce();
     return crowd;
@@ -293,11 +294,11 @@ export class Crowd {
     const gigs = this.gigs.map((gig, i) => ({ ...gig, seats: views[i].seats }));
     const payments = (await this.#payments()).filter(({ title }) => title.endsWith(this.run));
     const bookings = [];
-    let page = await this.organiser.call(this.org, "books");
+    let page = await this.organiser.call(this.ledger, "page");
     const totals = page.cents;
     while (page.bookings.length > 0) {
       bookings.push(...page.bookings.map(({ value }) => value));
-      page = await this.organiser.call(this.org, "books", { before: page.bookings[0].seq });
+      page = await this.organiser.call(this.ledger, "page", { before: page.bookings[0].seq });
     }
     return { acknowledged: this.acknowledged, tickets, gigs, payments, bookings, totals };
   }

@@ -45,7 +45,7 @@ test("calling_the_gig_off_refunds_every_buyer", async () => {
   await until(isFree, "all seats are free", 60_000);
   console.log(`${SEATS} orders were called off in ${Date.now() - began} ms`);
   // A comparison reads the tickets of all buyers, so it begins only when the refunds are booked.
-  const isRefunded = async () => (await crowd.organiser.call(crowd.org, "books")).cents.refund >= SEATS * gig.cents;
+  const isRefunded = async () => (await crowd.organiser.call(crowd.ledger, "page")).cents.refund >= SEATS * gig.cents;
   await until(isRefunded, "all refunds are booked", 60_000);
   await crowd.agree();
   assert.deepEqual(crowd.records.totals, { sale: SEATS * gig.cents, refund: SEATS * gig.cents });

@@ -4,7 +4,8 @@ import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
-import { checkAccessible, open } from "../web/browser.mjs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { checkAccessible, open, picture } from "../web/browser.mjs";
 import { run, test, until } from "../web/harness.mjs";
 import { Crowd, request } from "./buyers.mjs";
 import { disagreements } from "./checker.mjs";
@@ -15,6 +16,7 @@ import { announce, click, createOrg, follow, hold, pay, see } from "./steps.mjs"
 const seconds = Number(process.env.MARKET_SECONDS ?? 0);
 const BUYERS = seconds > 0 ? 40 : 16;
 const PROVIDER_MS = 700; // slow enough that tasks are always running
+const REVOCATION_MS = 5000;
 let deployment, variables, folder, crowd, page;
 let release = 1;
 
@@ -88,11 +90,16 @@ async function rollOut() {
   assert.deepEqual(await Promise.all(stopping), [0, 0]);
 }
 
+async function visit(route, name) {
+  const tab = await open(deployment.url + route);
+  await click(tab, "Log in");
+  await tab.getByLabel("Your name").fill(name);
+  await click(tab, "Continue");
+  return tab;
+}
+
 test("a_browser_logs_in_sells_and_buys", async () => {
-  page = await open(`${deployment.url}/orgs`);
-  await click(page, "Log in");
-  await page.getByLabel("Your name").fill("Olga Petrova");
-  await click(page, "Continue");
+  page = await visit("/orgs", "Olga Petrova");
   await createOrg(page, "Blue Cellar");
   await announce(page, "Midnight Jazz");
   await follow(page, "Midnight Jazz");
@@ -113,16 +120,16 @@ test("strangers_reach_nothing_private", async () => {
   const bob = crowd.person("bob");
   assert.deepEqual(await bob.call("user/bob", "history"), []);
   const gig = crowd.gigs[0].id;
-  const entities = ["user/olga-petrova", `order/${order}`, crowd.org, crowd.org.replace("org", "ledger")];
+  const entities = ["user/olga-petrova", `order/${order}`, crowd.org, crowd.ledger];
   const reads = [
-    ...entities.flatMap((entity) => [`view/${entity}`, `state/${entity}`, `watch?topic=${entity.replace("/", ":")}`]),
+    ...entities.flatMap((entity) => [`view/${entity}`, `state/${entity}`]),
     `state/gig/${gig}`, "cluster/members",
   ];
   const calls = [
     [`call/gig/${gig}/$entries`, {}],
-    [`call/${crowd.org}/show`, {}],
-    [`call/${crowd.org}/books`, {}],
-    [`call/${entities[3]}/page`, {}],
+    [`call/${crowd.org}/invite`, {}],
+    [`call/gig/${gig}/order_of`, { seat: 1 }],
+    [`call/${crowd.ledger}/page`, {}],
     ["call/user/olga-petrova/history", {}],
     ["call/user/olga-petrova/close", {}],
     ["call/user/bob/joined", { org: "any", name: "Any" }],
@@ -137,12 +144,55 @@ test("strangers_reach_nothing_private", async () => {
   for (const [route, body] of [...reads.map((route) => [route]), ...calls]) {
     for (const token of [bob.token, undefined]) {
       const outcome = await request(`${deployment.url}/v1/${route}`, { body, token }).then(() => "allowed", String);
-      assert.match(outcome, /PERMISSION_DENIED|UNAUTHENTICATED|There is no such order/, `${route}: ${outcome}`);
+      assert.match(outcome, /PERMISSION_DENIED|UNAUTHENTICATED/, `${route}: ${outcome}`);
+    }
+  }
+  // A policy decides after the stream has opened, so its denial is an event.
+  for (const entity of entities) {
+    for (const headers of [{ Authorization: `Bearer ${await bob.token()}` }, {}]) {
+      const stream = await (await fetch(`${deployment.url}/v1/watch?topic=${entity.replace("/", ":")}`, { headers })).text();
+      assert.match(stream, /PERMISSION_DENIED|UNAUTHENTICATED/);
+      assert.deepEqual(stream.match(/^event: .*/gm), ["event: error"], stream);
     }
   }
   const unauthenticated = { status: "UNAUTHENTICATED" };
   await assert.rejects(request(`${deployment.url}/v1/call/gig/${gig}/checkout`, { body: { seat: 1 } }), unauthenticated);
   await assert.rejects(request(`${deployment.url}/v1/call/user/bob/history`, { body: {}, token: () => "dev:bob" }), unauthenticated);
+});
+
+// A busy browser may draw late, so the test does not time it. It checks that a change after five seconds never appears.
+test("a_removed_member_loses_the_page", async () => {
+  const olga = crowd.person("olga-petrova");
+  const { org } = (await olga.call("user/olga-petrova", "history"))[0].value.gig;
+  const call = (method, body) => olga.call(`org/${org}`, method, body);
+  const putOnSale = (title) => call("announce", { title, startsAt: Date.UTC(2199, 0), cents: 100, seats: 1 });
+  const mia = await visit(`/orgs/${org}/join#${await call("invite")}`, "Mia");
+  await click(mia, "Join");
+  await see(mia, "Midnight Jazz, seat 7");
+  await mia.getByLabel("Seat number").fill("7");
+  await click(mia, "Look up");
+  await see(mia, "Seat 7 of Midnight Jazz is paid");
+  await mia.evaluate(() => {
+    window.shown = "";
+    const record = () => (window.shown += document.body.innerHTML);
+    new MutationObserver(record).observe(document.body, { childList: true, subtree: true, characterData: true, attributes: true });
+  });
+  await putOnSale("Early Show");
+  await see(mia, "Early Show");
+  await picture(mia, "market-member", { accessible: false });
+
+  await call("remove", { user: "mia" });
+  const removed = Date.now();
+  await Promise.all([
+    see(mia, "you were removed").then(() => console.log(`the page lost its data after ${Date.now() - removed} ms`)),
+    sleep(REVOCATION_MS).then(() => putOnSale("Late Show")),
+  ]);
+  await picture(mia, "market-removed", { accessible: false });
+  assert.doesNotMatch(await mia.content(), /Blue Cellar|Midnight Jazz|Olga|€/);
+  const shown = await mia.evaluate(() => window.shown);
+  assert.deepEqual(["Early Show", "Late Show", await call("invite")].filter((text) => shown.includes(text)), ["Early Show"]);
+  assert.deepEqual(mia.complaints, []);
+  await mia.context().close();
 });
 
 test("seats_ledger_and_provider_agree_after_faults", async () => {

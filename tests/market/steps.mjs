@@ -18,6 +18,8 @@ export async function announce(page, title, { day = "05-17", price = "24.50", se
   await page.getByLabel("Seats").fill(seats);
   await click(page, "Put on sale");
   await page.getByRole("link", { name: title }).waitFor();
+  // The view can arrive before the reply, which clears the form.
+  await page.getByRole("button", { name: "Put on sale", disabled: false }).waitFor();
 }
 
 // Starts at a gig's page, and ends at the ticket's.

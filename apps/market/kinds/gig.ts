@@ -1,4 +1,4 @@
-import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, table } from "troupe";
+import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, policy, table } from "troupe";
 import { z } from "zod";
 import { Order } from "./order.ts";
 import { internal, SEATS_MAX, stableId } from "./shared.ts";
@@ -12,17 +12,30 @@ export class Gig extends Entity {
   static override kind = "gig";
   static override calls = {
     checkout: ["durable", z.object({ seat: z.int().positive() })],
+    orderOf: ["read", z.object({ seat: z.int().positive() })],
     open: internal,
     mark: internal,
     callOff: internal,
   } satisfies Calls<Gig>;
+  static access = policy(this, {
+    parent: ["org", "org"],
+    calls: { checkout: "@user", orderOf: "member" },
+    view: "@anybody",
+  });
 
+  static override version = 1;
+  static override upgrade(state: { listing?: Listing | null }) {
+    return { ...state, org: state.listing?.org ?? "" };
+  }
+
+  org = "";
   listing: Listing | null = null;
   isOff = false;
   seats: Seat[] = []; // seat 1 comes first
   orders = table<string>(); // the order of each seat that is not free
 
   open({ listing, seats }: { listing: Listing; seats: number }): void {
+    this.org = listing.org;
     this.listing = listing;
     this.seats = new Array<Seat>(seats).fill("free");
     this.send(Site, "main").list(listing);
@@ -43,17 +56,21 @@ export class Gig extends Entity {
     return order;
   }
 
+  async orderOf({ seat }: { seat: number }): Promise<string> {
+    const order = await this.orders.get(String(seat));
+    if (!order) throw notFound(`Seat ${seat} has no order.`);
+    return order;
+  }
+
   mark({ seat, as }: { seat: number; as: Seat }): void {
     this.seats[seat - 1] = as;
     if (as === "free") this.orders.delete(String(seat));
-    this.publish({ seat, as });
   }
 
   async callOff(): Promise<void> {
     this.isOff = true;
     this.unlist();
     for (const { value: order } of await this.orders.first(SEATS_MAX)) this.send(Order, order).callOff();
-    this.publish({ isOff: true });
   }
 
   unlist(): void {

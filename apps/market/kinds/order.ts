@@ -1,4 +1,13 @@
-import { alreadyExists, type Calls, Entity, failedPrecondition, type GivenUp, notFound, type Outcome } from "troupe";
+import {
+  alreadyExists,
+  type Calls,
+  Entity,
+  failedPrecondition,
+  type GivenUp,
+  notFound,
+  type Outcome,
+  policy,
+} from "troupe";
 import { Gig, type Listing } from "./gig.ts";
 import { Ledger } from "./ledger.ts";
 import { createPayment, refundPayment, type Signed, signed, verify } from "./payments.ts";
@@ -31,7 +40,19 @@ export class Order extends Entity {
     callOff: internal,
     forgetBuyer: internal,
   } satisfies Calls<Order>;
+  static access = policy(this, {
+    roles: (order, caller) => order.buyer === caller.name && "buyer",
+    parent: ["org", "org"],
+    calls: { cancel: "buyer", webhook: "@anybody" }, // the provider has no login, but signs its requests
+    view: ["buyer", "member"],
+  });
 
+  static override version = 1;
+  static override upgrade(state: { saved?: Ticket | null }) {
+    return { ...state, org: state.saved?.gig.org ?? "" };
+  }
+
+  org = "";
   saved: Ticket | null = null;
   buyer: string | null = null;
   payment: string | null = null; // the provider's id, once the buyer has been charged
@@ -40,6 +61,7 @@ export class Order extends Entity {
     if (this.saved) throw alreadyExists("This order exists already.");
     const heldUntil = this.now + settings.HOLD_SECONDS * 1000;
     this.saved = { order: this.id, gig, seat, status: "held", heldUntil };
+    this.org = gig.org;
     this.buyer = this.caller.name;
     this.also(User, this.buyer).addTicket(this.saved);
     this.remind(this.release, { at: heldUntil }, { reason: "expired" });
@@ -74,7 +96,6 @@ export class Order extends Entity {
   }
 
   cancel(): void {
-    if (this.caller.name !== this.buyer) throw notFound("There is no such order.");
     if (this.ticket.status === "paid") throw failedPrecondition("This ticket is already paid for.");
     this.release({ reason: "cancelled" });
   }
@@ -118,6 +139,11 @@ export class Order extends Entity {
   /** A deleted account refuses updates. Any other refused message stays parked, for an operator to see. */
   override onGivenUp({ kind, method, status }: GivenUp): void {
     if (kind !== User.kind || status !== "NOT_FOUND") throw new Error(`${kind} refused ${method}: ${status}`);
+  }
+
+  /** Members see this view too, so it has neither the buyer nor the payment link. */
+  override view() {
+    return this.saved && { title: this.saved.gig.title, seat: this.saved.seat, status: this.saved.status };
   }
 
   private get ticket(): Ticket {

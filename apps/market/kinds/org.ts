@@ -1,4 +1,4 @@
-import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, permissionDenied } from "troupe";
+import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, permissionDenied, policy } from "troupe";
 import { z } from "zod";
 import { Gig, type Listing } from "./gig.ts";
 import { Ledger } from "./ledger.ts";
@@ -24,19 +24,40 @@ export class Org extends Entity {
     remove: ["durable", z.object({ user: id })],
     announce: ["durable", announcement],
     callOff: ["durable", z.object({ gig: id })],
-    show: "read",
-    books: ["read", z.object({ before: z.int().positive().optional() })],
+    invite: "read",
     drop: internal,
   } satisfies Calls<Org>;
+  static access = policy(this, {
+    roles: (org, caller) => org.members.has(caller.name) && "member",
+    calls: {
+      create: "@user",
+      join: "@user",
+      invite: "member",
+      remove: "member",
+      announce: "member",
+      callOff: "member",
+    },
+    view: "member",
+  });
 
   name = "";
   members = new Map<string, string>(); // the name to show, by user
   invitation: string | null = null; // admits one person
   gigs: Listing[] = [];
+  hasLedger = false;
+
+  /** Earlier releases did not open the ledger, and until then it admits no member. */
+  override onStart(): void {
+    if (!this.name || this.hasLedger) return;
+    this.send(Ledger, this.id).open();
+    this.hasLedger = true;
+  }
 
   create({ name }: { name: string }): void {
     if (this.name) throw alreadyExists("This organisation exists already.");
     this.name = name;
+    this.also(Ledger, this.id).open();
+    this.hasLedger = true;
     this.admitCaller();
   }
 
@@ -48,7 +69,6 @@ export class Org extends Entity {
   }
 
   remove({ user }: { user: string }): void {
-    this.requireMember();
     if (!this.members.has(user)) throw notFound("There is no such member.");
     this.drop({ user });
     this.also(User, user).left({ org: this.id });
@@ -64,7 +84,6 @@ export class Org extends Entity {
 
   /** Puts a gig on sale, and returns its id. */
   announce({ seats, ...details }: z.infer<typeof announcement>): string {
-    this.requireMember();
     if (details.startsAt <= this.now) throw failedPrecondition("The gig must start in the future.");
     if (this.upcoming().length >= GIGS_MAX) throw failedPrecondition(`You already have ${GIGS_MAX} gigs on sale.`);
     const listing = { ...details, id: newId(this.now), org: this.id, by: this.name };
@@ -74,25 +93,20 @@ export class Org extends Entity {
   }
 
   callOff({ gig }: { gig: string }): void {
-    this.requireMember();
     if (!this.upcoming().some((each) => each.id === gig)) throw notFound("This gig is not on sale.");
     this.gigs = this.gigs.filter((each) => each.id !== gig);
     this.also(Gig, gig).callOff();
   }
 
-  show() {
-    this.requireMember();
+  /** The invitation is not in the view, which a removed member can receive for five more seconds. */
+  invite(): string | null {
+    return this.invitation;
+  }
+
+  override view() {
     const members = [...this.members].map(([user, name]) => ({ user, name }));
-    return { name: this.name, members, invitation: this.invitation, gigs: this.upcoming() };
-  }
-
-  async books(range: { before?: number }): ReturnType<Ledger["page"]> {
-    this.requireMember();
-    return this.ask(Ledger, this.id).page(range);
-  }
-
-  private requireMember(): void {
-    if (!this.members.has(this.caller.name)) throw permissionDenied("You are not a member of this organisation.");
+    const gigs = this.gigs.map(({ id, title, startsAt }) => ({ id, title, startsAt }));
+    return { name: this.name, members, gigs: gigs.sort((a, b) => a.startsAt - b.startsAt) };
   }
 
   private admitCaller(): void {
@@ -103,6 +117,6 @@ export class Org extends Entity {
   }
 
   private upcoming(): Listing[] {
-    return this.gigs.filter((gig) => gig.startsAt > this.now).sort((a, b) => a.startsAt - b.startsAt);
+    return this.gigs.filter((gig) => gig.startsAt > this.now);
   }
 }

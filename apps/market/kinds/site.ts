@@ -1,4 +1,4 @@
-import { type Calls, Entity, table } from "troupe";
+import { type Calls, Entity, policy, table } from "troupe";
 import { z } from "zod";
 import type { Listing } from "./gig.ts";
 import { settings } from "./settings.ts";
@@ -15,8 +15,10 @@ export class Site extends Entity {
     list: internal,
     unlist: internal,
   } satisfies Calls<Site>;
+  static access = policy(this, { calls: { login: "@anybody", programme: "@anybody" }, view: "@anybody" });
 
   gigs = table<Listing>(); // by starting time
+  revision = 0; // of `gigs`: a view cannot hold the table, so it tells the pages when to read it
 
   /** The pages ask for this at run time, so one build serves every installation. */
   login() {
@@ -30,11 +32,15 @@ export class Site extends Entity {
 
   list(gig: Listing) {
     this.gigs.set(keyOf(gig), gig);
-    this.publish({ listed: gig.id });
+    this.revision++;
   }
 
   unlist(gig: Listing) {
     this.gigs.delete(keyOf(gig));
-    this.publish({ unlisted: gig.id });
+    this.revision++;
+  }
+
+  override view() {
+    return { revision: this.revision };
   }
 }

@@ -1,4 +1,4 @@
-import { type Calls, Entity, failedPrecondition, notFound, table } from "troupe";
+import { type Calls, Entity, failedPrecondition, notFound, policy, table } from "troupe";
 import { z } from "zod";
 import { mailDigest } from "./mail.ts";
 import { Order, type Ticket } from "./order.ts";
@@ -9,7 +9,7 @@ const ERASED_AT_ONCE = 1000; // the most that one read of a table returns
 const HOLDS_MAX = 4;
 const ORGS_MAX = 10; // `close` leaves them all in one transaction, which has room for 16 entities
 
-/** An account, under the user's login name. The ACL admits only that user, so no method checks its caller. */
+/** An account, under the user's login name. */
 export class User extends Entity {
   static override kind = "user";
   static override calls = {
@@ -23,8 +23,13 @@ export class User extends Entity {
     joined: internal,
     left: internal,
   } satisfies Calls<User>;
+  static access = policy(this, {
+    calls: { ticket: "@self", history: "@self", startDigest: "@self", stopDigest: "@self", close: "@self" },
+    view: "@self",
+  });
 
   tickets = table<Ticket>(); // a copy of each order, by its id
+  revision = 0; // of `tickets`: it tells the pages when to read them
   holds = new Set<string>(); // the orders that wait for a payment
   orgs: { org: string; name: string }[] = [];
   digestTo: string | null = null;
@@ -47,26 +52,24 @@ export class User extends Entity {
       throw failedPrecondition(`Pay for or release your ${HOLDS_MAX} held seats first.`);
     this.holds.add(ticket.order);
     this.tickets.set(ticket.order, ticket);
-    this.publish({ order: ticket.order });
+    this.revision++;
   }
 
   async updateTicket(ticket: Ticket): Promise<void> {
     await this.ticket(ticket); // refuses if the account was deleted meanwhile; a success would create it again
     if (ticket.status !== "held") this.holds.delete(ticket.order);
     this.tickets.set(ticket.order, ticket);
-    this.publish({ order: ticket.order });
+    this.revision++;
   }
 
   joined(membership: { org: string; name: string }): void {
     this.requireOpen();
     if (this.orgs.length >= ORGS_MAX) throw failedPrecondition(`You are already in ${ORGS_MAX} organisations.`);
     this.orgs.push(membership);
-    this.publish({ joined: membership.org });
   }
 
   left({ org }: { org: string }): void {
     this.orgs = this.orgs.filter((each) => each.org !== org);
-    this.publish({ left: org });
   }
 
   /** The address comes from the login, so nobody can subscribe a stranger. */
@@ -78,13 +81,11 @@ export class User extends Entity {
     }
     this.digestTo = email;
     this.remind(this.digest, { cron: "0 8 * * MON", zone }, { to: email, zone });
-    this.publish({ digest: true });
   }
 
   stopDigest(): void {
     this.digestTo = null;
     this.forget(this.digest);
-    this.publish({ digest: false });
   }
 
   digest(recipient: { to: string; zone: string }): void {
@@ -105,14 +106,11 @@ export class User extends Entity {
       this.send(Order, order).forgetBuyer();
       this.tickets.delete(order);
     }
-    if (batch.length < ERASED_AT_ONCE) {
-      this.delete();
-      this.publish({ deleted: true });
-    }
+    if (batch.length < ERASED_AT_ONCE) this.delete();
   }
 
   override view() {
-    return { orgs: this.orgs, digestTo: this.digestTo };
+    return { orgs: this.orgs, digestTo: this.digestTo, revision: this.revision };
   }
 
   private requireOpen(): void {

@@ -2,20 +2,26 @@ import { useEffect, useEffectEvent, useState, useTransition } from "react";
 import { Refused, Unanswered } from "troupe/browser";
 import { useSession } from "./session.ts";
 
-const POLL_MS = 3000;
+const RETRY_MS = 3000;
+
+/** Returns whether a policy has denied a request, or ended a watch. */
+export function isDenied(error: unknown): boolean {
+  return error instanceof Refused && error.status === "PERMISSION_DENIED" && error.reason !== "APPLICATION";
+}
 
 /** Returns a sentence for the user. */
 export function explain(error: unknown): string {
   if (error instanceof Unanswered) return "The market did not answer. Check whether it worked before you try again.";
+  if (isDenied(error)) return "You do not have access to this.";
   if (error instanceof Refused) return String(error.applicationMessage ?? error.message);
   return error instanceof Error ? error.message : String(error);
 }
 
 /**
- * Keeps the reply of a `read` method current: after each event of `topic`, or else by polling.
+ * Keeps the reply of a `read` method current: it reads again whenever the view of `topic` changes.
  * A new `key` starts afresh. For an entity's view, use Troupe's `useEntity` instead.
  */
-export function useRead<T>(key: unknown, read: () => Promise<T>, topic?: string) {
+export function useRead<T>(key: unknown, read: () => Promise<T>, topic: string) {
   const { troupe } = useSession();
   const [result, setResult] = useState<{ key: unknown; value?: T; problem?: string }>();
   const [round, setRound] = useState(0);
@@ -25,11 +31,15 @@ export function useRead<T>(key: unknown, read: () => Promise<T>, topic?: string)
     let [isStale, isReading, isOver] = [false, false, false];
     let timer: ReturnType<typeof setTimeout>;
 
+    function retryLater() {
+      clearTimeout(timer);
+      timer = setTimeout(() => setRound((n) => n + 1), RETRY_MS);
+    }
+
     async function refresh() {
       isStale = true;
       if (isReading || isOver) return;
       [isStale, isReading] = [false, true];
-      clearTimeout(timer);
       const next = await readNow().then(
         (value) => ({ value, problem: undefined }),
         (error: unknown) => ({ problem: error instanceof Unanswered ? "Reconnecting…" : explain(error) }),
@@ -38,20 +48,29 @@ export function useRead<T>(key: unknown, read: () => Promise<T>, topic?: string)
       if (isOver) return;
       setResult({ key, ...next });
       if (isStale) void refresh();
-      else if (!topic || next.problem) timer = setTimeout(() => void refresh(), POLL_MS);
+      else if (next.problem) retryLater();
     }
 
     void refresh();
-    const watch = topic ? troupe.watch(topic, { hear: () => void refresh(), connected: () => void refresh() }) : null;
+    const watch = troupe.watch(topic, { views: true, connected: () => void refresh() });
+    async function follow() {
+      for await (const update of watch) if (!update.event) void refresh();
+    }
+    follow().catch((error: unknown) => {
+      if (isOver) return;
+      isOver = true; // a read in progress must not bring the data back
+      setResult({ key, problem: explain(error) });
+      retryLater();
+    });
     return () => {
       isOver = true;
       clearTimeout(timer);
-      watch?.close();
+      watch.close();
     };
   }, [troupe, key, topic, round]);
 
   const { value, problem } = (result?.key === key && result) || {};
-  return { value, problem, reload: () => setRound((n) => n + 1) };
+  return { value, problem };
 }
 
 /** Runs what a button or form does, and tells whether it is pending and why it failed. */

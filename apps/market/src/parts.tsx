@@ -34,7 +34,7 @@ export function Waiting({ problem }: { problem?: string }) {
   );
 }
 
-export function GigSummary({ gig, children }: { gig: Listing; children: ReactNode }) {
+export function GigSummary({ gig, children }: { gig: Pick<Listing, "by" | "startsAt">; children: ReactNode }) {
   const date = new Date(gig.startsAt);
   return (
     <>

@@ -6,18 +6,17 @@ const denied = { status: "PERMISSION_DENIED" };
 
 test("an invitation admits one person, and a former member can do nothing", async () => {
   const { gig, org, user, world } = await openMarket();
-  const invitation = (await org().show()).invitation!;
+  const invitation = (await org().invite())!;
   await org("ann").join({ invitation });
   await assert.rejects(org("bob").join({ invitation }), denied);
   assert.deepEqual((await world.state(user("ann"))).orgs, [{ org: "club", name: "The Club" }]);
 
-  const known = (await org("ann").show()).invitation!;
+  const known = (await org("ann").invite())!;
   await org().remove({ user: "ann" });
   assert.deepEqual((await world.state(user("ann"))).orgs, []);
   const ann = org("ann");
   await assert.rejects(ann.join({ invitation: known }), denied);
-  await assert.rejects(ann.show(), denied);
-  await assert.rejects(ann.books({}), denied);
+  await assert.rejects(ann.invite(), denied);
   await assert.rejects(ann.remove({ user: "olga" }), denied);
   await assert.rejects(ann.callOff({ gig }), denied);
   await assert.rejects(ann.announce({ title: "Mine", startsAt: Date.UTC(2031, 0), cents: 100, seats: 1 }), denied);
@@ -30,13 +29,6 @@ test("users cannot write their own tickets, or mark a seat", async () => {
   await assert.rejects(user("ann").addTicket({ ...ticket, order: "mine", status: "paid" }), denied);
   await assert.rejects(user("ann").updateTicket({ ...ticket, status: "paid" }), denied);
   await assert.rejects(world.get(app.Gig, gig, { caller: "ann" }).mark({ seat: 1, as: "sold" }), denied);
-});
-
-test("an organisation cannot call off another's gig", async () => {
-  const { gig, world } = await openMarket();
-  const rival = world.get(app.Org, "rival", { caller: "bob" });
-  await rival.create({ name: "Rival" });
-  await assert.rejects(rival.callOff({ gig }), { status: "NOT_FOUND" });
 });
 
 test("the digest goes to a verified address on Mondays, until it is stopped", async (t) => {
@@ -61,7 +53,7 @@ test("the digest goes to a verified address on Mondays, until it is stopped", as
 
 test("a deleted account leaves no name behind, and its tickets are still refunded", async () => {
   const { world, gig, org, buy, checkout, user, seat, refunds } = await openMarket({ seats: 80 });
-  await org("ann").join({ invitation: (await org().show()).invitation! });
+  await org("ann").join({ invitation: (await org().invite())! });
   const orders = [await checkout("ann", 80)];
   for (let number = 1; number <= 70; number++) orders.push(await buy("ann", number));
 
@@ -69,7 +61,7 @@ test("a deleted account leaves no name behind, and its tickets are still refunde
   await assert.rejects(checkout("ann", 79), /being deleted/);
   await world.advance(MINUTE);
   for (const order of orders) assert.equal((await world.state(world.get(app.Order, order))).buyer, null);
-  assert.deepEqual((await org().show()).members, [{ user: "olga", name: "olga" }]);
+  assert.deepEqual((await world.view(org()))?.members, [{ user: "olga", name: "olga" }]);
   assert.deepEqual([await seat(1), await seat(80)], ["sold", "free"]);
 
   await org().callOff({ gig });

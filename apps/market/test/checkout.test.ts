@@ -73,7 +73,8 @@ test("only the buyer can cancel, and only before paying", async () => {
   const { world, checkout, buy, seat } = await openMarket();
   const [held, paid] = [await checkout("ann", 1), await buy("ann", 2)];
   const cancel = (order: string, caller: string) => world.get(app.Order, order, { caller }).cancel();
-  await assert.rejects(cancel(held, "bob"), { status: "NOT_FOUND" });
+  await assert.rejects(cancel(held, "bob"), { status: "PERMISSION_DENIED" });
+  await assert.rejects(cancel(held, "olga"), { status: "PERMISSION_DENIED" });
   await assert.rejects(cancel(paid, "ann"), { status: "FAILED_PRECONDITION" });
   await cancel(held, "ann");
   assert.deepEqual([await seat(1), await seat(2)], ["free", "sold"]);

@@ -9,10 +9,7 @@ export function Gig({ id }: { id: string }) {
   const { troupe, user } = useSession();
   const [, navigate] = useLocation();
   const [chosen, choose] = useState(0);
-  // Many people watch a gig at once, so each page applies the events instead of reading the view again.
-  const { view, status, error } = useEntity(troupe, "gig", id, {
-    reduce: (gig, { seat, as, isOff }) => (isOff ? { ...gig, isOff } : { ...gig, seats: gig.seats.with(seat - 1, as) }),
-  });
+  const { view, status, error } = useEntity(troupe, "gig", id);
 
   if (!view && status !== "live") return <Waiting problem={error?.message} />;
   if (!view?.listing) {

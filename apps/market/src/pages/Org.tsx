@@ -1,22 +1,27 @@
 import { useState } from "react";
+import { useEntity } from "troupe/react";
 import { Link, useLocation } from "wouter";
-import { useRead } from "../hooks.ts";
+import { isDenied, useRead } from "../hooks.ts";
 import { Button, Form, GigSummary, money, Page, Pager, Waiting, when } from "../parts.tsx";
 import { useUser } from "../session.ts";
+import { BoxOffice } from "./BoxOffice.tsx";
+
+const NOT_A_MEMBER = "You are not a member of this organisation, or you were removed from it.";
 
 export function Org({ id }: { id: string }) {
   const { troupe, user } = useUser();
   const [, navigate] = useLocation();
   const org = troupe.get("org", id);
-  const { value, problem, reload } = useRead(id, () => org.show());
-  if (!value) {
+  const { view, error } = useEntity(troupe, "org", id);
+  if (!view) {
     return (
       <Page title="Organisation">
-        <Waiting problem={problem} />
+        <Waiting problem={isDenied(error) ? NOT_A_MEMBER : error?.message} />
       </Page>
     );
   }
 
+  const gigs = view.gigs.filter((gig) => gig.startsAt > Date.now());
   const announce = (field: (name: string) => string) =>
     org.announce({
       title: field("title"),
@@ -26,20 +31,20 @@ export function Org({ id }: { id: string }) {
     });
 
   return (
-    <Page title={value.name}>
+    <Page title={view.name}>
       <section className="card">
         <h2>On sale</h2>
-        {value.gigs.length === 0 && <p className="muted">Nothing yet. Announce a gig below.</p>}
+        {gigs.length === 0 && <p className="muted">Nothing yet. Announce a gig below.</p>}
         <ul className="lines">
-          {value.gigs.map((gig) => (
+          {gigs.map((gig) => (
             <li key={gig.id} className="row">
-              <GigSummary gig={gig}>
+              <GigSummary gig={{ ...gig, by: view.name }}>
                 <Link href={`/gigs/${gig.id}`}>{gig.title}</Link>
               </GigSummary>
               <Button
                 label={`Call off ${gig.title}`}
                 ask={`Call off ${gig.title}, and refund all tickets?`}
-                action={() => org.callOff({ gig: gig.id }).then(reload)}
+                action={() => org.callOff({ gig: gig.id })}
               >
                 Call off
               </Button>
@@ -50,7 +55,7 @@ export function Org({ id }: { id: string }) {
 
       <section className="card">
         <h2>Announce a gig</h2>
-        <Form action={(field) => announce(field).then(reload)} submit="Put on sale">
+        <Form action={announce} submit="Put on sale">
           <label className="wide">
             Title
             <input name="title" required pattern=".*\S.*" maxLength={80} />
@@ -70,17 +75,18 @@ export function Org({ id }: { id: string }) {
         </Form>
       </section>
 
+      {view.gigs.length > 0 && <BoxOffice gigs={view.gigs} />}
       <Books id={id} />
 
       <section className="card">
         <h2>Members</h2>
         <ul className="lines">
-          {value.members.map((member) => (
+          {view.members.map((member) => (
             <li key={member.user} className="row">
               <span className="grow">{member.name}</span>
               {member.user === user.id ? (
                 <Button
-                  ask={`Leave ${value.name}?`}
+                  ask={`Leave ${view.name}?`}
                   action={() => org.remove({ user: user.id }).then(() => navigate("/orgs"))}
                 >
                   Leave
@@ -89,7 +95,7 @@ export function Org({ id }: { id: string }) {
                 <Button
                   label={`Remove ${member.name}`}
                   ask={`Remove ${member.name}?`}
-                  action={() => org.remove({ user: member.user }).then(reload)}
+                  action={() => org.remove({ user: member.user })}
                 >
                   Remove
                 </Button>
@@ -97,23 +103,32 @@ export function Org({ id }: { id: string }) {
             </li>
           ))}
         </ul>
-        <label>
-          Invitation link, valid for one person
-          <input
-            readOnly
-            value={`${location.origin}/orgs/${id}/join#${value.invitation}`}
-            onFocus={(event) => event.target.select()}
-          />
-        </label>
+        <Invitation id={id} />
       </section>
     </Page>
   );
 }
 
-function Books({ id }: { id: string }) {
+function Invitation({ id }: { id: string }) {
   const org = useUser().troupe.get("org", id);
+  const { value, problem } = useRead(id, () => org.invite(), `org:${id}`);
+  if (!value) return <Waiting problem={problem} />;
+  return (
+    <label>
+      Invitation link, valid for one person
+      <input
+        readOnly
+        value={`${location.origin}/orgs/${id}/join#${value}`}
+        onFocus={(event) => event.target.select()}
+      />
+    </label>
+  );
+}
+
+function Books({ id }: { id: string }) {
+  const ledger = useUser().troupe.get("ledger", id);
   const [before, setBefore] = useState<number>();
-  const { value, problem } = useRead(before, () => org.books({ before }));
+  const { value, problem } = useRead(before, () => ledger.page({ before }), `ledger:${id}`);
   if (!value) return <Waiting problem={problem} />;
 
   const { cents, bookings } = value;

@@ -22,6 +22,7 @@ BUYERS_PER_SEAT = 10
 TAKEN = 409
 CHECKS_AT_ONCE = 8
 ORGANISER = "organiser"
+POLICIES_DECIDE = "version 2\nbind app @anybody\nallow app * @policy\n"
 ANSWERS = "The market's on-sale at one gig, all answers"
 SALES = "The market's on-sale at one gig, seats until sold out"
 
@@ -31,10 +32,10 @@ def token(user: str) -> str:
 
 
 def write_acl(box: Sandbox, users: list[str]) -> None:
-    """Write the market's ACL, with an API token for each user."""
+    """Write an ACL with an API token for each user. The market's policies decide."""
     hashes = {user: hashlib.sha256(token(user).encode()).hexdigest() for user in users}
     lines = "".join(f"token {digest} {user}\n" for user, digest in hashes.items())
-    (box.folder / "acl").write_text((install.MARKET / "acl").read_text() + lines)
+    (box.folder / "acl").write_text(POLICIES_DECIDE + lines)
 
 
 def start_provider(box: Sandbox) -> HttpSystem:
