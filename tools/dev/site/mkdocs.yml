@@ -47,6 +47,7 @@ nav:
       - guides/frameworks.md
       - guides/development.md
       - guides/authentication.md
+      - guides/multi-tenant.md
       - guides/testing.md
       - guides/recipes.md
       - guides/c-plugins.md
