@@ -3,6 +3,7 @@
 
 #include "common/base/checksums/sha256.h"
 #include "node/calls/origin.h"
+#include "node/entities/dedup/dedup_impl.h"
 #include "node/kinds/policy_record.h"
 
 enum { WORD_BYTES = sizeof(uint64_t) };
@@ -15,13 +16,13 @@ static const char *caller_of(const struct message *m, uint8_t room[BEHALF_BYTES_
 }
 
 /* Rows contain the result, so it must never change. */
-static uint64_t scoped_client(const struct message *m, uint64_t client)
+uint64_t scope__hash(const struct message *m, uint64_t number)
 {
     uint8_t room[BEHALF_BYTES_MAX], digest[SHA256_BYTES];
     uint8_t text[2 * WORD_BYTES + RPC_CALLER_BYTES_MAX];
     size_t len = 0;
     for (size_t i = 0; i < WORD_BYTES; i++) {
-        text[len++] = (uint8_t)(client >> (8 * i));
+        text[len++] = (uint8_t)(number >> (8 * i));
         text[len++] = (uint8_t)(m->hash >> (8 * i));
     }
     for (const char *name = caller_of(m, room); *name != '\0' && len < sizeof text; name++)
@@ -30,7 +31,12 @@ static uint64_t scoped_client(const struct message *m, uint64_t client)
     uint64_t hash = 0;
     for (size_t i = 0; i < WORD_BYTES; i++)
         hash = hash << 8 | digest[i];
-    return rpc_key_client(hash);
+    return hash;
+}
+
+static uint64_t scoped_client(const struct message *m, uint64_t client)
+{
+    return rpc_key_client(scope__hash(m, client));
 }
 
 static bool writes_scoped(const struct entities *es, const struct message *m)
@@ -43,17 +49,25 @@ uint64_t scope__client_of_key(const struct entities *es, const struct message *m
     return message_is_from_client(m) && writes_scoped(es, m) ? scoped_client(m, client) : client;
 }
 
+/* Saves the hash for most new UUIDv7 keys. */
+static bool may_contain(const struct dedup *window, const struct dedup_id *id)
+{
+    return window != NULL &&
+           (id->sequence <= window->newest || rpc_id_is_key(id->client, id->sequence));
+}
+
 enum dedup_verdict scope__look_for_key(const struct entities *es, const struct message *m,
                                        const struct dedup *window, const struct dedup_id *id,
                                        const struct dedup_time *time, struct dedup_found *found)
 {
-    if (!message_is_from_client(m))
+    if (!may_contain(window, id) || !message_is_from_client(m))
         return dedup_look(window, id, time, found);
     const struct dedup_id scoped = {scoped_client(m, id->client), id->sequence, id->acked};
-    enum dedup_verdict verdict = dedup_look(window, &scoped, time, found);
+    bool is_protected = es->kinds->all[m->kind].is_protected;
+    enum dedup_verdict verdict = dedup_look(window, is_protected ? &scoped : id, time, found);
     if (verdict != DEDUP_NEW)
         return verdict;
-    verdict = dedup_look(window, id, time, found);
+    verdict = dedup_look(window, is_protected ? id : &scoped, time, found);
     if (verdict == DEDUP_DONE && writes_scoped(es, m)) {
         found->reply.kept = false;
         found->reply.payload = troupe_bytes("", 0);

@@ -5,29 +5,28 @@
  * of the id, the caller's name and the entity. Other request ids are random, and stay as they are.
  *
  * Scoped ids are written only once the cluster has recorded the policy, because all nodes then look
- * for them. A key that was stored earlier still stops a retry, but its reply is withheld. */
+ * for them. A key that was stored earlier still stops a retry, but its reply is withheld. Nodes
+ * look for scoped ids in every kind, because its policy may have been forgotten since. */
 #ifndef TROUPE_NODE_ENTITIES_DEDUP_SCOPE_H
 #define TROUPE_NODE_ENTITIES_DEDUP_SCOPE_H
 
 #include "node/entities/run/callback.h"
 
-/* Implement the functions below for the keys of protected kinds. */
+/* Returns a hash of the number, the caller's name and the entity. Another caller cannot choose a
+ * number that gives the same hash. */
+uint64_t scope__hash(const struct message *m, uint64_t number);
+
+/* Implement the functions below for keys. */
 uint64_t scope__client_of_key(const struct entities *es, const struct message *m, uint64_t client);
 enum dedup_verdict scope__look_for_key(const struct entities *es, const struct message *m,
                                        const struct dedup *window, const struct dedup_id *id,
                                        const struct dedup_time *time, struct dedup_found *found);
 
-static inline bool scope__applies(const struct entities *es, const struct message *m,
-                                  uint64_t client)
-{
-    return rpc_client_is_key(client) && es->kinds->all[m->kind].is_protected;
-}
-
 /* Returns the id under which the reply to a request's call is to be stored. */
 static inline struct dedup_id scope__id(const struct entities *es, const struct message *m)
 {
     struct dedup_id id = message_request_id(m);
-    if (scope__applies(es, m, id.client))
+    if (rpc_client_is_key(id.client) && es->kinds->all[m->kind].is_protected)
         id.client = scope__client_of_key(es, m, id.client);
     return id;
 }
@@ -38,8 +37,8 @@ static inline enum dedup_verdict scope__look(const struct entities *es, const st
                                              const struct dedup_time *time,
                                              struct dedup_found *found)
 {
-    return scope__applies(es, m, id->client) ? scope__look_for_key(es, m, window, id, time, found)
-                                             : dedup_look(window, id, time, found);
+    return rpc_client_is_key(id->client) ? scope__look_for_key(es, m, window, id, time, found)
+                                         : dedup_look(window, id, time, found);
 }
 
 /* Returns whether a message may get the reply to another one with the same request id. */

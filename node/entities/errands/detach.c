@@ -40,6 +40,15 @@ static bool is_deduplicated(const struct entities *es, const struct message *m)
 
 /* ---- attempts of the same call ---- */
 
+/* A started call's `random` is its identity, except under a policy (errands__draw). */
+static bool has_identity(const struct entities *es, const struct message *started,
+                         uint64_t identity)
+{
+    if (!es->kinds->all[started->kind].is_protected)
+        return started->random == identity;
+    return identity != 0 && errands__identity(started) == identity;
+}
+
 const struct message *errands__earlier_attempt(const struct worker_entity *a,
                                                const struct message *m)
 {
@@ -49,7 +58,7 @@ const struct message *errands__earlier_attempt(const struct worker_entity *a,
     uint64_t identity = errands__identity(m);
     for (struct list *l = mailbox->next; l != &m->link && errands__is_in_errand(a, message_at(l));
          l = l->next) {
-        if (message_at(l)->random == identity && message_at(l)->method == m->method)
+        if (message_at(l)->method == m->method && has_identity(a->es, message_at(l), identity))
             return message_at(l);
     }
     return NULL;
@@ -66,7 +75,7 @@ static struct message *find_retry(const struct worker_entity *a, const struct me
     for (uint32_t n = 0; n < RECENT_MAX && l != &copy->link; n++, l = l->prev) {
         struct message *m = message_at(l);
         if ((m->type == MESSAGE_REQUEST || m->type == MESSAGE_CALL) && m->method == copy->method &&
-            !errands__is_in_errand(a, m) && errands__identity(m) == copy->random &&
+            !errands__is_in_errand(a, m) && has_identity(a->es, copy, errands__identity(m)) &&
             scope__is_shared(a->es, m, copy))
             first = m;
     }

@@ -286,7 +286,7 @@ static inline uint64_t errands__mix(uint64_t a, uint64_t b, uint64_t c)
     return hash == 0 ? 1 : hash;
 }
 
-/* Returns the `random` number that all attempts of a call share, on any node, or 0 if the message
+/* Returns the number that all attempts of a call share, on any node, or 0 if the message
  * has no request id and is no durable send. A key's sequence only says when the key was used. */
 static inline uint64_t errands__identity(const struct message *m)
 {

@@ -1,6 +1,8 @@
 /* Writes one errand of the message `do` (docs/reference/worker-protocol.md): what the worker is
  * asked. */
 #include "common/base/utf8.h"
+#include "node/calls/origin.h"
+#include "node/entities/dedup/scope.h"
 #include "node/entities/errands/entries.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
@@ -22,11 +24,15 @@ static bool is_for_worker(const struct message *m)
 
 /* ---- the number that is the same each time a call is asked ---- */
 
+/* The keys of a method's own calls derive from the number. Under a policy it depends on the caller,
+ * who could otherwise choose a request id that replays the replies to another user's calls. */
 uint64_t errands__draw(struct entities *es, struct message *m)
 {
     uint64_t number = errands__identity(m);
     if (number == 0)
         number = message_random(m) & ERRAND_RANDOM_MAX;
+    else if (es->kinds->all[m->kind].is_protected && message_is_from_client(m))
+        number = errands__mix(scope__hash(m, number), 0, 0);
     m->random = number != 0 ? number : errands__mix(effects_random(es->fx), 0, 0);
     m->drawn = true;
     return m->random;

@@ -78,6 +78,22 @@ static void no_retry_runs_twice_across_the_deploy(void **state)
     }
 }
 
+static void no_retry_runs_twice_after_the_policy_is_forgotten(void **state)
+{
+    deploy(0, true);
+    t.client = rpc_key_client(1);
+    uint64_t key = rpc_key_sequence(t.now.wall_ms), uuid = key - 1;
+    assert_int_equal(count(call("ann", "a", "sign", key)), 1);
+    assert_int_equal(count(call("ann", "b", "sign", uuid)), 1);
+    deploy(0, false);
+    struct troupe_bytes forget = troupe_bytes_of("\n\x0e$access.folder");
+    assert_int_equal(
+        testcluster_call(&t, 0, "$node", "self", "forget_kind", forget, 0, 5000).status, TROUPE_OK);
+    testcluster_run(&t, 3000);
+    assert_int_equal(count(call("ann", "a", "sign", rpc_key_sequence(t.now.wall_ms))), 1);
+    assert_int_equal(count(call("ann", "b", "sign", uuid)), 1);
+}
+
 /* Sends a call to node 0, marked as its ACL would for `@policy`. No other node marks it. */
 static enum troupe_status send_marked(struct rpc_call sent)
 {
@@ -134,6 +150,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(no_other_caller_reads_or_drops_a_stored_reply),
         STORY(no_retry_runs_twice_across_the_deploy),
+        STORY(no_retry_runs_twice_after_the_policy_is_forgotten),
         STORY(a_call_that_needs_a_policy_reaches_no_owner_without_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
