@@ -25,3 +25,7 @@ foreach(store sqlite postgres)
   set_property(TEST backlog_versions_${store} APPEND PROPERTY
     ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/sdk/python/src)
 endforeach()
+
+troupe_script_test(policy_versions
+  SCRIPT old_policies.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.4)
+troupe_test_options(policy_versions GROUP versions NEEDS old_releases)
