@@ -42,7 +42,9 @@ static const char *judge(const struct inquiry *q, unsigned flags, Troupe__Rpc__A
     if ((flags & TROUPE_METHOD_INTERNAL) != 0)
         return "the method is internal";
     if (is_denied_by_acl(q->in->acl, v->method))
-        return "the ACL denies it";
+        return q->kind->is_protected && q->kind->def->policy == NULL
+                   ? "the policy was removed, and the ACL denies it"
+                   : "the ACL denies it";
     v->allowed = true;
     if (!q->kind->is_protected)
         return "the kind has no policy";

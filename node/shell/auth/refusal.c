@@ -64,6 +64,7 @@ void auth__refuse(const struct auth_session *s, struct runtime_request *r, size_
                  rule);
     else if (!auth__is_unknown(c) && auth__lacks_policy(s, call->kind) &&
              acl_decide(s->rules->acl, c->name, &c->has, call) == ACL_BY_POLICY)
-        snprintf(advice, sizeof advice, ". The kind has no policy: add one, or an ACL rule");
+        snprintf(advice, sizeof advice,
+                 ". The kind has no policy: add or restore one, or add an ACL rule");
     auth__refuse_with(s, r, i, call, advice);
 }

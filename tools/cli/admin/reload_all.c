@@ -2,7 +2,7 @@
  *
  * A node counts as healthy when it has had workers and no new trouble for STEADY_MS. Troubles from
  * before the deploy do not count, because the release may be their fix. Nor do the troubles that
- * last until all nodes have the same code. */
+ * last until all nodes have the same code, or that an operator can end only then. */
 #include "tools/cli/admin/reload_all.h"
 
 #include <stdarg.h>
@@ -54,7 +54,8 @@ static bool is_removed_kind(const Troupe__Rpc__NodeStatus *s, const Troupe__Rpc_
 
 static bool is_expected(const Troupe__Rpc__NodeStatus *before, const Troupe__Rpc__Trouble *t)
 {
-    static const char *const transitional[] = {"kind_lacking", "kind_closed", "code_awaited"};
+    static const char *const transitional[] = {"kind_lacking", "kind_closed", "code_awaited",
+                                               "policy_removed"};
     for (size_t i = 0; i < sizeof transitional / sizeof transitional[0]; i++)
         if (strcmp(t->cause, transitional[i]) == 0)
             return true;
@@ -253,6 +254,11 @@ static void print_advice(const struct rollout *r, const Troupe__Rpc__NodeStatus 
         if (!has_kind(after, before->kinds[i]))
             printf("\nThis release removes the kind %s: run `troupe kinds forget %s`.\n",
                    before->kinds[i], before->kinds[i]);
+    for (size_t i = 0; i < after->n_troubles; i++)
+        if (strcmp(after->troubles[i]->cause, "policy_removed") == 0)
+            printf("\nThe kind %s has lost its policy and denies its clients: restore the policy, "
+                   "or run `troupe kinds forget '$access.%s'`.\n",
+                   after->troubles[i]->subject, after->troubles[i]->subject);
 }
 
 static bool look(struct survey *s, const struct connection *c)

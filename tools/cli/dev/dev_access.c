@@ -2,28 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "access.pb-c.h"
-#include "proto/pack.h"
+#include "tools/cli/cluster/protection.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/connect.h"
 #include "tools/cli/dev/dev.h"
-
-/* Returns false without an answer. A question about an anonymous caller loads no entity. */
-static bool ask(struct troupe_client *client, const char *kind, uint32_t timeout_ms,
-                bool *is_protected)
-{
-    struct view view;
-    Troupe__Rpc__AccessRequest request = TROUPE__RPC__ACCESS_REQUEST__INIT;
-    request.kind = pack_text(kind);
-    request.id = pack_binary(troupe_bytes_of("1"));
-    void *reply = view_call(client, "access", &request.base, &troupe__rpc__access__descriptor,
-                            timeout_ms, &view);
-    if (reply == NULL)
-        return false;
-    *is_protected = strcmp(((Troupe__Rpc__Access *)reply)->protection, "none") != 0;
-    troupe__rpc__access__free_unpacked(reply, NULL);
-    return true;
-}
 
 struct dev_access dev_access_ask(const struct dev_node *node, const char *kind, uint32_t timeout_ms)
 {
@@ -38,7 +20,7 @@ struct dev_access dev_access_ask(const struct dev_node *node, const char *kind, 
     for (size_t i = 0; view.status != NULL && i < view.status->n_kinds; i++) {
         const char *name = view.status->kinds[i];
         size_t len = strlen(found.unprotected);
-        if (!ask(client, name, timeout_ms, &is_protected))
+        if (!protection_ask(client, name, timeout_ms, &is_protected))
             continue;
         has_policies |= is_protected;
         found.needs_user |= is_protected && strcmp(name, kind) == 0;

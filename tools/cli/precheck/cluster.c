@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tools/cli/cluster/entries.h"
+#include "tools/cli/cluster/protection.h"
 #include "tools/cli/data/export_lines.h"
 #include "tools/cli/data/fresh.h"
 #include "tools/cli/data/pending.h"
@@ -57,6 +58,18 @@ static bool is_foreign(const struct sampling *s, const Troupe__Rpc__Kind *kind)
     return !shares_a_kind(s->check, owner) && replaced_n >= s->check->workers_n;
 }
 
+static void check_policy(struct sampling *s, const char *kind)
+{
+    struct precheck *c = s->check;
+    const json_t *declared = precheck_worker_kind(precheck_find(c, kind), kind);
+    bool is_protected;
+    if (!json_is_object(json_object_get(declared, "policy")) &&
+        protection_ask(s->all.client, kind, c->common.timeout_ms, &is_protected) && is_protected)
+        precheck_report_add(
+            &c->report,
+            (struct precheck_finding){.problem = "policy_gone", .kind = kind, .member = "access"});
+}
+
 static void compare_kinds(struct sampling *s)
 {
     for (size_t i = 0; i < s->view.kinds->n_kinds; i++) {
@@ -72,6 +85,7 @@ static void compare_kinds(struct sampling *s)
             f.problem = "empty_kind_gone";
         } else if (k->open) {
             precheck_version(s->check, k->name, k->version);
+            check_policy(s, k->name);
         }
         if (f.problem != NULL)
             precheck_report_add(&s->check->report, f);

@@ -55,6 +55,9 @@ static const struct problem {
      "Keep the method until these messages are delivered; see `troupe outbox`. " TRY_FRESH},
     {"message_invalid", true, "the method rejects the arguments of a pending message",
      "Keep the old parameters for these messages, and give new ones a default. " TRY_FRESH},
+    {"policy_gone", true, "the kind would lose its policy and deny its clients",
+     "Restore the policy. To remove it on purpose, pass --ignore KIND.access, deploy, and run "
+     "`troupe kinds forget '$access.KIND'`."},
     {"kind_gone", true, "the kind has data, but the new code does not declare it",
      "If you renamed the class, set `kind` to the old name. If you removed it on purpose, or "
      "another program serves it, pass --ignore KIND."},
