@@ -3,24 +3,30 @@
 #include <string.h>
 
 #include "common/acl/acl_impl.h"
+#include "common/acl/default.h"
 #include "common/base/name.h"
 
-#define DEFAULT_RULES                                                                              \
-    "version 2\n"                                                                                  \
-    "bind app @anybody\n"                                                                          \
-    "allow app * @policy\n"                                                                        \
-    "bind operate @secret uid:%u\n"
+#define DEFAULT_RULES "version 2\n" ACL_POLICY_RULES "bind operate %s uid:%u\n"
+
+static int open_default(struct acl **acl, bool secret_operates, unsigned uid,
+                        char errmsg[ACL_ERRMSG_BYTES])
+{
+    char text[sizeof DEFAULT_RULES + sizeof ACL_SECRET + sizeof "4294967295"];
+    snprintf(text, sizeof text, DEFAULT_RULES, secret_operates ? ACL_SECRET : "", uid);
+    int rc = acl_open(acl, troupe_bytes_of(text), errmsg);
+    if (rc == 0)
+        acl_expect_logins(*acl);
+    return rc;
+}
 
 int acl_open_default(struct acl **acl, unsigned uid, char errmsg[ACL_ERRMSG_BYTES])
 {
-    char text[sizeof DEFAULT_RULES + sizeof "4294967295"];
-    snprintf(text, sizeof text, DEFAULT_RULES, uid);
-    int rc = acl_open(acl, troupe_bytes_of(text), errmsg);
-    if (rc != 0)
-        return rc;
-    (*acl)->unclaimable = UINT64_MAX; /* a JWT's role `write` would open kinds without a policy */
-    acl_expect_logins(*acl);
-    return 0;
+    return open_default(acl, true, uid, errmsg);
+}
+
+int acl_open_default_without_secret(struct acl **acl, unsigned uid, char errmsg[ACL_ERRMSG_BYTES])
+{
+    return open_default(acl, false, uid, errmsg);
 }
 
 /* ---- watches ---- */

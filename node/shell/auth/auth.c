@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/acl/default.h"
 #include "node/shell/auth/auth_impl.h"
 #include "node/shell/config/development.h"
 #include "troupe/error.h"
@@ -79,8 +80,9 @@ static int take_file(struct auth *g, const char *text, char errmsg[AUTH_ERRMSG_B
     if (rules != NULL)
         *rules = (struct auth_rules){.text = strdup(text), .catalog = catalog_current(g->kinds)};
     int rc = rules == NULL || rules->text == NULL ? TROUPE_ENOMEM
-             : has_file(g) ? acl_open(&rules->acl, troupe_bytes_of(text), why)
-                           : acl_open_default(&rules->acl, geteuid(), why);
+             : has_file(g)        ? acl_open(&rules->acl, troupe_bytes_of(text), why)
+             : g->secret_operates ? acl_open_default(&rules->acl, geteuid(), why)
+                                  : acl_open_default_without_secret(&rules->acl, geteuid(), why);
     if (rc == 0 && would_lock_out(g, rules->acl)) {
         snprintf(why, sizeof why, "the file has no rules; to deny all access, write: deny * * *");
         rc = TROUPE_EINVAL;

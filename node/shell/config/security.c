@@ -92,6 +92,9 @@ int config__check_security(struct config *config, char errmsg[CONFIG_ERRMSG_BYTE
 {
     if (config->jwt_keys[0] != '\0' && config->acl[0] == '\0')
         snprintf(config->acl, sizeof config->acl, ACL_DEFAULT);
+    if (config->secret_role[0] == '\0')
+        snprintf(config->secret_role, sizeof config->secret_role, "%s",
+                 strcmp(config->acl, ACL_DEFAULT) == 0 ? "operate" : "none");
     if (config__check_origins(config, errmsg) != 0 || check_signed_tokens(config, errmsg) != 0 ||
         check_proxy(config, errmsg) != 0)
         return TROUPE_EINVAL;

@@ -101,9 +101,9 @@ const struct config_option CONFIG_OPTIONS[] = {
      "certificates. The node presents the secret on the first line and accepts those on all lines. "
      "Without a file, the lines can be in the variable TROUPE_SECRET, which workers do not "
      "inherit"},
-    {"secret-role", CONFIG_CHOICE, AT(secret_role), "none", 0, 0, "none|operate",
-     "role of clients that have the cluster secret, in addition to the roles that the ACL binds to "
-     "@secret"},
+    {"secret-role", CONFIG_CHOICE, AT(secret_role), "", 0, 0, "none|operate",
+     "role of clients that have the cluster secret, in addition to the roles that an ACL file "
+     "binds to @secret (default: operate with the default ACL, otherwise none)"},
     {"acl", CONFIG_TEXT, AT(acl), "", 0, 1000, NULL,
      "access control list file, or @default to let users do only what policies allow. jwt-keys "
      "implies @default. Without an ACL, every client that can connect may operate the node and "
@@ -128,7 +128,8 @@ const struct config_option CONFIG_OPTIONS[] = {
      "accept an email address as the user name without an email_verified claim; safe only if the "
      "identity provider verifies every address"},
     {"jwt-roles-claim", CONFIG_LIST, AT(jwt_roles_claim), "", 0, 1000, NULL,
-     "JWT claims that list the user's roles, such as groups or realm_access.roles (default: none)"},
+     "JWT claims that list the user's roles, such as groups or realm_access.roles. They can "
+     "grant the built-in roles view, read and write, even under the default ACL (default: none)"},
     {"jwt-claims", CONFIG_LIST, AT(jwt_claims), "", 0, 1000, NULL,
      "comma-separated JWT claims to pass to handlers, at most 1,024 bytes of JSON per token "
      "(default: none)"},

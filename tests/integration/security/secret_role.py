@@ -37,6 +37,11 @@ def main() -> None:
         node = Node(BIN / "troupe-node", *options, "--secret-role=operate", folder=work)
         with node.serving() as address:
             assert call(address, "incr")[0] == 0
+        for more in (), ("--secret-role=none",):
+            node = Node(BIN / "troupe-node", *options[:2], "--acl=@default", *more, folder=work)
+            with node.serving() as address:
+                code, said = call(address, "incr")
+                assert "PERMISSION_DENIED" in said if more else code == 0, (code, said)
 
 
 main()
