@@ -2,6 +2,7 @@
  * to know of it: its hash, in the ACL. token.h has the actions for signed tokens. */
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <openssl/rand.h>
 #include <openssl/sha.h>
 #include <stdarg.h>
@@ -9,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/acl/default.h"
 #include "tools/cli/common/options.h"
 #include "tools/cli/security/acl_file.h"
 #include "tools/cli/security/token.h"
@@ -83,6 +85,24 @@ static int append(const char *path, const char *lines)
     return whole ? 0 : fail(path);
 }
 
+/* Returns whether creating this file would replace the default ACL of a project beside it. */
+static bool replaces_default(const char *path)
+{
+    static const char *const signs[] = {"app.ts",         "app.mts",         "app.js",
+                                        "app.mjs",        "app.py",          "package.json",
+                                        "pyproject.toml", "requirements.txt"};
+    const char *slash = strrchr(path, '/'), *name = slash == NULL ? path : slash + 1;
+    if (strcmp(name, "acl") != 0 || access(path, F_OK) == 0)
+        return false;
+    for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++) {
+        char sign[PATH_MAX];
+        snprintf(sign, sizeof sign, "%.*s%s", (int)(name - path), path, signs[i]);
+        if (access(sign, F_OK) == 0)
+            return true;
+    }
+    return false;
+}
+
 static int make(const char *path, const char *role, const char *name, bool ends)
 {
     uint8_t secret[SECRET_BYTES], hash[SHA256_DIGEST_LENGTH];
@@ -94,8 +114,9 @@ static int make(const char *path, const char *role, const char *name, bool ends)
     SHA256((const uint8_t *)token, strlen(token), hash);
     to_hex(hex, hash, sizeof hash);
     snprintf(file, sizeof file, "%s.token", name);
-    snprintf(lines, sizeof lines, "%sbind %s %s\ntoken %s %s\n", ends ? "" : "\n", role, name, hex,
-             name);
+    bool keeps_users = replaces_default(path);
+    const char *start = keeps_users ? ACL_POLICY_RULES : ends ? "" : "\n";
+    snprintf(lines, sizeof lines, "%sbind %s %s\ntoken %s %s\n", start, role, name, hex, name);
     int rc = write_token(file, token);
     if (rc == 0 && (rc = append(path, lines)) != 0)
         unlink(file);
@@ -103,6 +124,10 @@ static int make(const char *path, const char *role, const char *name, bool ends)
         printf("%s: token for %s, with the role %s. Its SHA-256 hash is in %s: copy that file to "
                "the nodes\n",
                file, name, role, path);
+    if (rc == 0 && keeps_users)
+        printf("%s: replaces the default ACL of `troupe start`. Its first two lines let all users "
+               "do what policies allow\n",
+               path);
     return rc;
 }
 
