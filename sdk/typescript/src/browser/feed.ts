@@ -201,10 +201,7 @@ export class Feed {
       at: (id) => this.#move(id),
       retry: (ms) => (this.#retryMs = ms),
       renew: () => this.#change(),
-      fault: (names, why) => {
-        for (const topic of this.#asked) if (names.includes(topic.name)) this.#drop(topic, why);
-        this.#change();
-      },
+      fault: (names, why) => this.#fault(names, why),
       tell: (told) => this.#tell(told),
     };
   }
@@ -242,6 +239,16 @@ export class Feed {
       topic.hear({ type: "gap", topic: topic.name }, this.#place.id);
       topic.forgetPast();
     }
+  }
+
+  /** Ends the watches of these topics. The node takes denied topics out of the stream, but keeps broken ones. */
+  #fault(names: readonly string[], why: Refused): void {
+    const lost = this.#asked.filter((topic) => names.includes(topic.name));
+    this.#asked = this.#asked.filter((topic) => !lost.includes(topic));
+    for (const topic of lost) this.#drop(topic, why);
+    const isDenial = why.reason !== "FAULT" && ["PERMISSION_DENIED", "UNAUTHENTICATED"].includes(why.status);
+    if (isDenial && this.#asked.length > 0) this.#stand();
+    else this.#change();
   }
 
   /** Ends a topic's watches, so that the next one starts from the current view. */

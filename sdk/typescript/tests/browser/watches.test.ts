@@ -356,6 +356,21 @@ test("a broken entity ends only its own watch", async (t) => {
   await other.begun();
 });
 
+test("denied topics end without a new stream", async (t) => {
+  const node = await MockNode.start(t);
+  const troupe = open(t, node);
+  const topics = Array.from({ length: 60 }, (_, i) => `a:${i}`);
+  const ends = topics.map((topic) => assert.rejects(troupe.watch(topic).begun(), { status: "PERMISSION_DENIED" }));
+  const other = troupe.watch("b:2");
+  await until(() => node.streams.length, "a stream");
+  const problem = '"problem":{"title":"PERMISSION_DENIED"}';
+  node.stream.write(topics.map((topic) => `event: fault\ndata: {"topics":["${topic}"],${problem}}\n\n`).join(""));
+  await Promise.all(ends);
+  node.stream.at("b:1");
+  await other.begun();
+  assert.equal(node.streams.length, 1);
+});
+
 test("a stream is renewed without an interruption", async (t) => {
   const node = await MockNode.start(t);
   const { heard, states } = listen(open(t, node), "a:1");
