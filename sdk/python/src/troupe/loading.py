@@ -14,6 +14,7 @@ from .entity import Entity, kind_of
 from .faults import Mistake, authors_line, short
 from .features import need
 from .kinds import Kind
+from .policy.rules import parent_warnings
 from .tasks.definition import TaskFunction, defined
 
 
@@ -34,6 +35,7 @@ class Application:
     def warnings(self) -> list[Mistake]:
         """The mistakes that do not prevent serving."""
         found = [w for kind in self.kinds.values() for w in kind.warnings]
+        found += parent_warnings(self.kinds)
         return found + [w for task in self.tasks.values() for w in task.method.warnings]
 
 

@@ -102,6 +102,14 @@ class Calls(unittest.TestCase):
             "denied durable denied refused", self.verdicts(Booking, {"user": "ann"}, *calls)
         )
 
+    def test_an_invalid_role_name_causes_one_warning_for_its_kind(self) -> None:
+        for frame in call("ann", "edit"), roles("ann"):
+            for cls in notes("Team Lead"):
+                with self.assertLogs("troupe", "WARNING") as logs:
+                    self.invoke(cls, None, frame, frame)
+                [line] = logs.output
+                self.assertIn("roles_of returned 'Team Lead', which is ignored", line)
+
     def test_the_nodes_verdict_counts_only_for_the_current_parent(self) -> None:
         for org, access, expected in [
             ("acme", True, ["denied", "acme"]),

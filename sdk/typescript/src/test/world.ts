@@ -15,6 +15,7 @@ import type { EntityClass } from "../worker/entity.ts";
 import { whyMissing } from "../worker/features.ts";
 import type { Kind } from "../worker/kind.ts";
 import { kindOf } from "../worker/kinds.ts";
+import { parentWarnings } from "../worker/policy/parents.ts";
 import { WATCHERS } from "../worker/presence.ts";
 import { decodeEnding, type Message } from "../worker/protocol/messages.ts";
 import { strict } from "../worker/strict.ts";
@@ -185,6 +186,7 @@ export class World extends Opaque {
     super(`World(${kinds.map((cls) => kindOf(cls).name).join(",")})`);
     this.#kinds = new Map(kinds.map((cls) => [kindOf(cls).name, strict(kindOf(cls))]));
     for (const { warnings } of this.#kinds.values()) for (const { message } of warnings) process.emitWarning(message);
+    for (const { message } of parentWarnings(this.#kinds)) process.emitWarning(message);
     const named = nameTasks(Object.entries(tasks));
     this.#program = new Program(["--seed", String(seed), ...(now === undefined ? [] : ["--now", String(Number(now))])]);
     this.#last = this.#answer(); // the world's answer to hello

@@ -8,6 +8,7 @@ import { Mistake, UsedTooLate, whole } from "./faults.ts";
 import { InspectedTaskWorker, InspectedWorker, openInspector } from "./inspecting.ts";
 import { load } from "./loading.ts";
 import { otherWorker } from "./package.ts";
+import { parentWarnings } from "./policy/parents.ts";
 import { Program, say } from "./program.ts";
 import { Sources } from "./sources.ts";
 import { strict } from "./strict.ts";
@@ -91,6 +92,7 @@ async function main(): Promise<number> {
     for (const [name, kind] of kinds) kinds.set(name, strict(kind));
   }
   for (const kind of kinds.values()) for (const { message } of kind.warnings) say(`warning: ${message}`);
+  for (const { message } of parentWarnings(kinds)) say(`warning: ${message}`);
   const address = process.env[ADDRESS];
   if (!address) {
     const names = [...kinds.keys(), ...tasks.keys()].join(", ");

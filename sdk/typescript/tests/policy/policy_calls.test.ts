@@ -6,6 +6,7 @@ import type { EntityClass } from "../../src/worker/entity.ts";
 import { Errands } from "../../src/worker/errands.ts";
 import type { State } from "../../src/worker/fields.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
+import { parentWarnings } from "../../src/worker/policy/parents.ts";
 import { type CallFrame, decodeErrand, type Extra } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 import { Booking, Org } from "./kinds.ts";
@@ -188,4 +189,35 @@ test("an invalid result denies", async () => {
     );
     assert.deepEqual([results, faults.length], [[DENIED], 1]);
   }
+});
+
+test("an invalid role name causes one warning for its kind", async (t) => {
+  for (const frame of [call("ann", "edit"), roles("ann")]) {
+    class Page extends Entity {
+      static override calls = { edit: "durable" } satisfies Calls<Page>;
+      static access = policy(this, { roles: (): string => "Team Lead", calls: { edit: "lead" } });
+      edit() {}
+    }
+    const { mock } = t.mock.method(console, "warn", () => {});
+    await invoke(Page, {}, frame, frame);
+    assert.equal(mock.callCount(), 1);
+    assert.match(String(mock.calls[0]?.arguments[0]), /Page.* returned "Team Lead", which is ignored/);
+    mock.restore();
+  }
+});
+
+test("a parent that gives no roles causes a warning", () => {
+  class Team extends Entity {
+    static override calls = { edit: "durable" } satisfies Calls<Team>;
+    edit() {}
+  }
+  class Page extends Team {
+    static access = policy(this, { parent: ["team", "team"] });
+    team = "";
+  }
+  const warnings = (...classes: EntityClass[]) =>
+    parentWarnings(new Map(classes.map((cls) => [kindOf(cls).name, kindOf(cls)]))).join();
+  assert.match(warnings(Page), /parent team, which is not among/);
+  assert.match(warnings(Page, Team), /parent team, which has no policy/);
+  assert.equal(warnings(Booking, Org) + warnings(Booking), "");
 });

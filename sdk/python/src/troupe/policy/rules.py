@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import logging
 from collections.abc import Callable, Mapping
 from copy import copy
 from typing import TYPE_CHECKING, Any
@@ -28,6 +29,12 @@ def check_placement(cls: type[Any], mistake: Callable[[str, str], Mistake]) -> N
                 raise mistake(
                     f"is a policy in the class body, where it has no effect: {advice}", name
                 )
+
+
+def parent_warnings(kinds: Mapping[str, Kind]) -> list[Mistake]:
+    """Return warnings about parents that cannot give roles. Another program may serve a parent."""
+    found = (kind.policy.parent_warning(kinds) for kind in kinds.values() if kind.policy)
+    return [warning for warning in found if warning is not None]
 
 
 def _no_roles(_entity: Any, _caller: Any) -> Any:
@@ -58,6 +65,8 @@ class Rules:
         if len(usable_roles(role for rule in rules for role in rule)) > ROLES_MAX:
             raise self._mistake(f"a policy can have {ROLES_MAX} roles at most")
         self._parent_kind, self._parent_field = self._parent(policy.parent)
+        self._names_parent = policy.parent is not None and isinstance(policy.parent[0], str)
+        self._has_warned = False
         # The own roles that allow each method.
         self.allowed = {n: frozenset(usable_roles(self._calls.get(n, ()))) for n in kind.methods}
         self.function = self._function(policy.roles)
@@ -121,6 +130,29 @@ class Rules:
         except TypeError:
             raise self._mistake(f"expected `def {name}(self, caller)`") from None
         return function
+
+    def parent_warning(self, kinds: Mapping[str, Kind]) -> Mistake | None:
+        """Return a warning if the parent has no policy, or if its name is unknown."""
+        parent = kinds.get(self._parent_kind)
+        if parent is None and self._names_parent:
+            why = "is not among this program's kinds"
+        elif parent is not None and parent.policy is None:
+            why = "has no policy and therefore gives no roles"
+        else:
+            return None
+        return self._kind.mistake(f"has the parent {self._parent_kind}, which {why}")
+
+    def warn_of_invalid(self, roles: list[str]) -> None:
+        """Warn, once for the kind, if the roles method has returned an invalid name."""
+        for role in roles:
+            if not self._has_warned and role and not is_role_name(role):
+                self._has_warned = True
+                logging.getLogger("troupe").warning(
+                    "%s returned %.80r, which is ignored: a role must have 1 to 63 bytes, "
+                    "without spaces, commas, `*` or a leading `@`",
+                    self.method.title,
+                    role,
+                )
 
     def parent_id(self, entity: Any) -> str:
         """Return the ID of an entity's parent, or "" if the field holds no valid ID."""

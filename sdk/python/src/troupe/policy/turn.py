@@ -136,6 +136,7 @@ class GuardedTurn(Turn):
             raise _Denied("")
         if not rules.allowed[self.call.name].isdisjoint(roles):
             return
+        rules.warn_of_invalid(roles)
         parent = rules.parent_id(self.entity)
         allows = self.call.parent_allows(parent) if parent else False
         if not allows:
@@ -146,6 +147,9 @@ class GuardedTurn(Turn):
         failures = [why for why in found if isinstance(why, Exception)]
         if failures:
             self._log(rules, failures[0])
+        for roles in found:
+            if isinstance(roles, list):
+                rules.warn_of_invalid(roles)
         self._before = (self.entity.__dict__, None)  # any change is already reported
         lists = (usable_roles(roles) if isinstance(roles, list) else None for roles in found)
         return [rules.parent_id(self.entity), *lists]

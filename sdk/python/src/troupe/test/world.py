@@ -37,6 +37,7 @@ from ..frames import (
 from ..kinds import Kind
 from ..limits import ENTRIES_READ_MAX
 from ..methods import Method
+from ..policy.rules import parent_warnings
 from ..tasks.definition import TaskFunction
 from ..values.jsontext import read, write, write_public
 from ..worker import Worker
@@ -214,6 +215,8 @@ class World:
             kind.make_strict()
             for warning in kind.warnings:
                 warnings.warn(str(warning), stacklevel=2)
+        for warning in parent_warnings(self._kinds):
+            warnings.warn(str(warning), stacklevel=2)
         self._faults = Faults(self._kinds)
         self._answers: list[tuple[str, Any]] = []  # of the world to the test
         self._works = False  # so it cannot be used

@@ -76,6 +76,7 @@ export class RolesCheck {
     if (!this.#finish() || roles === null) throw new Denied();
     const { name, extra } = this.#turn.call;
     if (this.#rules.allows(name, roles)) return;
+    this.#rules.warnOfInvalid(roles);
     const parent = this.#rules.parentId(this.#entity);
     if (parent === "" || typeof extra.access !== "object" || extra.access[0] !== parent) throw new Denied(parent);
     if (!extra.access[1]) throw new Denied();
@@ -83,6 +84,7 @@ export class RolesCheck {
 
   #reply(all: readonly Own[]): unknown[] {
     if (!this.#finish()) return ["", ...all.map(() => null)];
+    for (const roles of all) if (roles) this.#rules.warnOfInvalid(roles);
     return [this.#rules.parentId(this.#entity), ...all.map((roles) => (roles === null ? null : usableRoles(roles)))];
   }
 

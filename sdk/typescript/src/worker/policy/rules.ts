@@ -11,6 +11,7 @@ import type { PolicyOptions } from "./api.ts";
 import { BUILT_IN_ROLES, isRoleName, ROLES_MAX } from "./roles.ts";
 
 const ID_BYTES_MAX = 255;
+const SHOWN_MAX = 80;
 
 export class Rules {
   /** Runs the roles function for a caller. */
@@ -23,6 +24,7 @@ export class Rules {
   readonly #view: readonly string[];
   readonly #output: readonly string[];
   readonly #parent: Parent | undefined;
+  #hasWarned = false;
 
   /** Throws a TypeError if the policy is invalid. */
   constructor(kind: Kind, options: PolicyOptions) {
@@ -50,6 +52,23 @@ export class Rules {
   allows(method: string, roles: string | readonly string[]): boolean {
     if (typeof roles !== "string") return roles.some((role) => this.allows(method, role));
     return this.#calls.get(method)?.includes(roles) === true && roles[0] !== "@";
+  }
+
+  /** Warns, once for the kind, if the roles function has returned a string that no rule could list. */
+  warnOfInvalid(roles: string | readonly string[]): void {
+    if (this.#hasWarned) return;
+    const invalid = [roles].flat().find((role) => role !== "" && !isRoleName(role));
+    if (invalid === undefined) return;
+    this.#hasWarned = true;
+    console.warn(
+      `troupe: ${this.roles.title} returned ${JSON.stringify(invalid.slice(0, SHOWN_MAX))}, which is ignored: ` +
+        "a role must have 1 to 63 bytes, without spaces, commas, `*` or a leading `@`",
+    );
+  }
+
+  /** The parent's kind, as the policy gives it. */
+  get parentKind(): string | KindClass | undefined {
+    return this.#parent?.kind;
   }
 
   /** Returns the ID of an entity's parent, or `""` if the field holds no valid ID. */
