@@ -2,6 +2,14 @@
 // that a node is away.
 import { Client, Refused } from "troupe/browser";
 
+// With this header, `troupe dev` shows the state of entities that have a policy. The client has no option for headers.
+const plainFetch = globalThis.fetch;
+globalThis.fetch = (url, init) => {
+  const headers = new Headers(init?.headers);
+  headers.set("Troupe-Dashboard", "1");
+  return plainFetch(url, { ...init, headers });
+};
+
 export const troupe = new Client(undefined, { timeout: 10_000 });
 
 const once = { once: true };

@@ -92,19 +92,12 @@ static void look(struct web *w, const char *name, bool has_dev_login, struct run
         auth_check_without_rules(name, has_dev_login, r, rpc);
 }
 
-/* Returns whether the page at this host's root has made the call. Any local program can claim that,
- * so it only keeps an application's pages from relying on what production denies. */
-static bool is_from_dashboard(const struct web_job *e, struct arena *arena)
+/* Returns whether the dashboard has made the call. Any local program can claim that, so it only
+ * keeps an application's pages from relying on what production denies. */
+static bool is_from_dashboard(const struct web_job *e)
 {
     const struct http_request *http = e->is_http_call ? ((const struct web_call *)e)->http : NULL;
-    if (http == NULL)
-        return false;
-    struct troupe_bytes host = http_find(http, "host");
-    const char *root = host.len == 0
-                           ? NULL
-                           : arena_printf(arena, "%s://%.*s/", http->tls ? "https" : "http",
-                                          (int)host.len, (const char *)host.data);
-    return root != NULL && troupe_bytes_equal(http_find(http, "referer"), troupe_bytes_of(root));
+    return http != NULL && http_find(http, "troupe-dashboard").len > 0;
 }
 
 void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
@@ -125,7 +118,7 @@ void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
     e->request.from_web = true;
     e->request.caller_left = left;
     e->request.arrived_ns = e->arrived_ns;
-    if (e->has_dev_login && is_from_dashboard(e, arena))
+    if (e->has_dev_login && is_from_dashboard(e))
         dev_login_exempt_tools(&e->request);
     if (!e->trusted)
         look(w, e->caller, e->has_dev_login, &e->request, e->rpc);

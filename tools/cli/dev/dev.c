@@ -129,7 +129,9 @@ static void print_call(const struct dev *d, FILE *file)
     if (d->pages[0] != '\0')
         fprintf(file, "\n    http://%s/app/", d->node.http);
     fprintf(file, "\n    http://%s/#/entity/%s/1", d->node.http, all->kind);
-    if (d->options.acl == NULL && access.unprotected[0] != '\0')
+    char acl[PROJECT_PATH_BYTES];
+    if (d->options.acl == NULL && access.unprotected[0] != '\0' &&
+        !project_has(&d->project, "acl", acl))
         fprintf(file, "\n\ndev: in production, users cannot call kinds without a policy: %s",
                 access.unprotected);
     protobuf_c_message_free_unpacked(&all->base, NULL);
