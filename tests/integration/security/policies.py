@@ -149,6 +149,22 @@ def users_get_what_policies_allow(site: Site) -> None:
         assert found[0] == status, found
 
 
+def many_revoked_topics_end_in_one_stream(site: Site) -> None:
+    assert site.http("hook", "call/folder/top/make", {"owner": "hook"})[0] == 200
+    for i in range(60):
+        assert site.http("hook", f"call/folder/{i}/make", {"above": "top"})[0] == 200
+    query = "&".join(f"topic=folder:{i}" for i in range(60))
+    headers = {"Authorization": "Bearer " + Path("hook.jwt").read_text()}
+    with contextlib.closing(http.client.HTTPConnection(site.web, timeout=DEADLINE_S)) as link:
+        link.request("GET", f"/v1/watch?{query}", headers=headers)
+        stream = link.getresponse()
+        next(line for line in stream if line.startswith(b"id:") and line.count(b",") == 59)
+        assert site.call("hook", "folder/top/make") == 200
+        rest = stream.read().decode()
+    assert "event: error" in rest and "too often" not in rest, rest
+    assert site.call("hook", "folder/top/make") == 200
+
+
 def decisions_are_explained(site: Site, operator: str) -> None:
     said = site.run(operator, "access", "ann", "folder/b")
     assert "in folder/b: none\nroles of ann in parent folder/a: owner" in said, said
@@ -193,8 +209,16 @@ def a_running_call_keeps_its_reply_from_strangers(site: Site) -> None:
 def a_removed_policy_is_reported(site: Site) -> None:
     forget = ("kinds", "forget", "$access.folder", "--yes")
     assert "still has this policy" in site.run("", *forget, code=1)
+    check = ("reload", "--check", "--worker", f"{sys.executable} -B -m troupe app.py")
+    site.run("", *check)
     Path("app.py").write_text(APP.replace(ACCESS, ""))
-    site.run("", "reload")
+    assert "would lose its policy" in site.run("", *check, code=1)
+    site.run("", *check, "--ignore", "folder.access")
+    assert "forget '$access.folder'" in site.run("", "reload", "--all")
+    with contextlib.closing(http.client.HTTPConnection(site.web, timeout=DEADLINE_S)) as link:
+        link.request("GET", "/readyz")
+        assert link.getresponse().status == 200
+    assert "policy was removed" in site.run("", "access", "ann", "folder/a", "add", code=1)
     wait("status says so", lambda: "policy was removed" in site.run("", "status", code=None))
     site.run("", *forget)
     assert "policy was removed" not in site.run("", "status", code=None)
@@ -211,6 +235,7 @@ def start_needs_no_file() -> None:
         assert "ann" in site.run("", "get", "folder/a")
         an_event_reaches_a_watcher(site)
         an_event_reaches_a_watcher(site, "--token-file", "ann.jwt")
+        many_revoked_topics_end_in_one_stream(site)
         decisions_are_explained(site, "")
         a_running_call_keeps_its_reply_from_strangers(site)
         a_removed_policy_is_reported(site)
@@ -254,10 +279,20 @@ def dev_exempts_only_its_tools(*settings: str) -> None:
         assert "ann" in site.run("", "get", "folder/a")
         site.run("", "get", "folder/a", "--user", "ann", code=1)
         site.run("", "access", "ann", "folder/a", "add")
-        dashboard = f"http://{site.web}/"
-        assert site.call("", "folder/a/$get", Referer=dashboard) == 200
-        assert site.call("", "folder/a/$get", Referer=dashboard + "app/") == 401
-        assert site.call("", "folder/a/$get", Referer=dashboard, Via="1.1 tunnel") == 401
+        dashboard = {"Troupe-Dashboard": "1"}
+        assert site.call("", "folder/a/$get", **dashboard) == 200
+        assert site.call("", "folder/a/$get", Referer=f"http://{site.web}/") == 401
+        assert site.call("", "folder/a/$get", **dashboard, Via="1.1 tunnel") == 401
+
+
+def a_first_api_token_keeps_users_in() -> None:
+    troupe("token", "create", "--role", "write", "--for", "job")
+    with project("start", '"msg":"ready"', *JWT) as site:
+        Path("job.token").rename("job.jwt")
+        assert site.call("ann", "folder/a/make") == 200
+        assert [site.call(who, "plain/1/add") for who in ("job", "ann", "")] == [200, 403, 401]
+    with project("dev", "folder/1 add --user ann"):
+        assert "without a policy" not in Path("project.log").read_text()
 
 
 def main() -> None:
@@ -273,6 +308,7 @@ def main() -> None:
         owners_mark_forwarded_calls()
         dev_exempts_only_its_tools()
         dev_exempts_only_its_tools("acl=@default")
+        a_first_api_token_keeps_users_in()
 
 
 main()
