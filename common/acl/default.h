@@ -5,7 +5,7 @@
 #include "common/acl/acl.h"
 
 /* The lines that leave all clients to the kinds' policies. */
-#define ACL_POLICY_RULES "bind app @anybody\nallow app * @policy\n"
+#define ACL_POLICY_RULES(role) "bind " role " @anybody\nallow " role " * @policy\n"
 
 /* Opens the default ACL, but gives the cluster secret no role. Returns 0 or TROUPE_ENOMEM. */
 int acl_open_default_without_secret(struct acl **acl, unsigned uid, char errmsg[ACL_ERRMSG_BYTES]);

@@ -115,7 +115,8 @@ static int make(const char *path, const char *role, const char *name, bool ends)
     to_hex(hex, hash, sizeof hash);
     snprintf(file, sizeof file, "%s.token", name);
     bool keeps_users = replaces_default(path);
-    const char *start = keeps_users ? ACL_POLICY_RULES : ends ? "" : "\n";
+    /* Not `app`: rules that a script appends for its own role `app` would apply to everyone. */
+    const char *start = keeps_users ? ACL_POLICY_RULES("by_policy") : ends ? "" : "\n";
     snprintf(lines, sizeof lines, "%sbind %s %s\ntoken %s %s\n", start, role, name, hex, name);
     int rc = write_token(file, token);
     if (rc == 0 && (rc = append(path, lines)) != 0)
