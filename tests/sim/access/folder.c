@@ -64,6 +64,8 @@ static int roles(struct troupe_ctx *ctx, const void *state)
     if (fails || strcmp(f->owner, team != NULL ? team : troupe_caller(ctx)->name) == 0)
         troupe_role_add(ctx, "owner");
     troupe_parent_set(ctx, "folder", troupe_bytes_of(f->parent));
+    if (f->owner[0] == '?')
+        troupe_fail(ctx, TROUPE_FAILED_PRECONDITION, "no roles");
     return fails;
 }
 

@@ -5,7 +5,7 @@
 #include "troupe/entity.h"
 
 /* The methods:
- * - `set` takes "OWNER/PARENT", and anybody may call it. The owner "!" makes `roles` fail.
+ * - `set` takes "OWNER/PARENT", and anybody may call it. The owners "!" and "?" make `roles` fail.
  * - `lend` is the same as a volatile change.
  * - `add` and `book` count the call, and reply with the count as a byte. They are for owners, and
  *   `book` is declared as a transaction.

@@ -142,6 +142,19 @@ static void an_inherited_role_works_at_once_and_ends_in_five_seconds(void **stat
     }
 }
 
+static void a_restarted_entity_does_not_renew_earlier_roles(void **state)
+{
+    start_calm(1);
+    assert_int_equal(call_with(NULL, "a", "lend", "ann/", 0).status, TROUPE_OK);
+    EXPECT(TROUPE_OK, "ann", "a", "$view");
+    struct troupe_bytes entity = troupe_bytes_of("\n\6folder\x12\1a");
+    assert_int_equal(testcluster_call(&t, 0, "$node", "self", "stop", entity, 0, 5000).status,
+                     TROUPE_OK);
+    assert_int_equal(call_with(NULL, "a", "lend", "bob/", 0).status, TROUPE_OK);
+    testcluster_run(&t, 5000);
+    EXPECT(DENIED, "ann", "a", "$view");
+}
+
 static void unchanged_entities_renew_roles_without_the_callback(void **state)
 {
     start_two();
@@ -188,6 +201,13 @@ static void a_chain_has_three_parents(void **state)
     EXPECT(DENIED, "bob", "a", "$view");
 }
 
+static void a_denial_by_name_loads_no_entity(void **state)
+{
+    start_calm(1);
+    EXPECT(DENIED, "ann", "a", "hide");
+    assert_int_equal(stats_of(0).entities_resident, 0);
+}
+
 static void a_failing_callback_denies(void **state)
 {
     start_two();
@@ -195,6 +215,8 @@ static void a_failing_callback_denies(void **state)
     set(second, "ann", "");
     EXPECT(DENIED, "ann", first, "add");
     EXPECT(DENIED, "ann", first, "$view");
+    set(first, "?", second);
+    EXPECT(DENIED, "ann", first, "add");
 }
 
 static void an_unreachable_parent_stops_only_inherited_roles(void **state)
@@ -214,6 +236,20 @@ static void an_unreachable_parent_stops_only_inherited_roles(void **state)
     testcluster_run(&t, 20000);
     assert_int_equal(count_of(first), 0);
     EXPECT(TROUPE_OK, "ann", first, "add");
+}
+
+static void the_trial_call_of_a_circuit_breaker_gets_its_roles(void **state)
+{
+    start_calm(1);
+    set("a", "", "b");
+    set("b", "ann", "");
+    struct runtime *rt = t.nodes[0].rt;
+    kinds_named(&rt->kinds, troupe_bytes_of("folder"))->breaker =
+        (struct breaker){.tripped = true, .hold_ms = 1000, .opens_ns = UINT64_MAX};
+    rt->entities.kinds_held_n++;
+    EXPECT(TROUPE_OK, "ann", "a", "add");
+    EXPECT(TROUPE_OK, "ann", "a", "add"); /* a call that has waited does not count as the trial */
+    assert_int_equal(rt->entities.kinds_held_n, 0);
 }
 
 static void a_stuck_node_delays_no_other_roles(void **state)
@@ -358,6 +394,9 @@ static void a_rollback_does_not_open_a_kind(void **state)
     assert_int_equal(forget(), TROUPE_FAILED_PRECONDITION);
     deploy(1, false);
     EXPECT(DENIED, "bob", "a", "$view");
+    struct troupe_bytes poll = troupe_bytes_of("\n\n\n\010folder:a");
+    assert_int_equal(testcluster_call(&t, 0, "$topic", "self", "poll", poll, 0, 5000).status,
+                     DENIED);
     assert_non_null(
         strstr(call("bob", "a", "sign").message, "troupe kinds forget '$access.folder'"));
     assert_int_equal(forget(), TROUPE_OK);
@@ -371,11 +410,14 @@ int main(void)
         STORY(whatever_is_not_listed_is_denied),
         STORY(losing_an_own_role_stops_the_next_call_but_no_retry),
         STORY(an_inherited_role_works_at_once_and_ends_in_five_seconds),
+        STORY(a_restarted_entity_does_not_renew_earlier_roles),
         STORY(unchanged_entities_renew_roles_without_the_callback),
         STORY(the_cache_tells_claims_apart_and_ends_at_a_clock_jump),
         STORY(a_chain_has_three_parents),
+        STORY(a_denial_by_name_loads_no_entity),
         STORY(a_failing_callback_denies),
         STORY(an_unreachable_parent_stops_only_inherited_roles),
+        STORY(the_trial_call_of_a_circuit_breaker_gets_its_roles),
         STORY(a_stuck_node_delays_no_other_roles),
         STORY(a_request_keeps_its_order_while_roles_are_fetched),
         STORY(each_call_of_a_transaction_is_checked),

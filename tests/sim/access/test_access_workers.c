@@ -1,4 +1,5 @@
 /* The node's side of the worker protocol for policies. A till inherits the roles of a folder. */
+#include "proto/transaction.h"
 #include "tests/sim/access/folder.h"
 #include "tests/sim/workers/manual_worker.h"
 
@@ -7,6 +8,7 @@
     "],'methods':[{'name':'pay'},{'name':'tip'},{'name':'get','keep':'read'}],"                    \
     "'policy':{'parent':'folder','view':'owner','calls':{" calls "}}}]}"
 #define RULES  "'pay':'owner','tip':'@user'"
+#define OWNER  "['read',['',['owner']],null,[]]"
 #define DENIAL "not executed: no policy lets"
 
 static struct troupe_caller caller = {.proof = TROUPE_PROOF_JWT};
@@ -38,6 +40,7 @@ static struct invocation next_with(const char *part)
 static void built_in_roles_need_no_worker(void **state)
 {
     expect(begin(0, "get", 0, 1000), TROUPE_PERMISSION_DENIED, DENIAL);
+    expect(begin(0, "$output", 0, 1000), TROUPE_PERMISSION_DENIED, DENIAL);
     struct testcluster_peer *p = begin(0, "tip", 0, 1000);
     finish(next_with("'tip'"), PAID);
     assert_null(strstr(manual.call, "access"));
@@ -143,6 +146,55 @@ static void a_reload_applies_to_waiting_calls(void **state)
            "not executed: the policy of till was removed");
 }
 
+static void a_reload_ends_the_roles_of_earlier_code(void **state)
+{
+    struct testcluster_peer *p = begin(0, "$view", 0, 1000);
+    struct invocation i = next_with("['roles'");
+    start_worker(0, HELLO("", "'pay':'owner'"));
+    finish(i, OWNER);
+    finish(next_with("['roles'"), OWNER);
+    expect(p, TROUPE_NOT_FOUND, "view");
+
+    start_worker(0, HELLO("", RULES));
+    testcluster_run(&t, 5000);
+    p = begin(0, "$view", 0, 1000);
+    finish(next_with("['roles'"), "['read',['',[]],null,[]]");
+    expect(p, TROUPE_PERMISSION_DENIED, DENIAL);
+}
+
+static struct testcluster_peer *begin_transaction(const char *method)
+{
+    struct rpc_call call = till_call("a", method, 0), whole = {0};
+    assert_int_equal(rpc_transaction_pack(&manual.arena, &call, 1, &whole), 0);
+    return testcluster_begin(&t, 0, &whole, 1, 1000);
+}
+
+static void only_declared_methods_write_in_a_transaction(void **state)
+{
+    start_worker(0, HELLO("", RULES ",'get':'@user'"));
+    expect(begin_transaction("tip"), TROUPE_PERMISSION_DENIED,
+           "not executed: a client's transaction could undo");
+    struct testcluster_peer *p = begin_transaction("get");
+    finish(next_with("'get'"), "['read',7,null,[['publish',null,1]]]");
+    expect(p, TROUPE_PERMISSION_DENIED, "");
+}
+
+static void callers_with_the_same_key_get_different_numbers(void **state)
+{
+    uint64_t sequence = rpc_key_sequence(t.now.wall_ms);
+    struct invocation all[2];
+    t.client = rpc_key_client(1);
+    testcluster_run(&t, 3000); /* the cluster records the policy */
+    for (size_t i = 0; i < 2; i++) {
+        caller.name = i == 0 ? "ann" : "bob";
+        struct testcluster_peer *p = begin(0, "tip", sequence, 1000);
+        all[i] = next_invocation();
+        finish(all[i], PAID);
+        expect(p, TROUPE_OK, "7");
+    }
+    assert_true(all[0].random != all[1].random);
+}
+
 static void an_expired_call_does_not_wait_for_roles(void **state)
 {
     struct testcluster_peer *p = begin(0, "pay", 0, 100);
@@ -161,6 +213,9 @@ int main(void)
         TEST(a_denied_caller_does_not_start_a_new_entity),
         TEST(a_wrong_answer_gives_no_roles),
         TEST(a_reload_applies_to_waiting_calls),
+        TEST(a_reload_ends_the_roles_of_earlier_code),
+        TEST(only_declared_methods_write_in_a_transaction),
+        TEST(callers_with_the_same_key_get_different_numbers),
         TEST(an_expired_call_does_not_wait_for_roles),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

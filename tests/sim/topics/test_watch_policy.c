@@ -253,6 +253,15 @@ static void a_watch_pauses_while_roles_are_unknown(void **state)
     assert_string_equal(clubs.present, "ap");
 }
 
+static void the_owners_policy_covers_a_copied_view(void **state)
+{
+    start(false);
+    set_policy(club_kind.policy);
+    for (int i = 0; i < 4; i++, pass(700))
+        assert_int_equal(read_copy("a"), TROUPE_OK);
+    assert_int_equal(read_copy("x"), TROUPE_PERMISSION_DENIED);
+}
+
 static void a_copied_view_is_checked(void **state)
 {
     start(true);
@@ -362,6 +371,7 @@ int main(void)
         AT_BOTH(a_busy_topic_does_not_hide_a_denial),
         AT_BOTH(task_events_need_their_own_right),
         AT(follower, a_watch_pauses_while_roles_are_unknown),
+        AT(follower, the_owners_policy_covers_a_copied_view),
         AT(follower, a_copied_view_is_checked),
         AT(follower, an_older_follower_gets_nothing),
         AT_BOTH(changed_views_follow_their_events),

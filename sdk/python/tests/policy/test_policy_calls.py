@@ -179,6 +179,16 @@ class Calls(unittest.TestCase):
         for cls in (*notes("@self"), *notes(["@self"]), *notes("owner @self")):
             self.assertEqual([DENIED], self.invoke(cls, None, call("ann", "edit")))
 
+    def test_a_caller_without_a_name_has_no_roles(self) -> None:
+        for cls in notes("owner"):
+            self.assertEqual([DENIED], self.invoke(cls, None, call("", "edit")))
+
+    def test_a_change_for_one_caller_gives_no_role_to_the_next(self) -> None:
+        for cls in notes("owner", lambda note: setattr(note, "n", 1)):
+            with self.assertLogs("troupe"):
+                results = self.invoke(cls, None, roles("ann", "bob"))
+            self.assertEqual([["read", ["", None, None], None, []]], results)
+
     def test_a_method_that_misbehaves_denies_and_leaves_no_trace(self) -> None:
         calls: Any = call("ann", "edit"), ["call", "edit", None, 0, 1, {}], roles("ann")
         edited: Any = ["durable", None, {"n": 1, "tags": []}, []]
