@@ -76,11 +76,11 @@ struct topics {
     struct topic_home *homes; /* by partition; made with buckets */
     uint64_t changes_n;       /* the ownership's, when it was last compared with the homes */
     uint64_t tick_ns;
-    uint32_t sweep_pid;
     uint64_t unheard_since_ns, unheard_ns; /* the first and the last tick with an unheard topic */
-    bool doubts_owners;                    /* see topics_take_doubt */
-    bool homeless;                         /* some topic has nobody whom it could be heard from */
-    uint64_t stamp; /* not below the number of any event that this node has counted */
+    uint32_t sweep_pid;
+    bool doubts_owners; /* see topics_take_doubt */
+    bool homeless;      /* some topic has nobody whom it could be heard from */
+    uint64_t stamp;     /* not below the number of any event that this node has counted */
 
     struct list polls, ready; /* all that are held; those that may have an answer */
     uint32_t polls_n, watched_n;

@@ -5,6 +5,7 @@
 #include "node/calls/origin.h"
 #include "node/entities/dedup/dedup_impl.h"
 #include "node/kinds/policy_record.h"
+#include "proto/transaction.h"
 
 enum { WORD_BYTES = sizeof(uint64_t) };
 
@@ -39,9 +40,24 @@ static uint64_t scoped_client(const struct message *m, uint64_t client)
     return rpc_key_client(scope__hash(m, client));
 }
 
+/* The coordinator of a client's transaction stores the replies of all participants. */
+static bool has_protected_participant(const struct entities *es, const struct message *m)
+{
+    struct rpc_transaction inner;
+    if (m->type != MESSAGE_REQUEST || m->method != METHOD_TRANSACTION ||
+        rpc_transaction_open(&m->request->rpc->calls[m->index], &inner) != NULL)
+        return false;
+    for (size_t i = 0; i < inner.calls_n; i++) {
+        if (policy_is_recorded(es->kinds, inner.calls[i].kind))
+            return true;
+    }
+    return false;
+}
+
 static bool writes_scoped(const struct entities *es, const struct message *m)
 {
-    return policy_is_recorded(es->kinds, es->kinds->all[m->kind].name);
+    return policy_is_recorded(es->kinds, es->kinds->all[m->kind].name) ||
+           has_protected_participant(es, m);
 }
 
 uint64_t scope__client_of_key(const struct entities *es, const struct message *m, uint64_t client)
@@ -63,7 +79,7 @@ enum dedup_verdict scope__look_for_key(const struct entities *es, const struct m
     if (!may_contain(window, id) || !message_is_from_client(m))
         return dedup_look(window, id, time, found);
     const struct dedup_id scoped = {scoped_client(m, id->client), id->sequence, id->acked};
-    bool is_protected = es->kinds->all[m->kind].is_protected;
+    bool is_protected = es->kinds->all[m->kind].is_protected || has_protected_participant(es, m);
     enum dedup_verdict verdict = dedup_look(window, is_protected ? &scoped : id, time, found);
     if (verdict != DEDUP_NEW)
         return verdict;

@@ -26,7 +26,8 @@ enum dedup_verdict scope__look_for_key(const struct entities *es, const struct m
 static inline struct dedup_id scope__id(const struct entities *es, const struct message *m)
 {
     struct dedup_id id = message_request_id(m);
-    if (rpc_client_is_key(id.client) && es->kinds->all[m->kind].is_protected)
+    if (rpc_client_is_key(id.client) &&
+        (es->kinds->all[m->kind].is_protected || m->method == METHOD_TRANSACTION))
         id.client = scope__client_of_key(es, m, id.client);
     return id;
 }

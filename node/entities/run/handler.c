@@ -120,7 +120,7 @@ __attribute__((always_inline)) static inline int outcome_record(struct troupe_ct
         what = entries__conclude(ctx, what);
     if (ctx->planned || what == TROUPE_DELETE)
         what = planning__conclude(ctx, what);
-    /* Whoever creates a deleted entity again must not be able to replay its earlier events. */
+    /* A user who recreates a deleted entity must not be able to replay its earlier events. */
     if (__builtin_expect(e->absent, 0) && ctx->kind->is_protected && e->version > 0 &&
         !e->transient && what != TROUPE_UNCHANGED && what != TROUPE_DELETE)
         view__reset(es, e);

@@ -1,6 +1,7 @@
 /* A policy decides calls, views and clients' transactions, on several nodes. */
 #include "tests/sim/access/folder.h"
-#define STORIES_KINDS &folder_kind
+static struct troupe_kind tray_kind; /* a folder without the policy */
+#define STORIES_KINDS &folder_kind, &tray_kind
 #include "node/runtime/runtime_impl.h"
 #include "proto/transaction.h"
 #include "tests/sim/fixtures/stories.h"
@@ -77,7 +78,7 @@ static enum troupe_status finish(struct testcluster_peer *p)
 static enum troupe_status transact(const char *user, struct rpc_call a, struct rpc_call b)
 {
     struct arena arena;
-    struct rpc_call whole = {0};
+    struct rpc_call whole = {.sequence = a.sequence};
     arena_init(&arena, 0, 0);
     assert_int_equal(rpc_transaction_pack(&arena, (struct rpc_call[]){a, b}, 2, &whole), 0);
     sign_in(user);
@@ -305,6 +306,20 @@ static void each_call_of_a_transaction_is_checked(void **state)
     assert_int_equal(count_of(second), 3);
 }
 
+static void an_unprotected_coordinator_replays_only_for_the_same_caller(void **state)
+{
+    start_two();
+    set(first, "ann", "");
+    struct rpc_call tray = call_of("a", "book");
+    tray.kind = troupe_bytes_of("tray");
+    tray.sequence = rpc_key_sequence(t.now.wall_ms);
+    t.client = rpc_key_client(1);
+    assert_int_equal(transact("ann", tray, call_of(first, "book")), TROUPE_OK);
+    assert_int_equal(transact("eve", tray, call_of(first, "book")), DENIED);
+    assert_int_equal(transact("ann", tray, call_of(first, "book")), TROUPE_OK);
+    assert_int_equal(count_of(first), 1);
+}
+
 static void a_thousand_callers_share_a_few_requests(void **state)
 {
     enum { CALLERS = 1000 };
@@ -406,6 +421,9 @@ static void a_rollback_does_not_open_a_kind(void **state)
 
 int main(void)
 {
+    tray_kind = folder_kind;
+    tray_kind.name = "tray";
+    tray_kind.policy = NULL;
     const struct CMUnitTest tests[] = {
         STORY(whatever_is_not_listed_is_denied),
         STORY(losing_an_own_role_stops_the_next_call_but_no_retry),
@@ -421,6 +439,7 @@ int main(void)
         STORY(a_stuck_node_delays_no_other_roles),
         STORY(a_request_keeps_its_order_while_roles_are_fetched),
         STORY(each_call_of_a_transaction_is_checked),
+        STORY(an_unprotected_coordinator_replays_only_for_the_same_caller),
         STORY(a_thousand_callers_share_a_few_requests),
         STORY(ids_that_do_not_exist_leave_nothing),
         STORY(a_rollback_does_not_open_a_kind),
