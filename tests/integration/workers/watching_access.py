@@ -51,7 +51,7 @@ class Club(Entity, access=Policy(roles="roles_of", calls={"change": "@anybody"},
 
 def watch_python(client: Client, topic: str) -> Updates:
     try:
-        yield from map(vars, client.watch(topic, views=True, tasks=True))  # no rule allows the output
+        yield from map(vars, client.watch(topic, views=True))
     except Refused as refused:
         yield {"topic": topic, "end": refused.status}
 
