@@ -366,6 +366,16 @@ static void probe_stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_rea
     note(BLACK_BOX_STOP, "stop of probe/1");
 }
 
+static int probe_roles(struct troupe_ctx *ctx, const void *state)
+{
+    note(BLACK_BOX_ROLES, "roles of probe/1");
+    troupe_role_add(ctx, "owner");
+    return 0;
+}
+
+static const struct troupe_policy probe_policy = {
+    .roles = probe_roles, .calls = &(const struct troupe_rule){"second", "owner"}, .calls_n = 1};
+
 static const struct troupe_kind probe_kind = {
     .name = "probe",
     .methods = (const struct troupe_method[]){{.name = "first"}, {.name = "second"}},
@@ -376,6 +386,7 @@ static const struct troupe_kind probe_kind = {
     .save = probe_save,
     .stop = probe_stop,
     .memory = probe_memory,
+    .policy = &probe_policy,
 };
 
 static void with_probe(struct runtime_config *config)
@@ -393,7 +404,10 @@ static void each_callback_is_written_down(void **state)
     (void)state;
     struct black_box_report report;
     open_with(with_probe);
-    struct ask *a = send_off(prepare("probe", "1", "second", 0));
+    struct ask *a = prepare("probe", "1", "second", 0);
+    const struct troupe_caller ann = {.name = "ann", .proof = TROUPE_PROOF_JWT};
+    testcluster_put_caller(&a->rpc, &ann);
+    send_off(a);
     pass_ms(100);
     assert_status(a, TROUPE_OK);
     assert_true(single_stop(&t, 5000));
