@@ -145,7 +145,8 @@ def run_releases(extension):
     def source(version):
         return language["head"] + "".join(one.source(language, version) for one in sequences)
 
-    with Node(worker=language["command"], files={f"app.{extension}": source(0)}) as node:
+    untimed = ("--slow-call=0", "--slow-commit=0")  # a busy disk must not fail `troupe status`
+    with Node(*untimed, worker=language["command"], files={f"app.{extension}": source(0)}) as node:
         for one in sequences:
             troupe(node, "import", one.name, "-", text="".join(json.dumps({"id": id, "state": START}) + "\n" for id in ids))
         exports = ""
