@@ -66,9 +66,10 @@ static uint32_t wait_for(struct web *w, struct runtime_request *r, const struct 
 static bool count_denial(struct web *w, const struct web_job *e)
 {
     const struct runtime_request *r = &e->request;
+    if (r->reply.results_n == 0)
+        return false;
     return denials_count(w->security->denials, r) > 0 ||
-           (e->of_streams && r->reply.results_n > 0 && r->rpc->through.len == 0 &&
-            denials_has(r, 0));
+           (e->of_streams && r->rpc->through.len == 0 && denials_has(r, 0));
 }
 
 static void finish(struct web *w, struct web_job *e)
