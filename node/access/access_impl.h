@@ -35,7 +35,7 @@ struct subject {
     Troupe__Peer__Roles__Protection protection;
 };
 
-/* One caller's own roles in a subject. */
+/* The own roles that a subject gives to one caller. */
 struct role_entry {
     struct cache_item item;
     struct list fetch_link; /* in subject.wanted, or in a flight */

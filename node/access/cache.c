@@ -7,7 +7,7 @@ enum {
     BUCKETS = 1 << 17,
     UNUSED_MS = 10000,
     TRIM_MAX = 16384, /* records per turn */
-    /* Records with a request under way cannot be evicted, so the limit has a margin. */
+    /* Records with a pending request cannot be evicted, so the limit has a margin. */
     RECORDS_MAX = 2 * ACCESS_ENTRIES_MAX,
 };
 

@@ -1,4 +1,4 @@
-/* Authenticates a request: finds its caller, and the caller's roles under the rules in force. */
+/* Authenticates a request: finds its caller, and the caller's roles under the active rules. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -65,8 +65,8 @@ void auth_session_close(struct auth *g, struct auth_session *session)
     free(session);
 }
 
-/* Takes the word of a node, or of who impersonates. Under one name signed tokens can have
- * different roles, so theirs are found anew each time. */
+/* Trusts a node, or a client that impersonates. Under one name signed tokens can have
+ * different roles, so theirs are found again each time. */
 static const struct auth_caller *by_word(struct auth_session *s, struct troupe_bytes name,
                                          enum troupe_proof proof, struct troupe_bytes roles)
 {

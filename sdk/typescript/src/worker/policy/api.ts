@@ -16,7 +16,8 @@ export type Roles = string | readonly string[] | false | 0 | null | undefined;
 export interface PolicyOptions<E = any> {
   /**
    * Returns the roles of a caller who has a name. It can read the entity's fields and `id`, and await its collections.
-   * It cannot change anything, call other entities or read the time. An exception is logged and denies.
+   * The function cannot change anything, call other entities or read the time.
+   * An exception is logged and denies.
    */
   readonly roles?: (entity: E, caller: Caller) => Roles | PromiseLike<Roles>;
   /**
