@@ -76,6 +76,8 @@ struct kind {
     bool removed;           /* no worker declares the kind any more */
     bool paused; /* removed, or the workers' state version is not the cluster's: nothing runs */
     bool is_protected;                /* has a policy, or has had one: see protection.c */
+    bool is_policy_recorded;          /* caches policy_is_recorded */
+    bool binds_call_keys;             /* a call's `key` depends on its caller: see protection.c */
     const struct worker_kind *worker; /* runs its callbacks; NULL: this process does */
     struct kind_slots *slots; /* holds `def` after workers have changed the kind; else NULL */
     uint32_t revision;        /* counts the changes of the workers' code */
@@ -303,6 +305,8 @@ struct kinds {
     struct mixed mixed;
     uint32_t maps_n;         /* in use in the cluster, also of kinds that this node lacks */
     uint32_t maps_changes_n; /* how often they were found changed */
+    bool has_had_policy;     /* any kind, also one that this node lacks */
+    bool has_late_policy;    /* see protection.c */
 
     /* Of this part. */
     const struct self *self;

@@ -2,20 +2,40 @@
  *
  * A node lists "$access.KIND" in its row if its code has a policy for the kind. When all nodes do,
  * the entry joins the cluster's list, where it stays until `troupe kinds forget`. Older nodes do
- * not know the entry, and therefore take no partitions. */
+ * not know the entry, and therefore take no partitions.
+ *
+ * The entry "$keys.KIND" is added with it, and outlasts the policy. It says whether a call's `key`
+ * is bound to its caller by a secure hash. A retry needs the key of its first attempt, and a failed
+ * attempt leaves no record, so no deploy may change that. Keys are therefore bound only in a kind
+ * that had its policy when it opened. Any other policy is *late*. */
+#include <stdio.h>
+
 #include "node/kinds/kinds_impl.h"
 #include "node/kinds/policy_record.h"
 
-enum { PREFIX_BYTES = sizeof POLICY_RECORD_PREFIX - 1 };
+#define KEYS_PREFIX "$keys."
+
+enum { KEYS_UNBOUND, KEYS_BOUND }; /* the version of "$keys.KIND" */
 
 static bool declares_policy(const struct kind *k)
 {
     return k->served && k->def->policy != NULL;
 }
 
+static bool has_prefix(struct troupe_bytes name, const char *prefix)
+{
+    return name.len > strlen(prefix) && memcmp(name.data, prefix, strlen(prefix)) == 0;
+}
+
+static struct troupe_bytes keys_entry(const struct kind *k, char text[POLICY_RECORD_BYTES])
+{
+    snprintf(text, POLICY_RECORD_BYTES, KEYS_PREFIX "%s", k->def->name);
+    return troupe_bytes_of(text);
+}
+
 bool protection__is_entry(struct troupe_bytes name)
 {
-    return name.len > PREFIX_BYTES && memcmp(name.data, POLICY_RECORD_PREFIX, PREFIX_BYTES) == 0;
+    return has_prefix(name, POLICY_RECORD_PREFIX) || has_prefix(name, KEYS_PREFIX);
 }
 
 void protection__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
@@ -41,6 +61,20 @@ static bool runs_unprotected(const struct kinds_open *o, struct troupe_bytes kin
     return false;
 }
 
+/* Adds "$keys.KIND" if the list lacks it. Returns false if it does not fit. An operator who forgets
+ * the entry of a late policy thereby binds the keys. */
+static bool propose_keys(const struct kinds *kinds, const struct kind *k,
+                         char list[STORE_KINDS_BYTES_MAX + 1])
+{
+    char text[POLICY_RECORD_BYTES];
+    uint32_t version;
+    struct troupe_bytes entry = keys_entry(k, text);
+    if (kinds_find(list, entry, &version))
+        return true;
+    bool is_late = kinds_have_opened(kinds, k->name) && !policy_is_recorded(kinds, k->name);
+    return kinds__add(list, entry, is_late ? KEYS_UNBOUND : KEYS_BOUND);
+}
+
 void protection__propose(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
 {
     char text[POLICY_RECORD_BYTES];
@@ -49,15 +83,37 @@ void protection__propose(const struct kinds *kinds, char list[STORE_KINDS_BYTES_
         if (!declares_policy(k) || !kinds_find(list, k->name, &version))
             continue;
         struct troupe_bytes entry = policy_record_name(k->name, text);
-        if (!kinds_find(list, entry, &version) && !runs_unprotected(&kinds->opened, k->name, entry))
+        if (kinds_find(list, entry, &version))
+            propose_keys(kinds, k, list);
+        else if (!runs_unprotected(&kinds->opened, k->name, entry) && propose_keys(kinds, k, list))
             kinds__add(list, entry, 0);
+    }
+}
+
+static void review_list(struct kinds *kinds)
+{
+    const char *list = kinds->opened.open;
+    struct troupe_bytes name;
+    uint32_t version;
+    kinds->has_late_policy = false;
+    while (kinds__next_entry(&list, &name, &version)) {
+        kinds->has_had_policy |= protection__is_entry(name);
+        kinds->has_late_policy |= has_prefix(name, KEYS_PREFIX) && version == KEYS_UNBOUND;
     }
 }
 
 void protection__review(struct kinds *kinds)
 {
+    char text[POLICY_RECORD_BYTES];
+    uint32_t keys;
+    review_list(kinds);
     for (struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
-        k->is_protected = k->def->policy != NULL || policy_is_recorded(kinds, k->name);
+        k->is_policy_recorded = policy_is_recorded(kinds, k->name);
+        k->is_protected = k->def->policy != NULL || k->is_policy_recorded;
+        k->binds_call_keys = kinds_find(kinds->opened.open, keys_entry(k, text), &keys)
+                                 ? keys == KEYS_BOUND
+                                 : k->is_policy_recorded;
+        kinds->has_had_policy |= k->is_protected;
         bool lacks_policy = k->is_protected && k->def->policy == NULL && !k->removed;
         if (lacks_policy && !k->lack_of_policy_logged)
             log_add(kinds->fx, RUNTIME_ERROR,

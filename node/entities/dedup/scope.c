@@ -4,7 +4,6 @@
 #include "common/base/checksums/sha256.h"
 #include "node/calls/origin.h"
 #include "node/entities/dedup/dedup_impl.h"
-#include "node/kinds/policy_record.h"
 #include "proto/transaction.h"
 
 enum { WORD_BYTES = sizeof(uint64_t) };
@@ -35,34 +34,66 @@ uint64_t scope__hash(const struct message *m, uint64_t number)
     return hash;
 }
 
-static uint64_t scoped_client(const struct message *m, uint64_t client)
+static bool is_ask(const struct message *m)
 {
-    return rpc_key_client(scope__hash(m, client));
+    return m->type == MESSAGE_REQUEST && !m->sent && m->request->from_entity;
 }
 
-/* The coordinator of a client's transaction stores the replies of all participants. */
-static bool has_protected_participant(const struct entities *es, const struct message *m)
+/* The complement of a key's client is no key's client. So a user cannot send the id of an ask that
+ * was made on their behalf. */
+static uint64_t scoped_client(const struct message *m, uint64_t client)
+{
+    return rpc_key_client(scope__hash(m, is_ask(m) ? ~client : client));
+}
+
+static bool has_recorded_policy(const struct kind *k)
+{
+    return k->is_policy_recorded;
+}
+
+static bool binds_call_keys(const struct kind *k)
+{
+    return k->binds_call_keys;
+}
+
+/* Tests the kinds in a client's transaction, whose coordinator stores the replies of all. */
+static bool any_participant(const struct entities *es, const struct message *m,
+                            bool (*test)(const struct kind *))
 {
     struct rpc_transaction inner;
-    if (m->type != MESSAGE_REQUEST || m->method != METHOD_TRANSACTION ||
+    if (m->type != MESSAGE_REQUEST ||
         rpc_transaction_open(&m->request->rpc->calls[m->index], &inner) != NULL)
         return false;
     for (size_t i = 0; i < inner.calls_n; i++) {
-        if (policy_is_recorded(es->kinds, inner.calls[i].kind))
+        const struct kind *k = kinds_named(es->kinds, inner.calls[i].kind);
+        if (k != NULL && test(k))
             return true;
     }
     return false;
 }
 
+/* Returns whether a client has sent the message, and a kind that it calls passes the test. */
+static bool client_calls(const struct entities *es, const struct message *m,
+                         bool (*test)(const struct kind *))
+{
+    return message_is_from_client(m) &&
+           (test(&es->kinds->all[m->kind]) ||
+            (m->method == METHOD_TRANSACTION && any_participant(es, m, test)));
+}
+
+bool scope__binds_call_key(const struct entities *es, const struct message *m)
+{
+    return client_calls(es, m, binds_call_keys);
+}
+
 static bool writes_scoped(const struct entities *es, const struct message *m)
 {
-    return policy_is_recorded(es->kinds, es->kinds->all[m->kind].name) ||
-           has_protected_participant(es, m);
+    return is_ask(m) ? es->kinds->has_late_policy : client_calls(es, m, has_recorded_policy);
 }
 
 uint64_t scope__client_of_key(const struct entities *es, const struct message *m, uint64_t client)
 {
-    return message_is_from_client(m) && writes_scoped(es, m) ? scoped_client(m, client) : client;
+    return writes_scoped(es, m) ? scoped_client(m, client) : client;
 }
 
 /* Saves the hash for most new UUIDv7 keys. */
@@ -76,27 +107,32 @@ enum dedup_verdict scope__look_for_key(const struct entities *es, const struct m
                                        const struct dedup *window, const struct dedup_id *id,
                                        const struct dedup_time *time, struct dedup_found *found)
 {
-    if (!may_contain(window, id) || !message_is_from_client(m))
+    if (!may_contain(window, id) || !(message_is_from_client(m) || is_ask(m)))
         return dedup_look(window, id, time, found);
     const struct dedup_id scoped = {scoped_client(m, id->client), id->sequence, id->acked};
-    bool is_protected = es->kinds->all[m->kind].is_protected || has_protected_participant(es, m);
-    enum dedup_verdict verdict = dedup_look(window, is_protected ? &scoped : id, time, found);
+    bool is_scoped = writes_scoped(es, m);
+    enum dedup_verdict verdict = dedup_look(window, is_scoped ? &scoped : id, time, found);
     if (verdict != DEDUP_NEW)
         return verdict;
-    verdict = dedup_look(window, is_protected ? id : &scoped, time, found);
-    if (verdict == DEDUP_DONE && writes_scoped(es, m)) {
+    verdict = dedup_look(window, is_scoped ? id : &scoped, time, found);
+    if (verdict == DEDUP_DONE && is_scoped && !is_ask(m)) {
         found->reply.kept = false;
         found->reply.payload = troupe_bytes("", 0);
     }
     return verdict;
 }
 
+static bool is_private(const struct entities *es, const struct message *m)
+{
+    return is_ask(m) ? es->kinds->has_late_policy
+                     : message_is_from_client(m) && es->kinds->all[m->kind].is_protected;
+}
+
 bool scope__is_shared(const struct entities *es, const struct message *a, const struct message *b)
 {
     uint8_t room_a[BEHALF_BYTES_MAX], room_b[BEHALF_BYTES_MAX];
-    if (!es->kinds->all[a->kind].is_protected ||
-        (!message_is_from_client(a) && !message_is_from_client(b)))
+    if (!is_private(es, a) && !is_private(es, b))
         return true;
-    return message_is_from_client(a) && message_is_from_client(b) &&
+    return message_is_from_client(a) == message_is_from_client(b) &&
            strcmp(caller_of(a, room_a), caller_of(b, room_b)) == 0;
 }

@@ -6,7 +6,11 @@
  *
  * Scoped ids are written only once the cluster has recorded the policy, because all nodes then look
  * for them. A key that was stored earlier still stops a retry, but its reply is withheld. Nodes
- * look for scoped ids in every kind, because its policy may have been forgotten since. */
+ * look for scoped ids in every kind, because its policy may have been forgotten since.
+ *
+ * The key of an `ask` derives from the asking call's key. Under a late policy
+ * (node/kinds/protection.c), another caller can produce the same one. So a cluster with a late
+ * policy also scopes the keys of all asks, by the caller on whose behalf they are made. */
 #ifndef TROUPE_NODE_ENTITIES_DEDUP_SCOPE_H
 #define TROUPE_NODE_ENTITIES_DEDUP_SCOPE_H
 
@@ -15,6 +19,9 @@
 /* Returns a hash of the number, the caller's name and the entity. Another caller cannot choose a
  * number that gives the same hash. */
 uint64_t scope__hash(const struct message *m, uint64_t number);
+
+/* Returns whether the message's `random` number has to pass through scope__hash. */
+bool scope__binds_call_key(const struct entities *es, const struct message *m);
 
 /* Implement the functions below for keys. */
 uint64_t scope__client_of_key(const struct entities *es, const struct message *m, uint64_t client);
@@ -26,8 +33,7 @@ enum dedup_verdict scope__look_for_key(const struct entities *es, const struct m
 static inline struct dedup_id scope__id(const struct entities *es, const struct message *m)
 {
     struct dedup_id id = message_request_id(m);
-    if (rpc_client_is_key(id.client) &&
-        (es->kinds->all[m->kind].is_protected || m->method == METHOD_TRANSACTION))
+    if (es->kinds->has_had_policy && rpc_client_is_key(id.client))
         id.client = scope__client_of_key(es, m, id.client);
     return id;
 }
@@ -38,8 +44,9 @@ static inline enum dedup_verdict scope__look(const struct entities *es, const st
                                              const struct dedup_time *time,
                                              struct dedup_found *found)
 {
-    return rpc_client_is_key(id->client) ? scope__look_for_key(es, m, window, id, time, found)
-                                         : dedup_look(window, id, time, found);
+    return es->kinds->has_had_policy && rpc_client_is_key(id->client)
+               ? scope__look_for_key(es, m, window, id, time, found)
+               : dedup_look(window, id, time, found);
 }
 
 /* Returns whether a message may get the reply to another one with the same request id. */

@@ -40,11 +40,11 @@ static bool is_deduplicated(const struct entities *es, const struct message *m)
 
 /* ---- attempts of the same call ---- */
 
-/* A started call's `random` is its identity, except under a policy (errands__draw). */
+/* A started call's `random` is its identity, unless errands__draw has bound it. */
 static bool has_identity(const struct entities *es, const struct message *started,
                          uint64_t identity)
 {
-    if (!es->kinds->all[started->kind].is_protected)
+    if (!es->kinds->all[started->kind].binds_call_keys)
         return started->random == identity;
     return identity != 0 && errands__identity(started) == identity;
 }

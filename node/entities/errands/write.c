@@ -1,7 +1,6 @@
 /* Writes one errand of the message `do` (docs/reference/worker-protocol.md): what the worker is
  * asked. */
 #include "common/base/utf8.h"
-#include "node/calls/origin.h"
 #include "node/entities/dedup/scope.h"
 #include "node/entities/errands/entries.h"
 #include "node/entities/errands/errand.h"
@@ -24,14 +23,14 @@ static bool is_for_worker(const struct message *m)
 
 /* ---- the number that is the same each time a call is asked ---- */
 
-/* The keys of a method's own calls derive from the number. Under a policy it depends on the caller,
- * who could otherwise choose a request id that replays the replies to another user's calls. */
+/* The keys of a method's own calls derive from the number. Unless it is bound to the caller, a
+ * caller can choose a request id that gives the number of another user's call. */
 uint64_t errands__draw(struct entities *es, struct message *m)
 {
     uint64_t number = errands__identity(m);
     if (number == 0)
         number = message_random(m) & ERRAND_RANDOM_MAX;
-    else if (es->kinds->all[m->kind].is_protected && message_is_from_client(m))
+    else if (es->kinds->has_had_policy && scope__binds_call_key(es, m))
         number = errands__mix(scope__hash(m, number), 0, 0);
     m->random = number != 0 ? number : errands__mix(effects_random(es->fx), 0, 0);
     m->drawn = true;

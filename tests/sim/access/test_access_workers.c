@@ -179,22 +179,6 @@ static void only_declared_methods_write_in_a_transaction(void **state)
     expect(p, TROUPE_PERMISSION_DENIED, "");
 }
 
-static void callers_with_the_same_key_get_different_numbers(void **state)
-{
-    uint64_t sequence = rpc_key_sequence(t.now.wall_ms);
-    struct invocation all[2];
-    t.client = rpc_key_client(1);
-    testcluster_run(&t, 3000); /* the cluster records the policy */
-    for (size_t i = 0; i < 2; i++) {
-        caller.name = i == 0 ? "ann" : "bob";
-        struct testcluster_peer *p = begin(0, "tip", sequence, 1000);
-        all[i] = next_invocation();
-        finish(all[i], PAID);
-        expect(p, TROUPE_OK, "7");
-    }
-    assert_true(all[0].random != all[1].random);
-}
-
 static void an_expired_call_does_not_wait_for_roles(void **state)
 {
     struct testcluster_peer *p = begin(0, "pay", 0, 100);
@@ -215,7 +199,6 @@ int main(void)
         TEST(a_reload_applies_to_waiting_calls),
         TEST(a_reload_ends_the_roles_of_earlier_code),
         TEST(only_declared_methods_write_in_a_transaction),
-        TEST(callers_with_the_same_key_get_different_numbers),
         TEST(an_expired_call_does_not_wait_for_roles),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,8 @@ endforeach()
 troupe_test(test_gigbook_sim LABELS sim SOURCES test_gigbook_sim.c LIBS gigbook_kinds sim_nodes)
 troupe_test(test_callers LABELS sim SOURCES test_callers.c LIBS troupe_testcluster troupe_storage)
 troupe_test(test_sweep LABELS sim SOURCES test_sweep.c LIBS sim_nodes)
+troupe_test(test_policy_call_keys LABELS sim SOURCES test_policy_call_keys.c ../access/folder.c
+  LIBS troupe_testcluster PkgConfig::JANSSON)
 troupe_test(test_policy_deploys LABELS sim SOURCES test_policy_deploys.c ../access/folder.c LIBS sim_nodes)
 troupe_test(test_idempotency_keys LABELS sim SOURCES test_idempotency_keys.c LIBS sim_nodes)
 troupe_test_options(test_runtime_sim LABELS expensive COST 100)

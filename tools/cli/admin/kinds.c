@@ -22,6 +22,7 @@ static const char about[] =
     "`forget NAME` unregisters a kind that no node runs any more. Its entities stay in the\n"
     "store. To list the methods of a kind, use `troupe methods KIND`.\n"
     "`forget '$access.KIND'` reopens a kind whose policy was removed.\n"
+    "`forget '$keys.KIND'` binds call keys to callers in a kind that gained its policy later.\n"
     "\n"
     "Examples:\n"
     "  troupe kinds\n"
@@ -233,6 +234,10 @@ static bool has_agreed(const char *name)
     if (strncmp(name, "$access.", strlen("$access.")) == 0)
         return ask_back("kinds", "Only the ACL will protect this kind, and without an ACL every "
                                  "client can use it. Continue?") == OPTIONS_GO_ON;
+    if (strncmp(name, "$keys.", strlen("$keys.")) == 0)
+        return ask_back("kinds", "This can change the keys of the kind's calls, so a retry of an "
+                                 "earlier call can run twice. Have its clients stopped, with no "
+                                 "retries pending?") == OPTIONS_GO_ON;
     if (strcmp(name, "$entries") == 0)
         return ask_back("kinds",
                         "Nodes older than 0.4 will take partitions, but cannot load entities that "

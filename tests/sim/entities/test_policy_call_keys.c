@@ -1,0 +1,141 @@
+/* No deploy changes a call's key, and no caller gets the replies to another caller's asks. */
+#include "proto/transaction.h"
+#include "tests/sim/access/folder.h"
+#include "tests/sim/workers/manual_worker.h"
+
+#define KIND(name, policy)                                                                         \
+    "{'name':'" name "','methods':[{'name':'pay'},{'name':'get','keep':'read'}]" policy "}"
+#define POLICY ",'policy':{'calls':{'pay':'@anybody','get':'@anybody'}}"
+/* The till has opened without a policy. The safe opens with the first of these deploys. */
+#define HELLO(till, safe) "{'protocol':1,'kinds':[" KIND("till", till) "," KIND("safe", safe) "]}"
+
+static struct troupe_caller caller = {.proof = TROUPE_PROOF_JWT};
+
+static int set_up(void **state)
+{
+    open_cluster(&folder_kind);
+    t.client = rpc_key_client(1);
+    t.caller = &caller;
+    return 0;
+}
+
+static void deploy(const char *hello)
+{
+    start_worker(0, hello);
+    testcluster_run(&t, 3000);
+}
+
+static void forget(const char *name)
+{
+    char request[64];
+    snprintf(request, sizeof request, "\n%c%s", (int)strlen(name), name);
+    assert_int_equal(
+        testcluster_call(&t, 0, "$node", "self", "forget_kind", troupe_bytes_of(request), 0, 5000)
+            .status,
+        TROUPE_OK);
+    testcluster_run(&t, 3000);
+}
+
+static struct testcluster_peer *pay(const char *user, const char *kind)
+{
+    struct rpc_call call = till_call("a", "pay", rpc_key_sequence(t.now.wall_ms));
+    call.kind = troupe_bytes_of(kind);
+    caller.name = user;
+    return testcluster_begin(&t, 0, &call, 1, 9000);
+}
+
+/* Runs a call that fails after an ask. Returns its key, and checks how many asks have ever run. */
+static long long fail_midway(const char *user, const char *kind, uint8_t asks_n)
+{
+    struct testcluster_peer *p = pay(user, kind);
+    struct invocation i = next_invocation();
+    ask(i, "folder", "f", "sign");
+    testcluster_run(&t, 100);
+    assert_null(strstr(manual.answer, "ALREADY_EXISTS"));
+    finish(i, "['failed','a bug']");
+    expect(p, TROUPE_INTERNAL, "");
+    caller.name = "f";
+    struct testcluster_answer read =
+        testcluster_call(&t, 0, "folder", "f", "read", troupe_bytes_of(""), 0, 1000);
+    assert_int_equal(read.status, TROUPE_OK);
+    assert_int_equal(read.payload.data[0], asks_n);
+    return i.random;
+}
+
+static void a_late_policy_repeats_nothing(void **state)
+{
+    long long key = fail_midway("ann", "till", 1);
+    deploy(HELLO(POLICY, ""));
+    assert_int_equal(fail_midway("ann", "till", 1), key);
+
+    t.client = rpc_key_client(2);
+    key = fail_midway("ann", "till", 2);
+    deploy(HELLO("", ""));
+    forget("$access.till");
+    assert_int_equal(fail_midway("ann", "till", 2), key);
+    deploy(HELLO(POLICY, ""));
+    assert_int_equal(fail_midway("ann", "till", 2), key);
+}
+
+static void a_late_policy_keeps_the_asks_of_callers_apart(void **state)
+{
+    deploy(HELLO(POLICY, ""));
+    fail_midway("ann", "till", 1);
+    fail_midway("bob", "till", 2);
+    fail_midway("ann", "till", 2);
+    fail_midway("bob", "till", 2);
+}
+
+static void bound_keys_outlast_the_policy(void **state)
+{
+    deploy(HELLO("", POLICY));
+    long long key = fail_midway("ann", "safe", 1);
+    assert_int_not_equal(fail_midway("bob", "safe", 2), key);
+    deploy(HELLO("", ""));
+    forget("$access.safe");
+    assert_int_equal(fail_midway("ann", "safe", 2), key);
+    deploy(HELLO(POLICY, POLICY));
+    assert_int_equal(fail_midway("ann", "safe", 2), key);
+}
+
+static void an_operator_can_bind_the_keys_of_a_late_policy(void **state)
+{
+    deploy(HELLO(POLICY, POLICY));
+    fail_midway("ann", "safe", 1);
+    forget("$keys.till");
+    fail_midway("ann", "safe", 1);
+    long long key = fail_midway("ann", "till", 2);
+    assert_int_not_equal(fail_midway("bob", "till", 3), key);
+}
+
+static void an_unprotected_coordinator_binds_keys_too(void **state)
+{
+    struct rpc_call calls[] = {till_call("a", "pay", 0), till_call("a", "get", 0)}, whole = {0};
+    long long keys[2];
+    deploy(HELLO("", POLICY));
+    calls[1].kind = troupe_bytes_of("safe");
+    assert_int_equal(rpc_transaction_pack(&manual.arena, calls, 2, &whole), 0);
+    whole.sequence = rpc_key_sequence(t.now.wall_ms);
+    for (size_t n = 0; n < 2; n++) {
+        caller.name = n == 0 ? "ann" : "bob";
+        struct testcluster_peer *p = testcluster_begin(&t, 0, &whole, 1, 9000);
+        finish(next_invocation(), PAID);
+        struct invocation i = next_invocation();
+        keys[n] = i.random;
+        finish(i, "['read',7,null,[]]");
+        expect(p, TROUPE_OK, "");
+    }
+    assert_int_not_equal(keys[0], keys[1]);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_late_policy_repeats_nothing),
+        TEST(a_late_policy_keeps_the_asks_of_callers_apart),
+        TEST(bound_keys_outlast_the_policy),
+        TEST(an_operator_can_bind_the_keys_of_a_late_policy),
+        TEST(an_unprotected_coordinator_binds_keys_too),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
