@@ -1,10 +1,16 @@
 """The worker's side of docs/reference/worker-protocol.md#policies."""
 
 import asyncio
+import gc
 import json
+import logging
+import sys
+import time
 import unittest
+import warnings
 from collections.abc import Callable
 from contextlib import suppress
+from datetime import date, datetime, timezone
 from typing import Any
 from unittest.mock import Mock, patch
 
@@ -59,6 +65,25 @@ def notes(result: Any, act: Callable[[Note], object] = id) -> list[type[Note]]:
             return result
 
     return [Plain, Async]
+
+
+def note_with_tasks(act: Callable[[Note], object]) -> type[Note]:
+    """Return a kind whose roles method acts in a task, after a read."""
+
+    class Gathering(Note):
+        async def look_up(self) -> Any:
+            role = await self.members.get("ann")
+            act(self)
+            return role
+
+        async def roles_of(self, _: Caller) -> Any:
+            return (await asyncio.gather(self.look_up(), asyncio.wait_for(is_admin(), 60)))[0]
+
+    return Gathering
+
+
+async def is_admin() -> bool:
+    return False
 
 
 class Calls(unittest.TestCase):
@@ -188,6 +213,46 @@ class Calls(unittest.TestCase):
             with self.assertLogs("troupe"):
                 results = self.invoke(cls, None, roles("ann", "bob"))
             self.assertEqual([["read", ["", None, None], None, []]], results)
+
+    def test_a_dropped_coroutine_denies_without_warnings(self) -> None:
+        def drop(_: Note) -> bool:
+            return bool(is_admin())
+
+        for cls in (*notes("owner", drop), note_with_tasks(drop)):
+            with warnings.catch_warnings(), self.assertLogs("troupe") as logs:
+                warnings.simplefilter("ignore")
+                results = self.invoke(cls, None, call("ann", "edit"), roles("ann"))
+            self.assertEqual([DENIED, ["read", ["", None], None, []]], results)
+            self.assertIn("is_admin is async: `await` is missing", logs.output[0])
+
+    def test_roles_are_not_blamed_for_other_code(self) -> None:
+        def other() -> None:
+            bool(is_admin())
+            cycle: list[Any] = [is_admin(), time.time()]
+            cycle.append(cycle)
+
+        def act(_: Note) -> None:
+            gc.collect()
+            logging.getLogger("app").warning("%s", date(2030, 1, 1).strftime("%Y"))
+
+        self.loop.call_soon(self.loop.call_soon, other)  # while the method waits
+        with self.assertWarnsRegex(RuntimeWarning, "never awaited"), self.assertLogs("app"):
+            results = self.invoke(note_with_tasks(act), None, roles("ann"))
+        self.assertEqual([["read", ["", ["owner"]], None, []]], results)
+
+    def test_roles_that_are_cached_cannot_depend_on_the_clock(self) -> None:
+        profile = sys.getprofile()
+        reads: list[Callable[[Note], object]] = [
+            lambda _: time.time(),
+            lambda _: datetime.now(timezone.utc),
+        ]
+        for read in reads:
+            for cls in (*notes("owner", read), note_with_tasks(read)):
+                with self.assertLogs("troupe") as logs:
+                    results = self.invoke(cls, None, roles("ann", "bob"))
+                self.assertEqual([["read", ["", None, None], None, []]], results)
+                self.assertIn("cannot read the time", logs.output[0])
+                self.assertIs(profile, sys.getprofile())
 
     def test_a_method_that_misbehaves_denies_and_leaves_no_trace(self) -> None:
         calls: Any = call("ann", "edit"), ["call", "edit", None, 0, 1, {}], roles("ann")

@@ -1,6 +1,12 @@
 """A world enforces policies with the node's own code."""
 
+import asyncio
+import re
+import sys
+import time
 import unittest
+from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 from bookings import Booking, Org
@@ -81,6 +87,36 @@ class Policies(unittest.TestCase):
 
         with World(Broken) as world:
             self.assertRaisesRegex(Internal, "a bug", world(Broken, "1", caller="ann").add_gig)
+
+    def test_a_missing_await_or_a_clock_read_reaches_the_test(self) -> None:
+        class Hasty(Org):
+            async def roles_of(self, caller: Caller) -> Any:
+                return bool(asyncio.sleep(0)) and "owner"
+
+        class Timed(Org):
+            async def roles_of(self, caller: Caller) -> Any:
+                return await self.members.get("ann") or (time.time() and "owner")
+
+        for cls, error in (Hasty, "`await` is missing"), (Timed, "cannot read the time"):
+            with World(cls) as world:
+                self.assertRaisesRegex(Internal, error, world(cls, "1", caller="ann").add_gig)
+
+    def test_the_example_of_the_reference(self) -> None:
+        page = (Path(__file__).resolve().parents[4] / "docs/reference/policies.md").read_text()
+        example = sys.modules["policy_example"] = ModuleType("policy_example")
+        exec(re.findall(r"(?ms)^```python\n(.*?)^```$", page)[0], vars(example))  # noqa: S102
+        with World(Org, example.Booking) as world:
+            org = world(Org, "acme", trusted=True)
+            org.set_role("ann", "owner")
+            org.set_role("cy", "staff")
+            ann, bob, cy = (world(example.Booking, "7", caller=n) for n in ("ann", "bob", "cy"))
+            world.put(bob, {"user": "bob", "org_id": "acme"})
+            world.watch(cy)
+            self.assertRaises(PermissionDenied, world.watch, cy, "eve")
+            self.assertRaises(PermissionDenied, cy.cancel)
+            ann.cancel()
+            bob.cancel()
+            self.assertTrue(world.state(bob).cancelled)
 
     def test_the_example_of_the_testing_guide(self) -> None:
         with World(Org, Booking) as world:

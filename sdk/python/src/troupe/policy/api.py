@@ -31,8 +31,11 @@ class Policy:
     """The name of a method that takes a ``Caller`` and returns a role, a list of roles or ``None``.
 
     It runs only for callers with a name. It can read the fields and ``id``, and await collections.
-    It cannot change anything, call other entities or read the time. An exception is logged and
-    denies.
+    It cannot change anything or call other entities. An exception is logged and denies, and so
+    does a coroutine that it drops without ``await``.
+
+    It must not depend on the time, because roles are cached for views, watches and children. There,
+    reading the clock of ``time`` or ``datetime`` denies. In tests and ``troupe dev``, it always does.
     """
     parent: tuple[type[Any] | str, str] | None = None
     """A kind, as a class or a name, and the field that holds an ID.

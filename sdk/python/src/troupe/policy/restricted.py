@@ -9,6 +9,7 @@ from typing import Any, NoReturn
 from ..entries.declared import Declared
 from ..errors import Refused, Unavailable
 from ..frames import Page
+from .misuse import missing_await, misuses
 
 _READABLE = frozenset(("id", "kind", "entity", "journal", "is_over"))
 
@@ -59,12 +60,16 @@ class RestrictedWithReads(Restricted):
 
     async def fetch(self, of: Declared, request: list[Any]) -> Page:
         """Return the node's reply to a read."""
+        found = misuses.get()
+        misuses.set(None)  # callbacks that the read schedules also serve other entities
         try:
             page: Page = await self.turn.fetch(of, request, for_roles=True)
         except Refused as why:
             other = Unavailable("the caller's roles cannot be read")
             self.node_error = why if isinstance(why, Unavailable) else other
             raise
+        finally:
+            misuses.set(found)
         return page
 
     def close_reads(self) -> TypeError | None:
@@ -73,5 +78,5 @@ class RestrictedWithReads(Restricted):
         for title, read in self._reads:
             if getcoroutinestate(read) == CORO_CREATED:
                 read.close()
-                error = TypeError(f"{title} is async: `await` is missing before its call")
+                error = missing_await(title)
         return error

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
+from inspect import isawaitable
 from typing import Any
 
 ROLES_MAX = 32
@@ -38,6 +39,8 @@ def checked_roles(result: Any) -> list[str]:
         return []
     roles = strings_of(result)
     if roles is None:
+        if isawaitable(result):
+            raise TypeError("the roles are an awaitable: write `return await …` in an `async def`")
         raise TypeError("the roles must be a str, a list of str or None")
     if len(roles) > ROLES_MAX and len(usable_roles(roles)) > ROLES_MAX:
         raise TypeError(f"a caller can have {ROLES_MAX} roles at most")

@@ -14,6 +14,7 @@ from ..limits import ID_BYTES_MAX, NAME
 from ..methods import Method
 from ..values.jsontext import code, is_whole, read, write
 from .api import Policy
+from .misuse import watch_coroutines
 from .roles import BUILT_IN_ROLES, ROLES_MAX, is_role_name, strings_of, usable_roles
 
 if TYPE_CHECKING:
@@ -70,6 +71,9 @@ class Rules:
         # The own roles that allow each method.
         self.allowed = {n: frozenset(usable_roles(self._calls.get(n, ()))) for n in kind.methods}
         self.function = self._function(policy.roles)
+        self.has_function = policy.roles is not None
+        if self.has_function:
+            watch_coroutines()
         self.method = (  # stands for a `roles` call
             kind.adapter(policy.roles, _no_roles)
             if policy.roles
@@ -157,6 +161,8 @@ class Rules:
     def parent_id(self, entity: Any) -> str:
         """Return the ID of an entity's parent, or "" if the field holds no valid ID."""
         id = entity.__dict__.get(self._parent_field)
+        if type(id) is str and id.isascii():  # nearly always
+            return id if len(id) <= ID_BYTES_MAX and "\0" not in id else ""
         if id and id.__class__ not in (str, int):
             id = read(write(id))  # such as a UUID
         if not id or id.__class__ not in (str, int):

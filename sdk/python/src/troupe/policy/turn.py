@@ -18,6 +18,8 @@ from ..methods import Method
 from ..reading import Before, before, changed
 from ..turn import Turn
 from ..values.jsontext import write
+from .clock import await_without_clock, call_without_clock
+from .misuse import misuses
 from .restricted import Restricted, RestrictedWithReads
 from .roles import checked_roles, usable_roles
 from .rules import Rules
@@ -53,7 +55,9 @@ class GuardedTurn(Turn):
             return self._begin_async(rules, method, request)
         if method is rules.method:
             return self._reply(rules, self._list_roles(rules, call.callers()))
-        self._admit(rules, self._roles_of(rules, call.caller))
+        roles = self._roles_of(rules, call.caller, kind.strict) if rules.has_function else []
+        if type(roles) is not list or rules.allowed[call.name].isdisjoint(roles):
+            self._admit(rules, roles)
         if method.reads:
             self._before = before(method, entity.__dict__, kind.strict)
         return method.call(entity, request)
@@ -70,26 +74,36 @@ class GuardedTurn(Turn):
 
     # ---- computing roles ----
 
-    def _roles_of(self, rules: Rules, caller: Caller) -> _Own:
+    def _roles_of(self, rules: Rules, caller: Caller, checks_clock: bool) -> _Own:
+        if not caller.name:
+            return []
         entity, method = self.entity, rules.method
         fields = entity.__dict__
         noted = before(method, fields, self.kind.strict or method.blamed)
         restricted = entity._turn = Restricted()
         restricted.turn = self
+        errors: list[TypeError] = []
+        token = misuses.set(errors)
         try:
-            result = rules.function(entity, caller) if caller.name else None
+            if checks_clock:
+                result = call_without_clock(rules.function, entity, caller)
+            else:
+                result = rules.function(entity, caller)
             roles: _Own = [result] if type(result) is str else checked_roles(result)
         except Exception as why:  # noqa: BLE001  # logged once for all callers
             roles = why
         finally:
             entity._turn = self
+            misuses.reset(token)
+        if errors:
+            roles = errors[0]
         if noted[1] is None and fields == noted[0]:  # nearly always
             return roles
         return self._change_since(rules, noted) or roles
 
     def _list_roles(self, rules: Rules, callers: list[Caller]) -> list[_Own]:
         noted = before(rules.method, self.entity.__dict__, self.kind.strict or rules.method.blamed)
-        found = [self._roles_of(rules, caller) for caller in callers]
+        found = [self._roles_of(rules, caller, checks_clock=True) for caller in callers]
         misuse = self._change_since(rules, noted)  # later callers have seen the change
         return [misuse or roles for roles in found]
 
@@ -97,12 +111,20 @@ class GuardedTurn(Turn):
         """Return each caller's roles. Their reads overlap. Raises Unavailable if one has failed."""
 
         async def roles_of(caller: Caller) -> _Own:
+            if not caller.name:
+                return []
+            errors: list[TypeError] = []
+            misuses.set(errors)
             try:
-                return checked_roles(caller.name and await rules.function(entity, caller))
+                work = rules.function(entity, caller)
+                roles = checked_roles(await (await_without_clock(work) if checks_clock else work))
             except Exception as why:  # noqa: BLE001  # logged once for all callers
                 return why
+            finally:
+                misuses.set(None)
+            return errors[0] if errors else roles
 
-        entity = self.entity
+        entity, checks_clock = self.entity, self.kind.strict or self.call.type == "roles"
         noted = before(rules.method, entity.__dict__, self.kind.strict or rules.method.blamed)
         restricted = entity._turn = RestrictedWithReads(self)
         try:
@@ -136,7 +158,8 @@ class GuardedTurn(Turn):
             raise _Denied("")
         if not rules.allowed[self.call.name].isdisjoint(roles):
             return
-        rules.warn_of_invalid(roles)
+        if roles:
+            rules.warn_of_invalid(roles)
         parent = rules.parent_id(self.entity)
         allows = self.call.parent_allows(parent) if parent else False
         if not allows:
