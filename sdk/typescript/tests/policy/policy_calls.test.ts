@@ -180,6 +180,75 @@ test("a roles function that misbehaves denies, and leaves no trace", async () =>
   }
 });
 
+const no = async () => false;
+const lateNo = async () => (await new Promise(setImmediate), await (0 as any), false);
+const ownerIf = (condition: unknown) => (condition ? "owner" : null);
+const DROPS: ((note: Note) => unknown)[] = [
+  () => ownerIf(no()),
+  async () => ownerIf(no()),
+  async () => (await lateNo(), ownerIf(no())),
+  async () => [ownerIf(lateNo()), await lateNo()][0],
+  async () => ownerIf(Promise.all([no()])),
+  async () => ownerIf(no().catch(() => false)),
+  async () => ownerIf(no().finally(() => {})),
+  (note) => note.members.has("ann").then(() => ownerIf(no())),
+  async ({ members }) => [ownerIf(members.get("eve").then(Boolean)), await members.has("ann"), await lateNo()][0],
+];
+
+test("a dropped promise denies", async () => {
+  for (const drop of DROPS) {
+    const { results, faults } = await invoke(noteWith(drop), null, call("ann", "edit"), roles("ann"));
+    assert.deepEqual(results, [DENIED, ["read", ["", null], null, []]], String(drop));
+    assert.match(faults[0]!, /`await` is missing/);
+  }
+});
+
+test("correct code is admitted while other entities drop promises and read the clock", async () => {
+  const lookUp = async (note: Note) => note.members.get("ann");
+  async function* each(note: Note) {
+    yield await lookUp(note);
+  }
+  const cases: ((note: Note) => unknown)[] = [
+    (note) => lookUp(note),
+    (note) => lookUp(note).finally(() => {}),
+    (note) => note.members.has("ann").then(() => lookUp(note)),
+    (note) => note.members.get("ann").finally(() => {}),
+    (note) => new Promise((resolve, reject) => void lookUp(note).then((role) => resolve(role), reject)),
+    async (note) => (await Promise.all([lookUp(note), no(), note.members.has("bob")]))[0],
+    async () => ownerIf(await Promise.allSettled([Promise.race([no(), lateNo()]), Promise.any([no()])])),
+    async (note) => {
+      const role = lookUp(note);
+      role.catch(() => {});
+      return (await lateNo()) || (await role);
+    },
+    async (note) => {
+      for await (const role of each(note)) return role;
+      return null;
+    },
+    () => ownerIf(new Date(Date.UTC(2030, 0)) instanceof Date),
+  ];
+  for (const correct of cases) {
+    const [{ results, faults }] = await Promise.all([
+      invoke(noteWith(correct), null, roles("ann", "bob"), call("ann", "edit"), call("bob", "edit")),
+      ...DROPS.map((drop) => invoke(noteWith(drop), null, roles("ann"))),
+      lateNo().then(() => Date.now()),
+    ]);
+    assert.deepEqual([faults, results[0]![1]], [[], ["", ["owner"], ["owner"]]], String(correct));
+  }
+});
+
+test("roles that are cached cannot depend on the clock", async () => {
+  const real = Date;
+  for (const read of [() => Date.now(), () => new Date(), () => Date()]) {
+    for (const reader of [() => ownerIf(read()), () => lateNo().then<unknown>(read).then(ownerIf, ownerIf)]) {
+      const { results, faults } = await invoke(noteWith(reader), null, roles("ann"));
+      assert.deepEqual(results, [["read", ["", null], null, []]]);
+      assert.match(faults[0]!, /cannot read the time/);
+      assert.equal(Date, real);
+    }
+  }
+});
+
 test("an invalid result denies", async () => {
   for (const result of [true, ["owner", 1], ["owner", ...Array.from({ length: 32 }, (_, i) => `r${i}`)]]) {
     const { results, faults } = await invoke(

@@ -1,8 +1,10 @@
 /** A world enforces policies with the node's own code. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test, type TestContext } from "node:test";
 import { policy, type Transaction } from "../../src/index.ts";
 import { type CallTerms, World } from "../../src/test/index.ts";
+import * as example from "./example.ts";
 import { Booking, Org, print } from "./kinds.ts";
 
 const DENIED = { status: "PERMISSION_DENIED" };
@@ -102,4 +104,39 @@ test("the example of docs/guides/testing.md", async (t) => {
   await org.setRole({ user: "ann", role: "" });
   await world.advance(5000);
   assert.equal(watcher.error?.status, "PERMISSION_DENIED");
+});
+
+test("a missing await or a clock read reaches the test", async () => {
+  const isOwner = async () => false;
+  for (const [act, error] of [
+    [isOwner, /`await` is missing/],
+    [() => Date.now(), /cannot read the time/],
+  ] as [() => unknown, RegExp][]) {
+    class Careless extends Org {
+      static override access = policy(this, {
+        roles: (): string => (act() ? "owner" : ""),
+        calls: { addGig: "owner" },
+      });
+    }
+    await using world = new World(Careless);
+    await assert.rejects(world.get(Careless, "1", { caller: "ann" }).addGig(), error);
+  }
+});
+
+test("the example of the reference", async () => {
+  const read = (path: string) => readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
+  const [, block] = /^```ts\n(.*?)^```$/ms.exec(read("../../docs/reference/policies.md"))!;
+  assert.ok(read("tests/policy/example.ts").endsWith(block!));
+
+  await using world = new World(Org, example.Booking);
+  const org = world.get(Org, "acme", { trusted: true });
+  await org.setRole({ user: "ann", role: "owner" });
+  await org.setRole({ user: "cy", role: "staff" });
+  const as = (caller: string) => world.get(example.Booking, "7", { caller });
+  await world.put(as("bob"), { user: "bob", orgId: "acme" });
+  await world.watch(as("cy"));
+  await assert.rejects(world.watch(as("eve")), DENIED);
+  await assert.rejects(as("cy").cancel(), DENIED);
+  for (const name of ["ann", "bob"]) await as(name).cancel();
+  assert.equal((await world.state(as("bob"))).cancelled, true);
 });

@@ -2,6 +2,7 @@
 import type { Refused } from "../../errors.ts";
 import type { Entity } from "../entity.ts";
 import { UsedTooLate } from "../faults.ts";
+import { extendChain } from "../policy/run.ts";
 import type { Errand, LogBounds, Page } from "../protocol/messages.ts";
 import type { Surroundings } from "../surroundings.ts";
 import type { Turn } from "../turn.ts";
@@ -27,7 +28,11 @@ class Read<T> extends Promise<T> {
       () => this.onDelivery?.(false),
       () => this.onDelivery?.(true),
     );
-    return super.then(onValue, onError);
+    return extendChain(this, [onValue, onError], () => super.then(onValue, onError));
+  }
+
+  override finally(onEnd?: (() => void) | null): Promise<T> {
+    return extendChain(this, [], () => super.finally(onEnd));
   }
 }
 

@@ -6,6 +6,7 @@ import { checkOptionsIfObject } from "../../options/check.ts";
 import { WRITE } from "../../options/entities.ts";
 import type { StandardSchema } from "../../schemas.ts";
 import { COLLECTION } from "../../values.ts";
+import { switchRun } from "../policy/run.ts";
 import type { Page } from "../protocol/messages.ts";
 import { CollectionField } from "./field.ts";
 import { readKey, readRange, type Source } from "./reads.ts";
@@ -87,6 +88,15 @@ export class TableHandle {
   }
 
   #read<T>(run: (source: Source) => Promise<T>): Promise<T> {
+    const roles = switchRun(undefined); // a policy's `roles` is not to blame for early reads or the connection's work
+    try {
+      return this.#startRead(run);
+    } finally {
+      switchRun(roles);
+    }
+  }
+
+  #startRead<T>(run: (source: Source) => Promise<T>): Promise<T> {
     const { entity, field, host } = this.use("read");
     const result = run({
       field,

@@ -16,8 +16,12 @@ export type Roles = string | readonly string[] | false | 0 | null | undefined;
 export interface PolicyOptions<E = any> {
   /**
    * Returns the roles of a caller who has a name. It can read the entity's fields and `id`, and await its collections.
-   * The function cannot change anything, call other entities or read the time.
-   * An exception is logged and denies.
+   * The function cannot change anything or call other entities. An exception is logged and denies, and so does a
+   * promise that it creates and neither awaits nor returns. `for await` over an array counts as that,
+   * so use `Promise.all`.
+   *
+   * It must not depend on the time, because roles are cached for views, watches and children. There, `Date.now()` and
+   * `new Date()` deny. In tests and `troupe dev`, they always do.
    */
   readonly roles?: (entity: E, caller: Caller) => Roles | PromiseLike<Roles>;
   /**

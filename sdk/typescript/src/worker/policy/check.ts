@@ -10,11 +10,12 @@ import { readOnlyCallerOf } from "../caller.ts";
 import type { Access } from "../collections/access.ts";
 import type { Entity } from "../entity.ts";
 import type { State } from "../fields.ts";
-import type { Identity } from "../protocol/messages.ts";
+import type { ErrandCall, Identity } from "../protocol/messages.ts";
 import type { Surroundings } from "../surroundings.ts";
 import type { Turn } from "../turn.ts";
 import { checkedRoles, usableRoles } from "./roles.ts";
 import type { Rules } from "./rules.ts";
+import { RolesRun, switchRun } from "./run.ts";
 
 /** A caller's own roles, or `null` if the function has failed. */
 type Own = string | readonly string[] | null;
@@ -31,6 +32,14 @@ export class Denied extends Error {
     super("denied");
     this.parent = parent;
   }
+}
+
+/** Throws Denied unless the node has found a sufficient role in the entity's current parent. */
+export function admitByParent(rules: Rules, entity: Entity, { caller, extra: { access } }: ErrandCall): void {
+  if (!caller?.name) throw new Denied();
+  const parent = rules.parentId(entity);
+  if (parent === "" || typeof access !== "object" || access[0] !== parent) throw new Denied(parent);
+  if (!access[1]) throw new Denied();
 }
 
 /** The evaluation of roles for one call. The entity is read-only until it ends. */
@@ -74,12 +83,9 @@ export class RolesCheck {
 
   #decide(roles: Own): void {
     if (!this.#finish() || roles === null) throw new Denied();
-    const { name, extra } = this.#turn.call;
-    if (this.#rules.allows(name, roles)) return;
+    if (this.#rules.allows(this.#turn.call.name, roles)) return;
     this.#rules.warnOfInvalid(roles);
-    const parent = this.#rules.parentId(this.#entity);
-    if (parent === "" || typeof extra.access !== "object" || extra.access[0] !== parent) throw new Denied(parent);
-    if (!extra.access[1]) throw new Denied();
+    admitByParent(this.#rules, this.#entity, this.#turn.call);
   }
 
   #reply(all: readonly Own[]): unknown[] {
@@ -90,17 +96,34 @@ export class RolesCheck {
 
   #rolesOf(caller: Identity | undefined): Own | Promise<Own> {
     if (!caller?.name) return null;
+    if (!this.#rules.hasFunction) return "";
+    const turn = this.#turn;
+    const run = new RolesRun(turn.kind.isStrict || turn.call.type === "roles"); // only that call's result is cached
     try {
       const reads = this.#entries?.openReads;
-      const result = this.#turn.runHandler(this.#entity, this.#rules.roles, readOnlyCallerOf(caller));
-      if (typeof result === "object" && result !== null && "then" in result)
-        return Promise.resolve(result)
-          .then(checkedRoles)
-          .catch((thrown: unknown) => this.#fail(thrown));
+      const result = turn.runHandler(this.#entity, this.#rules.roles, readOnlyCallerOf(caller), run);
+      switchRun(undefined);
+      if (typeof result === "object" && result !== null && "then" in result) return this.#awaitRoles(result, run);
+      run.isOver = true;
       if (this.#entries?.openReads !== reads) throw new TypeError(MISSING_AWAIT);
+      run.check(false);
+      return checkedRoles(result);
+    } catch (thrown) {
+      switchRun(undefined); // not in the handler, because a timeout skips its `finally`
+      run.isOver = true;
+      return this.#fail(thrown);
+    }
+  }
+
+  async #awaitRoles(pending: unknown, run: RolesRun): Promise<Own> {
+    try {
+      const result = await pending;
+      run.check(true);
       return checkedRoles(result);
     } catch (thrown) {
       return this.#fail(thrown);
+    } finally {
+      run.isOver = true;
     }
   }
 
@@ -140,17 +163,24 @@ export class RolesCheck {
 }
 
 function isPending(roles: Own | Promise<Own>): roles is Promise<Own> {
-  return roles instanceof Promise;
+  return typeof roles !== "string" && roles instanceof Promise;
 }
 
 function valuesOf(entity: Entity): unknown[] {
-  const values: unknown[] = [];
-  for (const name in entity) values.push((entity as unknown as State)[name]);
+  let n = 0;
+  for (const _ in entity) n++;
+  const values = new Array<unknown>(n); // `push` would allocate twice
+  n = 0;
+  for (const name in entity) values[n++] = (entity as unknown as State)[name];
   return values;
 }
 
 function hasValues(entity: Entity, values: readonly unknown[]): boolean {
   let i = 0;
-  for (const name in entity) if (!Object.is((entity as unknown as State)[name], values[i++])) return false;
+  for (const name in entity) {
+    const value = (entity as unknown as State)[name];
+    if (value !== values[i] && !Object.is(value, values[i])) return false;
+    i++;
+  }
   return i === values.length;
 }

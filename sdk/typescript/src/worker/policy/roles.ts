@@ -14,7 +14,7 @@ export function isRoleName(name: string): boolean {
 
 /** Returns the distinct roles that a rule could list. */
 export function usableRoles(roles: string | readonly string[]): string[] {
-  return [...new Set([roles].flat())].filter(isRoleName);
+  return (typeof roles === "string" ? [roles] : [...new Set(roles)]).filter(isRoleName);
 }
 
 /** Returns the result of a roles function, with `""` for a false value. Throws a TypeError if it is invalid. */

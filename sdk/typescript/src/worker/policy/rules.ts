@@ -9,13 +9,16 @@ import type { Entity } from "../entity.ts";
 import type { Kind, Method } from "../kind.ts";
 import type { PolicyOptions } from "./api.ts";
 import { BUILT_IN_ROLES, isRoleName, ROLES_MAX } from "./roles.ts";
+import { type RolesRun, switchRun, watchPromises } from "./run.ts";
 
 const ID_BYTES_MAX = 255;
 const SHOWN_MAX = 80;
 
 export class Rules {
-  /** Runs the roles function for a caller. */
+  /** Runs the roles function for a caller, and leaves the given run as the current one. */
   readonly roles: Method;
+  /** Whether the policy has a roles function. */
+  readonly hasFunction: boolean;
   /** How often roles were computed. */
   runs = 0;
   /** Whether the roles function was seen to change a state. */
@@ -39,10 +42,13 @@ export class Rules {
     if (new Set([...this.#calls.values(), this.#view, this.#output].flat().filter(isRoleName)).size > ROLES_MAX)
       throw new TypeError(`a policy can have ${ROLES_MAX} roles at most`);
     this.#parent = parent === undefined ? undefined : parentOf(kind, parent);
+    this.hasFunction = options.roles !== undefined;
     this.roles = {
       ...kind.builtIn("roles", "read"),
       isAsync: roles.constructor.name === "AsyncFunction",
-      run(caller: Caller) {
+      run(caller: Caller, run: RolesRun) {
+        watchPromises();
+        switchRun(run);
         return roles(this, caller);
       },
     };
@@ -50,14 +56,18 @@ export class Rules {
 
   /** Returns whether a method's rule lists one of a caller's own roles. */
   allows(method: string, roles: string | readonly string[]): boolean {
-    if (typeof roles !== "string") return roles.some((role) => this.allows(method, role));
+    if (typeof roles !== "string") return this.#allowsAny(method, roles);
     return this.#calls.get(method)?.includes(roles) === true && roles[0] !== "@";
+  }
+
+  #allowsAny(method: string, roles: readonly string[]): boolean {
+    return roles.some((role) => this.allows(method, role)); // a closure in `allows` would allocate at each call
   }
 
   /** Warns, once for the kind, if the roles function has returned a string that no rule could list. */
   warnOfInvalid(roles: string | readonly string[]): void {
-    if (this.#hasWarned) return;
-    const invalid = [roles].flat().find((role) => role !== "" && !isRoleName(role));
+    if (this.#hasWarned || roles.length === 0) return;
+    const invalid = (typeof roles === "string" ? [roles] : roles).find((role) => role !== "" && !isRoleName(role));
     if (invalid === undefined) return;
     this.#hasWarned = true;
     console.warn(

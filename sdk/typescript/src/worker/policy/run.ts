@@ -1,0 +1,113 @@
+/**
+ * Follows one run of a roles function across its `await`s, to notice a promise that it drops. A promise is truthy, so
+ * `isAdmin(caller) && "admin"` would admit every user.
+ *
+ * V8's promise hooks show which promises the run creates, and when it continues. Code without promises pays nothing.
+ */
+import v8 from "node:v8";
+import { forbidClock } from "./clock.ts";
+
+const RUN = Symbol("troupe.rolesRun");
+const CHAIN = Symbol("troupe.chain");
+type Owned = Promise<unknown> & { [RUN]?: RolesRun; [CHAIN]?: Chain };
+
+/** A promise, and those that `then`, `catch` and `finally` derive from it. One of them must be awaited or returned. */
+interface Chain {
+  isUsed: boolean;
+}
+
+let current: RolesRun | undefined;
+let restoreClock: (() => void) | undefined;
+let hasHooks = false;
+
+export class RolesRun {
+  readonly forbidsClock: boolean;
+  /** The error for a clock read, even if the function has caught it. */
+  clockError: TypeError | undefined;
+  /** Absent until the run creates a promise. */
+  chains: Chain[] | undefined;
+  isOver = false;
+
+  constructor(forbidsClock: boolean) {
+    this.forbidsClock = forbidsClock;
+  }
+
+  /** Throws a TypeError if the result must not count. A synchronous function cannot have used any promise's value. */
+  check(wasAsync: boolean): void {
+    if (this.clockError !== undefined) throw this.clockError;
+    if (this.chains !== undefined && !(wasAsync && this.chains.every((chain) => chain.isUsed)))
+      throw new TypeError("`roles` calls an async function, whose promise counts as true: an `await` is missing");
+  }
+}
+
+/** Attributes the code that follows to a run, or to none. Returns the previous run. */
+export function switchRun(run: RolesRun | undefined): RolesRun | undefined {
+  const previous = current;
+  current = run;
+  restoreClock?.();
+  restoreClock = run?.forbidsClock ? forbidClock(run) : undefined;
+  return previous;
+}
+
+/** Runs a promise's `then` or `finally` with these callbacks, and adds the result to its chain. */
+export function extendChain<P extends Owned>(promise: Owned, callbacks: unknown[], derive: () => P): P {
+  if (current === undefined) return derive();
+  const chain = promise[CHAIN] ?? startChain(current, promise);
+  const isUsed = chain.isUsed || callbacks.some(isResolver);
+  const derived = derive(); // reads the constructor, which is not a use here
+  chain.isUsed = isUsed;
+  if (isUsed) return derived;
+  derived[CHAIN] = chain;
+  return Object.setPrototypeOf(derived, WATCHED) as P;
+}
+
+/** Returns whether a callback settles another promise, as those of `Promise.all` and of `return` do. */
+function isResolver(callback: unknown): boolean {
+  return typeof callback === "function" && callback.name === "" && String(callback).endsWith("{ [native code] }");
+}
+
+function startChain(run: RolesRun, promise: Owned): Chain {
+  const chain = (promise[CHAIN] = { isUsed: false });
+  (run.chains ??= []).push(chain);
+  return chain;
+}
+
+/** The prototype of a run's promises. `await` does not call `then`, but it reads the constructor. */
+const WATCHED: object & ThisType<Owned> = {
+  __proto__: Promise.prototype,
+  get constructor() {
+    if (this[CHAIN] !== undefined) this[CHAIN].isUsed = true;
+    return Promise;
+  },
+  then(...callbacks: Parameters<Owned["then"]>) {
+    return extendChain(this, callbacks, () => Promise.prototype.then.apply(this, callbacks));
+  },
+  finally(callback: () => void) {
+    return extendChain(this, [], () => Promise.prototype.finally.call(this, callback));
+  },
+};
+
+function init(promise: Owned, parent: Owned | undefined): void {
+  if (current === undefined) return;
+  promise[RUN] = current;
+  current.chains ??= [];
+  // The engine itself drops promises that have a parent, and a subclass needs its prototype.
+  if (parent !== undefined || Object.getPrototypeOf(promise) !== Promise.prototype) return;
+  startChain(current, promise);
+  Object.setPrototypeOf(promise, WATCHED);
+}
+
+/** Installs the hooks, once. Throws in a runtime that has none. */
+export function watchPromises(): void {
+  if (hasHooks) return;
+  v8.promiseHooks.createHook({
+    init,
+    before(promise: Owned) {
+      if (promise[RUN]?.isOver === false) switchRun(promise[RUN]);
+    },
+    after() {
+      if (current !== undefined) switchRun(undefined);
+    },
+  });
+  hasHooks = true;
+}
