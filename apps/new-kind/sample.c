@@ -28,7 +28,7 @@ static enum troupe_outcome read_text(struct troupe_ctx *ctx, void *state, const 
 
 static enum troupe_outcome erase(struct troupe_ctx *ctx, void *state, const void *request)
 {
-    return TROUPE_DELETE;
+    return TROUPE_DELETE; /* @anybody then no longer admits calls to this ID */
 }
 
 static const struct troupe_method methods[] = {

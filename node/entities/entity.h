@@ -213,6 +213,7 @@ struct entity {
     bool looked : 1;          /* loaded on this node, so extra->tombstone is reliable */
     bool moving : 1;          /* paused for a change of keeper: see tables/keeper.h */
     bool skips : 1;           /* the next change skips lost versions: see versions__skip */
+    bool had_state : 1;       /* existed at or before its start: see persist/deletion.h */
     struct copy *copy;        /* replication to a backup: see copies/copies.h */
     uint32_t slot;            /* slot of the entity's trail record; 0: none */
     uint32_t changed_at : 29; /* 1-based index in es->trailing->changed; 0: not listed */

@@ -4,6 +4,7 @@
 #include "node/entities/collections/system.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/format/format.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_in.h"
@@ -51,6 +52,7 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
     out->version = e->version;
     out->saved = e->saved;
     out->absent = e->absent;
+    out->never_existed = deletion__never_existed(e);
     out->purged = e->purged;
     out->tabled = e->tabled;
     if (rows_warning__of(e) != NULL)

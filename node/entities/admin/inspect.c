@@ -173,7 +173,10 @@ bool entities_read_saved(const struct entities *es, struct troupe_bytes kind,
     struct troupe_bytes window;
     char why[JSON_WHY_BYTES];
     *out = (struct entity_saved){.collections = list_collections(k, row, arena)};
-    if (state_version__unseal(row->dedup, &out->version, &window) != 0) {
+    int rc = state_version__unseal(row->dedup, &out->version, &window);
+    if (row->deleted) /* see persist/deletion.h */
+        out->version = 0;
+    if (rc != 0) {
         out->why = "cannot determine the state version: the row is damaged";
     } else if (k == NULL) {
         out->why = "the queried node does not have the kind";

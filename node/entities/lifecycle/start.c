@@ -3,6 +3,7 @@
 
 #include "node/entities/collections/system.h"
 #include "node/entities/dedup/joint.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/rescue/window.h"
@@ -141,6 +142,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
     uint32_t version = 0;
     struct troupe_bytes window = troupe_bytes(NULL, 0);
     int rc = row == NULL ? 0 : state_version__unseal(row->dedup, &version, &window);
+    e->had_state = deletion__had_state(row, version);
     if (rc == 0 && !is_new && version > ctx.kind->def->state_version) {
         context__close(&ctx);
         refuse_newer(es, e, version);
@@ -208,6 +210,7 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
     struct troupe_bytes saved = troupe_bytes(from->state.data, from->state.len);
     e->version = from->version;
     e->absent = from->absent || e->version == 0;
+    e->had_state = !from->never_existed && (e->version > 0 || from->tabled);
     e->transient = from->transient;
     e->purged = from->purged;
     e->saved = e->durable = from->saved;

@@ -6,6 +6,7 @@
 #include "node/entities/errands/errand.h"
 #include "node/entities/format/format.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/tables/tables_out.h"
 
 /* The key outlives the entity, which may be dropped while the row is in flight. */
@@ -71,11 +72,14 @@ enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, 
     return TROUPE_OK;
 }
 
-static struct troupe_bytes old_envelope(const struct entity *e, const struct savepoint *s,
-                                        bool deleted, struct arena *arena)
+static struct troupe_bytes old_envelope(const struct kind *k, const struct entity *e,
+                                        const struct savepoint *s, bool deleted,
+                                        struct arena *arena)
 {
+    bool is_marked = k->is_protected && !e->had_state && !s->recorded.tombstone;
+    uint32_t mark = is_marked ? DELETION_NEVER_EXISTED : 0;
     struct envelope parts = {
-        .version = deleted ? 0 : s->state_version,
+        .version = deleted ? mark : s->state_version,
         .section = s->recorded.section,
         .window = dedup_write((s->parts & SAVEPOINT_IDS) != 0 ? s->window : e->dedup, arena)};
     return envelope_write(&parts, arena);
@@ -100,7 +104,7 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
     row->wake.changed = true;
     if (!row->deleted)
         row->state = arena_copy(arena, s->state);
-    row->dedup = old_envelope(e, s, row->deleted, arena);
+    row->dedup = old_envelope(k, e, s, row->deleted, arena);
     struct troupe_bytes envelope = row->dedup;
     if (envelope.data != NULL) /* the envelope may point into the savepoint */
         row->dedup = arena_copy(arena, envelope);

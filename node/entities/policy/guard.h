@@ -6,7 +6,7 @@
 #include "node/access/access.h"
 #include "node/entities/errands/errand.h"
 
-/* ---- screen.c: decisions that need no entity ---- */
+/* ---- screen.c: decisions that need no state ---- */
 
 /* Returns whether a policy may have a say about the message. */
 static inline bool guard__applies(const struct kind *k, const struct message *m)
@@ -14,7 +14,11 @@ static inline bool guard__applies(const struct kind *k, const struct message *m)
     return __builtin_expect(k->is_protected || (m->access & ACCESS_NEEDS_POLICY) != 0, 0);
 }
 
-/* Decides the message by its method and its caller's name. */
+/* Decides the message by its method, its caller's name, and whether the entity's id is reserved. */
+enum rule_verdict guard__screen_for(const struct entities *es, const struct entity *e,
+                                    const struct message *m);
+/* The same for a message in the mailbox of a worker's entity. RULE_DENIES only means that the
+ * message must not go to the worker before its turn. */
 enum rule_verdict guard__screen(const struct kind *k, const struct message *m);
 /* Returns the rule for a message, or NULL. */
 const char *guard__rule(const struct kind *k, const struct message *m);
@@ -23,6 +27,14 @@ const char *guard__rule(const struct kind *k, const struct message *m);
 bool guard__refuses(struct entities *es, struct message *m);
 /* Fails the call with its denial, in place of the handler. */
 int guard__deny(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload);
+
+/* ---- reserved.c ---- */
+
+/* Returns whether the entity was deleted, and strangers must not create it again. */
+bool guard__is_reserved(const struct entities *es, const struct entity *e);
+/* Like rule_decide, but ignores @user and @anybody. */
+enum rule_verdict guard__decide_reserved(const char *rule, struct troupe_bytes caller,
+                                         struct troupe_bytes id);
 
 /* ---- turn.c: decisions in the entity's turn ---- */
 

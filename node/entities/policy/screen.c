@@ -1,4 +1,4 @@
-/* Decides what a policy can decide without the entity, and words the denials. */
+/* Decides what a policy can decide without the entity's state, and words the denials. */
 #include <stdio.h>
 
 #include "node/calls/origin.h"
@@ -31,7 +31,9 @@ const char *guard__rule(const struct kind *k, const struct message *m)
                                         : NULL;
 }
 
-enum rule_verdict guard__screen(const struct kind *k, const struct message *m)
+/* A reserved id also restricts `read` methods, because their sends and reminders create the entity.
+ */
+static enum rule_verdict screen(const struct kind *k, const struct message *m, bool is_reserved)
 {
     uint8_t room[BEHALF_BYTES_MAX];
     if (!guard__applies(k, m) || is_exempt(m) ||
@@ -40,7 +42,33 @@ enum rule_verdict guard__screen(const struct kind *k, const struct message *m)
     if (is_undeclared_write(k, m))
         return RULE_DENIES;
     const char *name = behalf_read(message_behalf(m, room)).name;
+    if (is_reserved && !method_is_built_in(m->method))
+        return guard__decide_reserved(guard__rule(k, m), troupe_bytes_of(name), message_id(m));
     return rule_decide(guard__rule(k, m), troupe_bytes_of(name), message_id(m));
+}
+
+enum rule_verdict guard__screen_for(const struct entities *es, const struct entity *e,
+                                    const struct message *m)
+{
+    return screen(&es->kinds->all[e->kind], m, e->absent && guard__is_reserved(es, e));
+}
+
+/* Returns whether the caller's name would suffice if the entity had not been deleted. */
+static bool is_stopped_by_deletion(const struct entities *es, const struct entity *e,
+                                   const struct message *m)
+{
+    return e->absent && guard__screen_for(es, e, m) != RULE_ALLOWS &&
+           screen(&es->kinds->all[e->kind], m, false) == RULE_ALLOWS;
+}
+
+enum rule_verdict guard__screen(const struct kind *k, const struct message *m)
+{
+    INVARIANT(k->worker != NULL && m->mailbox_n != NULL);
+    const struct entity *e = LIST_ENTRY(m->mailbox_n, struct entity, mailbox_n);
+    const struct worker_entity *a = e->state;
+    if (e->mailbox.next != &m->link && is_stopped_by_deletion(a->es, e, m))
+        return RULE_DENIES; /* an earlier call may create the entity */
+    return guard__screen_for(a->es, e, m);
 }
 
 static struct rpc_error denial(char text[ERROR_TEXT_BYTES], const struct kind *k,
@@ -70,7 +98,7 @@ bool guard__refuses(struct entities *es, struct message *m)
 {
     const struct kind *k = &es->kinds->all[m->kind];
     char text[ERROR_TEXT_BYTES];
-    if (guard__screen(k, m) != RULE_DENIES ||
+    if (screen(k, m, false) != RULE_DENIES ||
         (k->worker != NULL && !method_is_built_in(m->method) &&
          kind_worker_method(k, m->method) == NULL))
         return false;
@@ -85,5 +113,10 @@ int guard__deny(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes p
     (void)payload;
     if (a != NULL && !method_is_built_in(m->method))
         a->result = NULL;
+    if (is_stopped_by_deletion(ctx->es, ctx->e, m))
+        return context__fail_as(
+            ctx, TROUPE_PERMISSION_DENIED, NOT_STARTED(NODE),
+            "%.160s was deleted, so @user and @anybody no longer admit calls to it. Use another ID",
+            entity__name(ctx->es, ctx->e));
     return context__fail_with(ctx, denial(text, ctx->kind, m));
 }

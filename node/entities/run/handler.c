@@ -429,6 +429,17 @@ int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info)
     return outcome;
 }
 
+/* In C, even a denied call runs `start`. Its timers and subscriptions must not bring back a deleted
+ * entity, which would free a reserved id. */
+static int keep_deleted(const struct troupe_ctx *ctx, enum troupe_info_type type, int outcome)
+{
+    int what = outcome & ~TROUPE_STOP;
+    if ((type != TROUPE_INFO_TIMER && type != TROUPE_INFO_EVENT) ||
+        (what != TROUPE_DIRTY && what != TROUPE_DURABLE) || !guard__is_reserved(ctx->es, ctx->e))
+        return outcome;
+    return TROUPE_TRANSIENT | (outcome & TROUPE_STOP);
+}
+
 bool handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
                    struct troupe_bytes behalf, enum entity_input input)
 {
@@ -440,7 +451,7 @@ bool handler__info(struct entities *es, struct entity *e, struct troupe_info *in
         ctx.planned = true; /* that it is done is a change of them */
     int outcome = TROUPE_UNCHANGED;
     if (ctx.kind->def->info != NULL) {
-        outcome = handler__call_info(&ctx, info);
+        outcome = keep_deleted(&ctx, info->type, handler__call_info(&ctx, info));
     } else if (es->watch != NULL) {
         es->watch->unheard(es->watch->data, entity__name(es, e), info->type);
     }

@@ -2,6 +2,7 @@
  * without an answer, and node/topics repeats it. */
 #include "node/entities/run/watchers.h"
 
+#include "node/entities/policy/guard.h"
 #include "node/entities/run/announced.h"
 
 static void notify(struct entities *es, uint8_t kind, struct troupe_bytes id,
@@ -119,7 +120,7 @@ void watchers__run(struct entities *es, struct entity *e, struct message *m,
                    enum entity_input input)
 {
     struct letter *list = letter_of(m);
-    if (would_recreate(e, list)) {
+    if (would_recreate(e, list) || guard__is_reserved(es, e)) {
         answer(es, list, list->payload.len == 0 ? WATCHERS_DONE : WATCHERS_DECLINED);
         return;
     }

@@ -2,6 +2,7 @@
  * Troupe's, and for the moment when it is taken. */
 #include <stdlib.h>
 
+#include "node/entities/persist/deletion.h"
 #include "node/entities/plans/plans.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_in.h"
@@ -30,7 +31,7 @@ bool tables_in__note_tombstone(struct entity *e, const struct store_row *row,
                                const struct store_mark *mark)
 {
     struct troupe_bytes window = {NULL, 0}, receipts = {NULL, 0};
-    uint32_t state_version;
+    uint32_t state_version = 0;
     struct arena arena;
     tables_in__forget_tombstone(e);
     if (row == NULL && mark == NULL)
@@ -42,6 +43,7 @@ bool tables_in__note_tombstone(struct entity *e, const struct store_row *row,
     struct tombstone *b = x == NULL ? NULL : malloc(sizeof *b + window.len + receipts.len);
     if (b != NULL) {
         b->stored = row != NULL;
+        b->had_state = deletion__had_state(row, state_version);
         b->marked = mark != NULL;
         b->version = row == NULL ? 0 : row->version;
         if (mark != NULL && mark->version > b->version)

@@ -1,6 +1,7 @@
 /* See keeper.h. Here an entity that has stopped becomes the tombstone with which it is given back.
  */
 #include "node/entities/dedup/overflow.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_in.h"
@@ -85,7 +86,8 @@ static bool begin_move(struct entities *es, struct entity *e, struct message *m,
         .version = versions__last(es, e) + 1,
         .deleted = true,
         .stored = e->saved > 0,
-        .dedup = dedup_write(e->dedup, &es->scratch),
+        .dedup = state_version__seal(&es->scratch, deletion__mark(es, e),
+                                     dedup_write(e->dedup, &es->scratch)),
     };
     struct store_keeper_move to = {.verify = m != NULL && !keeper__is_provisional(es, e) &&
                                              (k->writes || !tables_in__knows_map(k))};

@@ -10,6 +10,7 @@
 #include "node/entities/dedup/archive.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/format/format.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/plans/planning.h"
 
 void tables_in__tell_topic(struct entities *es, uint8_t kind, struct troupe_bytes id,
@@ -134,10 +135,11 @@ static void start(struct entities *es, struct entity *e, const struct troupe_byt
     static const struct tombstone nothing;
     const struct tombstone *b =
         e->extra == NULL || e->extra->tombstone == NULL ? &nothing : e->extra->tombstone;
-    struct store_row row = {
-        .deleted = saved == NULL,
-        .dedup = state_version__seal(arena, es->kinds->all[e->kind].def->state_version, b->window),
-        .plans = b->receipts};
+    uint32_t mark = b->had_state ? 0 : DELETION_NEVER_EXISTED;
+    uint32_t version = saved == NULL ? mark : es->kinds->all[e->kind].def->state_version;
+    struct store_row row = {.deleted = saved == NULL,
+                            .dedup = state_version__seal(arena, version, b->window),
+                            .plans = b->receipts};
     if (row.dedup.len > 0 && row.dedup.data == NULL) {
         tables_in__fail(es, e, true, "the node is out of memory");
         return;

@@ -50,6 +50,7 @@ struct tables_kind {
 struct tombstone {
     uint64_t version;
     bool stored, marked;                  /* the store has a tombstone; it has a purge mark */
+    bool had_state;                       /* see persist/deletion.h */
     struct troupe_bytes window, receipts; /* in `data`: see dedup/dedup.h and plans/plans.h */
     uint8_t data[];
 };

@@ -45,12 +45,29 @@ static void the_application_can_revoke_a_role(void **state)
     }
 }
 
+static void only_a_deletion_reserves_an_id(void **state)
+{
+    for (int writes = 0; writes < 2; writes++) {
+        if (writes)
+            begin_anew();
+        begin(1, writes, true);
+        for (int i = 0; i < 2; i++, testcluster_run(&t, 60000)) /* taken and given back */
+            assert_int_equal(call_as("ann", "1", "decline"), TROUPE_ALREADY_EXISTS);
+        assert_int_equal(call_as("ann", "1", "plan"), TROUPE_OK);
+        assert_int_equal(call_as("ann", "1", "drop"), TROUPE_OK);
+        for (int i = 0; i < 2; i++, testcluster_run(&t, 60000))
+            assert_int_equal(call_as("eve", "1", "plan"), TROUPE_PERMISSION_DENIED);
+    }
+}
+
 int main(void)
 {
-    static const struct troupe_rule rule = {"add", "owner"};
+    static const struct troupe_rule rules[] = {
+        {"add", "owner"}, {"decline", "@user"}, {"plan", "@user"}, {"drop", "@user"}};
     static const struct troupe_policy policy = {
-        .roles = roles, .calls = &rule, .calls_n = 1, .view = "owner"};
+        .roles = roles, .calls = rules, .calls_n = 4, .view = "owner"};
     const struct CMUnitTest tests[] = {STORY(a_denied_call_takes_nothing),
+                                       STORY(only_a_deletion_reserves_an_id),
                                        STORY(the_application_can_revoke_a_role)};
     protected_leaf = leaf_kind;
     protected_leaf.policy = &policy;

@@ -188,6 +188,47 @@ static void an_expired_call_does_not_wait_for_roles(void **state)
     expect_no_invocation();
 }
 
+#define DELETED  "['delete',7,null,[]]"
+#define RESERVED "not executed: till/a was deleted"
+
+static void a_call_that_ran_ahead_of_a_deletion_is_denied(void **state)
+{
+    struct testcluster_peer *blocker = begin(0, "tip", 0, 1000);
+    struct invocation i = next_invocation();
+    struct testcluster_peer *deletes = begin(0, "pay", 0, 1000), *late = begin(0, "tip", 0, 1000);
+    finish(i, PAID);
+    expect(blocker, TROUPE_OK, "7");
+    finish(next_invocation(), DELETED "," PAID);
+    expect(deletes, TROUPE_OK, "7");
+    expect(late, TROUPE_PERMISSION_DENIED, "not finished: till/a was deleted");
+
+    struct testcluster_peer *first = begin(0, "pay", 0, 1000);
+    i = next_invocation();
+    struct testcluster_peer *second = begin(0, "pay", 0, 1000);
+    late = begin(0, "tip", 0, 1000);
+    finish(i, "['denied','']");
+    i = next_invocation();
+    assert_int_equal(i.calls_n, 1);
+    finish(i, "['denied','']");
+    expect(first, TROUPE_PERMISSION_DENIED, DENIAL);
+    expect(second, TROUPE_PERMISSION_DENIED, DENIAL);
+    expect(late, TROUPE_PERMISSION_DENIED, RESERVED);
+}
+
+static void a_deleted_entity_starts_only_for_a_role(void **state)
+{
+    struct testcluster_peer *p = begin(0, "tip", 0, 1000);
+    finish(next_invocation(), DELETED);
+    expect(p, TROUPE_OK, "7");
+    start_worker(0, HELLO("'start'", "'pay':'owner @user','tip':'@user'"));
+    expect(begin(0, "tip", 0, 1000), TROUPE_PERMISSION_DENIED, RESERVED);
+    expect_no_invocation();
+    p = begin(0, "pay", 0, 1000);
+    finish(next_with("['roles'"), OWNER);
+    finish(next_with("['start'"), "['read',null,null,[]]," PAID);
+    expect(p, TROUPE_OK, "7");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -199,6 +240,8 @@ int main(void)
         TEST(a_reload_applies_to_waiting_calls),
         TEST(a_reload_ends_the_roles_of_earlier_code),
         TEST(only_declared_methods_write_in_a_transaction),
+        TEST(a_call_that_ran_ahead_of_a_deletion_is_denied),
+        TEST(a_deleted_entity_starts_only_for_a_role),
         TEST(an_expired_call_does_not_wait_for_roles),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

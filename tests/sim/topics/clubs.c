@@ -67,7 +67,7 @@ static int roles(struct troupe_ctx *ctx, const void *state)
 
 static const struct troupe_method methods[METHODS_N] = {
     {.name = "admit"}, {.name = "say"}, {.name = "show"}, {.name = "both"}, {.name = "close"}};
-static const struct troupe_rule rules[METHODS_N] = {{"admit", "@anybody"},
+static const struct troupe_rule rules[METHODS_N] = {{"admit", "@anybody @self"},
                                                     {"say", "@anybody"},
                                                     {"show", "@anybody"},
                                                     {"both", "@anybody"},

@@ -141,11 +141,25 @@ static void a_new_entity_does_not_replay_the_events_of_a_deleted_one(void **stat
     call("close", "");
     pass(100);
     assert_non_null(strstr(a->seen, "secret"));
+    const struct troupe_caller self = user(id);
+    t.caller = &self;
     call("admit", "x");
+    t.caller = NULL;
     struct watcher *x = open_tab("x");
     memcpy(x->token, earlier.token, sizeof x->token);
     pass(100);
     assert_string_equal(x->seen, "!");
+}
+
+static void a_new_watcher_does_not_reach_a_deleted_entity(void **state)
+{
+    start(true);
+    pass(30000); /* the lists of watchers are no longer partial */
+    call("close", "");
+    const struct watcher *p = open_tab("p");
+    pass(1000);
+    assert_int_equal(p->status, TROUPE_OK);
+    assert_false(clubs.was_present['p']);
 }
 
 static void the_owners_policy_counts(void **state)
@@ -365,6 +379,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         AT_BOTH(a_stranger_gets_nothing_until_admitted),
         AT_BOTH(a_new_entity_does_not_replay_the_events_of_a_deleted_one),
+        AT_BOTH(a_new_watcher_does_not_reach_a_deleted_entity),
         AT(follower, the_owners_policy_counts),
         AT_BOTH(revocation_ends_a_quiet_watch_and_its_presence),
         AT_BOTH(a_new_policy_reaches_open_watches),

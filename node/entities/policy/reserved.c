@@ -1,0 +1,51 @@
+/* Reserves the id of a deleted entity whose kind gives roles. A stranger who created the entity
+ * again would get its roles, and with them its surviving children. */
+#include "node/entities/persist/deletion.h"
+#include "node/entities/policy/guard.h"
+
+/* Returns whether the rule, which may be NULL, has a role that is not built in. */
+static bool has_custom_role(const char *rule)
+{
+    for (const char *at = rule; at != NULL && *at != '\0'; at++) {
+        if (*at != ' ' && *at != '@' && (at == rule || at[-1] == ' '))
+            return true;
+    }
+    return false;
+}
+
+static bool is_parent(const struct kinds *kinds, const char *name)
+{
+    for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
+        if (k->worker != NULL && k->worker->parent != NULL && strcmp(k->worker->parent, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A worker does not declare its `roles` function, so this looks for uses of the roles. */
+static bool gives_roles(const struct kinds *kinds, const struct kind *k)
+{
+    const struct troupe_policy *policy = k->def->policy;
+    if (k->worker == NULL)
+        return policy->roles != NULL;
+    for (size_t i = 0; i < policy->calls_n; i++) {
+        if (has_custom_role(policy->calls[i].roles))
+            return true;
+    }
+    return has_custom_role(policy->view) || has_custom_role(policy->output) ||
+           is_parent(kinds, k->def->name);
+}
+
+bool guard__is_reserved(const struct entities *es, const struct entity *e)
+{
+    const struct kind *k = &es->kinds->all[e->kind];
+    return deletion__is_deleted(e) && k->def->policy != NULL && gives_roles(es->kinds, k);
+}
+
+enum rule_verdict guard__decide_reserved(const char *rule, struct troupe_bytes caller,
+                                         struct troupe_bytes id)
+{
+    if (rule_lists_any(rule, "@self") && rule_decide("@self", caller, id) == RULE_ALLOWS)
+        return RULE_ALLOWS;
+    return caller.len > 0 && has_custom_role(rule) ? RULE_NEEDS_ROLES : RULE_DENIES;
+}
