@@ -74,6 +74,9 @@ bind impersonate jwt:backend
 bind hooks jwt:hook
 allow hooks folder a $bypass
 bind operate jwt:root
+bind operate jwt:ci
+bind limited jwt:ci
+deny limited $node access
 """
 
 
@@ -255,6 +258,12 @@ def denials_are_throttled(site: Site) -> None:
     wait("an anonymous address is throttled", lambda: is_throttled(""))
 
 
+def an_unanswered_policy_check_fails(site: Site) -> None:
+    said = site.run("ci", "reload", "--check", "--worker", f"{sys.executable} -B -m troupe app.py", code=1)
+    assert said.startswith("PERMISSION_DENIED"), said
+    assert "access" in said, said
+
+
 def owners_mark_forwarded_calls() -> None:
     Path("rules").write_text(RULES)
     shared = (*JWT, "acl=rules", "store=sqlite:two.db", f"worker={sys.executable} -m troupe app.py")
@@ -268,6 +277,7 @@ def owners_mark_forwarded_calls() -> None:
             decisions_are_explained(site, "root")
             assert [site.call("hook", f"folder/{name}/add") for name in "ab"] == [200, 403]
             assert "$bypass" in site.run("root", "access", "hook", "folder/a", "add")
+        an_unanswered_policy_check_fails(sites[0])
         denials_are_throttled(sites[0])
 
 
@@ -301,7 +311,7 @@ def main() -> None:
         os.chdir(work)
         Path("app.py").write_text(APP)
         troupe("token", "key")
-        for who in "ann", "bob", "backend", "hook", "root":
+        for who in "ann", "bob", "backend", "hook", "root", "ci":
             Path(f"{who}.jwt").touch(0o600)
             Path(f"{who}.jwt").write_text(troupe("token", "sign", "--for", who).split()[0])
         start_needs_no_file()

@@ -4,8 +4,9 @@
 
 #include "tools/cli/cluster/view.h"
 
-/* Returns false without an answer, as from a node before 0.5. */
+/* Returns false if the node does not say, with the error in `why`. A node before 0.5 protects no
+ * kind. */
 bool protection_ask(struct troupe_client *client, const char *kind, uint32_t timeout_ms,
-                    bool *is_protected);
+                    bool *is_protected, struct view *why);
 
 #endif

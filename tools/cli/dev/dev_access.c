@@ -12,7 +12,7 @@ struct dev_access dev_access_ask(const struct dev_node *node, const char *kind, 
     char errmsg[256];
     struct dev_access found = {0};
     struct troupe_client *client;
-    struct view view;
+    struct view view, why;
     bool has_policies = false, is_protected;
     if (client_open(&client, node->address, timeout_ms, errmsg, sizeof errmsg) != 0)
         return found;
@@ -20,7 +20,7 @@ struct dev_access dev_access_ask(const struct dev_node *node, const char *kind, 
     for (size_t i = 0; view.status != NULL && i < view.status->n_kinds; i++) {
         const char *name = view.status->kinds[i];
         size_t len = strlen(found.unprotected);
-        if (!protection_ask(client, name, timeout_ms, &is_protected))
+        if (!protection_ask(client, name, timeout_ms, &is_protected, &why))
             continue;
         has_policies |= is_protected;
         found.needs_user |= is_protected && strcmp(name, kind) == 0;

@@ -19,7 +19,7 @@ struct sampling {
     struct precheck *check;
     struct view view;
     struct inventory all;
-    int rc;          /* the exit code after entries could not be read */
+    int rc;          /* the exit code after entries or a policy could not be read */
     json_t *foreign; /* the set of kinds that other programs or plugins serve */
     json_t *senders; /* the set of entities whose messages have been checked */
     json_t *owners;  /* the set of entities whose tasks have been checked */
@@ -62,17 +62,26 @@ static void check_policy(struct sampling *s, const char *kind)
 {
     struct precheck *c = s->check;
     const json_t *declared = precheck_worker_kind(precheck_find(c, kind), kind);
+    struct precheck_finding f = {.kind = kind, .member = "access"};
+    struct view why;
     bool is_protected;
-    if (!json_is_object(json_object_get(declared, "policy")) &&
-        protection_ask(s->all.client, kind, c->common.timeout_ms, &is_protected) && is_protected)
-        precheck_report_add(
-            &c->report,
-            (struct precheck_finding){.problem = "policy_gone", .kind = kind, .member = "access"});
+    if (json_is_object(json_object_get(declared, "policy")))
+        return;
+    if (protection_ask(s->all.client, kind, c->common.timeout_ms, &is_protected, &why)) {
+        f.problem = is_protected ? "policy_gone" : NULL;
+    } else if (why.answered && why.code == TROUPE_NOT_FOUND) {
+        f.problem = "not_checked";
+        f.details = "the node does not run this kind, so it cannot say whether it had a policy";
+    } else {
+        s->rc = view_show_error(&why, c->common.json, stdout, stderr);
+    }
+    if (f.problem != NULL)
+        precheck_report_add(&c->report, f);
 }
 
 static void compare_kinds(struct sampling *s)
 {
-    for (size_t i = 0; i < s->view.kinds->n_kinds; i++) {
+    for (size_t i = 0; s->rc == EXIT_OK && i < s->view.kinds->n_kinds; i++) {
         const Troupe__Rpc__Kind *k = s->view.kinds->kinds[i];
         struct precheck_finding f = {.kind = k->name};
         if (k->name[0] == '$') {
@@ -265,7 +274,7 @@ static int sample_all(struct sampling *s, struct connection *connection)
     if (c->fresh && !fresh_save(s->all.client, c->common.timeout_ms, &why))
         return view_show_error(&why, c->common.json, stdout, stderr);
     compare_kinds(s);
-    int rc = check_tasks(s, connection);
+    int rc = s->rc != EXIT_OK ? s->rc : check_tasks(s, connection);
     if (rc == EXIT_OK)
         rc = pending_fetch_senders(&s->all, &more, s, take_sender);
     if (rc == EXIT_OK)
