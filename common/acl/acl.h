@@ -28,10 +28,10 @@ enum {
 /* In binds: the user of a signed token, and who has that role in it. */
 #define ACL_JWT   "jwt:"
 #define ACL_CLAIM "role:"
-/* In rules, in the place of a method. */
+/* Used in rules instead of a method. */
 #define ACL_POLICY "@policy"
 #define ACL_BYPASS "$bypass"
-/* In the place of a file's path: see acl_open_default. */
+/* Used instead of a file's path: see acl_open_default. */
 #define ACL_DEFAULT "@default"
 
 struct acl;

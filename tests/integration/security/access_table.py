@@ -128,7 +128,7 @@ def populate(cluster: Cluster) -> None:
     for doc in cluster.docs.values():
         cluster.operate(doc, "create", org="acme", text=SECRET)
     wait("the tasks have output", lambda: all(reveals(cluster.operator.call(d, "$output")) for d in cluster.docs.values()))
-    wait("the policy is in force", lambda: all(
+    wait("the policy is enforced", lambda: all(
         reveals(cluster.client(transport, "removed").call(doc, "$view", {"max_age_ms": 60000}))
         for transport, doc in itertools.product(cluster.transports, cluster.docs.values())
     ))

@@ -156,7 +156,7 @@ struct guest_watcher {
     uint32_t user, node;
     char token[48];
     uint64_t ticket, asked_ns, next_ns;
-    uint64_t leaves_ns; /* the watcher then chooses anew */
+    uint64_t leaves_ns; /* the watcher then chooses again */
     uint64_t served_ns, denied_ns;
     bool polls; /* the current request is a poll */
 };
@@ -175,8 +175,7 @@ struct combined {
     struct order *changed; /* orders that have just entered or left the store */
     struct member_client clients[MEMBER_CLIENTS + 1];
     struct guest_watcher watchers[GUEST_WATCHERS];
-    /* When a release that gives no roles was first deployed, and when it was seen in force; or 0.
-     */
+    /* When a release that gives no roles was first deployed, and first seen to apply; or 0. */
     uint64_t ban_begun_ns, banned_ns;
     bool has_old_follower; /* see old_follower.c */
     bool has_slow_roles;   /* answers of $roles are late during the faults */

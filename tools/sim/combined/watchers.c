@@ -80,7 +80,7 @@ static struct rpc_call make_view(const struct guest_watcher *g, struct arena *ar
                              .payload = pack_message(arena, &view.base)};
 }
 
-static void choose_anew(struct guest_watcher *g)
+static void choose_again(struct guest_watcher *g)
 {
     struct world *w = g->w;
     struct member *m = w->combined->active[dice_below(&w->dice, MEMBERS_ACTIVE)];
@@ -96,7 +96,7 @@ static void ask(struct world *w, void *data)
         return;
     if (w->now_ns >= g->leaves_ns) {
         if (!w->combined->rest)
-            choose_anew(g);
+            choose_again(g);
         return;
     }
     arena_rewind(arena);
