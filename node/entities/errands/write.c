@@ -396,7 +396,8 @@ static void put_messages(struct writer *w)
         if (!is_for_worker(m) || (w->a->e->tabled && !tables_in__lets_run(w->es, w->a->e, m)) ||
             is_duplicate(w, m) || !errands__may_run(w->es, m) || !joins_chain(w, m))
             return;
-        enum rule_verdict access = guard__applies(w->k, m) ? guard__screen(w->k, m) : RULE_ALLOWS;
+        enum rule_verdict access =
+            guard__applies(w->k, m) ? guard__screen_ahead(w->es, w->a->e, m) : RULE_ALLOWS;
         if (access == RULE_DENIES || !locks__may_send(w->es, m))
             return;
         if (w->a->e->slowed && backlog__slows(w->es, m) && allowance-- == 0)

@@ -15,11 +15,12 @@ static inline bool guard__applies(const struct kind *k, const struct message *m)
 }
 
 /* Decides the message by its method, its caller's name, and whether the entity's id is reserved. */
-enum rule_verdict guard__screen_for(const struct entities *es, const struct entity *e,
-                                    const struct message *m);
+enum rule_verdict guard__screen(const struct entities *es, const struct entity *e,
+                                const struct message *m);
 /* The same for a message in the mailbox of a worker's entity. RULE_DENIES only means that the
  * message must not go to the worker before its turn. */
-enum rule_verdict guard__screen(const struct kind *k, const struct message *m);
+enum rule_verdict guard__screen_ahead(const struct entities *es, const struct entity *e,
+                                      const struct message *m);
 /* Returns the rule for a message, or NULL. */
 const char *guard__rule(const struct kind *k, const struct message *m);
 /* Refuses a message that no role could allow, before its entity is loaded. Returns whether it has.

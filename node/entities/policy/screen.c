@@ -47,8 +47,8 @@ static enum rule_verdict screen(const struct kind *k, const struct message *m, b
     return rule_decide(guard__rule(k, m), troupe_bytes_of(name), message_id(m));
 }
 
-enum rule_verdict guard__screen_for(const struct entities *es, const struct entity *e,
-                                    const struct message *m)
+enum rule_verdict guard__screen(const struct entities *es, const struct entity *e,
+                                const struct message *m)
 {
     return screen(&es->kinds->all[e->kind], m, e->absent && guard__is_reserved(es, e));
 }
@@ -57,18 +57,16 @@ enum rule_verdict guard__screen_for(const struct entities *es, const struct enti
 static bool is_stopped_by_deletion(const struct entities *es, const struct entity *e,
                                    const struct message *m)
 {
-    return e->absent && guard__screen_for(es, e, m) != RULE_ALLOWS &&
+    return e->absent && guard__screen(es, e, m) != RULE_ALLOWS &&
            screen(&es->kinds->all[e->kind], m, false) == RULE_ALLOWS;
 }
 
-enum rule_verdict guard__screen(const struct kind *k, const struct message *m)
+enum rule_verdict guard__screen_ahead(const struct entities *es, const struct entity *e,
+                                      const struct message *m)
 {
-    INVARIANT(k->worker != NULL && m->mailbox_n != NULL);
-    const struct entity *e = LIST_ENTRY(m->mailbox_n, struct entity, mailbox_n);
-    const struct worker_entity *a = e->state;
-    if (e->mailbox.next != &m->link && is_stopped_by_deletion(a->es, e, m))
+    if (e->mailbox.next != &m->link && is_stopped_by_deletion(es, e, m))
         return RULE_DENIES; /* an earlier call may create the entity */
-    return guard__screen_for(a->es, e, m);
+    return guard__screen(es, e, m);
 }
 
 static struct rpc_error denial(char text[ERROR_TEXT_BYTES], const struct kind *k,

@@ -118,7 +118,7 @@ static enum guard_step check_denied(struct troupe_ctx *ctx, struct worker_entity
     m->errand = 0;
     if (name_check_id(a->result->text, &why) != 0)
         return GUARD_DENY;
-    enum rule_verdict by_name = guard__screen_for(ctx->es, ctx->e, m);
+    enum rule_verdict by_name = guard__screen(ctx->es, ctx->e, m);
     bool has_reloaded = a->revision != ctx->kind->revision;
     if (by_name == RULE_DENIES || (by_name == RULE_ALLOWS && !has_reloaded) ||
         !message_has_caller(m) || (m->type != MESSAGE_REQUEST && message_participant(m) == NULL))
@@ -157,7 +157,7 @@ bool guard__delays_start(const struct worker_entity *a)
         (m->method == METHOD_ROLES || m->method == METHOD_TRANSACTION))
         return true;
     return (p != NULL && p->only_loads) ||
-           (!m->may_start && guard__screen_for(a->es, e, m) != RULE_ALLOWS);
+           (!m->may_start && guard__screen(a->es, e, m) != RULE_ALLOWS);
 }
 
 /* ---- all kinds ---- */
@@ -180,7 +180,7 @@ static enum guard_step check(struct troupe_ctx *ctx, struct worker_entity *a)
         return a->result->denied ? check_denied(ctx, a) : GUARD_RUN;
     if (goes_to_worker && !errands__may_run(ctx->es, m)) /* errands__turn_away has the reason */
         return GUARD_RUN;
-    enum rule_verdict verdict = guard__screen_for(ctx->es, ctx->e, m);
+    enum rule_verdict verdict = guard__screen(ctx->es, ctx->e, m);
     if (verdict != RULE_NEEDS_ROLES)
         return verdict == RULE_ALLOWS ? GUARD_RUN : GUARD_DENY;
     if (goes_to_worker)
@@ -217,7 +217,7 @@ bool guard__admits_take(struct entities *es, struct entity *e, struct message *m
     struct troupe_ctx ctx;
     if (!guard__applies(k, m) || method_is_built_in(m->method))
         return true;
-    enum rule_verdict verdict = m->may_start ? RULE_ALLOWS : guard__screen_for(es, e, m);
+    enum rule_verdict verdict = m->may_start ? RULE_ALLOWS : guard__screen(es, e, m);
     enum guard_step step = verdict == RULE_ALLOWS ? GUARD_RUN : GUARD_DENY;
     context__open(&ctx, es, e, m);
     if (verdict == RULE_NEEDS_ROLES)
