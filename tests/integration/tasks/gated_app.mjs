@@ -8,7 +8,19 @@ const RELEASE = Number(readFileSync("release", "utf8"));
 
 const FLAW = process.env.TROUPE_WORKER_ROLE === "tasks" && process.env.FLAW; // of a task process
 
+// A task process sends its first report when it has loaded.
+function hasLoaded() {
+  const { send } = process;
+  return new Promise((resolve) => {
+    process.send = (...report) => {
+      resolve();
+      return send.apply(process, report);
+    };
+  });
+}
+
 async function failLater() {
+  await hasLoaded();
   await setTimeout(100);
   while (FLAW === "connected" && !existsSync("fail")) await setTimeout(20);
   if (FLAW === "killed") process.kill(process.pid, "SIGKILL");

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from troupe import Entity, Outcome, Task, durable, read, task
+from troupe.tasks.parent import Link
 
 RELEASE = int(Path("release").read_text())
 NO_TASKS, BROKEN_TASKS = 0, -1  # special releases
@@ -19,8 +20,18 @@ if RELEASE == BROKEN_TASKS and os.environ.get("TROUPE_WORKER_ROLE") == "tasks":
 FLAW = os.environ.get("TROUPE_WORKER_ROLE") == "tasks" and os.environ.get("FLAW")  # of a task process
 
 
+def fail_after_loading() -> None:
+    send = Link.send
+
+    def send_and_fail(link: Link, *report: Any) -> None:
+        send(link, *report)
+        if report[0] == "loaded":
+            threading.Thread(target=fail_later, daemon=True).start()
+
+    Link.send = send_and_fail
+
+
 def fail_later() -> None:
-    time.sleep(0.05)
     while FLAW == "connected" and not Path("fail").exists():
         time.sleep(0.02)
     if FLAW == "killed":
@@ -36,7 +47,7 @@ if FLAW:
     if FLAW == "hanging":
         time.sleep(600)
     if FLAW != "once":
-        threading.Thread(target=fail_later, daemon=True).start()
+        fail_after_loading()
 
 if RELEASE != NO_TASKS:
 
