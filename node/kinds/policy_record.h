@@ -36,4 +36,7 @@ static inline bool policy_is_declared(const struct kinds *kinds, struct troupe_b
            kinds_has_somebody(kinds, policy_record_name(kind, room));
 }
 
+/* Returns whether other entities may inherit roles from those of this kind, which has a policy. */
+bool policy_may_be_parent(const struct kinds *kinds, const struct kind *k);
+
 #endif

@@ -123,3 +123,22 @@ void protection__review(struct kinds *kinds)
         k->lack_of_policy_logged = lacks_policy;
     }
 }
+
+/* A kind in C chooses its parent's kind at run time. */
+static bool may_inherit(const struct kind *child, const struct kind *parent)
+{
+    if (child->worker == NULL)
+        return child->def->policy != NULL && child->def->policy->roles != NULL;
+    return child->worker->parent != NULL && strcmp(child->worker->parent, parent->def->name) == 0;
+}
+
+bool policy_may_be_parent(const struct kinds *kinds, const struct kind *k)
+{
+    if (k->worker == NULL && k->def->policy->roles == NULL)
+        return false;
+    for (const struct kind *child = kinds->all; child < kinds->all + kinds->n; child++) {
+        if (may_inherit(child, k))
+            return true;
+    }
+    return false;
+}

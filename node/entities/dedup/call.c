@@ -49,7 +49,7 @@ void dedup_call__remember(struct troupe_ctx *ctx, enum troupe_outcome outcome)
         overflow__make_room(es, e);
     size_t before = dedup_memory(e->dedup);
     int rc = outcome == TROUPE_UNCHANGED ? dedup_reject(&e->dedup, &id, &time, &reply)
-                                         : dedup_add(&e->dedup, &id, &time, &reply);
+                                         : scope__add(es, ctx->m, &e->dedup, &id, &time, &reply);
     if (rc != 0)
         log_add(es->fx, RUNTIME_WARN, "out of memory: cannot record a request id", "entity",
                 entity__name(es, e), NULL);

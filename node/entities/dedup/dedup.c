@@ -241,7 +241,8 @@ static bool replace(struct dedup *d, const struct dedup_id *id, uint64_t floor,
 
 static bool is_kept(const struct dedup_reply *reply)
 {
-    return reply->payload.len <= DEDUP_REPLY_BYTES_MAX && reply->status != DEDUP_OWED;
+    return reply->payload.len <= DEDUP_REPLY_BYTES_MAX && reply->status != DEDUP_OWED &&
+           !reply->is_withheld;
 }
 
 int dedup_add(struct dedup **d, const struct dedup_id *id, const struct dedup_time *time,

@@ -96,6 +96,7 @@ struct dedup_reply {
     uint8_t status;
     bool kept;                   /* false: the payload was too large or has been dropped */
     bool durable;                /* the reply waited, or must wait, for the change's commit */
+    bool is_withheld;            /* for dedup_add: keep only the id and the status */
     struct troupe_bytes payload; /* if status is not OK: the error, as error_store writes it */
 };
 

@@ -96,6 +96,16 @@ uint64_t scope__client_of_key(const struct entities *es, const struct message *m
     return writes_scoped(es, m) ? scoped_client(m, client) : client;
 }
 
+int scope__add_plain_id(const struct message *m, struct dedup **window,
+                        const struct dedup_time *time, bool is_durable)
+{
+    const struct dedup_id id = message_request_id(m);
+    if (!is_ask(m) || !rpc_client_is_key(id.client))
+        return 0;
+    return dedup_add(window, &id, time,
+                     &(struct dedup_reply){.durable = is_durable, .is_withheld = true});
+}
+
 /* Saves the hash for most new UUIDv7 keys. */
 static bool may_contain(const struct dedup *window, const struct dedup_id *id)
 {
@@ -110,7 +120,7 @@ enum dedup_verdict scope__look_for_key(const struct entities *es, const struct m
     if (!may_contain(window, id) || !(message_is_from_client(m) || is_ask(m)))
         return dedup_look(window, id, time, found);
     const struct dedup_id scoped = {scoped_client(m, id->client), id->sequence, id->acked};
-    bool is_scoped = writes_scoped(es, m);
+    bool is_scoped = is_ask(m) || writes_scoped(es, m);
     enum dedup_verdict verdict = dedup_look(window, is_scoped ? &scoped : id, time, found);
     if (verdict != DEDUP_NEW)
         return verdict;

@@ -10,7 +10,8 @@
  *
  * The key of an `ask` derives from the asking call's key. Under a late policy
  * (node/kinds/protection.c), another caller can produce the same one. So a cluster with a late
- * policy also scopes the keys of all asks, by the caller on whose behalf they are made. */
+ * policy also scopes the keys of all asks, by the caller on whose behalf they are made. It stores
+ * the plain id as well, without a reply, so that a retry under another name does not run again. */
 #ifndef TROUPE_NODE_ENTITIES_DEDUP_SCOPE_H
 #define TROUPE_NODE_ENTITIES_DEDUP_SCOPE_H
 
@@ -25,6 +26,8 @@ bool scope__binds_call_key(const struct entities *es, const struct message *m);
 
 /* Implement the functions below for keys. */
 uint64_t scope__client_of_key(const struct entities *es, const struct message *m, uint64_t client);
+int scope__add_plain_id(const struct message *m, struct dedup **window,
+                        const struct dedup_time *time, bool is_durable);
 enum dedup_verdict scope__look_for_key(const struct entities *es, const struct message *m,
                                        const struct dedup *window, const struct dedup_id *id,
                                        const struct dedup_time *time, struct dedup_found *found);
@@ -47,6 +50,15 @@ static inline enum dedup_verdict scope__look(const struct entities *es, const st
     return es->kinds->has_had_policy && rpc_client_is_key(id->client)
                ? scope__look_for_key(es, m, window, id, time, found)
                : dedup_look(window, id, time, found);
+}
+
+/* Like dedup_add, for the id that scope__id has returned. */
+static inline int scope__add(const struct entities *es, const struct message *m,
+                             struct dedup **window, const struct dedup_id *id,
+                             const struct dedup_time *time, const struct dedup_reply *reply)
+{
+    int rc = es->kinds->has_late_policy ? scope__add_plain_id(m, window, time, reply->durable) : 0;
+    return rc == 0 ? dedup_add(window, id, time, reply) : rc;
 }
 
 /* Returns whether a message may get the reply to another one with the same request id. */

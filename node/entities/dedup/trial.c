@@ -26,7 +26,8 @@ bool dedup_trial__add(const struct troupe_ctx *ctx, struct troupe_bytes reply)
     const struct dedup_id id = scope__id(ctx->es, ctx->m);
     const struct dedup_time time = dedup_time(ctx->es, ctx->e);
     return !dedup_call__has_answer(ctx->es, ctx->e, ctx->m) &&
-           dedup_add(&ctx->e->dedup, &id, &time, &(struct dedup_reply){.payload = reply}) == 0;
+           scope__add(ctx->es, ctx->m, &ctx->e->dedup, &id, &time,
+                      &(struct dedup_reply){.payload = reply}) == 0;
 }
 
 void dedup_trial__end(struct entity *e, struct dedup *original)

@@ -2,21 +2,13 @@
  * again would get its roles, and with them its surviving children. */
 #include "node/entities/persist/deletion.h"
 #include "node/entities/policy/guard.h"
+#include "node/kinds/policy_record.h"
 
 /* Returns whether the rule, which may be NULL, has a role that is not built in. */
 static bool has_custom_role(const char *rule)
 {
     for (const char *at = rule; at != NULL && *at != '\0'; at++) {
         if (*at != ' ' && *at != '@' && (at == rule || at[-1] == ' '))
-            return true;
-    }
-    return false;
-}
-
-static bool is_parent(const struct kinds *kinds, const char *name)
-{
-    for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
-        if (k->worker != NULL && k->worker->parent != NULL && strcmp(k->worker->parent, name) == 0)
             return true;
     }
     return false;
@@ -33,7 +25,7 @@ static bool gives_roles(const struct kinds *kinds, const struct kind *k)
             return true;
     }
     return has_custom_role(policy->view) || has_custom_role(policy->output) ||
-           is_parent(kinds, k->def->name);
+           policy_may_be_parent(kinds, k);
 }
 
 bool guard__is_reserved(const struct entities *es, const struct entity *e)

@@ -3,10 +3,13 @@
 
 static struct troupe_kind org_kind, note_kind; /* a note is an org without roles */
 #define STORIES_KINDS &org_kind, &note_kind
+#include "inventory.pb-c.h"
+#include "proto/pack.h"
 #include "proto/transaction.h"
 #include "tests/sim/fixtures/stories.h"
 
 enum { FOUND, CLOSE, LOOK, REFUSE, SEND, METHODS_N };
+enum { DAY_MS = 24 * 3600000 };
 
 static bool start_sets_timer;
 static unsigned refusals_n;
@@ -120,6 +123,38 @@ static void a_kind_without_roles_reserves_nothing(void **state)
             TROUPE_OK);
 }
 
+/* Returns whether a sweep removes the tombstone of KIND/a. */
+static bool sweeps(const char *kind)
+{
+    uint8_t packed[64], id[] = "a";
+    Troupe__Rpc__SweptEntity entity = TROUPE__RPC__SWEPT_ENTITY__INIT, *all[] = {&entity};
+    Troupe__Rpc__SweepRequest request = TROUPE__RPC__SWEEP_REQUEST__INIT;
+    entity.kind = pack_text(kind);
+    entity.id = (ProtobufCBinaryData){1, id};
+    request.entities = all;
+    request.n_entities = 1;
+    request.older_ms = DAY_MS;
+    size_t len = troupe__rpc__sweep_request__pack(&request, packed);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "$node", "self", "sweep", troupe_bytes(packed, len), 0, 5000);
+    assert_int_equal(a.status, TROUPE_OK);
+    return a.payload.len > 0; /* protobuf omits a count of 0 */
+}
+
+static void a_sweep_keeps_the_tombstones_of_parents(void **state)
+{
+    start_calm(1);
+    ALLOWED("ann", "a", "close");
+    testcluster_call(&t, 0, "note", "a", "close", troupe_bytes(NULL, 0), 0, 9000);
+    testcluster_crash(&t, 0);
+    testcluster_run(&t, DAY_MS);
+    t.nodes[0].believes = STORE_FATE_BURIED;
+    start_calm(1);
+    assert_true(sweeps("note"));
+    assert_false(sweeps("org"));
+    assert_reserved("eve", "a", "found");
+}
+
 static void a_row_with_only_a_receipt_is_no_deletion(void **state)
 {
     start_calm(1);
@@ -217,6 +252,7 @@ int main(void)
         STORY(a_stranger_cannot_reuse_the_id_until_a_purge),
         STORY(roles_and_entities_can_create_it_again),
         STORY(a_kind_without_roles_reserves_nothing),
+        STORY(a_sweep_keeps_the_tombstones_of_parents),
         STORY(a_row_with_only_a_receipt_is_no_deletion),
         STORY(a_handoff_keeps_the_difference),
         STORY(only_a_committed_transaction_reserves_an_id),

@@ -45,13 +45,13 @@ static struct testcluster_peer *pay(const char *user, const char *kind)
 }
 
 /* Runs a call that fails after an ask. Returns its key, and checks how many asks have ever run. */
-static long long fail_midway(const char *user, const char *kind, uint8_t asks_n)
+static long long ask_and_fail(const char *user, const char *kind, uint8_t asks_n, bool is_withheld)
 {
     struct testcluster_peer *p = pay(user, kind);
     struct invocation i = next_invocation();
     ask(i, "folder", "f", "sign");
     testcluster_run(&t, 100);
-    assert_null(strstr(manual.answer, "ALREADY_EXISTS"));
+    assert_int_equal(strstr(manual.answer, "ALREADY_EXISTS") != NULL, is_withheld);
     finish(i, "['failed','a bug']");
     expect(p, TROUPE_INTERNAL, "");
     caller.name = "f";
@@ -60,6 +60,11 @@ static long long fail_midway(const char *user, const char *kind, uint8_t asks_n)
     assert_int_equal(read.status, TROUPE_OK);
     assert_int_equal(read.payload.data[0], asks_n);
     return i.random;
+}
+
+static long long fail_midway(const char *user, const char *kind, uint8_t asks_n)
+{
+    return ask_and_fail(user, kind, asks_n, false);
 }
 
 static void a_late_policy_repeats_nothing(void **state)
@@ -77,13 +82,12 @@ static void a_late_policy_repeats_nothing(void **state)
     assert_int_equal(fail_midway("ann", "till", 2), key);
 }
 
-static void a_late_policy_keeps_the_asks_of_callers_apart(void **state)
+static void another_caller_neither_reads_nor_repeats_an_ask(void **state)
 {
     deploy(HELLO(POLICY, ""));
     fail_midway("ann", "till", 1);
-    fail_midway("bob", "till", 2);
-    fail_midway("ann", "till", 2);
-    fail_midway("bob", "till", 2);
+    ask_and_fail("bob", "till", 1, true);
+    fail_midway("ann", "till", 1);
 }
 
 static void bound_keys_outlast_the_policy(void **state)
@@ -132,7 +136,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_late_policy_repeats_nothing),
-        TEST(a_late_policy_keeps_the_asks_of_callers_apart),
+        TEST(another_caller_neither_reads_nor_repeats_an_ask),
         TEST(bound_keys_outlast_the_policy),
         TEST(an_operator_can_bind_the_keys_of_a_late_policy),
         TEST(an_unprotected_coordinator_binds_keys_too),

@@ -15,6 +15,7 @@ enum { DEFAULT_TIMEOUT_MS = 5000 };
 static const char about[] =
     "Shows a user's roles in an entity and its parents, and which methods the kind's policy\n"
     "and the node's ACL allow. No method is called. With an ACL, this requires the operate role.\n"
+    "It does not show that a deleted entity refuses `@user` and `@anybody`.\n"
     "\n"
     "USER is the name in a JWT, or `@anybody` for an anonymous caller. METHOD can also be\n"
     "`$view` for views and watches, or `$output` for the output of tasks.\n"

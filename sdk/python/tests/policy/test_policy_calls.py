@@ -233,6 +233,7 @@ class Calls(unittest.TestCase):
 
         def act(_: Note) -> None:
             gc.collect()
+            time.strptime(time.strftime("%Y", time.gmtime(0)), "%Y")
             logging.getLogger("app").warning("%s", date(2030, 1, 1).strftime("%Y"))
 
         self.loop.call_soon(self.loop.call_soon, other)  # while the method waits

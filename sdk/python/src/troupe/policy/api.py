@@ -35,7 +35,7 @@ class Policy:
     does a coroutine that it drops without ``await``.
 
     It must not depend on the time, because roles are cached for views, watches and children. There,
-    reading the clock of ``time`` or ``datetime`` denies. In tests and ``troupe dev``, it always does.
+    ``time.time()`` and ``datetime.now()`` deny. In tests and ``troupe dev``, they always do.
     """
     parent: tuple[type[Any] | str, str] | None = None
     """A kind, as a class or a name, and the field that holds an ID.

@@ -16,9 +16,8 @@ from typing import Any
 
 from .misuse import misuses
 
-_TIME = re.compile(
-    r"(time|monotonic|perf_counter|clock_gettime)(_ns)?|(gm|local|strf|c|asc)time",
-)
+# Functions such as gmtime also convert a given time, and a profile function sees no arguments.
+_TIME = re.compile(r"(time|monotonic|perf_counter|clock_gettime)(_ns)?")
 _DATETIME = frozenset(("now", "utcnow", "today"))
 _SCHEDULERS = frozenset(("asyncio", "queue", "selectors", "threading", "troupe"))
 
@@ -33,8 +32,8 @@ def _package(frame: FrameType) -> str:
     return str(frame.f_globals.get("__name__")).partition(".")[0]
 
 
-def _is_logging(frame: FrameType | None) -> bool:
-    while frame is not None and _package(frame) != "logging":
+def _is_incidental(frame: FrameType | None) -> bool:
+    while frame is not None and _package(frame) not in ("logging", "importlib"):
         frame = frame.f_back
     return frame is not None
 
@@ -68,7 +67,7 @@ class _Watch(threading.local):
         if event == "call" and frame.f_code.co_name == "create_task":
             self.tasks_started += 1
         elif event == "c_call" and _is_clock(function):
-            if _package(frame) in _SCHEDULERS or _is_logging(frame):
+            if _package(frame) in _SCHEDULERS or _is_incidental(frame):
                 return
             found.append(
                 TypeError(

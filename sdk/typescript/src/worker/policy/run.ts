@@ -36,7 +36,10 @@ export class RolesRun {
   check(wasAsync: boolean): void {
     if (this.clockError !== undefined) throw this.clockError;
     if (this.chains !== undefined && !(wasAsync && this.chains.every((chain) => chain.isUsed)))
-      throw new TypeError("`roles` calls an async function, whose promise counts as true: an `await` is missing");
+      throw new TypeError(
+        "`roles` has neither awaited nor returned a promise, which counts as true: an `await` is missing. " +
+          "For several promises, use `Promise.all`",
+      );
   }
 }
 
