@@ -85,7 +85,7 @@ WRAP(uint64_t, roles__stamp, (struct entities * es, struct entity *e))
 WRAP(enum guard_step, guard__check, (struct troupe_ctx * ctx))
 {
     if (is != MUTANT_OWN_ROLES_CACHED || ctx->kind->worker != NULL ||
-        guard__screen_for(ctx->es, ctx->e, ctx->m) != RULE_NEEDS_ROLES)
+        guard__screen(ctx->es, ctx->e, ctx->m) != RULE_NEEDS_ROLES)
         return __real_guard__check(ctx);
     const struct access_query q = {
         .kind = ctx->kind->name, .id = message_id(ctx->m), .caller = context__behalf(ctx)};
