@@ -112,8 +112,10 @@ bool dedup_call__knows(const struct entities *es, const struct entity *e,
     return verdict == DEDUP_DONE || verdict == DEDUP_OLD;
 }
 
-static inline enum dedup_verdict look_up(const struct entities *es, const struct entity *e,
-                                         const struct message *m, struct dedup_found *found)
+__attribute__((always_inline)) static inline enum dedup_verdict look_up(const struct entities *es,
+                                                                        const struct entity *e,
+                                                                        const struct message *m,
+                                                                        struct dedup_found *found)
 {
     struct dedup_id id = message_request_id(m);
     struct dedup_time time = dedup_time(es, e);

@@ -229,6 +229,38 @@ static void a_deleted_entity_starts_only_for_a_role(void **state)
     expect(p, TROUPE_OK, "7");
 }
 
+static void a_call_waits_for_one_that_may_recreate_the_entity(void **state)
+{
+    start_worker(0, HELLO("", "'pay':'owner','tip':'owner @user'"));
+    struct testcluster_peer *p = begin(0, "tip", 0, 1000);
+    finish(next_invocation(), DELETED);
+    expect(p, TROUPE_OK, "7");
+    struct rpc_call calls[] = {till_call("a", "pay", 0), till_call("a", "tip", 0)};
+    p = testcluster_begin(&t, 0, calls, 2, 1000);
+    struct invocation i = next_with("'pay'");
+    assert_int_equal(i.calls_n, 1);
+    finish(i, PAID);
+    finish(next_with("'tip'"), PAID);
+    assert_null(strstr(manual.call, "access"));
+    expect(p, TROUPE_OK, "7");
+}
+
+/* Only the child's rules name a role. */
+static void a_deleted_parent_is_reserved(void **state)
+{
+    tear_down(state);
+    open_cluster(NULL);
+    t.caller = &caller;
+    start_worker(0, "{'protocol':1,'kinds':["
+                    "{'name':'till','methods':[{'name':'tip'}],'policy':{'calls':{'tip':'@user'}}},"
+                    "{'name':'coin','methods':[{'name':'toss'}],"
+                    "'policy':{'parent':'till','calls':{'toss':'owner'}}}]}");
+    struct testcluster_peer *p = begin(0, "tip", 0, 1000);
+    finish(next_invocation(), DELETED);
+    expect(p, TROUPE_OK, "7");
+    expect(begin(0, "tip", 0, 1000), TROUPE_PERMISSION_DENIED, RESERVED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -242,6 +274,8 @@ int main(void)
         TEST(only_declared_methods_write_in_a_transaction),
         TEST(a_call_that_ran_ahead_of_a_deletion_is_denied),
         TEST(a_deleted_entity_starts_only_for_a_role),
+        TEST(a_call_waits_for_one_that_may_recreate_the_entity),
+        TEST(a_deleted_parent_is_reserved),
         TEST(an_expired_call_does_not_wait_for_roles),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,7 +4,8 @@
 #include "tests/sim/workers/manual_worker.h"
 
 #define KIND(name, policy)                                                                         \
-    "{'name':'" name "','methods':[{'name':'pay'},{'name':'get','keep':'read'}]" policy "}"
+    "{'name':'" name                                                                               \
+    "','methods':[{'name':'pay','timeout_ms':60000},{'name':'get','keep':'read'}]" policy "}"
 #define POLICY ",'policy':{'calls':{'pay':'@anybody','get':'@anybody'}}"
 /* The till has opened without a policy. The safe opens with the first of these deploys. */
 #define HELLO(till, safe) "{'protocol':1,'kinds':[" KIND("till", till) "," KIND("safe", safe) "]}"
@@ -90,6 +91,41 @@ static void another_caller_neither_reads_nor_repeats_an_ask(void **state)
     fail_midway("ann", "till", 1);
 }
 
+static void a_user_cannot_read_the_reply_to_their_own_ask(void **state)
+{
+    char key[32];
+    deploy(HELLO(POLICY, ""));
+    snprintf(key, sizeof key, "%lld.1", fail_midway("ann", "till", 1));
+    uint64_t hash = name_text_hash(troupe_bytes_of(key)) ^
+                    name_hash(troupe_bytes_of("till"), troupe_bytes_of("a"));
+    t.client = rpc_key_client(name_text_hash(troupe_bytes(&hash, sizeof hash)));
+    caller.name = "ann";
+    struct testcluster_answer a = testcluster_call(
+        &t, 0, "folder", "f", "sign", troupe_bytes_of(""), rpc_key_sequence(t.now.wall_ms), 1000);
+    assert_int_equal(a.status, TROUPE_ALREADY_EXISTS);
+}
+
+static void an_ask_joins_no_running_ask_of_another_caller(void **state)
+{
+    deploy(HELLO(POLICY, ""));
+    struct testcluster_peer *p = pay("ann", "till");
+    struct invocation outer = next_invocation();
+    ask(outer, "safe", "b", "pay");
+    struct invocation inner = next_invocation();
+    testcluster_run(&t, 9500); /* the ask expires, but its method runs on */
+    finish(outer, "['failed','a bug']");
+    expect(p, TROUPE_UNKNOWN, "");
+
+    p = pay("bob", "till");
+    outer = next_invocation();
+    ask(outer, "safe", "b", "pay");
+    testcluster_run(&t, 100);
+    finish(inner, PAID);
+    assert_non_null(strstr(manual.answer, "ALREADY_EXISTS"));
+    finish(outer, PAID);
+    expect(p, TROUPE_OK, "7");
+}
+
 static void bound_keys_outlast_the_policy(void **state)
 {
     deploy(HELLO("", POLICY));
@@ -137,6 +173,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_late_policy_repeats_nothing),
         TEST(another_caller_neither_reads_nor_repeats_an_ask),
+        TEST(a_user_cannot_read_the_reply_to_their_own_ask),
+        TEST(an_ask_joins_no_running_ask_of_another_caller),
         TEST(bound_keys_outlast_the_policy),
         TEST(an_operator_can_bind_the_keys_of_a_late_policy),
         TEST(an_unprotected_coordinator_binds_keys_too),

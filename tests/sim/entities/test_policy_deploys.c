@@ -89,7 +89,7 @@ static void no_retry_runs_twice_after_the_policy_is_forgotten(void **state)
     struct troupe_bytes forget = troupe_bytes_of("\n\x0e$access.folder");
     assert_int_equal(
         testcluster_call(&t, 0, "$node", "self", "forget_kind", forget, 0, 5000).status, TROUPE_OK);
-    testcluster_run(&t, 3000);
+    deploy(0, false);
     assert_int_equal(count(call("ann", "a", "sign", rpc_key_sequence(t.now.wall_ms))), 1);
     assert_int_equal(count(call("ann", "b", "sign", uuid)), 1);
 }
