@@ -256,9 +256,10 @@ export class Crowd {
   async agree(timeoutMs = 120_000) {
     const deadline = Date.now() + timeoutMs;
     for (;;) {
+      const began = Date.now(); // reading 10,000 buyers can take minutes, and the first records are as old as this
       const found = await this.compare();
       if (found.length === 0) break;
-      assert.ok(Date.now() < deadline, `${found.length} disagreements:\n${found.slice(0, 20).join("\n")}`);
+      assert.ok(began < deadline, `${found.length} disagreements:\n${found.slice(0, 20).join("\n")}`);
       await sleep(500);
     }
   }
