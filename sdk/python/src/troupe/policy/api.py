@@ -34,7 +34,7 @@ class Policy:
     It cannot change anything or call other entities. An exception is logged and denies, and so
     does a coroutine that it drops without ``await``.
 
-    It must not depend on the time, because roles are cached for views, watches and children. There,
+    Roles must not depend on the time, as they are cached for views, watches and children. There,
     ``time.time()`` and ``datetime.now()`` deny. In tests and ``troupe dev``, they always do.
     """
     parent: tuple[type[Any] | str, str] | None = None

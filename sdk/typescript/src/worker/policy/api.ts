@@ -20,7 +20,7 @@ export interface PolicyOptions<E = any> {
    * promise that it creates and neither awaits nor returns. `for await` over an array counts as that,
    * so use `Promise.all`.
    *
-   * It must not depend on the time, because roles are cached for views, watches and children. There, `Date.now()` and
+   * Roles must not depend on the time, as they are cached for views, watches and children. There, `Date.now()` and
    * `new Date()` deny. In tests and `troupe dev`, they always do.
    */
   readonly roles?: (entity: E, caller: Caller) => Roles | PromiseLike<Roles>;
