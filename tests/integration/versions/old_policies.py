@@ -23,7 +23,7 @@ OLD = next(Path(sys.argv[2]).absolute().glob("build/*/bin"), None)
 SDK = Path(__file__).absolute().parents[3] / "sdk/python/src"
 ACCESS = ', access=Policy(roles="roles_of", calls={"edit": "member"}, view="member")'
 APP = f"""
-from troupe import Caller, Entity, Policy, durable
+from troupe import Caller, Entity, NotFound, Policy, durable
 
 class Doc(Entity{ACCESS}):
     text: str = ""
@@ -36,6 +36,14 @@ class Doc(Entity{ACCESS}):
         self.text = "classified"
         self.publish(self.text)
         return self.text
+
+    @durable
+    def notify(self) -> None:
+        self.send(Doc, "never").decline()
+
+    @durable
+    def decline(self) -> None:
+        raise NotFound("no such document")
 
     def view(self) -> str:
         return self.text
@@ -105,6 +113,21 @@ def check(old_programs: Path) -> None:
         assert not node.ready.exists()
 
 
+def downgrade(old_programs: Path) -> None:
+    with start(NEW, "new", "protected.py").serving() as new:
+        wait("the policy is recorded", is_recorded)
+        troupe(new, "ann", "call", "doc/kept", "edit")
+        troupe(new, "root", "call", "doc/kept", "notify")
+        wait("a row has only a receipt", lambda: "NOT_FOUND" in troupe(new, "root", "outbox", "doc/kept"))
+    with start(NEW, "new", "unprotected.py").serving() as new:
+        for entry in "$access.doc", "$keys.doc":
+            subprocess.run(command(new, "root", "kinds", "forget", entry, "--yes"), timeout=DEADLINE_S, check=True)
+    with start(old_programs, "old", "unprotected.py").serving() as old:
+        assert "classified" in troupe(old, "bob", "get", "doc/kept")
+        assert "NOT_FOUND" in troupe(old, "bob", "get", "doc/never")
+        assert "classified" in troupe(old, "bob", "call", "doc/never", "edit")
+
+
 def main() -> None:
     if OLD is None:
         print("skipped: run tools/dev/old-release first")
@@ -120,6 +143,7 @@ def main() -> None:
             Path(user).write_text(user * 16)
             rules += f"token {hashlib.sha256(user.encode() * 16).hexdigest()} {user}\n"
         Path("acl").write_text(rules)
+        downgrade(OLD)  # first, because `check` leaves the row of a killed node, which blocks `forget`
         check(OLD)
 
 
