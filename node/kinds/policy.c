@@ -99,6 +99,15 @@ bool rule_lists_any(const char *rule, const char *roles)
     return false;
 }
 
+bool rule_has_custom_role(const char *rule)
+{
+    for (struct troupe_bytes role; next_role(&rule, &role);) {
+        if (role.data[0] != '@')
+            return true;
+    }
+    return false;
+}
+
 /* ---- validating ---- */
 
 /* Adds the rule's roles to `all`. Returns NULL, or what is wrong with the rule. */

@@ -23,6 +23,8 @@ const char *policy_rule(const struct troupe_policy *policy, const char *method);
 enum rule_verdict rule_decide(const char *rule, struct troupe_bytes caller, struct troupe_bytes id);
 /* Returns whether the rule lists one of the roles. */
 bool rule_lists_any(const char *rule, const char *roles);
+/* Returns whether the rule, which may be NULL, has a role that is not built in. */
+bool rule_has_custom_role(const char *rule);
 
 /* Adds a role to a list, unless the name is invalid or listed already. Returns false if the list is
  * full. */

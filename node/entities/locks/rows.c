@@ -76,8 +76,7 @@ static struct troupe_bytes old_envelope(const struct kind *k, const struct entit
                                         const struct savepoint *s, bool deleted,
                                         struct arena *arena)
 {
-    bool is_marked = k->is_protected && !e->had_state && !s->recorded.tombstone;
-    uint32_t mark = is_marked ? DELETION_NEVER_EXISTED : 0;
+    uint32_t mark = deletion__mark_for(k, e->had_state || s->recorded.tombstone);
     struct envelope parts = {
         .version = deleted ? mark : s->state_version,
         .section = s->recorded.section,

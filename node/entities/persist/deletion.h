@@ -21,11 +21,16 @@ static inline bool deletion__never_existed(const struct entity *e)
     return e->absent && !deletion__is_deleted(e);
 }
 
-/* Returns the state version for a row of the entity that has no state. */
+/* Returns the state version for a row that has no state. */
+static inline uint32_t deletion__mark_for(const struct kind *k, bool has_existed)
+{
+    return k->is_protected && !has_existed ? DELETION_NEVER_EXISTED : 0;
+}
+
+/* The same for the entity as it is now. */
 static inline uint32_t deletion__mark(const struct entities *es, const struct entity *e)
 {
-    bool is_marked = es->kinds->all[e->kind].is_protected && deletion__never_existed(e);
-    return is_marked ? DELETION_NEVER_EXISTED : 0;
+    return deletion__mark_for(&es->kinds->all[e->kind], !deletion__never_existed(e));
 }
 
 /* Returns whether the entity of a row exists or has existed. The row may be NULL. */

@@ -4,16 +4,6 @@
 #include "node/entities/policy/guard.h"
 #include "node/kinds/policy_record.h"
 
-/* Returns whether the rule, which may be NULL, has a role that is not built in. */
-static bool has_custom_role(const char *rule)
-{
-    for (const char *at = rule; at != NULL && *at != '\0'; at++) {
-        if (*at != ' ' && *at != '@' && (at == rule || at[-1] == ' '))
-            return true;
-    }
-    return false;
-}
-
 /* A worker does not declare its `roles` function, so this looks for uses of the roles. */
 static bool gives_roles(const struct kinds *kinds, const struct kind *k)
 {
@@ -21,10 +11,10 @@ static bool gives_roles(const struct kinds *kinds, const struct kind *k)
     if (k->worker == NULL)
         return policy->roles != NULL;
     for (size_t i = 0; i < policy->calls_n; i++) {
-        if (has_custom_role(policy->calls[i].roles))
+        if (rule_has_custom_role(policy->calls[i].roles))
             return true;
     }
-    return has_custom_role(policy->view) || has_custom_role(policy->output) ||
+    return rule_has_custom_role(policy->view) || rule_has_custom_role(policy->output) ||
            policy_may_be_parent(kinds, k);
 }
 
@@ -34,10 +24,25 @@ bool guard__is_reserved(const struct entities *es, const struct entity *e)
     return deletion__is_deleted(e) && k->def->policy != NULL && gives_roles(es->kinds, k);
 }
 
+static bool lets_strangers_write(const struct troupe_kind *def)
+{
+    for (size_t i = 0; i < def->methods_n; i++) {
+        if ((def->methods[i].flags & TROUPE_METHOD_READ) == 0 &&
+            rule_lists_any(policy_rule(def->policy, def->methods[i].name), "@user @anybody"))
+            return true;
+    }
+    return false;
+}
+
+bool guard__reserves_from_entities(const struct kinds *kinds, const struct kind *k)
+{
+    return policy_may_be_parent(kinds, k) && lets_strangers_write(k->def);
+}
+
 enum rule_verdict guard__decide_reserved(const char *rule, struct troupe_bytes caller,
                                          struct troupe_bytes id)
 {
     if (rule_lists_any(rule, "@self") && rule_decide("@self", caller, id) == RULE_ALLOWS)
         return RULE_ALLOWS;
-    return caller.len > 0 && has_custom_role(rule) ? RULE_NEEDS_ROLES : RULE_DENIES;
+    return caller.len > 0 && rule_has_custom_role(rule) ? RULE_NEEDS_ROLES : RULE_DENIES;
 }

@@ -47,13 +47,24 @@ static enum rule_verdict screen(const struct kind *k, const struct message *m, b
     return rule_decide(guard__rule(k, m), troupe_bytes_of(name), message_id(m));
 }
 
+/* A cast with `sent` only settles a durable message. */
+static bool is_call_from_entity(const struct message *m)
+{
+    return !message_is_from_client(m) && m->type != MESSAGE_REPLY &&
+           !(m->type == MESSAGE_CAST && m->sent) && !method_is_built_in(m->method);
+}
+
 enum rule_verdict guard__screen(const struct entities *es, const struct entity *e,
                                 const struct message *m)
 {
-    return screen(&es->kinds->all[e->kind], m, e->absent && guard__is_reserved(es, e));
+    const struct kind *k = &es->kinds->all[e->kind];
+    bool is_reserved = e->absent && guard__is_reserved(es, e);
+    if (is_reserved && is_call_from_entity(m) && guard__reserves_from_entities(es->kinds, k))
+        return RULE_DENIES;
+    return screen(k, m, is_reserved);
 }
 
-/* Returns whether the caller's name would suffice if the entity had not been deleted. */
+/* Returns whether the call would be admitted without roles if the entity had not been deleted. */
 static bool is_stopped_by_deletion(const struct entities *es, const struct entity *e,
                                    const struct message *m)
 {
@@ -112,9 +123,8 @@ int guard__deny(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes p
     if (a != NULL && !method_is_built_in(m->method))
         a->result = NULL;
     if (is_stopped_by_deletion(ctx->es, ctx->e, m))
-        return context__fail_as(
-            ctx, TROUPE_PERMISSION_DENIED, NOT_STARTED(NODE),
-            "%.160s was deleted, so @user and @anybody no longer admit calls to it. Use another ID",
-            entity__name(ctx->es, ctx->e));
+        return context__fail_as(ctx, TROUPE_PERMISSION_DENIED, NOT_STARTED(NODE),
+                                "%.160s was deleted, and its ID is reserved. Use another ID",
+                                entity__name(ctx->es, ctx->e));
     return context__fail_with(ctx, denial(text, ctx->kind, m));
 }

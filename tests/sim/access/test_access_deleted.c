@@ -101,16 +101,24 @@ static void a_stranger_cannot_reuse_the_id_until_a_purge(void **state)
     assert_reserved("ann", "a", "found");
 }
 
-static void roles_and_entities_can_create_it_again(void **state)
+static void roles_can_create_it_again(void **state)
 {
     start_calm(1);
     ALLOWED("ann", "a", "close");
     ALLOWED("a", "a", "found");
     ALLOWED("ann", "a", "close");
     ALLOWED("root", "a", "found");
+    ALLOWED("eve", "a", "look");
+}
+
+static void a_late_message_does_not_free_the_id(void **state)
+{
+    start_calm(1);
     ALLOWED("ann", "a", "close");
     send_to("a", "found");
-    ALLOWED("eve", "a", "look");
+    assert_reserved("eve", "a", "found");
+    restart();
+    assert_reserved("eve", "a", "found");
 }
 
 static void a_kind_without_roles_reserves_nothing(void **state)
@@ -250,7 +258,8 @@ int main(void)
     note_kind.policy = &without_roles;
     const struct CMUnitTest tests[] = {
         STORY(a_stranger_cannot_reuse_the_id_until_a_purge),
-        STORY(roles_and_entities_can_create_it_again),
+        STORY(roles_can_create_it_again),
+        STORY(a_late_message_does_not_free_the_id),
         STORY(a_kind_without_roles_reserves_nothing),
         STORY(a_sweep_keeps_the_tombstones_of_parents),
         STORY(a_row_with_only_a_receipt_is_no_deletion),
