@@ -538,11 +538,11 @@ int store__check_request(struct store_request *r)
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }
 
-bool store__is_listed(const struct store_list *list, const struct store_listed *row, bool deleted)
+bool store__is_listed(const struct store_list *list, const struct store_listed *row)
 {
     if (!list->deleted)
-        return !deleted;
-    return deleted && row->plans_bytes == 0 && row->age_ms >= list->older_ms;
+        return !row->deleted || list->with_tombstones;
+    return row->deleted && row->plans_bytes == 0 && row->age_ms >= list->older_ms;
 }
 
 bool store__await(struct store_request *r, struct store_awaited awaited, struct troupe_bytes backup)

@@ -52,7 +52,7 @@ bool store__add_entry(struct store_request *r, struct store_range *range,
 /* Returns whether a list has a place for an entity that was read: `deleted` says whether it is a
  * tombstone. A list of tombstones leaves out those that are too young, and those that still plan
  * something. */
-bool store__is_listed(const struct store_list *list, const struct store_listed *row, bool deleted);
+bool store__is_listed(const struct store_list *list, const struct store_listed *row);
 
 /* Adds a partition to those that a claim awaits, with a copy of its backup's name. awaited_n is 0
  * before the first. False: the arena is full. */

@@ -215,6 +215,7 @@ struct store_listed {
      * UINT64_MAX and 0. */
     uint64_t age_ms, saved_ms;
     uint32_t state_bytes, dedup_bytes, plans_bytes;
+    bool deleted; /* set by LIST */
 };
 
 /* PURGE: removes an entity's row, wake row and blame. No tombstone remains to stop an older write

@@ -89,8 +89,9 @@ struct store_list {
     /* List tombstones instead of live entities: those that are at least older_ms old and have no
      * plans. SWEEP removes these rows. */
     bool deleted;
-    uint64_t older_ms; /* below 2^42 */
-    uint32_t rows_max; /* 1 to STORE_LIST_MAX */
+    bool with_tombstones; /* without `deleted`: also list every tombstone */
+    uint64_t older_ms;    /* below 2^42 */
+    uint32_t rows_max;    /* 1 to STORE_LIST_MAX */
     /* out: in the arena */
     struct store_listed *rows;
     size_t rows_n;

@@ -24,7 +24,8 @@ static bool tell(struct arena *a, const struct stored_row *row, uint64_t now_ms,
                                  .saved_ms = row->saved_at_ms,
                                  .state_bytes = row->state_len,
                                  .dedup_bytes = row->dedup_len,
-                                 .plans_bytes = row->plans_len};
+                                 .plans_bytes = row->plans_len,
+                                 .deleted = row->deleted};
     return stored_row_copy_key(a, row, &out->key);
 }
 
@@ -54,10 +55,11 @@ static int tell_page(struct store_request *r, const struct stored_row *const *ro
     if (list->rows == NULL)
         return store__fail_memory(r);
     for (size_t i = 0; i < n; i++) {
-        if (list->deleted ? !may_go(rows[i], list->older_ms, now_ms) : rows[i]->deleted)
-            continue;
-        if (!tell(r->arena, rows[i], now_ms, &list->rows[list->rows_n++]))
+        struct store_listed row;
+        if (!tell(r->arena, rows[i], now_ms, &row))
             return store__fail_memory(r);
+        if (store__is_listed(list, &row))
+            list->rows[list->rows_n++] = row;
     }
     if (list->more && !stored_row_copy_key(r->arena, rows[n - 1], &list->next))
         return store__fail_memory(r);

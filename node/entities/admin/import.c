@@ -13,6 +13,7 @@
 #include "node/entities/admin/import_entries.h"
 #include "node/entities/admin/replace.h"
 #include "node/entities/format/format.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/run/announced.h"
 #include "node/entities/tables/tables_in.h"
 
@@ -239,6 +240,24 @@ static int upload(struct import *im)
     return end == OFFER_ASKED ? ERRAND_ASKED : TROUPE_UNCHANGED;
 }
 
+/* Records a deletion, and returns the outcome. */
+static int reserve(struct import *im)
+{
+    struct troupe_ctx *ctx = im->ctx;
+    if (!ctx->e->absent) {
+        context__fail(ctx, TROUPE_ALREADY_EXISTS,
+                      "%s exists here, but was deleted in the export. Its members would get "
+                      "roles in the exported children: delete or purge it first",
+                      entity__name(ctx->es, ctx->e));
+        return TROUPE_UNCHANGED;
+    }
+    bool is_same = deletion__is_deleted(ctx->e);
+    if (is_same)
+        im->reply.outcome = TROUPE__RPC__IMPORT__OUTCOME__SAME;
+    troupe_reply_message(ctx, &im->reply.base);
+    return is_same || im->request->dry_run ? TROUPE_UNCHANGED : TROUPE_DELETE;
+}
+
 /* Returns the outcome, as a handler does. */
 static int run(struct import *im)
 {
@@ -247,6 +266,8 @@ static int run(struct import *im)
         troupe_parse(ctx, &troupe__rpc__import_request__descriptor, message_payload(ctx->m));
     if (r == NULL || !may_import(im))
         return TROUPE_UNCHANGED;
+    if (r->reserve)
+        return reserve(im);
     if (r->entries != NULL && r->entries->more)
         return upload(im);
     /* A retry could undo later changes if it replaces, and would not find its upload again. */

@@ -6,6 +6,7 @@
 #include "node/entities/entities_impl.h"
 #include "node/entities/format/format.h"
 #include "node/entities/locks/locks.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/plans/planning.h"
 
 static struct entity *find(const struct entities *es, struct troupe_bytes kind,
@@ -174,7 +175,8 @@ bool entities_read_saved(const struct entities *es, struct troupe_bytes kind,
     char why[JSON_WHY_BYTES];
     *out = (struct entity_saved){.collections = list_collections(k, row, arena)};
     int rc = state_version__unseal(row->dedup, &out->version, &window);
-    if (row->deleted) /* see persist/deletion.h */
+    out->has_existed = deletion__had_state(row, out->version);
+    if (row->deleted)
         out->version = 0;
     if (rc != 0) {
         out->why = "cannot determine the state version: the row is damaged";

@@ -48,6 +48,7 @@ struct entity_saved {
     struct troupe_bytes json;       /* the state; data is NULL if it cannot be shown as JSON */
     const char *why;                /* the reason, if json.data is NULL */
     const char *collections;        /* see ExportedEntity in proto/inventory.proto */
+    bool has_existed;               /* see persist/deletion.h */
 };
 
 /* Decodes a row into *out. Strings are in the arena or static. Returns false if out of memory. */

@@ -57,7 +57,8 @@ int pg_list_result(const struct pg_store *s, struct store_request *r, const PGre
         struct store_listed row;
         if (!read_row(r->arena, result, i, &row))
             return store__fail_memory(r);
-        if (store__is_listed(list, &row, pg_get_bool(result, i, 3)))
+        row.deleted = pg_get_bool(result, i, 3);
+        if (store__is_listed(list, &row))
             list->rows[list->rows_n++] = row;
         if (i + 1 == (int)list->rows_max) {
             list->more = true;

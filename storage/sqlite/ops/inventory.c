@@ -65,7 +65,8 @@ static int list_partition(struct sqlite_connection *c, struct store_request *r, 
         struct store_listed row;
         if (!read_row(g->arena, s, pid, &row))
             return store__fail_memory(r);
-        if (store__is_listed(g->list, &row, sqlite3_column_int(s, AT_DELETED) != 0))
+        row.deleted = sqlite3_column_int(s, AT_DELETED) != 0;
+        if (store__is_listed(g->list, &row))
             g->list->rows[g->list->rows_n++] = row;
         g->rows_n++;
         if (!is_full(g))

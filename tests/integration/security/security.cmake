@@ -24,6 +24,7 @@ troupe_test_options(ports_fuzz_soak GROUP soak COST 100)
 
 troupe_script_test(secret_role SCRIPT secret_role.py ${CMAKE_BINARY_DIR})
 troupe_script_test(acl_policies SCRIPT policies.py ${CMAKE_BINARY_DIR})
+troupe_script_test(reserved_ids SCRIPT reserved_ids.py ${CMAKE_BINARY_DIR})
 foreach(acl default permissive)
   troupe_script_test(access_table_${acl} TIMEOUT 600 SCRIPT access_table.py ${CMAKE_BINARY_DIR} ${acl})
   set_property(TEST access_table_${acl} APPEND PROPERTY

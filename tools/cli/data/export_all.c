@@ -27,8 +27,9 @@ struct export
     bool fresh;
     struct pending_file pending;
     /* Of the states that are being fetched. */
-    struct manifest_kind *kind;
+    const char *kind;
     struct export_writer writer;
+    FILE *reserved;
 };
 
 static int fail(const char *path, const char *why)
@@ -56,41 +57,75 @@ static int make_folder(const char *path)
 
 /* ---- states ---- */
 
+/* Opens one of the current kind's files for appending, unless it is open. Returns its entry, or
+ * NULL after an error, which has been shown. */
+static struct manifest_kind *open_file(struct export *x, bool is_reserved, FILE **file)
+{
+    char path[PATH_MAX];
+    struct manifest_kind *k = manifest_find(&x->manifest, x->kind, is_reserved);
+    if (*file != NULL)
+        return k;
+    int flags = O_WRONLY | O_APPEND | (k == NULL ? O_EXCL : 0);
+    if (k == NULL && (k = manifest_add(&x->manifest, x->kind, is_reserved)) == NULL) {
+        x->writer.rc = fail(x->kind, strerror(ENOMEM));
+        return NULL;
+    }
+    int fd = private_file_open(manifest_path(&x->manifest, k, path), flags);
+    *file = fd < 0 ? NULL : fdopen(fd, "a");
+    if (*file != NULL)
+        return k;
+    x->writer.rc = fail(path, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+    return NULL;
+}
+
+/* Returns `rc`, or the exit code for a failed write. */
+static int close_file(struct export *x, FILE **file, int rc)
+{
+    if (*file == NULL)
+        return rc;
+    bool failed = ferror(*file) != 0;
+    failed |= fclose(*file) != 0;
+    *file = NULL;
+    return failed ? fail(x->manifest.folder, strerror(errno)) : rc;
+}
+
+static bool put_reserved(struct export *x, ProtobufCBinaryData id)
+{
+    struct manifest_kind *k = open_file(x, true, &x->reserved);
+    if (k == NULL)
+        return false;
+    fprintf(x->reserved, "{\"kind\":\"%s\",\"id\":", k->kind);
+    output_string(x->reserved, troupe_bytes(id.data, id.len));
+    fputs(",\"reserved\":true}\n", x->reserved);
+    k->entities++;
+    return true;
+}
+
 static bool put(void *data, const Troupe__Rpc__ExportedEntity *e)
 {
     struct export *x = data;
     if (e->deleted)
-        return true;
-    if (!export_put_entity(&x->writer, &x->all, x->kind->kind, e))
+        return !e->reserved || put_reserved(x, e->id);
+    struct manifest_kind *k = open_file(x, false, &x->writer.file);
+    if (k == NULL || !export_put_entity(&x->writer, &x->all, k->kind, e))
         return false;
-    x->kind->entries += x->writer.entries_n;
-    pending_file_add(&x->pending, x->kind->kind, e);
-    x->kind->entities++;
+    k->entries += x->writer.entries_n;
+    pending_file_add(&x->pending, k->kind, e);
+    k->entities++;
     return true;
 }
 
 static int write_kind(struct export *x, Troupe__Rpc__ListedEntity *const *listed, size_t n)
 {
-    char path[PATH_MAX];
-    const char *kind = listed[0]->kind, *why;
-    if (name_check_kind(troupe_bytes_of(kind), &why) != 0) /* becomes part of a path */
+    const char *why;
+    x->kind = listed[0]->kind;
+    if (name_check_kind(troupe_bytes_of(x->kind), &why) != 0) /* becomes part of a path */
         return view_refuse(TROUPE_INTERNAL, why, x->all.common->json);
-    x->kind = manifest_find(&x->manifest, kind);
-    int flags = O_WRONLY | O_APPEND | (x->kind == NULL ? O_EXCL : 0);
-    if (x->kind == NULL && (x->kind = manifest_add(&x->manifest, kind)) == NULL)
-        return fail(kind, strerror(ENOMEM));
-    int fd = private_file_open(manifest_path(&x->manifest, kind, path), flags);
-    x->writer.file = fd < 0 ? NULL : fdopen(fd, "a");
-    if (x->writer.file == NULL) {
-        int rc = fail(path, strerror(errno));
-        if (fd >= 0)
-            close(fd);
-        return rc;
-    }
     int rc = export_fetch(&x->all, listed, n, x, put);
-    rc = rc != EXIT_OK ? rc : x->writer.rc;
-    bool failed = ferror(x->writer.file) != 0;
-    return fclose(x->writer.file) != 0 || failed ? fail(path, strerror(errno)) : rc;
+    rc = close_file(x, &x->writer.file, rc != EXIT_OK ? rc : x->writer.rc);
+    return close_file(x, &x->reserved, rc);
 }
 
 static int by_kind_and_id(const void *a, const void *b)
@@ -142,7 +177,7 @@ static bool put_if_deleted(void *data, const char *kind, const Troupe__Rpc__Expo
     return true;
 }
 
-/* Adds the messages of deleted entities, which the walk does not list, and closes the file. */
+/* Adds the messages of deleted entities, which the walk leaves out, and closes the file. */
 static int finish_pending(struct export *x, int rc)
 {
     bool more;
@@ -182,26 +217,28 @@ static void tell(struct export *x)
         "reminders: the kind must schedule them again on import",
         say_messages(x, messages, sizeof messages),
         "request ids: a call that is retried in the new cluster runs again",
-        "which entities were deleted or purged",
+        "which entities were deleted or purged, apart from reserved ids",
         x->fresh ? NULL : "unsaved changes: --fresh saves them first",
     };
     size_t left_n = sizeof left_out / sizeof left_out[0] - x->fresh;
     uint64_t n = manifest_entities(m);
     if (x->all.common->json) {
-        json_t *kinds = json_object(), *left = json_array();
+        json_t *kinds = json_object(), *reserved = json_object(), *left = json_array();
         for (size_t i = 0; i < m->kinds_n; i++)
-            json_object_set_new(kinds, m->kinds[i].kind,
+            json_object_set_new(m->kinds[i].is_reserved ? reserved : kinds, m->kinds[i].kind,
                                 json_integer((json_int_t)m->kinds[i].entities));
         for (size_t i = 0; i < left_n; i++)
             json_array_append_new(left, json_string(left_out[i]));
-        view_print_json(stdout, json_pack("{s:I, s:o, s:o}", "entities", (json_int_t)n, "kinds",
-                                          kinds, "left_out", left));
+        view_print_json(stdout, json_pack("{s:I, s:o, s:o, s:o}", "entities", (json_int_t)n,
+                                          "kinds", kinds, "reserved", reserved, "left_out", left));
         return;
     }
     printf("%s has %s state%s\n", m->folder, output_number(n, number), output_s(n));
     for (size_t i = 0; i < m->kinds_n; i++) {
         const struct manifest_kind *k = &m->kinds[i];
         printf("  %11s  %s", output_number(k->entities, number), k->kind);
+        if (k->is_reserved)
+            printf(" (reserved ids)");
         if (k->entries > 0)
             printf(", with %s %s", output_number(k->entries, number),
                    k->entries == 1 ? "entry" : "entries");
@@ -212,9 +249,11 @@ static void tell(struct export *x)
         printf("  %s\n", left_out[i]);
 }
 
-static int by_name(const void *a, const void *b)
+static int by_import_order(const void *a, const void *b)
 {
-    return strcmp(((const struct manifest_kind *)a)->kind, ((const struct manifest_kind *)b)->kind);
+    const struct manifest_kind *x = a, *y = b;
+    return x->is_reserved != y->is_reserved ? y->is_reserved - x->is_reserved
+                                            : strcmp(x->kind, y->kind);
 }
 
 int export_all(struct connection *connection, const char *folder, bool fresh)
@@ -224,6 +263,7 @@ int export_all(struct connection *connection, const char *folder, bool fresh)
     struct export x = {.all = {.client = connection->client,
                                .common = connection->common,
                                .kind = "",
+                               .with_reserved = true,
                                .pending = true,
                                .must_save = !fresh},
                        .pending.folder = folder,
@@ -236,7 +276,7 @@ int export_all(struct connection *connection, const char *folder, bool fresh)
         return view_show_error(&view, x.all.common->json, stdout, stderr);
     rc = finish_pending(&x, walk(&x));
     if (x.manifest.kinds_n > 0)
-        qsort(x.manifest.kinds, x.manifest.kinds_n, sizeof *x.manifest.kinds, by_name);
+        qsort(x.manifest.kinds, x.manifest.kinds_n, sizeof *x.manifest.kinds, by_import_order);
     if (rc == EXIT_OK && !manifest_write(&x.manifest, why))
         rc = fail(folder, why);
     if (rc == EXIT_OK)

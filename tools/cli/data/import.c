@@ -60,7 +60,7 @@ struct import {
     struct option_texts sets, skips;
     int marks, orders, format;
     struct csv_wishes wishes;
-    bool is_of_folder; /* the summary names the kind */
+    const struct manifest_kind *listed; /* the file's entry, if it is part of a directory */
 
     bool read_all, stopped;
     struct import_input input;
@@ -99,8 +99,9 @@ static void show_json(const struct import *im, const struct load_counts *c)
 {
     view_print_json(
         stdout,
-        json_pack("{s:s*, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:f, s:o}", "kind",
-                  im->is_of_folder ? im->kind : NULL, "created",
+        json_pack("{s:s*, s:o*, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:f, s:o}", "kind",
+                  im->listed != NULL ? im->kind : NULL, "reserved",
+                  im->listed != NULL && im->listed->is_reserved ? json_true() : NULL, "created",
                   (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__CREATED], "same",
                   (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__SAME], "replaced",
                   (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__REPLACED], "refused",
@@ -114,10 +115,11 @@ static void show_text(const struct import *im, const struct load_counts *c)
     static const char *const words[OUTCOMES_N] = {"created", "unchanged", "replaced"};
     char number[OUTPUT_NUMBER_BYTES];
     uint64_t refused = c->failed + c->malformed, all = c->ok + refused;
-    if (im->is_of_folder)
+    if (im->listed != NULL)
         fprintf(stderr, "%s: ", im->kind);
-    fprintf(stderr, "%s%s state%s: ", im->dry_run ? "Dry run, nothing was changed. " : "",
-            output_number(all, number), output_s(all));
+    fprintf(stderr, "%s%s %s%s: ", im->dry_run ? "Dry run, nothing was changed. " : "",
+            output_number(all, number), im->listed != NULL ? manifest_noun(im->listed) : "state",
+            output_s(all));
     for (int i = 0; i < (im->replace ? OUTCOMES_N : OUTCOMES_N - 1); i++)
         fprintf(stderr, "%s %s, ", output_number(im->outcomes[i], number), words[i]);
     fprintf(stderr, "%s rejected, in %.2f s\n", output_number(refused, number), im->run.seconds);
@@ -349,7 +351,8 @@ static int run_file(struct import *im)
 
 /* ---- a folder ---- */
 
-/* Goes on after a kind of which some states were refused. */
+/* Goes on after a kind of which some states were refused. The manifest lists reserved ids first,
+ * because no child may appear while a stranger could take its parent's id. */
 static int run_kinds(const struct import *options, const struct manifest *manifest)
 {
     char path[PATH_MAX];
@@ -359,11 +362,16 @@ static int run_kinds(const struct import *options, const struct manifest *manife
     for (size_t i = 0; i < manifest->kinds_n; i++) {
         struct import im = *options;
         im.kind = manifest->kinds[i].kind;
-        im.path = manifest_path(manifest, im.kind, path);
-        im.is_of_folder = true;
+        im.listed = &manifest->kinds[i];
+        im.path = manifest_path(manifest, im.listed, path);
         im.run.appends = i > 0;
         int rc = run_file(&im);
         worst = rc > worst ? rc : worst;
+        if (im.listed->is_reserved && (im.stopped || rc != EXIT_OK)) {
+            fprintf(stderr, "No states were imported, because ids of %s could not be reserved.\n",
+                    im.kind);
+            return worst == EXIT_OK ? EXIT_ANSWERED : worst;
+        }
         if ((im.stopped || rc > EXIT_ANSWERED) && i + 1 < manifest->kinds_n) {
             fprintf(stderr, "The kinds after %s were not imported: import the directory again.\n",
                     im.kind);

@@ -34,13 +34,14 @@ static bool check_options(const struct import_folder *f, char why[CSV_WHY_BYTES]
     const struct manifest *m = &f->manifest;
     for (size_t i = 0; i <= f->skips->n; i++) {
         const char *kind = i < f->skips->n ? f->skips->all[i] : f->kind;
-        if (kind != NULL && manifest_find(m, kind) == NULL)
+        if (kind != NULL && manifest_find(m, kind, false) == NULL &&
+            manifest_find(m, kind, true) == NULL)
             return csv_refuse(why, "the export has no kind %.80s", kind);
     }
     snprintf(path, sizeof path, "%s/manifest.json", m->folder);
     bool empties = would_empty(f, path);
     for (size_t i = 0; i < m->kinds_n; i++)
-        empties |= would_empty(f, manifest_path(m, m->kinds[i].kind, path));
+        empties |= would_empty(f, manifest_path(m, &m->kinds[i], path));
     return !empties ||
            csv_refuse(why, "--errors would overwrite a file of the export: choose another path");
 }
@@ -78,9 +79,10 @@ static int check_kinds(struct connection *connection, void *data)
         if (inventory_has_kind(view.kinds, k->kind))
             continue;
         snprintf(text, sizeof text,
-                 "nothing was imported: no node has the kind %s (%s state%s). Start the nodes with "
+                 "nothing was imported: no node has the kind %s (%s %s%s). Start the nodes with "
                  "it, or use --skip %s",
-                 k->kind, output_number(k->entities, number), output_s(k->entities), k->kind);
+                 k->kind, output_number(k->entities, number), manifest_noun(k),
+                 output_s(k->entities), k->kind);
         rc = view_refuse(TROUPE_NOT_FOUND, text, json);
     }
     view_close(&view);

@@ -21,6 +21,7 @@ enum key {
     COLLECTIONS,
     ENTRIES,
     ENTRIES_ERROR,
+    RESERVED,
     COLLECTION,
     KEY,
     SEQ,
@@ -30,9 +31,9 @@ enum key {
 };
 
 static const char *const keys[KEYS_N] = {
-    "kind",    "id",          "state",   "state_base64",  "state_version", "epoch",
-    "version", "collections", "entries", "entries_error", "collection",    "key",
-    "seq",     "value",       "saved",   "kind_version",  "why",           CSV_ERROR_COLUMN};
+    "kind",        "id",      "state",         "state_base64", "state_version", "epoch", "version",
+    "collections", "entries", "entries_error", "reserved",     "collection",    "key",   "seq",
+    "value",       "saved",   "kind_version",  "why",          CSV_ERROR_COLUMN};
 
 /* ---- lines ---- */
 
@@ -261,6 +262,16 @@ static bool take_state(const struct troupe_bytes values[KEYS_N], struct arena *a
            take_version(values, STATE_VERSION, state, why);
 }
 
+static bool take_reservation(const struct troupe_bytes values[KEYS_N], struct import_state *state,
+                             char why[CSV_WHY_BYTES])
+{
+    for (size_t key = STATE; key <= SAVED; key++)
+        if (key != RESERVED && values[key].len > 0)
+            return csv_refuse(why, "a line with \"reserved\" cannot have \"%s\"", keys[key]);
+    state->is_reserved = troupe_bytes_equal(values[RESERVED], troupe_bytes_of("true"));
+    return state->is_reserved || csv_refuse(why, "\"reserved\" must be true");
+}
+
 static bool take_entry(const struct troupe_bytes values[KEYS_N], struct arena *arena,
                        struct import_state *state, char why[CSV_WHY_BYTES])
 {
@@ -292,12 +303,14 @@ bool import_line_parse(struct troupe_bytes line, const char *kind, struct arena 
     ok = take_name(values, kind, arena, state, ok ? why : unused) && ok;
     if (is_json) {
         state->has_entry_keys = values[COLLECTION].len + values[VALUE].len > 0;
-        state->is_entry =
-            values[COLLECTION].len > 0 ||
-            (values[STATE].len + values[BASE64].len == 0 && import_line_may_be_entry(line));
+        state->is_entry = values[COLLECTION].len > 0 ||
+                          (values[STATE].len + values[BASE64].len + values[RESERVED].len == 0 &&
+                           import_line_may_be_entry(line));
     } else {
         state->has_entry_keys = find_text(line, "\"collection\"") != NULL;
         state->is_entry = state->has_entry_keys || find_text(line, "\"state") == NULL;
     }
+    if (values[RESERVED].len > 0)
+        return ok && take_reservation(values, state, why);
     return ok && (values[COLLECTION].len > 0 ? take_entry : take_state)(values, arena, state, why);
 }

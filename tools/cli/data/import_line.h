@@ -17,6 +17,7 @@ struct import_state {
     uint32_t version_1;              /* of the state, plus 1; 0: that of the kind */
     struct troupe_bytes collections; /* the state's list of them, as JSON; or empty */
     uint64_t entries_n;              /* how many were exported with the state */
+    bool is_reserved;                /* the entity was deleted, and has no state */
     bool is_exported;                /* the line has "epoch" */
     bool is_entry;                   /* also set for a damaged line that is not clearly a state */
     bool has_entry_keys;             /* the line has a key that only entries have */

@@ -146,6 +146,7 @@ static bool add_line(struct reading *g, const struct import_state *line, char wh
     }
     r->state.json = line->json;
     r->state.saved = line->saved;
+    r->state.is_reserved = line->is_reserved;
     r->state.version_1 = line->version_1;
     r->state.entries_n = line->entries_n;
     return line->collections.len == 0 || add_list(g, line->collections, why);
@@ -211,7 +212,7 @@ bool import_record_next(struct csv *at, const char *kind, struct arena *arena,
     if (*why == '\0' && g.is_unordered)
         find_duplicate(&g);
     arena_close(&g.scratch);
-    if (*why == '\0' && !g.has_state)
+    if (*why == '\0' && (!g.has_state || (r->state.is_reserved && g.has_entry)))
         csv_refuse(why, "entries without a state: add a line with the entity's id and \"state\"");
     else if (*why == '\0' && r->entries_n < r->state.entries_n)
         csv_refuse(why,

@@ -101,6 +101,9 @@ static struct troupe_bytes next_request(struct pass *p, bool cancels)
     request.state_version_1 = part.state_version_1 = state->version_1;
     request.replace = p->sender->replace;
     request.dry_run = p->dry_run;
+    request.reserve = state->is_reserved;
+    if (request.reserve)
+        request.state_version_1 = UINT32_MAX;
     if (p->record->has_collections) {
         request.entries = &part;
         request.state_version_1 = UINT32_MAX;

@@ -72,6 +72,7 @@ Troupe__Rpc__List *inventory_next(struct inventory *all, int *rc)
     request.partition = all->partition;
     request.deleted = all->deleted;
     request.older_ms = all->older_ms;
+    request.with_reserved = all->with_reserved;
     Troupe__Rpc__List *page = (Troupe__Rpc__List *)(void *)inventory_ask(
         all, "list", &request.base, &troupe__rpc__list__descriptor, rc);
     if (page != NULL)

@@ -16,6 +16,7 @@ struct inventory {
     const char *kind; /* "": all of them */
     bool deleted;     /* tombstones that are so old, instead */
     uint64_t older_ms;
+    bool with_reserved; /* also lists deleted entities whose ids may be reserved */
     bool pending;   /* export_fetch also gets reminders and messages; cleared if the node cannot */
     bool must_save; /* export_fetch has the nodes save once, when it first finds collections */
 

@@ -16,7 +16,7 @@
 #include "tools/cli/common/private_file.h"
 #include "tools/cli/data/import_input.h"
 
-enum { FORMAT_STATES = 1, FORMAT_ENTRIES = 2, CHUNK_BYTES = 64 << 10 };
+enum { FORMAT_STATES = 1, FORMAT_ENTRIES = 2, FORMAT_RESERVED = 3, CHUNK_BYTES = 64 << 10 };
 
 #define MANIFEST "manifest.json"
 
@@ -25,22 +25,22 @@ void manifest_close(struct manifest *m)
     free(m->kinds);
 }
 
-struct manifest_kind *manifest_find(const struct manifest *m, const char *kind)
+struct manifest_kind *manifest_find(const struct manifest *m, const char *kind, bool is_reserved)
 {
     for (size_t i = 0; i < m->kinds_n; i++)
-        if (strcmp(m->kinds[i].kind, kind) == 0)
+        if (strcmp(m->kinds[i].kind, kind) == 0 && m->kinds[i].is_reserved == is_reserved)
             return &m->kinds[i];
     return NULL;
 }
 
-struct manifest_kind *manifest_add(struct manifest *m, const char *kind)
+struct manifest_kind *manifest_add(struct manifest *m, const char *kind, bool is_reserved)
 {
     struct manifest_kind *all = realloc(m->kinds, (m->kinds_n + 1) * sizeof *all);
     if (all == NULL)
         return NULL;
     m->kinds = all;
     struct manifest_kind *k = &all[m->kinds_n++];
-    *k = (struct manifest_kind){0};
+    *k = (struct manifest_kind){.is_reserved = is_reserved};
     snprintf(k->kind, sizeof k->kind, "%s", kind);
     return k;
 }
@@ -49,13 +49,19 @@ uint64_t manifest_entities(const struct manifest *m)
 {
     uint64_t n = 0;
     for (size_t i = 0; i < m->kinds_n; i++)
-        n += m->kinds[i].entities;
+        n += m->kinds[i].is_reserved ? 0 : m->kinds[i].entities;
     return n;
 }
 
-const char *manifest_path(const struct manifest *m, const char *kind, char path[PATH_MAX])
+static const char *suffix_of(const struct manifest_kind *k)
 {
-    snprintf(path, PATH_MAX, "%s/%s.jsonl", m->folder, kind);
+    return k->is_reserved ? ".reserved.ndjson" : ".jsonl";
+}
+
+const char *manifest_path(const struct manifest *m, const struct manifest_kind *k,
+                          char path[PATH_MAX])
+{
+    snprintf(path, PATH_MAX, "%s/%s%s", m->folder, k->kind, suffix_of(k));
     return path;
 }
 
@@ -89,14 +95,14 @@ static bool sum(int fd, struct measure *out)
     return ok;
 }
 
-static bool measure(const struct manifest *m, const char *kind, bool syncs, struct measure *out,
-                    char why[CSV_WHY_BYTES])
+static bool measure(const struct manifest *m, const struct manifest_kind *k, bool syncs,
+                    struct measure *out, char why[CSV_WHY_BYTES])
 {
     char path[PATH_MAX];
     *out = (struct measure){0};
-    int fd = open(manifest_path(m, kind, path), O_RDONLY | O_CLOEXEC);
+    int fd = open(manifest_path(m, k, path), O_RDONLY | O_CLOEXEC);
     bool ok = (fd >= 0 && (!syncs || fsync(fd) == 0) && sum(fd, out)) ||
-              csv_refuse(why, "%s.jsonl: %s", kind, strerror(errno));
+              csv_refuse(why, "%s%s: %s", k->kind, suffix_of(k), strerror(errno));
     if (fd >= 0)
         close(fd);
     return ok;
@@ -106,15 +112,15 @@ bool manifest_verify(const struct manifest *m, const struct manifest_kind *k,
                      char why[CSV_WHY_BYTES])
 {
     struct measure is;
-    if (!measure(m, k->kind, false, &is, why))
+    if (!measure(m, k, false, &is, why))
         return false;
     if (is.lines != k->entities + k->entries)
-        return csv_refuse(
-            why, "%s.jsonl has %" PRIu64 " complete lines, but " MANIFEST " lists %" PRIu64,
-            k->kind, is.lines, k->entities + k->entries);
+        return csv_refuse(why,
+                          "%s%s has %" PRIu64 " complete lines, but " MANIFEST " lists %" PRIu64,
+                          k->kind, suffix_of(k), is.lines, k->entities + k->entries);
     return strcasecmp(is.sha256, k->sha256) == 0 ||
-           csv_refuse(why, "%s.jsonl does not match the checksum in " MANIFEST "%s", k->kind,
-                      is.has_cr ? ": its line endings were converted to CR LF" : "");
+           csv_refuse(why, "%s%s does not match the checksum in " MANIFEST "%s", k->kind,
+                      suffix_of(k), is.has_cr ? ": its line endings were converted to CR LF" : "");
 }
 
 /* ---- writing ---- */
@@ -126,10 +132,12 @@ static char *text_of(const struct manifest *m)
     int format = FORMAT_STATES; /* earlier versions can import this format */
     for (const struct manifest_kind *k = m->kinds; k != NULL && k < m->kinds + m->kinds_n; k++) {
         json_t *entries = k->entries > 0 ? json_integer((json_int_t)k->entries) : NULL;
-        format = k->entries > 0 ? FORMAT_ENTRIES : format;
-        json_array_append_new(kinds, json_pack("{s:s, s:I, s:o*, s:s}", "kind", k->kind, "entities",
-                                               (json_int_t)k->entities, "entries", entries,
-                                               "sha256", k->sha256));
+        int needed = k->is_reserved ? FORMAT_RESERVED : k->entries > 0 ? FORMAT_ENTRIES : format;
+        format = needed > format ? needed : format;
+        json_array_append_new(kinds, json_pack("{s:s, s:o*, s:I, s:o*, s:s}", "kind", k->kind,
+                                               "reserved", k->is_reserved ? json_true() : NULL,
+                                               "entities", (json_int_t)k->entities, "entries",
+                                               entries, "sha256", k->sha256));
     }
     json_t *all =
         json_pack("{s:i, s:s, s:I, s:o}", "format", format, "at", duration_date(wall_ms(), time),
@@ -144,10 +152,11 @@ bool manifest_write(struct manifest *m, char why[CSV_WHY_BYTES])
     char path[PATH_MAX], draft[PATH_MAX];
     struct measure is;
     for (size_t i = 0; i < m->kinds_n; i++) {
-        if (!measure(m, m->kinds[i].kind, true, &is, why))
+        if (!measure(m, &m->kinds[i], true, &is, why))
             return false;
         if (is.lines != m->kinds[i].entities + m->kinds[i].entries)
-            return csv_refuse(why, "%s.jsonl was modified during the export", m->kinds[i].kind);
+            return csv_refuse(why, "%s%s was modified during the export", m->kinds[i].kind,
+                              suffix_of(&m->kinds[i]));
         memcpy(m->kinds[i].sha256, is.sha256, sizeof is.sha256);
     }
     snprintf(path, sizeof path, "%s/" MANIFEST, m->folder);
@@ -170,15 +179,17 @@ static bool take_kind(struct manifest *m, json_t *entry, char why[CSV_WHY_BYTES]
 {
     const char *kind = "", *sha256 = "", *wrong;
     json_int_t entities = 0, entries = 0;
+    int is_reserved = false;
     json_error_t error;
-    if (json_unpack_ex(entry, &error, 0, "{s:s, s:I, s?I, s:s}", "kind", &kind, "entities",
-                       &entities, "entries", &entries, "sha256", &sha256) != 0)
+    if (json_unpack_ex(entry, &error, 0, "{s:s, s?b, s:I, s?I, s:s}", "kind", &kind, "reserved",
+                       &is_reserved, "entities", &entities, "entries", &entries, "sha256",
+                       &sha256) != 0)
         return csv_refuse(why, MANIFEST " is damaged: %s", error.text);
     if (name_check_kind(troupe_bytes_of(kind), &wrong) != 0)
         return csv_refuse(why, MANIFEST " is damaged: %s", wrong);
-    if (manifest_find(m, kind) != NULL)
+    if (manifest_find(m, kind, is_reserved) != NULL)
         return csv_refuse(why, MANIFEST " is damaged: it has %s twice", kind);
-    struct manifest_kind *k = manifest_add(m, kind);
+    struct manifest_kind *k = manifest_add(m, kind, is_reserved);
     if (k == NULL)
         return csv_refuse(why, "out of memory");
     k->entities = (uint64_t)entities;
@@ -191,7 +202,7 @@ static bool take_all(struct manifest *m, json_t *all, char why[CSV_WHY_BYTES])
 {
     json_t *kinds = json_object_get(all, "kinds"), *entities = json_object_get(all, "entities");
     json_int_t format = json_integer_value(json_object_get(all, "format"));
-    if (format > FORMAT_ENTRIES)
+    if (format > FORMAT_RESERVED)
         return csv_refuse(why, "this export is from a later version: import it with that version");
     if (format < FORMAT_STATES || !json_is_array(kinds) || !json_is_integer(entities))
         return csv_refuse(why, MANIFEST " was not written by `troupe export --all`");

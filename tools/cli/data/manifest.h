@@ -1,5 +1,6 @@
 /* The folder of `troupe export --all`: KIND.jsonl for each kind, and manifest.json, which is
- * written last and says what the files have.
+ * written last and says what the files have. KIND.reserved.ndjson has the ids of deleted parents,
+ * and its own entry in "kinds", with "reserved": true.
  *
  *   {"format": 1, "entities": 2, "kinds": [{"kind": "user", "entities": 2, "sha256": "9f…"}]} */
 #ifndef TROUPE_TOOLS_CLI_DATA_MANIFEST_H
@@ -14,6 +15,7 @@ enum { MANIFEST_SUM_BYTES = 65 };
 
 struct manifest_kind {
     char kind[INVENTORY_KIND_BYTES];
+    bool is_reserved;           /* the file has reserved ids instead of states */
     uint64_t entities, entries; /* each has one line */
     char sha256[MANIFEST_SUM_BYTES];
 };
@@ -25,14 +27,23 @@ struct manifest {
     size_t kinds_n;
 };
 
+/* Returns what the file's `entities` counts, for messages. */
+static inline const char *manifest_noun(const struct manifest_kind *kind)
+{
+    return kind->is_reserved ? "reserved id" : "state";
+}
+
 void manifest_close(struct manifest *manifest);
 /* Returns the kind's entry; NULL: there is none. */
-struct manifest_kind *manifest_find(const struct manifest *manifest, const char *kind);
+struct manifest_kind *manifest_find(const struct manifest *manifest, const char *kind,
+                                    bool is_reserved);
 /* Adds an entry, and may move the others. NULL: out of memory. */
-struct manifest_kind *manifest_add(struct manifest *manifest, const char *kind);
+struct manifest_kind *manifest_add(struct manifest *manifest, const char *kind, bool is_reserved);
+/* Returns the number of states. */
 uint64_t manifest_entities(const struct manifest *manifest);
 /* Returns the path of a kind's file, in `path`. */
-const char *manifest_path(const struct manifest *manifest, const char *kind, char path[PATH_MAX]);
+const char *manifest_path(const struct manifest *manifest, const struct manifest_kind *kind,
+                          char path[PATH_MAX]);
 
 /* Syncs and sums the files, then writes the manifest. False with why. */
 bool manifest_write(struct manifest *manifest, char why[CSV_WHY_BYTES]);

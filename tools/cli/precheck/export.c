@@ -175,7 +175,8 @@ static int check_folder(struct reading *r, const char *folder)
     int rc =
         manifest_read(&m, why) ? EXIT_OK : usage_error(PRECHECK_COMMAND, "%s: %s", folder, why);
     for (size_t i = 0; rc == EXIT_OK && i < m.kinds_n; i++)
-        rc = check_file(r, manifest_path(&m, m.kinds[i].kind, path));
+        if (!m.kinds[i].is_reserved)
+            rc = check_file(r, manifest_path(&m, &m.kinds[i], path));
     manifest_close(&m);
     snprintf(path, sizeof path, "%s/" PENDING_FILE, folder);
     return rc == EXIT_OK && access(path, F_OK) == 0 ? check_file(r, path) : rc;

@@ -281,6 +281,8 @@ static void old_tombstones_are_swept(void **state)
     must_delete(&s, row_of("k", 1, "plans", epoch, 1, ""), "something to send");
     must_delete(&s, row_of("k", 1, "gone", epoch, 1, ""), "");
     assert_listed(&s, (struct store_list){.deleted = true}, "1/k/gone:2=0");
+    assert_listed(&s, (struct store_list){.with_tombstones = true},
+                  "1/k/gone:2=0 1/k/lives:1=1 1/k/plans:2=0");
     assert_listed(&s, (struct store_list){.deleted = true, .older_ms = DAY_MS}, "");
     assert_int_equal(sweep(&s, keys, 4, DAY_MS), 0);
     assert_int_equal(sweep(&s, keys, 4, 0), 1);

@@ -1,0 +1,167 @@
+"""A deleted parent's ID stays reserved after calls from its children, and after an export.
+
+reserved_ids.py BUILD
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from children import DEADLINE_S, wait
+from node_launcher import Node
+
+BIN = Path(sys.argv[1]).absolute() / "bin"
+SDK = Path(__file__).absolute().parents[3] / "sdk/python/src"
+WORKER = f"{sys.executable} -B -m troupe app.py"
+APP = """
+from troupe import Entity, NotFound, Policy, durable, read
+
+class Tenant(Entity, access=Policy(calls={"make": "@anybody", "drop": "@anybody"})):
+    count: int = 0
+
+    @durable
+    def make(self) -> None:
+        self.count += 1
+
+    @durable
+    def decline(self) -> None:
+        raise NotFound("no such tenant")
+
+    @durable
+    def drop(self) -> None:
+        self.delete()
+
+class Room(Entity, access=Policy(parent=(Tenant, "tenant"), calls={"look": "@anybody"})):
+    tenant: str = ""
+
+    @read
+    def look(self) -> None:
+        pass
+
+    @durable
+    def make(self) -> None:
+        self.tenant = "gone"
+
+    @durable
+    def drop(self) -> None:
+        self.delete()
+
+class Note(Entity, access=Policy(parent=(Room, "room"), calls={"make": "@anybody", "drop": "@anybody"}, view="member")):
+    room: str = ""
+
+    @durable
+    def make(self) -> None:
+        self.room = "1"
+
+    @durable
+    def drop(self) -> None:
+        self.delete()
+
+class Relay(Entity):
+    @durable
+    async def run(self, how: str, kind: str, id: str, method: str) -> None:
+        reply = getattr(getattr(self, how)(globals()[kind], id), method)()
+        if how == "ask":
+            await reply
+"""
+
+
+def serving(store: str) -> contextlib.AbstractContextManager[str]:
+    return Node(BIN / "troupe-node", f"--store=sqlite:{store}.db", f"--worker={WORKER}", name=store).serving()
+
+
+def troupe(node: str, *words: str, code: int | None = 0) -> str:
+    command = [BIN / "troupe", "--node", node, "--timeout", "30s", *words]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+    assert code in (None, done.returncode), done
+    return done.stdout + done.stderr
+
+
+def relay(node: str, how: str, entity: str, method: str, code: int = 0) -> str:
+    kind, name = entity.split("/")
+    request = {"how": how, "kind": kind.title(), "id": name, "method": method}
+    return troupe(node, "call", f"relay/{name}", "run", json.dumps(request), code=code)
+
+
+def assert_reserved(node: str) -> None:
+    assert "its ID is reserved" in troupe(node, "call", "tenant/gone", "make", code=1)
+
+
+def entities_cannot_recreate_an_open_parent(node: str) -> None:
+    for method in "make", "drop":
+        troupe(node, "call", "tenant/gone", method)
+    for how in "ask", "also":
+        assert "its ID is reserved" in relay(node, how, "tenant/gone", "make", code=1)
+    relay(node, "send", "tenant/gone", "make")
+    wait("the message is parked", lambda: "PERMISSION_DENIED" in troupe(node, "outbox", "relay/gone", code=None))
+    assert_reserved(node)
+
+
+def entities_can_recreate_other_kinds(node: str) -> None:
+    for entity in "room/1", "note/1":
+        for method in "make", "drop", "make":
+            relay(node, "ask", entity, method)
+
+
+def export(node: str) -> None:
+    troupe(node, "call", "tenant/live", "make")
+    troupe(node, "call", "note/2", "drop")  # has no children
+    relay(node, "send", "tenant/never", "decline")  # leaves a row with only a receipt
+    wait("the message is parked", lambda: "NOT_FOUND" in troupe(node, "outbox", "relay/never", code=None))
+    summary = json.loads(troupe(node, "export", "--all", "--fresh", "all", "--json"))
+    assert (summary["reserved"], summary["kinds"]["tenant"]) == ({"tenant": 1}, 1), summary
+    assert summary["entities"] == sum(summary["kinds"].values()), summary
+    assert json.loads(Path("all/manifest.json").read_text())["format"] == 3
+    assert "gone" not in troupe(node, "list", "tenant") + troupe(node, "export", "tenant")
+    troupe(node, "reload", "--check", "--export", "all", "--worker", WORKER)
+
+
+def a_taken_id_stops_the_import(node: str) -> None:
+    troupe(node, "import", "all", "--dry-run")
+    troupe(node, "call", "tenant/gone", "make")
+    assert "No states were imported" in troupe(node, "import", "all", "--replace", code=1)
+    assert '"room"' not in troupe(node, "export", "room")
+    assert "gone" in troupe(node, "list", "tenant")
+    troupe(node, "purge", "tenant/gone", "--yes")
+
+
+def damage_is_refused(node: str) -> None:
+    path = Path("all/tenant.reserved.ndjson")
+    line = path.read_text()
+    for text, cause in (
+        (line.replace("true", "false"), "must be true"),
+        (line.replace("true", 'true, "state": {}'), 'cannot have "state"'),
+        (line + '{"id": "gone", "collection": "c", "key": "k", "value": 1}', "without a state"),
+    ):
+        path.write_text(text)
+        assert path.name in troupe(node, "import", "all", code=2)
+        assert cause in troupe(node, "import", "tenant", str(path), code=1)
+    path.write_text(line)
+
+
+def main() -> None:
+    os.environ["PYTHONPATH"] = str(SDK)
+    with tempfile.TemporaryDirectory() as work:
+        os.chdir(work)
+        Path("app.py").write_text(APP)
+        with serving("source") as node:
+            entities_cannot_recreate_an_open_parent(node)
+            entities_can_recreate_other_kinds(node)
+            export(node)
+        with serving("target") as node:
+            a_taken_id_stops_the_import(node)
+            damage_is_refused(node)
+            assert "1 reserved id: 1 created" in troupe(node, "import", "all")
+            assert "1 reserved id: 0 created, 1 unchanged" in troupe(node, "import", "all")
+        with serving("target") as node:
+            assert_reserved(node)
+            troupe(node, "call", "tenant/never", "make")
+
+
+main()
