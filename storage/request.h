@@ -49,9 +49,7 @@ bool store__lists(const struct section *section, uint64_t number);
 bool store__add_entry(struct store_request *r, struct store_range *range,
                       const struct store_entry *entry, size_t *bytes);
 
-/* Returns whether a list has a place for an entity that was read: `deleted` says whether it is a
- * tombstone. A list of tombstones leaves out those that are too young, and those that still plan
- * something. */
+/* Returns whether the row belongs in the list: see struct store_list. */
 bool store__is_listed(const struct store_list *list, const struct store_listed *row);
 
 /* Adds a partition to those that a claim awaits, with a copy of its backup's name. awaited_n is 0

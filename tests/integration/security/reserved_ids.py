@@ -20,7 +20,7 @@ BIN = Path(sys.argv[1]).absolute() / "bin"
 SDK = Path(__file__).absolute().parents[3] / "sdk/python/src"
 WORKER = f"{sys.executable} -B -m troupe app.py"
 APP = """
-from troupe import Entity, NotFound, Policy, durable, read
+from troupe import Entity, NotFound, Policy, Table, durable, read
 
 class Tenant(Entity, access=Policy(calls={"make": "@anybody", "drop": "@anybody"})):
     count: int = 0
@@ -54,10 +54,12 @@ class Room(Entity, access=Policy(parent=(Tenant, "tenant"), calls={"look": "@any
 
 class Note(Entity, access=Policy(parent=(Room, "room"), calls={"make": "@anybody", "drop": "@anybody"}, view="member")):
     room: str = ""
+    lines: Table[int]
 
     @durable
     def make(self) -> None:
         self.room = "1"
+        self.lines.set("a", 1)
 
     @durable
     def drop(self) -> None:
@@ -112,10 +114,11 @@ def entities_can_recreate_other_kinds(node: str) -> None:
 def export(node: str) -> None:
     troupe(node, "call", "tenant/live", "make")
     troupe(node, "call", "note/2", "drop")  # has no children
+    relay(node, "ask", "room/1", "drop")  # leaves the kind without states
     relay(node, "send", "tenant/never", "decline")  # leaves a row with only a receipt
     wait("the message is parked", lambda: "NOT_FOUND" in troupe(node, "outbox", "relay/never", code=None))
     summary = json.loads(troupe(node, "export", "--all", "--fresh", "all", "--json"))
-    assert (summary["reserved"], summary["kinds"]["tenant"]) == ({"tenant": 1}, 1), summary
+    assert (summary["reserved"], summary["kinds"]["tenant"]) == ({"room": 1, "tenant": 1}, 1), summary
     assert summary["entities"] == sum(summary["kinds"].values()), summary
     assert json.loads(Path("all/manifest.json").read_text())["format"] == 3
     assert "gone" not in troupe(node, "list", "tenant") + troupe(node, "export", "tenant")
@@ -126,7 +129,7 @@ def a_taken_id_stops_the_import(node: str) -> None:
     troupe(node, "import", "all", "--dry-run")
     troupe(node, "call", "tenant/gone", "make")
     assert "No states were imported" in troupe(node, "import", "all", "--replace", code=1)
-    assert '"room"' not in troupe(node, "export", "room")
+    assert '"state"' not in troupe(node, "export", "note")
     assert "gone" in troupe(node, "list", "tenant")
     troupe(node, "purge", "tenant/gone", "--yes")
 
@@ -155,10 +158,11 @@ def main() -> None:
             entities_can_recreate_other_kinds(node)
             export(node)
         with serving("target") as node:
+            assert "room: 1 reserved id: 1 created" in troupe(node, "import", "room", "all")
             a_taken_id_stops_the_import(node)
             damage_is_refused(node)
-            assert "1 reserved id: 1 created" in troupe(node, "import", "all")
-            assert "1 reserved id: 0 created, 1 unchanged" in troupe(node, "import", "all")
+            assert "tenant: 1 reserved id: 1 created" in troupe(node, "import", "all")
+            assert "tenant: 1 reserved id: 0 created, 1 unchanged" in troupe(node, "import", "all")
         with serving("target") as node:
             assert_reserved(node)
             troupe(node, "call", "tenant/never", "make")

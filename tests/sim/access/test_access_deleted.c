@@ -11,7 +11,7 @@ static struct troupe_kind org_kind, note_kind; /* a note is an org without roles
 enum { FOUND, CLOSE, LOOK, REFUSE, SEND, METHODS_N };
 enum { DAY_MS = 24 * 3600000 };
 
-static bool start_sets_timer;
+static bool start_sets_timer, send_casts;
 static unsigned refusals_n;
 
 static int org_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
@@ -25,14 +25,17 @@ static enum troupe_outcome org_info(struct troupe_ctx *ctx, void *state,
     return TROUPE_DURABLE;
 }
 
-/* `send` sends the method that is named by the org's own id to the org in the payload. */
+/* `send` sends the method that is named by the note's own id to the org in the payload. */
 static enum troupe_outcome org_call(struct troupe_ctx *ctx, void *state, size_t method,
                                     struct troupe_bytes payload)
 {
     refusals_n += method == REFUSE;
     if (method == REFUSE)
         return troupe_fail(ctx, TROUPE_NOT_FOUND, "no such org");
-    if (method == SEND)
+    if (method == SEND && send_casts)
+        TROUPE_ENSURE(ctx,
+                      troupe_cast(ctx, "org", payload, troupe_self_id_text(ctx), payload) == 0);
+    else if (method == SEND)
         TROUPE_ENSURE(ctx,
                       troupe_send(ctx, "org", payload, troupe_self_id_text(ctx), payload, 0) == 0);
     return method == CLOSE ? TROUPE_DELETE : method == LOOK ? TROUPE_UNCHANGED : TROUPE_DURABLE;
@@ -71,7 +74,7 @@ static void assert_reserved(const char *user, const char *id, const char *method
 static void send_to(const char *id, const char *method)
 {
     assert_int_equal(
-        testcluster_call(&t, 0, "org", method, "send", troupe_bytes_of(id), 0, 9000).status,
+        testcluster_call(&t, 0, "note", method, "send", troupe_bytes_of(id), 0, 9000).status,
         TROUPE_OK);
     testcluster_run(&t, 100);
 }
@@ -116,6 +119,9 @@ static void a_late_message_does_not_free_the_id(void **state)
     start_calm(1);
     ALLOWED("ann", "a", "close");
     send_to("a", "found");
+    send_casts = true;
+    send_to("a", "found");
+    send_casts = false;
     assert_reserved("eve", "a", "found");
     restart();
     assert_reserved("eve", "a", "found");
@@ -242,7 +248,7 @@ int main(void)
                                                {"close", "@user"},
                                                {"look", "@anybody"},
                                                {"send", "@anybody"}};
-    static const struct troupe_policy with_roles = {.roles = roles, .calls = rules, .calls_n = 4};
+    static const struct troupe_policy with_roles = {.roles = roles, .calls = rules, .calls_n = 3};
     static const struct troupe_policy without_roles = {.calls = rules, .calls_n = 4};
     org_kind = (struct troupe_kind){.name = "org",
                                     .methods = methods,

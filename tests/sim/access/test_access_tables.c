@@ -3,6 +3,7 @@
 
 static struct troupe_kind protected_leaf;
 #define STORIES_KINDS &protected_leaf
+#include "inventory.pb-c.h"
 #include "tests/sim/fixtures/keeper_stories.h"
 
 static int roles(struct troupe_ctx *ctx, const void *state)
@@ -60,6 +61,29 @@ static void only_a_deletion_reserves_an_id(void **state)
     }
 }
 
+static void an_export_does_not_reserve_what_was_given_back(void **state)
+{
+    begin(1, true, true);
+    set("1", "ann", 5);
+    assert_int_equal(call_as("ann", "1", "add"), TROUPE_OK);
+    t.caller = NULL;
+    assert_int_equal(move("1", TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES).status, TROUPE_OK);
+    assert_true(tables_keep("1"));
+    for (int deleted = 0; deleted < 2; deleted++) {
+        uint8_t packed[16];
+        Troupe__Rpc__ListRequest request = TROUPE__RPC__LIST_REQUEST__INIT;
+        request.deleted = deleted;
+        request.with_reserved = !deleted;
+        size_t len = troupe__rpc__list_request__pack(&request, packed);
+        struct testcluster_answer a =
+            testcluster_call(&t, 0, "$node", "self", "list", troupe_bytes(packed, len), 0, 5000);
+        assert_int_equal(a.status, TROUPE_OK);
+        Troupe__Rpc__List *list = troupe__rpc__list__unpack(NULL, a.payload.len, a.payload.data);
+        assert_int_equal(list->n_entities, deleted);
+        troupe__rpc__list__free_unpacked(list, NULL);
+    }
+}
+
 int main(void)
 {
     static const struct troupe_rule rules[] = {
@@ -68,6 +92,7 @@ int main(void)
         .roles = roles, .calls = rules, .calls_n = 4, .view = "owner"};
     const struct CMUnitTest tests[] = {STORY(a_denied_call_takes_nothing),
                                        STORY(only_a_deletion_reserves_an_id),
+                                       STORY(an_export_does_not_reserve_what_was_given_back),
                                        STORY(the_application_can_revoke_a_role)};
     protected_leaf = leaf_kind;
     protected_leaf.policy = &policy;

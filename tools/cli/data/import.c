@@ -351,8 +351,8 @@ static int run_file(struct import *im)
 
 /* ---- a folder ---- */
 
-/* Goes on after a kind of which some states were refused. The manifest lists reserved ids first,
- * because no child may appear while a stranger could take its parent's id. */
+/* Goes on after a kind of which some states were refused. Reserved ids come first, and a failure
+ * there stops the import, because whoever has taken such an id would get roles in the children. */
 static int run_kinds(const struct import *options, const struct manifest *manifest)
 {
     char path[PATH_MAX];
