@@ -71,6 +71,7 @@ bool kinds_method_types(const struct kinds *kinds, struct troupe_bytes kind,
         *response = &troupe__rpc__import__descriptor;
         break;
     case METHOD_PURGE:
+        *request = &troupe__rpc__purge_request__descriptor;
         *response = &troupe__rpc__purge__descriptor;
         break;
     case METHOD_VIEW:

@@ -38,5 +38,10 @@ static inline bool policy_is_declared(const struct kinds *kinds, struct troupe_b
 
 /* Returns whether other entities may inherit roles from those of this kind, which has a policy. */
 bool policy_may_be_parent(const struct kinds *kinds, const struct kind *k);
+/* Returns whether entities of the kind `child` may have a parent of that kind. */
+bool policy_may_inherit(const struct kind *child, const struct kind *parent);
+/* Returns whether a stranger may create an entity with a free id of this kind, and get roles in
+ * its children. */
+bool policy_is_claimable(const struct kinds *kinds, const struct kind *k);
 
 #endif

@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "node/kinds/kinds_impl.h"
+#include "node/kinds/policy.h"
 #include "node/kinds/policy_record.h"
 
 #define KEYS_PREFIX "$keys."
@@ -125,7 +126,7 @@ void protection__review(struct kinds *kinds)
 }
 
 /* A kind in C chooses its parent's kind at run time. */
-static bool may_inherit(const struct kind *child, const struct kind *parent)
+bool policy_may_inherit(const struct kind *child, const struct kind *parent)
 {
     if (child->worker == NULL)
         return child->def->policy != NULL && child->def->policy->roles != NULL;
@@ -137,8 +138,23 @@ bool policy_may_be_parent(const struct kinds *kinds, const struct kind *k)
     if (k->worker == NULL && k->def->policy->roles == NULL)
         return false;
     for (const struct kind *child = kinds->all; child < kinds->all + kinds->n; child++) {
-        if (may_inherit(child, k))
+        if (policy_may_inherit(child, k))
             return true;
     }
     return false;
+}
+
+static bool lets_strangers_write(const struct troupe_kind *def)
+{
+    for (size_t i = 0; i < def->methods_n; i++) {
+        if ((def->methods[i].flags & TROUPE_METHOD_READ) == 0 &&
+            rule_lists_any(policy_rule(def->policy, def->methods[i].name), "@user @anybody"))
+            return true;
+    }
+    return false;
+}
+
+bool policy_is_claimable(const struct kinds *kinds, const struct kind *k)
+{
+    return k->def->policy != NULL && policy_may_be_parent(kinds, k) && lets_strangers_write(k->def);
 }

@@ -7,6 +7,8 @@
 #include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/locks/locks.h"
+#include "node/kinds/policy_record.h"
+#include "proto/unpack.h"
 
 enum {
     PURGES_MAX = 8, /* under way */
@@ -278,12 +280,29 @@ static struct purge *free_purge(struct entities *es)
     return NULL;
 }
 
+static bool may_free_id(const struct entities *es, const struct message *m)
+{
+    ProtobufCMessage *request;
+    const struct kind *k = &es->kinds->all[m->kind];
+    bool lacks_policy = k->is_protected && k->def->policy == NULL; /* after a rollback */
+    return !(lacks_policy || policy_is_claimable(es->kinds, k)) ||
+           (unpack_message(m->request->arena, &troupe__rpc__purge_request__descriptor,
+                           message_payload(m), &request) == 0 &&
+            ((const Troupe__Rpc__PurgeRequest *)(const void *)request)->free_id);
+}
+
 /* Whether it is refused; or it will come again. */
 static bool must_wait(struct entities *es, struct message *m, struct entity *e)
 {
     uint64_t since_ms = (es->fx->now.mono_ns - es->doubt_ns) / NS_PER_MS;
     if (m->type != MESSAGE_REQUEST) {
         message_refuse(es->calls, m, TROUPE_PERMISSION_DENIED, "only operators can purge entities");
+        return true;
+    }
+    if (!may_free_id(es, m)) {
+        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                       "not purged: a stranger could create this entity again, and get roles in "
+                       "its children. Delete the children, then purge it with --free-id");
         return true;
     }
     if (es->doubt_ns != 0 && since_ms < DOUBT_MS) {

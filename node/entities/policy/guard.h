@@ -33,9 +33,6 @@ int guard__deny(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes p
 
 /* Returns whether the entity was deleted, and strangers must not create it again. */
 bool guard__is_reserved(const struct entities *es, const struct entity *e);
-/* Returns whether the kind's reserved ids also refuse calls from entities. A child's late message
- * would otherwise bring back its parent with a blank state, which a stranger could claim. */
-bool guard__reserves_from_entities(const struct kinds *kinds, const struct kind *k);
 /* Like rule_decide, but ignores @user and @anybody. */
 enum rule_verdict guard__decide_reserved(const char *rule, struct troupe_bytes caller,
                                          struct troupe_bytes id);

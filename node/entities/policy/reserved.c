@@ -24,21 +24,6 @@ bool guard__is_reserved(const struct entities *es, const struct entity *e)
     return deletion__is_deleted(e) && k->def->policy != NULL && gives_roles(es->kinds, k);
 }
 
-static bool lets_strangers_write(const struct troupe_kind *def)
-{
-    for (size_t i = 0; i < def->methods_n; i++) {
-        if ((def->methods[i].flags & TROUPE_METHOD_READ) == 0 &&
-            rule_lists_any(policy_rule(def->policy, def->methods[i].name), "@user @anybody"))
-            return true;
-    }
-    return false;
-}
-
-bool guard__reserves_from_entities(const struct kinds *kinds, const struct kind *k)
-{
-    return policy_may_be_parent(kinds, k) && lets_strangers_write(k->def);
-}
-
 enum rule_verdict guard__decide_reserved(const char *rule, struct troupe_bytes caller,
                                          struct troupe_bytes id)
 {

@@ -3,6 +3,7 @@
 
 #include "node/calls/origin.h"
 #include "node/entities/policy/guard.h"
+#include "node/kinds/policy_record.h"
 
 /* The calls inside a transaction are checked one by one, and $later continues an admitted call. */
 static bool is_exempt(const struct message *m)
@@ -59,7 +60,8 @@ enum rule_verdict guard__screen(const struct entities *es, const struct entity *
 {
     const struct kind *k = &es->kinds->all[e->kind];
     bool is_reserved = e->absent && guard__is_reserved(es, e);
-    if (is_reserved && is_call_from_entity(m) && guard__reserves_from_entities(es->kinds, k))
+    /* A child's late message would recreate its parent with a blank state. */
+    if (is_reserved && is_call_from_entity(m) && policy_is_claimable(es->kinds, k))
         return RULE_DENIES;
     return screen(k, m, is_reserved);
 }

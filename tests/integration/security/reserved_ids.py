@@ -1,4 +1,4 @@
-"""A deleted parent's ID stays reserved after calls from its children, and after an export.
+"""A deleted parent's ID stays reserved after calls from its children, purges and exports.
 
 reserved_ids.py BUILD
 """
@@ -65,6 +65,20 @@ class Note(Entity, access=Policy(parent=(Room, "room"), calls={"make": "@anybody
     def drop(self) -> None:
         self.delete()
 
+class Branch(Entity, access=Policy(parent=(Tenant, "tenant"), calls={"make": "@anybody"})):
+    tenant: str = ""
+
+    @durable
+    def make(self) -> None:
+        self.tenant = "live"
+
+class Aisle(Entity, access=Policy(parent=(Branch, "branch"), calls={"make": "@anybody"})):
+    branch: str = ""
+
+    @durable
+    def make(self) -> None:
+        self.branch = "1"
+
 class Relay(Entity):
     @durable
     async def run(self, how: str, kind: str, id: str, method: str) -> None:
@@ -111,6 +125,24 @@ def entities_can_recreate_other_kinds(node: str) -> None:
             relay(node, "ask", entity, method)
 
 
+def a_purge_needs_a_confirmation(node: str) -> None:
+    everywhere = ("--everywhere", "--store", "sqlite:source.db")
+    for options in (), everywhere:
+        assert "with --free-id" in troupe(node, "purge", "tenant/gone", "--yes", *options, code=1)
+    assert "with --free-id" in troupe(node, "call", "tenant/gone", "$purge", '{"free_id": false}', code=1)
+    assert_reserved(node)
+    for purge in (
+        ("purge", "tenant/gone", "--yes", "--free-id", *everywhere),
+        ("call", "tenant/gone", "$purge", '{"free_id": true}'),
+    ):
+        troupe(node, *purge)
+        for method in "make", "drop":
+            troupe(node, "call", "tenant/gone", method)
+    for entity in "room/2", "note/3":  # not claimable
+        relay(node, "ask", entity, "make")
+        troupe(node, "purge", entity, "--yes")
+
+
 def export(node: str) -> None:
     troupe(node, "call", "tenant/live", "make")
     troupe(node, "call", "note/2", "drop")  # has no children
@@ -123,6 +155,25 @@ def export(node: str) -> None:
     assert json.loads(Path("all/manifest.json").read_text())["format"] == 3
     assert "gone" not in troupe(node, "list", "tenant") + troupe(node, "export", "tenant")
     troupe(node, "reload", "--check", "--export", "all", "--worker", WORKER)
+    assert "use a newer troupe" in troupe(node, "call", "$node/self", "list", code=1)
+    troupe(node, "purge", "--tombstones", "--older", "90d", "--yes")
+    relay(node, "ask", "room/3", "make")
+    for entity in "branch/1", "aisle/1":
+        troupe(node, "call", entity, "make")
+    troupe(node, "export", "--all", "--fresh", "family")
+
+
+def parents_are_imported_first(node: str) -> None:
+    for selection in ("room", "family"), ("family", "--skip", "tenant", "--skip", "branch", "--skip", "aisle"):
+        assert "room needs its parent kind tenant" in troupe(node, "import", *selection, code=2)
+    for _ in range(2):  # gives it another state
+        troupe(node, "call", "tenant/live", "make")
+    assert "inherit roles from its rejected" in troupe(node, "import", "family", code=1)
+    for kind in "room", "branch":
+        assert '"state"' not in troupe(node, "export", kind)
+    results = map(json.loads, troupe(node, "import", "family", "--replace", "--json").splitlines())
+    assert [each["kind"] for each in results if "reserved" not in each][:3] == ["tenant", "branch", "aisle"]
+    troupe(node, "import", "tenant", "family")
 
 
 def a_taken_id_stops_the_import(node: str) -> None:
@@ -131,7 +182,7 @@ def a_taken_id_stops_the_import(node: str) -> None:
     assert "No states were imported" in troupe(node, "import", "all", "--replace", code=1)
     assert '"state"' not in troupe(node, "export", "note")
     assert "gone" in troupe(node, "list", "tenant")
-    troupe(node, "purge", "tenant/gone", "--yes")
+    troupe(node, "purge", "tenant/gone", "--yes", "--free-id")
 
 
 def damage_is_refused(node: str) -> None:
@@ -156,7 +207,10 @@ def main() -> None:
         with serving("source") as node:
             entities_cannot_recreate_an_open_parent(node)
             entities_can_recreate_other_kinds(node)
+            a_purge_needs_a_confirmation(node)
             export(node)
+        with serving("other") as node:
+            parents_are_imported_first(node)
         with serving("target") as node:
             assert "room: 1 reserved id: 1 created" in troupe(node, "import", "room", "all")
             a_taken_id_stops_the_import(node)

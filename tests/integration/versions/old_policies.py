@@ -107,6 +107,8 @@ def check(old_programs: Path) -> None:
             wait("the old node stands aside", lambda: "$access.doc" in troupe(old, "root", "status"))
             the_owner_decides(old, new, doc)
             assert partitions(new)["late"] == (0, 0)
+            assert "export from node new" in troupe(old, "root", "export", "--all", "all")
+            subprocess.run(command(new, "root", "export", "--all", "all"), timeout=DEADLINE_S, check=True)
     with start(old_programs, "refusing", "protected.py") as node:
         node.release()
         wait("the worker is refused", lambda: "the policy of Doc needs the node feature" in node.read_log())
@@ -120,12 +122,16 @@ def downgrade(old_programs: Path) -> None:
         troupe(new, "root", "call", "doc/kept", "notify")
         wait("a row has only a receipt", lambda: "NOT_FOUND" in troupe(new, "root", "outbox", "doc/kept"))
     with start(NEW, "new", "unprotected.py").serving() as new:
+        assert "with --free-id" in troupe(new, "root", "purge", "doc/kept", "--yes")
         for entry in "$access.doc", "$keys.doc":
             subprocess.run(command(new, "root", "kinds", "forget", entry, "--yes"), timeout=DEADLINE_S, check=True)
     with start(old_programs, "old", "unprotected.py").serving() as old:
         assert "classified" in troupe(old, "bob", "get", "doc/kept")
         assert "NOT_FOUND" in troupe(old, "bob", "get", "doc/never")
         assert "classified" in troupe(old, "bob", "call", "doc/never", "edit")
+        Path("reserved").write_text('{"kind": "doc", "id": "gone", "reserved": true}\n')
+        assert "1 rejected" in troupe(old, "root", "import", "reserved")
+        assert "NOT_FOUND" in troupe(old, "bob", "get", "doc/gone")
 
 
 def main() -> None:

@@ -79,6 +79,17 @@ static void send_to(const char *id, const char *method)
     testcluster_run(&t, 100);
 }
 
+static int purge(const char *id, bool free_id)
+{
+    uint8_t packed[8];
+    Troupe__Rpc__PurgeRequest request = TROUPE__RPC__PURGE_REQUEST__INIT;
+    request.free_id = free_id;
+    size_t len = troupe__rpc__purge_request__pack(&request, packed);
+    sign_in(NULL);
+    return (int)testcluster_call(&t, 0, "org", id, "$purge", troupe_bytes(packed, len), 0, 9000)
+        .status;
+}
+
 static void restart(void)
 {
     testcluster_crash(&t, 0);
@@ -98,7 +109,9 @@ static void a_stranger_cannot_reuse_the_id_until_a_purge(void **state)
     send_to("a", "refuse"); /* writes the row again */
     restart();
     assert_reserved("eve", "a", "found");
-    ALLOWED(NULL, "a", "$purge");
+    assert_int_equal(purge("a", false), TROUPE_FAILED_PRECONDITION);
+    assert_reserved("eve", "a", "found");
+    assert_int_equal(purge("a", true), TROUPE_OK);
     ALLOWED("eve", "a", "found");
     ALLOWED("eve", "a", "close");
     assert_reserved("ann", "a", "found");

@@ -81,14 +81,16 @@ static struct manifest_kind *open_file(struct export *x, bool is_reserved, FILE 
 }
 
 /* Returns `rc`, or the exit code for a failed write. */
-static int close_file(struct export *x, FILE **file, int rc)
+static int close_file(struct export *x, bool is_reserved, FILE **file, int rc)
 {
+    char path[PATH_MAX];
     if (*file == NULL)
         return rc;
+    manifest_path(&x->manifest, manifest_find(&x->manifest, x->kind, is_reserved), path);
     bool failed = ferror(*file) != 0;
     failed |= fclose(*file) != 0;
     *file = NULL;
-    return failed ? fail(x->manifest.folder, strerror(errno)) : rc;
+    return failed ? fail(path, strerror(errno)) : rc;
 }
 
 static bool put_reserved(struct export *x, ProtobufCBinaryData id)
@@ -124,8 +126,8 @@ static int write_kind(struct export *x, Troupe__Rpc__ListedEntity *const *listed
     if (name_check_kind(troupe_bytes_of(x->kind), &why) != 0) /* becomes part of a path */
         return view_refuse(TROUPE_INTERNAL, why, x->all.common->json);
     int rc = export_fetch(&x->all, listed, n, x, put);
-    rc = close_file(x, &x->writer.file, rc != EXIT_OK ? rc : x->writer.rc);
-    return close_file(x, &x->reserved, rc);
+    rc = close_file(x, false, &x->writer.file, rc != EXIT_OK ? rc : x->writer.rc);
+    return close_file(x, true, &x->reserved, rc);
 }
 
 static int by_kind_and_id(const void *a, const void *b)
@@ -149,6 +151,9 @@ static int write_page(struct export *x, Troupe__Rpc__List *page)
             to++;
         rc = write_kind(x, all + from, to - from);
     }
+    for (size_t i = 0; rc == EXIT_OK && i < page->n_parents; i++)
+        if (!manifest_add_parent(&x->manifest, page->parents[i]->child, page->parents[i]->parent))
+            rc = fail(x->manifest.folder, strerror(ENOMEM));
     return rc;
 }
 
@@ -249,11 +254,31 @@ static void tell(struct export *x)
         printf("  %s\n", left_out[i]);
 }
 
-static int by_import_order(const void *a, const void *b)
+/* A node that lacks a policy does not know which ids it reserves. Returns the exit code. */
+static int check_policies(const struct inventory *all)
 {
-    const struct manifest_kind *x = a, *y = b;
-    return x->is_reserved != y->is_reserved ? y->is_reserved - x->is_reserved
-                                            : strcmp(x->kind, y->kind);
+    static const char prefix[] = "$access.";
+    char why[CSV_WHY_BYTES] = "";
+    struct view view;
+    view_ask(all->client, VIEW_KINDS, all->common->timeout_ms, &view);
+    for (size_t i = 0; view.kinds != NULL && i < view.kinds->n_kinds; i++) {
+        const Troupe__Rpc__Kind *k = view.kinds->kinds[i];
+        if (strncmp(k->name, prefix, sizeof prefix - 1) != 0)
+            continue;
+        for (size_t n = 1; n < k->n_nodes; n++) /* the first node is the one that answered */
+            if (k->nodes[n]->has && !k->nodes[0]->has)
+                csv_refuse(why,
+                           "node %s lacks the policy of %s, and may omit reserved ids: export from "
+                           "node %s",
+                           view.kinds->node, k->name + sizeof prefix - 1, k->nodes[n]->node);
+    }
+    int rc = EXIT_OK;
+    if (view.code != TROUPE_OK && !view.answered)
+        rc = view_show_error(&view, all->common->json, stdout, stderr);
+    else if (why[0] != '\0')
+        rc = view_refuse(TROUPE_FAILED_PRECONDITION, why, all->common->json);
+    view_close(&view);
+    return rc;
 }
 
 int export_all(struct connection *connection, const char *folder, bool fresh)
@@ -270,13 +295,13 @@ int export_all(struct connection *connection, const char *folder, bool fresh)
                        .manifest.folder = folder,
                        .fresh = fresh};
     int rc = make_folder(folder);
+    if (rc == EXIT_OK)
+        rc = check_policies(&x.all);
     if (rc != EXIT_OK)
         return rc;
     if (fresh && !fresh_save(x.all.client, x.all.common->timeout_ms, &view))
         return view_show_error(&view, x.all.common->json, stdout, stderr);
     rc = finish_pending(&x, walk(&x));
-    if (x.manifest.kinds_n > 0)
-        qsort(x.manifest.kinds, x.manifest.kinds_n, sizeof *x.manifest.kinds, by_import_order);
     if (rc == EXIT_OK && !manifest_write(&x.manifest, why))
         rc = fail(folder, why);
     if (rc == EXIT_OK)

@@ -351,8 +351,8 @@ static int run_file(struct import *im)
 
 /* ---- a folder ---- */
 
-/* Goes on after a kind of which some states were refused. Reserved ids come first, and a failure
- * there stops the import, because whoever has taken such an id would get roles in the children. */
+/* A rejected state does not stop the import, unless it is a claimable parent's or a reserved id.
+ * A stranger who took that id would get roles in the children. */
 static int run_kinds(const struct import *options, const struct manifest *manifest)
 {
     char path[PATH_MAX];
@@ -371,6 +371,14 @@ static int run_kinds(const struct import *options, const struct manifest *manife
             fprintf(stderr, "No states were imported, because ids of %s could not be reserved.\n",
                     im.kind);
             return worst == EXIT_OK ? EXIT_ANSWERED : worst;
+        }
+        bool lacks_parents = rc == EXIT_ANSWERED && manifest_is_parent(manifest, im.kind);
+        if (lacks_parents && !im.stopped && i + 1 < manifest->kinds_n) {
+            fprintf(stderr,
+                    "The kinds after %s were not imported, because they may inherit roles from its "
+                    "rejected entities.\n",
+                    im.kind);
+            return worst;
         }
         if ((im.stopped || rc > EXIT_ANSWERED) && i + 1 < manifest->kinds_n) {
             fprintf(stderr, "The kinds after %s were not imported: import the directory again.\n",

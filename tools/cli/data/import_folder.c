@@ -28,14 +28,18 @@ static bool would_empty(const struct import_folder *f, const char *path)
            a.st_dev == b.st_dev && a.st_ino == b.st_ino;
 }
 
+static bool is_exported(const struct manifest *m, const char *kind)
+{
+    return manifest_find(m, kind, false) != NULL || manifest_find(m, kind, true) != NULL;
+}
+
 static bool check_options(const struct import_folder *f, char why[CSV_WHY_BYTES])
 {
     char path[PATH_MAX];
     const struct manifest *m = &f->manifest;
     for (size_t i = 0; i <= f->skips->n; i++) {
         const char *kind = i < f->skips->n ? f->skips->all[i] : f->kind;
-        if (kind != NULL && manifest_find(m, kind, false) == NULL &&
-            manifest_find(m, kind, true) == NULL)
+        if (kind != NULL && !is_exported(m, kind))
             return csv_refuse(why, "the export has no kind %.80s", kind);
     }
     snprintf(path, sizeof path, "%s/manifest.json", m->folder);
@@ -44,6 +48,25 @@ static bool check_options(const struct import_folder *f, char why[CSV_WHY_BYTES]
         empties |= would_empty(f, manifest_path(m, &m->kinds[i], path));
     return !empties ||
            csv_refuse(why, "--errors would overwrite a file of the export: choose another path");
+}
+
+static bool check_parents(const struct import_folder *f, char why[CSV_WHY_BYTES])
+{
+    const struct manifest *m = &f->manifest;
+    for (size_t i = 0; i < m->kinds_n; i++) {
+        const char *kind = m->kinds[i].kind, *parent;
+        if (m->kinds[i].is_reserved || !is_wanted(f, kind))
+            continue;
+        for (size_t k = 0; (parent = manifest_parent(m, kind, k)) != NULL; k++)
+            if (is_exported(m, parent) && !is_wanted(f, parent))
+                return csv_refuse(
+                    why,
+                    "%s needs its parent kind %s, whose ids a stranger could otherwise "
+                    "claim. Import both, or pass the path of %s.jsonl if the cluster "
+                    "already has the parents",
+                    kind, parent, kind);
+    }
+    return true;
 }
 
 static int check_files(struct import_folder *f)
@@ -92,7 +115,7 @@ static int check_kinds(struct connection *connection, void *data)
 int import_folder_check(struct import_folder *f, const struct usage *usage)
 {
     char why[CSV_WHY_BYTES];
-    if (!manifest_read(&f->manifest, why) || !check_options(f, why))
+    if (!manifest_read(&f->manifest, why) || !check_options(f, why) || !check_parents(f, why))
         return refuse(f, why);
     int rc = check_files(f);
     return rc != EXIT_OK ? rc : command_connect(usage, check_kinds, f);

@@ -23,6 +23,7 @@ enum { FORMAT_STATES = 1, FORMAT_ENTRIES = 2, FORMAT_RESERVED = 3, CHUNK_BYTES =
 void manifest_close(struct manifest *m)
 {
     free(m->kinds);
+    json_decref(m->parents);
 }
 
 struct manifest_kind *manifest_find(const struct manifest *m, const char *kind, bool is_reserved)
@@ -43,6 +44,30 @@ struct manifest_kind *manifest_add(struct manifest *m, const char *kind, bool is
     *k = (struct manifest_kind){.is_reserved = is_reserved};
     snprintf(k->kind, sizeof k->kind, "%s", kind);
     return k;
+}
+
+bool manifest_add_parent(struct manifest *m, const char *child, const char *parent)
+{
+    if (m->parents == NULL)
+        m->parents = json_object();
+    if (json_object_get(m->parents, child) == NULL)
+        json_object_set_new(m->parents, child, json_array());
+    return json_array_append_new(json_object_get(m->parents, child), json_string(parent)) == 0;
+}
+
+const char *manifest_parent(const struct manifest *m, const char *kind, size_t index)
+{
+    return json_string_value(json_array_get(json_object_get(m->parents, kind), index));
+}
+
+bool manifest_is_parent(const struct manifest *m, const char *kind)
+{
+    const char *parent;
+    for (size_t i = 0; i < m->kinds_n; i++)
+        for (size_t k = 0; (parent = manifest_parent(m, m->kinds[i].kind, k)) != NULL; k++)
+            if (strcmp(parent, kind) == 0)
+                return true;
+    return false;
 }
 
 uint64_t manifest_entities(const struct manifest *m)
@@ -125,6 +150,33 @@ bool manifest_verify(const struct manifest *m, const struct manifest_kind *k,
 
 /* ---- writing ---- */
 
+/* Reserved ids come first, then claimable parents from the root down, then all other kinds. */
+static unsigned rank_of(const struct manifest *m, const struct manifest_kind *k)
+{
+    unsigned depth = 0;
+    if (k->is_reserved)
+        return 0;
+    if (!manifest_is_parent(m, k->kind))
+        return UINT_MAX;
+    for (const char *kind = k->kind; kind != NULL && depth < m->kinds_n; depth++)
+        kind = manifest_parent(m, kind, 0);
+    return depth;
+}
+
+static int by_rank(const void *a, const void *b)
+{
+    const struct manifest_kind *x = a, *y = b;
+    return x->rank == y->rank ? strcmp(x->kind, y->kind) : x->rank < y->rank ? -1 : 1;
+}
+
+static void sort_files(struct manifest *m)
+{
+    for (size_t i = 0; i < m->kinds_n; i++)
+        m->kinds[i].rank = rank_of(m, &m->kinds[i]);
+    if (m->kinds_n > 0)
+        qsort(m->kinds, m->kinds_n, sizeof *m->kinds, by_rank);
+}
+
 static char *text_of(const struct manifest *m)
 {
     char time[DURATION_TEXT_BYTES];
@@ -139,9 +191,9 @@ static char *text_of(const struct manifest *m)
                                                "entities", (json_int_t)k->entities, "entries",
                                                entries, "sha256", k->sha256));
     }
-    json_t *all =
-        json_pack("{s:i, s:s, s:I, s:o}", "format", format, "at", duration_date(wall_ms(), time),
-                  "entities", (json_int_t)manifest_entities(m), "kinds", kinds);
+    json_t *all = json_pack(
+        "{s:i, s:s, s:I, s:o, s:O*}", "format", format, "at", duration_date(wall_ms(), time),
+        "entities", (json_int_t)manifest_entities(m), "kinds", kinds, "parents", m->parents);
     char *text = json_dumps(all, JSON_INDENT(2));
     json_decref(all);
     return text;
@@ -151,6 +203,7 @@ bool manifest_write(struct manifest *m, char why[CSV_WHY_BYTES])
 {
     char path[PATH_MAX], draft[PATH_MAX];
     struct measure is;
+    sort_files(m);
     for (size_t i = 0; i < m->kinds_n; i++) {
         if (!measure(m, &m->kinds[i], true, &is, why))
             return false;
@@ -206,6 +259,7 @@ static bool take_all(struct manifest *m, json_t *all, char why[CSV_WHY_BYTES])
         return csv_refuse(why, "this export is from a later version: import it with that version");
     if (format < FORMAT_STATES || !json_is_array(kinds) || !json_is_integer(entities))
         return csv_refuse(why, MANIFEST " was not written by `troupe export --all`");
+    m->parents = json_incref(json_object_get(all, "parents"));
     for (size_t i = 0; i < json_array_size(kinds); i++)
         if (!take_kind(m, json_array_get(kinds, i), why))
             return false;

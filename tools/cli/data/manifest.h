@@ -1,6 +1,6 @@
 /* The folder of `troupe export --all`: KIND.jsonl for each kind, and manifest.json, which is
  * written last and says what the files have. KIND.reserved.ndjson has the ids of deleted parents,
- * and its own entry in "kinds", with "reserved": true.
+ * and its own entry in "kinds", with "reserved": true. The files are listed in import order.
  *
  *   {"format": 1, "entities": 2, "kinds": [{"kind": "user", "entities": 2, "sha256": "9f…"}]} */
 #ifndef TROUPE_TOOLS_CLI_DATA_MANIFEST_H
@@ -17,6 +17,7 @@ struct manifest_kind {
     char kind[INVENTORY_KIND_BYTES];
     bool is_reserved;           /* the file has reserved ids instead of states */
     uint64_t entities, entries; /* each has one line */
+    unsigned rank;              /* files with a lower rank are imported first; only for writing */
     char sha256[MANIFEST_SUM_BYTES];
 };
 
@@ -25,6 +26,7 @@ struct manifest {
     const char *folder;
     struct manifest_kind *kinds;
     size_t kinds_n;
+    json_t *parents; /* the claimable parents of each kind: {"gig": ["org"]}; may be NULL */
 };
 
 /* Returns what the file's `entities` counts, for messages. */
@@ -39,13 +41,20 @@ struct manifest_kind *manifest_find(const struct manifest *manifest, const char 
                                     bool is_reserved);
 /* Adds an entry, and may move the others. NULL: out of memory. */
 struct manifest_kind *manifest_add(struct manifest *manifest, const char *kind, bool is_reserved);
+/* Records that `child` may inherit roles from the claimable kind `parent`. Returns false if out of
+ * memory. */
+bool manifest_add_parent(struct manifest *manifest, const char *child, const char *parent);
+/* Returns the kind's claimable parent at that index, or NULL after the last. */
+const char *manifest_parent(const struct manifest *manifest, const char *kind, size_t index);
+/* Returns whether the kind is a claimable parent. */
+bool manifest_is_parent(const struct manifest *manifest, const char *kind);
 /* Returns the number of states. */
 uint64_t manifest_entities(const struct manifest *manifest);
 /* Returns the path of a kind's file, in `path`. */
 const char *manifest_path(const struct manifest *manifest, const struct manifest_kind *kind,
                           char path[PATH_MAX]);
 
-/* Syncs and sums the files, then writes the manifest. False with why. */
+/* Sorts, syncs and sums the files, then writes the manifest. False with why. */
 bool manifest_write(struct manifest *manifest, char why[CSV_WHY_BYTES]);
 /* Reads the manifest. False with why. */
 bool manifest_read(struct manifest *manifest, char why[CSV_WHY_BYTES]);

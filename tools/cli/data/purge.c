@@ -117,9 +117,14 @@ int purge_write_record(const struct purge_order *p, struct troupe_client *client
 static int purge_entity(struct connection *connection, void *data)
 {
     const struct purge_order *p = data;
+    uint8_t packed[sizeof(Troupe__Rpc__PurgeRequest)];
+    Troupe__Rpc__PurgeRequest request = TROUPE__RPC__PURGE_REQUEST__INIT;
+    request.free_id = p->free_id;
+    size_t len = troupe__rpc__purge_request__pack(&request, packed);
     const struct call_args args = {.kind = troupe_bytes_of(p->entry.kind),
                                    .id = troupe_bytes_of(p->entry.id),
-                                   .method = troupe_bytes_of("$purge")};
+                                   .method = troupe_bytes_of("$purge"),
+                                   .payload = troupe_bytes(packed, len)};
     int rc = p->record == NULL ? EXIT_OK : purge_write_record(p, connection->client);
     if (rc != EXIT_OK)
         return rc;
@@ -236,6 +241,8 @@ static int check_order(struct purge_order *p, int entities_n)
         return usage_error("purge", "--everywhere and --record require KIND/ID");
     if ((p->store != NULL || p->cluster != NULL) && !p->entry.everywhere && p->again == NULL)
         return usage_error("purge", "--store and --cluster require --everywhere or --again");
+    if (p->free_id && p->tombstones)
+        return usage_error("purge", "--free-id requires KIND/ID or --again");
     if (p->newer && p->again == NULL)
         return usage_error("purge", "--newer requires --again");
     if (p->record != NULL && strcmp(p->record, "-") == 0)
@@ -255,6 +262,9 @@ int purge_parse(struct purge_order *p, int argc, char **argv)
         FLAG_OPTION("yes", &p->yes, "skip the confirmation; required without a terminal"),
         FLAG_OPTION("everywhere", &p->entry.everywhere,
                     "first remove references to it from other entities"),
+        FLAG_OPTION("free-id", &p->free_id,
+                    "purge a parent whose id a stranger could claim;\n"
+                    "delete its children first"),
         TEXT_OPTION("record", &p->record, "FILE",
                     "append its name to FILE and sync it before purging"),
         TEXT_OPTION("again", &p->again, "FILE", "repeat all purges in a --record file"),

@@ -6,7 +6,7 @@
 
 struct purge_order {
     struct common common;
-    bool yes, tombstones, newer;
+    bool yes, tombstones, newer, free_id;
     const char *older, *record, *again, *store, *cluster;
     uint64_t older_ms;
     const char *entity; /* as it was typed; NULL: none */

@@ -228,7 +228,9 @@ bool forget__purge(struct forget *f, struct forget_subject *s)
     const char *kind = s->entry->kind, *id = s->entry->id;
     const struct refers_map *m = refers_map_of(&f->refers, kind);
     bool kept = false;
-    const struct troupe_call_result *r = call(f, kind, id, "$purge", NULL);
+    Troupe__Rpc__PurgeRequest request = TROUPE__RPC__PURGE_REQUEST__INIT;
+    request.free_id = f->order.free_id;
+    const struct troupe_call_result *r = call(f, kind, id, "$purge", &request.base);
     if (r == NULL || (r->status == TROUPE_FAILED_PRECONDITION &&
                       !refers_is_kept_by_tables(&f->refers, m, id, &kept)))
         return false;
@@ -237,7 +239,7 @@ bool forget__purge(struct forget *f, struct forget_subject *s)
         s->purged = outcome == TROUPE__RPC__KEEPER__OUTCOME__NO_ROWS;
         if (outcome < 0 || s->purged)
             return s->purged || json_object_size(s->pending) > 0;
-        if ((r = call(f, kind, id, "$purge", NULL)) == NULL)
+        if ((r = call(f, kind, id, "$purge", &request.base)) == NULL)
             return false;
     }
     if (r->status == TROUPE_OK)
