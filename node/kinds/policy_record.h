@@ -36,6 +36,13 @@ static inline bool policy_is_declared(const struct kinds *kinds, struct troupe_b
            kinds_has_somebody(kinds, policy_record_name(kind, room));
 }
 
+/* Returns whether the kind's code lacks its recorded policy, as after a rollback. The functions
+ * below then assume the worst of that policy. */
+static inline bool policy_is_lost(const struct kind *k)
+{
+    return k->is_protected && k->def->policy == NULL && !k->removed;
+}
+
 /* Returns whether other entities may inherit roles from those of this kind, which has a policy. */
 bool policy_may_be_parent(const struct kinds *kinds, const struct kind *k);
 /* Returns whether entities of the kind `child` may have a parent of that kind. */

@@ -115,7 +115,7 @@ void protection__review(struct kinds *kinds)
                                  ? keys == KEYS_BOUND
                                  : k->is_policy_recorded;
         kinds->has_had_policy |= k->is_protected;
-        bool lacks_policy = k->is_protected && k->def->policy == NULL && !k->removed;
+        bool lacks_policy = policy_is_lost(k);
         if (lacks_policy && !k->lack_of_policy_logged)
             log_add(kinds->fx, RUNTIME_ERROR,
                     "refusing the clients of a kind whose policy was removed. Restore the policy, "
@@ -128,6 +128,8 @@ void protection__review(struct kinds *kinds)
 /* A kind in C chooses its parent's kind at run time. */
 bool policy_may_inherit(const struct kind *child, const struct kind *parent)
 {
+    if (policy_is_lost(child))
+        return true;
     if (child->worker == NULL)
         return child->def->policy != NULL && child->def->policy->roles != NULL;
     return child->worker->parent != NULL && strcmp(child->worker->parent, parent->def->name) == 0;
@@ -156,5 +158,7 @@ static bool lets_strangers_write(const struct troupe_kind *def)
 
 bool policy_is_claimable(const struct kinds *kinds, const struct kind *k)
 {
-    return k->def->policy != NULL && policy_may_be_parent(kinds, k) && lets_strangers_write(k->def);
+    if (k->def->policy == NULL)
+        return policy_is_lost(k);
+    return policy_may_be_parent(kinds, k) && lets_strangers_write(k->def);
 }

@@ -283,9 +283,7 @@ static struct purge *free_purge(struct entities *es)
 static bool may_free_id(const struct entities *es, const struct message *m)
 {
     ProtobufCMessage *request;
-    const struct kind *k = &es->kinds->all[m->kind];
-    bool lacks_policy = k->is_protected && k->def->policy == NULL; /* after a rollback */
-    return !(lacks_policy || policy_is_claimable(es->kinds, k)) ||
+    return !policy_is_claimable(es->kinds, &es->kinds->all[m->kind]) ||
            (unpack_message(m->request->arena, &troupe__rpc__purge_request__descriptor,
                            message_payload(m), &request) == 0 &&
             ((const Troupe__Rpc__PurgeRequest *)(const void *)request)->free_id);
@@ -300,9 +298,10 @@ static bool must_wait(struct entities *es, struct message *m, struct entity *e)
         return true;
     }
     if (!may_free_id(es, m)) {
-        message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
-                       "not purged: a stranger could create this entity again, and get roles in "
-                       "its children. Delete the children, then purge it with --free-id");
+        message_decline(
+            es->calls, m, TROUPE_FAILED_PRECONDITION,
+            "not purged: a stranger could claim this id, and get roles in any children. "
+            "Delete them, then purge it with --free-id or {\"free_id\": true}");
         return true;
     }
     if (es->doubt_ns != 0 && since_ms < DOUBT_MS) {

@@ -21,7 +21,8 @@ static bool gives_roles(const struct kinds *kinds, const struct kind *k)
 bool guard__is_reserved(const struct entities *es, const struct entity *e)
 {
     const struct kind *k = &es->kinds->all[e->kind];
-    return deletion__is_deleted(e) && k->def->policy != NULL && gives_roles(es->kinds, k);
+    return deletion__is_deleted(e) &&
+           (k->def->policy == NULL ? policy_is_lost(k) : gives_roles(es->kinds, k));
 }
 
 enum rule_verdict guard__decide_reserved(const char *rule, struct troupe_bytes caller,

@@ -8,6 +8,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -127,17 +128,19 @@ def entities_can_recreate_other_kinds(node: str) -> None:
 
 def a_purge_needs_a_confirmation(node: str) -> None:
     everywhere = ("--everywhere", "--store", "sqlite:source.db")
-    for options in (), everywhere:
-        assert "with --free-id" in troupe(node, "purge", "tenant/gone", "--yes", *options, code=1)
+    assert "with --free-id" in troupe(node, "purge", "tenant/gone", "--yes", code=1)
+    for options in everywhere, ("--record", "record"), ("--record", "record", *everywhere):
+        assert "nothing was removed: a stranger" in troupe(node, "purge", "tenant/gone", "--yes", *options, code=1)
+    assert not Path("record").exists()
     assert "with --free-id" in troupe(node, "call", "tenant/gone", "$purge", '{"free_id": false}', code=1)
     assert_reserved(node)
     for purge in (
-        ("purge", "tenant/gone", "--yes", "--free-id", *everywhere),
-        ("call", "tenant/gone", "$purge", '{"free_id": true}'),
+        ("purge", "tenant/freed", "--yes", "--free-id", *everywhere),
+        ("call", "tenant/freed", "$purge", '{"free_id": true}'),
     ):
-        troupe(node, *purge)
         for method in "make", "drop":
-            troupe(node, "call", "tenant/gone", method)
+            troupe(node, "call", "tenant/freed", method)
+        troupe(node, *purge)
     for entity in "room/2", "note/3":  # not claimable
         relay(node, "ask", entity, "make")
         troupe(node, "purge", entity, "--yes")
@@ -163,6 +166,18 @@ def export(node: str) -> None:
     troupe(node, "export", "--all", "--fresh", "family")
 
 
+def a_rollback_keeps_the_id(pattern: str, folder: str) -> None:
+    """Remove the policies that start with the pattern."""
+    Path("app.py").write_text(re.sub(rf", access=Policy\({pattern}.*:", "):", APP))
+    with serving("source") as node:
+        assert "with --free-id" in troupe(node, "purge", "tenant/gone", "--yes", code=1)
+        said = relay(node, "ask", "tenant/gone", "make", code=1)
+        assert "its ID is reserved" in said, said
+        assert json.loads(troupe(node, "export", "--all", folder, "--json"))["reserved"]["tenant"] == 1
+        assert "needs its parent" in troupe(node, "import", folder, "--skip", "tenant", code=2)
+    Path("app.py").write_text(APP)
+
+
 def parents_are_imported_first(node: str) -> None:
     for selection in ("room", "family"), ("family", "--skip", "tenant", "--skip", "branch", "--skip", "aisle"):
         assert "room needs its parent kind tenant" in troupe(node, "import", *selection, code=2)
@@ -174,6 +189,10 @@ def parents_are_imported_first(node: str) -> None:
     results = map(json.loads, troupe(node, "import", "family", "--replace", "--json").splitlines())
     assert [each["kind"] for each in results if "reserved" not in each][:3] == ["tenant", "branch", "aisle"]
     troupe(node, "import", "tenant", "family")
+    path = Path("family/manifest.json")
+    for parents in None, {"room": "tenant"}, {"room": [1, "tenant"]}:
+        path.write_text(json.dumps({**json.loads(path.read_text()), "parents": parents}))
+        assert "is damaged" in troupe(node, "import", "room", "family", code=2)
 
 
 def a_taken_id_stops_the_import(node: str) -> None:
@@ -209,6 +228,8 @@ def main() -> None:
             entities_can_recreate_other_kinds(node)
             a_purge_needs_a_confirmation(node)
             export(node)
+        a_rollback_keeps_the_id("parent", "without-child-policies")
+        a_rollback_keeps_the_id("", "without-policies")
         with serving("other") as node:
             parents_are_imported_first(node)
         with serving("target") as node:

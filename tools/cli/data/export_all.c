@@ -254,7 +254,8 @@ static void tell(struct export *x)
         printf("  %s\n", left_out[i]);
 }
 
-/* A node that lacks a policy does not know which ids it reserves. Returns the exit code. */
+/* A node from before policies does not know reserved ids. Only such a node lists the cluster's
+ * "$access.KIND" entries as kinds. Returns the exit code. */
 static int check_policies(const struct inventory *all)
 {
     static const char prefix[] = "$access.";

@@ -374,10 +374,11 @@ static int run_kinds(const struct import *options, const struct manifest *manife
         }
         bool lacks_parents = rc == EXIT_ANSWERED && manifest_is_parent(manifest, im.kind);
         if (lacks_parents && !im.stopped && i + 1 < manifest->kinds_n) {
-            fprintf(stderr,
-                    "The kinds after %s were not imported, because they may inherit roles from its "
-                    "rejected entities.\n",
-                    im.kind);
+            fprintf(
+                stderr,
+                "The kinds after %s were not imported, because they may inherit roles from its "
+                "rejected entities. Check those, then use --replace or pass each file's path.\n",
+                im.kind);
             return worst;
         }
         if ((im.stopped || rc > EXIT_ANSWERED) && i + 1 < manifest->kinds_n) {

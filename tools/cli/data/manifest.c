@@ -251,6 +251,20 @@ static bool take_kind(struct manifest *m, json_t *entry, char why[CSV_WHY_BYTES]
     return true;
 }
 
+static bool are_valid_parents(json_t *parents)
+{
+    for (void *at = json_object_iter(parents); at != NULL;
+         at = json_object_iter_next(parents, at)) {
+        const json_t *kinds = json_object_iter_value(at);
+        if (!json_is_array(kinds))
+            return false;
+        for (size_t i = 0; i < json_array_size(kinds); i++)
+            if (json_string_value(json_array_get(kinds, i)) == NULL)
+                return false;
+    }
+    return parents == NULL || json_is_object(parents);
+}
+
 static bool take_all(struct manifest *m, json_t *all, char why[CSV_WHY_BYTES])
 {
     json_t *kinds = json_object_get(all, "kinds"), *entities = json_object_get(all, "entities");
@@ -260,6 +274,8 @@ static bool take_all(struct manifest *m, json_t *all, char why[CSV_WHY_BYTES])
     if (format < FORMAT_STATES || !json_is_array(kinds) || !json_is_integer(entities))
         return csv_refuse(why, MANIFEST " was not written by `troupe export --all`");
     m->parents = json_incref(json_object_get(all, "parents"));
+    if (!are_valid_parents(m->parents))
+        return csv_refuse(why, MANIFEST " is damaged: \"parents\" must have a list for each kind");
     for (size_t i = 0; i < json_array_size(kinds); i++)
         if (!take_kind(m, json_array_get(kinds, i), why))
             return false;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/name.h"
+#include "proto/pack.h"
 #include "tools/cli/common/output.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000, DAY_MS = 86400000, DAYS_MAX = 36500, QUESTION_BYTES = 2048 };
@@ -95,6 +96,30 @@ static int tell(const struct purge_order *p, const char *entity, const struct tr
     return nothing ? EXIT_ANSWERED : EXIT_OK;
 }
 
+int purge_check_kind(const struct purge_order *p, struct troupe_client *client, const char *kind)
+{
+    char text[INVENTORY_KIND_BYTES + 160];
+    struct view view;
+    if (p->free_id)
+        return EXIT_OK;
+    Troupe__Rpc__ListRequest request = TROUPE__RPC__LIST_REQUEST__INIT;
+    request.kind = pack_text(kind);
+    request.rows = 1;
+    Troupe__Rpc__List *list = (Troupe__Rpc__List *)(void *)view_call(
+        client, "list", &request.base, &troupe__rpc__list__descriptor, p->common.timeout_ms, &view);
+    if (list == NULL) /* a role that may purge need not be allowed to list */
+        return view.code == TROUPE_PERMISSION_DENIED
+                   ? EXIT_OK
+                   : view_show_error(&view, p->common.json, stdout, stderr);
+    bool is_claimable = list->claimable;
+    troupe__rpc__list__free_unpacked(list, NULL);
+    snprintf(text, sizeof text,
+             "nothing was removed: a stranger could claim a purged id of %s, and get roles in any "
+             "children. Delete them, then purge with --free-id",
+             kind);
+    return is_claimable ? view_refuse(TROUPE_FAILED_PRECONDITION, text, p->common.json) : EXIT_OK;
+}
+
 /* A mistyped kind would stand in the record for ever, and fail each --again. */
 int purge_write_record(const struct purge_order *p, struct troupe_client *client)
 {
@@ -108,7 +133,7 @@ int purge_write_record(const struct purge_order *p, struct troupe_client *client
         rc = view_show_refusal(&view, p->common.json, stdout, stderr);
     else if (!inventory_has_kind(view.kinds, p->entry.kind))
         rc = view_refuse(TROUPE_NOT_FOUND, text, p->common.json);
-    else
+    else if ((rc = purge_check_kind(p, client, p->entry.kind)) == EXIT_OK)
         rc = purge_record_add(p->record, &p->entry);
     view_close(&view);
     return rc;

@@ -20,7 +20,12 @@ int purge_ask_user(const struct purge_order *order, const char *what);
 /* Runs a function with a client of the order's node, as command_connect does. */
 int purge_connect(struct purge_order *order, int (*run)(struct connection *connection, void *data),
                   void *data);
-/* Writes the entity to the file of --record, if the cluster has its kind. Returns the exit code. */
+/* Refuses a claimable kind without --free-id, as the entity's node would. Call it before any step
+ * that precedes the purge. Returns the exit code. */
+int purge_check_kind(const struct purge_order *order, struct troupe_client *client,
+                     const char *kind);
+/* Writes the entity to the file of --record, if the cluster has its kind and purge_check_kind
+ * passes. Returns the exit code. */
 int purge_write_record(const struct purge_order *order, struct troupe_client *client);
 
 #endif

@@ -15,12 +15,20 @@
 #include "tools/cli/common/output.h"
 #include "tools/cli/data/fresh.h"
 
+static const struct forget_subject *first_of_kind(const struct forget *f,
+                                                  const struct forget_subject *s)
+{
+    const struct forget_subject *first = f->subjects;
+    while (strcmp(first->entry->kind, s->entry->kind) != 0)
+        first++;
+    return first;
+}
+
 static bool find_places(struct forget *f)
 {
     for (size_t i = 0; i < f->n; i++) {
-        struct forget_subject *s = &f->subjects[i], *same = f->subjects;
-        while (strcmp(same->entry->kind, s->entry->kind) != 0)
-            same++;
+        struct forget_subject *s = &f->subjects[i];
+        const struct forget_subject *same = first_of_kind(f, s);
         s->places = same != s ? same->places : refers_find(&f->refers, s->entry->kind);
     }
     const char *trouble = json_string_value(json_array_get(f->refers.troubles, 0));
@@ -83,6 +91,17 @@ static bool run_steps(struct forget *f)
     return true;
 }
 
+static int check_kinds(const struct forget *f)
+{
+    int rc = EXIT_OK;
+    for (size_t i = 0; rc == EXIT_OK && i < f->n; i++) {
+        const struct forget_subject *s = &f->subjects[i];
+        if (first_of_kind(f, s) == s)
+            rc = purge_check_kind(&f->order, f->connection->client, s->entry->kind);
+    }
+    return rc;
+}
+
 static int run_with_view(struct forget *f, const struct view *view)
 {
     struct map_session *s = &f->session;
@@ -90,8 +109,8 @@ static int run_with_view(struct forget *f, const struct view *view)
         db_fail(&s->db, "nothing was removed: %s", s->db.error);
         return map_failed(s, NULL);
     }
-    int rc =
-        f->order.record == NULL ? EXIT_OK : purge_write_record(&f->order, f->connection->client);
+    int rc = f->order.record == NULL ? check_kinds(f)
+                                     : purge_write_record(&f->order, f->connection->client);
     if (rc != EXIT_OK)
         return rc;
     if (run_steps(f))
