@@ -37,7 +37,7 @@ static inline bool policy_is_declared(const struct kinds *kinds, struct troupe_b
 }
 
 /* Returns whether the kind's code lacks its recorded policy, as after a rollback. The functions
- * below then assume the worst of that policy. */
+ * below then treat it as claimable, and as a child of every kind. */
 static inline bool policy_is_lost(const struct kind *k)
 {
     return k->is_protected && k->def->policy == NULL && !k->removed;

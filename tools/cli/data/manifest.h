@@ -54,7 +54,7 @@ uint64_t manifest_entities(const struct manifest *manifest);
 const char *manifest_path(const struct manifest *manifest, const struct manifest_kind *kind,
                           char path[PATH_MAX]);
 
-/* Sorts, syncs and sums the files, then writes the manifest. False with why. */
+/* Sorts, syncs and sums the files, then writes the manifest. On failure, fills `why`. */
 bool manifest_write(struct manifest *manifest, char why[CSV_WHY_BYTES]);
 /* Reads the manifest. False with why. */
 bool manifest_read(struct manifest *manifest, char why[CSV_WHY_BYTES]);
