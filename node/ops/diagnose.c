@@ -7,6 +7,7 @@
 
 #include "node/entities/admin/inspect.h"
 #include "node/entities/admin/slowed.h"
+#include "node/kinds/policy_record.h"
 #include "node/ops/ops_impl.h"
 
 enum { DAY_S = 86400, CERTIFICATE_TOLD_DAYS = 30, REFUSAL_TOLD_MS = 60000 };
@@ -117,7 +118,7 @@ static void diagnose_kinds(const struct ops *ops, const Troupe__Rpc__NodeStatus 
                      s->kinds_closed[i]);
     for (size_t i = 0; i < ops->kinds->n; i++) {
         const struct kind *k = &ops->kinds->all[i];
-        if (k->is_protected && k->def->policy == NULL && !k->removed)
+        if (policy_is_lost(k))
             troubles_add(list, CAUSE_POLICY_REMOVED, k->def->name,
                          "it denies clients' calls to kind %s, whose policy was removed: restore "
                          "the policy, or run `troupe kinds forget '$access.%s'`",
