@@ -56,11 +56,14 @@ struct store_row {
     /* SAVE only: a hint that the store already has a row for the entity, which allows a cheaper
      * write. A wrong hint costs only time. */
     bool stored;
+    /* The index set may differ from the stored one: see store_indexes.h. A caller that leaves this
+     * unset relies on an earlier commit, as with store_wake.changed. */
+    bool index_changed;
     bool gap; /* output of SAVE: the row was not written; see store_joint and store_entries.h */
     uint8_t tables;      /* enum store_tables_what */
     uint16_t group, run; /* TRANSACT only: indexes in its `groups` and `runs` */
     struct troupe_bytes state;
-    struct troupe_bytes dedup; /* state version, collections, request ids: common/base/section.h */
+    struct troupe_bytes dedup; /* the envelope: see common/base/section.h */
     /* Reminders, sends and receipts; opaque to the store, except for conflicts.h. A save by a
      * program that predates plans leaves the row's plans and its wake row unchanged. */
     struct troupe_bytes plans;

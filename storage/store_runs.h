@@ -205,6 +205,8 @@ struct store_kinds {
     const char *name;
     uint64_t generation;
     const char *was, *is;
+    const struct store_index_change *indexes; /* distinct numbers; see store_indexes.h */
+    size_t indexes_n;
     /* out */
     bool done; /* false: the stored text differs from `was`; the next renewal returns it */
 };

@@ -32,7 +32,11 @@ const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST] = {
     ROW(METHOD_TRANSACTION) = {.name = "$transaction",
                                .flags = BUILT_IN_HAS_CALLS | BUILT_IN_NOT_FOR_END_USERS,
                                .too_old = "run transactions. Upgrade all nodes, and try again"},
+    ROW(METHOD_INDEX) = {.name = "$index",
+                         .flags = BUILT_IN_NODES_ONLY | BUILT_IN_IDEMPOTENT | BUILT_IN_VISITS |
+                                  BUILT_IN_BEFORE_START},
     ROW(METHOD_ROLES) = {.name = "$roles", .flags = BUILT_IN_NODES_ONLY | BUILT_IN_IDEMPOTENT},
+    ROW(METHOD_QUERY) = {.name = "$query", .flags = BUILT_IN_READS},
 };
 
 int built_in_named(struct troupe_bytes name)

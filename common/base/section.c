@@ -3,38 +3,11 @@
 
 #include <endian.h>
 
+#include "common/base/little_endian.h"
 #include "common/base/utf8.h"
 
 enum { ENVELOPE_HEAD_BYTES = 8, LENGTH_BYTES = 4 };
 #define REMOVED UINT32_MAX
-
-/* The caller has checked that *from has enough bytes. */
-static struct troupe_bytes take_bytes(struct troupe_bytes *from, size_t len)
-{
-    struct troupe_bytes taken = troupe_bytes(from->data, len);
-    *from = troupe_bytes(from->data + len, from->len - len);
-    return taken;
-}
-
-static uint64_t take_number(struct troupe_bytes *from, size_t len)
-{
-    uint64_t little = 0;
-    memcpy(&little, take_bytes(from, len).data, len);
-    return le64toh(little);
-}
-
-static uint8_t *put_bytes(uint8_t *to, struct troupe_bytes bytes)
-{
-    if (bytes.len > 0)
-        memcpy(to, bytes.data, bytes.len);
-    return to + bytes.len;
-}
-
-static uint8_t *put_number(uint8_t *to, uint64_t number, size_t len)
-{
-    uint64_t little = htole64(number);
-    return put_bytes(to, troupe_bytes(&little, len));
-}
 
 struct troupe_bytes entry_seq_key(uint64_t seq, uint8_t key[ENTRY_SEQ_BYTES])
 {
@@ -59,6 +32,15 @@ bool collection_name_is_valid(struct troupe_bytes name)
 
 /* ---- the envelope ---- */
 
+static bool take_part(struct troupe_bytes *from, struct troupe_bytes *part)
+{
+    size_t len = from->len < LENGTH_BYTES ? 0 : take_number(from, LENGTH_BYTES);
+    if (len == 0 || len > from->len)
+        return false;
+    *part = take_bytes(from, len);
+    return true;
+}
+
 bool envelope_read(struct troupe_bytes dedup, struct envelope *out)
 {
     *out = (struct envelope){.window = dedup};
@@ -67,17 +49,14 @@ bool envelope_read(struct troupe_bytes dedup, struct envelope *out)
     if (dedup.len < ENVELOPE_HEAD_BYTES)
         return false;
     uint64_t flags = take_number(&dedup, 4) >> 8;
-    if (flags > 1)
+    if (flags > (ENVELOPE_SECTION | ENVELOPE_INDEX_SET))
         return false;
     out->version = (uint32_t)take_number(&dedup, 4);
-    if (flags == 1) {
-        size_t len = dedup.len < LENGTH_BYTES ? 0 : take_number(&dedup, LENGTH_BYTES);
-        if (len == 0 || len > dedup.len)
-            return false;
-        out->section = take_bytes(&dedup, len);
-    }
+    if (((flags & ENVELOPE_SECTION) != 0 && !take_part(&dedup, &out->section)) ||
+        ((flags & ENVELOPE_INDEX_SET) != 0 && !take_part(&dedup, &out->index_set)))
+        return false;
     out->window = dedup;
-    return flags == 1 || out->version != 0;
+    return flags != 0 || out->version != 0;
 }
 
 static bool is_missing(struct troupe_bytes bytes)
@@ -85,21 +64,31 @@ static bool is_missing(struct troupe_bytes bytes)
     return bytes.data == NULL && bytes.len > 0;
 }
 
+static size_t part_bytes(struct troupe_bytes part)
+{
+    return part.len == 0 ? 0 : LENGTH_BYTES + part.len;
+}
+
+static uint8_t *put_part(uint8_t *to, struct troupe_bytes part)
+{
+    return part.len == 0 ? to : put_bytes(put_number(to, part.len, LENGTH_BYTES), part);
+}
+
 struct troupe_bytes envelope_write(const struct envelope *parts, struct arena *arena)
 {
-    bool has_section = parts->section.len > 0;
-    if (parts->version == 0 && !has_section)
+    uint64_t flags = (parts->section.len > 0 ? ENVELOPE_SECTION : 0U) |
+                     (parts->index_set.len > 0 ? ENVELOPE_INDEX_SET : 0U);
+    if (parts->version == 0 && flags == 0)
         return parts->window;
-    size_t len = ENVELOPE_HEAD_BYTES + parts->window.len +
-                 (has_section ? LENGTH_BYTES + parts->section.len : 0);
+    size_t len = ENVELOPE_HEAD_BYTES + part_bytes(parts->section) + part_bytes(parts->index_set) +
+                 parts->window.len;
     uint8_t *start = arena_alloc(arena, len);
-    if (start == NULL || is_missing(parts->window) || is_missing(parts->section))
+    if (start == NULL || is_missing(parts->window) || is_missing(parts->section) ||
+        is_missing(parts->index_set))
         return troupe_bytes(NULL, len);
-    uint8_t *to = put_number(start, ENVELOPE_MARK | (uint64_t)has_section << 8, 4);
+    uint8_t *to = put_number(start, ENVELOPE_MARK | flags << 8, 4);
     to = put_number(to, parts->version, 4);
-    if (has_section)
-        to = put_bytes(put_number(to, parts->section.len, LENGTH_BYTES), parts->section);
-    put_bytes(to, parts->window);
+    put_bytes(put_part(put_part(to, parts->section), parts->index_set), parts->window);
     return troupe_bytes(start, len);
 }
 

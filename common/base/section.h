@@ -1,14 +1,17 @@
 /* How an entity's collections (tables and logs) appear in its row. Nodes and stores share this
  * codec.
  *
- * The row's `dedup` column is an *envelope*: the state's version, the *section*, and the window of
- * request ids. A program that predates a part finds the column malformed, so it neither reads nor
- * overwrites the row. Without a version and a section, the column is only the window.
+ * The row's `dedup` column is an *envelope*: the state's version, the *section*, the index set
+ * (index_set.h) and the window of request ids. A program that predates a part finds the column
+ * malformed, so it neither reads nor overwrites the row. Without other parts, the column is only
+ * the window.
  *
- *   envelope    u8 200, u8 1 if there is a section, u16 0, u32 version, [u32 length, section],
- * window section     u8 1 if applied, collections collection  u8 1 if hidden, u8 name length, u64
- * number, floor, base, head, low, next, u32 length of the changes, name, changes change      u64
- * number, u32 version, u32 value length or 2^32 - 1, u16 key length, key, value
+ *   envelope    u8 200, u8 flags, u16 0, u32 version, [u32 length, section],
+ *               [u32 length, index set], window
+ *   section     u8 1 if applied, collections
+ *   collection  u8 1 if hidden, u8 name length, u64 number, floor, base, head, low, next,
+ *               u32 length of the changes, name, changes
+ *   change      u64 number, u32 version, u32 value length or 2^32 - 1, u16 key length, key, value
  *
  * Integers are little-endian. node/collections/README.md explains the counters. */
 #ifndef TROUPE_COMMON_BASE_SECTION_H
@@ -61,15 +64,24 @@ static inline bool collection_is_system(struct troupe_bytes name, bool hidden)
 
 /* ---- the envelope ---- */
 
+enum envelope_flag { ENVELOPE_SECTION = 1, ENVELOPE_INDEX_SET = 2 };
+
 struct envelope {
     uint32_t version;
-    struct troupe_bytes section; /* len 0: none */
+    struct troupe_bytes section, index_set; /* len 0: none */
     struct troupe_bytes window;
 };
 
 static inline bool envelope_has_section(struct troupe_bytes dedup)
 {
-    return dedup.len > 1 && dedup.data[0] == ENVELOPE_MARK && dedup.data[1] == 1;
+    return dedup.len > 1 && dedup.data[0] == ENVELOPE_MARK &&
+           (dedup.data[1] & ENVELOPE_SECTION) != 0;
+}
+
+static inline bool envelope_has_index_set(struct troupe_bytes dedup)
+{
+    return dedup.len > 1 && dedup.data[0] == ENVELOPE_MARK &&
+           (dedup.data[1] & ENVELOPE_INDEX_SET) != 0;
 }
 
 /* Splits the column; the parts point into it. Returns false if it is malformed. */

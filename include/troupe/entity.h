@@ -54,7 +54,7 @@ extern "C" {
 
 /* The interface version of this header. Nodes also load plugins built for versions back to
  * TROUPE_ENTITY_ABI_OLDEST, and do not read fields added since. */
-enum { TROUPE_ENTITY_ABI = 11, TROUPE_ENTITY_ABI_OLDEST = 1 };
+enum { TROUPE_ENTITY_ABI = 12, TROUPE_ENTITY_ABI_OLDEST = 1 };
 
 struct troupe_ctx; /* the current call; valid until the callback returns */
 
@@ -256,6 +256,23 @@ struct troupe_policy {
     const char *output; /* the roles that may read the output of tasks; NULL: none */
 };
 
+/* A sorted list of a kind's entities that clients can query. See docs/guides/queries.md. Changing
+ * `by` or `order` makes a new index. Since interface 12. */
+struct troupe_index {
+    const char *name;  /* [a-z][a-z0-9_]*, at most 63 */
+    const char *by;    /* names what the rows are grouped by; NULL: there is one group */
+    const char *order; /* names up to three order values, separated by spaces; may be NULL */
+    uint32_t version;  /* change it when `rows` gives other results, to refresh stored rows */
+    /* Gives the entity's rows, with troupe_index_add. They may depend only on the state and the id.
+     * Runs after each change. A non-zero result fails the call, and rolls it back. */
+    int (*rows)(struct troupe_ctx *ctx, const void *state);
+    const ProtobufCMessageDescriptor
+        *value; /* describes the JSON values for OpenAPI; may be NULL */
+    /* If the kind has a policy: the roles that may query, or NULL for none. Roles that are not
+     * built in come from the entity of the kind `roles_of` whose id is the group. */
+    const char *roles, *roles_of;
+};
+
 struct troupe_kind {
     const char *name; /* [a-z][a-z0-9_]*, at most 63 */
     const struct troupe_method *methods;
@@ -342,6 +359,11 @@ struct troupe_kind {
     /* ---- since interface 11 ---- */
 
     const struct troupe_policy *policy; /* NULL: only the ACL decides */
+
+    /* ---- since interface 12 ---- */
+
+    const struct troupe_index *indexes; /* at most 8 */
+    size_t indexes_n;
 };
 
 struct troupe_plugin {
@@ -414,6 +436,32 @@ TROUPE_API void troupe_role_add(struct troupe_ctx *ctx, const char *role);
 /* Gives the caller all roles that it has in another entity and in that entity's parents. An empty
  * id gives none. */
 TROUPE_API void troupe_parent_set(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id);
+
+/* ---- index rows (since interface 12); only for troupe_index.rows ---- */
+
+/* Values of different types sort in this order. */
+enum troupe_order_type {
+    TROUPE_ORDER_NULL,
+    TROUPE_ORDER_FALSE,
+    TROUPE_ORDER_TRUE,
+    TROUPE_ORDER_NUMBER,
+    TROUPE_ORDER_TEXT,
+};
+
+/* One order value of an index row. */
+struct troupe_order {
+    enum troupe_order_type type;
+    double number;            /* above -2^53 and below 2^53; give dates in milliseconds */
+    struct troupe_bytes text; /* UTF-8 */
+};
+
+/* Adds a row, and copies its parts. An index with `by` skips an empty group, and one without `by`
+ * ignores the group. `order` has one value for each name in troupe_index.order. `json` is an
+ * object, or NULL for an empty one. Of rows with the same group and order, the first counts. An
+ * invalid argument or an exceeded limit fails the call. */
+TROUPE_API void troupe_index_add(struct troupe_ctx *ctx, struct troupe_bytes group,
+                                 const struct troupe_order *order, size_t order_n,
+                                 const char *json);
 
 /* ---- deferred replies (since interface 4) ---- */
 

@@ -381,6 +381,7 @@ struct entities {
     uint32_t save_batch_size; /* current limit of rows per request: see persist/batch_size.c */
     struct warm *warm;
     struct tables_in *tables_in; /* see tables/tables_in.h */
+    struct backfill *backfill;   /* see indexes/backfill.h */
     struct behind *behind;       /* see tables/tables_out.h */
     struct keepers *keepers;     /* see tables/keeper.h */
     struct purge *purges;        /* see admin/purge.h */

@@ -124,6 +124,7 @@ struct entity_extra {
     struct blame *blame;            /* set if quarantined for killing a node's process */
     struct planning *planning;      /* reminders and durable sends: see plans/planning.h */
     struct entity_entries *entries; /* collections: see collections/entries.h */
+    struct entity_index *index;     /* see indexes/indexing.h; NULL: there has been no set */
     struct announced *announced;    /* see run/announced.h; usually NULL */
     /* Why the entity's rows in the application's tables yield no state. Heap-allocated, or NULL. */
     char *rows_error;

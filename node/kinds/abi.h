@@ -13,7 +13,9 @@ static inline size_t kind_abi_bytes(uint32_t abi)
         return offsetof(struct troupe_kind, collections);
     if (abi < 9)
         return offsetof(struct troupe_kind, reminders_are_transactions);
-    return abi < 11 ? offsetof(struct troupe_kind, policy) : sizeof(struct troupe_kind);
+    if (abi < 11)
+        return offsetof(struct troupe_kind, policy);
+    return abi < 12 ? offsetof(struct troupe_kind, indexes) : sizeof(struct troupe_kind);
 }
 
 #endif

@@ -2,6 +2,8 @@
 #include <stdio.h>
 
 #include "common/base/section.h"
+#include "node/kinds/index_registry.h"
+#include "node/kinds/indexes.h"
 #include "node/kinds/kinds_impl.h"
 #include "node/kinds/policy.h"
 #include "proto/borrowed.h"
@@ -120,6 +122,8 @@ int kinds__check(const struct troupe_kind *def, char *errmsg, size_t bytes)
                  method == NULL ? "" : method, why);
         return TROUPE_EINVAL;
     }
+    if (!indexes_are_valid(def, errmsg, bytes))
+        return TROUPE_EINVAL;
     return def->policy == NULL || policy_is_valid(def, errmsg, bytes) ? 0 : TROUPE_EINVAL;
 }
 
@@ -155,6 +159,7 @@ void kinds__define(struct kind *k, const struct troupe_kind *def)
     k->def = def;
     k->name = troupe_bytes_of(def->name);
     k->is_protected |= def->policy != NULL;
+    k->is_indexed |= def->indexes_n > 0;
     k->options.idle_timeout_ms = or_default(o->idle_timeout_ms, d->idle_timeout_ms);
     k->options.persist_interval_ms = or_default(o->persist_interval_ms, d->persist_interval_ms);
     k->options.mailbox_max = or_default(o->mailbox_max, d->mailbox_max);
@@ -182,7 +187,8 @@ int kinds_init(struct kinds *kinds, const struct runtime_config *config, char *e
     const struct catalog *catalog = kinds__catalog(kinds, config->kinds, config->kinds_n);
     kinds->max = config->programs_n > 0 ? KINDS_MAX : config->kinds_n;
     kinds->all = arena_calloc(kinds->self->arena, kinds->max + 1, sizeof *kinds->all);
-    if (kinds->all == NULL || catalog == NULL)
+    kinds->registry = arena_calloc(kinds->self->arena, 1, sizeof *kinds->registry);
+    if (kinds->all == NULL || kinds->registry == NULL || catalog == NULL)
         return TROUPE_ENOMEM;
     atomic_init(&kinds->own_catalog.current, catalog);
     kinds->catalog = config->catalog != NULL ? config->catalog : &kinds->own_catalog;

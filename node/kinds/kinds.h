@@ -43,7 +43,9 @@ _Static_assert((int)KINDS_MAX < (int)KIND_TOPIC && (int)METHODS_MAX <= (int)BUIL
                "kinds are bytes, as are their own methods");
 
 struct borrowed_layout;
+struct index_registry;
 struct kinds;
+struct registered_index;
 struct state_format;
 
 /* ---- the kinds of this node ---- */
@@ -78,6 +80,7 @@ struct kind {
     bool is_protected;                /* has a policy, or has had one: see protection.c */
     bool is_policy_recorded;          /* caches policy_is_recorded */
     bool binds_call_keys;             /* a call's `key` depends on its caller: see protection.c */
+    bool is_indexed;                  /* has had an index since the node started */
     const struct worker_kind *worker; /* runs its callbacks; NULL: this process does */
     struct kind_slots *slots; /* holds `def` after workers have changed the kind; else NULL */
     uint32_t revision;        /* counts the changes of the workers' code */
@@ -85,9 +88,12 @@ struct kind {
     uint64_t entities_n;      /* in memory; node/entities counts them … */
     uint64_t crashes_n;       /* crashes of entities; likewise */
     struct tally *tally;      /* of its calls: tally.h */
+    const struct registered_index *registered; /* see index_registry.h */
+    size_t registered_n;
 
     /* Of node/entities. */
     const struct state_format *format; /* see node/entities/format/format.h */
+    uint32_t map_without_in;           /* the last `map` that was found to have no `in` */
     struct breaker breaker;
     /* Of a state that is a message with pointers, else NULL; see node/entities/run/dangling.h. */
     const struct borrowed_layout *layout;
@@ -303,6 +309,7 @@ struct kinds {
     size_t n, max; /* workers can add kinds, up to max */
     struct catalog_slot *catalog;
     struct mixed mixed;
+    struct index_registry *registry;
     uint32_t maps_n;         /* in use in the cluster, also of kinds that this node lacks */
     uint32_t maps_changes_n; /* how often they were found changed */
     bool has_had_policy;     /* any kind, also one that this node lacks */

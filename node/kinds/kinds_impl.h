@@ -107,6 +107,8 @@ bool kinds__find_lacks(struct kinds *kinds);
 
 /* ---- opening.c ---- */
 
+/* Asks the store to change the cluster's list, if it should change and no request is in flight. */
+void kinds__propose(struct kinds *kinds);
 /* Tells the other nodes of changed kinds, and works out which of them are open. */
 void kinds__changed(struct kinds *kinds);
 /* False: the names of the kinds are too long, in all. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/kinds/index_registry.h"
 #include "node/kinds/kinds_impl.h"
 
 /* What nobody can have written is skipped. */
@@ -47,7 +48,8 @@ static bool is_feature(struct troupe_bytes name)
 bool kinds_next(const char **list, struct troupe_bytes *name, uint32_t *version)
 {
     while (kinds__next_entry(list, name, version)) {
-        if (!kinds__is_map(*name) && !is_feature(*name) && !protection__is_entry(*name))
+        if (!kinds__is_map(*name) && !is_feature(*name) && !protection__is_entry(*name) &&
+            !registry_is_entry(*name))
             return true;
     }
     return false;

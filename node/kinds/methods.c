@@ -91,11 +91,13 @@ bool kinds_method_types(const struct kinds *kinds, struct troupe_bytes kind,
         break;
     case METHOD_OUTPUT:
     case METHOD_ENTRIES:
+    case METHOD_QUERY:
         *request = *response = &json_type_any.type;
         break;
     case METHOD_LATER:
     case METHOD_TASK:
     case METHOD_ROLES:
+    case METHOD_INDEX:
     case METHOD_TRANSACTION:
         break;
     }

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "node/kinds/index_registry.h"
 #include "node/kinds/kinds_impl.h"
 
 enum { FRESH_MS = 100 }; /* so long the rows are not read again because of a call */
@@ -19,6 +20,7 @@ static void write_mine(struct kinds *kinds)
     }
     kinds__add_maps(o->mine, o->maps);
     protection__add_own(kinds, o->mine);
+    registry__add_own(kinds, o->mine);
     if (kinds->mixed.own.since_ms == 0) /* kinds_init does not know the time */
         kinds->mixed.own.since_ms = kinds->fx->now.wall_ms;
     interface_write(&kinds->mixed.own, o->mine, sizeof o->mine);
@@ -92,9 +94,10 @@ static void propose(struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1])
     }
     kinds__mark_raised(kinds, is);
     protection__propose(kinds, is);
+    registry__propose(kinds, is);
 }
 
-static void set(struct kinds *kinds)
+void kinds__propose(struct kinds *kinds)
 {
     struct kinds_open *o = &kinds->opened;
     if (kinds->set.out || !kinds->lease->held || kinds->self->phase >= RUNTIME_STOPPING)
@@ -107,7 +110,9 @@ static void set(struct kinds *kinds)
     kinds->set.request.u.kinds = (struct store_kinds){.name = kinds->self->config.name,
                                                       .generation = kinds->self->generation,
                                                       .was = o->was,
-                                                      .is = o->is};
+                                                      .is = o->is,
+                                                      .indexes = kinds->registry->changes,
+                                                      .indexes_n = kinds->registry->changes_n};
     slot_submit(kinds->fx, &kinds->set, STORE_KINDS);
 }
 
@@ -138,7 +143,7 @@ bool kinds_use_feature(struct kinds *kinds, enum row_feature feature)
     /* The caller need not wait for the store: an old node that joins meanwhile can neither load nor
      * overwrite such a row. */
     kinds->opened.wanted_features |= 1U << feature;
-    set(kinds);
+    kinds__propose(kinds);
     return true;
 }
 
@@ -199,9 +204,11 @@ static void review(struct kinds *kinds)
     kinds->opened.wanted_features &= ~kinds->opened.features;
     if (kinds__learn_maps(kinds))
         tell_anew(kinds);
+    if (registry__learn(kinds))
+        tell_anew(kinds);
     mixed__review(kinds);
     protection__review(kinds);
-    set(kinds);
+    kinds__propose(kinds);
     bool changed = open_kinds(kinds);
     changed |= kinds__find_lacks(kinds);
     tell_closed(kinds);

@@ -12,7 +12,8 @@
 /* A feature that an SDK can require must also be in tools/cli/precheck/worker.c. */
 #define FEATURES                                                                                   \
     "[\"redeclare\",\"unfit\",\"view\",\"stale\",\"reload\",\"tasks\",\"internal\",\"schedules\"," \
-    "\"watchers\",\"entries\",\"transactions\",\"causes\",\"finishes\",\"room\",\"access\"]"
+    "\"watchers\",\"entries\",\"transactions\",\"causes\",\"finishes\",\"room\",\"access\","       \
+    "\"indexes\"]"
 
 enum { FALL_BACK_MS = 2000 }; /* longer than the restart of a crashed worker usually takes */
 

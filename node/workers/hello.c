@@ -276,6 +276,47 @@ static int read_policy(struct reader *r, const json_t *kind, struct worker_kind 
     return r->rc;
 }
 
+/* Stands in for troupe_index.rows: a worker sends the rows with its results. */
+static int rows_of_worker(struct troupe_ctx *ctx, const void *state)
+{
+    (void)ctx, (void)state;
+    return TROUPE_EINVAL;
+}
+
+static struct troupe_index read_index(struct reader *r, const json_t *from)
+{
+    r->method = "";
+    r->method = text(r, from, "name", "");
+    uint64_t version = number(r, from, "version", 0, UINT32_MAX);
+    version = worker_hash(version, troupe_bytes_of(text(r, from, "where", "")));
+    version = worker_hash(version, troupe_bytes_of(text(r, from, "fields", "")));
+    return (struct troupe_index){.name = r->method,
+                                 .by = text(r, from, "by", NULL),
+                                 .order = text(r, from, "order", NULL),
+                                 .version = (uint32_t)version,
+                                 .rows = rows_of_worker,
+                                 .value = type(r, from, "value"),
+                                 .roles = text(r, from, "roles", NULL),
+                                 .roles_of = text(r, from, "roles_of", NULL)};
+}
+
+static int read_indexes(struct reader *r, const json_t *from, struct troupe_kind *kind)
+{
+    const json_t *all = json_object_get(from, "indexes");
+    size_t n = json_array_size(all);
+    if (all != NULL && !json_is_array(all))
+        return fail(r, "indexes", "expected a list of objects");
+    struct troupe_index *indexes = arena_calloc(r->arena, n, sizeof *indexes);
+    if (indexes == NULL)
+        return fail_memory(r);
+    for (size_t i = 0; i < n; i++)
+        indexes[i] = read_index(r, json_array_get(all, i));
+    r->method = "";
+    kind->indexes = n == 0 ? NULL : indexes;
+    kind->indexes_n = n;
+    return r->rc;
+}
+
 static int read_kind(struct reader *r, const json_t *from, const struct troupe_kind *callbacks,
                      struct worker_kind *k)
 {
@@ -300,7 +341,8 @@ static int read_kind(struct reader *r, const json_t *from, const struct troupe_k
     k->handles = read_handles(r, from);
     k->has_watchers_table = read_switch(r, from, "watchers_table", false);
     k->kind.wants_watchers = (k->handles & (1U << WORKER_WATCHERS)) != 0;
-    if (read_policy(r, from, k) != 0 || read_collections(r, from, &k->kind) != 0)
+    if (read_policy(r, from, k) != 0 || read_collections(r, from, &k->kind) != 0 ||
+        read_indexes(r, from, &k->kind) != 0)
         return r->rc;
     return read_methods(r, from, k);
 }
@@ -324,12 +366,26 @@ static uint64_t shape_of_policy(const struct worker_kind *k, uint64_t kind)
     return sum;
 }
 
+/* Results list their rows in the order of the indexes, so this hash depends on that order. */
+static uint64_t shape_of_indexes(const struct troupe_kind *def, uint64_t kind)
+{
+    uint64_t hash = 0;
+    for (size_t i = 0; i < def->indexes_n; i++) {
+        const struct troupe_index *index = &def->indexes[i];
+        const char *texts[] = {index->name, index->by, index->order, index->roles, index->roles_of};
+        hash += kind + index->version;
+        for (size_t t = 0; t < sizeof texts / sizeof texts[0]; t++)
+            hash = worker_hash(hash, troupe_bytes_of(texts[t]));
+    }
+    return hash;
+}
+
 /* Adds up the hashes of the parts, so that their order does not matter. */
 static uint64_t shape_of(const struct worker_kind *k)
 {
     uint64_t kind = worker_hash((uint64_t)k->kind.state_version << 32 | k->handles,
                                 troupe_bytes_of(k->kind.name));
-    uint64_t sum = kind + shape_of_policy(k, kind);
+    uint64_t sum = kind + shape_of_policy(k, kind) + shape_of_indexes(&k->kind, kind);
     for (size_t i = 0; i < k->kind.collections_n; i++) {
         const struct troupe_collection *c = &k->kind.collections[i];
         sum += worker_hash(~kind + c->is_log, troupe_bytes_of(c->name));

@@ -64,6 +64,9 @@ static bool read_result(struct json_scan *s, struct arena *arena, struct errand_
         return false;
     if (read_keep(what, &r->keep)) {
         good = read_worked(s, r);
+        if (good && !json_scan_next(s, ']'))
+            return !s->failed;
+        good = good && json_scan_value(s, &r->index_rows);
     } else if (troupe_bytes_equal(what, troupe_bytes_of("batched"))) {
         r->what = ERRAND_BATCHED;
         good = read_value(s, &r->reply) && read_value(s, &r->effects);

@@ -15,6 +15,7 @@ struct errand_result {
     } what;
     enum troupe_outcome keep;
     struct troupe_bytes reply, state, effects; /* state.len 0: the result has no new state */
+    struct troupe_bytes index_rows;            /* len 0: the result has none */
     enum troupe_status status;                 /* set for a refused or failed call */
     bool unfit; /* the request does not fit the parameters, so no handler ran */
     /* The caller's roles do not suffice, so no handler ran. `text` is the id of a parent whose

@@ -75,9 +75,11 @@ struct troupe_ctx {
     struct arena *replies; /* arena for the reply's payload */
     struct list letters;   /* sent by this callback; held back until it ends */
     uint32_t letters_n;
-    struct participant *participant; /* set if the callback runs in a transaction */
-    struct own_roles *roles;         /* set while a policy's `roles` runs */
-    struct letter *view;             /* the view that this callback has set; NULL: none */
+    struct participant *participant;     /* set if the callback runs in a transaction */
+    struct own_roles *roles;             /* set while a policy's `roles` runs */
+    struct index_builder *index_builder; /* set while an index's `rows` runs */
+    struct index_update *index_update;   /* the rows of the changed state; NULL: not known */
+    struct letter *view;                 /* the view that this callback has set; NULL: none */
     enum troupe_status status;
     struct troupe_bytes payload;
     const char *text;

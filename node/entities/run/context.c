@@ -17,6 +17,8 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
     ctx->letters_n = 0;
     ctx->participant = NULL;
     ctx->roles = NULL;
+    ctx->index_builder = NULL;
+    ctx->index_update = NULL;
     ctx->view = NULL;
     ctx->status = TROUPE_OK;
     ctx->payload = troupe_bytes(NULL, 0);

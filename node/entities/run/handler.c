@@ -291,6 +291,8 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
     case METHOD_LATER:
         run = run_lost;
         break;
+    case METHOD_INDEX:
+    case METHOD_QUERY:
     case METHOD_TRANSACTION:
     case METHOD_KEEPER: /* keeper__meets has run it */
         break;

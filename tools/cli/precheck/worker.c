@@ -207,11 +207,11 @@ static bool greet(struct precheck_worker *w, uint64_t until_ms)
         (!w->runs_tasks && json_array_size(json_object_get(w->hello, "kinds")) == 0))
         return fail(w, "the worker's hello must have protocol 1 and at least one kind");
     return send_frame(w,
-                      json_pack("{s:{s:s, s:s, s:i, s:i, s:[ssssssssss]}}", "welcome", "node",
+                      json_pack("{s:{s:s, s:s, s:i, s:i, s:[sssssssssss]}}", "welcome", "node",
                                 "check", "cluster", "check", "ping_ms", (int)w->timeout_ms,
                                 "state_max", FRAME_BYTES_MAX, "features", "redeclare", "unfit",
                                 "view", "tasks", "internal", "schedules", "watchers", "entries",
-                                "transactions", "access"),
+                                "transactions", "access", "indexes"),
                       until_ms);
 }
 

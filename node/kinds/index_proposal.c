@@ -1,0 +1,142 @@
+/* Decides how the cluster's registry of indexes should change: see index_registry.h. */
+#include <stdio.h>
+
+#include "node/kinds/index_registry.h"
+#include "node/kinds/kinds_impl.h"
+
+/* ---- obstacles ---- */
+
+static const char *node_without(const struct kinds *kinds, const struct registered_index *entry)
+{
+    const struct kinds_open *o = &kinds->opened;
+    char text[REGISTRY_ENTRY_BYTES];
+    struct troupe_bytes name = registry__name(entry, text);
+    uint32_t build;
+    for (size_t i = 0; i < o->rows_n; i++) {
+        if (o->rows[i].kinds == NULL || !kinds_find(o->rows[i].kinds, name, &build))
+            return o->rows[i].name;
+    }
+    return NULL;
+}
+
+static bool has_room(const char *list, const char *kind)
+{
+    struct registered_index entry;
+    struct troupe_bytes name;
+    uint32_t build;
+    size_t all_n = 0, own_n = 0, bytes = strlen(list);
+    while (kinds__next_entry(&list, &name, &build)) {
+        if (!registry__parse(name, &entry))
+            continue;
+        all_n++;
+        own_n += strcmp(entry.kind, kind) == 0;
+    }
+    return all_n < REGISTRY_MAX && own_n < INDEX_PARTS_MAX && bytes < REGISTRY_LIST_BYTES_MAX;
+}
+
+bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
+                       const struct troupe_index *index, char why[KINDS_WHY_BYTES])
+{
+    struct registered_index entry = registry__declared(k, index);
+    const char *node = k->served ? node_without(kinds, &entry) : kinds->self->config.name;
+    why[0] = '\0';
+    if (k->map != 0 && k->map != k->map_without_in)
+        snprintf(why, KINDS_WHY_BYTES,
+                 "a kind cannot have indexes while its map has `in`: take all its entities with "
+                 "`troupe take`, then use a map without `in`");
+    else if (registry_find(kinds, entry.number) == NULL &&
+             !has_room(kinds->opened.open, entry.kind))
+        snprintf(why, KINDS_WHY_BYTES,
+                 "the cluster has too many indexes: remove unused ones with `troupe indexes drop`");
+    else if (node != NULL)
+        snprintf(why, KINDS_WHY_BYTES, "node %s does not run this version of the index yet", node);
+    return why[0] != '\0';
+}
+
+/* ---- changes ---- */
+
+static void remove_entry(char *list, const struct registered_index *entry)
+{
+    char text[REGISTRY_ENTRY_BYTES];
+    registry__name(entry, text);
+    char *start = strstr(list, text);
+    if (start == NULL)
+        return;
+    const char *end = start + strcspn(start, ",");
+    if (*end == ',')
+        end++;
+    else if (start > list)
+        start--;
+    memmove(start, end, strlen(end) + 1);
+}
+
+/* Replaces the entry with that number. Builds have ten digits, so a replacement always fits. */
+static void change(struct kinds *kinds, char *list, const struct registered_index *entry,
+                   unsigned action)
+{
+    enum { BUILD_MIN = 1 << 30 };
+    struct index_registry *r = kinds->registry;
+    const struct registered_index *old = registry_find(kinds, entry->number);
+    char text[REGISTRY_ENTRY_BYTES];
+    for (size_t i = 0; i < r->changes_n; i++) {
+        if (r->changes[i].number == entry->number)
+            return; /* the next proposal makes this change */
+    }
+    uint32_t build = BUILD_MIN + (uint32_t)(effects_random(kinds->fx) % BUILD_MIN);
+    if (old != NULL)
+        remove_entry(list, old);
+    if (action != STORE_INDEX_REMOVE)
+        kinds__add(list, registry__name(entry, text), build);
+    r->changes[r->changes_n++] =
+        (struct store_index_change){.number = entry->number, .action = action, .build = build};
+}
+
+static void drop(struct kinds *kinds, char *list, struct registered_index entry)
+{
+    if (registry_is_dropping(&entry))
+        return;
+    entry.revision = 0;
+    change(kinds, list, &entry, STORE_INDEX_BUILD);
+}
+
+static void propose_declared(struct kinds *kinds, char *list, const struct kind *k,
+                             const struct troupe_index *index)
+{
+    struct registered_index entry = registry__declared(k, index);
+    const struct registered_index *old = registry_find(kinds, entry.number);
+    char why[KINDS_WHY_BYTES];
+    if ((old != NULL && old->revision == entry.revision) ||
+        registry_obstacle(kinds, k, index, why) || (old == NULL && !has_room(list, entry.kind)))
+        return;
+    bool has_rows = old != NULL && !registry_is_dropping(old);
+    change(kinds, list, &entry, has_rows ? STORE_INDEX_REFRESH : STORE_INDEX_BUILD);
+    for (size_t i = 0; i < k->registered_n; i++) { /* the name had another `by` or `order` */
+        if (&k->registered[i] != old && strcmp(k->registered[i].name, entry.name) == 0)
+            drop(kinds, list, k->registered[i]);
+    }
+}
+
+void registry__propose(struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
+{
+    struct index_registry *r = kinds->registry;
+    r->changes_n = 0;
+    for (const struct registered_index *entry = r->all; entry < r->all + r->n; entry++) {
+        if (entry->request == INDEX_REBUILD)
+            change(kinds, list, entry, STORE_INDEX_BUILD);
+        else if (entry->request == INDEX_REMOVE)
+            change(kinds, list, entry, STORE_INDEX_REMOVE);
+        else if (entry->request == INDEX_DROP)
+            drop(kinds, list, *entry);
+    }
+    for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
+        for (size_t i = 0; i < k->def->indexes_n; i++)
+            propose_declared(kinds, list, k, &k->def->indexes[i]);
+    }
+}
+
+void registry_request(struct kinds *kinds, const struct registered_index *index,
+                      enum index_request request)
+{
+    kinds->registry->all[index - kinds->registry->all].request = request;
+    kinds__propose(kinds);
+}

@@ -1,0 +1,77 @@
+/* The indexes that the cluster maintains, whether or not this node's code declares them.
+ *
+ * A node lists "$index.KIND.NAME.NUMBER.REVISION:0" in its row for each index that it declares.
+ * When all nodes do, the entry joins the cluster's list, with a random *build* in place of the 0.
+ * The same commit starts that build in the store. Older nodes do not know the entry, and therefore
+ * take no partitions. An index that is being dropped has the revision 0.
+ *
+ * Each node *confirms* the cluster's entries by their hash, "$indexes:HASH". From then on, each
+ * change that it makes has the rows of these indexes, or placeholders. */
+#ifndef TROUPE_NODE_KINDS_INDEX_REGISTRY_H
+#define TROUPE_NODE_KINDS_INDEX_REGISTRY_H
+
+#include "node/kinds/indexes.h"
+#include "node/kinds/kinds.h"
+
+enum {
+    REGISTRY_MAX = 128,
+    REGISTRY_LIST_BYTES_MAX = 16000, /* indexes leave the rest of a list to other entries */
+    REGISTRY_ENTRY_BYTES = 2 * NAME_KIND_BYTES_MAX + 40,
+};
+
+/* A change of an entry that this node is to propose. */
+enum index_request { INDEX_KEEP, INDEX_REBUILD, INDEX_DROP, INDEX_REMOVE };
+
+struct registered_index {
+    char kind[NAME_KIND_BYTES_MAX + 1], name[NAME_KIND_BYTES_MAX + 1];
+    uint64_t number;
+    uint32_t revision, build;
+    enum index_request request; /* lasts as long as `build` */
+};
+
+struct index_registry {
+    struct registered_index all[REGISTRY_MAX]; /* sorted by kind, name and number */
+    size_t n;
+    uint32_t hash;           /* 0: there are no entries */
+    bool was_used;           /* there has been an entry since the node started */
+    const char *unconfirmed; /* an active node that has not confirmed the entries, or NULL */
+
+    struct store_index_change changes[2 * REGISTRY_MAX]; /* of the last proposal */
+    size_t changes_n;
+};
+
+static inline bool registry_is_dropping(const struct registered_index *index)
+{
+    return index->revision == 0;
+}
+
+/* Returns the entry of an index, also one that is being dropped, or NULL. */
+const struct registered_index *registry_find(const struct kinds *kinds, uint64_t number);
+/* Returns whether the name in a list of kinds belongs to the registry. */
+bool registry_is_entry(struct troupe_bytes name);
+/* Returns an active node that declares the index in any revision, or NULL. */
+const char *registry_declarer(const struct kinds *kinds, const struct registered_index *index);
+/* Returns whether something keeps this node's version of the index from being registered, and
+ * writes what it is. */
+bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
+                       const struct troupe_index *index, char why[KINDS_WHY_BYTES]);
+/* Proposes a change of the entry, until it has another build. */
+void registry_request(struct kinds *kinds, const struct registered_index *index,
+                      enum index_request request);
+
+/* ---- for this folder ---- */
+
+/* Returns the entry that a declared index would have, without a build. */
+struct registered_index registry__declared(const struct kind *k, const struct troupe_index *index);
+/* Convert between an entry and its name in a list. */
+struct troupe_bytes registry__name(const struct registered_index *index,
+                                   char text[REGISTRY_ENTRY_BYTES]);
+bool registry__parse(struct troupe_bytes name, struct registered_index *out);
+/* Adds this node's confirmation and declarations to the list for its row. */
+void registry__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
+/* Reads the cluster's list and the other nodes' rows. Returns whether the entries have changed. */
+bool registry__learn(struct kinds *kinds);
+/* Updates the entries of a proposed list, and sets the registry's `changes`. */
+void registry__propose(struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
+
+#endif

@@ -1,0 +1,20 @@
+/* The indexes that a kind's code declares. Any thread may call these functions. */
+#ifndef TROUPE_NODE_KINDS_INDEXES_H
+#define TROUPE_NODE_KINDS_INDEXES_H
+
+#include "common/base/index_set.h"
+#include "troupe/entity.h"
+
+/* Returns whether the kind's indexes are valid. If not, writes the reason. */
+bool indexes_are_valid(const struct troupe_kind *def, char *why, size_t why_bytes);
+/* Returns the index with this name, or NULL. */
+const struct troupe_index *index_named(const struct troupe_kind *def, struct troupe_bytes name);
+
+/* Returns what identifies the index in the store: a hash of the kind, name, `by` and `order`. */
+uint64_t index_number(const struct troupe_kind *def, const struct troupe_index *index);
+/* Returns a hash of the versions of the index and the state. It is never 0. */
+uint32_t index_revision(const struct troupe_kind *def, const struct troupe_index *index);
+/* Returns how many order values each row has. */
+size_t index_order_n(const struct troupe_index *index);
+
+#endif

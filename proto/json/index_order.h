@@ -1,0 +1,11 @@
+/* Converts the order values of an index row, or a query's bound, from JSON to a key. */
+#ifndef TROUPE_PROTO_JSON_INDEX_ORDER_H
+#define TROUPE_PROTO_JSON_INDEX_ORDER_H
+
+#include "common/base/arena.h"
+#include "common/base/index_key.h"
+
+/* Appends one JSON value, or each value of an array. Returns their number, or sets key->wrong. */
+size_t index_key_add_json(struct index_key *key, struct troupe_bytes json, struct arena *scratch);
+
+#endif
