@@ -155,7 +155,7 @@ static int check_claim(struct store_request *r)
     return 0;
 }
 
-static int check_pids(struct store_request *r, const store_pid *pids, size_t n)
+int store__check_pids(struct store_request *r, const store_pid *pids, size_t n)
 {
     for (size_t i = 1; i < n; i++) {
         if (pids[i] <= pids[i - 1])
@@ -174,7 +174,7 @@ static int check_recent(struct store_request *r)
                            STORE_RECENT_MAX, STORE_RECENT_MAX);
     if (recent->within_ms >> 42 != 0)
         return store__fail(r, TROUPE_EINVAL, "a lookback time must be below 2^42 ms");
-    int rc = check_pids(r, recent->pids, recent->pids_n);
+    int rc = store__check_pids(r, recent->pids, recent->pids_n);
     if (rc != 0 || recent->after.kind.len == 0)
         return rc;
     if (recent->pids_n == 0 || recent->after.pid != recent->pids[0])
@@ -205,7 +205,7 @@ static int check_wakes(struct store_request *r)
                            STORE_WAKES_MAX, STORE_WAKES_MAX);
     if (wakes->until_ms >= STORE_WAKE_NEVER || wakes->after.wake.due_ms > STORE_WAKE_NEVER)
         return store__fail(r, TROUPE_EINVAL, "a wake time must be below 2^63 ms");
-    int rc = check_pids(r, wakes->pids, wakes->pids_n);
+    int rc = store__check_pids(r, wakes->pids, wakes->pids_n);
     if (rc != 0 || wakes->after.key.kind.len == 0)
         return rc;
     if (wakes->pids_n == 0 || wakes->after.key.pid != wakes->pids[0])
@@ -305,6 +305,8 @@ static int check_row(struct store_request *r, const struct store_row *row)
                            longest, STORE_STATE_BYTES_MAX);
     if (envelope_has_section(row->dedup) && store__check_section(r, row) != 0)
         return r->error;
+    if (envelope_has_index_set(row->dedup) && store__check_index_set(r, row) != 0)
+        return r->error;
     return check_wake(r, &row->wake);
 }
 
@@ -340,7 +342,7 @@ static int check_save(struct store_request *r)
     save->locked_n = save->gaps_n = 0;
     save->lock_holder = NULL;
     for (size_t i = 0; rc == 0 && save->rescue && i < save->rows_n; i++) {
-        save->rows[i].wake.changed = true;
+        save->rows[i].wake.changed = save->rows[i].index_changed = true;
         if (save->rows[i].tables != STORE_TABLES_NOTHING)
             rc =
                 store__fail(r, TROUPE_EINVAL, "a recovery write must not write application tables");
@@ -469,7 +471,15 @@ static int check_open_kinds(struct store_request *r)
         rc = store__fail(r, TROUPE_EINVAL, "the old and new lists of kinds are required");
     if (rc == 0)
         rc = check_kinds(r, k->was);
-    return rc != 0 ? rc : check_kinds(r, k->is);
+    if (rc == 0)
+        rc = check_kinds(r, k->is);
+    return rc != 0 ? rc : store__check_indexes(r);
+}
+
+static int check_index_built(struct store_request *r)
+{
+    int rc = check_run(r, r->u.index_built.name, r->u.index_built.generation);
+    return rc != 0 ? rc : store__check_indexes(r);
 }
 
 int store__check_request(struct store_request *r)
@@ -534,6 +544,14 @@ int store__check_request(struct store_request *r)
         return store__check_reap(r);
     case STORE_TRANSACT:
         return check_transact(r);
+    case STORE_QUERY:
+    case STORE_INDEX_CHANGES:
+    case STORE_INDEX_TRIM:
+    case STORE_INDEX_STATES:
+    case STORE_INDEX_SCAN:
+        return store__check_indexes(r);
+    case STORE_INDEX_BUILT:
+        return check_index_built(r);
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }

@@ -33,6 +33,11 @@ int store__check_entries(struct store_request *r);
 int store__check_reap(struct store_request *r);
 /* The part for the groups of a TRANSACT, whose rows have been checked. Resets the outputs. */
 int store__check_groups(struct store_request *r);
+/* The parts for store_indexes.h: its requests, whose outputs are reset, and the changes of KINDS.
+ */
+int store__check_indexes(struct store_request *r);
+int store__check_index_set(struct store_request *r, const struct store_row *row);
+int store__check_pids(struct store_request *r, const store_pid *pids, size_t n);
 
 /* Resets the outputs of a TRANSACT: all groups are WRITTEN. */
 void store__reset_groups(struct store_request *r);
@@ -48,6 +53,20 @@ bool store__lists(const struct section *section, uint64_t number);
  * at 0. Returns false if the result is complete, or if the request has failed. */
 bool store__add_entry(struct store_request *r, struct store_range *range,
                       const struct store_entry *entry, size_t *bytes);
+
+/* Returns the index set in the row's envelope; len 0: none. */
+struct troupe_bytes store__index_set(const struct store_row *row);
+/* Merges a page's bounds and cursor. Its rows are those with ends[0] < (key, id) < ends[1]. */
+void store__page_ends(const struct store_page *page, struct store_page_row ends[2]);
+/* Offer the next row to a page or an INDEX_SCAN, which copies it or sets `more`. The counter starts
+ * at 0. Both return false if the result is complete, or if the request has failed. */
+bool store__add_page_row(struct store_request *r, struct store_page *page,
+                         const struct store_page_row *row, size_t *bytes);
+bool store__add_scanned(struct store_request *r, store_pid pid, struct troupe_bytes id,
+                        bool deleted, size_t *examined_n);
+/* Begins an INDEX_CHANGES in a store whose cursor is a counter, encoded by entry_seq_key. Returns
+ * whether the caller must add the tags after *seen. */
+bool store__count_changes(struct store_request *r, uint64_t counter, uint64_t *seen);
 
 /* Returns whether the row belongs in the list: see struct store_list. */
 bool store__is_listed(const struct store_list *list, const struct store_listed *row);

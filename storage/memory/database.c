@@ -71,6 +71,7 @@ static void cluster_free(struct cluster *c)
     cluster_free(c->kept);
     rows_close(&c->rows);
     tree_close(&c->entries);
+    stored_indexes_close(&c->indexes);
     tables_close(&c->tables);
     free(c->partitions);
     free(c->nodes);
@@ -110,6 +111,7 @@ bool database_keep(struct database *db, struct cluster *c)
     kept->marks = copy_array(c->marks, c->marks_n, sizeof *c->marks, &good);
     good &= rows_clone(&c->rows, &kept->rows) == 0;
     good &= tree_clone(&c->entries, &kept->entries);
+    good &= stored_indexes_clone(&c->indexes, &kept->indexes);
     good &= tables_clone(&c->tables, &kept->tables);
     if (good) {
         cluster_free(c->kept);
@@ -144,6 +146,7 @@ void database_fail_over(struct database *db, struct cluster *c)
     free(c->marks);
     rows_close(&c->rows);
     tree_close(&c->entries);
+    stored_indexes_close(&c->indexes);
     tables_close(&c->tables);
     take_over(c);
     pthread_mutex_unlock(&db->lock);
@@ -521,9 +524,9 @@ static int run_kinds(struct cluster *c, struct store_request *r)
     if (cluster_find_run(c, k->name, k->generation) == NULL)
         return cluster_fail_fenced(r, k->name, k->generation);
     k->done = strcmp(c->kinds_open, k->was) == 0;
-    if (k->done)
+    if (k->done && index_states_change(c, r) == 0)
         snprintf(c->kinds_open, sizeof c->kinds_open, "%s", k->is);
-    return 0;
+    return r->error;
 }
 
 /* ---- ownership ---- */
@@ -627,6 +630,8 @@ struct stored_row *cluster_prepare_row(struct cluster *c, uint64_t now_ms, struc
     row->gap = stored_row_lacks_joint(was, row);
     if (row->gap || (has_section && (!stored_entries_save(&c->entries, row, rescue) || row->gap)))
         return NULL;
+    if (row->index_changed && !stored_indexes_stage(&c->indexes, &row->key, store__index_set(row)))
+        return NULL;
     struct store_row stored = *row;
     if (!row->wake.changed)
         stored.wake = was == NULL ? (struct store_wake){0} : was->wake;
@@ -682,6 +687,7 @@ static int run_save(struct cluster *c, uint64_t now_ms, struct store_request *r)
         return store__fail_memory(r);
     int rc = prepare_save(c, now_ms, r, copies);
     tree_finish(&c->entries, rc == 0);
+    stored_indexes_finish(&c->indexes, rc == 0);
     for (size_t i = 0; i < save->rows_n; i++) {
         const struct store_row *row = &save->rows[i];
         if (rc != 0 || copies[i] == NULL) {
@@ -777,6 +783,20 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
     case STORE_REAP:
         stored_entries_reap(&c->entries, &r->u.reap);
         return 0;
+    case STORE_QUERY:
+        return stored_indexes_query(&c->indexes, r);
+    case STORE_INDEX_CHANGES:
+        return index_log_read(&c->indexes, r);
+    case STORE_INDEX_TRIM:
+        index_log_trim(&c->indexes, &r->u.index_trim);
+        return 0;
+    case STORE_INDEX_STATES:
+        return index_states_read(&c->indexes, r);
+    case STORE_INDEX_SCAN:
+        return r->u.index_scan.what == STORE_SCAN_KIND ? inventory_scan(c, r)
+                                                       : stored_indexes_scan(&c->indexes, r);
+    case STORE_INDEX_BUILT:
+        return index_states_built(c, r);
     }
     return TROUPE_EINVAL;
 }

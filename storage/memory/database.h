@@ -5,6 +5,7 @@
 
 #include "common/base/name.h"
 #include "storage/memory/entries.h"
+#include "storage/memory/indexes.h"
 #include "storage/memory/memory.h"
 #include "storage/memory/tables.h"
 
@@ -65,6 +66,7 @@ struct cluster {
     uint32_t nodes_n, nodes_max;
     struct rows rows;
     struct tree entries;
+    struct stored_indexes indexes;
     struct tables tables;
     struct cluster_blame *blames;
     uint32_t blames_n, blames_max;
@@ -104,8 +106,8 @@ bool cluster_is_owned_by(const struct cluster *c, const struct cluster_partition
 bool cluster_may_write(const struct cluster *c, const struct cluster_node *n, uint64_t generation,
                        const struct store_row *row);
 bool cluster_is_locked(const struct cluster *c, const struct store_key *key);
-/* Stages the row's changes to collections, and returns the row as it is to be stored. Returns NULL
- * if it has a gap, or if out of memory. */
+/* Stages the row's changes to collections and indexes, and returns the row as it is to be stored.
+ * Returns NULL if it has a gap, or if out of memory. */
 struct stored_row *cluster_prepare_row(struct cluster *c, uint64_t now_ms, struct arena *arena,
                                        struct store_row *row, bool rescue);
 /* Returns the number of the server, for store_request.server; 0 would mean none. */
@@ -155,6 +157,7 @@ int wakes_list(const struct cluster *c, struct store_request *r);
 
 /* ---- inventory.c ---- */
 int inventory_list(const struct cluster *c, uint64_t now_ms, struct store_request *r);
+int inventory_scan(const struct cluster *c, struct store_request *r);
 int inventory_purge(struct cluster *c, uint64_t now_ms, struct store_request *r);
 int inventory_sweep(struct cluster *c, uint64_t now_ms, struct store_request *r);
 

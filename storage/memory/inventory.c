@@ -85,6 +85,33 @@ int inventory_list(const struct cluster *c, uint64_t now_ms, struct store_reques
     return rc;
 }
 
+/* ---- INDEX_SCAN of a kind ---- */
+
+int inventory_scan(const struct cluster *c, struct store_request *r)
+{
+    const struct store_index_scan *scan = &r->u.index_scan;
+    const struct stored_row **rows = malloc((c->rows.used_n + 1) * sizeof(struct stored_row *));
+    struct store_list filter = {.kind = scan->kind};
+    size_t n = 0, examined_n = 0;
+    if (rows == NULL)
+        return store__fail_memory(r);
+    if (scan->after.id.len > 0)
+        filter.after = (struct store_key){scan->after.pid, scan->kind, scan->after.id};
+    for (size_t i = 0; i < c->rows.slots_n; i++) {
+        const struct stored_row *row = c->rows.slots[i].row;
+        if (is_asked_for(&filter, row) && rows_has_pid(scan->pids, scan->pids_n, row->pid))
+            rows[n++] = row;
+    }
+    qsort(rows, n, sizeof(struct stored_row *), compare_rows);
+    for (size_t i = 0; i < n; i++) {
+        if (!store__add_scanned(r, rows[i]->pid, stored_row_key(rows[i]).id, rows[i]->deleted,
+                                &examined_n))
+            break;
+    }
+    free(rows);
+    return r->error;
+}
+
 /* ---- PURGE and SWEEP ---- */
 
 int inventory_purge(struct cluster *c, uint64_t now_ms, struct store_request *r)
@@ -104,7 +131,10 @@ int inventory_purge(struct cluster *c, uint64_t now_ms, struct store_request *r)
     if (row != NULL && !tell(r->arena, row, now_ms, &purge->was))
         return store__fail_memory(r);
     int dropped_n = stored_entries_drop(&c->entries, &purge->key, NULL);
-    int rc = dropped_n < 0 ? store__fail_memory(r) : marks_leave(c, now_ms, r);
+    bool staged =
+        dropped_n >= 0 && stored_indexes_stage(&c->indexes, &purge->key, troupe_bytes("", 0));
+    int rc = staged ? marks_leave(c, now_ms, r) : store__fail_memory(r);
+    stored_indexes_finish(&c->indexes, rc == 0);
     tree_finish(&c->entries, rc == 0);
     if (rc != 0)
         return rc;

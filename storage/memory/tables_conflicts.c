@@ -23,6 +23,7 @@ static void record_conflict(struct cluster *c, uint64_t now_ms, const struct sto
     kept.key.pid = 0;
     tables_put(&c->tables.conflicts, &kept, now_ms);
     tables_put(&c->rows, &tombstone, now_ms);
+    stored_indexes_put(&c->indexes, &tombstone);
     tables_remove(&c->tables.behind, &row->key);
     tables_note(&c->tables, now_ms, &row->key, 0);
 }

@@ -68,6 +68,7 @@ int transact_run(struct cluster *c, uint64_t now_ms, struct store_request *r)
     }
     bool good = prepare(c, now_ms, r, copies);
     tree_finish(&c->entries, good);
+    stored_indexes_finish(&c->indexes, good);
     for (size_t i = 0; i < t->rows_n; i++) {
         const struct store_row *row = &t->rows[i];
         if (!good || copies[i] == NULL) {

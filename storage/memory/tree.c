@@ -22,6 +22,26 @@ const struct tree_item *tree_first(const struct tree *t, struct troupe_bytes fro
     return best != NULL && !is_below(best, from) && is_below(best, to) ? best : NULL;
 }
 
+const struct tree_item *tree_find(const struct tree *t, struct troupe_bytes key)
+{
+    const struct tree_item *item = t->root;
+    while (item != NULL && !troupe_bytes_equal(tree_key(item), key))
+        item = item->child[is_below(item, key)];
+    return item;
+}
+
+const struct tree_item *tree_after(const struct tree *t, struct troupe_bytes key)
+{
+    const struct tree_item *best = NULL;
+    for (const struct tree_item *item = t->root; item != NULL;) {
+        bool above = entry_key_compare(tree_key(item), key) > 0;
+        if (above)
+            best = item;
+        item = item->child[!above];
+    }
+    return best;
+}
+
 void tree_remove(struct tree *t, struct troupe_bytes key)
 {
     struct tree_item **at = &t->root;

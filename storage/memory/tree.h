@@ -32,7 +32,11 @@ static inline struct troupe_bytes tree_value(const struct tree_item *item)
 /* Returns the first item with from <= key < to, or with `reverse` the last one, or NULL. */
 const struct tree_item *tree_first(const struct tree *t, struct troupe_bytes from,
                                    struct troupe_bytes to, bool reverse);
-/* Stages a copy of a change to a key that has no staged change. Returns false if out of memory. */
+/* Return the item with this key, and the first item with a greater key, or NULL. */
+const struct tree_item *tree_find(const struct tree *t, struct troupe_bytes key);
+const struct tree_item *tree_after(const struct tree *t, struct troupe_bytes key);
+/* Stages a copy of a change. Of several changes to one key, the first counts. Returns false if out
+ * of memory. */
 bool tree_stage(struct tree *t, const struct section_change *change);
 /* Commits or discards the staged changes. */
 void tree_finish(struct tree *t, bool commit);

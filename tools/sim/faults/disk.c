@@ -175,6 +175,13 @@ static void copy_transact(struct arena *a, struct store_transact *t)
     t->groups = copy_array(a, t->groups, t->groups_n * sizeof *t->groups);
 }
 
+static void copy_built(struct arena *a, struct store_index_built *built)
+{
+    built->name = copy_text(a, built->name);
+    built->pids = copy_array(a, built->pids, built->pids_n * sizeof *built->pids);
+    built->epochs = copy_array(a, built->epochs, built->pids_n * sizeof *built->epochs);
+}
+
 void disk_copy_request(struct arena *a, struct store_request *to, const struct store_request *from)
 {
     *to = *from;
@@ -217,6 +224,8 @@ void disk_copy_request(struct arena *a, struct store_request *to, const struct s
         to->u.kinds.name = copy_text(a, from->u.kinds.name);
         to->u.kinds.was = copy_text(a, from->u.kinds.was);
         to->u.kinds.is = copy_text(a, from->u.kinds.is);
+        to->u.kinds.indexes = copy_array(a, from->u.kinds.indexes,
+                                         from->u.kinds.indexes_n * sizeof *from->u.kinds.indexes);
         break;
     case STORE_CLAIM:
         to->u.claim.name = copy_text(a, from->u.claim.name);
@@ -240,6 +249,12 @@ void disk_copy_request(struct arena *a, struct store_request *to, const struct s
             copy_array(a, from->u.backup.partitions,
                        from->u.backup.partitions_n * sizeof(struct store_backed));
         break;
+    case STORE_INDEX_BUILT:
+        copy_built(a, &to->u.index_built);
+        break;
+    case STORE_INDEX_TRIM:
+        to->u.index_trim.seen = arena_copy(a, from->u.index_trim.seen);
+        break;
     case STORE_REAP:
         break;
     default: /* the rest reads, or is the caller's own: never copied */
@@ -253,7 +268,8 @@ static bool can_be_copied(const struct store_request *r)
            r->op == STORE_RENEW || r->op == STORE_LEAVE || r->op == STORE_CLAIM ||
            r->op == STORE_EVICT || r->op == STORE_TRANSFER || r->op == STORE_KEEPER ||
            r->op == STORE_TABLES_WRITE || r->op == STORE_CHANGES_DROP || r->op == STORE_BACKUP ||
-           r->op == STORE_REAP || r->op == STORE_TRANSACT;
+           r->op == STORE_REAP || r->op == STORE_TRANSACT || r->op == STORE_INDEX_TRIM ||
+           r->op == STORE_INDEX_BUILT;
 }
 
 /* Returns the error of a request that has got no answer. A purge is never copied, as the product

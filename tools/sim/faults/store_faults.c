@@ -41,6 +41,12 @@ void doubts_begin(struct world *w)
     world_at(w, w->now_ns + world_while(w, DOUBTS_MS_MAX * WORLD_MS), doubts_end, NULL);
 }
 
+static bool reads_indexes(enum store_op op)
+{
+    return op == STORE_QUERY || op == STORE_INDEX_CHANGES || op == STORE_INDEX_STATES ||
+           op == STORE_INDEX_SCAN;
+}
+
 bool doubts_about(struct world *w, enum store_op op)
 {
     if (op == STORE_BACKUP) /* too rare to wait for a time of doubts */
@@ -49,9 +55,10 @@ bool doubts_about(struct world *w, enum store_op op)
         world_chance(w, TRANSACT_PER_MILLE))
         return true;
     /* Other writes are in doubt together with saves. */
-    if (op == STORE_KEEPER || op == STORE_REAP || op == STORE_TRANSACT)
+    if (op == STORE_KEEPER || op == STORE_REAP || op == STORE_TRANSACT || op == STORE_INDEX_TRIM ||
+        op == STORE_INDEX_BUILT)
         op = STORE_SAVE;
-    if (op == STORE_ENTRIES)
+    if (op == STORE_ENTRIES || reads_indexes(op))
         op = STORE_LOAD;
     return (w->doubts >> op & 1) != 0 && world_chance(w, w->doubt_per_mille);
 }
@@ -64,7 +71,8 @@ uint64_t doubts_delay_ns(struct world *w, enum store_op op)
         world_chance(w, op == STORE_SAVE ? LATE_PER_MILLE : TRANSACT_PER_MILLE))
         return world_while(w, OVERTAKEN_MS_MAX * WORLD_MS);
     bool reads = op == STORE_LOAD || op == STORE_OWNERS || op == STORE_RECENT ||
-                 op == STORE_WAKES || op == STORE_TABLES_READ || op == STORE_ENTRIES;
+                 op == STORE_WAKES || op == STORE_TABLES_READ || op == STORE_ENTRIES ||
+                 reads_indexes(op);
     if (!reads || w->quiet || !group_is_on(w, GROUP_SLOW_LOADS) || !world_chance(w, LATE_PER_MILLE))
         return 0;
     return world_while(w, LATE_MS_MAX * WORLD_MS);
