@@ -5,8 +5,9 @@ import type { Terms } from "../types.ts";
 import type { Caller } from "../worker/caller.ts";
 import type { TableRange } from "../worker/collections/api.ts";
 import type { When } from "../worker/entity.ts";
+import type { IndexOptions } from "../worker/indexes/api.ts";
 import type { OptionRules } from "./check.ts";
-import type { PolicyOptions } from "../worker/policy/api.ts";
+import type { PolicyOptions, RolesOf } from "../worker/policy/api.ts";
 import { TIMEOUT_NAMES } from "./clients.ts";
 
 const DELAY_NAMES = "delay delayms afterms in wait duetime countdown";
@@ -126,7 +127,19 @@ export const WORLD: OptionRules<WorldOptions> = {
 
 export const POLICY: OptionRules<PolicyOptions> = {
   title: "policy",
-  known: { roles: "", parent: "", calls: "methods", view: "watch", output: "" },
+  known: { roles: "", parent: "", calls: "methods", view: "watch", output: "", queries: "query indexes" },
+  isClosed: true,
+};
+
+export const QUERY_RULE: OptionRules<RolesOf> = { title: "query rule", known: { of: "", roles: "" }, isClosed: true };
+
+export const INDEX: OptionRules<IndexOptions> = {
+  title: "index",
+  known: { by: "group groupby key", order: "orderby sort sortby", where: "filter", fields: "select", version: "" },
+  misplaced: [
+    ["reverse desc descending limit", "pass `reverse` and `limit` to the query"],
+    ["unique", "indexes cannot be unique; use `also` on an entity that is named after the value"],
+  ],
   isClosed: true,
 };
 

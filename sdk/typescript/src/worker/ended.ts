@@ -11,8 +11,8 @@ const IMMEDIATE =
   /\.(?:map|flatMap|filter|find\w*|some|every|reduce|sort|toSorted|forEach)\(\s*(?:\([^()]*\)|[\w$]+)\s*=>/g;
 /** Matches code that can run later with `this`, or that passes `this` on. */
 const MAY_KEEP_THIS = /=>|\b(?:async|function|yield)\b|\bthis\b(?!\s*[.[])/;
-/** Matches the start of a policy, in which `this` is the class. */
-const POLICY_START = /\bstatic\s+[\w$]+\s*=[^;={]*\(\s*this\s*,/;
+/** Matches the start of a policy or index, in which `this` is the class. */
+const DECLARATION = /\bstatic\s+[\w$]+\s*=[^;={]*\(\s*this\s*[,)]/g;
 
 const LATE_WRITE = { cause: "the change would be lost; await all work in the method, or use a timer or a task" };
 
@@ -25,7 +25,7 @@ export function mayOutliveCall(cls: Function, base: Function, roles?: Function):
   const members = Object.values(Object.getOwnPropertyDescriptors(cls.prototype as object)); // decorators replace them
   const sources = members.flatMap(({ value }) => (typeof value === "function" ? [String(value)] : []));
   sources.push(String(cls).replace(/^[^{]*/, "")); // with accessors and private methods
-  const withoutPolicy = (source: string) => source.replace(POLICY_START, "").replace(String(roles ?? ""), "");
+  const withoutPolicy = (source: string) => source.replace(DECLARATION, "").replace(String(roles ?? ""), "");
   return (
     sources.some((source) => MAY_KEEP_THIS.test(withoutPolicy(source).replace(IMMEDIATE, ""))) ||
     mayOutliveCall(Object.getPrototypeOf(cls) as Function, base, roles)

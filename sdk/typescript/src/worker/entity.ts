@@ -121,6 +121,7 @@ export class Entity {
 
   get #live(): Turn {
     const turn = this.#turn.of(this);
+    if (turn.isInIndex) throw new TypeError("the getters of an index can only read the fields and `id`");
     if (turn.isInRoles)
       throw new TypeError("`roles` can only read its arguments, the fields, the collections and `id`");
     return turn;

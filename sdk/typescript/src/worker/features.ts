@@ -14,6 +14,7 @@ const SINCE = {
   transactions: "0.4",
   causes: "0.5",
   access: "0.5",
+  indexes: "0.5",
 };
 export type Feature = keyof typeof SINCE;
 const needed = new Map<Feature, string>();

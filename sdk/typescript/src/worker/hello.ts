@@ -45,6 +45,7 @@ export function describe(kind: Kind): object {
       value: schemaOf(schema, "input"),
     })),
     policy: kind.policy?.describe(),
+    indexes: kind.indexes?.map((index) => index.describe()),
     events: schemaOf(events, "output"),
   };
 }

@@ -12,8 +12,14 @@ export type Rule = string | readonly string[];
 /** A caller's roles in an entity. A false value means none. */
 export type Roles = string | readonly string[] | false | 0 | null | undefined;
 
+/** A rule for queries whose roles come from another entity: the one of the kind `of` whose ID is the query's `eq`. */
+export interface RolesOf {
+  readonly of: string | { readonly prototype: object };
+  readonly roles: Rule;
+}
+
 /** The parts of a policy for entities of type `E`. Whatever is not listed is denied. */
-export interface PolicyOptions<E = any> {
+export interface PolicyOptions<E = any, Static extends PropertyKey = string> {
   /**
    * Returns the roles of a caller who has a name. It can read the entity's fields and `id`, and await its collections.
    * The function cannot change anything or call other entities. An exception is logged and denies, and so does a
@@ -35,6 +41,8 @@ export interface PolicyOptions<E = any> {
   readonly view?: Rule;
   /** The rule for reading the output of tasks. */
   readonly output?: Rule;
+  /** The rule for each index that clients may query. Here, `"@self"` is the caller whose name is the query's `eq`. */
+  readonly queries?: Readonly<Partial<Record<Static, Rule | RolesOf>>>;
 }
 
 // Other copies of this package read these two keys, so their values must keep their form.
@@ -64,7 +72,7 @@ export interface Policy {
  */
 export function policy<K extends { readonly prototype: object }>(
   owner: K,
-  options: PolicyOptions<K["prototype"]>,
+  options: PolicyOptions<K["prototype"], keyof K>,
 ): Policy {
   if (typeof owner !== "function")
     throw new TypeError("a policy needs its class: write `static access = policy(this, { … })`");

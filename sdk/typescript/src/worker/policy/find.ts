@@ -51,9 +51,10 @@ function staticValue(owner: object, key: string | symbol): unknown {
 /** Refuses an object that is evidently a policy's options. Only warns if it may be the program's own data. */
 function checkLookalike(kind: Kind, name: string, value: unknown): void {
   if (name === "calls" || !isObject(value) || Object.getPrototypeOf(value) !== Object.prototype) return;
-  const { roles, calls, view, output } = value;
+  const { roles, calls, view, output, queries } = value;
   const methods = isObject(calls) ? calls : {};
-  const hasBuiltIn = [view, output, ...Object.values(methods)].flat().some((role) => BUILT_IN_ROLES.has(role));
+  const rules = [view, output, ...Object.values(methods), ...(isObject(queries) ? Object.values(queries) : [])];
+  const hasBuiltIn = rules.flat().some((role) => BUILT_IN_ROLES.has(role));
   if (!hasBuiltIn && !USUAL_NAME.test(name)) return;
   const hasRules =
     Object.keys(methods).some((method) => Object.hasOwn(kind.cls.calls, method)) ||

@@ -1,13 +1,13 @@
 /** A kind's policy, validated against its class. */
 import { kindName, NAME } from "../../names.ts";
 import { checkOptions } from "../../options/check.ts";
-import { POLICY } from "../../options/entities.ts";
+import { POLICY, QUERY_RULE } from "../../options/entities.ts";
 import type { KindClass } from "../../types.ts";
 import { isWellFormed } from "../../unicode.ts";
 import type { Caller } from "../caller.ts";
 import type { Entity } from "../entity.ts";
 import type { Kind, Method } from "../kind.ts";
-import type { PolicyOptions } from "./api.ts";
+import type { PolicyOptions, RolesOf } from "./api.ts";
 import { BUILT_IN_ROLES, isRoleName, ROLES_MAX } from "./roles.ts";
 import { type RolesRun, switchRun, watchPromises } from "./run.ts";
 
@@ -24,6 +24,7 @@ export class Rules {
   /** Whether the roles function was seen to change a state. */
   hasChangedState = false;
   readonly #calls = new Map<string, readonly string[]>(); // by the method's external name
+  readonly #queries = new Map<string, QueryRule>(); // by the index's static field
   readonly #view: readonly string[];
   readonly #output: readonly string[];
   readonly #parent: Parent | undefined;
@@ -32,11 +33,14 @@ export class Rules {
   /** Throws a TypeError if the policy is invalid. */
   constructor(kind: Kind, options: PolicyOptions) {
     checkOptions(POLICY, options);
-    const { roles = () => undefined, parent, calls = {}, view, output } = options;
+    const { roles = () => undefined, parent, calls = {}, view, output, queries = {} } = options;
     if (typeof roles !== "function") throw new TypeError("`roles` must be a function");
     if (typeof calls !== "object" || calls === null || Symbol.iterator in calls)
       throw new TypeError('`calls` must be an object, such as { cancel: "owner" }');
     for (const [name, rule] of Object.entries(calls)) this.#calls.set(externalName(kind, name), ruleOf(name, rule));
+    if (typeof queries !== "object" || queries === null || Symbol.iterator in queries)
+      throw new TypeError('`queries` must be an object, such as { mine: "@self" }');
+    for (const [name, rule] of Object.entries(queries)) this.#queries.set(name, queryRuleOf(kind, name, rule));
     this.#view = ruleOf("view", view);
     this.#output = ruleOf("output", output);
     if (new Set([...this.#calls.values(), this.#view, this.#output].flat().filter(isRoleName)).size > ROLES_MAX)
@@ -92,14 +96,57 @@ export class Rules {
 
   /** Returns the policy as `hello` has it. A parent class has its final name only once all files are loaded. */
   describe(): object {
-    const parent = this.#parent?.kind;
     return {
       calls: Object.fromEntries([...this.#calls].map(([method, rule]) => [method, rule.join(" ")])),
       view: this.#view.join(" "),
       output: this.#output.join(" "),
-      parent: parent === undefined || typeof parent === "string" ? parent : kindName(parent),
+      parent: nameOf(this.#parent?.kind),
     };
   }
+
+  /** Returns the members that the policy adds to an index in `hello`. */
+  describeQuery(index: string): object {
+    const rule = this.#queries.get(index);
+    return rule?.roles.length ? { roles: rule.roles.join(" "), roles_of: nameOf(rule.of) } : {};
+  }
+
+  /** The kinds that give roles for queries. */
+  get queryKinds(): (string | KindClass)[] {
+    return [...new Set([...this.#queries.values()].flatMap(({ of }) => of ?? []))];
+  }
+}
+
+function nameOf(kind: string | KindClass | undefined): string | undefined {
+  return kind === undefined || typeof kind === "string" ? kind : kindName(kind);
+}
+
+function isKind(kind: unknown): kind is string | KindClass {
+  return typeof kind === "string" ? NAME.test(kind) : typeof kind === "function" && "calls" in kind;
+}
+
+interface QueryRule {
+  readonly roles: readonly string[];
+  readonly of?: string | KindClass;
+}
+
+function queryRuleOf({ indexes, cls }: Kind, name: string, given: unknown): QueryRule {
+  const index = indexes?.find((each) => each.name === name);
+  if (index === undefined) throw new TypeError(`\`queries\` names ${name}, which is not an index of ${cls.name}`);
+  const isRolesOf = typeof given === "object" && given !== null && !Array.isArray(given);
+  const rule = isRolesOf ? rolesOf(name, given as RolesOf) : { roles: ruleOf(name, given) };
+  const own = rule.roles.find(isRoleName);
+  if (own !== undefined && !isRolesOf)
+    throw new TypeError(`the rule for ${name} needs the kind that gives its roles: { of: Org, roles: "${own}" }`);
+  if (index.by === undefined && (isRolesOf || rule.roles.includes("@self")))
+    throw new TypeError(`the rule for ${name} depends on the query's \`eq\`, but the index has no \`by\``);
+  return rule;
+}
+
+function rolesOf(name: string, given: RolesOf): QueryRule {
+  checkOptions(QUERY_RULE, given);
+  if (!isKind(given.of) || given.roles === undefined)
+    throw new TypeError(`the rule for ${name} must have a kind and roles, such as { of: Org, roles: "owner" }`);
+  return { of: given.of, roles: ruleOf(name, given.roles) };
 }
 
 interface Parent {
@@ -109,14 +156,13 @@ interface Parent {
 
 function parentOf({ fields, cls }: Kind, given: unknown): Parent {
   const [kind, field] = Array.isArray(given) && given.length === 2 ? (given as unknown[]) : [];
-  const isKind = typeof kind === "string" ? NAME.test(kind) : typeof kind === "function" && "calls" in kind;
-  if (!isKind || typeof field !== "string")
+  if (!isKind(kind) || typeof field !== "string")
     throw new TypeError('`parent` must be a kind and a field, such as [Org, "orgId"] or ["org", "orgId"]');
   if (!fields.has(field)) throw new TypeError(`\`parent\` names ${field}, which is not a field of ${cls.name}'s state`);
   const initial = fields.initial[fields.renames.stored.get(field) ?? field] ?? "";
   if (!["string", "number", "bigint"].includes(typeof initial))
     throw new TypeError(`\`parent\` names ${field}, which must hold a string or a number`);
-  return { kind: kind as Parent["kind"], field };
+  return { kind, field };
 }
 
 function externalName(kind: Kind, name: string): string {

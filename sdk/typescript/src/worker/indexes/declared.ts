@@ -1,0 +1,104 @@
+/** The indexes of a class, validated against its fields and getters. */
+import { NAME, snake } from "../../names.ts";
+import { checkOptions } from "../../options/check.ts";
+import { INDEX } from "../../options/entities.ts";
+import { jsonSchemaLike } from "../jsonschema.ts";
+import type { Kind } from "../kind.ts";
+import { type IndexOptions, isIndex, OPTIONS } from "./api.ts";
+
+const INDEXES_MAX = 8;
+const ORDER_MAX = 3;
+
+export class DeclaredIndex {
+  /** The static field, such as `byCity`. Clients query `by_city`. */
+  readonly name: string;
+  readonly outside: string;
+  /** The name in messages: `Gig.byCity`. */
+  readonly title: string;
+  readonly by: string | undefined;
+  readonly order: readonly string[];
+  readonly where: string | undefined;
+  readonly fields: readonly string[];
+  /** Whether computing the rows runs the author's code. */
+  readonly hasGetter: boolean;
+  readonly #version: number;
+  readonly #kind: Kind;
+
+  /** Throws a TypeError if the index is invalid. */
+  constructor(kind: Kind, base: Function, name: string, options: IndexOptions) {
+    checkOptions(INDEX, options);
+    const { by, order = [], where, fields = [], version = 0 } = options;
+    const check = (option: string, member: unknown) => checkedMember(kind, base, option, member);
+    this.name = name;
+    this.outside = snake(name);
+    this.title = `${kind.cls.name}.${name}`;
+    this.by = by === undefined ? undefined : check("by", by);
+    this.order = [order].flat().map((member) => check("order", member));
+    this.where = where === undefined ? undefined : check("where", where);
+    this.fields = [...new Set([fields].flat())].map((member) => check("fields", member));
+    this.hasGetter = [by, where, ...this.order, ...this.fields].some(
+      (member) => member !== undefined && member !== "id" && !kind.fields.has(member),
+    );
+    this.#version = version;
+    this.#kind = kind;
+    if (!NAME.test(this.outside)) throw new TypeError("its name must have up to 63 letters and digits");
+    if (this.order.length > ORDER_MAX) throw new TypeError(`\`order\` can name ${ORDER_MAX} values at most`);
+    if (version !== version >>> 0) throw new TypeError("`version` must be an integer from 0 to 4294967295");
+  }
+
+  /** Returns the index as `hello` has it. Renaming a field keeps the index, because its stored name counts. */
+  describe(): object {
+    const { fields, policy } = this.#kind;
+    const stored = (name: string) => fields.renames.stored.get(name) ?? name;
+    const word = (name: string) => stored(name).replace(/[ ,]/g, "_");
+    return {
+      name: this.outside,
+      by: this.by && word(this.by),
+      order: this.order.map(word).join(" "),
+      where: this.where && word(this.where),
+      fields: this.fields.join(" "),
+      version: this.#version,
+      value: jsonSchemaLike(Object.fromEntries(this.fields.map((name) => [name, fields.initial[stored(name)]]))),
+      ...policy?.describeQuery(this.name),
+    };
+  }
+}
+
+/** Returns a class's own and inherited indexes, or `undefined` if it has none. Throws a Mistake. */
+export function findIndexes(kind: Kind, base: Function): DeclaredIndex[] | undefined {
+  for (const [name, value] of Object.entries(kind.fields.initial))
+    if (isIndex(value)) throw kind.mistake(`has an index in the instance field ${name}: add \`static\``);
+  const found = new Map<string, DeclaredIndex>();
+  for (const [name, value] of staticFields(kind.cls, base)) {
+    if (!isIndex(value)) continue;
+    try {
+      const index = new DeclaredIndex(kind, base, name, value[OPTIONS]);
+      if (found.has(index.outside)) throw new TypeError(`another index also has the external name ${index.outside}`);
+      found.set(index.outside, index);
+    } catch (error) {
+      throw kind.mistake(`has an invalid index ${name}: ${(error as Error).message}`);
+    }
+  }
+  if (found.size > INDEXES_MAX) throw kind.mistake(`has ${found.size} indexes; the limit is ${INDEXES_MAX}`);
+  return found.size === 0 ? undefined : [...found.values()];
+}
+
+function staticFields(cls: Function, base: Function): Map<string, unknown> {
+  if (cls === base) return new Map();
+  const all = staticFields(Object.getPrototypeOf(cls) as Function, base);
+  for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(cls))) all.set(name, value);
+  return all;
+}
+
+function checkedMember({ cls, fields }: Kind, base: Function, option: string, name: unknown): string {
+  if (typeof name !== "string") throw new TypeError(`\`${option}\` expects the name of a field or getter`);
+  if (name === "id" || fields.has(name)) return name;
+  let member: PropertyDescriptor | undefined;
+  for (let owner: object = cls.prototype; owner !== base.prototype; owner = Object.getPrototypeOf(owner) as object)
+    member ??= Object.getOwnPropertyDescriptor(owner, name);
+  if (member?.get !== undefined) return name;
+  const refuse = (why: string) => new TypeError(`\`${option}\` names ${name}, which ${why}`);
+  if (member !== undefined) throw refuse(`is a method: use a synchronous getter, \`get ${name}() { … }\``);
+  if (fields.collections?.all.some((field) => field.name === name)) throw refuse("is a table or log");
+  throw refuse(`is neither a getter nor a field of ${cls.name}'s initial state`);
+}

@@ -1,0 +1,175 @@
+/** The worker's side of docs/reference/worker-protocol.md#indexes. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runInThisContext } from "node:vm";
+import { Entity, index, log, policy } from "../../src/index.ts";
+import { Errands } from "../../src/worker/errands.ts";
+import type { State } from "../../src/worker/fields.ts";
+import { describe } from "../../src/worker/hello.ts";
+import type { Kind } from "../../src/worker/kind.ts";
+import { kindOf } from "../../src/worker/kinds.ts";
+import { parentWarnings } from "../../src/worker/policy/parents.ts";
+import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
+import { strict } from "../../src/worker/strict.ts";
+import { NOBODY } from "../../src/worker/surroundings.ts";
+
+/** Returns the kind of a class with this body, which no compiler has changed. `base` is added to its base class. */
+function declared(body: string, base = ""): Kind {
+  const source = `({ Entity, index, log, policy }) => class Gig extends (class extends Entity {
+    static calls = { set: { keep: "durable", repeatable: true }, look: "read", tell: "read" };
+    g = "x"; o = null; v = null; open = true;
+    set(to) { for (const name in to) this[name] = to[name]; }
+    look() {}
+    tell() { this.send("other", "1").hear(); }
+    ${base}
+  }) { ${body} }`;
+  return kindOf(runInThisContext(source)({ Entity, index, log, policy }));
+}
+
+const LIST = 'static list = index(this, { by: "g", order: "o", where: "open", fields: ["v"] });';
+const hook = (type: string): CallFrame => [type, "", null, 0, 1, {}];
+const call = (name: string, request: unknown = null, extra = {}): CallFrame => ["call", name, request, 0, 1, extra];
+const set = (to: object) => call("set", to);
+const indexesOf = (kind: Kind): any[] => JSON.parse(JSON.stringify(describe(kind))).indexes;
+const only = (group: string) => [[[group], [null], { v: null }]];
+const groups = (n: number, bytes = 0) => Array.from({ length: n }, (_, i) => String(i).padEnd(bytes, "x"));
+
+function invoke(kind: Kind, state: State | null, ...calls: CallFrame[]): any[][] {
+  const errands = new Errands(new Map([["k", kind]]), { ...NOBODY, features: new Set(["entries"]), failed() {} });
+  return JSON.parse(errands.run(decodeErrand([1, "k", "7", state, 0, false, calls]), () => {})!)[1];
+}
+
+const rowsOf = (...all: Parameters<typeof invoke>) => invoke(...all).map((result) => result[4]);
+
+test("hello has the indexes and their rules", () => {
+  const kind = declared(`
+    static renamed = { g: "old" };
+    static byOrg = index(this, { by: "g", order: ["o", "id"], where: "open", fields: ["g", "v"], version: 2 });
+    static all = index(this);
+    static access = policy(this, { queries: { byOrg: { of: "org", roles: ["owner", "staff"] } } });`);
+  const value = { type: "object", properties: { g: { type: "string" }, v: {} } };
+  const rule = { roles: "owner staff", roles_of: "org" };
+  assert.deepEqual(indexesOf(kind), [
+    { name: "by_org", by: "old", order: "o id", where: "open", fields: "g v", version: 2, value, ...rule },
+    { name: "all", order: "", fields: "", version: 0, value: { type: "object" } },
+  ]);
+  assert.match(parentWarnings(new Map([["gig", kind]]))[0]!.message, /from org, which is not among/);
+  assert.equal(indexesOf(declared("")), undefined);
+});
+
+test("indexes do not make a class pay for sealing", () => {
+  const source = `(Entity, index) => class Gig extends Entity { static a = index(this); static b = index(this, {}); }`;
+  assert.equal(kindOf(runInThisContext(source)(Entity, index)).mayOutliveCall, false);
+});
+
+test("a subclass inherits, replaces and removes indexes", () => {
+  const base = "static a = index(this); static b = index(this); static c = index(this);";
+  const found = indexesOf(declared('static b = index(this, { by: "g" }); static c = undefined;', base));
+  assert.equal(found.map(({ name, by = "" }) => `${name}:${by}`).join(), "a:,b:g");
+});
+
+test("invalid declarations stop the worker", () => {
+  const rule = (text: string) => `${LIST} static all = index(this); static p = policy(this, { queries: ${text} });`;
+  const cases: [string, RegExp][] = [
+    ['static a = index(this, { by: "cty" })', /Gig has an invalid index a: `by` names cty, which is neither/],
+    ['static a = index(this, { order: "now" })', /names now, which is neither/],
+    ['static a = index(this, { where: "look" })', /is a method/],
+    ["static a = index(this, { where: (gig) => gig.open })", /expects the name/],
+    ['l = log(); static a = index(this, { fields: ["l"] })', /is a table or log/],
+    ['static a = index(this, { orderBy: "o" })', /use `order`/],
+    ['static a = index(this, { order: ["o", "g", "v", "id"] })', /3 values at most/],
+    ["static a = index(this, { version: -1 })", /`version` must be/],
+    ["static byA = index(this); static by_a = index(this)", /external name by_a/],
+    ["a = index(this)", /needs its class/],
+    ["a = index(Gig)", /instance field a/],
+    [groups(9).reduce((all, i) => `${all} static a${i} = index(this);`, ""), /9 indexes/],
+    [rule('{ lst: "@user" }'), /names lst, which is not an index/],
+    [rule('{ list: "owner" }'), /needs the kind that gives its roles/],
+    [rule('{ list: { roles: "owner" } }'), /must have a kind and roles/],
+    [rule('{ all: "@self" }'), /has no `by`/],
+    [`${LIST} static access = { queries: { list: "@self" } }`, /protects nothing/],
+  ];
+  for (const [body, message] of cases) assert.throws(() => declared(body), message);
+});
+
+test("groups, order values and fields", () => {
+  const at = new Date(5);
+  const cases: [object, unknown][] = [
+    [{ g: 7, o: at, v: at }, [["7"], [5], { v: { $date: at.toISOString() } }]],
+    [{ g: ["a", "a", "", null, 0, "0", false], o: -1.5 }, [["a", "0", "false"], [-1.5], { v: null }]],
+    [{ g: new Set([3n]), o: 4n }, [["3"], [4], { v: null }]],
+    ...[{ g: "" }, { g: null }, { g: [] }, { open: false, o: [] }].map((to): [object, null] => [to, null]),
+  ];
+  for (const [to, item] of cases) assert.deepEqual(rowsOf(declared(LIST), {}, set(to)), [[item]]);
+});
+
+test("a wrong value or an exceeded limit refuses only its own call", () => {
+  const kind = declared(LIST);
+  const refuses = (to: object, status: string) => {
+    const [first, second] = invoke(kind, {}, set(to), set({}));
+    assert.deepEqual([first![0], first![1], second![4]], ["refused", status, only("x")]);
+  };
+  for (const to of [{ g: 1.5 }, { g: 2 ** 53 }, { g: new Date() }, { o: 2 ** 53 }, { o: -(2n ** 53n) }, { o: [1] }])
+    refuses(to, "INVALID_ARGUMENT");
+  const limits: ((more: number) => object)[] = [
+    (more) => ({ g: "é".repeat(127) + "x".repeat(1 + more) }),
+    (more) => ({ o: `\0${"x".repeat(504 + more)}` }),
+    (more) => ({ v: "x".repeat(4088 + more) }),
+    (more) => ({ g: groups(128 + more) }),
+    (more) => ({ g: groups(100, 149), o: 1, v: "x".repeat(376 + more) }),
+  ];
+  for (const at of limits) {
+    assert.equal(invoke(kind, {}, set(at(0)))[0]![0], "durable");
+    refuses(at(1), "RESOURCE_EXHAUSTED");
+  }
+});
+
+test("rows accompany every state, and results that could create the entity", () => {
+  const kind = declared(`${LIST}
+    static upgrade() { return { g: "upgraded" }; }
+    onStart() { this.g = "started"; }
+    onTaken() { this.g = "taken"; }`);
+  assert.deepEqual(
+    rowsOf(kind, {}, ...["upgrade", "index", "judge", "start", "taken"].map(hook)),
+    ["upgraded", "upgraded", "upgraded", "started", "taken"].map(only),
+  );
+  assert.deepEqual(invoke(kind, { g: "a" }, hook("index")), [["read", null, null, [], only("a")]]);
+  const reads = [hook("start"), call("look"), call("tell")];
+  assert.deepEqual(rowsOf(declared(LIST), null, ...reads), [only("x"), undefined, only("x")]);
+  assert.deepEqual(rowsOf(declared(LIST), {}, ...reads), [undefined, undefined, undefined]);
+  assert.equal(invoke(declared(""), {}, set({}))[0]!.length, 4);
+  const [first, last] = invoke(kind, {}, set({ g: "a" }), call("set", { g: "b" }, { joins: true }));
+  assert.deepEqual([first, last![4]], [["batched", null, []], only("b")]);
+});
+
+test("a faulty getter fails a change, but not the loading of the entity or other indexes", () => {
+  const cases: [string, RegExp][] = [
+    ["throw new Error('broken')", /broken/],
+    ["return NaN", /bad is NaN/],
+    ["return Promise.reject(new Error())", /must be synchronous/],
+    ["return this.now", /can only read the fields/],
+    ["this.publish(1)", /can only read the fields/],
+    ["this.l.push(1)", /cannot use Gig.l/],
+  ];
+  for (const [code, message] of cases) {
+    const kind = declared(`${LIST} l = log(); static a = index(this, { order: "bad" }); get bad() { ${code} }`);
+    assert.match(invoke(kind, {}, set({}))[0]!.at(-1), message);
+    for (const [list, why] of rowsOf(kind, {}, hook("upgrade"), hook("index"))) {
+      assert.deepEqual([list], only("x"));
+      assert.match(why, message);
+    }
+  }
+});
+
+test("a getter sees only the saved state, and cannot change it", () => {
+  const kind = declared(`
+    static a = index(this, { order: ["hidden", "least", "id"] });
+    #hidden = 0;
+    set(to) { super.set(to); this.#hidden++; }
+    get hidden() { return this.#hidden; }
+    get least() { return this.v.sort()[0]; }`);
+  const last = invoke(kind, {}, set({ v: [2, 1] }), set({ o: 1 }), set({ o: 2 }))[2]!;
+  assert.deepEqual(last[2].v, [2, 1]);
+  assert.deepEqual(last[4], [[[""], [0, 1, "7"], {}]]);
+  assert.match(invoke(strict(kind), {}, set({ v: [2, 1] }))[0]![1], /cannot change its fields/);
+});
