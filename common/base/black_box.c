@@ -114,9 +114,11 @@ bool black_box_read(const struct black_box *box, struct black_box_report *report
 void black_box_describe(const struct black_box_report *report, char text[BLACK_BOX_TEXT_BYTES])
 {
     static const char *const names[BLACK_BOX_CALLBACKS_N] = {
-        [BLACK_BOX_CALL] = "the method ", [BLACK_BOX_INFO] = "info",   [BLACK_BOX_START] = "start",
-        [BLACK_BOX_UPGRADE] = "upgrade",  [BLACK_BOX_SAVE] = "save",   [BLACK_BOX_STOP] = "stop",
+        [BLACK_BOX_CALL] = "the method ", [BLACK_BOX_INFO] = "info",
+        [BLACK_BOX_START] = "start",      [BLACK_BOX_UPGRADE] = "upgrade",
+        [BLACK_BOX_SAVE] = "save",        [BLACK_BOX_STOP] = "stop",
         [BLACK_BOX_MEMORY] = "memory",    [BLACK_BOX_ROLES] = "roles",
+        [BLACK_BOX_INDEX] = "index rows",
     };
     int n = snprintf(text, BLACK_BOX_TEXT_BYTES, "%s%s of %s/", names[report->callback],
                      report->method, report->kind);

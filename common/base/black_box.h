@@ -41,6 +41,7 @@ enum black_box_callback {
     BLACK_BOX_STOP,
     BLACK_BOX_MEMORY,
     BLACK_BOX_ROLES,
+    BLACK_BOX_INDEX,
     BLACK_BOX_CALLBACKS_N,
 };
 

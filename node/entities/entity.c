@@ -30,6 +30,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/announced.h"
@@ -118,6 +119,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     planning__forget(es, e);
     announced__forget(e);
     entries__forget(es, e);
+    indexing__forget(es, e);
     wheel_cancel(&es->fx->wheel, &e->wake);
     entity__dequeue(e);
 }

@@ -120,6 +120,8 @@ void registry__propose(struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]
 {
     struct index_registry *r = kinds->registry;
     r->changes_n = 0;
+    if (!registry__matches(kinds, list))
+        return;
     for (const struct registered_index *entry = r->all; entry < r->all + r->n; entry++) {
         if (entry->request == INDEX_REBUILD)
             change(kinds, list, entry, STORE_INDEX_BUILD);

@@ -138,28 +138,41 @@ static enum index_request request_for(const struct kinds *kinds, const struct re
     return failed_over && is_back ? INDEX_REBUILD : INDEX_KEEP;
 }
 
+static uint32_t hash_of(const char *list)
+{
+    struct registered_index entry;
+    char text[REGISTRY_ENTRY_BYTES];
+    uint64_t sum = 0;
+    while (next_index(&list, &entry))
+        sum += worker_hash(entry.build, registry__name(&entry, text));
+    return (uint32_t)sum | (sum != 0);
+}
+
+bool registry__matches(const struct kinds *kinds, const char *list)
+{
+    return hash_of(list) == kinds->registry->hash;
+}
+
 static void read_entries(struct kinds *kinds)
 {
     struct index_registry *r = kinds->registry;
     struct registered_index all[REGISTRY_MAX];
-    char text[REGISTRY_ENTRY_BYTES];
-    uint64_t sum = 0;
     size_t n = 0;
     for (const char *list = kinds->opened.open; n < REGISTRY_MAX && next_index(&list, &all[n]);
          n++) {
         all[n].request = request_for(kinds, &all[n]);
-        sum += worker_hash(all[n].build, registry__name(&all[n], text));
     }
     qsort(all, n, sizeof *all, compare_entries);
     memcpy(r->all, all, n * sizeof *all);
     r->n = n;
-    r->hash = (uint32_t)sum | (n > 0);
+    r->hash = hash_of(kinds->opened.open);
     r->was_used |= n > 0;
 }
 
-static void assign_entries(struct kinds *kinds)
+void registry__assign(struct kinds *kinds)
 {
-    const struct index_registry *r = kinds->registry;
+    struct index_registry *r = kinds->registry;
+    r->revision++;
     for (size_t i = 0; i < kinds->n; i++)
         kinds->all[i].registered_n = 0;
     for (size_t i = 0; i < r->n; i++) {
@@ -187,9 +200,12 @@ static const char *find_unconfirmed(const struct kinds *kinds)
 
 bool registry__learn(struct kinds *kinds)
 {
-    uint32_t before = kinds->registry->hash;
-    read_entries(kinds);
-    assign_entries(kinds);
+    bool has_changed = !registry__matches(kinds, kinds->opened.open);
+    if (has_changed) {
+        read_entries(kinds);
+        registry__assign(kinds);
+    }
+    kinds->registry->is_unread = false;
     kinds->registry->unconfirmed = find_unconfirmed(kinds);
-    return kinds->registry->hash != before;
+    return has_changed;
 }

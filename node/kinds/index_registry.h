@@ -34,6 +34,8 @@ struct index_registry {
     size_t n;
     uint32_t hash;           /* 0: there are no entries */
     bool was_used;           /* there has been an entry since the node started */
+    bool is_unread;          /* this run has not renewed yet, so no backfill has waited for it */
+    uint32_t revision;       /* counts the changes of the entries and of this node's code */
     const char *unconfirmed; /* an active node that has not confirmed the entries, or NULL */
 
     struct store_index_change changes[2 * REGISTRY_MAX]; /* of the last proposal */
@@ -69,8 +71,13 @@ struct troupe_bytes registry__name(const struct registered_index *index,
 bool registry__parse(struct troupe_bytes name, struct registered_index *out);
 /* Adds this node's confirmation and declarations to the list for its row. */
 void registry__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
-/* Reads the cluster's list and the other nodes' rows. Returns whether the entries have changed. */
+/* Reads the list and the rows that a renewal has brought. Returns whether the entries have changed.
+ * Only renewals arrive in order, and a node must never go back on its confirmation. */
 bool registry__learn(struct kinds *kinds);
+/* Gives each kind its entries, after they or the kinds have changed. */
+void registry__assign(struct kinds *kinds);
+/* Returns whether the list has exactly the entries that were learned. */
+bool registry__matches(const struct kinds *kinds, const char *list);
 /* Updates the entries of a proposed list, and sets the registry's `changes`. */
 void registry__propose(struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
 

@@ -37,11 +37,12 @@ void kinds_registered(struct kinds *kinds)
 {
     kinds->opened.told = kinds->opened.telling = false;
     kinds->opened.unanswered = kinds->opened.repeats = false;
+    kinds->registry->is_unread = true;
 }
 
 bool kinds_are_settled(const struct kinds *kinds)
 {
-    bool settled = kinds->opened.known;
+    bool settled = kinds->opened.known && !kinds->registry->is_unread;
     for (size_t i = 0; i < kinds->n; i++)
         settled &= !kinds->all[i].opening;
     return settled;
@@ -204,8 +205,6 @@ static void review(struct kinds *kinds)
     kinds->opened.wanted_features &= ~kinds->opened.features;
     if (kinds__learn_maps(kinds))
         tell_anew(kinds);
-    if (registry__learn(kinds))
-        tell_anew(kinds);
     mixed__review(kinds);
     protection__review(kinds);
     kinds__propose(kinds);
@@ -231,6 +230,8 @@ void kinds_renewed(struct kinds *kinds, const struct store_renew *renew)
     snprintf(o->open, sizeof o->open, "%s", renew->kinds_open);
     if (o->known && o->read_ns < kinds->self->timeline_ns)
         tell_anew(kinds); /* the failover may have lost this node's list */
+    if (registry__learn(kinds))
+        tell_anew(kinds);
     review(kinds);
     o->read_ns = kinds->fx->now.mono_ns;
     kinds->mixed.asked_ns = kinds->lease->sent_ns;
@@ -248,6 +249,7 @@ void kinds_set_open(struct kinds *kinds, const char *open)
 
 void kinds__changed(struct kinds *kinds)
 {
+    registry__assign(kinds);
     tell_anew(kinds);
     if (kinds->opened.known)
         review(kinds);
@@ -269,6 +271,8 @@ static void set_done(void *owner, struct store_slot *slot)
     bool stands = request->error == 0 && request->u.kinds.generation == kinds->self->generation;
     if (stands && request->u.kinds.done)
         memcpy(o->open, o->is, sizeof o->open);
+    if (!registry__matches(kinds, o->open))
+        tell_anew(kinds); /* the registry learns only from a renewal */
     if (stands && !request->u.kinds.done && kinds->lease->held)
         lease_renew_at(kinds->lease, kinds->fx->now.mono_ns); /* somebody was faster */
     else if (stands)

@@ -20,7 +20,7 @@ enum {
     NODE_ASKS_MAX = 16,  /* operators' questions at the store */
     NODE_CALLS_MAX = 16, /* calls to $node in one request */
     NODE_CACHE_MS = 100, /* an answer may be given again for so long */
-    NODE_METHODS_MAX = 40,
+    NODE_METHODS_MAX = 48,
 };
 
 /* An operator's question that the store answers; see ask.c. */

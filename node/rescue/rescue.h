@@ -23,6 +23,7 @@ static inline struct store_row rescue_row(const struct record *r)
         .epoch = r->epoch,
         .version = r->version,
         .deleted = r->deleted,
+        .index_changed = true,
         .state = r->state,
         .dedup = r->dedup,
         .plans = r->plans,

@@ -3,6 +3,7 @@
  * given back. */
 #include <stdio.h>
 
+#include "node/entities/indexes/backfill.h"
 #include "node/entities/tasks/tasks.h"
 #include "node/runtime/runtime_impl.h"
 
@@ -136,7 +137,8 @@ static bool is_asking(const struct runtime *rt)
 {
     return ownership_part_is_out(&rt->ownership_part) || kinds_is_out(&rt->kinds) ||
            ops_are_asking(&rt->ops) || warm_is_out(&rt->entities) || behind_is_out(&rt->entities) ||
-           rt->reminders.look.out || rt->reminders.parked.slot.out;
+           backfill_is_out(&rt->entities) || rt->reminders.look.out ||
+           rt->reminders.parked.slot.out;
 }
 
 /* Whether it is time to give the lease back. Before, answers wake the node. */

@@ -192,6 +192,7 @@ static bool read_row(struct part *part, const Troupe__Peer__Row *from, const cha
         .version = from->version,
         .deleted = from->deleted,
         .stored = from->stored,
+        .index_changed = from->index_changed,
         .state = bytes_of(from->state),
         .dedup = bytes_of(from->dedup),
         .plans = bytes_of(from->plans),

@@ -73,6 +73,7 @@ static void write_row(const struct transactions *ts, const struct store_row *fro
     row->dedup = pack_binary(from->dedup);
     row->plans = pack_binary(from->plans);
     row->wake_changed = from->wake.changed;
+    row->index_changed = from->index_changed;
     row->wake_due_ms = from->wake.due_ms;
     row->reminders = from->wake.reminders_n;
     row->sends = from->wake.sends_n;

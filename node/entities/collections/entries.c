@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/entities/collections/system.h"
+#include "node/entities/indexes/indexing.h"
 
 enum {
     LOOK_S = 5,
@@ -160,6 +161,8 @@ struct troupe_bytes entries__seal(const struct entity *e, struct arena *arena, u
     struct envelope parts = {.version = version, .window = window};
     if (entity__entries(e) != NULL)
         parts.section = collections_section(entity__collections(e), whole, arena);
+    if (whole || !e->absent) /* a handoff also moves the state of an entity that has no row */
+        parts.index_set = indexing__set(e);
     return envelope_write(&parts, arena);
 }
 

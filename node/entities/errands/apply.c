@@ -5,6 +5,7 @@
 #include "common/base/utf8.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/errands/start_effects.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/rollback/savepoint.h"
 
 enum { LOG_BYTES_MAX = 400 };
@@ -63,6 +64,7 @@ static enum troupe_outcome reject(struct troupe_ctx *ctx, const struct worker_en
                                   enum troupe_status status, const char *why)
 {
     char rollback[ERRAND_ROLLBACK_BYTES] = "";
+    ctx->index_update = NULL;
     log_unheard(ctx, status, troupe_bytes_of(why));
     if (ctx->m != NULL)
         errands__describe_rollback(a, rollback);
@@ -108,6 +110,26 @@ static enum troupe_status status_of_effects(int rc)
     default:
         return TROUPE_RESOURCE_EXHAUSTED;
     }
+}
+
+/* Prepares the index set of a result. If `upgrade` or `start` failed because of an index, no call
+ * could correct the state. So these leave a placeholder instead. */
+static enum troupe_status prepare_index(struct troupe_ctx *ctx, const struct worker_entity *a,
+                                        const struct errand_result *r, char why[WORKER_WHY_BYTES])
+{
+    bool changes = r->keep != TROUPE_UNCHANGED && r->state.len > 0;
+    bool has_defaults = ctx->e->absent && a->state.len == 0 && r->index_rows.len > 0;
+    if (r->keep == TROUPE_DELETE || !(changes || has_defaults))
+        return TROUPE_OK;
+    struct index_update *update = indexing__prepare_json(ctx, r->index_rows, OLD_ROWS_WRONG);
+    if (update == NULL)
+        return TROUPE_RESOURCE_EXHAUSTED;
+    if (update->status != TROUPE_OK && a->todo == 0 && r->keep != TROUPE_UNCHANGED) {
+        snprintf(why, WORKER_WHY_BYTES, "%s", update->why);
+        return update->status;
+    }
+    ctx->index_update = update;
+    return TROUPE_OK;
 }
 
 /* Does what the result says, or nothing. Returns TROUPE_OK, or the status of the refusal, and why
@@ -159,7 +181,9 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
         ctx->view = a->batch_view;
         a->batch_view = NULL;
     }
-    enum troupe_status status = take(ctx, a, r, why);
+    enum troupe_status status = ctx->kind->is_indexed ? prepare_index(ctx, a, r, why) : TROUPE_OK;
+    if (status == TROUPE_OK)
+        status = take(ctx, a, r, why);
     ctx->undone = a->undone = status != TROUPE_OK;
     if (ctx->crash[0] != '\0')
         return TROUPE_CRASH;

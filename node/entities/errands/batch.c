@@ -7,6 +7,7 @@
  * rejected batch stay in the mailbox, and go to the worker again without batching. */
 #include "node/entities/dedup/trial.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/indexes/builder.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/rollback/savepoint.h"
 
@@ -130,6 +131,14 @@ static bool try_calls(const struct batch *b, struct troupe_ctx *ctx)
     return works;
 }
 
+static bool has_valid_rows(const struct batch *b)
+{
+    struct index_builder rows;
+    builder_init(&rows, &b->a->declared->kind, &b->a->es->scratch);
+    builder_read_json(&rows, b->results[b->n - 1].index_rows);
+    return rows.status == TROUPE_OK;
+}
+
 /* Returns whether all calls would run and all effects would work. Only the last view is kept: it
  * leaves with the first call, because a view must never be older than an event. */
 static bool try_batch(struct batch *b)
@@ -143,7 +152,7 @@ static bool try_batch(struct batch *b)
         context__close(&ctx);
         return false;
     }
-    bool works = try_calls(b, &ctx);
+    bool works = has_valid_rows(b) && try_calls(b, &ctx);
     if (works) {
         b->a->batch_view = ctx.view;
         ctx.view = NULL;
@@ -165,6 +174,7 @@ uint32_t errands__open_batch(struct worker_entity *a, struct errand_result *resu
         !try_batch(&b))
         return 0;
     results[0].state = results[b.n - 1].state;
+    results[0].index_rows = results[b.n - 1].index_rows;
     results[b.n - 1].state = troupe_bytes(NULL, 0);
     for (uint32_t i = 0; i < b.n; i++) {
         results[i].what = ERRAND_WORKED;

@@ -51,7 +51,7 @@ struct worker_entity {
     uint64_t asked;        /* the errand's serial number on this node */
     uint64_t chain;        /* the call chain (ask.c) that the errand's calls belong to; 0: none */
     uint32_t taken_n;      /* results applied so far */
-    bool skips_todo;       /* the errand has $roles ahead of a delayed `start` */
+    bool skips_todo;       /* the errand has $roles or $index ahead of `start` */
     uint32_t questions_n;  /* unfinished calls from the entity's handlers to other entities */
     uint64_t asks_ns;      /* when the latest of them began */
     uint64_t asks_hash;    /* of the entity that got the latest, until it answers; or 0 */

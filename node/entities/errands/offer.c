@@ -7,13 +7,14 @@
 #include "common/base/utf8.h"
 #include "node/entities/admin/replace.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/indexes/indexing.h"
 
 enum { STEPS_MAX = 4, OFFERS_MAX = 2 /* an import compares two states */, CHUNK_BYTES = 2048 };
 
 /* Bytes are in the arena of the offers. */
 struct known {
     struct offer offer;
-    struct troupe_bytes state; /* after the steps that are done */
+    struct troupe_bytes state, index_rows; /* after the steps that are done */
     struct {
         enum worker_type type;
         struct troupe_bytes effects;
@@ -180,8 +181,10 @@ bool errands__note_offer(struct worker_entity *a, const struct errand_result *r)
         k->text = copy(os, k, r->text);
         return false;
     }
-    if (r->keep != TROUPE_UNCHANGED && r->state.len > 0)
+    if (r->keep != TROUPE_UNCHANGED && r->state.len > 0) {
         k->state = copy(os, k, r->state);
+        k->index_rows = copy(os, k, r->index_rows);
+    }
     if (type == WORKER_UPGRADE || type == WORKER_JUDGE)
         k->offer.read = k->state;
     k->steps[k->done_n++].effects = copy(os, k, r->effects);
@@ -251,7 +254,10 @@ bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
     o->read = arena_copy(&ctx->es->scratch, k->offer.read);
     o->told = arena_copy(&ctx->es->scratch, k->state);
     if (o->read.data != NULL && o->told.data != NULL)
-        return run_steps(ctx, a, k);
+        return run_steps(ctx, a, k) &&
+               (!ctx->kind->is_indexed ||
+                replace__take_rows(ctx, o,
+                                   indexing__prepare_json(ctx, k->index_rows, OLD_ROWS_WRONG)));
     context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
     return false;
 }

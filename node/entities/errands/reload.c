@@ -35,7 +35,7 @@ static bool has_field(const struct troupe_kind *def, const char *name)
     return false;
 }
 
-/* Returns whether the kind's map can work with the collections that `def` adds. After a restart
+/* Returns whether the kind's map can work with what `def` adds. After a restart
  * with such code, the rows are held instead. tools/cli/precheck/maps.c predicts this decision. */
 static bool suits_map(const struct entities *es, const struct troupe_kind *def,
                       char why[WORKER_WHY_BYTES])
@@ -43,6 +43,13 @@ static bool suits_map(const struct entities *es, const struct troupe_kind *def,
     const struct kind *k = kinds_named(es->kinds, troupe_bytes_of(def->name));
     if (k == NULL || k->removed || k->map == 0)
         return true;
+    if (def->indexes_n > 0 && k->def->indexes_n == 0 && tables_may_read(es, k)) {
+        snprintf(why, WORKER_WHY_BYTES,
+                 "kind '%s' cannot gain an index while its map has `in`: take all its entities "
+                 "with `troupe take`, then use a map without `in`",
+                 def->name);
+        return false;
+    }
     for (size_t i = 0; i < def->collections_n; i++) {
         const char *name = def->collections[i].name;
         if (has_collection(k->def, name))

@@ -84,7 +84,7 @@ void errands__hold(struct worker_entity *a, const struct errand_result *r)
 {
     INVARIANT(a->held == NULL);
     a->held = malloc(sizeof *r + r->reply.len + r->state.len + r->effects.len + r->text.len +
-                     r->cause.len);
+                     r->cause.len + r->index_rows.len);
     if (a->held == NULL) /* the call goes to the worker again */
         return;
     uint8_t *to = (uint8_t *)(a->held + 1);
@@ -94,6 +94,7 @@ void errands__hold(struct worker_entity *a, const struct errand_result *r)
     a->held->effects = append(&to, r->effects);
     a->held->text = append(&to, r->text);
     a->held->cause = append(&to, r->cause);
+    a->held->index_rows = append(&to, r->index_rows);
 }
 
 void errands__drop_held(struct worker_entity *a)

@@ -271,11 +271,11 @@ static void next_call(struct writer *w, uint32_t timeout_ms)
     w->n++;
 }
 
-static void put_todo(struct writer *w)
+static void put_todo(struct writer *w, unsigned todo)
 {
     static const enum worker_type types[] = {WORKER_UPGRADE, WORKER_START, WORKER_VIEW};
     for (size_t i = 0; i < sizeof types / sizeof types[0]; i++) {
-        if ((w->a->todo & (1U << types[i])) == 0)
+        if ((todo & (1U << types[i])) == 0)
             continue;
         next_call(w, WORKER_TIMEOUT_MS);
         begin_call(w->es->fx->now.wall_ms, w->t, worker_type_names[types[i]], "",
@@ -469,6 +469,26 @@ static bool put_roles(struct writer *w)
     return true;
 }
 
+/* Writes what a first message of $index needs: `upgrade` or else `index`, but never `start`. */
+static bool put_visit(struct writer *w)
+{
+    const struct list *mailbox = &w->a->e->mailbox;
+    struct message *m =
+        list_is_empty(mailbox) ? NULL : LIST_ENTRY(mailbox->next, struct message, link);
+    if (m == NULL || m->method != METHOD_INDEX || w->a->info != NULL || w->k->def->indexes_n == 0)
+        return false;
+    put_todo(w, w->a->todo & 1U << WORKER_UPGRADE);
+    w->a->skips_todo = w->n == 0;
+    if (w->n > 0)
+        return true;
+    mark(w, m);
+    next_call(w, WORKER_TIMEOUT_MS);
+    begin_call(w->es->fx->now.wall_ms, w->t, "index", "", troupe_bytes(NULL, 0), m->random);
+    end_extra(w->t, false);
+    end_call(w->t);
+    return true;
+}
+
 /* An event, or word of a send that was given up, is a message, too: the first one. */
 static void put_found(struct writer *w)
 {
@@ -541,9 +561,11 @@ static void put_own(struct writer *w)
 {
     bool again = is_again(w->a);
     put_entity(w, w->a->state, w->a->version);
+    if (w->k->is_indexed && put_visit(w))
+        return;
     w->a->skips_todo = w->a->todo != 0 && w->a->info == NULL && guard__delays_start(w->a);
     if (!w->a->skips_todo)
-        put_todo(w);
+        put_todo(w, w->a->todo);
     if (w->a->info != NULL)
         put_found(w);
     else if (!put_roles(w) && !w->a->skips_todo)

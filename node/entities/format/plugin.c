@@ -4,6 +4,7 @@
 #include "node/entities/admin/replace.h"
 #include "node/entities/api/entries.h"
 #include "node/entities/format/format.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/rollback/savepoint.h"
 
 /* ---- conversion ---- */
@@ -183,7 +184,9 @@ static bool run_offer(struct troupe_ctx *ctx, struct offer *o)
     void *own = e->state;
     e->state = NULL;
     bool taken = start(ctx, o) && ((o->keeps && !o->wants_read) || capture(ctx, &o->read)) &&
-                 tell(ctx, o) && capture(ctx, &o->told);
+                 tell(ctx, o) && capture(ctx, &o->told) &&
+                 (!ctx->kind->is_indexed ||
+                  replace__take_rows(ctx, o, indexing__compute(ctx, OLD_ROWS_WRONG)));
     void *kept = taken && o->keeps ? e->state : own;
     if (taken && o->keeps)
         e->state = own;

@@ -3,6 +3,7 @@
 
 #include "node/entities/collections/system.h"
 #include "node/entities/dedup/joint.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
@@ -83,6 +84,10 @@ static int read_parts(struct troupe_ctx *ctx, const struct store_row *row)
     const char *part = rc != 0 ? "reminders and sends" : "collections";
     if (rc == 0)
         rc = read_entries(ctx->es, ctx->e, row->dedup, true);
+    if (rc == 0) {
+        part = "index rows";
+        rc = indexing__load(ctx->es, ctx->e, row->dedup, true);
+    }
     if (rc != 0)
         snprintf(ctx->crash, sizeof ctx->crash, "its stored %s cannot be read: %s", part,
                  troupe_error_text(rc));
@@ -239,6 +244,7 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
                 dedup_parse(&e->dedup, window, &time) == 0 &&
                 planning__read(es, e, troupe_bytes(from->plans.data, from->plans.len)) == 0 &&
                 read_entries(es, e, sealed, false) == 0 &&
+                indexing__load(es, e, sealed, false) == 0 &&
                 state_version__upgrade(&ctx, version, &saved) == 0 &&
                 entity__run_start(&ctx, saved, false) == 0;
     if (good)

@@ -80,6 +80,7 @@ static struct troupe_bytes old_envelope(const struct kind *k, const struct entit
     struct envelope parts = {
         .version = deleted ? mark : s->state_version,
         .section = s->recorded.section,
+        .index_set = deleted ? troupe_bytes(NULL, 0) : s->recorded.index_set,
         .window = dedup_write((s->parts & SAVEPOINT_IDS) != 0 ? s->window : e->dedup, arena)};
     return envelope_write(&parts, arena);
 }
@@ -96,6 +97,7 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
                               .epoch = partition->epoch,
                               .version = lock->given_version + 1,
                               .stored = e->saved > 0,
+                              .index_changed = k->is_indexed,
                               .deleted = s->recorded.absent,
                               .plans = arena_copy(arena, s->recorded.plans),
                               .wake = s->recorded.wake,

@@ -4,6 +4,7 @@
 
 #include "node/entities/dedup/scope.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 
@@ -105,6 +106,8 @@ static void conclude(struct troupe_ctx *ctx, int outcome)
     bool succeeded = ctx->status == TROUPE_OK && p->state != PARTICIPANT_REFUSED;
     if (succeeded && outcome_is_valid(outcome))
         outcome = ask_watch(ctx, outcome);
+    if (succeeded && ctx->kind->is_indexed)
+        outcome = indexing__complete(ctx, outcome);
     if (!outcome_is_valid(outcome)) {
         crash(ctx, outcome);
         return;

@@ -21,6 +21,7 @@
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
 #include "node/entities/dedup/joint.h"
+#include "node/entities/indexes/backfill.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/rows_warning.h"
@@ -101,6 +102,8 @@ static void row_written(struct entities *es, struct store_row *row)
 {
     struct entity *e = row->data;
     e->stale_wake &= !row->wake.changed;
+    if (row->index_changed)
+        backfill__saved(es, e);
     if (entity__entries(e) != NULL)
         entries__applied(es, e, row);
     row_applied(es, row);

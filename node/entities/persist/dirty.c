@@ -3,6 +3,7 @@
 #include "node/entities/collections/system.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
+#include "node/entities/indexes/indexing.h"
 
 uint32_t dirty__low_ms(const struct entities *es)
 {
@@ -22,7 +23,8 @@ void save__enqueue(struct entities *es, struct entity *e)
     else if ((e->durable > e->saved && !e->late) || copies__is_due(e))
         entity__enqueue(e, QUEUE_DURABLE, &es->durable_queue, false);
     else if (e->late || e->phase != ENTITY_ACTIVE || e->stop_idle || e->slowed ||
-             es->self->phase == RUNTIME_STOPPING || system__unsaved_bytes(e) > ENTRIES_EARLY_BYTES)
+             indexing__is_unsaved(e) || es->self->phase == RUNTIME_STOPPING ||
+             system__unsaved_bytes(e) > ENTRIES_EARLY_BYTES)
         entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
     else
         entity__enqueue(e, QUEUE_DIRTY, &es->kinds->all[e->kind].dirty, false);

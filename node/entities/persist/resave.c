@@ -10,6 +10,7 @@
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/copies/trail.h"
 #include "node/entities/dedup/joint.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/plans/planning.h"
 
 enum { RESAVE_S = 60 }; /* a failover may lose the commits of this many seconds */
@@ -42,6 +43,7 @@ static void await_resave(struct entities *es, struct entity *e)
 /* To write the same version twice does no harm. */
 void save__resave(struct entities *es, struct entity *e)
 {
+    indexing__distrust(e);
     if (entity__postpones(e, AFTER_LOCK_RESAVE)) {
         e->stale_wake = true;
         await_resave(es, e);

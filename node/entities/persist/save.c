@@ -12,6 +12,7 @@
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/dedup/joint.h"
 #include "node/entities/format/format.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
@@ -65,6 +66,7 @@ static int make_row(struct entities *es, struct entity *e, struct arena *arena,
         .epoch = es->ownership->entries[pid].epoch,
         .version = e->version,
         .stored = e->saved > 0,
+        .index_changed = indexing__must_write(k, e),
         .deleted = e->tombstone || e->absent, /* it may have plans to be seen to all the same */
         .joint = joint__of(e),
     };
@@ -181,22 +183,26 @@ static void save_fill(struct entities *es, struct save_batch *b)
 
 /* ---- sending ---- */
 
-/* The store may have failed over since the rows were made, and what it was told of plans before may
- * be gone: it is told again. */
-static void tell_all(struct save_batch *b)
+/* The store may have failed over since the rows were made, and what it was told of plans and
+ * indexes before may be gone: it is told again. */
+static void tell_all(const struct entities *es, struct save_batch *b)
 {
-    for (uint32_t i = b->done_n; i < b->rows_n; i++)
+    for (uint32_t i = b->done_n; i < b->rows_n; i++) {
+        const struct entity *e = b->rows[i].data;
         b->rows[i].wake.changed = true;
+        b->rows[i].index_changed |= es->kinds->all[e->kind].is_indexed;
+    }
 }
 
-/* Returns whether a row leaves out its wake row or its table rows, which an earlier commit wrote. A
- * failover that the node has not noticed yet may have lost that commit. */
+/* Returns whether a row leaves out its wake row, its index rows or its table rows, which an earlier
+ * commit wrote. A failover that the node has not noticed yet may have lost that commit. */
 static bool builds_on_commits(const struct entities *es, const struct save_batch *b)
 {
     for (uint32_t i = b->done_n; i < b->done_n + b->part_n; i++) {
         const struct store_row *row = &b->rows[i];
         const struct entity *e = row->data;
         if ((!row->wake.changed && entity__plans(e) != NULL) ||
+            (!row->index_changed && entity__index(e) != NULL) ||
             (row->tables == STORE_TABLES_NOTHING && es->kinds->all[e->kind].map != 0))
             return true;
     }
@@ -208,7 +214,7 @@ static void send(struct entities *es, struct save_batch *b, bool again)
 {
     INVARIANT(b->used && !b->out && b->part_n > 0 && b->done_n + b->part_n <= b->rows_n);
     if (again)
-        tell_all(b);
+        tell_all(es, b);
     tables_out__fill(es, b, again);
     store_sort_rows(b->rows + b->done_n, b->part_n);
     arena_reset(&b->outputs);

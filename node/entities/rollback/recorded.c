@@ -4,6 +4,7 @@
 
 #include "node/entities/collections/system.h"
 #include "node/entities/copies/trail.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/tasks/tasks_impl.h"
 
@@ -55,7 +56,10 @@ int recorded__keep(struct recorded *r, struct entities *es, struct entity *e, st
                            .tombstone = e->tombstone,
                            .transient = e->transient,
                            .skips = e->skips};
-    if (system__write(es, e) != 0 || !keep_plans(r, e, arena) || !keep_entries(r, e, arena))
+    if (entity__index(e) != NULL)
+        r->index_set = arena_copy(arena, indexing__set(e));
+    if ((entity__index(e) != NULL && r->index_set.data == NULL) || system__write(es, e) != 0 ||
+        !keep_plans(r, e, arena) || !keep_entries(r, e, arena))
         return TROUPE_ENOMEM;
     if (e->extra != NULL)
         e->extra->gated_view = NULL; /* a new view must not replace it */
@@ -121,6 +125,7 @@ int recorded__restore(struct recorded *r, struct entities *es, struct entity *e)
         save__abort_gate(es, e, r->version, TROUPE_ABORTED, NOT_STARTED(NODE),
                          "the transaction before this call was rolled back: retry");
     restore_versions(r, es, e);
+    indexing__restore(e, r->index_set);
     entries__roll_back(es, e, r->marked != NULL);
     r->marked = NULL;
     int rc = restore_plans(r, e);

@@ -15,7 +15,7 @@ struct recorded {
     bool absent, tombstone, transient, skips;
 
     /* Parts of the row, from which a transaction in doubt builds its witness. */
-    struct troupe_bytes plans, section;
+    struct troupe_bytes plans, section, index_set;
     struct store_wake wake;
 
     uint64_t trying, tried_version; /* see struct planning */

@@ -21,7 +21,8 @@ enum savepoint_part {
     SAVEPOINT_EFFECTS = 1,
     SAVEPOINT_STATE = 2,
     SAVEPOINT_IDS = 4, /* the request ids and their replies */
-    /* The results of finished callbacks: version, plans, entries, and outputs in the gate. */
+    /* The results of finished callbacks: version, plans, entries, index set, and outputs in the
+       gate. */
     SAVEPOINT_RECORDED = 8,
 };
 

@@ -146,6 +146,7 @@ int undo__effects(const struct undo *u, struct troupe_ctx *ctx)
     drop_letters(u, ctx);
     entries__undo(ctx);
     deferred__undo(ctx);
+    ctx->index_update = NULL;
     if (ctx->planned && entity__plans(ctx->e) != NULL) {
         plans_undo(entity__plans(ctx->e));
         entity__plans(ctx->e)->last_sequence = u->last_sequence;

@@ -11,6 +11,7 @@
 #include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
@@ -120,6 +121,8 @@ __attribute__((always_inline)) static inline int outcome_record(struct troupe_ct
         what = entries__conclude(ctx, what);
     if (ctx->planned || what == TROUPE_DELETE)
         what = planning__conclude(ctx, what);
+    if (__builtin_expect(ctx->kind->is_indexed, 0))
+        what = indexing__record(ctx, what);
     /* A user who recreates a deleted entity must not be able to replay its earlier events. */
     if (__builtin_expect(e->absent, 0) && ctx->kind->is_protected && e->version > 0 &&
         !e->transient && what != TROUPE_UNCHANGED && what != TROUPE_DELETE)
@@ -164,6 +167,8 @@ static inline void outcome_release(struct troupe_ctx *ctx, int recorded, bool st
 /* Does what the outcome of a callback says. */
 __attribute__((noinline)) static void conclude(struct troupe_ctx *ctx, int outcome)
 {
+    if (__builtin_expect(ctx->kind->is_indexed, 0))
+        outcome = indexing__complete(ctx, outcome);
     if (!outcome_check(ctx, outcome))
         return;
     int what = outcome & OUTCOME_MASK;
@@ -292,6 +297,8 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
         run = run_lost;
         break;
     case METHOD_INDEX:
+        run = visit__run;
+        break;
     case METHOD_QUERY:
     case METHOD_TRANSACTION:
     case METHOD_KEEPER: /* keeper__meets has run it */
@@ -325,7 +332,7 @@ static inline void call_begin(struct entities *es, const struct entity *e, const
     black_box_begin(es->box, task, troupe_bytes(e->id, e->id_len));
 }
 
-static inline int run_callback(struct troupe_ctx *ctx, struct message *m,
+static inline int call_handler(struct troupe_ctx *ctx, struct message *m,
                                struct troupe_bytes payload)
 {
     const struct troupe_kind *def = ctx->kind->def;
@@ -354,6 +361,26 @@ static inline int run_callback(struct troupe_ctx *ctx, struct message *m,
     if (begun_ns != 0 && outcome != ERRAND_ASKED)
         hot__note(ctx->es, ctx->e, (uint8_t)m->method, payload.len + ctx->payload.len, begun_ns);
     return outcome;
+}
+
+static int call_handler_with(struct troupe_ctx *ctx, void *payload)
+{
+    return call_handler(ctx, ctx->m, *(struct troupe_bytes *)payload);
+}
+
+__attribute__((noinline)) static int run_indexed(struct troupe_ctx *ctx,
+                                                 struct troupe_bytes payload)
+{
+    bool reads = (ctx->kind->def->methods[ctx->m->method].flags & TROUPE_METHOD_READ) != 0;
+    return reads ? call_handler_with(ctx, &payload)
+                 : indexing__run(ctx, call_handler_with, &payload);
+}
+
+static inline int run_callback(struct troupe_ctx *ctx, struct message *m,
+                               struct troupe_bytes payload)
+{
+    return indexing__has_callbacks(ctx->kind) ? run_indexed(ctx, payload)
+                                              : call_handler(ctx, m, payload);
 }
 
 /* Returns whether the handler changed nothing, and either failed or did nothing but reply. */
@@ -417,8 +444,9 @@ void handler__run(struct entities *es, struct entity *e, struct message *m, enum
     conclude(&ctx, outcome);
 }
 
-int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info)
+static int call_info(struct troupe_ctx *ctx, void *data)
 {
+    struct troupe_info *info = data;
     const struct troupe_kind *def = ctx->kind->def;
     if (info->payload.data == NULL)
         info->payload = troupe_bytes("", 0);
@@ -429,6 +457,14 @@ int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info)
             dangling__check(ctx, (struct dangling_scope){.info = info}, def->methods_n, outcome);
     callback_end(ctx->es);
     return outcome;
+}
+
+/* An offer has its own savepoint, and computes its own index rows. */
+int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info)
+{
+    bool is_offer = info->type == TROUPE_INFO_TAKEN || info->type == TROUPE_INFO_REREAD;
+    return indexing__has_callbacks(ctx->kind) && !is_offer ? indexing__run(ctx, call_info, info)
+                                                           : call_info(ctx, info);
 }
 
 /* In C, even a denied call runs `start`. Its timers and subscriptions must not bring back a deleted

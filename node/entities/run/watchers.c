@@ -47,6 +47,14 @@ void watchers__request(struct entities *es, struct entity *e, bool is_new)
                is_new ? WATCHERS_STARTED : WATCHERS_RESUMED, 0);
 }
 
+void watchers__drop_first_list(struct entities *es, struct entity *e)
+{
+    struct message *m =
+        e->mailbox_n == 1 ? LIST_ENTRY(e->mailbox.next, struct message, link) : NULL;
+    if (m != NULL && message_is_watchers(m) && (letter_of(m)->status & WATCHERS_CHANGED) == 0)
+        answer(es, letter_of(mailbox__pop(es, e)), WATCHERS_DONE);
+}
+
 /* Returns whether the callback could undo a removal. A new watcher may recreate a deleted entity,
  * as a call may, but not a purged one. In a partial list, a user who seems new may only have
  * reconnected after a move or a restart. */

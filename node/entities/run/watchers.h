@@ -12,5 +12,8 @@ void watchers__deliver(struct entities *es, struct entity *e, struct message *m)
 /* Runs a list on an entity that admits the input. */
 void watchers__run(struct entities *es, struct entity *e, struct message *m,
                    enum entity_input input);
+/* Drops the list that the entity's start has requested, if nothing else waits, so that the entity
+ * can stop. Its next start requests another. */
+void watchers__drop_first_list(struct entities *es, struct entity *e);
 
 #endif

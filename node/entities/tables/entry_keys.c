@@ -6,6 +6,7 @@
 #include "node/entities/admin/replace.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/format/format.h"
+#include "node/entities/indexes/indexing.h"
 
 /* Keys that wait for the end of an errand. */
 struct entry_keys {
@@ -38,7 +39,10 @@ void entry_keys__apply_pending(struct entities *es, struct entity *e)
     a->keys = NULL;
     bool changed = o.told.len > 0 && o.told.len <= es->self->config.state_bytes_max &&
                    errands__keep_offer(&ctx, &o);
-    handler__conclude(&ctx, changed ? TROUPE_DURABLE : TROUPE_UNCHANGED);
+    int outcome = changed ? TROUPE_DURABLE : TROUPE_UNCHANGED;
+    if (changed && ctx.kind->is_indexed)
+        ctx.index_update = indexing__prepare_json(&ctx, troupe_bytes(NULL, 0), OLD_ROWS_STALE);
+    handler__conclude(&ctx, ctx.crash[0] == '\0' ? outcome : TROUPE_CRASH);
 }
 
 /* Sets o->given to the state of a C entity with the keys. Returns false if no entry gets a key. */

@@ -99,7 +99,7 @@ static void follow_maps(struct entities *es)
         if (in->kinds[i].map == es->kinds->all[i].map)
             continue;
         in->kinds[i].map = es->kinds->all[i].map;
-        in->kinds[i].no_in = 0;
+        es->kinds->all[i].map_without_in = 0;
         in->kinds[i].asks = in->kinds[i].map != 0;
         tables_in__reread_all(es, (uint8_t)i);
     }
@@ -237,7 +237,7 @@ static void done(void *owner, struct store_slot *slot)
     slot_worked(slot);
     batch_size__grow(es, slot->sent_ns, &r->keys_max, es->self->config.load_keys_max);
     kind_of(es, r)->asks = false;
-    kind_of(es, r)->no_in = read->reads ? 0 : read->revision;
+    es->kinds->all[r->kind].map_without_in = read->reads ? 0 : read->revision;
     kind_of(es, r)->revision = read->revision;
     kind_of(es, r)->writes = read->writes;
     kind_of(es, r)->takes = read->takes;

@@ -38,7 +38,6 @@ struct tables_reader {
 struct tables_kind {
     struct tables_reader first, again;
     uint32_t map;       /* map revision for which the entities in memory were checked */
-    uint32_t no_in;     /* a map revision known to have no `in` */
     bool asks;          /* the store must be asked whether the current map has an `in` */
     uint32_t revision;  /* map revision in the store's last answer; 0: none yet */
     bool writes, takes; /* the map has an `out`; the map says `changes: take` */
@@ -72,7 +71,7 @@ struct tables_in {
 static inline bool tables_in__applies(const struct entities *es, uint8_t kind)
 {
     uint32_t map = es->kinds->all[kind].map;
-    return map != 0 && map != es->tables_in->kinds[kind].no_in;
+    return map != 0 && map != es->kinds->all[kind].map_without_in;
 }
 
 /* Returns whether the partition's entities may receive states from the tables now. */

@@ -376,8 +376,16 @@ static int probe_roles(struct troupe_ctx *ctx, const void *state)
 static const struct troupe_policy probe_policy = {
     .roles = probe_roles, .calls = &(const struct troupe_rule){"second", "owner"}, .calls_n = 1};
 
+static int probe_rows(struct troupe_ctx *ctx, const void *state)
+{
+    note(BLACK_BOX_INDEX, "index rows of probe/1");
+    return 0;
+}
+
 static const struct troupe_kind probe_kind = {
     .name = "probe",
+    .indexes = &(const struct troupe_index){.name = "all", .rows = probe_rows},
+    .indexes_n = 1,
     .methods = (const struct troupe_method[]){{.name = "first"}, {.name = "second"}},
     .methods_n = 2,
     .start = probe_start,

@@ -98,13 +98,14 @@ static const struct effect {
 } effects[] = {EFFECTS(ROW)};
 enum { EFFECTS_N = sizeof effects / sizeof effects[0] };
 
-/* Functions that change at most the call's reply, roles or participant, which end with the call. */
+/* Functions that change at most the call's reply, roles, index rows or participant, which end with
+ * the call. */
 static const char without_effect[] =
     " troupe_reply troupe_fail troupe_reply_later troupe_also troupe_crash troupe_log troupe_parse "
     "troupe_scratch troupe_scratch_array troupe_caller troupe_claim troupe_info troupe_room_left "
     "troupe_task_result troupe_entries_next troupe_seq_key troupe_now_ms troupe_random "
     "troupe_fail_with troupe_self_id troupe_self_id_text troupe_state_version "
-    "troupe_role_add troupe_parent_set ";
+    "troupe_role_add troupe_parent_set troupe_index_add ";
 
 /* ---- looking at the entity ---- */
 

@@ -1,0 +1,107 @@
+/* Runs troupe_index.rows, and implements the function that it calls. */
+#include "common/base/utf8.h"
+#include "node/entities/indexes/indexing.h"
+#include "node/entities/rollback/savepoint.h"
+#include "proto/json/scan.h"
+
+static void add_order(struct index_key *key, const struct troupe_order *value)
+{
+    switch (value->type) {
+    case TROUPE_ORDER_NULL:
+        index_key_add_null(key);
+        return;
+    case TROUPE_ORDER_FALSE:
+    case TROUPE_ORDER_TRUE:
+        index_key_add_bool(key, value->type == TROUPE_ORDER_TRUE);
+        return;
+    case TROUPE_ORDER_NUMBER:
+        index_key_add_number(key, value->number);
+        return;
+    case TROUPE_ORDER_TEXT:
+        index_key_add_text(key, value->text);
+        return;
+    }
+    key->wrong = "an order value has an unknown type";
+}
+
+void troupe_index_add(struct troupe_ctx *ctx, struct troupe_bytes group,
+                      const struct troupe_order *order, size_t order_n, const char *json)
+{
+    struct index_builder *b = ctx->index_builder;
+    struct index_key key;
+    if (b == NULL) {
+        api__refuse(ctx, TROUPE_EINVAL, __func__, "only an index's `rows` can call it");
+        return;
+    }
+    if (!builder_begin_key(b, group, &key))
+        return;
+    size_t n = 0;
+    while (order != NULL && n < order_n)
+        add_order(&key, &order[n++]);
+    struct troupe_bytes value = arena_copy(b->arena, troupe_bytes_of(json == NULL ? "{}" : json));
+    if (value.data == NULL || !utf8_is_valid(value) || !json_is_value(value, &value))
+        value.len = 0;
+    builder_add(b, &key, n, value);
+}
+
+static void call_rows(struct entities *es, struct entity *e, const struct troupe_index *index,
+                      struct index_builder *b)
+{
+    struct troupe_ctx ctx;
+    context__open(&ctx, es, e, NULL);
+    ctx.callable = false;
+    ctx.index_builder = b;
+    callback_begin(es, e, BLACK_BOX_INDEX);
+    int rc = index->rows(&ctx, e->state);
+    callback_end(es);
+    if (ctx.crash[0] != '\0')
+        builder_fail(b, TROUPE_INTERNAL, troupe_bytes_of(ctx.crash));
+    else if (rc != 0 || ctx.status != TROUPE_OK)
+        builder_fail(b, TROUPE_INTERNAL, troupe_bytes_of("`rows` returned an error"));
+    context__close(&ctx);
+}
+
+struct index_update *indexing__compute(struct troupe_ctx *ctx, enum old_rows old)
+{
+    struct index_builder b;
+    builder_init(&b, ctx->kind->def, &ctx->es->scratch);
+    for (const struct troupe_index *index; (index = builder_next(&b)) != NULL;)
+        call_rows(ctx->es, ctx->e, index, &b);
+    return indexing__prepare(ctx, &b, old);
+}
+
+/* `before` is NULL in a transaction, which rolls a failed participant back by itself. */
+static int check_rows(struct troupe_ctx *ctx, int outcome, struct savepoint *before)
+{
+    if (!indexing__is_needed(ctx, outcome) ||
+        (outcome == TROUPE_UNCHANGED && ctx->status != TROUPE_OK))
+        return outcome;
+    struct index_update *update = indexing__compute(ctx, OLD_ROWS_WRONG);
+    if (update != NULL && update->status == TROUPE_OK) {
+        ctx->index_update = update;
+        return outcome;
+    }
+    if (update == NULL || (before != NULL && savepoint_restore(before, ctx) != 0))
+        return TROUPE_CRASH;
+    ctx->undone = true;
+    ctx->payload = troupe_bytes(NULL, 0);
+    if (ctx->m == NULL)
+        troupe_log(ctx, TROUPE_LOG_ERROR, "%s", update->why);
+    return context__fail_as(ctx, update->status,
+                            update->status == TROUPE_INTERNAL ? MAY_HAVE_RUN(FAULT)
+                                                              : MAY_HAVE_RUN(NODE),
+                            "%s. Nothing was changed", update->why);
+}
+
+int indexing__run(struct troupe_ctx *ctx, int (*handler)(struct troupe_ctx *ctx, void *data),
+                  void *data)
+{
+    struct savepoint before;
+    if (ctx->participant != NULL)
+        return check_rows(ctx, handler(ctx, data), NULL);
+    if (savepoint_take(&before, ctx, SAVEPOINT_EFFECTS | SAVEPOINT_STATE) != 0)
+        return TROUPE_CRASH;
+    int outcome = check_rows(ctx, handler(ctx, data), &before);
+    savepoint_release(&before);
+    return outcome;
+}
