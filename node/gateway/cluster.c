@@ -17,7 +17,8 @@ static const struct node_method methods[] = {
     {"release", false},    {"persist", false},     {"forget_kind", false},  {"forget", false},
     {"stop", false},       {"reload", false},      {"release_kind", false}, {"log_level", false},
     {"settings", true},    {"persist_all", false}, {"abandon", false},      {"tasks", true},
-    {"saved_tasks", true}, {"maps", false},        {"access", false},
+    {"saved_tasks", true}, {"maps", false},        {"access", false},       {"indexes", true},
+    {"drop_index", false},
 };
 
 const struct node_method *gateway__node_method(size_t i)

@@ -10,8 +10,8 @@
 #ifndef TROUPE_NODE_KINDS_INDEX_REGISTRY_H
 #define TROUPE_NODE_KINDS_INDEX_REGISTRY_H
 
-#include "node/kinds/indexes.h"
 #include "node/kinds/kinds.h"
+#include "proto/index/declared.h"
 
 enum {
     REGISTRY_MAX = 128,

@@ -3,10 +3,10 @@
 
 #include "common/base/section.h"
 #include "node/kinds/index_registry.h"
-#include "node/kinds/indexes.h"
 #include "node/kinds/kinds_impl.h"
 #include "node/kinds/policy.h"
 #include "proto/borrowed.h"
+#include "proto/index/declared.h"
 
 static const struct troupe_kind_options KIND_DEFAULTS = {
     .idle_timeout_ms = 1800000,

@@ -8,6 +8,7 @@
 #include "node/entities/admin/inspect.h"
 #include "node/entities/admin/slowed.h"
 #include "node/kinds/policy_record.h"
+#include "node/ops/indexes.h"
 #include "node/ops/ops_impl.h"
 
 enum { DAY_S = 86400, CERTIFICATE_TOLD_DAYS = 30, REFUSAL_TOLD_MS = 60000 };
@@ -393,6 +394,7 @@ void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
     diagnose_serving(ops, status, list);
     diagnose_kinds(ops, status, list);
     ops__diagnose_tasks(ops, list);
+    ops__diagnose_indexes(ops, list);
     ops__diagnose_code(ops, status, list);
     diagnose_load(ops, list);
     diagnose_entities(status, list);

@@ -2,6 +2,7 @@
  * given up be forgotten (forget_kind), so that nobody misses it. */
 #include <stdio.h>
 
+#include "node/kinds/index_registry.h"
 #include "node/kinds/policy_record.h"
 #include "node/ops/ops_impl.h"
 #include "proto/unpack.h"
@@ -145,6 +146,9 @@ static bool begin_forget(struct ops *ops, struct message *m, struct store_reques
         request_fail(ops->calls, m, TROUPE_NOT_FOUND,
                      "no kind '%.*s' has been opened in this cluster: see `troupe kinds`",
                      (int)name.len, (const char *)name.data);
+    else if (registry_is_entry(name))
+        request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
+                     "this is an index: use `troupe indexes drop`");
     else if (is_declared_policy(ops, name))
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
                      "a node still has this policy: first deploy code without it to all nodes");

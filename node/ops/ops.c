@@ -5,6 +5,7 @@
 
 #include "access.pb-c.h"
 #include "inventory.pb-c.h"
+#include "node/ops/indexes.h"
 #include "node/ops/names.h"
 #include "node/ops/ops_impl.h"
 
@@ -84,6 +85,9 @@ static const struct method {
      &troupe__rpc__saved_tasks__descriptor, NULL, NULL, ops__saved_tasks, false},
     {"access", &troupe__rpc__access_request__descriptor, &troupe__rpc__access__descriptor, NULL,
      NULL, ops__access, false},
+    {"indexes", NULL, &troupe__rpc__indexes__descriptor, NULL, &ops__indexes, NULL, false},
+    {"drop_index", &troupe__rpc__drop_index__descriptor, &troupe__rpc__drop_index__descriptor, NULL,
+     NULL, ops__drop_index, true},
 };
 
 enum { METHODS_N = sizeof methods / sizeof methods[0] };

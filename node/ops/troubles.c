@@ -114,6 +114,10 @@ const struct cause_info causes[CAUSES] = {
     [CAUSE_ROWS_CONFLICT] = {"rows_conflict", DEGRADED, "Entities conflict with their table rows",
                              "`troupe map conflicts` shows both sides and lets you choose.",
                              "Do not take these entities again before you have chosen.", "kind"},
+    [CAUSE_INDEX_FAILING] = {"index_failing", DEGRADED, "An entity cannot be indexed",
+                             "`troupe indexes` lists such entities. Fix the index's code, or "
+                             "change or purge the entity.",
+                             "", "kind"},
     [CAUSE_TRAIL_FULL] = {"trail_full", DEGRADED, "A node's trail is full",
                           "Raise trail-max, or save kinds with large states more often.", ""},
     [CAUSE_REPLICA_AS_DURABLE] =

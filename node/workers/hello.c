@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "common/base/name.h"
+#include "proto/index/declared.h"
 #include "proto/json/scan.h"
 #include "troupe/error.h"
 
@@ -287,13 +288,13 @@ static struct troupe_index read_index(struct reader *r, const json_t *from)
 {
     r->method = "";
     r->method = text(r, from, "name", "");
-    uint64_t version = number(r, from, "version", 0, UINT32_MAX);
-    version = worker_hash(version, troupe_bytes_of(text(r, from, "where", "")));
-    version = worker_hash(version, troupe_bytes_of(text(r, from, "fields", "")));
+    uint32_t version =
+        index_worker_version(number(r, from, "version", 0, UINT32_MAX), text(r, from, "where", ""),
+                             text(r, from, "fields", ""));
     return (struct troupe_index){.name = r->method,
                                  .by = text(r, from, "by", NULL),
                                  .order = text(r, from, "order", NULL),
-                                 .version = (uint32_t)version,
+                                 .version = version,
                                  .rows = rows_of_worker,
                                  .value = type(r, from, "value"),
                                  .roles = text(r, from, "roles", NULL),

@@ -70,6 +70,7 @@ static const struct {
     {MONITOR, "status", command_status, "check the health of the cluster"},
     {MONITOR, "members", command_members, "list the nodes"},
     {MONITOR, "kinds", command_kinds, "list the kinds and the nodes that run them"},
+    {MONITOR, "indexes", command_indexes, "show the progress of indexes, or drop one"},
     {MONITOR, "top", command_top, "show the busiest entities and methods"},
     {MONITOR, "topics", command_topics, "show topic activity for each node"},
     {MONITOR, "tasks", command_tasks, "list, cancel or retry tasks"},

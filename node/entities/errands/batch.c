@@ -7,9 +7,9 @@
  * rejected batch stay in the mailbox, and go to the worker again without batching. */
 #include "node/entities/dedup/trial.h"
 #include "node/entities/errands/errand.h"
-#include "node/entities/indexes/builder.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/rollback/savepoint.h"
+#include "proto/index/builder.h"
 
 enum { PAUSE_RESULTS = 4096 }; /* so that at most 1 call in 64 runs twice */
 
@@ -134,8 +134,8 @@ static bool try_calls(const struct batch *b, struct troupe_ctx *ctx)
 static bool has_valid_rows(const struct batch *b)
 {
     struct index_builder rows;
-    builder_init(&rows, &b->a->declared->kind, &b->a->es->scratch);
-    builder_read_json(&rows, b->results[b->n - 1].index_rows);
+    index_builder_init(&rows, &b->a->declared->kind, &b->a->es->scratch);
+    index_builder_read_json(&rows, b->results[b->n - 1].index_rows);
     return rows.status == TROUPE_OK;
 }
 

@@ -55,6 +55,8 @@ void backfill__saved(struct entities *es, const struct entity *e)
     if ((e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING) &&
         !visit__is_current(&es->kinds->all[e->kind], e))
         es->backfill->is_wanted = true;
+    else
+        visits__forget_failure(es, e);
 }
 
 /* ---- choosing jobs ---- */

@@ -11,6 +11,7 @@ enum { BACKFILL_FAILURES_MAX = 16, BACKFILL_WHY_BYTES = 320 };
 struct backfill_failure {
     char kind[NAME_KIND_BYTES_MAX + 1], why[BACKFILL_WHY_BYTES];
     uint8_t id[NAME_ID_BYTES_MAX], id_len;
+    bool is_lasting; /* the entity's code or data is the cause */
     uint64_t round;
 };
 

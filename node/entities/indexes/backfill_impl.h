@@ -83,6 +83,8 @@ void job__scanned(struct backfill_job *job, const struct store_index_scan *scan)
 bool visits__can_skip(const struct entities *es, const struct entity *e);
 /* Visits the next page of the job's keys. */
 void visits__send(struct entities *es);
+/* Forgets the failure of an entity that a call has repaired. */
+void visits__forget_failure(struct entities *es, const struct entity *e);
 /* Forgets the failures that the round has not repeated. */
 void visits__end_round(struct backfill *b);
 void visits__close(struct entities *es);

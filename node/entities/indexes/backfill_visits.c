@@ -10,30 +10,46 @@ enum {
 
 /* ---- failures ---- */
 
-static struct backfill_failure *place_for(struct backfill *b, struct troupe_bytes id)
+static struct backfill_failure *find_failure(struct backfill *b, const char *kind,
+                                             struct troupe_bytes id)
 {
     for (struct backfill_failure *f = b->failures; f < b->failures + b->failures_n; f++) {
-        if (strcmp(f->kind, b->job.kind) == 0 &&
-            troupe_bytes_equal(id, troupe_bytes(f->id, f->id_len)))
+        if (strcmp(f->kind, kind) == 0 && troupe_bytes_equal(id, troupe_bytes(f->id, f->id_len)))
             return f;
     }
-    return b->failures_n < BACKFILL_FAILURES_MAX ? &b->failures[b->failures_n++] : NULL;
+    return NULL;
 }
 
-static void note_failure(struct entities *es, struct troupe_bytes id, struct troupe_bytes why)
+void visits__forget_failure(struct entities *es, const struct entity *e)
 {
     struct backfill *b = es->backfill;
-    struct backfill_failure *f = place_for(b, id);
+    struct backfill_failure *f =
+        find_failure(b, es->kinds->all[e->kind].def->name, troupe_bytes(e->id, e->id_len));
+    if (f != NULL)
+        *f = b->failures[--b->failures_n];
+}
+
+static void note_failure(struct entities *es, struct troupe_bytes id,
+                         const struct rpc_result *result)
+{
+    struct backfill *b = es->backfill;
+    struct backfill_failure *f = find_failure(b, b->job.kind, id);
     uint64_t now_ns = es->fx->now.mono_ns;
     char shown[NAME_ID_BYTES_MAX + 1];
-    if (f == NULL)
+    if (f == NULL && b->failures_n == BACKFILL_FAILURES_MAX)
         return;
+    if (f == NULL)
+        f = &b->failures[b->failures_n++];
     f->round = b->round;
     f->id_len = (uint8_t)id.len;
     memcpy(f->id, id.data, id.len);
     memcpy(f->kind, b->job.kind, sizeof f->kind);
-    name_escape(why, f->why, sizeof f->why);
-    if (b->failure_logged_ns != 0 && now_ns - b->failure_logged_ns < LOG_MS * NS_PER_MS)
+    name_escape(result->status == TROUPE_OK ? result->payload : result->message, f->why,
+                sizeof f->why);
+    f->is_lasting = result->status == TROUPE_OK || result->status == TROUPE_DATA_LOSS ||
+                    result->status == TROUPE_INTERNAL;
+    if (!f->is_lasting ||
+        (b->failure_logged_ns != 0 && now_ns - b->failure_logged_ns < LOG_MS * NS_PER_MS))
         return;
     b->failure_logged_ns = now_ns;
     name_escape(id, shown, sizeof shown);
@@ -75,10 +91,9 @@ static void take_results(struct entities *es)
         if (result->status != TROUPE_OK) {
             refused_n++;
             leave_pending(es, id);
-            note_failure(es, id, result->message);
-        } else if (result->payload.len > 0) {
-            note_failure(es, id, result->payload);
         }
+        if (result->status != TROUPE_OK || result->payload.len > 0)
+            note_failure(es, id, result);
     }
     if (refused_n > BACKFILL_PAGE / 2 || rest_ns > REST_MS_MAX * NS_PER_MS)
         rest_ns = REST_MS_MAX * NS_PER_MS;

@@ -75,7 +75,7 @@ struct index_update *indexing__prepare(struct troupe_ctx *ctx, const struct inde
                                        enum old_rows old)
 {
     struct index_update *update = arena_alloc(&ctx->es->scratch, sizeof *update);
-    struct troupe_bytes set = builder_make_set(rows, ctx->kind, indexing__set(ctx->e), old);
+    struct troupe_bytes set = indexing__compose(rows, ctx->kind, indexing__set(ctx->e), old);
     if (update == NULL || set.data == NULL || !reserve(ctx->es, ctx->e, set.len)) {
         troupe_crash(ctx, "the node has no memory for its index rows");
         return NULL;
@@ -89,8 +89,8 @@ struct index_update *indexing__prepare_json(struct troupe_ctx *ctx, struct troup
 {
     const struct worker_entity *a = ctx->e->state;
     struct index_builder b;
-    builder_init(&b, &a->declared->kind, &ctx->es->scratch);
-    builder_read_json(&b, rows);
+    index_builder_init(&b, &a->declared->kind, &ctx->es->scratch);
+    index_builder_read_json(&b, rows);
     return indexing__prepare(ctx, &b, old);
 }
 

@@ -6,12 +6,21 @@
 #define TROUPE_NODE_ENTITIES_INDEXES_INDEXING_H
 
 #include "node/entities/entities_impl.h"
-#include "node/entities/indexes/builder.h"
+#include "node/kinds/index_registry.h"
+#include "proto/index/builder.h"
 
 struct entity_index {
     uint64_t since;         /* the store's index rows are right once this version is saved */
     uint32_t len, capacity; /* the capacity never shrinks, so that a rollback needs no memory */
     uint8_t set[];
+};
+
+/* What becomes of the old rows of an index for which the code has given none. */
+enum old_rows {
+    OLD_ROWS_WRONG, /* the state has changed: a placeholder replaces them */
+    OLD_ROWS_STALE, /* the node has added generated keys to the state: they serve until a backfill
+                     */
+    OLD_ROWS_VALID, /* the state has not changed */
 };
 
 /* A prepared set, in the scratch arena. */
@@ -45,6 +54,13 @@ static inline bool indexing__must_write(const struct kind *k, const struct entit
 {
     return k->is_indexed && (entity__index(e) == NULL || indexing__is_unsaved(e));
 }
+
+/* ---- compose.c ---- */
+
+/* Returns a set with one part for each of the kind's registered indexes, or NULL data if out of
+ * memory. */
+struct troupe_bytes indexing__compose(const struct index_builder *b, const struct kind *k,
+                                      struct troupe_bytes old_set, enum old_rows old);
 
 /* ---- indexing.c ---- */
 

@@ -33,7 +33,7 @@ void troupe_index_add(struct troupe_ctx *ctx, struct troupe_bytes group,
         api__refuse(ctx, TROUPE_EINVAL, __func__, "only an index's `rows` can call it");
         return;
     }
-    if (!builder_begin_key(b, group, &key))
+    if (!index_builder_begin_key(b, group, &key))
         return;
     size_t n = 0;
     while (order != NULL && n < order_n)
@@ -41,7 +41,7 @@ void troupe_index_add(struct troupe_ctx *ctx, struct troupe_bytes group,
     struct troupe_bytes value = arena_copy(b->arena, troupe_bytes_of(json == NULL ? "{}" : json));
     if (value.data == NULL || !utf8_is_valid(value) || !json_is_value(value, &value))
         value.len = 0;
-    builder_add(b, &key, n, value);
+    index_builder_add(b, &key, n, value);
 }
 
 static void call_rows(struct entities *es, struct entity *e, const struct troupe_index *index,
@@ -55,17 +55,17 @@ static void call_rows(struct entities *es, struct entity *e, const struct troupe
     int rc = index->rows(&ctx, e->state);
     callback_end(es);
     if (ctx.crash[0] != '\0')
-        builder_fail(b, TROUPE_INTERNAL, troupe_bytes_of(ctx.crash));
+        index_builder_fail(b, TROUPE_INTERNAL, troupe_bytes_of(ctx.crash));
     else if (rc != 0 || ctx.status != TROUPE_OK)
-        builder_fail(b, TROUPE_INTERNAL, troupe_bytes_of("`rows` returned an error"));
+        index_builder_fail(b, TROUPE_INTERNAL, troupe_bytes_of("`rows` returned an error"));
     context__close(&ctx);
 }
 
 struct index_update *indexing__compute(struct troupe_ctx *ctx, enum old_rows old)
 {
     struct index_builder b;
-    builder_init(&b, ctx->kind->def, &ctx->es->scratch);
-    for (const struct troupe_index *index; (index = builder_next(&b)) != NULL;)
+    index_builder_init(&b, ctx->kind->def, &ctx->es->scratch);
+    for (const struct troupe_index *index; (index = index_builder_next(&b)) != NULL;)
         call_rows(ctx->es, ctx->e, index, &b);
     return indexing__prepare(ctx, &b, old);
 }

@@ -135,8 +135,9 @@ static void a_node_does_not_ask_as_another(void **state)
 static void a_node_does_not_operate_another(void **state)
 {
     (void)state;
-    static const char *const methods[] = {"drain",       "undrain",      "evict",     "release",
-                                          "forget_kind", "release_kind", "log_level", "abandon"};
+    static const char *const methods[] = {"drain",     "undrain",     "evict",
+                                          "release",   "forget_kind", "release_kind",
+                                          "log_level", "abandon",     "drop_index"};
     open_calm();
     t.as_node = true;
     t.speaker = "n2";

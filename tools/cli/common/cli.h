@@ -50,6 +50,7 @@ int command_outbox(int argc, char **argv);
 int command_tasks(int argc, char **argv);
 int command_publish(int argc, char **argv);
 int command_purge(int argc, char **argv);
+int command_indexes(int argc, char **argv);
 int command_quarantine(int argc, char **argv);
 int command_rebalance(int argc, char **argv);
 int command_release(int argc, char **argv);

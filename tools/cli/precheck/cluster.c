@@ -206,6 +206,7 @@ static bool take_entity(void *data, const Troupe__Rpc__ExportedEntity *e)
         precheck_item(s->check, &(struct precheck_item){.kind = troupe_bytes_of(kind),
                                                         .id = bytes_of(e->id),
                                                         .json = state,
+                                                        .index_set = bytes_of(e->index_set),
                                                         .version = e->state_version});
     if (!e->deleted && precheck_find(s->check, kind) != NULL)
         check_entries(s, e);
@@ -274,6 +275,7 @@ static int sample_all(struct sampling *s, struct connection *connection)
     if (c->fresh && !fresh_save(s->all.client, c->common.timeout_ms, &why))
         return view_show_error(&why, c->common.json, stdout, stderr);
     compare_kinds(s);
+    precheck_indexes(c, s->all.client);
     int rc = s->rc != EXIT_OK ? s->rc : check_tasks(s, connection);
     if (rc == EXIT_OK)
         rc = pending_fetch_senders(&s->all, &more, s, take_sender);

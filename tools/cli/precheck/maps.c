@@ -118,6 +118,9 @@ static void compare(struct comparison *c, const Troupe__Rpc__Maps *maps, const c
     if (c->deployed->map_direction[0] == '\0')
         return;
     compare_collections(c, maps != NULL);
+    const json_t *index = json_array_get(json_object_get(c->declared, "indexes"), 0);
+    if (index != NULL && strcmp(c->deployed->map_direction, "in") == 0)
+        report(c, "map_has_in", json_string_value(json_object_get(index, "name")));
     arena_init(&c->arena, 0, 0);
     if (maps == NULL || (source != NULL && !compare_fields(c, source, maps->sqlite)))
         precheck_report_add(&c->check->report,

@@ -1,16 +1,16 @@
 /* See builder.h. */
-#include "node/entities/indexes/builder.h"
+#include "proto/index/builder.h"
 
 #include "common/base/section.h"
 #include "common/base/utf8.h"
-#include "proto/json/index_order.h"
+#include "proto/index/order.h"
 #include "proto/json/scan.h"
 
 enum { WHY_BYTES_MAX = 300 };
 
 /* ---- collecting ---- */
 
-void builder_init(struct index_builder *b, const struct troupe_kind *def, struct arena *arena)
+void index_builder_init(struct index_builder *b, const struct troupe_kind *def, struct arena *arena)
 {
     memset(b, 0, offsetof(struct index_builder, rows));
     b->def = def;
@@ -22,7 +22,7 @@ static const struct troupe_index *current(const struct index_builder *b)
     return &b->def->indexes[b->parts_n - 1];
 }
 
-void builder_fail(struct index_builder *b, enum troupe_status status, struct troupe_bytes why)
+void index_builder_fail(struct index_builder *b, enum troupe_status status, struct troupe_bytes why)
 {
     b->parts[b->parts_n - 1].has_failed = true;
     b->rows_n = b->parts[b->parts_n - 1].from;
@@ -37,7 +37,7 @@ void builder_fail(struct index_builder *b, enum troupe_status status, struct tro
 
 static void fail(struct index_builder *b, enum troupe_status status, const char *why)
 {
-    builder_fail(b, status, troupe_bytes_of(why));
+    index_builder_fail(b, status, troupe_bytes_of(why));
 }
 
 static void end_part(struct index_builder *b)
@@ -52,7 +52,7 @@ static void end_part(struct index_builder *b)
     b->bytes = bytes;
 }
 
-const struct troupe_index *builder_next(struct index_builder *b)
+const struct troupe_index *index_builder_next(struct index_builder *b)
 {
     if (b->parts_n > 0)
         end_part(b);
@@ -62,8 +62,8 @@ const struct troupe_index *builder_next(struct index_builder *b)
     return current(b);
 }
 
-bool builder_begin_key(const struct index_builder *b, struct troupe_bytes group,
-                       struct index_key *key)
+bool index_builder_begin_key(const struct index_builder *b, struct troupe_bytes group,
+                             struct index_key *key)
 {
     bool has_groups = current(b)->by != NULL;
     index_key_begin(key, has_groups ? group : troupe_bytes("", 0));
@@ -88,8 +88,8 @@ static void insert(struct index_builder *b, struct index_row row)
     }
 }
 
-void builder_add(struct index_builder *b, const struct index_key *key, size_t order_n,
-                 struct troupe_bytes value)
+void index_builder_add(struct index_builder *b, const struct index_key *key, size_t order_n,
+                       struct troupe_bytes value)
 {
     if (key->wrong != NULL)
         fail(b, TROUPE_INVALID_ARGUMENT, key->wrong);
@@ -119,7 +119,7 @@ static bool read_item(struct index_builder *b, struct troupe_bytes item)
     if (json_scan_null(&s))
         return true;
     if (item.data[0] == '"' && json_scan_string(&s, b->arena, &text)) {
-        builder_fail(b, TROUPE_INTERNAL, text);
+        index_builder_fail(b, TROUPE_INTERNAL, text);
         return true;
     }
     if (!json_scan_enter(&s, '[') || !read_element(&s, &groups) || !read_element(&s, &order) ||
@@ -128,98 +128,20 @@ static bool read_item(struct index_builder *b, struct troupe_bytes item)
     s = json_scan(groups);
     bool is_list = json_scan_enter(&s, '[');
     while (is_list && json_scan_next(&s, ']') && json_scan_string(&s, b->arena, &text)) {
-        if (builder_begin_key(b, text, &key))
-            builder_add(b, &key, index_key_add_json(&key, order, b->arena), value);
+        if (index_builder_begin_key(b, text, &key))
+            index_builder_add(b, &key, index_key_add_json(&key, order, b->arena), value);
     }
     return is_list && !s.failed;
 }
 
-void builder_read_json(struct index_builder *b, struct troupe_bytes json)
+void index_builder_read_json(struct index_builder *b, struct troupe_bytes json)
 {
     struct json_scan s = json_scan(json);
     struct troupe_bytes item;
     bool has_more = json_scan_enter(&s, '[');
-    while (json.len > 0 && builder_next(b) != NULL) {
+    while (json.len > 0 && index_builder_next(b) != NULL) {
         has_more = has_more && read_element(&s, &item);
         if (!has_more || !read_item(b, item))
             fail(b, TROUPE_INTERNAL, "the worker returned invalid rows");
     }
-}
-
-/* ---- the set ---- */
-
-struct writer {
-    const struct index_builder *builder;
-    size_t rows_n, bytes; /* count toward the entity's limits */
-    /* The part being written. Its rows begin at 1, after the place for a placeholder. */
-    uint32_t revision;
-    size_t n;
-    struct index_row rows[1 + INDEX_SET_ROWS_MAX];
-};
-
-static bool take_new_rows(struct writer *w, uint64_t number)
-{
-    const struct index_builder *b = w->builder;
-    for (size_t i = 0; i < b->parts_n; i++) {
-        if (b->parts[i].has_failed || index_number(b->def, &b->def->indexes[i]) != number)
-            continue;
-        w->revision = index_revision(b->def, &b->def->indexes[i]);
-        w->n = b->parts[i].n;
-        memcpy(w->rows + 1, b->rows + b->parts[i].from, w->n * sizeof *w->rows);
-        return true;
-    }
-    return false;
-}
-
-/* Takes the rows of the old part, if they fit beside the new ones. Returns whether the part had a
- * placeholder. */
-static bool take_old_rows(struct writer *w, struct index_part part)
-{
-    bool had_placeholder = false;
-    size_t n = 0;
-    while (index_part_next(&part)) {
-        if (index_key_is_placeholder(part.row.key))
-            had_placeholder = true;
-        else
-            w->rows[++n] = part.row;
-    }
-    size_t bytes = index_rows_bytes(w->rows + 1, n);
-    if (w->rows_n + n <= INDEX_ROWS_MAX && w->bytes + bytes <= INDEX_ROWS_BYTES_MAX) {
-        w->rows_n += n;
-        w->bytes += bytes;
-        w->n = n;
-        w->revision = part.revision;
-    }
-    return had_placeholder;
-}
-
-static uint8_t *put_part(struct writer *w, uint8_t *to, const struct registered_index *index,
-                         struct troupe_bytes old_set, enum old_rows old)
-{
-    struct index_part part;
-    bool is_stale = false;
-    w->n = w->revision = 0;
-    if (!take_new_rows(w, index->number) && old != OLD_ROWS_WRONG &&
-        index_set_find(old_set, index->number, &part))
-        is_stale = take_old_rows(w, part) || old == OLD_ROWS_STALE;
-    if (!is_stale && w->revision == index->revision)
-        return index_set_put(to, index->number, w->revision, w->rows + 1, w->n);
-    w->rows[0] = (struct index_row){.key = w->revision == 0 ? INDEX_KEY_MISSING : INDEX_KEY_STALE};
-    return index_set_put(to, index->number, w->revision, w->rows, w->n + 1);
-}
-
-struct troupe_bytes builder_make_set(const struct index_builder *b, const struct kind *k,
-                                     struct troupe_bytes old_set, enum old_rows old)
-{
-    uint8_t set[INDEX_SET_BYTES_MAX], *to = set;
-    struct writer w;
-    w.builder = b;
-    w.rows_n = b->rows_n;
-    w.bytes = b->bytes;
-    for (size_t i = 0; i < k->registered_n; i++) {
-        if (!registry_is_dropping(&k->registered[i]))
-            to = put_part(&w, to, &k->registered[i], old_set, old);
-    }
-    return arena_copy(b->arena,
-                      to == set ? troupe_bytes("", 0) : troupe_bytes(set, (size_t)(to - set)));
 }

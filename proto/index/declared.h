@@ -1,6 +1,6 @@
 /* The indexes that a kind's code declares. Any thread may call these functions. */
-#ifndef TROUPE_NODE_KINDS_INDEXES_H
-#define TROUPE_NODE_KINDS_INDEXES_H
+#ifndef TROUPE_PROTO_INDEX_DECLARED_H
+#define TROUPE_PROTO_INDEX_DECLARED_H
 
 #include "common/base/index_set.h"
 #include "troupe/entity.h"
@@ -14,6 +14,8 @@ const struct troupe_index *index_named(const struct troupe_kind *def, struct tro
 uint64_t index_number(const struct troupe_kind *def, const struct troupe_index *index);
 /* Returns a hash of the versions of the index and the state. It is never 0. */
 uint32_t index_revision(const struct troupe_kind *def, const struct troupe_index *index);
+/* Returns troupe_index.version for a worker's declaration. The texts may be NULL. */
+uint32_t index_worker_version(uint32_t version, const char *where, const char *fields);
 /* Returns how many order values each row has. */
 size_t index_order_n(const struct troupe_index *index);
 

@@ -1,12 +1,23 @@
-/* See indexes.h. Stored data depends on these hashes, so they must never change. */
-#include "node/kinds/indexes.h"
+/* See declared.h. Stored data depends on these hashes, so they must never change. */
+#include "proto/index/declared.h"
 
+#include <endian.h>
 #include <stdio.h>
 
 #include "common/base/name.h"
-#include "node/workers/hello.h"
 
 #define SEPARATORS " ,"
+
+static uint64_t mix(uint64_t hash, struct troupe_bytes more)
+{
+    const uint64_t both[] = {htole64(hash), htole64(name_text_hash(more))};
+    return name_text_hash(troupe_bytes(both, sizeof both));
+}
+
+uint32_t index_worker_version(uint32_t version, const char *where, const char *fields)
+{
+    return (uint32_t)mix(mix(version, troupe_bytes_of(where)), troupe_bytes_of(fields));
+}
 
 /* Takes the next name off a list, which may be NULL. Returns no bytes at its end. */
 static struct troupe_bytes next_name(const char **list)
@@ -27,18 +38,18 @@ size_t index_order_n(const struct troupe_index *index)
 
 uint64_t index_number(const struct troupe_kind *def, const struct troupe_index *index)
 {
-    uint64_t hash = worker_hash(0, troupe_bytes_of(def->name));
-    hash = worker_hash(worker_hash(hash, troupe_bytes_of(index->name)), troupe_bytes_of(index->by));
+    uint64_t hash = mix(0, troupe_bytes_of(def->name));
+    hash = mix(mix(hash, troupe_bytes_of(index->name)), troupe_bytes_of(index->by));
     const char *list = index->order;
     for (struct troupe_bytes name; (name = next_name(&list)).len > 0;)
-        hash = worker_hash(hash, name);
+        hash = mix(hash, name);
     return hash >> 1 | 1;
 }
 
 uint32_t index_revision(const struct troupe_kind *def, const struct troupe_index *index)
 {
     uint64_t versions = (uint64_t)def->state_version << 32 | index->version;
-    return (uint32_t)worker_hash(versions, troupe_bytes("", 0)) | 1;
+    return (uint32_t)mix(versions, troupe_bytes("", 0)) | 1;
 }
 
 const struct troupe_index *index_named(const struct troupe_kind *def, struct troupe_bytes name)

@@ -1,5 +1,5 @@
-/* See index_order.h. */
-#include "proto/json/index_order.h"
+/* See order.h. */
+#include "proto/index/order.h"
 
 #include <stdlib.h>
 

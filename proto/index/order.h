@@ -1,6 +1,6 @@
 /* Converts the order values of an index row, or a query's bound, from JSON to a key. */
-#ifndef TROUPE_PROTO_JSON_INDEX_ORDER_H
-#define TROUPE_PROTO_JSON_INDEX_ORDER_H
+#ifndef TROUPE_PROTO_INDEX_ORDER_H
+#define TROUPE_PROTO_INDEX_ORDER_H
 
 #include "common/base/arena.h"
 #include "common/base/index_key.h"

@@ -1,0 +1,176 @@
+/* Each way of changing an entity in C keeps its index rows right. */
+#include "inventory.pb-c.h"
+#include "tests/sim/indexes/pins.h"
+
+static unsigned index_writes_n;
+
+static void count_writes(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                         struct testcluster_fate *fate)
+{
+    for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++)
+        index_writes_n += r->u.save.rows[i].index_changed;
+}
+
+static void begin(uint32_t nodes_n)
+{
+    start_calm(nodes_n);
+    testcluster_run(&t, 3000);
+    pin("1", "put", "aba");
+    assert_letters("a:1 b:1 ");
+}
+
+static void assert_state(const char *text)
+{
+    assert_true(troupe_bytes_equal(try_pin("1", "get", "").payload, troupe_bytes_of(text)));
+}
+
+static void rows_follow_changes_and_removals(void **state)
+{
+    begin(1);
+    pin("2", "put", "b");
+    pin("1", "put", "bc");
+    assert_letters("b:1 b:2 c:1 ");
+    pin("1", "erase", "x");
+    assert_letters("b:2 ");
+    pin("2", "$purge", "");
+    assert_letters("");
+    pin("2", "put", "b");
+    assert_letters("b:2 ");
+}
+
+static void other_changes_are_saved_early_only_if_rows_change(void **state)
+{
+    begin(1);
+    t.save_ns = 50 * TESTCLUSTER_MS;
+    pin("1", "soon", "ba");
+    testcluster_run(&t, 200);
+    assert_int_equal(stats_of(0).entities_dirty, 1);
+    pin("1", "soon", "c");
+    assert_int_equal(stats_of(0).entities_dirty, 1);
+    pin("1", "lend", "d");
+    testcluster_run(&t, 200);
+    assert_letters("d:1 ");
+}
+
+static void only_an_entity_that_exists_has_rows(void **state)
+{
+    begin(1);
+    pin("2", "lend", "x");
+    testcluster_run(&t, 500);
+    assert_letters("a:1 b:1 ");
+    pin("2", "remind", "y");
+    assert_letters("a:1 b:1 x:2 ");
+}
+
+static void an_unchanged_set_is_not_written_again(void **state)
+{
+    begin(1);
+    t.on_store = count_writes;
+    pin("1", "put", "ab1");
+    deploy(0, INDEXED);
+    pin("1", "put", "ab2");
+    assert_int_equal(index_writes_n, 0);
+    pin("1", "put", "a");
+    assert_int_equal(index_writes_n, 1);
+}
+
+static void a_failing_index_undoes_the_callback(void **state)
+{
+    begin(1);
+    pin("1", "soon", "ab1");
+    struct testcluster_answer a = try_pin("1", "put", "x!");
+    assert_int_equal(a.status, TROUPE_INTERNAL);
+    assert_non_null(strstr(a.message, "index by_letter"));
+    assert_state("ab1");
+    reminded_n = 0;
+    pin("1", "remind", "y!");
+    testcluster_run(&t, 20000);
+    assert_in_range(reminded_n, 2, 10);
+    assert_state("ab1");
+    assert_letters("a:1 b:1 ");
+}
+
+static void a_transaction_writes_all_rows_or_none(void **state)
+{
+    char text[8], expected[32];
+    begin(2);
+    for (char other[] = "c"; other[0] <= 'h'; other[0]++) { /* on both nodes */
+        snprintf(text, sizeof text, "%sz", other);
+        snprintf(expected, sizeof expected, "%s:1 z:%s ", other, other);
+        pin("1", "pair", text);
+        assert_letters(expected);
+        assert_int_equal(try_pin("1", "pair", "x!").status, TROUPE_INTERNAL);
+        pin("1", "remind", other); /* saves the set in memory, without computing it */
+        assert_letters(expected);
+        testcluster_run(&t, 500);
+        pin(other, "erase", "");
+    }
+}
+
+static enum troupe_status import(const char *text, bool dry_run)
+{
+    uint8_t packed[64];
+    Troupe__Rpc__ImportRequest r = TROUPE__RPC__IMPORT_REQUEST__INIT;
+    r.saved = (ProtobufCBinaryData){strlen(text), (uint8_t *)(uintptr_t)text};
+    r.replace = true;
+    r.dry_run = dry_run;
+    size_t len = troupe__rpc__import_request__pack(&r, packed);
+    return testcluster_call(&t, 0, "pin", "1", "$import", troupe_bytes(packed, len), 0, 5000)
+        .status;
+}
+
+static void an_import_replaces_the_rows(void **state)
+{
+    begin(1);
+    assert_int_equal(import("x!", true), TROUPE_INVALID_ARGUMENT);
+    assert_int_equal(import("x!", false), TROUPE_INVALID_ARGUMENT);
+    assert_int_equal(import("x", true), TROUPE_OK);
+    testcluster_run(&t, 500);
+    assert_letters("a:1 b:1 ");
+    assert_int_equal(import("y", false), TROUPE_OK);
+    assert_letters("y:1 ");
+}
+
+static void lost_rows_are_written_again_after_a_failover(void **state)
+{
+    begin(1);
+    pin("2", "put", "z");
+    assert_true(store_memory_keep(t.store));
+    pin("1", "put", "c");
+    pin("2", "erase", "");
+    pin("2", "put", "y");
+    store_memory_fail_over(t.store);
+    testcluster_run(&t, 15000);
+    assert_letters("c:1 y:2 ");
+}
+
+static void a_set_moves_with_its_entity(void **state)
+{
+    start_calm(1);
+    await_ready();
+    for (char id[] = "1"; id[0] <= '8'; id[0]++) {
+        pin(id, "put", "a");
+        pin(id, "soon", "aa");
+    }
+    start_node(1);
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
+    testcluster_run(&t, 31000);
+    assert_int_equal(stats_of(1).entities_dirty, 0);
+    assert_letters("a:1 a:2 a:3 a:4 a:5 a:6 a:7 a:8 ");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STORY(rows_follow_changes_and_removals),
+        STORY(other_changes_are_saved_early_only_if_rows_change),
+        STORY(only_an_entity_that_exists_has_rows),
+        STORY(an_unchanged_set_is_not_written_again),
+        STORY(a_failing_index_undoes_the_callback),
+        STORY(a_transaction_writes_all_rows_or_none),
+        STORY(an_import_replaces_the_rows),
+        STORY(lost_rows_are_written_again_after_a_failover),
+        STORY(a_set_moves_with_its_entity),
+    };
+    return cmocka_run_group_tests(tests, define_pins, NULL);
+}

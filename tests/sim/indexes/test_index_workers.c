@@ -1,0 +1,126 @@
+/* Index rows in the worker protocol. */
+#include "tests/sim/indexes/stored_index.h"
+#include "tests/sim/workers/manual_worker.h"
+
+#define HELLO(members)                                                                             \
+    "{'protocol':1,'code':'b','kinds':[{'name':'till'," members                                    \
+    "'indexes':[{'name':'by_shop','by':'shop','order':'sum'}],"                                    \
+    "'methods':[{'name':'pay'},{'name':'get','keep':'read'},"                                      \
+    "{'name':'tip','repeatable':true,'batch_bytes':1}]}]}"
+#define ROWS(shop) "[[['" shop "'],[1],{}]]"
+
+static const struct troupe_index by_shop = {.name = "by_shop", .by = "shop", .order = "sum"};
+#define assert_shops(expected)                                                                     \
+    assert_string_equal(stored_index(&t, "till", &by_shop)->text, expected)
+
+static int set_up(void **state)
+{
+    open_cluster(NULL);
+    return 0;
+}
+
+static void reload(const char *hello)
+{
+    start_worker(0, hello);
+    testcluster_run(&t, 100);
+}
+
+static void pay(const char *result, enum troupe_status status, const char *text)
+{
+    struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
+    finish(next_invocation(), result);
+    expect(p, status, text);
+}
+
+static void answer_visit(const char *type, const char *result)
+{
+    struct invocation i = next_invocation();
+    assert_int_equal(i.calls_n, 1);
+    assert_non_null(strstr(manual.call, type));
+    finish(i, result);
+    testcluster_run(&t, 200);
+}
+
+static void a_backfill_upgrades_but_does_not_start(void **state)
+{
+    cause("['stop']");
+    reload(HELLO("'state_version':1,'handles':['start','upgrade','watchers'],"));
+    answer_visit("upgrade", "['volatile',null,{'n':1},[]," ROWS("x") "]");
+    assert_shops("x:a ");
+    expect_no_invocation();
+    assert_int_equal(t.nodes[0].rt->entities.entities_n, 0);
+}
+
+static void a_backfill_asks_for_the_rows(void **state)
+{
+    cause("['stop']");
+    reload(HELLO("'handles':['start'],"));
+    answer_visit("index", "['read',null,null,[],['a getter threw']]");
+    assert_shops("incomplete ");
+    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
+    assert_shops("x:a ");
+    expect_no_invocation();
+}
+
+static void a_result_of_earlier_code_leaves_a_placeholder(void **state)
+{
+    struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
+    struct invocation slow = next_invocation();
+    reload(HELLO(""));
+    assert_shops("");
+    finish(slow, PAID);
+    expect(p, TROUPE_OK, "7");
+    assert_shops("incomplete ");
+    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
+    assert_shops("x:a ");
+}
+
+static void a_refused_result_changes_no_rows(void **state)
+{
+    reload(HELLO(""));
+    pay("['durable',7,{'n':1},[]," ROWS("x") "]", TROUPE_OK, "7");
+    pay("['durable',7,{'n':2},[],[[['y'],[1e300],{}]]]", TROUPE_INVALID_ARGUMENT, "2^53");
+    pay("['durable',7,{'n':2},[],[]]", TROUPE_INTERNAL, "invalid rows");
+    pay("['durable',7,{'n':2},[['nonsense']]," ROWS("y") "]", TROUPE_INTERNAL, "");
+    pay("['durable',7,null,[['view',1]]]", TROUPE_OK, "7");
+    expect(begin(0, "$get", 0, LONG_MS), TROUPE_OK, "1");
+    assert_shops("x:a ");
+}
+
+static void an_entity_without_a_state_has_the_rows_of_its_defaults(void **state)
+{
+    reload(HELLO(""));
+    pay("['durable',7,null,[['publish',null,1]]," ROWS("x") "]", TROUPE_OK, "7");
+    assert_shops("x:a ");
+}
+
+static void a_batch_has_the_rows_of_its_last_state(void **state)
+{
+    struct rpc_call calls[] = {till_call("a", "tip", 0), till_call("a", "tip", 0)};
+    reload(HELLO(""));
+    pay("['durable',7,{'n':1},[]," ROWS("x") "]", TROUPE_OK, "7");
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
+    finish(next_invocation(), "['batched',1,[]],['durable',2,{'n':3},[]," ROWS("y") "]");
+    expect(p, TROUPE_OK, "2");
+    assert_shops("y:a ");
+
+    p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
+    finish(next_invocation(), "['batched',1,[]],['durable',2,{'n':5},[],['too large']]");
+    finish(next_invocation(),
+           "['durable',1,{'n':4},[]," ROWS("z") "],['durable',2,{'n':5},[],['too large']]");
+    expect(p, TROUPE_INTERNAL, "too large");
+    assert_shops("z:a ");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_backfill_upgrades_but_does_not_start),
+        TEST(a_backfill_asks_for_the_rows),
+        TEST(a_result_of_earlier_code_leaves_a_placeholder),
+        TEST(a_refused_result_changes_no_rows),
+        TEST(an_entity_without_a_state_has_the_rows_of_its_defaults),
+        TEST(a_batch_has_the_rows_of_its_last_state),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
