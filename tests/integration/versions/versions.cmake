@@ -29,3 +29,7 @@ endforeach()
 troupe_script_test(policy_versions
   SCRIPT old_policies.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.4)
 troupe_test_options(policy_versions GROUP versions NEEDS old_releases)
+
+troupe_script_test(index_versions
+  SCRIPT old_indexes.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.4)
+troupe_test_options(index_versions GROUP versions NEEDS old_releases)

@@ -60,6 +60,7 @@ nav:
       - operations/deploy.md
       - operations/machines.md
       - operations/releases.md
+      - operations/indexes.md
       - operations/kubernetes.md
       - operations/services.md
       - operations/postgresql.md

@@ -1,0 +1,140 @@
+"""An index through releases, a copy, a restore and an import, with the operator's commands.
+
+index_releases.py BUILD
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from children import DEADLINE_S, wait
+from node_launcher import Node
+from postgres_launcher import Postgres, find_programs
+
+BIN = Path(sys.argv[1]).absolute() / "bin"
+SDK = Path(__file__).absolute().parents[3] / "sdk/python/src"
+WORKER = f"--worker={sys.executable} -B -m troupe app.py"
+GIGS = 600
+APP = """
+from troupe import Entity, Index, durable
+
+class Gig(Entity, indexes={INDEX}):
+    city: str = ""
+
+    @property
+    def initial(self) -> str:
+        return GETTER
+
+    @durable
+    def place(self, city: str) -> None:
+        self.city = city
+"""
+INDEX, GETTER = '"by_initial": Index(by="initial")', "self.city[:1]"
+
+
+def write_app(index: str = INDEX, getter: str = GETTER) -> None:
+    Path("app.py").write_text(APP.replace("INDEX", index).replace("GETTER", getter))
+
+
+def run(*command: object, code: int | None = 0) -> str:
+    words = list(map(str, command))
+    done = subprocess.run(words, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+    assert code in (None, done.returncode), done
+    return done.stdout or done.stderr
+
+
+def troupe(node: str, *words: str, code: int | None = 0) -> str:
+    return run(BIN / "troupe", "--node", node, "--timeout", "30s", *words, code=code)
+
+
+def serving(store: str) -> contextlib.AbstractContextManager[str]:
+    return Node(BIN / "troupe-node", f"--store={store}", "--partitions=256", WORKER).serving()
+
+
+def ids(node: str, initial: str) -> list[str]:
+    page = json.loads(troupe(node, "call", f"gig/by_initial/{initial}", "$query", '{"limit": 1000}'))
+    return [row["id"] for row in page["rows"]]
+
+
+def place(node: str, gig: str, city: str) -> None:
+    troupe(node, "call", f"gig/{gig}", "place", json.dumps({"city": city}))
+
+
+def await_states(node: str, *states: str) -> None:
+    def listed() -> tuple[str, ...]:
+        return tuple(index["state"] for index in json.loads(troupe(node, "indexes", "--json"))["indexes"])
+
+    wait(f"the indexes are {states}", lambda: listed() == states)
+
+
+def release(node: str, state: str, index: str = INDEX, getter: str = GETTER) -> None:
+    write_app(index, getter)
+    troupe(node, "reload")
+    await_states(node, state)
+
+
+def problems(node: str, index: str = INDEX, getter: str = GETTER) -> list[str]:
+    write_app(index, getter)
+    report = json.loads(troupe(node, "reload", "--check", WORKER, "--json", code=None))
+    return [finding["problem"] for finding in report["findings"]]
+
+
+def a_failing_entity_is_predicted_and_listed(node: str) -> None:
+    place(node, "nowhere", "")
+    assert problems(node, getter="self.city[0]") == ["index_invalid"]
+    release(node, "incomplete", getter="self.city[0]")
+    assert "gig/nowhere" in troupe(node, "indexes")
+    wait("the status names the entity", lambda: "gig/nowhere" in troupe(node, "status", code=None))
+    release(node, "ready")
+    assert len(ids(node, "b")) == GIGS
+
+
+def changes_are_predicted(node: str) -> None:
+    assert problems(node) == []
+    assert problems(node, getter="self.city[:2]") == ["index_changed"]
+    assert problems(node, INDEX.replace(")", ", version=1)"), "self.city[:2]") == []
+    assert problems(node, INDEX.replace(")", ', order="city")')) == ["index_replaced"]
+    assert problems(node, "") == ["index_gone"]
+
+
+def a_restore_keeps_the_rows_of_loaded_entities(node: str, url: str) -> None:
+    run(f"{find_programs()}/pg_dump", "--format=custom", "--schema=troupe", "--file=dump", url)
+    place(node, "2", "rome")
+    run(f"{find_programs()}/pg_restore", "--clean", "--single-transaction", f"--dbname={url}", "dump")
+    wait("the entity is saved again", lambda: ids(node, "r") == ["2"])
+    assert len(ids(node, "b")) == GIGS - 2
+
+
+def main() -> None:
+    os.environ["PYTHONPATH"] = str(SDK)
+    with tempfile.TemporaryDirectory() as work, Postgres(work) as database:
+        os.chdir(work)
+        write_app("")
+        Path("gigs").write_text("".join(json.dumps({"kind": "gig", "id": str(n), "state": {"city": "berlin"}}) + "\n" for n in range(GIGS)))
+        with serving("sqlite:first.db") as node:
+            troupe(node, "import", "gigs")
+            a_failing_entity_is_predicted_and_listed(node)
+            changes_are_predicted(node)
+            release(node, "unused", "")
+            place(node, "1", "oslo")
+        run(BIN / "troupe-node", "copy", "--from", "sqlite:first.db", "--to", database.url())
+        write_app()
+        with serving(database.url()) as node:
+            assert (ids(node, "o"), len(ids(node, "b"))) == (["1"], GIGS - 1)
+            a_restore_keeps_the_rows_of_loaded_entities(node, database.url())
+            troupe(node, "import", "--replace", "gigs")
+            assert (ids(node, "o"), len(ids(node, "b"))) == ([], GIGS)
+            assert "still declares" in troupe(node, "indexes", "drop", "gig", "by_initial", code=1)
+            release(node, "unused", "")
+            troupe(node, "indexes", "drop", "gig", "by_initial")
+            await_states(node)
+        assert database.sql("SELECT count(*) FROM troupe.index_row").strip() == "0"
+
+
+main()

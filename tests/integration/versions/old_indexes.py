@@ -1,0 +1,89 @@
+"""Indexes beside a node of version 0.4, and the way back to it.
+
+old_indexes.py BUILD OLD_SOURCE
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+from children import DEADLINE_S, wait
+from node_launcher import Node
+from postgres_launcher import Postgres
+
+NEW = Path(sys.argv[1]).absolute() / "bin"
+OLD = next(Path(sys.argv[2]).absolute().glob("build/*/bin"), None)
+SDK = Path(__file__).absolute().parents[3] / "sdk/python/src"
+INDEXES = ', indexes={"all": Index(fields=["n"])}'
+APP = f"""
+from troupe import Entity, Index, durable
+
+class Doc(Entity{INDEXES}):
+    n: int = 0
+
+    @durable
+    def add(self) -> int:
+        self.n += 1
+        return self.n
+"""
+DOCS = 12
+
+
+def serving(url: str, programs: Path, app: str) -> contextlib.AbstractContextManager[str]:
+    options = f"--store={url}", "--partitions=256", f"--worker={sys.executable} -B -m troupe {app}"
+    return Node(programs / "troupe-node", *options, name="new" if programs == NEW else "old").serving()
+
+
+def troupe(node: str, *words: str) -> str:
+    command = [str(NEW / "troupe"), "--node", node, "--timeout", "30s", *words]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+    return done.stdout or done.stderr
+
+
+def add_to_all(node: str, expected: int) -> None:
+    assert [int(troupe(node, "call", f"doc/{n}", "add")) for n in range(DOCS)] == [expected] * DOCS
+
+
+def counts(node: str) -> list[int]:
+    return [row["value"]["n"] for row in json.loads(troupe(node, "call", "doc/all", "$query"))["rows"]]
+
+
+def check(url: str, old_programs: Path) -> None:
+    subprocess.run([NEW / "troupe-node", "migrate", f"--store={url}"], timeout=DEADLINE_S, check=True)
+    with contextlib.ExitStack() as stack:
+        with serving(url, old_programs, "plain.py") as old:
+            add_to_all(old, 1)
+            new = stack.enter_context(serving(url, NEW, "indexed.py"))
+            add_to_all(new, 2)
+            assert "node old does not run" in troupe(new, "indexes")
+        assert counts(new) == [2] * DOCS
+        with serving(url, old_programs, "plain.py") as old:
+            wait("the old node stands aside", lambda: "$index.doc.all" in troupe(old, "status"))
+            add_to_all(old, 3)
+            assert counts(new) == [3] * DOCS
+    with serving(url, NEW, "plain.py") as new:
+        troupe(new, "indexes", "drop", "doc", "all")
+        wait("the index is dropped", lambda: "no kind has an index" in troupe(new, "indexes"))
+    with serving(url, old_programs, "plain.py") as old:
+        add_to_all(old, 4)
+
+
+def main() -> None:
+    if OLD is None:
+        print("skipped: run tools/dev/old-release first")
+        sys.exit(77)
+    os.environ["PYTHONPATH"] = str(SDK)
+    with tempfile.TemporaryDirectory() as work, Postgres(work) as database:
+        os.chdir(work)
+        Path("indexed.py").write_text(APP)
+        Path("plain.py").write_text(APP.replace(INDEXES, ""))
+        check(database.url(), OLD)
+
+
+main()
