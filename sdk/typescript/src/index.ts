@@ -30,6 +30,7 @@ export {
 } from "./errors.ts";
 export { type Index, index, type IndexedName, type IndexOptions } from "./worker/indexes/api.ts";
 export { type Policy, policy, type PolicyOptions, type Roles, type RolesOf, type Rule } from "./worker/policy/api.ts";
+export type * from "./queries/types.ts";
 export { onUnwatch, onWatch } from "./worker/presence.ts";
 export {
   type Outcome,

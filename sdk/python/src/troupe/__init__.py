@@ -26,7 +26,9 @@ from .errors import (
     Unimplemented,
     Unknown,
 )
-from .policy.api import Policy
+from .indexes.api import Index
+from .indexes.query import Page, QueryOptions, Row
+from .policy.api import Policy, RolesOf
 from .tasks.context import BlockingTask, Task, TaskContext
 from .tasks.definition import task
 from .tasks.outcome import Outcome
@@ -47,6 +49,7 @@ __all__ = [
     "DeadlineExceeded",
     "Entity",
     "FailedPrecondition",
+    "Index",
     "Internal",
     "InvalidArgument",
     "Log",
@@ -54,10 +57,14 @@ __all__ = [
     "NotFound",
     "OutOfRange",
     "Outcome",
+    "Page",
     "PermissionDenied",
     "Policy",
+    "QueryOptions",
     "Refused",
     "ResourceExhausted",
+    "RolesOf",
+    "Row",
     "Table",
     "Task",
     "TaskContext",

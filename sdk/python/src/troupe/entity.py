@@ -20,6 +20,7 @@ from .entries.turn import EntriesTurn
 from .errors import BadTime, BadValue, Refused
 from .faults import caller
 from .frames import local_errand
+from .indexes.api import Index
 from .kinds import Kind, Options, known, snake
 from .limits import check_name, check_size
 from .methods import Method
@@ -121,6 +122,7 @@ class Entity:
         on_unwatch: str = "",
         upgrade_entry: str = "",
         access: Policy | None = None,
+        indexes: Mapping[str, Index | None] | None = None,
     ) -> None:
         """Make the class a kind.
 
@@ -138,6 +140,8 @@ class Entity:
         :param on_unwatch: the same for :meth:`on_unwatch`
         :param upgrade_entry: the same for :meth:`upgrade_entry`
         :param access: the policy, which decides what clients may do [that of the base class]
+        :param indexes: the sorted lists that clients can query, by name; ``None`` removes an
+            inherited one
         """
         super().__init_subclass__()
         unhide_types(cls)
@@ -163,6 +167,7 @@ class Entity:
             limits={name: limit for name, limit in limits.items() if limit is not None},
             presence={hook: name for hook, name in hooks.items() if name},
             upgrade_entry=upgrade_entry,
+            indexes=indexes,
         )
 
     def __init__(self, **fields: Any) -> None:

@@ -46,7 +46,9 @@ def _is_certain(room: Room, turn: Turn, call: ErrandCall, result: str) -> bool:
         return False
     if result.endswith(",[]]") or result.startswith('["batched"'):  # a batch counts its own effects
         return True
-    return call.type not in ("upgrade", "view") and room.take(turn.effects)
+    if call.type == "upgrade":
+        return not turn.effects
+    return call.type != "view" and room.take(turn.effects)
 
 
 class Errands:

@@ -7,6 +7,7 @@ _SINCE = {
     **dict.fromkeys(("tasks", "internal", "schedules", "watchers", "entries"), "0.4"),
     "transactions": "0.4",
     "access": "0.5",
+    "indexes": "0.5",
 }
 _missing: set[str] = set()  # on the node that sent the last welcome
 _needed: dict[str, str] = {}

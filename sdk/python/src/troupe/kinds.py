@@ -20,6 +20,8 @@ from .entries.declared import is_entry_upgrader
 from .faults import Mistake, short
 from .fields import WATCHERS, Fields, warnings_of
 from .frames import ErrandCall, FailedSend
+from .indexes.api import Index
+from .indexes.declared import check_index_placement, find_indexes
 from .limits import NAME
 from .methods import Method, no_answer
 from .policy.rules import Rules, check_placement
@@ -60,6 +62,7 @@ class Options:
     limits: Mapping[str, int]  # as the protocol has them
     presence: Mapping[str, str]  # other names for the presence hooks
     upgrade_entry: str  # another name for this hook, or ""
+    indexes: Mapping[str, Index | None] | None
 
 
 def snake(name: str) -> str:
@@ -100,12 +103,14 @@ class Kind:
         except Unsuitable as why:
             raise self.mistake(f"has events that are not JSON serializable: {why}") from None
         check_placement(cls, self.mistake)
+        check_index_placement(cls, self.mistake)
         self.fields = Fields(cls, base, self.mistake)
         self.collections = self.fields.collections
         self.take_over = self.fields.take_over
         self.same_objects = self.fields.same_objects
         self.shared = SharedData(cls, self.fields.annotations, self.mistake)
         self.methods = self._look_at_methods()
+        self.indexes = find_indexes(self)
         policy = getattr(cls, "__troupe_policy__", None)
         self.policy = None if policy is None else Rules(self, policy)
         self.is_plain = policy is None and not self.collections  # needs no subclass of Turn
@@ -133,7 +138,7 @@ class Kind:
         for method in self.methods.values():
             if method.reads:
                 method.answer = answerer_of("read", method.reply, {})
-            elif not self.view:
+            elif not self.view and not self.indexes:
                 fields, stored = self.fields.members, self.fields.renamed
                 method.answer = answerer_of(method.keep or "durable", method.reply, fields, stored)
         if cls.__init__ is not base.__init__ and not hasattr(cls, "__dataclass_fields__"):
@@ -349,6 +354,8 @@ class Kind:
             about["watchers_table"] = True
         if self.collections:
             about["collections"] = [each.describe() for each in self.collections.values()]
+        if self.indexes:
+            about["indexes"] = [index.describe() for index in self.indexes.values()]
         if self.policy is not None:
             about["policy"] = self.policy.describe()
         if self.options.events is not None:

@@ -29,6 +29,17 @@ ENTRIES_READ_BYTES_MAX = 4 << 20
 ENTRIES_WRITE_BYTES_MAX = 8 << 20
 ENTRY_OVERHEAD_BYTES = 64  # counted for each write, besides its key and value
 ENTRY_SEQ_BYTES = 8  # counted for a log's key
+INDEXES_MAX = 8
+INDEX_ORDER_MAX = 3
+INDEX_GROUP_BYTES_MAX = 255
+INDEX_KEY_BYTES_MAX = 512
+INDEX_VALUE_BYTES_MAX = 4 << 10
+INDEX_ROWS_MAX = 128  # of one entity, in all indexes
+INDEX_ROWS_BYTES_MAX = 16 << 10
+PAGE_ROWS_MAX = 1000
+QUERY_BYTES_MAX = (
+    64 << 10
+)  # bounds the frame; the node enforces the limits of keys, which are lower
 
 
 def check_size(

@@ -14,6 +14,7 @@ from .debugging import pauses
 from .errors import BadValue
 from .features import adopt
 from .frames import Answer, Answers, Leave, Message, Ping, Reload, Unwelcome, Welcome, decode
+from .indexes.query import Query
 from .methods import Method
 from .turn import SURELY_FITS
 from .values.jsontext import write
@@ -123,7 +124,7 @@ class Session(ABC):
         self.on_welcome()
 
     def question(
-        self, asker: int, key: str, to: str, method: Method, request: str, timeout_ms: int
+        self, asker: int, key: str, to: str, method: Method | Query, request: str, timeout_ms: int
     ) -> tuple[str, asyncio.Future[Any]]:
         """Return the members of an element of ``call``, and the future for its answer."""
         if not 0 <= timeout_ms < 1 << 53:  # the node would close the connection

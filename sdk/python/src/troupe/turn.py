@@ -32,6 +32,7 @@ from .errors import (
 from .faults import TookTooLong, one_line
 from .fields import WATCHERS, take_hidden
 from .frames import UNREADABLE, WHY, Errand, ErrandCall, local_errand
+from .indexes.rows import write_rows
 from .kinds import Kind
 from .limits import VIEW_BYTES_MAX, check_size
 from .methods import UNCHANGED, Method
@@ -51,7 +52,8 @@ SURELY_FITS = FRAME_MAX // 4 - 1000
 # Timers and subscriptions are in memory only, so what they change needs no commit each time.
 _KEEP = {"timer": "soon", "event": "soon"}
 OFFERS = frozenset(("judge", "taken", "reread"))  # types of calls about a state from outside
-PREPARES = OFFERS | {"start", "upgrade", "view", UNREADABLE}  # call types without a method
+_LOADS = frozenset(("start", "upgrade", "index"))  # call types that succeed even if an index fails
+PREPARES = OFFERS | _LOADS | {"view", UNREADABLE}  # call types without a method
 LATER = '["later"]'
 _USED: Any = object()  # in place of a state that an entity has taken over
 _REFUSED: Any = object()  # in place of a state from outside that the class does not take
@@ -317,19 +319,23 @@ class Turn:
         keep = "delete" if self.ends else method.keep or _KEEP.get(self.call.type, "durable")
         if self.kind.strict and (mistake := self.kind.shared.changed()):
             raise TypeError(mistake.text)
-        told, state = self._write_reply(reply), "null"
+        told, state, rows = self._write_reply(reply), "null", ""
         if keep == "read" or keep == "delete":
             if keep == "read":
                 self._end_reading()
+                if effects:
+                    rows = self._rows_if_new()
             self.entity = None  # the next call starts from what is saved
         else:
             usual = self._write_usual_state()
             state = usual or self._write_any_state()
+            if self.kind.indexes:
+                rows = self._rows(state, self.entity if usual else None)
             if self.kind.view:
                 effects.append(self._view())
             if usual is None and self._others is None:
                 self.entity = None  # the next call sees converted values as they are saved
-        result = f'["{keep}",{told},{state},[{",".join(effects)}]]'
+        result = f'["{keep}",{told},{state},[{",".join(effects)}]{rows}]'
         if len(result) > SURELY_FITS and len(result.encode()) > FRAME_MAX - 1000:
             raise ResourceExhausted(
                 f"the result of {method.title} is too large: {len(result) >> 20} MiB"
@@ -337,6 +343,23 @@ class Turn:
         if keep != "read":
             self._saved = result
         return result
+
+    def _rows(self, state: str, entity: Any = None) -> str:
+        """Return the index rows of a state as a further element of a result, or ""."""
+        if not self.kind.indexes:
+            return ""
+        tolerant = self.call.type in _LOADS
+        return f",{write_rows(self.kind, self.id, state, entity, tolerant=tolerant)}"
+
+    def _rows_if_new(self) -> str:
+        """Return the rows for a result without a state, if that result could create the entity."""
+        is_new = self._saved.startswith('["delete"') if self._saved else self.errand.state is None
+        return self._rows("null") if is_new else ""
+
+    def _keep_in_memory(self, state: str) -> str:
+        """Return the result of a call that has prepared this state."""
+        self._saved = f'["volatile",null,{state},[{",".join(self.effects)}]{self._rows(state)}]'
+        return self._saved
 
     def _write_state(self) -> str:
         return self._write_usual_state() or self._write_any_state()
@@ -409,6 +432,8 @@ class Turn:
             return self.judge(call) if reason == "judge" else self.hear_of_state(call)
         if reason == "view":
             return self.view(call)
+        if reason == "index":
+            return self.index(call)
         return self.start(call) if reason == "start" else self.upgrade(call)
 
     @contextmanager
@@ -441,12 +466,19 @@ class Turn:
         after = None if _quickly(write, entity.__dict__) == before else self._write_state()
         if self.kind.view:
             self.effects.append(self._view())
-        effects = ",".join(self.effects)
         if after is None:
             self.entity = None  # the next call starts from what is saved
-            return f'["read",null,null,[{effects}]]'
-        self._saved = f'["volatile",null,{after},[{effects}]]'
-        return self._saved
+            return f'["read",null,null,[{",".join(self.effects)}]{self._rows_if_new()}]'
+        return self._keep_in_memory(after)
+
+    def index(self, call: ErrandCall) -> str:
+        """Compute the index rows, without ``on_start``."""
+        self.call = call
+        self.effects = []
+        state = self._state
+        if state is _USED:
+            state = read(self._saved)[2] if self._saved else loads(self._first)
+        return f'["read",null,null,[]{self._rows(write(state))}]'
 
     def view(self, call: ErrandCall) -> str:
         """Compute the view again, because the code has changed."""
@@ -462,16 +494,16 @@ class Turn:
         """Make a state of this class of one that an older version has saved."""
         self.call = call
         self.method = self.kind.own("upgrade") or self.method
-        state, effects = self._upgrade(self._state)
-        self._saved = f'["volatile",null,{write(state)},[{effects}]]'
+        state, self.effects = self._upgrade(self._state)
+        self._keep_in_memory(write(state))
         self._state = _USED
         return self._saved
 
-    def _upgrade(self, state: Any) -> tuple[Any, str]:
+    def _upgrade(self, state: Any) -> tuple[Any, list[str]]:
         """Run the class's ``upgrade``, and return the new state and the effects."""
         hidden = take_hidden(state)
         state = self.kind.cls.upgrade(state, self.errand.state_version)
-        return {**state, **hidden} if hidden else state, ""
+        return {**state, **hidden} if hidden else state, []
 
     # ---- states from outside ----
 
@@ -480,7 +512,8 @@ class Turn:
         self.call = call
         state = read(self._saved)[2] if self._state is _USED else self._state
         check_entries(self.kind.fields, call.request)
-        self._saved = f'["volatile",null,{write(self.kind.fields.judge(state))},[]]'
+        self.effects = []
+        self._keep_in_memory(write(self.kind.fields.judge(state)))
         self._state = _USED
         return self._saved
 
@@ -498,8 +531,7 @@ class Turn:
             entity.on_reread(before)
         if self.kind.view:
             self.effects.append(self._view())
-        self._saved = f'["volatile",null,{self._write_state()},[{",".join(self.effects)}]]'
-        return self._saved
+        return self._keep_in_memory(self._write_state())
 
     def _drops_offer(self) -> bool:
         """Tell whether the errand is about a state from outside, which no further call gets then."""

@@ -5,10 +5,21 @@ import { snake } from "../names.ts";
 import type { Watch } from "../news.ts";
 import { allowProxies, Opaque, unwrap } from "../opaque.ts";
 import { checkOptions } from "../options/check.ts";
-import { PAGE_CALL, PAGE_CLIENT, PAGE_WATCH } from "../options/clients.ts";
+import { PAGE_CALL, PAGE_CLIENT, PAGE_WATCH, PAGE_WATCH_QUERY, QUERY } from "../options/clients.ts";
+import { Pages } from "../queries/pages.ts";
+import { otherOptions, pathOfQuery, queryOf, topicOf } from "../queries/query.ts";
+import type { IndexName, Page, PageOf, PagesOf, QueryArguments, QueryOptions, QueryWatch } from "../queries/types.ts";
 import type { TokenFunction } from "../renewal.ts";
 import { partsOfTransaction } from "../transaction.ts";
-import type { AnyKinds, Proxy as Entity, Transaction, TransactionCall, TransactionResults } from "../types.ts";
+import type {
+  AnyKinds,
+  CallOptions,
+  KindClass,
+  Proxy as Entity,
+  Transaction,
+  TransactionCall,
+  TransactionResults,
+} from "../types.ts";
 import { isWellFormed } from "../unicode.ts";
 import { write } from "../values.ts";
 import { type Attempt, insist } from "./call.ts";
@@ -208,6 +219,53 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     return new PageWatch(this.#watching, topic, options, (entity, request, signal) =>
       this.call(entity, "$output", request, { signal }),
     );
+  }
+
+  /**
+   * Returns a page of an index. It includes every change whose durable reply came before, and loads no entity.
+   *
+   * ```ts
+   * const { rows, next } = await troupe.query("gig", "byCity", { eq: "berlin", from: monday, limit: 20 });
+   * ```
+   */
+  query<Kind extends keyof Kinds & string, Name extends IndexName<Kinds[Kind]>>(
+    kind: Kind,
+    index: Name,
+    ...options: QueryArguments<Kinds[Kind], Name, Pick<CallOptions, "timeout" | "signal">>
+  ): PageOf<Kinds[Kind], Name>;
+  /** Queries by class, in a program that has the kinds' code. */
+  query<Kind extends KindClass, Name extends IndexName<Kind>>(
+    kind: Kind,
+    index: Name,
+    ...options: QueryArguments<Kind, Name, Pick<CallOptions, "timeout" | "signal">>
+  ): PageOf<Kind, Name>;
+  async query(kind: KindClass | string, index: string, options: QueryOptions = {}): Promise<Page> {
+    return await this.#read(`/v1/query/${pathOfQuery(queryOf(QUERY, kind, index, options))}`, otherOptions(options));
+  }
+
+  /**
+   * Watches a query. Delivers the current page, and then the whole page whenever it changes.
+   *
+   * ```ts
+   * for await (const { rows } of troupe.watchQuery("gig", "byCity", { eq: "berlin" })) show(rows);
+   * ```
+   *
+   * The loop throws `Refused` if the query is invalid, or if access is denied or revoked.
+   */
+  watchQuery<Kind extends keyof Kinds & string, Name extends IndexName<Kinds[Kind]>>(
+    kind: Kind,
+    index: Name,
+    ...options: QueryArguments<Kinds[Kind], Name, Pick<PageWatchOptions, "signal" | "connected">>
+  ): PagesOf<Kinds[Kind], Name>;
+  /** Watches a query by class. */
+  watchQuery<Kind extends KindClass, Name extends IndexName<Kind>>(
+    kind: Kind,
+    index: Name,
+    ...options: QueryArguments<Kind, Name, Pick<PageWatchOptions, "signal" | "connected">>
+  ): PagesOf<Kind, Name>;
+  watchQuery(kind: KindClass | string, index: string, options: QueryOptions = {}): QueryWatch {
+    const topic = topicOf(queryOf(PAGE_WATCH_QUERY, kind, index, options));
+    return new Pages(topic, this.watch(topic, { ...otherOptions(options), views: true }));
   }
 
   /** Closes all watches. Calls in flight continue. */

@@ -1,6 +1,7 @@
 /** Calls a cluster from a page, and watches it. */
 export { Refused, Unanswered, type Status } from "../errors.ts";
 export type { ConnectionStatus, News, TaskOutput, Watch, WatchOptions } from "../news.ts";
+export type * from "../queries/types.ts";
 export type { TokenFunction } from "../renewal.ts";
 export type {
   Ack,

@@ -3,6 +3,7 @@ import type { Refused } from "../errors.ts";
 import type { News, WatchOptions } from "../news.ts";
 import { allowProxies } from "../opaque.ts";
 import { Outputs, type ReadOutput } from "../outputs.ts";
+import { isQueryTopic } from "../queries/query.ts";
 import { Reading } from "../reading.ts";
 import { ON_PUSHED, type Watcher } from "./topic.ts";
 import type { Watching } from "./watching.ts";
@@ -105,6 +106,7 @@ export class PageWatch extends Reading {
       return;
     }
     if (this.give(news)) return;
+    if (news.now && isQueryTopic(news.topic)) this.#heard = []; // the page replaces unread ones
     if (this.#heard.length === UNREAD_MAX) {
       this.#heard.shift();
       this.#dropped++;

@@ -6,7 +6,10 @@ import { kindName, snake } from "../names.ts";
 import type { Watch, WatchOptions } from "../news.ts";
 import { allowProxies, Opaque } from "../opaque.ts";
 import { checkOptions } from "../options/check.ts";
-import { CALL, WATCH } from "../options/clients.ts";
+import { CALL, QUERY, WATCH, WATCH_QUERY } from "../options/clients.ts";
+import { Pages } from "../queries/pages.ts";
+import { idOf, otherOptions, queryOf, topicOf } from "../queries/query.ts";
+import type { IndexName, Page, PageOf, PagesOf, QueryArguments, QueryOptions, QueryWatch } from "../queries/types.ts";
 import { type Part, partsOfTransaction } from "../transaction.ts";
 import type {
   AnyKinds,
@@ -179,12 +182,64 @@ export class Client<Kinds = AnyKinds> extends Opaque {
    * it has one, and then events in order. Gaps are reported in `missed`.
    */
   watch(topic: string, options: WatchOptions = {}): Watch {
-    this.#checkOpen();
     checkName(topic, "a topic");
     checkOptions(WATCH, options);
+    return this.#watch(topic, options);
+  }
+
+  #watch(topic: string, options: WatchOptions): Watch {
+    this.#checkOpen();
     return new TopicWatch(this.#watching, topic, this.#user, options, (entity, request, signal) =>
       this.call(entity, "$output", request, { signal }),
     );
+  }
+
+  /**
+   * Returns a page of an index. It includes every change whose durable reply came before, and loads no entity.
+   *
+   * ```ts
+   * const { rows, next } = await troupe.query(Gig, "byCity", { eq: "berlin", from: monday, limit: 20 });
+   * ```
+   */
+  query<Kind extends KindClass, Name extends IndexName<Kind>>(
+    kind: Kind,
+    index: Name,
+    ...options: QueryArguments<Kind, Name, Pick<CallOptions, "timeout" | "signal">>
+  ): PageOf<Kind, Name>;
+  /** Queries by kind name: `await troupe.query("gig", "byCity", { eq: "berlin" })`. */
+  query<Kind extends keyof Kinds & string, Name extends IndexName<Kinds[Kind]>>(
+    kind: Kind,
+    index: Name,
+    ...options: QueryArguments<Kinds[Kind], Name, Pick<CallOptions, "timeout" | "signal">>
+  ): PageOf<Kinds[Kind], Name>;
+  async query(kind: KindClass | string, index: string, options: QueryOptions = {}): Promise<Page> {
+    const query = queryOf(QUERY, kind, index, options);
+    return await this.#call(`${query.kind}/${idOf(query)}`, "$query", query.request, otherOptions(options));
+  }
+
+  /**
+   * Watches a query. Delivers the current page, and then the whole page whenever it changes.
+   *
+   * ```ts
+   * for await (const { rows } of troupe.watchQuery(Gig, "byCity", { eq: "berlin" })) show(rows);
+   * ```
+   *
+   * The loop throws `Refused` if the query is invalid, or if access is denied or revoked.
+   */
+  watchQuery<Kind extends KindClass, Name extends IndexName<Kind>>(
+    kind: Kind,
+    index: Name,
+    ...options: QueryArguments<Kind, Name, Pick<WatchOptions, "signal">>
+  ): PagesOf<Kind, Name>;
+  /** Watches a query by kind name. */
+  watchQuery<Kind extends keyof Kinds & string, Name extends IndexName<Kinds[Kind]>>(
+    kind: Kind,
+    index: Name,
+    ...options: QueryArguments<Kinds[Kind], Name, Pick<WatchOptions, "signal">>
+  ): PagesOf<Kinds[Kind], Name>;
+  watchQuery(kind: KindClass | string, index: string, options: QueryOptions = {}): QueryWatch {
+    const topic = topicOf(queryOf(WATCH_QUERY, kind, index, options));
+    return new Pages(topic, this.#watch(topic, { ...otherOptions(options), views: true }));
   }
 
   /** Cancels pending calls and closes all watches. Has no effect on a client returned by `asUser`. */

@@ -22,7 +22,7 @@ export class Target {
     if (!/^\$?[a-z][a-z0-9_]*$/.test(kind) || kind.length > 63)
       refuse(`"${entity}": a kind must be 1 to 63 characters from a-z, 0-9 and _, starting with a letter`);
     if (!/^\$?\w+$/.test(method)) refuse(`"${method}" is not a valid method name`);
-    checkName(entity.slice(slash + 1), "an id");
+    if (method !== "$query") checkName(entity.slice(slash + 1), "an id"); // an index and a group can be longer
     this.head = callHead(kind, entity.slice(slash + 1), method);
     this.entity = entity;
     this.method = method;
@@ -35,7 +35,7 @@ export class Target {
 
   /** Any node can be asked, as the node itself is meant, or all of them are. */
   get isAnywhere(): boolean {
-    return this.entity.startsWith("$");
+    return this.entity.startsWith("$") || this.method === "$query";
   }
 
   /** Returns it as messages have it. */

@@ -3,6 +3,7 @@ import type { Refused } from "../errors.ts";
 import type { News, WatchOptions } from "../news.ts";
 import { allowProxies } from "../opaque.ts";
 import { Outputs, type ReadOutput } from "../outputs.ts";
+import { isQueryTopic } from "../queries/query.ts";
 import { Reading } from "../reading.ts";
 import { read } from "../values.ts";
 import type { Published, TopicNews } from "./polls.ts";
@@ -105,6 +106,7 @@ export class TopicWatch extends Reading {
   }
 
   #put(news: News): void {
+    if (news.now && isQueryTopic(news.topic)) while (this.take()); // the page replaces unread ones
     if (this.give(news)) this.#holdProcess(this.isWaiting);
     else this.#heard.push(news);
   }

@@ -6,6 +6,7 @@ import type { PageWatchOptions } from "../browser/watch.ts";
 import type { ClientOptions } from "../client/options.ts";
 import type { RefusalOptions } from "../errors.ts";
 import type { WatchOptions } from "../news.ts";
+import type { QueryOptions } from "../queries/types.ts";
 import type { EntityOptions } from "../react/options.ts";
 import type { CallOptions } from "../types.ts";
 import type { OptionRules } from "./check.ts";
@@ -87,6 +88,34 @@ export const PAGE_WATCH: OptionRules<PageWatchOptions> = {
     refused: "onerror",
   },
 };
+
+/** The options that select rows. An ignored one would give the wrong rows, so every unknown key is refused. */
+export const SELECTION: OptionRules<QueryOptions> = {
+  title: "query",
+  known: {
+    eq: "equals group key by",
+    from: "gte start min",
+    to: "lt end until max",
+    reverse: "desc descending",
+    limit: "take first count pagesize",
+    after: "cursor next startafter",
+    partial: "",
+  },
+  misplaced: [
+    ["where filter order orderby sort fields select", "declare it in the index"],
+    ["offset skip page", "pass the previous page's `next` as `after`"],
+  ],
+  isClosed: true,
+};
+
+/** Returns the rules for a query that has further options. */
+export function selectionWith(more: Record<string, string>): OptionRules {
+  return { ...SELECTION, known: { ...SELECTION.known, ...more } };
+}
+
+export const QUERY = selectionWith({ timeout: TIMEOUT_NAMES, signal: SIGNAL_NAMES });
+export const WATCH_QUERY = selectionWith({ signal: SIGNAL_NAMES });
+export const PAGE_WATCH_QUERY = selectionWith({ signal: SIGNAL_NAMES, connected: PAGE_WATCH.known.connected });
 
 export const FOLLOW: OptionRules<FollowOptions> = { title: "log", known: { limit: "max maxentries" } };
 

@@ -8,7 +8,7 @@ import type { When } from "../worker/entity.ts";
 import type { IndexOptions } from "../worker/indexes/api.ts";
 import type { OptionRules } from "./check.ts";
 import type { PolicyOptions, RolesOf } from "../worker/policy/api.ts";
-import { TIMEOUT_NAMES } from "./clients.ts";
+import { selectionWith, TIMEOUT_NAMES } from "./clients.ts";
 
 const DELAY_NAMES = "delay delayms afterms in wait duetime countdown";
 const LABEL_NAMES = "id jobid name key";
@@ -92,6 +92,8 @@ export const START_TASK: OptionRules<StartOptions> = {
   ],
 };
 
+export const TASK_QUERY = selectionWith(ASK.known);
+
 export const WHICH_TASK: OptionRules<{ label: string }> = { title: "task", known: { label: LABEL_NAMES } };
 
 export const RANGE: OptionRules<TableRange> = {
@@ -148,6 +150,8 @@ export const WORLD_CALL: OptionRules<CallTerms> = {
   known: { timeout: TIMEOUT_NAMES, caller: "user as asuser", trusted: "bypass" },
   misplaced: [["claims proof onbehalf", "pass it inside `caller`"]],
 };
+
+export const WORLD_QUERY = selectionWith(WORLD_CALL.known);
 
 export const WORLD_CALLER: OptionRules<Caller> = {
   title: "caller",

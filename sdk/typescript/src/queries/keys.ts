@@ -2,6 +2,8 @@
 import { BadValue } from "../badvalue.ts";
 import { isWellFormed } from "../unicode.ts";
 
+export const GROUP_BYTES_MAX = 255;
+
 /** Returns the text of a group, or `""` for none. Throws a BadValue that begins with `name`. */
 export function groupText(value: unknown, name: string): string {
   if (typeof value === "string") return checkedText(value, name);

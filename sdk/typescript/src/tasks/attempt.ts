@@ -2,12 +2,16 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { format } from "node:util";
 import { Refused } from "../errors.ts";
+import { TASK_QUERY } from "../options/entities.ts";
+import { idOf, queryOf } from "../queries/query.ts";
+import type { QueryOptions } from "../queries/types.ts";
 import type { KindClass } from "../types.ts";
 import { hasInfinity, write } from "../values.ts";
 import { callerOf } from "../worker/caller.ts";
-import { askStandIn } from "../worker/calls.ts";
+import { ASK_TIMEOUT, askStandIn } from "../worker/calls.ts";
 import { oneLine } from "../worker/faults.ts";
-import { isTooLarge, writeLine } from "../worker/frames.ts";
+import { whyMissing } from "../worker/features.ts";
+import { isTooLarge, wholeMs, writeLine } from "../worker/frames.ts";
 import type { Level } from "../worker/logs.ts";
 import type { Run } from "../worker/protocol/messages.ts";
 import { Fault, isRefusal, writeRefusal } from "../worker/refusals.ts";
@@ -133,13 +137,27 @@ export class Attempt {
       emit: (item) => this.#emit(item),
       checkpoint: (value) => this.#checkpoint(this.#write(value, "checkpoint")),
       ask: (kind: KindClass | string, id: string, options?: { timeout?: number }): any =>
-        askStandIn(kind, id, options, (to, method, request, timeout) =>
-          this.isRunning
-            ? this.#runner.ask(this, `${to},"${method}",${request}`, timeout)
-            : Promise.reject(this.#reason()),
-        ),
+        askStandIn(kind, id, options, (...call) => this.#ask(...call)),
+      query: (kind: KindClass | string, index: string, options = {}): any => this.#query(kind, index, options),
       log: (...values) => this.log("info", format(...values)),
     };
+  }
+
+  #ask(to: string, method: string, request: string, timeout: number): Promise<unknown> {
+    if (!this.isRunning) return Promise.reject(this.#reason());
+    return this.#runner.ask(this, `${to},"${method}",${request}`, timeout);
+  }
+
+  async #query(
+    kind: KindClass | string,
+    index: string,
+    options: QueryOptions & { timeout?: number },
+  ): Promise<unknown> {
+    if (!this.#runner.features.has("indexes")) throw new Refused("UNIMPLEMENTED", whyMissing("indexes", "`query`"));
+    const query = queryOf(TASK_QUERY, kind, index, options);
+    const to = `"${query.kind}",${JSON.stringify(idOf(query))}`;
+    const timeout = wholeMs(options.timeout ?? ASK_TIMEOUT, "timeout");
+    return await this.#ask(to, "$query", this.#write(query.request, "query"), timeout);
   }
 
   #emit(item: unknown): void {

@@ -2,6 +2,7 @@
 import type { Status } from "../errors.ts";
 import { checkOptions } from "../options/check.ts";
 import { TASK } from "../options/entities.ts";
+import type { IndexName, Page, PageOf, QueryArguments, QueryOptions } from "../queries/types.ts";
 import type { InternalProxy, KindClass } from "../types.ts";
 import type { Caller } from "../worker/caller.ts";
 
@@ -43,6 +44,13 @@ export interface Task<Item = any, Checkpoint = any> {
   /** Calls an entity: `await t.ask(Wallet, "ann").balance()`. A later attempt repeats the call. */
   ask<K extends KindClass>(kind: K, id: string, options?: { timeout?: number }): InternalProxy<K>;
   ask<K = any>(kind: string, id: string, options?: { timeout?: number }): InternalProxy<K>;
+  /** Returns a page of an index: `await t.query(Booking, "mine", { eq: user })`. Policies do not apply. */
+  query<K extends KindClass, Name extends IndexName<K>>(
+    kind: K,
+    index: Name,
+    ...options: QueryArguments<K, Name, { timeout?: number }>
+  ): PageOf<K, Name>;
+  query<Value = any>(kind: string, index: string, options?: QueryOptions & { timeout?: number }): Promise<Page<Value>>;
   /** Writes to the node's log, with the entity and the task's name, as `console.log` does in a task. */
   log(...values: unknown[]): void;
 }

@@ -13,6 +13,7 @@ import { Kind, type Method } from "./kind.ts";
 import { kindOf } from "./kinds.ts";
 
 const ID_BYTES_MAX = 255;
+export const ASK_TIMEOUT = 5000;
 
 /** A method of another entity. */
 type Called = Pick<Method, "outside" | "title" | "terms">;
@@ -63,7 +64,7 @@ export function askStandIn(
   ask: (to: string, method: string, request: string, timeout: number) => Promise<unknown>,
 ): object {
   checkOptions(ASK, options);
-  const timeout = wholeMs(options?.timeout ?? 5000, "timeout");
+  const timeout = wholeMs(options?.timeout ?? ASK_TIMEOUT, "timeout");
   return standIn(of, id, (to, method, given) => {
     const request = requestOf(method, given);
     if (isTooLarge(request))

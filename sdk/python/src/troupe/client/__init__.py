@@ -11,6 +11,7 @@ Both share one implementation (``core``), which ``Client`` runs in a background 
 from .aio import AsyncClient, AsyncWatch
 from .call import Ack, Unanswered
 from .outputs import TaskOutput
+from .pages import AsyncQueryWatch, QueryWatch
 from .statuses import http_status
 from .sync import Client, Watch
 from .transactions import AsyncTransaction, Transaction
@@ -19,10 +20,12 @@ from .watching import News
 __all__ = [
     "Ack",
     "AsyncClient",
+    "AsyncQueryWatch",
     "AsyncTransaction",
     "AsyncWatch",
     "Client",
     "News",
+    "QueryWatch",
     "TaskOutput",
     "Transaction",
     "Unanswered",

@@ -10,6 +10,7 @@ from ..calls import Calls
 from ..durations import Duration
 from ..entity import Entity, kind_of
 from ..errors import Refused
+from ..indexes.query import Page, Query, QueryOptions
 from ..methods import Method
 from ..values.jsontext import write
 from .call import (
@@ -26,11 +27,12 @@ from .call import (
 from .core import Core
 from .idempotency import KeyedId, id_of_key
 from .options import Options, Uncopied
+from .pages import AsyncQueryWatch
 from .transactions import AsyncTransaction, Part, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher, Watching
 
 if TYPE_CHECKING:
-    from typing_extensions import Self
+    from typing_extensions import Self, Unpack
 
 E = TypeVar("E", bound=Entity)
 
@@ -172,13 +174,35 @@ class AsyncClient(Options):
         established.
         """
         check_name(topic, "a topic")
+        core, watching = self._open_watching()
+        return AsyncWatch(self, core, watching, topic, after, latest, self._user, tasks, views)
+
+    def _open_watching(self) -> tuple[Core, Watching]:
         core = self._open()
         owner = self._owner or self
         if owner._watching is None:
             owner._watching = Watching(core)
-        return AsyncWatch(
-            self, core, owner._watching, topic, after, latest, self._user, tasks, views
-        )
+        return core, owner._watching
+
+    async def query(
+        self,
+        kind: type[Entity] | str,
+        index: str,
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[QueryOptions],
+    ) -> Page:
+        """Return a page of an index, like ``Client.query``."""
+        query = Query(kind, index, options)
+        body = body_of(query.entity, query.name, query.request)
+        return query.read_reply(await self._call(body, self._time(timeout)))
+
+    def watch_query(
+        self, kind: type[Entity] | str, index: str, **options: Unpack[QueryOptions]
+    ) -> AsyncQueryWatch:
+        """Watch a query with ``async for``, like ``Client.watch_query``."""
+        query = Query(kind, index, options)
+        return AsyncQueryWatch(self, *self._open_watching(), query, self._user)
 
     async def close(self) -> None:
         """Cancel pending calls and close all watches."""

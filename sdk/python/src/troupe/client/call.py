@@ -203,7 +203,9 @@ def head_of(entity: str, method: str) -> bytes:
         )
     if not _is_word(method.removeprefix("$")):
         raise InvalidArgument(f'"{method}" is not a valid method name')
-    return rpc.call_head(kind.encode(), check_name(name, "an id"), method.encode())
+    # An index and a group together can be longer than an id.
+    id = name.encode() if method == "$query" else check_name(name, "an id")
+    return rpc.call_head(kind.encode(), id, method.encode())
 
 
 def _is_word(text: str) -> bool:

@@ -13,6 +13,7 @@ from ..calls import Calls
 from ..durations import Duration
 from ..entity import Entity, kind_of
 from ..errors import Refused
+from ..indexes.query import Page, Query, QueryOptions
 from ..methods import Method
 from ..values.jsontext import write
 from .call import (
@@ -29,12 +30,13 @@ from .call import (
 from .green import is_green
 from .idempotency import KeyedId, id_of_key
 from .options import Options, Uncopied
+from .pages import QueryWatch
 from .thread import CoreThread
 from .transactions import Part, Transaction, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher
 
 if TYPE_CHECKING:
-    from typing_extensions import Self
+    from typing_extensions import Self, Unpack
 
 E = TypeVar("E", bound=Entity)
 
@@ -189,6 +191,33 @@ class Client(Options):
         return Watch(
             self, self._open(), topic, after, latest, self._timeout, self._user, tasks, views
         )
+
+    def query(
+        self,
+        kind: type[Entity] | str,
+        index: str,
+        *,
+        timeout: Duration | None = None,
+        **options: Unpack[QueryOptions],
+    ) -> Page:
+        """Return a page of an index: ``troupe.query(Gig, "by_city", eq="berlin", limit=20)``.
+
+        The page includes every change whose durable reply came before, and loads no entity. See
+        ``QueryOptions`` for the options.
+        """
+        query = Query(kind, index, options)
+        body = body_of(query.entity, query.name, query.request)
+        return query.read_reply(self._call(body, self._time(timeout)))
+
+    def watch_query(
+        self, kind: type[Entity] | str, index: str, **options: Unpack[QueryOptions]
+    ) -> QueryWatch:
+        """Watch a query: ``for page in troupe.watch_query(Gig, "by_city", eq="berlin"): …``.
+
+        Yields the current page, and then the whole page whenever it changes. The loop raises
+        ``Refused`` if the query is invalid, or if access is denied or revoked.
+        """
+        return QueryWatch(self, self._open(), Query(kind, index, options), self._user)
 
     def close(self) -> None:
         """Cancel pending calls and close all watches."""

@@ -146,7 +146,7 @@ class EntriesTurn(Turn):
         finally:
             self._in_view = False
 
-    def _upgrade(self, state: Any) -> tuple[Any, str]:
+    def _upgrade(self, state: Any) -> tuple[Any, list[str]]:
         fields, version = self.kind.fields, self.errand.state_version
         has_hook = any(of.upgrade for of in fields.collection_keys.values())
         # `upgrade` may change its argument.
@@ -156,7 +156,7 @@ class EntriesTurn(Turn):
             rest, puts = move_entries(fields, before, version, state, self.journal)
         except Misfit as why:
             raise ValueError(f"cannot upgrade {self.kind.cls.__name__}: {why}") from None
-        return rest, ",".join(puts)
+        return rest, puts
 
     def upgrade(self, call: ErrandCall) -> str:
         """Upgrade the state, and keep the entries that have moved out of it."""

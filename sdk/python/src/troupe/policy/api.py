@@ -7,6 +7,16 @@ from dataclasses import dataclass
 from typing import Any
 
 
+@dataclass(frozen=True)
+class RolesOf:
+    """A rule for queries whose roles come from another entity: ``RolesOf(Org, "owner")``."""
+
+    kind: type[Any] | str
+    """The kind, as a class or a name. The entity's ID is the query's ``eq``."""
+    roles: str | Sequence[str]
+    """The roles of which a caller needs one."""
+
+
 @dataclass(frozen=True, kw_only=True)
 class Policy:
     """Declares what clients may do with a kind's entities. Whatever is not listed is denied.
@@ -49,3 +59,8 @@ class Policy:
     """The rule for reading the view and for watching."""
     output: str | Sequence[str] = ()
     """The rule for reading the output of tasks."""
+    queries: Mapping[str, str | Sequence[str] | RolesOf] | None = None
+    """The rule for each index that clients may query.
+
+    Here, ``"@self"`` is the caller whose name is the query's ``eq``.
+    """

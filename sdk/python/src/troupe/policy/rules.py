@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from copy import copy
 from typing import TYPE_CHECKING, Any
 
@@ -13,7 +13,7 @@ from ..faults import Mistake
 from ..limits import ID_BYTES_MAX, NAME
 from ..methods import Method
 from ..values.jsontext import code, is_whole, read, write
-from .api import Policy
+from .api import Policy, RolesOf
 from .misuse import watch_coroutines
 from .roles import BUILT_IN_ROLES, ROLES_MAX, is_role_name, strings_of, usable_roles
 
@@ -34,8 +34,14 @@ def check_placement(cls: type[Any], mistake: Callable[[str, str], Mistake]) -> N
 
 def parent_warnings(kinds: Mapping[str, Kind]) -> list[Mistake]:
     """Return warnings about parents that cannot give roles. Another program may serve a parent."""
-    found = (kind.policy.parent_warning(kinds) for kind in kinds.values() if kind.policy)
-    return [warning for warning in found if warning is not None]
+    policies = (kind.policy for kind in kinds.values() if kind.policy)
+    return [warning for policy in policies for warning in policy.warnings(kinds)]
+
+
+def _name_of(kind: object) -> str:
+    """Return the name of a kind that is given as a class or a name, or "" if it is neither."""
+    name: object = getattr(kind, "__troupe_kind__", kind)
+    return name if isinstance(name, str) and NAME.fullmatch(name) else ""
 
 
 def _no_roles(_entity: Any, _caller: Any) -> Any:
@@ -65,8 +71,13 @@ class Rules:
         rules = (*self._calls.values(), self._view, self._output)
         if len(usable_roles(role for rule in rules for role in rule)) > ROLES_MAX:
             raise self._mistake(f"a policy can have {ROLES_MAX} roles at most")
+        self._sources: list[tuple[str, Any]] = []  # other kinds that give roles, and for what
         self._parent_kind, self._parent_field = self._parent(policy.parent)
-        self._names_parent = policy.parent is not None and isinstance(policy.parent[0], str)
+        queries: Any = policy.queries or {}
+        if not issubclass(queries.__class__, Mapping):
+            raise self._mistake('`queries` must be a dict, such as {"mine": "@self"}')
+        # The members that each rule adds to its index in `hello`.
+        self.queries = {name: self._query_rule(name, queries[name]) for name in queries}
         self._has_warned = False
         # The own roles that allow each method.
         self.allowed = {n: frozenset(usable_roles(self._calls.get(n, ()))) for n in kind.methods}
@@ -113,15 +124,35 @@ class Rules:
         if given is None:
             return "", ""
         kind, field = given if given.__class__ in (tuple, list) and len(given) == 2 else ("", "")
-        name: object = getattr(kind, "__troupe_kind__", kind)
-        if not isinstance(name, str) or not NAME.fullmatch(name):
+        name = _name_of(kind)
+        if not name:
             raise self._mistake('`parent` must be a kind and a field, such as (Org, "org_id")')
         hint = self._kind.fields.members.get(str(field))
         if hint is None:
             raise self._mistake(f"`parent` names {field}, which is not a field of the state")
         if hint.schema.get("type") in ("array", "object", "boolean", "number"):
             raise self._mistake(f"`parent` names {field}, which must hold a str, an int or a UUID")
+        self._sources.append(("has the parent", kind))
         return name, field
+
+    def _query_rule(self, name: str, given: object) -> dict[str, str]:
+        index = self._kind.indexes.get(name)
+        if index is None:
+            raise self._mistake(f"`queries` names {name}, which is not an index of the class")
+        roles = self._rule(name, given.roles if isinstance(given, RolesOf) else given)
+        about = {"roles": " ".join(roles)}
+        if isinstance(given, RolesOf) and _name_of(given.kind):
+            about["roles_of"] = _name_of(given.kind)
+            self._sources.append(("takes the roles for a query from", given.kind))
+        elif isinstance(given, RolesOf) or usable_roles(roles):
+            raise self._mistake(
+                f'the rule for {name} needs the kind that gives its roles: RolesOf(Org, "owner")'
+            )
+        if index.by is None and ("roles_of" in about or "@self" in roles):
+            raise self._mistake(
+                f"the rule for {name} depends on the query's `eq`, but the index has no `by`"
+            )
+        return about if roles else {}
 
     def _function(self, name: object) -> Callable[[Any, Caller], Any]:
         if name is None:
@@ -135,16 +166,17 @@ class Rules:
             raise self._mistake(f"expected `def {name}(self, caller)`") from None
         return function
 
-    def parent_warning(self, kinds: Mapping[str, Kind]) -> Mistake | None:
-        """Return a warning if the parent has no policy, or if its name is unknown."""
-        parent = kinds.get(self._parent_kind)
-        if parent is None and self._names_parent:
-            why = "is not among this program's kinds"
-        elif parent is not None and parent.policy is None:
-            why = "has no policy and therefore gives no roles"
-        else:
-            return None
-        return self._kind.mistake(f"has the parent {self._parent_kind}, which {why}")
+    def warnings(self, kinds: Mapping[str, Kind]) -> Iterator[Mistake]:
+        """Yield a warning for each kind that should give roles, but is unknown or has no policy."""
+        for relation, given in self._sources:
+            other = kinds.get(_name_of(given))
+            if other is None and isinstance(given, str):
+                why = "is not among this program's kinds"
+            elif other is not None and other.policy is None:
+                why = "has no policy and therefore gives no roles"
+            else:
+                continue
+            yield self._kind.mistake(f"{relation} {_name_of(given)}, which {why}")
 
     def warn_of_invalid(self, roles: list[str]) -> None:
         """Warn, once for the kind, if the roles method has returned an invalid name."""

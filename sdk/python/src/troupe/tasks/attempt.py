@@ -23,6 +23,7 @@ from ..errors import Internal, InvalidArgument, Refused, fault
 from ..faults import one_line
 from ..forks import exit_child
 from ..frames import WHY, Run
+from ..indexes.query import Query
 from ..methods import Method
 from ..refusals import write_refusal
 from ..values.conversions import UNFIT, Use, prepare, storage
@@ -205,7 +206,7 @@ class Attempt:
         if self._unsaved and not (saved := self._unsaved.popleft()).done():
             saved.set_result(None)
 
-    async def ask(self, to: str, method: Method, request: str, timeout_ms: int) -> Any:
+    async def ask(self, to: str, method: Method | Query, request: str, timeout_ms: int) -> Any:
         """Call an entity, and return its reply."""
         self._check()
         self._questions += 1

@@ -9,15 +9,18 @@ from functools import partial
 from threading import Event
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
-from .. import limits
+from .. import features, limits
 from ..callers import Caller
 from ..calls import Calls, address
 from ..durations import Duration, milliseconds, seconds
 from ..entity import Entity, kind_of
+from ..indexes.query import Page, Query, QueryOptions
 from ..methods import Method
+from ..values.jsontext import write
 
 if TYPE_CHECKING:
     import typing_extensions
+    from typing_extensions import Unpack
 
     from .attempt import Attempt
 
@@ -86,6 +89,12 @@ class TaskContext(Generic[C]):
 
         return Calls(other, id, leave)
 
+    async def _query(self, query: Query, timeout: Duration) -> Page:
+        features.use("indexes", "`query`")
+        to = f'"{query.kind}",{write(query.id)}'
+        page: Page = await self._attempt.ask(to, query, query.request, milliseconds(timeout))
+        return page
+
 
 class Task(TaskContext[C]):
     """An attempt of an ``async`` task. Cancellation and timeouts raise ``asyncio.CancelledError``.
@@ -100,6 +109,17 @@ class Task(TaskContext[C]):
     def ask(self, kind: type[E], id: str, *, timeout: Duration = 5) -> type[E]:
         """Call an entity: ``await t.ask(User, "ann").name()``. Each attempt calls it again."""
         return cast("type[E]", self._proxy(kind, id, timeout, lambda call: call()))
+
+    async def query(
+        self,
+        kind: type[Entity] | str,
+        index: str,
+        *,
+        timeout: Duration = 5,
+        **options: Unpack[QueryOptions],
+    ) -> Page:
+        """Return a page of an index, like ``Client.query``. Policies do not apply."""
+        return await self._query(Query(kind, index, options), timeout)
 
 
 class BlockingTask(TaskContext[C]):
@@ -116,6 +136,18 @@ class BlockingTask(TaskContext[C]):
     def ask(self, kind: type[E], id: str, *, timeout: Duration = 5) -> E:
         """Call an entity: ``t.ask(User, "ann").name()``. Each attempt calls it again."""
         return cast(E, self._proxy(kind, id, timeout, self._attempt.block_on))
+
+    def query(
+        self,
+        kind: type[Entity] | str,
+        index: str,
+        *,
+        timeout: Duration = 5,
+        **options: Unpack[QueryOptions],
+    ) -> Page:
+        """Return a page of an index, like ``Client.query``. Policies do not apply."""
+        query = Query(kind, index, options)
+        return cast(Page, self._attempt.block_on(partial(self._query, query, timeout)))
 
     def sleep(self, duration: Duration) -> None:
         """Wait. Unlike ``time.sleep``, this can be cancelled, and uses virtual time in tests."""

@@ -4,13 +4,12 @@
  * Sizes are counted as the node encodes keys (common/base/index_key.h), so the node never refuses these rows.
  */
 import { BadValue } from "../../badvalue.ts";
-import { groupText, orderValue } from "../../queries/keys.ts";
+import { GROUP_BYTES_MAX, groupText, orderValue } from "../../queries/keys.ts";
 import { write } from "../../values.ts";
 import type { Entity } from "../entity.ts";
 import type { State } from "../fields.ts";
 import type { DeclaredIndex } from "./declared.ts";
 
-const GROUP_BYTES_MAX = 255;
 const KEY_BYTES_MAX = 512;
 const VALUE_BYTES_MAX = 4 << 10;
 const ROWS_MAX = 128;

@@ -1,0 +1,123 @@
+"""The results of ``watch_query``: the views of a query's topic. Only the newest one is kept."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+from collections.abc import AsyncIterator, Iterator
+from typing import TYPE_CHECKING, Any
+
+from ..errors import Refused
+from ..indexes.query import Page, Query
+from .core import Core
+from .options import Uncopied
+from .thread import CoreThread
+from .watching import Heard, News, Sign, Watcher, Watching
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+
+class _Newest:
+    """The unread page, or the end of the watch. The client's loop writes it, and a reader takes it."""
+
+    def __init__(self, changed: threading.Event | asyncio.Event) -> None:
+        self._changed = changed
+        self._lock = threading.Lock()
+        self._page: Any = None
+        self._end: Refused | Sign | None = None
+
+    def hear(self, heard: Heard) -> None:
+        with self._lock:
+            if isinstance(heard, News):
+                self._page = heard.now or self._page
+            elif heard is not Sign.BEGUN:
+                self._end = heard
+            self._changed.set()
+
+    def take(self, stop: type[Exception]) -> Any:
+        """Return the unread page, or None. At the end, raises a refusal once, and then ``stop``."""
+        with self._lock:
+            if self._end is not None:
+                end, self._end = self._end, Sign.OVER
+                raise end if isinstance(end, Refused) else stop
+            page, self._page = self._page, None
+            self._changed.clear()
+            return page
+
+
+class _Pages(Uncopied):
+    def __init__(
+        self,
+        client: object,
+        core: Core,
+        watching: Watching,
+        query: Query,
+        user: bytes,
+        newest: _Newest,
+    ) -> None:
+        self._client = client  # which lives as long as this
+        self._core, self._watching, self._query, self._newest = core, watching, query, newest
+        self._watcher = Watcher(query.topic, "", False, newest.hear, lambda: 0, user, views=True)
+
+    def close(self) -> None:
+        """Close the watch, and wake a reader that is waiting on it."""
+        self._core.tell(self._watching.remove, self._watcher)
+
+    def __del__(self) -> None:
+        self.close()
+
+
+class QueryWatch(_Pages, Iterator[Page]):
+    """An iterator over the changing page of a query. A slow reader gets only the newest page.
+
+    It ends when its ``close()`` or that of its client is called.
+    """
+
+    def __init__(self, client: object, thread: CoreThread, query: Query, user: bytes) -> None:
+        """Start the watch. Called by ``Client.watch_query``."""
+        self._changed = threading.Event()
+        super().__init__(client, thread.core, thread.watching, query, user, _Newest(self._changed))
+        thread.core.tell(thread.watching.add, self._watcher)
+
+    def __next__(self) -> Page:
+        """Wait for the next page."""
+        self._core.check_watch()
+        while (page := self._newest.take(StopIteration)) is None:
+            self._changed.wait()
+        return self._query.read_reply(page)
+
+    def __enter__(self) -> Self:
+        """Return the watch, which is closed at the end."""
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """Close the watch."""
+        self.close()
+
+
+class AsyncQueryWatch(_Pages, AsyncIterator[Page]):
+    """The asyncio version of ``QueryWatch``."""
+
+    def __init__(
+        self, client: object, core: Core, watching: Watching, query: Query, user: bytes
+    ) -> None:
+        """Start the watch. Called by ``AsyncClient.watch_query``."""
+        self._changed = asyncio.Event()
+        super().__init__(client, core, watching, query, user, _Newest(self._changed))
+        watching.add(self._watcher)
+
+    async def __anext__(self) -> Page:
+        """Wait for the next page."""
+        self._core.check_watch()
+        while (page := self._newest.take(StopAsyncIteration)) is None:
+            await self._changed.wait()
+        return self._query.read_reply(page)
+
+    async def __aenter__(self) -> Self:
+        """Return the watch, which is closed at the end."""
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        """Close the watch."""
+        self.close()

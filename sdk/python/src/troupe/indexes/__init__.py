@@ -1,0 +1,1 @@
+"""Indexes: their declaration, the rows that a worker computes, and queries."""
