@@ -87,14 +87,30 @@ def _check_outcome(kind: Kind, name: str, task: str, result: str) -> list[Findin
     return []
 
 
-def _check_state(kind: Kind, state: Any, version: int) -> Iterator[Finding]:
+def _upgraded(kind: Kind, state: Any, version: int) -> dict[str, Any]:
     take_hidden(state)
+    if version < kind.options.version and kind.upgrades:
+        before = read(write(state))
+        state = kind.cls.upgrade(state, version)
+        state = read(write(move_entries(kind.fields, before, version, state, Journal(None))[0]))
+    return kind.fields.without_collections(state or {})
+
+
+def state_to_check(kind: Kind, request: dict[str, Any]) -> str | None:
+    """Return the upgraded state in a ``check`` request as JSON, if it has one that loads."""
+    if request["item"] != "state":
+        return None
     try:
-        if version < kind.options.version and kind.upgrades:
-            before = read(write(state))
-            state = kind.cls.upgrade(state, version)
-            state = read(write(move_entries(kind.fields, before, version, state, Journal(None))[0]))
-        state = kind.fields.without_collections(state or {})
+        state = _upgraded(kind, read(request["json"]), request.get("version", 0))
+        kind.fields.record.read(state)
+    except Misfit:
+        return None
+    return write(state)
+
+
+def _check_state(kind: Kind, state: Any, version: int) -> Iterator[Finding]:
+    try:
+        state = _upgraded(kind, state, version)
     except Misfit as misfit:
         yield ["state_invalid", misfit.where, misfit.text]
         return

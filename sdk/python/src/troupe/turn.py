@@ -16,6 +16,7 @@ from marshal import dumps, loads
 from typing import Any, TypeAlias
 
 from .callers import Caller
+from .checking import state_to_check
 from .connection import FRAME_MAX
 from .durations import seconds
 from .ended import seal
@@ -323,8 +324,8 @@ class Turn:
         if keep == "read" or keep == "delete":
             if keep == "read":
                 self._end_reading()
-                if effects:
-                    rows = self._rows_if_new()
+                if self.kind.indexes:
+                    rows = self._rows_of_read()
             self.entity = None  # the next call starts from what is saved
         else:
             usual = self._write_usual_state()
@@ -355,6 +356,12 @@ class Turn:
         """Return the rows for a result without a state, if that result could create the entity."""
         is_new = self._saved.startswith('["delete"') if self._saved else self.errand.state is None
         return self._rows("null") if is_new else ""
+
+    def _rows_of_read(self) -> str:
+        """Return the rows for a result that only reads. The check of a state has them as a string."""
+        if self.call.type == "check" and (state := state_to_check(self.kind, self.call.request)):
+            return f",{write(write_rows(self.kind, self.id, state, None, tolerant=True))}"
+        return self._rows_if_new() if self.effects else ""
 
     def _keep_in_memory(self, state: str) -> str:
         """Return the result of a call that has prepared this state."""

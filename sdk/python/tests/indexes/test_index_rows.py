@@ -177,6 +177,13 @@ class Rows(unittest.TestCase):
         runs = (invoke(kind, {}, *batch) for _ in range(1000))  # only quick calls are batched
         self.assertEqual(only("b"), next(b[4] for a, b in runs if a == ["batched", None, []]))
 
+    def test_a_check_has_the_rows_of_a_state_that_loads(self) -> None:
+        upgrade: Any = classmethod(lambda cls, state, version: state | {"g": "new"})
+        requests = ({"item": "state", "json": state} for state in ("{}", '{"open":7}'))
+        calls = (["check", "$check", request, 0, 1, {}] for request in requests)
+        valid, invalid = rows(declared({"upgrade": upgrade}, version=1), None, *calls)
+        self.assertEqual((only("new"), None), (json.loads(valid), invalid))
+
     def test_rows_accompany_results_that_could_create_the_entity(self) -> None:
         looks = (["call", "look", {"tell": tell}, 0, 1, {}] for tell in (False, True))
         calls = [hook("start"), *looks]

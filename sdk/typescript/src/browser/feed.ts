@@ -92,7 +92,7 @@ export class Feed {
     this.#topics.set(name, topic);
     topic.add(watcher);
     if (!this.#asked.includes(topic) || (watcher.views && !topic.hasViews)) this.#change();
-    else if (this.#stands) watcher.connected(true);
+    else if (this.#stands) watcher.connected(!topic.isWaiting);
     if (!this.#runs) void this.#run();
   }
 

@@ -3,7 +3,7 @@ import { read } from "../values.ts";
 
 /** An update of one topic. */
 export interface Told {
-  type: "event" | "view" | "gap";
+  type: "event" | "view" | "gap" | "waiting";
   topic: string;
   /** The event or the view. */
   value?: unknown;
@@ -31,7 +31,7 @@ export const bytesOf = (text: string) => Uint8Array.from(atob(text), (letter) =>
 export function readTold(type: string | undefined, json: string): Told | undefined {
   try {
     const { topic, missed, at, view, event, text, bytes, digest, changed } = read(json) as Data;
-    if (type === "gap") return { type, topic, missed, at };
+    if (type === "gap" || type === "waiting") return { type, topic, missed, at };
     // `??` would skip null, which is a value.
     const value = bytes === undefined ? [event, view, text].find((one) => one !== undefined) : bytesOf(bytes);
     return (type === "event" || type === "view") && value !== undefined

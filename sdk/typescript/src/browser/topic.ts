@@ -36,6 +36,8 @@ export class Topic {
   #pushed: Pushed;
   /** Whether the latest connection has asked for changed views. */
   hasViews = false;
+  /** Whether the node cannot keep a live query current. A view follows when it can again. */
+  isWaiting = false;
 
   constructor(name: string) {
     this.name = name;
@@ -77,7 +79,14 @@ export class Topic {
   }
 
   /** Tells what a stream has told. */
-  hear({ type, value, missed: known, digest, changed }: Told, token: string): void {
+  hear(told: Told, token: string): void {
+    if (told.type !== "waiting") this.#hearUpdate(told, token);
+    if (told.type !== (this.isWaiting ? "view" : "waiting")) return;
+    this.isWaiting = !this.isWaiting;
+    this.connected(true);
+  }
+
+  #hearUpdate({ type, value, missed: known, digest, changed }: Told, token: string): void {
     const isRepeated = digest === this.#digest;
     if (type !== "event") {
       this.#digest = digest;
@@ -116,7 +125,7 @@ export class Topic {
 
   /** Tells whether the stream stands. */
   connected(is: boolean): void {
-    for (const watcher of [...this.#watchers]) watcher.connected(is);
+    for (const watcher of [...this.#watchers]) watcher.connected(is && !this.isWaiting);
   }
 
   /** Ends all watches. Later watchers do not get the past, which the user may no longer be allowed to see. */

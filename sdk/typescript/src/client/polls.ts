@@ -50,6 +50,8 @@ export interface TopicNews {
   /** A status code and a message, if the entity keeps failing to start. */
   fault?: number;
   faultMessage?: string;
+  /** Why a live query has no current page. */
+  waiting?: string;
 }
 
 /** Reads the news of a poll. */
@@ -75,6 +77,7 @@ function readNews(message: Buffer): TopicNews {
     else if (of.field === 10) news.faultMessage = of.text();
     else if (of.field === 11) news.viewToken = of.text();
     else if (of.field === 12) news.viewChanged = of.number() !== 0;
+    else if (of.field === 13) news.waiting = of.text();
   }
   return news;
 }

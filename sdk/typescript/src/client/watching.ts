@@ -11,7 +11,8 @@
  * A watcher whose owner does not keep up is not polled until enough is read. The node keeps some events meanwhile, and
  * says if that was not enough.
  */
-import { receivedRefusal, type Refused } from "../errors.ts";
+import { receivedRefusal, Refused } from "../errors.ts";
+import { isQueryTopic } from "../queries/query.ts";
 import { Call, errorOf } from "./call.ts";
 import type { Core } from "./core.ts";
 import { pollRequest, readPollReply, type TopicNews } from "./polls.ts";
@@ -71,6 +72,14 @@ type Taken = Map<string, Watcher[]>;
 
 const wantSame = (a: Watcher, b: Watcher) =>
   a.token === b.token && a.latest === b.latest && a.viewToken === b.viewToken;
+
+/** Returns the error that ends a topic's watches, if any. An older node takes a query for an ordinary topic. */
+function refusalIn({ topic, fault, faultMessage = "", resync, view, waiting }: TopicNews): Refused | undefined {
+  if (fault) return receivedRefusal(statusOf(fault), faultMessage, isQueryTopic(topic) ? undefined : FAULT);
+  if (resync && !view && !waiting && isQueryTopic(topic))
+    return new Refused("UNIMPLEMENTED", "this node has no live queries; upgrade it to Troupe 0.5 or later");
+  return undefined;
+}
 
 /** The polls of a client. */
 export class Watching {
@@ -230,7 +239,8 @@ export class Watching {
       taken.delete(news.topic);
       told.set(news.topic, watchers);
       for (const watcher of watchers) {
-        if (news.fault) this.remove(watcher, receivedRefusal(statusOf(news.fault), news.faultMessage ?? "", FAULT));
+        const refusal = refusalIn(news);
+        if (refusal) this.remove(watcher, refusal);
         if (!this.#all.has(watcher)) continue;
         watcher.hear(news);
         watcher.token = news.token || watcher.token;

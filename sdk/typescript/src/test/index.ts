@@ -1,5 +1,5 @@
 export type { Participant, ParticipantFailure } from "./participants.ts";
-export type { Watcher } from "./watchers.ts";
+export type { QueryWatcher, Watcher } from "./watchers.ts";
 export {
   type CallTerms,
   type InWorld,

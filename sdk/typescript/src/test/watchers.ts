@@ -1,5 +1,6 @@
 /** The watches of a world. */
 import { receivedRefusal, type Refused } from "../errors.ts";
+import type { Page } from "../queries/types.ts";
 
 /** A user's connection to an entity, from `world.watch`. */
 export interface Watcher {
@@ -9,12 +10,24 @@ export interface Watcher {
   close(): Promise<void>;
 }
 
+/** A live query, from `world.watchQuery`. */
+export interface QueryWatcher<Value = any> extends Watcher {
+  /** The newest page, or `undefined` after an error. After a change, advance the time by 500 ms to see it. */
+  readonly page: Page<Value> | undefined;
+}
+
+/** A watcher as the world updates it. Only that of a query has `page`. */
+interface Open {
+  error: Refused | undefined;
+  page?: Page | undefined;
+}
+
 /** Sends a command with a watch's number to the world. */
 type Tell = (command: string, number: string) => Promise<any>;
 
-/** Keeps `error` current in the watchers of entities that have a policy. */
+/** Keeps `error` current in the watchers of queries and of entities that have a policy, and `page` in the former. */
 export class GuardedWatchers {
-  readonly #open = new Map<string, { error: Refused | undefined }>();
+  readonly #open = new Map<string, Open>();
   readonly #tell: Tell;
 
   constructor(tell: Tell) {
@@ -22,23 +35,32 @@ export class GuardedWatchers {
   }
 
   /** Returns the watcher for a new watch. Throws if the policy has refused it. `run` also reports handlers' faults. */
-  async add(number: string, run: Tell): Promise<Watcher> {
+  async add(number: string, run: Tell, isQuery = false): Promise<Watcher> {
     let closed: Promise<unknown> | undefined;
-    const watcher = {
-      error: await this.#errorOf(number),
+    const watcher: Open & Watcher = {
+      error: undefined,
+      ...(isQuery && { page: undefined }),
       close: async () => {
         this.#open.delete(number);
         await (closed ??= run("close_watch", number));
       },
     };
+    await this.#refresh(number, watcher);
     if (watcher.error !== undefined) throw watcher.error;
     this.#open.set(number, watcher);
     return watcher;
   }
 
-  /** Asks the world which watches have ended. */
+  /** Asks the world for new pages, and which watches have ended. */
   async update(): Promise<void> {
-    for (const [number, watcher] of this.#open) watcher.error ??= await this.#errorOf(number);
+    for (const [number, watcher] of this.#open) await this.#refresh(number, watcher);
+  }
+
+  async #refresh(number: string, watcher: Open): Promise<void> {
+    watcher.error ??= await this.#errorOf(number);
+    if (!("page" in watcher)) return;
+    const pages: Page[] = await this.#tell("watch_pages", number);
+    watcher.page = watcher.error ? undefined : (pages.at(-1) ?? watcher.page);
   }
 
   /** Stops the updates, because the world has closed. */

@@ -2,7 +2,9 @@
 import { Refused } from "../errors.ts";
 import { allowProxies, Opaque, unwrap } from "../opaque.ts";
 import { checkOptions, checkOptionsIfObject } from "../options/check.ts";
-import { WHICH_TASK, WORLD, WORLD_CALL, WORLD_CALLER, WORLD_PUT } from "../options/entities.ts";
+import { WHICH_TASK, WORLD, WORLD_CALL, WORLD_CALLER, WORLD_PUT, WORLD_QUERY } from "../options/entities.ts";
+import { idOf, otherOptions, queryOf, topicOf } from "../queries/query.ts";
+import type { IndexName, Page, PageOf, QueryArguments, QueryOptions, QueryResult, RowValue } from "../queries/types.ts";
 import { nameOf, nameTasks } from "../tasks/naming.ts";
 import type { TaskDefinition } from "../tasks/task.ts";
 import { partsOfTransaction } from "../transaction.ts";
@@ -25,7 +27,7 @@ import { Faults } from "./faults.ts";
 import { Hand } from "./hand.ts";
 import { type Participant, type ParticipantFailure, failEach } from "./participants.ts";
 import { Program } from "./program.ts";
-import { GuardedWatchers, type Watcher } from "./watchers.ts";
+import { GuardedWatchers, type QueryWatcher, type Watcher } from "./watchers.ts";
 
 /** Options for a test world. */
 export interface WorldOptions {
@@ -198,6 +200,10 @@ export class World extends Opaque {
     return [...this.#kinds.values()].some(({ policy }) => policy !== undefined);
   }
 
+  get #hasIndex(): boolean {
+    return [...this.#kinds.values()].some(({ indexes }) => indexes !== undefined);
+  }
+
   // ---- commands ----
 
   /** Waits for the next answer of the world. */
@@ -207,6 +213,8 @@ export class World extends Opaque {
         if (message.type === "result") resolve(message.value);
         else if (message.type === "welcome" && this.#hasPolicy && !message.features.has("access"))
           reject(new Error(whyMissing("access", "a policy")));
+        else if (message.type === "welcome" && this.#hasIndex && !message.features.has("indexes"))
+          reject(new Error(whyMissing("indexes", "an index")));
         else if (message.type === "welcome") resolve(undefined);
         else if (message.type === "error") reject(new Error(message.text));
         else if (message.type === "refused") reject(new Error(`troupe-world: ${message.reason}`));
@@ -445,6 +453,43 @@ export class World extends Opaque {
         await (closed ??= this.#do("unwatch", ...words));
       },
     };
+  }
+
+  // ---- queries ----
+
+  /** Returns a page of an index: `await world.query(Booking, "mine", { eq: "ann", caller: "ann" })`. Policies apply. */
+  query<K extends KindClass, Name extends IndexName<K>>(
+    kind: K,
+    index: Name,
+    ...options: QueryArguments<K, Name, CallTerms>
+  ): PageOf<K, Name>;
+  query<K extends string, Name extends string>(
+    kind: K,
+    index: Name,
+    ...options: QueryArguments<K, Name, CallTerms>
+  ): PageOf<K, Name>;
+  async query(kind: KindClass | string, index: string, options: QueryOptions = {}): Promise<Page> {
+    const query = queryOf(WORLD_QUERY, kind, index, options);
+    const request = JSON.stringify(query.request);
+    return (await this.#call(`${query.kind}/${idOf(query)}`, "$query", request, otherOptions(options))) as Page;
+  }
+
+  /** Starts a live query, with the same options as {@link World.query}. Rejects if it is invalid or denied. */
+  watchQuery<K extends KindClass, Name extends IndexName<K>>(
+    kind: K,
+    index: Name,
+    ...options: QueryArguments<K, Name, CallTerms>
+  ): QueryResult<Name, Promise<QueryWatcher<RowValue<K, Name>>>>;
+  watchQuery<K extends string, Name extends string>(
+    kind: K,
+    index: Name,
+    ...options: QueryArguments<K, Name, CallTerms>
+  ): QueryResult<Name, Promise<QueryWatcher<RowValue<K, Name>>>>;
+  async watchQuery(kind: KindClass | string, index: string, options: QueryOptions = {}): Promise<Watcher> {
+    const topic = topicOf(queryOf(WORLD_QUERY, kind, index, options));
+    const [, ...identity] = wordsOf(otherOptions(options));
+    const number: unknown = await this.#do("watch_query", JSON.stringify(topic), ...identity);
+    return this.#watchers.add(String(number), (...words) => this.#do(...words), true);
   }
 
   // ---- tasks ----

@@ -48,11 +48,17 @@ function checkEntry({ fields }: Kind, { name, json, version }: Request): Finding
   return issues === undefined ? [] : [["entry_invalid", name, issues]];
 }
 
-function* checkState(kind: Kind, { json, version }: Request): Generator<Finding> {
-  const { cls, fields, stateSchema } = kind;
-  let state = read(json) as State | null;
+/** Returns the state in a `check` request, after its upgrade. */
+export function stateToCheck(kind: Kind, { json, version }: Request): State | null {
+  const state = read(json) as State | null;
   if (state !== null) Reflect.deleteProperty(state, WATCHERS);
-  if (version < cls.version) state = read(kind.upgrade(state, version, new Writes(new Map(), () => {}))) as State;
+  if (version >= kind.cls.version) return state;
+  return read(kind.upgrade(state, version, new Writes(new Map(), () => {}))) as State;
+}
+
+function* checkState(kind: Kind, request: Request): Generator<Finding> {
+  const { fields, stateSchema } = kind;
+  let state = stateToCheck(kind, request);
   state = fields.collections?.loadable(state) ?? state;
   const known = { ...fields.initial };
   for (const [name, value] of Object.entries((state ??= {}))) {

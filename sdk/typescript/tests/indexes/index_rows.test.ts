@@ -134,6 +134,9 @@ test("rows accompany every state, and results that could create the entity", () 
     ["upgraded", "upgraded", "upgraded", "started", "taken"].map(only),
   );
   assert.deepEqual(invoke(kind, { g: "a" }, hook("index")), [["read", null, null, [], only("a")]]);
+  const newer = declared(`${LIST} static version = 1; static upgrade() { return { g: "new" }; }`);
+  const check: CallFrame = ["check", "$check", { item: "state", json: "{}", version: 0 }, 0, 1, {}];
+  assert.deepEqual(rowsOf(newer, null, check), [JSON.stringify(only("new"))]);
   const reads = [hook("start"), call("look"), call("tell")];
   assert.deepEqual(rowsOf(declared(LIST), null, ...reads), [only("x"), undefined, only("x")]);
   assert.deepEqual(rowsOf(declared(LIST), {}, ...reads), [undefined, undefined, undefined]);

@@ -14,7 +14,7 @@ method's exception becomes the cause of the error that the test receives.
 """
 
 from .tasks import Output, PendingTask
-from .watchers import Watcher
+from .watchers import QueryWatcher, Watcher
 from .world import Begun, Participant, Published, Reminder, Sent, Unsent, World
 
 __all__ = [
@@ -23,6 +23,7 @@ __all__ = [
     "Participant",
     "PendingTask",
     "Published",
+    "QueryWatcher",
     "Reminder",
     "Sent",
     "Unsent",

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ..errors import Refused, refused
+from ..indexes.query import Page, Query
 
 
 class Watcher:
@@ -24,3 +25,20 @@ class Watcher:
     def close(self) -> None:
         """Close the connection, unless it has ended."""
         self._tell("close_watch")
+
+
+class QueryWatcher(Watcher):
+    """A live query, from ``world.watch_query``."""
+
+    def __init__(self, tell: Callable[[str], Any], query: Query) -> None:
+        """Wrap ``tell``, which sends a command about this watch to the world."""
+        super().__init__(tell)
+        self._query = query
+        self._page: Page | None = None
+
+    @property
+    def page(self) -> Page | None:
+        """The newest page, or ``None`` after an error. A change arrives within 0.5 s."""
+        if pages := self._tell("watch_pages"):
+            self._page = self._query.read_reply(pages[-1])
+        return None if self.error else self._page

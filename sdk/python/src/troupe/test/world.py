@@ -34,6 +34,7 @@ from ..frames import (
     cause_of,
     message_of,
 )
+from ..indexes.query import Page, Query, QueryOptions
 from ..kinds import Kind
 from ..limits import ENTRIES_READ_MAX
 from ..methods import Method
@@ -45,10 +46,10 @@ from .faults import Faults
 from .loop import WorldLoop, apart
 from .program import Line
 from .tasks import Output, PendingTask, WorldRunner
-from .watchers import Watcher
+from .watchers import QueryWatcher, Watcher
 
 if TYPE_CHECKING:
-    from typing_extensions import Self
+    from typing_extensions import Self, Unpack
 
 E = TypeVar("E", bound=Entity)
 T = TypeVar("T")
@@ -255,10 +256,13 @@ class World:
         elif isinstance(message, Welcome):
             features = message.features & {"causes", "finishes"}  # tasks get no welcome
             self._hand.errands.host.features = self._runner.features = features
-            if "access" in message.features or not any(k.policy for k in self._kinds.values()):
-                self._answers.append(("welcome", None))
-            else:
+            kinds = self._kinds.values()
+            if "access" not in message.features and any(kind.policy for kind in kinds):
                 self._answers.append(("refused", why_missing("access", "a policy")))
+            elif "indexes" not in message.features and any(kind.indexes for kind in kinds):
+                self._answers.append(("refused", why_missing("indexes", "an index")))
+            else:
+                self._answers.append(("welcome", None))
         elif isinstance(message, Unwelcome):
             self._answers.append(("refused", message.reason))
         elif isinstance(message, Do) and self._loop is not None:
@@ -661,6 +665,41 @@ class World:
     def unwatch(self, entity: Entity, user: str) -> None:
         """Close one of a user's watches. ``on_unwatch`` runs about 5 seconds after the last."""
         self._do("unwatch", _name(entity), write(user))
+
+    # ---- queries ----
+
+    def query(
+        self,
+        kind: type[Entity] | str,
+        index: str,
+        *,
+        timeout: Duration = 5,
+        caller: Caller | str | None = None,
+        trusted: bool = False,
+        **options: Unpack[QueryOptions],
+    ) -> Page:
+        """Return a page of an index, like ``Client.query``. A policy applies to ``caller``."""
+        query, terms = Query(kind, index, options), _terms(timeout, caller, trusted)
+        answer = self._tell("call", write(query.entity), write(query.name), query.request, *terms)
+        return query.read_reply(self._answer(*answer))
+
+    def watch_query(
+        self,
+        kind: type[Entity] | str,
+        index: str,
+        *,
+        caller: Caller | str | None = None,
+        trusted: bool = False,
+        **options: Unpack[QueryOptions],
+    ) -> QueryWatcher:
+        """Start a live query. Raises ``Refused`` if it is invalid, or if a policy denies it."""
+        query = Query(kind, index, options)
+        _, *identity = _terms(0, caller, trusted)
+        number = write(self._do("watch_query", write(query.topic), *identity))
+        watcher = QueryWatcher(lambda command: self._do(command, number), query)
+        if error := watcher.error:
+            raise error
+        return watcher
 
     # ---- tasks ----
 
