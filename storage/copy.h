@@ -45,6 +45,7 @@ struct copy_table {
 extern const struct copy_table copy_tables[];
 extern const size_t copy_tables_n;
 bool copy_holds_collections(const struct copy_table *table);
+bool copy_holds_indexes(const struct copy_table *table);
 /* Returns what precedes the table's name in SQLite. */
 const char *copy_sqlite_prefix(const struct copy_table *table);
 

@@ -79,6 +79,12 @@ const struct copy_table copy_tables[] = {
      {INT("pid"), INT("number"), TEXT("kind"), ID("id"), ID("name"), BOOL("hidden"), INT("applied"),
       INT("low"), BOOL("garbage")}},
     {"entry", true, 5, {INT("pid"), INT("number"), BYTES("key"), INT("version"), BYTES("value")}},
+    /* The change log is not copied: only running nodes read it. */
+    {"index_row",
+     true,
+     7,
+     {INT("pid"), TEXT("kind"), ID("id"), INT("number"), BYTES("key"), INT("tag"), BYTES("value")}},
+    {"index_state", false, 4, {INT("number"), INT("build"), BOOL("complete"), BYTES("pending")}},
 };
 
 const size_t copy_tables_n = sizeof copy_tables / sizeof copy_tables[0];
@@ -88,7 +94,12 @@ bool copy_holds_collections(const struct copy_table *table)
     return strcmp(table->name, "collection") == 0 || strcmp(table->name, "entry") == 0;
 }
 
+bool copy_holds_indexes(const struct copy_table *table)
+{
+    return strcmp(table->name, "index_row") == 0 || strcmp(table->name, "index_state") == 0;
+}
+
 const char *copy_sqlite_prefix(const struct copy_table *table)
 {
-    return copy_holds_collections(table) ? "troupe_" : "";
+    return copy_holds_collections(table) || copy_holds_indexes(table) ? "troupe_" : "";
 }

@@ -369,6 +369,8 @@ static int check_keeper(struct store_request *r)
     int rc = check_run(r, keeper->name, keeper->generation);
     if (rc == 0)
         rc = check_rows(r, keeper->rows, keeper->rows_n);
+    for (size_t i = 0; rc == 0 && i < keeper->rows_n; i++)
+        keeper->rows[i].index_changed = true;
     return rc != 0 ? rc : store__check_tables(r);
 }
 

@@ -56,6 +56,14 @@ bool store__add_entry(struct store_request *r, struct store_range *range,
 
 /* Returns the index set in the row's envelope; len 0: none. */
 struct troupe_bytes store__index_set(const struct store_row *row);
+struct index_part;
+/* Moves to the next row of a set, in whichever part. *part starts as zeros. */
+bool store__next_index_row(struct troupe_bytes *set, struct index_part *part);
+bool store__find_index_row(struct troupe_bytes set, uint64_t number, struct troupe_bytes key,
+                           struct troupe_bytes *value);
+/* Lists the partitions of a bitmap as the state's `pending`. Returns 0, or the request's error. */
+int store__read_pending(struct store_request *r, struct store_index_state *state,
+                        struct troupe_bytes bitmap);
 /* Merges a page's bounds and cursor. Its rows are those with ends[0] < (key, id) < ends[1]. */
 void store__page_ends(const struct store_page *page, struct store_page_row ends[2]);
 /* Offer the next row to a page or an INDEX_SCAN, which copies it or sets `more`. The counter starts

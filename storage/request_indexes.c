@@ -11,6 +11,29 @@ struct troupe_bytes store__index_set(const struct store_row *row)
     return found ? parts.index_set : troupe_bytes("", 0);
 }
 
+bool store__next_index_row(struct troupe_bytes *set, struct index_part *part)
+{
+    while (!index_part_next(part)) {
+        if (!index_set_next(set, part))
+            return false;
+    }
+    return true;
+}
+
+bool store__find_index_row(struct troupe_bytes set, uint64_t number, struct troupe_bytes key,
+                           struct troupe_bytes *value)
+{
+    struct index_part part;
+    for (bool found = index_set_find(set, number, &part); found && index_part_next(&part);) {
+        *value = part.row.value;
+        if (troupe_bytes_equal(part.row.key, key))
+            return true;
+    }
+    return false;
+}
+
+/* ---- validation ---- */
+
 int store__check_index_set(struct store_request *r, const struct store_row *row)
 {
     struct troupe_bytes set = store__index_set(row);
@@ -205,6 +228,19 @@ bool store__add_scanned(struct store_request *r, store_pid pid, struct troupe_by
     if (!deleted)
         scan->keys[scan->keys_n++] = scan->last;
     return true;
+}
+
+int store__read_pending(struct store_request *r, struct store_index_state *state,
+                        struct troupe_bytes bitmap)
+{
+    state->pending = arena_alloc(r->arena, (bitmap.len * 8 + 1) * sizeof *state->pending);
+    if (state->pending == NULL)
+        return store__fail_memory(r);
+    for (store_pid pid = 0; pid < bitmap.len * 8; pid++) {
+        if ((bitmap.data[pid / 8] >> pid % 8 & 1) != 0)
+            state->pending[state->pending_n++] = pid;
+    }
+    return 0;
 }
 
 bool store__count_changes(struct store_request *r, uint64_t counter, uint64_t *seen)

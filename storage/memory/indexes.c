@@ -50,18 +50,6 @@ static struct troupe_bytes row_path(uint8_t path[PATH_BYTES], uint64_t number,
 
 /* ---- writing ---- */
 
-static bool find_row(struct troupe_bytes set, uint64_t number, struct troupe_bytes key,
-                     struct troupe_bytes *value)
-{
-    struct index_part part;
-    for (bool found = index_set_find(set, number, &part); found && index_part_next(&part);) {
-        *value = part.row.value;
-        if (troupe_bytes_equal(part.row.key, key))
-            return true;
-    }
-    return false;
-}
-
 static bool stage_row(struct stored_indexes *x, const struct store_key *key,
                       const struct index_part *part, bool removed)
 {
@@ -79,14 +67,12 @@ static bool stage_row(struct stored_indexes *x, const struct store_key *key,
 static bool stage_difference(struct stored_indexes *x, const struct store_key *key,
                              struct troupe_bytes set, struct troupe_bytes other, bool removes)
 {
-    for (struct index_part part; index_set_next(&set, &part);) {
-        while (index_part_next(&part)) {
-            struct troupe_bytes value;
-            bool stays = find_row(other, part.number, part.row.key, &value) &&
-                         (removes || troupe_bytes_equal(value, part.row.value));
-            if (!stays && !stage_row(x, key, &part, removes))
-                return false;
-        }
+    for (struct index_part part = {0}; store__next_index_row(&set, &part);) {
+        struct troupe_bytes value;
+        bool stays = store__find_index_row(other, part.number, part.row.key, &value) &&
+                     (removes || troupe_bytes_equal(value, part.row.value));
+        if (!stays && !stage_row(x, key, &part, removes))
+            return false;
     }
     return true;
 }

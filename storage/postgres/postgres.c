@@ -126,7 +126,8 @@ static void submit(struct store *base, struct store_request *r)
     s->outstanding++;
     if (t != NULL)
         t->submitted_ms = pg_now_ms(s);
-    if (r->op == STORE_LOAD || r->op == STORE_ENTRIES)
+    if (r->op == STORE_LOAD || r->op == STORE_ENTRIES || r->op == STORE_QUERY ||
+        r->op == STORE_INDEX_CHANGES)
         s->reading_until_ms = pg_now_ms(s) + READING_MS;
     if (r->op == STORE_REGISTER)
         s->lease_ttl_ms = r->u.reg.ttl_ms;

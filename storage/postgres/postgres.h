@@ -26,6 +26,7 @@
  *   save.c save_sql.c                the statements of a save
  *   tables.c tables_out.c keeper.c   the requests of store_tables.h
  *   sections.c entries.c             the requests of store_entries.h
+ *   index_sets.c indexes.c           the requests of store_indexes.h
  *   held.c                           which partitions a save need not look at
  *   lease.c partitions.c backup.c rows.c wakes.c blames.c waits.c inventory.c
  *                                    parameters and results of the other operations */
@@ -85,6 +86,8 @@ enum {
     PG_SECTIONS_LIMIT,         /* raises the statement timeout for a save with many entries */
     PG_SECTIONS_OPEN,          /* before the rows of other saves with sections: ops/sections.c */
     PG_SECTIONS,               /* applies the sections, after the rows */
+    PG_INDEX_OPEN,             /* before rows with index_changed: ops/index_sets.c */
+    PG_INDEX,                  /* applies their sets, after the rows */
     PG_CHECK_HISTORY,          /* before rows that build on a transaction: ops/left_out.h */
     PG_SAVE_RESCUE,            /* a save with `rescue` */
     PG_BY_PLACE,               /* before the next two */
@@ -105,7 +108,7 @@ enum {
     PG_SETTINGS_SAVE,     /* … and before a save */
     PG_STATEMENTS,
     PG_ISOLATION = PG_STATEMENTS,   /* PG_READ_COMMITTED, which is never prepared */
-    PG_REQUEST_STATEMENTS_MAX = 11, /* of one request, besides its level and settings */
+    PG_REQUEST_STATEMENTS_MAX = 13, /* of one request, besides its level and settings */
     PG_TEXT_BYTES = 256,
     PG_SAID_MAX = 4,        /* lines that are counted at a time … */
     PG_SAID_MS = 10000,     /* … and how often the log has one of them: see pg_log_rarely */

@@ -8,9 +8,29 @@
 static const char WORD[] = "abcdefghijklmnopqrstuvwxyz0123456789_";
 
 static const char *const TABLES[] = {
-    "behind",     "blame",      "changed",   "cluster_meta",      "entity",     "keeper", "map",
-    "node_death", "node_lease", "partition", "partition_history", "purge_mark", "wake",   "gate",
-    "wrote",      "entry_key",  "conflict",  "restored",          "collection", "entry",
+    "behind",
+    "blame",
+    "changed",
+    "cluster_meta",
+    "entity",
+    "keeper",
+    "map",
+    "node_death",
+    "node_lease",
+    "partition",
+    "partition_history",
+    "purge_mark",
+    "wake",
+    "gate",
+    "wrote",
+    "entry_key",
+    "conflict",
+    "restored",
+    "collection",
+    "entry",
+    "index_row",
+    "index_state",
+    "index_change",
 };
 
 static bool has_word(const char *text, const char *word)

@@ -198,7 +198,9 @@ static int begin_write(struct copy_side *side, const struct copy_table *table, i
     int rc = run(s, "BEGIN IMMEDIATE");
     if (rc != 0)
         return rc;
-    if (copy_holds_collections(table) && sqlite__require_collections(&s->connection) != 0)
+    if (copy_holds_collections(table) && sqlite__require(&s->connection, SCHEMA_COLLECTIONS) != 0)
+        return fail(s);
+    if (copy_holds_indexes(table) && sqlite__require(&s->connection, SCHEMA_INDEXES) != 0)
         return fail(s);
     snprintf(sql, sizeof sql, "INSERT INTO %s%s (cluster_id", copy_sqlite_prefix(table),
              table->name);

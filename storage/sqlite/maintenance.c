@@ -50,11 +50,12 @@ static const struct maintenance_sql SQL = {
                     "cluster_id, kind, e.id, pid, 0" TAKEN,
     .kinds = "SELECT kinds FROM cluster_meta WHERE name = $cluster",
     .entities = "SELECT count(*) FROM entity WHERE cluster_id = " ID " AND NOT deleted",
-    .drop = FROM_OF("troupe_entry") FROM_OF("troupe_collection") FROM_OF("troupe_conflict")
-        FROM_OF("troupe_restored") FROM_OF("wake") FROM_OF("entity") FROM_OF("blame")
-            FROM_OF("purge_mark") FROM_OF("node_death") FROM_OF("partition_history")
-                FROM_OF("partition")
-                    FROM_OF("node_lease") "DELETE FROM cluster_meta WHERE name = $cluster",
+    .drop = FROM_OF("troupe_index_row") FROM_OF("troupe_index_state") FROM_OF("troupe_index_change")
+        FROM_OF("troupe_entry") FROM_OF("troupe_collection") FROM_OF("troupe_conflict")
+            FROM_OF("troupe_restored") FROM_OF("wake") FROM_OF("entity") FROM_OF("blame")
+                FROM_OF("purge_mark") FROM_OF("node_death") FROM_OF("partition_history")
+                    FROM_OF("partition")
+                        FROM_OF("node_lease") "DELETE FROM cluster_meta WHERE name = $cluster",
 };
 
 static int keep_value(void *data, int n, char **values, char **names)

@@ -26,7 +26,7 @@ uint32_t sqlite__schema_version(void)
 
 static uint32_t required_after(uint32_t step)
 {
-    return step == SCHEMA_COLLECTIONS ? step - 1 : step;
+    return step == SCHEMA_COLLECTIONS || step == SCHEMA_INDEXES ? SCHEMA_BASE : step;
 }
 
 uint32_t sqlite__schema_required(void)
@@ -66,9 +66,10 @@ static int read_version(struct sqlite_connection *c, uint32_t *version,
         "SELECT user_version, application_id,"
         " (SELECT count(*) FROM sqlite_schema),"
         " (SELECT count(*) FROM sqlite_schema WHERE name = 'troupe_schema'),"
-        " (SELECT count(*) FROM sqlite_schema WHERE name = 'troupe_collection_owner')"
+        " (SELECT count(*) FROM sqlite_schema WHERE name = 'troupe_collection_owner'),"
+        " (SELECT count(*) FROM sqlite_schema WHERE name = 'troupe_index_order')"
         " FROM pragma_user_version, pragma_application_id";
-    enum { VERSION, ID, TABLES, GUEST, COLLECTIONS, NUMBERS };
+    enum { VERSION, ID, TABLES, GUEST, COLLECTIONS, INDEXES, NUMBERS };
     int64_t n[NUMBERS] = {0};
     if (read_numbers(c->db, sql, n) != 0 ||
         (n[GUEST] && read_numbers(c->db, "SELECT max(version) FROM troupe_schema", n) != 0))
@@ -86,23 +87,45 @@ static int read_version(struct sqlite_connection *c, uint32_t *version,
             (long long)n[VERSION], store_sqlite_migrations_n, sqlite3_db_filename(c->db, "main"));
         return TROUPE_EVERSION;
     }
-    bool unused = n[COLLECTIONS] && n[VERSION] == required_after(SCHEMA_COLLECTIONS);
-    *version = unused ? SCHEMA_COLLECTIONS : (uint32_t)n[VERSION];
+    *version = (uint32_t)n[VERSION];
+    if (*version == SCHEMA_BASE && n[COLLECTIONS])
+        *version = SCHEMA_COLLECTIONS;
+    if (*version == SCHEMA_COLLECTIONS && n[INDEXES])
+        *version = SCHEMA_INDEXES;
     return 0;
 }
 
-int sqlite__require_collections(struct sqlite_connection *c)
+static int read_required(struct sqlite_connection *c, int64_t *version)
+{
+    return read_numbers(
+        c->db, c->is_guest ? "SELECT version FROM troupe_schema" : "PRAGMA user_version", version);
+}
+
+static int write_required(struct sqlite_connection *c, uint32_t version)
 {
     char sql[64];
-    int64_t version = 0;
-    int rc = read_numbers(
-        c->db, c->is_guest ? "SELECT version FROM troupe_schema" : "PRAGMA user_version", &version);
-    if (rc != 0 || version >= SCHEMA_COLLECTIONS)
-        return rc;
-    snprintf(sql, sizeof sql, "%s = %d",
-             c->is_guest ? "UPDATE troupe_schema SET version" : "PRAGMA user_version",
-             SCHEMA_COLLECTIONS);
+    snprintf(sql, sizeof sql, "%s = %u",
+             c->is_guest ? "UPDATE troupe_schema SET version" : "PRAGMA user_version", version);
     return sqlite3_exec(c->db, sql, NULL, NULL, NULL) == SQLITE_OK ? 0 : TROUPE_EIO;
+}
+
+int sqlite__require(struct sqlite_connection *c, uint32_t step)
+{
+    int64_t version = 0;
+    int rc = read_required(c, &version);
+    return rc != 0 || version >= step ? rc : write_required(c, step);
+}
+
+int sqlite__require_used(struct sqlite_connection *c)
+{
+    static const char sql[] = "SELECT EXISTS (SELECT 1 FROM troupe_index_state),"
+                              " EXISTS (SELECT 1 FROM troupe_collection)";
+    int64_t version = 0, used[2] = {0};
+    if (read_required(c, &version) != 0 || read_numbers(c->db, sql, used) != 0)
+        return TROUPE_EIO;
+    if (version > SCHEMA_INDEXES)
+        return 0;
+    return write_required(c, used[0] ? SCHEMA_INDEXES : used[1] ? SCHEMA_COLLECTIONS : SCHEMA_BASE);
 }
 
 int sqlite__check_schema(struct sqlite_connection *c, char errmsg[STORE_ERRMSG_BYTES])
@@ -143,7 +166,8 @@ static int apply_next(struct sqlite_connection *c, uint32_t *version, bool *appl
     if (rc != 0 || *version == store_sqlite_migrations_n)
         return rc;
     const struct store_migration *step = &store_sqlite_migrations[*version];
-    if (apply(c, step) != SQLITE_OK)
+    if (apply(c, step) != SQLITE_OK ||
+        (step->version == SCHEMA_INDEXES && sqlite__require_used(c) != 0))
         return TROUPE_EIO;
     *version = step->version;
     *applied = true;

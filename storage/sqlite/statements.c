@@ -26,6 +26,15 @@ _Static_assert(STORE_BEHIND_RETRY_MS_MIN == 1000 && STORE_BEHIND_RETRY_MS_MAX ==
     "SELECT key, value, version FROM troupe_entry" OF_NUMBER                                       \
     " AND key >= ?4 AND key < ?5 ORDER BY key"
 
+#define ORDERED_ROWS   " FROM troupe_index_row INDEXED BY troupe_index_order WHERE cluster_id = ?1"
+#define ROWS_OF_INDEX  ORDERED_ROWS " AND number = ?2"
+#define STATE_OF_INDEX " FROM troupe_index_state WHERE cluster_id = ?1 AND number = ?2"
+#define COUNT_OF(key)                                                                              \
+    " (SELECT count(*) FROM (SELECT 1" ORDERED_ROWS " AND number = s.number AND key = " key        \
+    " LIMIT ?2))"
+#define COUNT_MISSING COUNT_OF("x''")
+#define COUNT_STALE   COUNT_OF("x'00'")
+
 #define WAKE_COLUMNS "kind, id, due_ms, reminders_n, sends_n, parked_n, pid"
 
 #define LIST_COLUMNS                                                                               \
@@ -353,4 +362,38 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
     [SQL_REAP_ENTRY] = "DELETE FROM troupe_entry WHERE rowid = ?2",
     [SQL_CLEAR_GARBAGE] = "UPDATE troupe_collection SET garbage = 0" OF_NUMBER,
     [SQL_DELETE_COLLECTION] = "DELETE FROM troupe_collection" OF_NUMBER,
+
+    [SQL_OWNED_INDEX_ROWS] = "SELECT rowid, number, key FROM troupe_index_row" OF_KEY,
+    [SQL_PUT_INDEX_ROW] =
+        "INSERT INTO troupe_index_row (cluster_id, pid, kind, id, number, tag, key, value)"
+        " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)"
+        " ON CONFLICT DO UPDATE SET value = ?8 WHERE value <> ?8",
+    [SQL_DELETE_INDEX_ROW] = "DELETE FROM troupe_index_row WHERE rowid = ?2",
+    [SQL_FIRST_INDEX_ROWS] = "SELECT key, id, value" ROWS_OF_INDEX
+                             " AND (key, id) > (?4, ?3) AND key < ?5 ORDER BY key, id",
+    [SQL_LAST_INDEX_ROWS] = "SELECT key, id, value" ROWS_OF_INDEX
+                            " AND (key, id) < (?4, ?3) AND key >= ?5 ORDER BY key DESC, id DESC",
+    [SQL_SCAN_PLACEHOLDERS] =
+        "SELECT pid, id, 0" ROWS_OF_INDEX " AND key = iif(?3, x'00', x'') AND id > ?4 ORDER BY id",
+    [SQL_SCAN_KIND] = "SELECT pid, id, deleted FROM entity"
+                      " WHERE cluster_id = ?1 AND pid = ?2 AND kind = ?3 AND id > ?4 ORDER BY id",
+    [SQL_LOG_TAG] = "REPLACE INTO troupe_index_change (cluster_id, tag) VALUES (?1, ?2)",
+    [SQL_TAGS_AFTER] = "SELECT tag FROM troupe_index_change NOT INDEXED"
+                       " WHERE seq > ?2 AND cluster_id = ?1",
+    [SQL_TRIM_TAGS] = "DELETE FROM troupe_index_change WHERE seq IN (SELECT seq"
+                      " FROM troupe_index_change NOT INDEXED WHERE seq <= ?2 AND cluster_id = ?1"
+                      " LIMIT ?3)",
+    [SQL_LAST_TAG_SEQ] = "SELECT seq FROM sqlite_sequence WHERE name = 'troupe_index_change'",
+    [SQL_DESCRIBE_INDEX] = "SELECT NOT EXISTS (SELECT 1" STATE_OF_INDEX " AND complete)"
+                           " OR EXISTS (SELECT 1" ROWS_OF_INDEX " AND key = x''),"
+                           " EXISTS (SELECT 1" STATE_OF_INDEX " AND length(pending) > 0)"
+                           " OR EXISTS (SELECT 1" ROWS_OF_INDEX " AND key = x'00')",
+    [SQL_INDEX_STATES] =
+        "SELECT count(*) OVER (), number, build, complete, pending," COUNT_MISSING "," COUNT_STALE
+        " FROM troupe_index_state s WHERE cluster_id = ?1 ORDER BY number",
+    [SQL_INDEX_PENDING] = "SELECT pending" STATE_OF_INDEX " AND build = ?3",
+    [SQL_PUT_INDEX_STATE] =
+        "INSERT INTO troupe_index_state VALUES (?1, ?2, ?3, 0, ?5) ON CONFLICT DO UPDATE"
+        " SET build = ?3, complete = complete AND ?4 OR length(?5) = 0, pending = ?5",
+    [SQL_DELETE_INDEX_STATE] = "DELETE" STATE_OF_INDEX,
 };

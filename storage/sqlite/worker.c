@@ -20,6 +20,7 @@
 #include "common/base/invariant.h"
 #include "storage/request.h"
 #include "storage/sqlite/names.h"
+#include "storage/sqlite/ops/indexes.h"
 #include "storage/sqlite/restored.h"
 #include "storage/sqlite/runs.h"
 #include "storage/sqlite/sqlite.h"
@@ -115,6 +116,18 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
         return sqlite__entries(c, r);
     case STORE_REAP:
         return sqlite__reap(c, r);
+    case STORE_QUERY:
+        return sqlite__query(c, r);
+    case STORE_INDEX_CHANGES:
+        return sqlite__index_changes(c, r);
+    case STORE_INDEX_TRIM:
+        return sqlite__index_trim(c, r);
+    case STORE_INDEX_STATES:
+        return sqlite__index_states(c, r);
+    case STORE_INDEX_SCAN:
+        return sqlite__index_scan(c, r);
+    case STORE_INDEX_BUILT:
+        return sqlite__index_built(c, r);
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }

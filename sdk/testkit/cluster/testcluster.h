@@ -63,13 +63,13 @@ struct testcluster_node {
     bool store_cut;      /* from the store */
     bool saves_cut;      /* … for saves only */
     bool unaware;        /* of a failover: no answer tells of a server */
-    uint32_t misled;     /* bits of operations: they reach the deposed server */
+    uint64_t misled;     /* bits of operations: they reach the deposed server */
     uint32_t redials;    /* how often it has asked for new connections … */
     bool redials_lead;   /* … and whether these lead to the one that has succeeded it */
     bool lacks_later;    /* as an older program: it does not know the method $later */
     bool loses_takes;    /* delays the Take requests that it sends: see testcluster_release */
     bool loses_key;      /* delays its next request with an idempotency key in the same way */
-    uint32_t doubtful;   /* bits of operations: done, but nobody tells it */
+    uint64_t doubtful;   /* bits of operations: done, but nobody tells it */
     bool lies_of_owner;  /* its next answer to a node: not executed, another has it, for ever */
     bool lies_of_epochs; /* the next partitions that it gives bear the highest number */
     enum troupe_status refuses; /* with it, requests of other nodes, as a whole; 0 = it does not */

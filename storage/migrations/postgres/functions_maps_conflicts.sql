@@ -64,6 +64,7 @@ BEGIN
     WHERE c.version <= excluded.version;
     UPDATE troupe.entity SET version = version + 1, deleted = true, state = '', dedup = '', plans = ''
     WHERE (cluster_id, pid, kind, id) = (p_cluster_id, p_pid, p_kind, p_id);
+    PERFORM troupe.index_rows_drop(p_cluster_id, p_pid, p_kind, p_id);
     UPDATE troupe.keeper SET keeper = 'tables' WHERE (cluster_id, kind, id, keeper) = (p_cluster_id, p_kind, p_id, 'troupe');
     DELETE FROM troupe.restored WHERE (cluster_id, kind, id) = (p_cluster_id, p_kind, p_id);
     PERFORM troupe.behind_take(p_cluster_id, '{1}', ARRAY[p_pid], ARRAY[p_kind], ARRAY[p_id]);

@@ -16,7 +16,8 @@ int pg_reap_result(const struct pg_store *s, struct store_request *r, const PGre
 bool pg_save_has_sections(const struct store_save *save);
 /* Returns whether the row's section neither creates a collection nor removes an entry. */
 bool pg_section_only_puts(const struct store_row *row);
-/* Returns the time that a save gets for its entries, beyond the usual limits; 0 if it has few. */
+/* Returns the time that a save gets for its entries and index rows, beyond the usual limits; 0 if
+ * it has few. */
 uint32_t pg_sections_extra_ms(const struct store_save *save);
 void pg_sections_limit_params(const struct pg_store *s, const struct store_request *r,
                               struct pg_params *p);

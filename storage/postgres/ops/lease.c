@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "storage/copy.h"
+#include "storage/postgres/ops/indexes.h"
 #include "storage/postgres/postgres.h"
 
 static const char *text_of(struct store_request *r, const PGresult *result, int row, int column)
@@ -262,6 +263,7 @@ void pg_kinds_params(const struct pg_store *s, const struct store_request *r, st
     pg_add_int8(p, k->generation);
     pg_add_text(p, k->was);
     pg_add_text(p, k->is);
+    pg_add_index_changes(k, p);
 }
 
 int pg_kinds_result(const struct pg_store *s, struct store_request *r, const PGresult *result)

@@ -6,12 +6,15 @@
 
 #define NO_TIMELINE UINT64_MAX /* -1 for troupe.check_history */
 
-/* Returns the rows of a SAVE or a TRANSACT, with the secret of their purge marks. */
-static struct store_save rows_of(const struct store_request *r)
+struct store_save pg_rows_of(const struct store_request *r)
 {
     const struct store_transact *transact = &r->u.transact;
     if (r->op == STORE_SAVE)
         return r->u.save;
+    if (r->op == STORE_KEEPER)
+        return (struct store_save){.rows = r->u.keeper.rows, .rows_n = r->u.keeper.rows_n};
+    if (r->op != STORE_TRANSACT)
+        return (struct store_save){0};
     return (struct store_save){
         .rows = transact->rows, .rows_n = transact->rows_n, .mark_secret = transact->mark_secret};
 }
@@ -23,7 +26,7 @@ static bool is_checked(const struct store_row *row)
 
 bool pg_history_is_checked(const struct store_request *r)
 {
-    struct store_save all = rows_of(r);
+    struct store_save all = pg_rows_of(r);
     bool any = store_server_limit(r) != 0;
     for (size_t i = 0; i < all.rows_n && !any; i++)
         any = is_checked(&all.rows[i]);
@@ -41,7 +44,7 @@ static void add_server(const struct pg_store *s, uint64_t limit, struct pg_param
 void pg_history_check_params(const struct pg_store *s, const struct store_request *r,
                              struct pg_params *p)
 {
-    struct store_save all = rows_of(r);
+    struct store_save all = pg_rows_of(r);
     size_t n = 0, kinds = 0, ids = 0;
     for (size_t i = 0; i < all.rows_n; i++) {
         if (!is_checked(&all.rows[i]))
@@ -80,7 +83,7 @@ void pg_history_check_params(const struct pg_store *s, const struct store_reques
 /* Marks the row that the line names. Returns false if it is marked already. */
 static bool leave_out(struct store_request *r, const char *line)
 {
-    struct store_save all = rows_of(r);
+    struct store_save all = pg_rows_of(r);
     char *rest;
     unsigned long place = strtoul(line, &rest, 10);
     if (rest == line || place >= all.rows_n || pg_row_is_left_out(&all.rows[place]))
@@ -102,7 +105,7 @@ bool pg_leave_out(struct store_request *r, const PGresult *error)
     if (t->at >= t->steps_n || sqlstate == NULL || strcmp(sqlstate, "TM200") != 0 || line == NULL)
         return false;
     unsigned statement = t->steps[t->at].statement;
-    if (statement != PG_SECTIONS && statement != PG_CHECK_HISTORY)
+    if (statement != PG_SECTIONS && statement != PG_INDEX && statement != PG_CHECK_HISTORY)
         return false;
     bool any = false;
     for (; *line != '\0'; line += strspn(line, "\n")) {

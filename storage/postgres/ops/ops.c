@@ -5,6 +5,7 @@
 #include "common/base/node_name.h"
 #include "storage/postgres/ops/backup_sql.h"
 #include "storage/postgres/ops/entries.h"
+#include "storage/postgres/ops/indexes.h"
 #include "storage/postgres/ops/tables.h"
 #include "storage/postgres/ops/transact.h"
 #include "storage/postgres/rights.h"
@@ -47,6 +48,8 @@ static const struct pg_op OPS[PG_OPS] = {
                 "$12, $13, $14, $15, $16, $17) r LEFT JOIN troupe.wake ON false"
                 " LEFT JOIN troupe.purge_mark ON false"
                 " LEFT JOIN troupe.collection ON false LEFT JOIN troupe.entry ON false"
+                " LEFT JOIN troupe.index_row ON false LEFT JOIN troupe.index_state ON false"
+                " LEFT JOIN troupe.index_change ON false"
                 " LEFT JOIN (SELECT takeovers FROM troupe.node_lease) l ON false"
                 " LEFT JOIN (SELECT backup_number FROM troupe.partition) p ON false",
          .params = pg_register_params,
@@ -113,8 +116,9 @@ static const struct pg_op OPS[PG_OPS] = {
                 " WHERE cluster_id = (SELECT id FROM troupe.cluster_meta WHERE name = $1)"
                 " AND name = $2 AND generation = $3 AND state = 0 FOR SHARE), "
                 "done AS (UPDATE troupe.cluster_meta SET kinds = $5 WHERE name = $1 AND kinds = $4"
-                " AND EXISTS (SELECT FROM me) RETURNING 1) "
-                "SELECT EXISTS (SELECT FROM me), EXISTS (SELECT FROM done)",
+                " AND EXISTS (SELECT FROM me) RETURNING id, partitions) "
+                "SELECT EXISTS (SELECT FROM me), EXISTS (SELECT FROM done),"
+                " (SELECT troupe.index_states_change(id, partitions, $6, $7, $8, $9) FROM done)",
          .params = pg_kinds_params,
          .result = pg_kinds_result},
     [STORE_CLAIM] = {.name = "troupe_claim",
@@ -321,7 +325,8 @@ static const struct pg_op OPS[PG_OPS] = {
              ", "
              "b AS (DELETE FROM troupe.blame q" OF_THE_KEY " RETURNING 1) "
              "SELECT $5::int4, e.*, EXISTS (SELECT FROM fence), (SELECT count(*) FROM b), w.*,"
-             " (SELECT troupe.collections_drop(c.id, $5::int4, $6, $7, '{}') FROM c, fence)"
+             " (SELECT troupe.collections_drop(c.id, $5::int4, $6, $7, '{}') FROM c, fence),"
+             " (SELECT troupe.index_rows_drop(c.id, $5::int4, $6, $7) FROM c, fence)"
              " FROM (SELECT 1) one LEFT JOIN e ON true LEFT JOIN w ON true",
          .params = pg_purge_params,
          .result = pg_purge_result},
@@ -352,6 +357,8 @@ const struct pg_op *pg_op(unsigned statement)
         return &PG_ROOM_OP;
     if (pg_tables_op(statement) != NULL)
         return pg_tables_op(statement);
+    if (pg_indexes_op(statement) != NULL)
+        return pg_indexes_op(statement);
     if (pg_transact_op(statement) != NULL)
         return pg_transact_op(statement);
     return pg_save_op(statement) != NULL ? pg_save_op(statement) : &OPS[statement];
@@ -366,6 +373,13 @@ unsigned pg_statements(const struct pg_store *s, const struct store_request *r,
         return pg_transact_statements(s, r, statements);
     if (r->op == STORE_TABLES_WRITE)
         return pg_tables_statements(r, statements);
+    if (r->op == STORE_KEEPER)
+        return pg_with_index_sets(r, r->op, statements);
+    if (store_server_limit(r) != 0) {
+        statements[0] = PG_CHECK_HISTORY;
+        statements[1] = r->op;
+        return 2;
+    }
     if (r->op == STORE_LOAD || r->op == STORE_PURGE) {
         statements[0] = r->op == STORE_LOAD ? PG_BY_KEY : PG_BEFORE_PURGE;
         statements[1] = r->op;

@@ -17,6 +17,7 @@
 
 #include "common/base/section.h"
 #include "storage/postgres/ops/entries.h"
+#include "storage/postgres/ops/indexes.h"
 #include "storage/postgres/ops/tables.h"
 
 /* Returns whether to try PG_SAVE_ONE. It needs a prepared plan: save_own caches its own plans. */
@@ -72,7 +73,7 @@ unsigned pg_save_statements(const struct pg_store *s, const struct store_request
     /* PG_BY_KEY lasts for the transaction, and must not reach the application's tables. */
     if (needs_by_key(rows) && !pg_tables_are_written(r))
         statements[n++] = PG_BY_KEY;
-    statements[n++] = rows;
+    n += pg_with_index_sets(r, rows, statements + n);
     if (sections)
         statements[n++] = PG_SECTIONS;
     return n + pg_tables_statements(r, statements + n);

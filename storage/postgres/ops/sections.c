@@ -7,6 +7,7 @@
  * without that row: see left_out.h. */
 #include "common/base/section.h"
 #include "storage/postgres/ops/entries.h"
+#include "storage/postgres/ops/indexes.h"
 
 enum {
     FEW_ENTRIES = 1000, /* fit into the usual time limits */
@@ -77,7 +78,7 @@ static struct sizes measure(const struct store_save *save)
 
 uint32_t pg_sections_extra_ms(const struct store_save *save)
 {
-    size_t n = measure(save).changes_n;
+    size_t n = measure(save).changes_n + pg_count_index_rows(save);
     return n <= FEW_ENTRIES ? 0 : (uint32_t)(n / ENTRIES_PER_MS);
 }
 

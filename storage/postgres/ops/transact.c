@@ -12,6 +12,7 @@
 
 #include "common/base/section.h"
 #include "storage/postgres/ops/entries.h"
+#include "storage/postgres/ops/indexes.h"
 #include "storage/postgres/ops/save_sql.h"
 #include "storage/postgres/ops/tables.h"
 #include "storage/request.h"
@@ -51,7 +52,7 @@ static bool is_one_update(const struct pg_store *s, const struct store_request *
     const struct store_transact *transact = &r->u.transact;
     const struct pg_task *t = r->impl;
     if (!s->prepare || t->tried_one || t->fences || transact->resolves || transact->rows_n == 0 ||
-        s->held->runs_locked)
+        s->held->runs_locked || t->extra_ms > 0)
         return false;
     for (size_t i = 0; i < transact->rows_n; i++) {
         const struct store_row *row = &transact->rows[i];
@@ -72,15 +73,15 @@ unsigned pg_transact_statements(const struct pg_store *s, const struct store_req
         statements[n++] = PG_CHECK_HISTORY;
     if (is_one_update(s, r)) {
         statements[n++] = PG_BY_PLACE;
-        statements[n++] = are_own(&r->u.transact) ? PG_TRANSACT_OWN : PG_TRANSACT_ACROSS;
-        return n;
+        unsigned update = are_own(&r->u.transact) ? PG_TRANSACT_OWN : PG_TRANSACT_ACROSS;
+        return n + pg_with_index_sets(r, update, statements + n);
     }
     bool tables = pg_tables_are_written(r);
     if (t->extra_ms > 0)
         statements[n++] = PG_SECTIONS_LIMIT;
     else if (tables && !t->note_only)
         statements[n++] = PG_TABLES_LIMIT;
-    statements[n++] = STORE_TRANSACT;
+    n += pg_with_index_sets(r, STORE_TRANSACT, statements + n);
     if (tables) {
         statements[n++] = PG_ENTRY_KEYS;
         statements[n++] = PG_BEHIND_REASONS;
@@ -186,8 +187,11 @@ static int update_result(const struct pg_store *s, struct store_request *r, cons
 bool pg_transact_declined(struct store_request *r, const char *sqlstate)
 {
     struct pg_task *t = r->impl;
-    if (t->at >= t->steps_n || (t->steps[t->at].statement != PG_TRANSACT_OWN &&
-                                t->steps[t->at].statement != PG_TRANSACT_ACROSS))
+    if (r->op != STORE_TRANSACT || t->at >= t->steps_n)
+        return false;
+    unsigned statement = t->steps[t->at].statement;
+    if (statement != PG_TRANSACT_OWN && statement != PG_TRANSACT_ACROSS &&
+        (statement != PG_INDEX || t->around))
         return false;
     t->around = strcmp(sqlstate, "55P03") == 0;
     t->tried_one = t->around || strcmp(sqlstate, "TM201") == 0;
@@ -301,9 +305,12 @@ static int general_result(const struct pg_store *s, struct store_request *r, con
         uint64_t place = pg_get_int(result, i, 0), outcome = pg_get_int(result, i, 1);
         if (place >= transact->rows_n || outcome == 0 || outcome > STORE_GROUP_FOUND)
             return store__fail(r, TROUPE_EVERSION, "unexpected result from a commit");
-        store__stop_group(r, place,
-                          left_out[place] ? STORE_GROUP_GAP : (enum store_group_outcome)outcome,
-                          (const char *)arena_copy(r->arena, pg_get_bytes(result, i, 2)).data);
+        const char *why = transact->rows[place].locked_by;
+        if (left_out[place])
+            outcome = why != NULL ? STORE_GROUP_LOCKED : STORE_GROUP_GAP;
+        else
+            why = (const char *)arena_copy(r->arena, pg_get_bytes(result, i, 2)).data;
+        store__stop_group(r, place, (enum store_group_outcome)outcome, why);
     }
     s->held->runs_locked = !pg_get_bool(result, 0, 5);
     learn(s, transact, result);

@@ -60,7 +60,7 @@ static int apply(struct sqlite_connection *c, struct store_request *r, const str
     struct section_change change;
     if (applied == one->head)
         return 0;
-    if (applied == 0 && sqlite__require_collections(c) != 0)
+    if (applied == 0 && sqlite__require(c, SCHEMA_COLLECTIONS) != 0)
         return sqlite__fail(c, r);
     int rc = sqlite__run(c, r, SQL_PUT_COLLECTION,
                          SQLITE_VALUES(KEY(key), VALUE(one->number), VALUE(one->name),

@@ -3,6 +3,7 @@
 #include "storage/conflicts.h"
 
 #include "storage/request.h"
+#include "storage/sqlite/ops/indexes.h"
 #include "storage/sqlite/sqlite.h"
 
 enum { READ_NS = 1000000000 /* for the rows of one entity */ };
@@ -36,6 +37,8 @@ int sqlite__record_conflict(struct sqlite_connection *c, struct store_request *r
                     SQLITE_VALUES(KEY(&row->key), VALUE(json), VALUE(cause), VALUE(now_ms)), NULL);
     for (size_t i = 0; rc == 0 && i < sizeof steps / sizeof steps[0]; i++)
         rc = sqlite__run(c, r, steps[i], SQLITE_VALUES(KEY(&row->key)), NULL);
+    if (rc == 0)
+        rc = sqlite__save_index_set(c, r, &row->key, troupe_bytes_of(""));
     if (rc != 0)
         return rc;
     if (r->op == STORE_SAVE && r->u.save.applied > 0) {

@@ -3,6 +3,7 @@
 #include <uv.h>
 
 #include "storage/request.h"
+#include "storage/sqlite/ops/indexes.h"
 #include "storage/sqlite/sqlite.h"
 
 enum { READ_MS = 4, ROWS_PER_LOOK = 16, PARTITIONS_PER_LOOK = 64 };
@@ -179,6 +180,8 @@ int sqlite__purge(struct sqlite_connection *c, struct store_request *r)
         rc = purge_wake(c, r);
     if (rc == 0)
         rc = sqlite__drop_collections(c, r, &purge->key, NULL, &purge->collections_n);
+    if (rc == 0)
+        rc = sqlite__save_index_set(c, r, &purge->key, troupe_bytes_of(""));
     if (rc == 0)
         rc = sqlite__leave_mark(c, r);
     sqlite3_stmt *s =

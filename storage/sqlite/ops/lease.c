@@ -7,6 +7,7 @@
 #include "storage/copy.h"
 #include "storage/request.h"
 #include "storage/sqlite/migrate.h"
+#include "storage/sqlite/ops/indexes.h"
 #include "storage/sqlite/runs.h"
 #include "storage/sqlite/sqlite.h"
 
@@ -427,7 +428,7 @@ int sqlite__kinds(struct sqlite_connection *c, struct store_request *r)
     int rc = sqlite__find_cluster(c, r);
     if (rc == 0)
         rc = sqlite__check_active(c, r, k->name, k->generation);
-    return rc != 0 ? rc
-                   : sqlite__run(c, r, SQL_SET_KINDS, SQLITE_VALUES(VALUE(k->was), VALUE(k->is)),
-                                 &k->done);
+    if (rc == 0)
+        rc = sqlite__run(c, r, SQL_SET_KINDS, SQLITE_VALUES(VALUE(k->was), VALUE(k->is)), &k->done);
+    return rc == 0 && k->done && k->indexes_n > 0 ? sqlite__change_indexes(c, r) : rc;
 }

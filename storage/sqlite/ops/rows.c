@@ -4,6 +4,7 @@
 #include "common/base/section.h"
 #include "storage/conflicts.h"
 #include "storage/request.h"
+#include "storage/sqlite/ops/indexes.h"
 #include "storage/sqlite/sqlite.h"
 
 static int fail_entity(struct sqlite_connection *c, struct store_request *r,
@@ -135,6 +136,8 @@ static int save_row(struct sqlite_connection *c, struct store_request *r, sqlite
     if (sqlite3_changes(c->db) != 1)
         return 0;
     ++*applied;
+    if (row->index_changed && sqlite__save_index_set(c, r, &row->key, store__index_set(row)) != 0)
+        return r->error;
     return row->wake.changed ? sqlite__save_wake(c, r, row) : 0;
 }
 

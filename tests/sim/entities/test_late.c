@@ -338,7 +338,7 @@ static void what_a_deposed_server_has_moved_is_not_believed(void **state)
     all(0, "put", 1);
     assert_true(store_memory_keep(t.store));
     testcluster_depose(&t);
-    t.nodes[1].misled = ~(uint32_t)0;
+    t.nodes[1].misled = UINT64_MAX;
     assert_true(testcluster_until(&t, serves_not, 0, 3000));
     assert_true(testcluster_until(&t, serves, 0, 3000));
     uint32_t had = owned(0);
@@ -366,7 +366,7 @@ static void a_reply_vouches_for_nothing_given_away(void **state)
     uint32_t bag = bag_of(0, "n1");
     assert_true(store_memory_keep(t.store));
     testcluster_depose(&t);
-    t.nodes[0].misled = t.nodes[1].misled = ~(uint32_t)0;
+    t.nodes[0].misled = t.nodes[1].misled = UINT64_MAX;
     t.load_ns = 60000 * TESTCLUSTER_MS;
     send_pair(&pair, 1, bag, 6000);
     ask_node(1, "drain");

@@ -7,7 +7,7 @@ enum { BAGS = 20, LEASE_OPS = 1u << STORE_REGISTER | 1u << STORE_RENEW | 1u << S
 
 /* A node with something in it, of which the standby lacks the last commits, and that takes over;
  * these operations go on reaching the old server. */
-static void depose(uint32_t misled)
+static void depose(uint64_t misled)
 {
     start_node(0);
     give_all(0, BAGS, "put", 1);
@@ -44,7 +44,7 @@ static void what_it_saves_is_not_acknowledged(void **state)
 static void nothing_that_it_says_counts(void **state)
 {
     (void)state;
-    depose(~(uint32_t)LEASE_OPS);
+    depose(~(uint64_t)LEASE_OPS);
     assert_true(testcluster_until(&t, serves_not, 0, 3000));
     testcluster_run(&t, 3000);
     assert_false(serves(&t, 0));
@@ -92,7 +92,7 @@ static void depose_for_the_other(void)
         is_of_n1[bag] = give(1, bag, "put", 1).owner[0] == '\0'; /* a retry */
     assert_true(store_memory_keep(t.store));
     testcluster_depose(&t);
-    t.nodes[1].misled = ~(uint32_t)0;
+    t.nodes[1].misled = UINT64_MAX;
 }
 
 static bool has_redialed(struct testcluster *tc, uint32_t n)

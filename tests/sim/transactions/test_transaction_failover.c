@@ -446,7 +446,7 @@ static void a_participant_on_the_old_server_takes_no_part(void **state)
 {
     assert_true(store_memory_keep(t.store));
     testcluster_depose(&t);
-    t.nodes[1].misled = UINT32_MAX;
+    t.nodes[1].misled = UINT64_MAX;
     testcluster_run(&t, 1500);
     struct testcluster_peer *payment = begin(0, ann, pay(30, bob));
     testcluster_run(&t, 500);

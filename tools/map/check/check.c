@@ -201,6 +201,8 @@ static int run(struct map_session *session, void *data)
         return map_failed(session, c->path);
     c->has_maps = map_find_cluster(session) &&
                   (c->sqlite || db_run(c->db, "SELECT FROM troupe.map LIMIT 0", DB_NO_PARAMS));
+    if (c->has_maps && !nodes_review_indexes(session, &c->map, false))
+        return map_failed(session, c->path);
     if ((c->sqlite && !db_run(c->db, "PRAGMA foreign_keys = ON", DB_NO_PARAMS)) ||
         !try_statements(c) || !review_store(c)) {
         db_fail(c->db, "%s", check__explain(c, true));

@@ -55,6 +55,9 @@ bool nodes_announce(struct map_session *session, const char *kind, uint32_t revi
 /* In a transaction: tells the nodes that the map may be ahead of the kind's code
  * (node/kinds/maps.c). The mark stays until the map is dropped. */
 bool nodes_announce_change(struct map_session *session, const char *kind);
+/* Refuses a map with `in` for a kind with a registered index. With `locked`, no index can be
+ * registered until the transaction ends. */
+bool nodes_review_indexes(struct map_session *session, const struct sqlmap *map, bool locked);
 /* Counts the nodes that run. */
 bool nodes_count(struct map_session *session, size_t *n);
 /* Checks that the nodes which run can live with a map. */

@@ -82,6 +82,23 @@ bool nodes_announce_change(struct map_session *s, const char *kind)
     return set_entry(s, change_mark(s, kind), 1);
 }
 
+bool nodes_review_indexes(struct map_session *s, const struct sqlmap *map, bool locked)
+{
+    const char *list = map->in.sql == NULL ? "" : read_kinds(s, locked);
+    const char *prefix = db_printf(&s->db, "$index.%s.", map->kind);
+    for (; list != NULL && *list != '\0'; list = next_entry(list)) {
+        if (strncmp(list, prefix, strlen(prefix)) != 0)
+            continue;
+        const char *name = list + strlen(prefix);
+        return db_fail(&s->db,
+                       "kind %s has an index, which would miss the entities that the tables own. "
+                       "Remove the map's `in`, or remove the index from the code and run: "
+                       "troupe indexes drop %s %.*s",
+                       map->kind, map->kind, (int)strcspn(name, ".:,"), name);
+    }
+    return list != NULL;
+}
+
 bool nodes_have_kind(struct map_session *s, const char *kind, const char **meant)
 {
     const char *list = read_kinds(s, false), *names[NAMES_MAX];

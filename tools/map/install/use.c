@@ -87,8 +87,9 @@ static bool review_collections(struct map_session *s, const struct sqlmap *map)
     if (map->in.sql == NULL || former.reads)
         return true;
     const char *lists = s->db.dialect == SQL_SQLITE
-                            ? "substr(dedup, 1, 2) = x'c801' AND substr(dedup, 9, 4) <> x'01000000'"
-                            : "substr(dedup, 1, 2) = decode('c801', 'hex')"
+                            ? "substr(dedup, 1, 2) IN (x'c801', x'c803')"
+                              " AND substr(dedup, 9, 4) <> x'01000000'"
+                            : "encode(substr(dedup, 1, 2), 'hex') IN ('c801', 'c803')"
                               " AND substr(dedup, 9, 4) <> decode('01000000', 'hex')";
     const char *sql = db_printf(
         &s->db, "SELECT 1 FROM %sentity WHERE cluster_id = $1 AND kind = $2 AND %s LIMIT 1",
@@ -129,6 +130,7 @@ static bool install(struct map_session *s, void *data)
            review_changes(s, use, former.source) &&
            change_ops(s)->install(s, &use->map, use->revision, &use->installed) &&
            schema_record(s, &use->map) && review_casts(s, use, upgraded) &&
+           nodes_review_indexes(s, &use->map, true) &&
            nodes_announce(s, use->map.kind, use->revision) &&
            (!use->may_be_ahead || nodes_announce_change(s, use->map.kind));
 }
@@ -174,7 +176,8 @@ static int run(struct map_session *s, void *data)
     uint64_t behind_n = 0;
     if (!map_read(s, use->path, &use->map))
         return EXIT_USAGE;
-    if (!change_open(s, true) || !nodes_check(s) || !review_collections(s, &use->map))
+    if (!change_open(s, true) || !nodes_check(s) || !review_collections(s, &use->map) ||
+        !nodes_review_indexes(s, &use->map, false))
         return map_failed(s, use->path);
     int code = protect_rows(s, use);
     if (code != EXIT_OK)

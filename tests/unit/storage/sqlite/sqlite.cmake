@@ -1,6 +1,7 @@
 troupe_fixture(sqlite_fixture SOURCES sqlite_fixture.c LIBS store_contract PkgConfig::SQLITE)
 foreach(name test_store_sqlite test_store_sqlite_file test_store_sqlite_guest test_store_sqlite_names
-    test_store_sqlite_entries test_store_sqlite_processes test_store_sqlite_restored test_store_sqlite_runs)
+    test_store_sqlite_entries test_store_sqlite_indexes test_store_sqlite_processes test_store_sqlite_restored
+    test_store_sqlite_runs)
   troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS sqlite_fixture)
 endforeach()
 troupe_test_cases(test_store_sqlite_mounts PROGRAM test_store_sqlite_names CASES "*mounted*" LABELS integration)

@@ -75,7 +75,7 @@ static void no_statement_scans_or_sorts(void **state)
     bed_open(&s, bed);
     contract_close(&s);
     assert_int_equal(sqlite3_open(sqlite_fixture_path(bed->url), &db), SQLITE_OK);
-    for (int i = SQL_OWNED_COLLECTIONS; i <= SQL_DELETE_COLLECTION; i++) {
+    for (int i = SQL_OWNED_COLLECTIONS; i <= SQL_TAGS_AFTER; i++) {
         char *sql = sqlite3_mprintf("EXPLAIN QUERY PLAN %s", sqlite__statements[i]);
         if (sqlite3_exec(db, sql, is_slow_step, NULL, NULL) != SQLITE_OK)
             fail_msg("%s", sql);

@@ -234,7 +234,8 @@ static void migrations_are_shown_before_they_are_done(void **state)
                                   "0011_keepers: would be applied\n"
                                   "0012_backups: would be applied\n"
                                   "0013_map_checks: would be applied\n"
-                                  "0014_collections: would be applied\nnothing was changed\n");
+                                  "0014_collections: would be applied\n"
+                                  "0015_indexes: would be applied\nnothing was changed\n");
     assert_int_equal(access(sqlite_fixture_path(bed->url), F_OK), -1);
     assert_int_equal(store_migrate(bed->url, false, take_line, &wet, errmsg), 0);
     assert_string_equal(wet.text, "0001_tables: applied\n0002_many_nodes: applied\n"
@@ -244,6 +245,7 @@ static void migrations_are_shown_before_they_are_done(void **state)
                                   "0009_purge_marks: applied\n0010_maps: applied\n"
                                   "0011_keepers: applied\n0012_backups: applied\n"
                                   "0013_map_checks: applied\n0014_collections: applied\n"
+                                  "0015_indexes: applied\n"
                                   "the schema is up to date\n");
     assert_int_equal(store_migrate(bed->url, false, take_line, &again, errmsg), 0);
     assert_string_equal(again.text, "the schema is up to date\n");
