@@ -25,7 +25,9 @@ static void write_rule(const struct acl_group *g, const char *role, const char *
 {
     char kind[KIND_SHOWN_BYTES], id[ID_SHOWN_BYTES] = "";
     name_escape(call->kind, kind, sizeof kind);
-    if (g->first.names_ids && acl__glob(g->first.id, caller, call->id))
+    if (built_in_named(call->method) == METHOD_QUERY)
+        name_escape(call->id, id, sizeof id);
+    else if (g->first.names_ids && acl__glob(g->first.id, caller, call->id))
         snprintf(id, sizeof id, "%s", g->first.id);
     else if (g->first.names_ids && acl__glob(ACL_SUB, caller, call->id))
         snprintf(id, sizeof id, "%s", ACL_SUB);
@@ -38,7 +40,8 @@ static void write_rule(const struct acl_group *g, const char *role, const char *
 bool acl_suggest_rule(const struct acl *acl, const char *caller, const struct acl_standing *has,
                       const struct acl_call *call, int built_in, char text[ACL_ERRMSG_BYTES])
 {
-    if (built_in != METHOD_GET && !method_has(built_in, BUILT_IN_NOT_FOR_END_USERS))
+    if (built_in != METHOD_GET && built_in != METHOD_QUERY &&
+        !method_has(built_in, BUILT_IN_NOT_FOR_END_USERS))
         return false;
     const char *method = method_built_in(built_in)->name;
     if (acl__denies(acl, caller, has,

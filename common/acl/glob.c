@@ -2,12 +2,13 @@
 #include <string.h>
 
 #include "common/acl/acl_impl.h"
+#include "common/base/query_name.h"
 
 /* The star that was met last takes one more byte each time that the rest does not fit. */
 static bool matches(const char *pattern, size_t len, struct troupe_bytes text)
 {
     size_t p = 0, t = 0, star = len, from = 0;
-    if (text.len >= ACL_WORD_BYTES) /* no name is so long; a client can send 32 MiB */
+    if (text.len > QUERY_ID_BYTES_MAX) /* no name is so long; a client can send 32 MiB */
         return false;
     while (t < text.len) {
         if (p < len && pattern[p] == '*') {

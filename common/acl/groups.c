@@ -9,6 +9,7 @@
 #include "common/acl/acl_impl.h"
 #include "common/base/built_in.h"
 #include "common/base/name.h"
+#include "common/base/query_name.h"
 
 static uint64_t hash_name(struct troupe_bytes name)
 {
@@ -101,6 +102,10 @@ static bool is_decided_by_policy(struct troupe_bytes method)
 bool acl__is_for(const struct acl_rule *r, struct troupe_bytes kind, struct troupe_bytes method)
 {
     method = ruling_method(method);
+    /* A query's id names no entity, so a rule that was written for entities must not allow it. */
+    if (!r->denies && name_is_query_method(method))
+        return (r->by_policy ? !r->names_ids : strcmp(r->method, QUERY_METHOD) == 0) &&
+               acl__glob_kind(r->kind, kind);
     if (r->by_policy)
         return is_decided_by_policy(method) && acl__glob_kind(r->kind, kind);
     if (troupe_bytes_equal(method, troupe_bytes_of(ACL_BYPASS)) &&

@@ -7,6 +7,7 @@
 
 #include "common/acl/acl_impl.h"
 #include "common/base/name.h"
+#include "common/base/query_name.h"
 #include "common/base/text.h"
 #include "common/base/utf8.h"
 #include "troupe/error.h"
@@ -188,6 +189,17 @@ static int check_policy_rule(struct parser *p, const struct acl_rule *rule)
     return 0;
 }
 
+/* A group can contain slashes, so a pattern before the first one could match a part of it. */
+static int check_query_rule(struct parser *p, const struct acl_rule *rule)
+{
+    size_t len = strspn(rule->id, "abcdefghijklmnopqrstuvwxyz0123456789_");
+    if (len > 0 && (rule->id[len] == '\0' || rule->id[len] == '/'))
+        return 0;
+    return fail(p, rule->id,
+                "the id of $query must begin with the full name of an index, as in by_city/* or "
+                "mine/${sub}");
+}
+
 static int take_rule(struct parser *p)
 {
     static const char form[] = "ROLE KIND [ID] METHOD";
@@ -217,6 +229,8 @@ static int take_rule(struct parser *p)
         rc = check_method(p, rule.method);
     if (rc == 0 && rule.by_policy)
         rc = check_policy_rule(p, &rule);
+    if (rc == 0 && rule.names_ids && !rule.denies && strcmp(rule.method, QUERY_METHOD) == 0)
+        rc = check_query_rule(p, &rule);
     if (rc != 0)
         return rc;
     struct acl_rule *rules = acl__grow(acl->rules, acl->rules_n, sizeof *rules);

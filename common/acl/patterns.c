@@ -7,6 +7,7 @@
 #include "common/acl/acl_impl.h"
 #include "common/base/invariant.h"
 #include "common/base/name.h"
+#include "common/base/query_name.h"
 
 enum {
     FEW = 4,         /* patterns, which are tried faster than a text is hashed */
@@ -143,7 +144,7 @@ uint64_t acl__patterns_roles(const struct acl_patterns *set, const char *caller,
                              struct troupe_bytes text)
 {
     uint64_t roles = 0;
-    if (text.len >= ACL_WORD_BYTES) /* no name is so long; a client can send 32 MiB */
+    if (text.len > QUERY_ID_BYTES_MAX) /* no name is so long; a client can send 32 MiB */
         return 0;
     if (set->table.n > FEW)
         return look_up(set, caller, text);

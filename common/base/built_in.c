@@ -36,7 +36,7 @@ const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST] = {
                          .flags = BUILT_IN_NODES_ONLY | BUILT_IN_IDEMPOTENT | BUILT_IN_VISITS |
                                   BUILT_IN_BEFORE_START},
     ROW(METHOD_ROLES) = {.name = "$roles", .flags = BUILT_IN_NODES_ONLY | BUILT_IN_IDEMPOTENT},
-    ROW(METHOD_QUERY) = {.name = "$query", .flags = BUILT_IN_READS},
+    ROW(METHOD_QUERY) = {.name = "$query", .flags = BUILT_IN_READS | BUILT_IN_IDEMPOTENT},
 };
 
 int built_in_named(struct troupe_bytes name)

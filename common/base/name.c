@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "common/base/invariant.h"
+#include "common/base/query_name.h"
 #include "common/base/utf8.h"
 #include "troupe/error.h"
 
@@ -76,8 +77,16 @@ int name_parse(struct troupe_bytes name, struct troupe_bytes *kind, struct troup
 
 int name_check_topic(struct troupe_bytes topic, const char **why)
 {
-    *why = "a topic is 1 to 255 bytes of UTF-8";
-    if (topic.len == 0 || topic.len > NAME_ID_BYTES_MAX)
+    *why = "a topic that begins with $query/ is a live query, which only clients can watch";
+    return name_is_query_topic(topic) ? TROUPE_EINVAL : name_check_watch(topic, why);
+}
+
+int name_check_watch(struct troupe_bytes topic, const char **why)
+{
+    bool is_query = name_is_query_topic(topic);
+    *why = is_query ? "the topic of a live query can have at most 2,048 bytes"
+                    : "a topic is 1 to 255 bytes of UTF-8";
+    if (topic.len == 0 || topic.len > (is_query ? QUERY_TOPIC_BYTES_MAX : NAME_ID_BYTES_MAX))
         return TROUPE_EINVAL;
     *why = "a topic must be valid UTF-8 without a zero byte";
     if (memchr(topic.data, 0, topic.len) != NULL || !utf8_is_valid(topic))
@@ -101,6 +110,8 @@ uint64_t name_topic_hash(struct troupe_bytes topic)
     struct troupe_bytes kind, id;
     if (name_split_topic(topic, &kind, &id))
         return name_hash(kind, id);
+    if (topic.len > NAME_ID_BYTES_MAX)
+        return name_text_hash(topic);
     return name_hash(troupe_bytes_of("$topic"), topic);
 }
 

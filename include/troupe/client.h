@@ -246,6 +246,8 @@ enum troupe_news_type {
     TROUPE_NEWS_STATE,
     /* The watch has ended, for the reason in `status` and `message`. Close it. */
     TROUPE_NEWS_END,
+    /* A live query has no current page, for the reason in `message`. The watch continues. */
+    TROUPE_NEWS_WAITING,
 };
 
 struct troupe_news {
@@ -285,6 +287,9 @@ enum {
 /* Opens a watch. The topic "venue:42" belongs to the entity venue/42; other names are also valid.
  * Pass NULL or "" as the token to start now. A token that no node issued ends the watch with
  * INVALID_ARGUMENT. Always call troupe_watch_close, even after the watch ends.
+ *
+ * A topic such as "$query/gig/by_city?eq=berlin" is a live query, and may have 2,048 bytes. Each
+ * page arrives as TROUPE_NEWS_STATE, with a JSON payload.
  *
  * Errors: TROUPE_EINVAL (the topic is not 1 to 255 bytes of UTF-8, or the token is too long),
  * TROUPE_ENOMEM, TROUPE_ECLOSED. */

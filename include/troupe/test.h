@@ -303,6 +303,21 @@ TROUPE_API bool world_unwatch(struct world *w, const char *entity, const char *u
 TROUPE_API enum troupe_status world_watch_status(struct world *w, const char *entity,
                                                  const char *user);
 
+/* ---- queries ---- */
+
+/* Queries an index as the current caller. `name` is KIND/INDEX or KIND/INDEX/EQ, such as
+ * "gig/by_city/berlin". `options` is a JSON object, such as {"limit": 20}, or NULL. Returns the
+ * page as JSON, valid until entities run again. After NULL, w->status and w->text have the error.
+ */
+TROUPE_API const char *world_query(struct world *w, const char *name, const char *options);
+/* Opens a live query with the same arguments, and waits for its first page. Returns its number. */
+TROUPE_API uint64_t world_watch_query(struct world *w, const char *name, const char *options);
+/* Returns the latest page of a live query, like world_query. A change arrives within 500 ms, and a
+ * revocation within 5 s: use world_advance. */
+TROUPE_API const char *world_live_page(struct world *w, uint64_t number);
+/* Closes a live query. */
+TROUPE_API void world_unwatch_query(struct world *w, uint64_t number);
+
 /* ---- tasks ----
  * The test acts as the worker. Every task has 5 attempts and a timeout of 10 minutes. */
 

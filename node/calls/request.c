@@ -16,7 +16,7 @@ int runtime_request_init(struct runtime_request *r, struct arena *arena,
     r->deadline = NULL;
     r->executed = r->from_peer = r->from_web = r->from_entity = r->from_end_user = false;
     r->speaker = NULL;
-    r->origin = 0;
+    r->origin = r->address = 0;
     r->batch = 0;
     r->caller_left = NULL;
     r->arrived_ns = 0;
@@ -205,7 +205,8 @@ static bool is_stranded(const struct runtime_request *r, bool parked_too)
     for (size_t i = 0; i < r->reply.results_n; i++) {
         const struct message *m = &r->calls[i];
         bool kept = m->waiter != NULL &&
-                    (m->waiter->what == KEPT_FOR_ENTITY || m->waiter->what == KEPT_FOR_COMMIT);
+                    (m->waiter->what == KEPT_FOR_ENTITY || m->waiter->what == KEPT_FOR_COMMIT ||
+                     m->waiter->what == KEPT_FOR_INDEX);
         if (m->gated || m->mailbox_n != NULL || kept || (m->waiting && parked_too))
             return true;
     }

@@ -101,6 +101,8 @@ struct runtime_stats {
     uint64_t suspicions, deaths, probes, probe_failures;
 
     uint64_t topics, topics_watched, polls, published, topic_lag_ms, topic_bytes;
+    uint64_t queries_waiting, query_reads;
+    uint64_t live_queries, live_query_polls, live_query_bytes, live_query_lag_ms;
 
     struct trail_figures trail;
     struct copies_figures copies;

@@ -2,7 +2,7 @@
 #include <strings.h>
 
 #include "common/base/built_in.h"
-#include "common/base/name.h"
+#include "common/base/query_name.h"
 #include "node/gateway/gateway_impl.h"
 
 static bool text_is(struct troupe_bytes text, const char *other)
@@ -24,7 +24,7 @@ bool gateway__call_reads(const struct work *w)
 /* "application/json; charset=utf-8" without what follows the type. */
 static struct troupe_bytes media_type(struct troupe_bytes value)
 {
-    struct troupe_bytes type = gateway__take(&value, ';');
+    struct troupe_bytes type = uri_take(&value, ';');
     while (type.len > 0 && type.data[type.len - 1] == ' ')
         type.len--;
     return type;
@@ -65,9 +65,9 @@ bool gateway__check_name(struct work *w, struct troupe_bytes kind, struct troupe
     if (kind.len == 0 || kind.len > NAME_KIND_BYTES_MAX)
         return gateway__refuse(w, TROUPE_NOT_FOUND, "there is no kind '%s'",
                                gateway__show(w->arena, kind));
-    if (id.len == 0 || id.len > NAME_ID_BYTES_MAX)
-        return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "an id must be 1 to %d bytes, got %zu",
-                               NAME_ID_BYTES_MAX, id.len);
+    if (id.len == 0 || id.len > name_id_bytes_max(method))
+        return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "an id must be 1 to %zu bytes, got %zu",
+                               name_id_bytes_max(method), id.len);
     if (method.len == 0 || method.len > NAME_KIND_BYTES_MAX)
         return gateway__refuse(w, TROUPE_UNIMPLEMENTED, "there is no method '%s'",
                                gateway__show(w->arena, method));

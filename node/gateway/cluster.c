@@ -123,7 +123,7 @@ void gateway_answer_look(const struct gateway_config *config, struct arena *aren
 /* The topic KIND:ID of a kind that tells the type of its events: then they are JSON. */
 static bool has_events(const struct work *w, struct troupe_bytes topic)
 {
-    struct troupe_bytes kind = gateway__take(&topic, ':');
+    struct troupe_bytes kind = uri_take(&topic, ':');
     const struct troupe_kind *k = catalog_kind(w->config->kinds, kind);
     return topic.len > 0 && k != NULL && k->events != NULL;
 }

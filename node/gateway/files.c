@@ -88,7 +88,7 @@ void gateway__route_file(struct work *w)
         return;
     }
     path = troupe_bytes(path.data + from, path.len - from);
-    if (gateway__decode(w->arena, path, false, &file) != NULL || !is_file(file)) {
+    if (uri_decode(w->arena, path, false, &file) != NULL || !is_file(file)) {
         gateway__refuse(w, TROUPE_NOT_FOUND, "%s", gateway_no_such_page(w->config));
         return;
     }

@@ -5,23 +5,13 @@
 #include "node/gateway/gateway.h"
 #include "proto/json/text.h"
 #include "proto/json/type.h"
+#include "proto/uri.h"
 
 enum {
     PARTS_MAX = 6,    /* of a path: /v1/call/KIND/ID/METHOD, and one that is too many */
     PARAMS_MAX = 256, /* of a query */
     MAX_AGE_MS_MAX = 3600000,
 };
-
-/* ---- uri.c: percent-encoding, exact both ways (RFC 3986) ---- */
-
-/* Decodes %XX into *out, in the arena with a zero behind it. Returns NULL, or what is wrong. form:
- * '+' is a blank, as pages write queries. */
-const char *gateway__decode(struct arena *arena, struct troupe_bytes text, bool form,
-                            struct troupe_bytes *out);
-/* Writes everything but letters, digits and -._~ as %XX. */
-void gateway__encode(struct json_text *to, struct troupe_bytes text);
-/* Takes what stands before the first `end` off *from, and `end` with it. */
-struct troupe_bytes gateway__take(struct troupe_bytes *from, char end);
 
 /* A parameter of a query. */
 struct param {
@@ -131,6 +121,7 @@ void gateway__route_publish(struct work *w);
 
 /* ---- others ---- */
 
+void gateway__route_query(struct work *w);   /* query.c */
 void gateway__route_watch(struct work *w);   /* watch.c */
 void gateway__route_socket(struct work *w);  /* socket.c */
 void gateway__route_openapi(struct work *w); /* openapi.c */

@@ -194,6 +194,54 @@ static void begin_path(struct doc *d, const char *path, const char *name)
 
 /* ---- paths ---- */
 
+#define QUERY_PARAMETER(name, rest) ",{\"name\":\"" name "\",\"in\":\"query\"," rest "}"
+#define QUERY_TEXT(name, about)                                                                    \
+    QUERY_PARAMETER(name, "\"description\":\"" about "\",\"schema\":{\"type\":\"string\"}")
+
+static void put_index_parameters(struct doc *d, const struct troupe_index *index)
+{
+    put(d, REF("timeout_ms"));
+    if (index->by != NULL)
+        put(d, QUERY_PARAMETER("eq", "\"required\":true,\"schema\":{\"type\":\"string\"}"));
+    if (index->order != NULL && index->order[0] != '\0') {
+        put(d, QUERY_TEXT("from", "Inclusive lower bound: a JSON value, or an array of them."));
+        put(d, QUERY_TEXT("to", "Exclusive upper bound: a JSON value, or an array of them."));
+    }
+    put(d, QUERY_TEXT("after", "The `next` of the previous page."));
+    put(d, QUERY_PARAMETER(
+               "limit",
+               "\"schema\":{\"type\":\"integer\",\"minimum\":1,\"maximum\":1000,\"default\":50}"));
+    put(d, QUERY_PARAMETER("reverse", "\"schema\":{\"type\":\"boolean\"}"));
+    put(d, QUERY_PARAMETER("partial", "\"schema\":{\"type\":\"boolean\"}"));
+}
+
+static void put_index(struct doc *d, const char *kind, const struct troupe_index *index)
+{
+    const char *head = arena_printf(
+        d->t.arena,
+        ",\"/v1/query/%s/%s\":{\"get\":{\"operationId\":\"query.%s.%s\",\"parameters\":[", kind,
+        index->name, kind, index->name);
+    if (head == NULL) {
+        d->t.is_full = true;
+        return;
+    }
+    put(d, head);
+    put_index_parameters(d, index);
+    put(d, "],\"responses\":{\"200\":{\"description\":\"One page.\",\"content\":{"
+           "\"application/json\":{\"schema\":{\"type\":\"object\","
+           "\"required\":[\"rows\",\"next\"],\"properties\":{"
+           "\"next\":{\"type\":[\"string\",\"null\"]},"
+           "\"partial\":{\"type\":\"boolean\"},\"stale\":{\"type\":\"boolean\"},"
+           "\"rows\":{\"type\":\"array\",\"items\":{\"type\":\"object\","
+           "\"required\":[\"id\",\"value\"],\"properties\":{"
+           "\"id\":{\"type\":\"string\"},\"value\":");
+    if (index->value != NULL)
+        json_schemas_put_ref(&d->schemas, &d->t, index->value);
+    else
+        put(d, "{\"type\":\"object\"}");
+    put(d, "}}}}}}}},\"default\":{\"$ref\":\"#/components/responses/problem\"}}}}");
+}
+
 static void put_kind(struct doc *d, const struct troupe_kind *kind)
 {
     const char *path = arena_printf(d->t.arena, "call/%s/{id}", kind->name);
@@ -221,6 +269,8 @@ static void put_kind(struct doc *d, const struct troupe_kind *kind)
         }
         put(d, "}");
     }
+    for (size_t i = 0; i < kind->indexes_n; i++)
+        put_index(d, kind->name, &kind->indexes[i]);
     begin_path(d, state, "");
     put_operation(d, &(struct operation){"get", state, "", REF("id") "," REF("timeout_ms"), NULL,
                                          kind->state});

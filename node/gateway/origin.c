@@ -40,7 +40,7 @@ static struct troupe_bytes find_allowed(const struct gateway_config *config,
 {
     struct troupe_bytes list = allowed_origins(config, request), origin = request->origin;
     while (list.len > 0) {
-        struct troupe_bytes entry = trim(gateway__take(&list, ','));
+        struct troupe_bytes entry = trim(uri_take(&list, ','));
         if (entry.len > 0 &&
             (troupe_bytes_equal(entry, troupe_bytes_of("*")) || is_same(entry, origin)))
             return entry;
@@ -77,7 +77,7 @@ static bool is_machine(struct troupe_bytes host)
 {
     if (host.len > 0 && host.data[0] == '[')
         return true;
-    host = gateway__take(&host, ':');
+    host = uri_take(&host, ':');
     size_t digits = 0;
     while (digits < host.len && (isdigit(host.data[digits]) || host.data[digits] == '.'))
         digits++;
@@ -90,7 +90,7 @@ bool gateway__is_named(const struct gateway_config *config, const struct gateway
         return true;
     struct troupe_bytes list = allowed_origins(config, request);
     while (list.len > 0) {
-        struct gateway_request known = {.origin = trim(gateway__take(&list, ',')),
+        struct gateway_request known = {.origin = trim(uri_take(&list, ',')),
                                         .host = request->host};
         if (troupe_bytes_equal(known.origin, troupe_bytes_of("*")) || is_own(&known))
             return true;
@@ -136,7 +136,7 @@ static struct troupe_bytes cookie_token(struct troupe_bytes cookies)
 {
     static const char name[] = "troupe-token=";
     while (cookies.len > 0) {
-        struct troupe_bytes cookie = trim(gateway__take(&cookies, ';'));
+        struct troupe_bytes cookie = trim(uri_take(&cookies, ';'));
         if (cookie.len >= sizeof name - 1 && memcmp(cookie.data, name, sizeof name - 1) == 0)
             return troupe_bytes(cookie.data + sizeof name - 1, cookie.len - (sizeof name - 1));
     }
@@ -160,7 +160,7 @@ bool gateway__take_token(struct work *w)
     struct troupe_bytes rest = trim(w->request->authorization);
     struct troupe_bytes *token = &w->route->rpc.token;
     bool by_cookie = rest.len == 0;
-    struct troupe_bytes scheme = by_cookie ? rest : gateway__take(&rest, ' ');
+    struct troupe_bytes scheme = by_cookie ? rest : uri_take(&rest, ' ');
     *token = by_cookie ? cookie_token(w->request->cookie) : trim(rest);
     if (token->len > RPC_TOKEN_BYTES_MAX)
         return gateway__refuse(w, TROUPE_UNAUTHENTICATED,

@@ -19,14 +19,14 @@ bool gateway__read_params(struct work *w)
     if (w->params == NULL)
         return gateway__refuse(w, TROUPE_UNAVAILABLE, "there is no memory left: try again later");
     while (query.len > 0) {
-        struct troupe_bytes value = gateway__take(&query, '&');
+        struct troupe_bytes value = uri_take(&query, '&');
         if (value.len == 0)
             continue;
         struct param *p = &w->params[w->params_n++];
-        struct troupe_bytes name = gateway__take(&value, '=');
-        const char *why = gateway__decode(w->arena, name, true, &p->name);
+        struct troupe_bytes name = uri_take(&value, '=');
+        const char *why = uri_decode(w->arena, name, true, &p->name);
         if (why == NULL)
-            why = gateway__decode(w->arena, value, true, &p->value);
+            why = uri_decode(w->arena, value, true, &p->value);
         if (why != NULL)
             return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "invalid query parameter '%s': %s",
                                    gateway__show(w->arena, name), why);

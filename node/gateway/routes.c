@@ -19,6 +19,7 @@ static const struct endpoint {
     {"transaction", 2, POST, gateway__route_transaction, NULL, "/v1/transaction"},
     {"state", 4, GET, gateway__route_state, NULL, "/v1/state/KIND/ID"},
     {"view", 4, GET, gateway__route_view, NULL, "/v1/view/KIND/ID"},
+    {"query", 4, GET, gateway__route_query, NULL, "/v1/query/KIND/INDEX"},
     {"topic", 3, POST, gateway__route_publish, NULL, "/v1/topic/TOPIC"},
     {"watch", 2, GET, gateway__route_watch, NULL, "/v1/watch?topic=TOPIC"},
     {"socket", 2, GET, gateway__route_socket, NULL, "/v1/socket"},
@@ -86,8 +87,8 @@ static bool split_path(struct work *w, struct troupe_bytes path)
 {
     while (path.len > 0 && w->parts_n < PARTS_MAX) {
         bool last = memchr(path.data, '/', path.len) == NULL;
-        struct troupe_bytes part = gateway__take(&path, '/');
-        const char *why = gateway__decode(w->arena, part, false, &w->parts[w->parts_n++]);
+        struct troupe_bytes part = uri_take(&path, '/');
+        const char *why = uri_decode(w->arena, part, false, &w->parts[w->parts_n++]);
         if (why != NULL)
             return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "invalid path segment '%s': %s",
                                    gateway__show(w->arena, part), why);
@@ -174,7 +175,7 @@ static void authorize_refusal(struct work *w, const struct endpoint *endpoint)
 static void route_api(struct work *w)
 {
     struct troupe_bytes path = w->request->path;
-    (void)gateway__take(&path, '/');
+    (void)uri_take(&path, '/');
     const struct endpoint *endpoint = split_path(w, path) ? find_endpoint(w) : NULL;
     if (endpoint == NULL)
         return;

@@ -6,8 +6,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-#include "common/base/name.h"
-#include "common/base/utf8.h"
+#include "common/base/query_name.h"
 #include "node/gateway/stream.h"
 
 static const char *const lags[] = {"resync", "latest", "close"};
@@ -40,9 +39,11 @@ struct stream_topic *stream__find(const struct stream *s, struct troupe_bytes na
 
 const char *stream__add(struct stream *s, struct troupe_bytes name)
 {
-    if (name.len == 0 || name.len > NAME_ID_BYTES_MAX || !utf8_is_valid(name) ||
-        memchr(name.data, '\0', name.len) != NULL)
-        return "a topic name must be 1 to 255 bytes of UTF-8, such as venue:42";
+    const char *why;
+    if (name_check_watch(name, &why) != 0)
+        return name_is_query_topic(name)
+                   ? why
+                   : "a topic name must be 1 to 255 bytes of UTF-8, such as venue:42";
     if (stream__find(s, name) != NULL)
         return NULL;
     if (s->topics_n == GATEWAY_TOPICS_MAX)
@@ -61,14 +62,14 @@ struct troupe_bytes stream__write(struct arena *arena, const struct stream *s)
     json_text_put_literal(&t, lags[s->lag]);
     json_text_put_literal(&t, s->is_sparse ? " sparse" : " each");
     json_text_put_literal(&t, s->user.len > 0 ? " " : "");
-    gateway__encode(&t, s->user);
+    uri_encode(&t, s->user);
     json_text_put_literal(&t, "\n");
     for (size_t i = 0; i < s->topics_n; i++) {
         const struct stream_topic *topic = &s->topics[i];
         json_text_put_literal(&t, topic->is_faulty ? "!" : "");
         json_text_put(&t, (const char *)topic->token.data, topic->token.len);
         json_text_put_literal(&t, " ");
-        gateway__encode(&t, topic->name);
+        uri_encode(&t, topic->name);
         if (topic->wants_views) {
             json_text_put_literal(&t, " ");
             json_text_put_literal(&t, topic->view_token == NULL ? "-" : topic->view_token);
@@ -80,24 +81,24 @@ struct troupe_bytes stream__write(struct arena *arena, const struct stream *s)
 
 bool stream__read(struct arena *arena, struct troupe_bytes state, struct stream *s)
 {
-    struct troupe_bytes head = gateway__take(&state, '\n');
+    struct troupe_bytes head = uri_take(&state, '\n');
     *s = (struct stream){.topics = arena_calloc(arena, GATEWAY_TOPICS_MAX, sizeof *s->topics)};
     if (s->topics == NULL)
         return false;
-    s->caller = gateway__take(&head, ' ');
-    stream__set_lag(s, gateway__take(&head, ' '));
-    stream__set_ids(s, gateway__take(&head, ' '));
-    if (head.len > 0 && gateway__decode(arena, head, false, &s->user) != NULL)
+    s->caller = uri_take(&head, ' ');
+    stream__set_lag(s, uri_take(&head, ' '));
+    stream__set_ids(s, uri_take(&head, ' '));
+    if (head.len > 0 && uri_decode(arena, head, false, &s->user) != NULL)
         return false;
     while (state.len > 0 && s->topics_n < GATEWAY_TOPICS_MAX) {
-        struct troupe_bytes name = gateway__take(&state, '\n');
+        struct troupe_bytes name = uri_take(&state, '\n');
         struct stream_topic *topic = &s->topics[s->topics_n];
         topic->is_faulty = name.len > 0 && name.data[0] == '!';
         if (topic->is_faulty)
-            gateway__take(&name, '!');
-        topic->token = arena_copy(arena, gateway__take(&name, ' '));
+            uri_take(&name, '!');
+        topic->token = arena_copy(arena, uri_take(&name, ' '));
         if (topic->token.data == NULL ||
-            gateway__decode(arena, gateway__take(&name, ' '), false, &topic->name) != NULL)
+            uri_decode(arena, uri_take(&name, ' '), false, &topic->name) != NULL)
             return false;
         topic->wants_views = name.len > 0;
         if (name.len > 1)
@@ -136,7 +137,8 @@ bool stream__is_checkpoint(const struct stream *s, const struct stream_topic *to
 {
     const char *dot = strchr((const char *)topic->token.data, '.');
     uint64_t every = s->topics_n < CHECKPOINT_EVENTS_MAX ? s->topics_n : CHECKPOINT_EVENTS_MAX;
-    return dot == NULL || every <= 1 ||
+    /* A stale digest would hide the return of a live query to that earlier page. */
+    return dot == NULL || every <= 1 || name_is_query_topic(topic->name) ||
            strtoull(dot + 1, NULL, 10) % every == name_topic_hash(topic->name) % every;
 }
 
@@ -192,14 +194,14 @@ static bool is_number(struct troupe_bytes text)
 /* Returns whether the token is of the form "12.345". No epoch is 0. */
 static bool is_position(struct troupe_bytes token)
 {
-    struct troupe_bytes epoch = gateway__take(&token, '.');
+    struct troupe_bytes epoch = uri_take(&token, '.');
     return is_number(epoch) && epoch.data[0] != '0' && is_number(token);
 }
 
 /* Takes HASH:TOKEN. Returns false if the part is of another form, or there is no memory. */
 static bool resume_part(struct arena *arena, struct stream *s, struct troupe_bytes part)
 {
-    struct troupe_bytes hash = trim(gateway__take(&part, ':'));
+    struct troupe_bytes hash = trim(uri_take(&part, ':'));
     struct troupe_bytes token = arena_copy(arena, trim(part));
     if (hash.len != STREAM_HASH_BYTES || !has_only(hash, "0123456789abcdefABCDEF") ||
         token.data == NULL ||
@@ -215,12 +217,12 @@ static bool resume_part(struct arena *arena, struct stream *s, struct troupe_byt
 void stream__resume(struct arena *arena, struct stream *s, struct troupe_bytes id)
 {
     struct troupe_bytes decoded;
-    if (id.len > 0 && gateway__decode(arena, id, false, &decoded) == NULL)
+    if (id.len > 0 && uri_decode(arena, id, false, &decoded) == NULL)
         id = decoded; /* as it was made ready for a query */
     id = trim(id);
     bool is_read = id.len == 0 || id.data[id.len - 1] != ','; /* else it was cut off */
     while (id.len > 0)
-        is_read &= resume_part(arena, s, gateway__take(&id, ','));
+        is_read &= resume_part(arena, s, uri_take(&id, ','));
     for (size_t i = 0; i < s->topics_n && !is_read; i++) {
         if (s->topics[i].token.len == 0)
             s->topics[i].token = troupe_bytes_of(LOST);

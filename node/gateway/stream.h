@@ -58,7 +58,7 @@ const char *stream__poll_token(const struct stream_topic *topic);
 
 /* One thing that is told. */
 struct told {
-    const char *type;         /* event, view, gap, fault, error */
+    const char *type;         /* event, view, gap, waiting, fault, error */
     struct troupe_bytes data; /* members of a JSON object, on one line, without the braces */
 };
 

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "common/base/name.h"
 #include "common/base/utf8.h"
 
 /* Takes the next role from a list, which may be NULL. Returns false at the end. */
@@ -145,6 +146,22 @@ static const char *check_call(const struct troupe_kind *def, size_t i, char all[
     return "the kind has no such method";
 }
 
+static const char *check_query(const struct troupe_index *index, char all[ROLE_LIST_BYTES])
+{
+    const char *wrong = check_rule(index->roles, all);
+    if (wrong != NULL)
+        return wrong;
+    if (index->by == NULL && (index->roles_of != NULL || rule_lists_any(index->roles, "@self")))
+        return "an index without `by` has no group, so only @anybody and @user can query it";
+    if (index->roles_of == NULL)
+        return rule_has_custom_role(index->roles)
+                   ? "name the kind that gives these roles (roles_of)"
+                   : NULL;
+    if (name_check_kind(troupe_bytes_of(index->roles_of), &wrong) != 0 || index->roles_of[0] == '$')
+        return "roles_of must be the name of a kind";
+    return NULL;
+}
+
 bool policy_is_valid(const struct troupe_kind *def, char *why, size_t why_bytes)
 {
     const struct troupe_policy *p = def->policy;
@@ -159,6 +176,10 @@ bool policy_is_valid(const struct troupe_kind *def, char *why, size_t why_bytes)
     for (size_t i = 0; wrong == NULL && i < p->calls_n; i++) {
         part = p->calls[i].method == NULL ? "calls" : p->calls[i].method;
         wrong = check_call(def, i, all);
+    }
+    for (size_t i = 0; wrong == NULL && i < def->indexes_n; i++) {
+        part = def->indexes[i].name;
+        wrong = check_query(&def->indexes[i], all);
     }
     if (wrong != NULL)
         snprintf(why, why_bytes, "kind '%.63s': policy for '%.63s': %s", def->name, part, wrong);

@@ -130,6 +130,10 @@ bool policy_may_inherit(const struct kind *child, const struct kind *parent)
 {
     if (policy_is_lost(child))
         return true;
+    for (size_t i = 0; child->def->policy != NULL && i < child->def->indexes_n; i++) {
+        if (troupe_bytes_equal(parent->name, troupe_bytes_of(child->def->indexes[i].roles_of)))
+            return true;
+    }
     if (child->worker == NULL)
         return child->def->policy != NULL && child->def->policy->roles != NULL;
     return child->worker->parent != NULL && strcmp(child->worker->parent, parent->def->name) == 0;

@@ -276,6 +276,20 @@ const struct metric metrics_table[] = {
      GAUGE_MS(topic_lag_ms)},
     {"troupe_topics_memory_bytes", "Memory used by buffered events and views.", GAUGE(topic_bytes)},
 
+    /* Queries. */
+    {"troupe_queries_waiting", "Queries waiting for the store, an index or roles.",
+     GAUGE(queries_waiting)},
+    {"troupe_query_reads_total", "Index pages requested from the store, also for live queries.",
+     COUNTER(query_reads)},
+    {"troupe_live_queries", "Distinct live queries on this node.", GAUGE(live_queries)},
+    {"troupe_live_query_polls_total", "Polls of the change log for live queries.",
+     COUNTER(live_query_polls)},
+    {"troupe_live_queries_lag_seconds",
+     "Age of the oldest overdue read or unanswered poll for live queries.",
+     GAUGE_MS(live_query_lag_ms)},
+    {"troupe_live_queries_memory_bytes", "Memory used by the cached pages of live queries.",
+     GAUGE(live_query_bytes)},
+
     /* The process and its ports. */
     {"troupe_connections", "Open connections.", METRIC_GAUGE, "port", .write = labelled__open},
     {"troupe_connections_accepted_total", "Connections accepted.", METRIC_COUNTER, "port",

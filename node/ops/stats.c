@@ -67,6 +67,7 @@ void ops_stats(const struct ops *ops, struct runtime_time now, struct runtime_st
     fill_partitions(ops, stats);
     fill_members(ops, stats);
     fill_topics(ops, stats);
+    indexes_stats(ops->router->indexes, stats);
     stats->slow_calls = ops->kinds->slow.calls_n;
     calls_stats(ops->calls, stats);
     entities_stats(ops->entities, stats);

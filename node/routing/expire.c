@@ -132,8 +132,11 @@ void request_expire(struct router *router, struct runtime_request *r)
     else
         r->pending++;
     for (size_t i = 0; i < r->reply.results_n; i++) {
-        if (!r->calls[i].finished && !entities_expire_started(router->entities, &r->calls[i]))
-            expire_call(router, &r->calls[i]);
+        struct message *m = &r->calls[i];
+        if (m->waiter != NULL && m->waiter->what == KEPT_FOR_INDEX)
+            indexes_expire(router->indexes, m);
+        else if (!m->finished && !entities_expire_started(router->entities, m))
+            expire_call(router, m);
     }
     INVARIANT(r->pending == 1);
     r->pending = 0;

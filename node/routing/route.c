@@ -3,6 +3,7 @@
  */
 #include <stdio.h>
 
+#include "common/base/query_name.h"
 #include "node/entities/copies/copies.h"
 #include "node/kinds/internal.h"
 #include "node/routing/routing_impl.h"
@@ -237,6 +238,26 @@ static bool refuse_internal(struct router *router, struct message *m, const stru
     return true;
 }
 
+/* Hands a query to node/indexes. A node without the kind routes it like any other call instead, and
+ * returns true. */
+static bool resolve_query(struct router *router, struct message *m, const struct kind *k)
+{
+    const struct rpc_call *call = &m->request->rpc->calls[m->index];
+    const char *why;
+    if (k == NULL && name_check_kind(call->kind, &why) == 0 && call->id.len > 0 &&
+        call->id.len <= QUERY_ID_BYTES_MAX) {
+        m->kind = (uint8_t)router->kinds->max;
+        m->hash = name_hash(call->kind, name_for_routing(call->id));
+        m->pid = name_partition(m->hash, router->self->partition_bits);
+        return true;
+    }
+    m->kind = k == NULL ? KIND_NONE : (uint8_t)(k - router->kinds->all);
+    m->method = METHOD_QUERY;
+    if (!refuse_when_stopping(router, m) && !refuse_when_isolated(router, m))
+        indexes_query(router->indexes, m);
+    return false;
+}
+
 /* Finds kind, method, hash and partition. false: the call has its answer already. */
 static bool resolve(struct router *router, struct message *m)
 {
@@ -249,6 +270,8 @@ static bool resolve(struct router *router, struct message *m)
     }
     const struct kind *k = kinds_named(router->kinds, call->kind);
     int method = k == NULL ? 0 : call->method.len == 0 ? -1 : kind_method(k, call->method);
+    if (method == METHOD_QUERY || (k == NULL && name_is_query_method(call->method)))
+        return resolve_query(router, m, k);
     if (method < 0 && follow__read(m, call)) {
         method = METHOD_LATER;
         m->unsure = true; /* it was executed elsewhere */

@@ -10,6 +10,7 @@
 #ifndef TROUPE_NODE_ROUTING_H
 #define TROUPE_NODE_ROUTING_H
 
+#include "node/indexes/indexes.h"
 #include "node/ownership/ownership.h"
 #include "node/topics/topics.h"
 
@@ -37,6 +38,7 @@ struct router {
     struct entities *entities;
     struct ownership_part *ownership_part;
     struct topics *topics;
+    struct indexes *indexes;
     const struct ownership *ownership;
 
     struct {

@@ -48,6 +48,7 @@ struct runtime {
     struct members members;
     struct entities entities;
     struct ownership_part ownership_part;
+    struct indexes indexes;
     struct topics topics;
     struct router router;
     struct transactions transactions;

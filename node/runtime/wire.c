@@ -154,10 +154,23 @@ static void wire_access(struct runtime *rt)
     rt->topics.access = &rt->access;
 }
 
+static void wire_indexes(struct runtime *rt)
+{
+    rt->indexes.self = &rt->self;
+    rt->indexes.fx = &rt->fx;
+    rt->indexes.calls = &rt->calls;
+    rt->indexes.kinds = &rt->kinds;
+    rt->indexes.access = &rt->access;
+    rt->indexes.view = &rt->view;
+    rt->topics.indexes = &rt->indexes;
+    rt->router.indexes = &rt->indexes;
+}
+
 void wire(struct runtime *rt)
 {
     wire_below(rt);
     wire_access(rt);
+    wire_indexes(rt);
     wire_replicas(rt);
     wire_transactions(rt);
     wire_above(rt);

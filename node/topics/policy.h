@@ -41,6 +41,8 @@ bool policy__refuses_publish(struct topics *ts, struct message *m);
 
 /* Checks a right of the watcher. After ACCESS_PENDING, the answer wakes the poll. */
 enum access_verdict policy__check(struct topics *ts, struct watch *w, enum access_right right);
+/* Returns whether the roles of a watcher that is not allowed yet are overdue. */
+bool policy__is_stalled(const struct topics *ts, const struct watch *w);
 /* Ends the wait of w->pause, which must be set. */
 void policy__stop_waiting(const struct watch *w);
 /* Refuses a poll that has a denied watch. */

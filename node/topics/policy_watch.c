@@ -1,6 +1,7 @@
 /* Checks the rights of watchers, and refuses the polls of denied ones. See policy.h. */
 #include "node/topics/policy.h"
 #include "node/topics/presence.h"
+#include "node/topics/queries.h"
 #include "proto/pack.h"
 
 /* Created in the request's arena when a watch first lacks a right. */
@@ -33,16 +34,25 @@ void policy__stop_waiting(const struct watch *w)
     list_remove(&w->pause->waiter.link);
 }
 
-/* Fills in the caller and the entity. Returns false if the topic belongs to no entity. */
+/* Fills in the caller and the entity. Returns false if no policy can apply to the topic. */
 static bool make_query(const struct watch *w, uint8_t room[BEHALF_BYTES_MAX],
                        struct access_query *q)
 {
     *q = (struct access_query){.caller = message_behalf(w->poll->m, room)};
-    if (name_split_topic(topic_name(w->topic), &q->kind, &q->id))
+    if (w->query != NULL || name_split_topic(topic_name(w->topic), &q->kind, &q->id))
         return true;
     q->kind = troupe_bytes_of("$topic");
     q->id = topic_name(w->topic);
     return false;
+}
+
+static enum access_verdict decide(struct topics *ts, const struct watch *w,
+                                  const struct access_query *q, enum access_right right)
+{
+    if (w->query == NULL)
+        return access_check_right(ts->access, q, right, w->marks);
+    const struct query_target target = target_find(ts->indexes, &w->query->live.query);
+    return target_authorize(ts->indexes, &target, *q, w->marks);
 }
 
 enum access_verdict policy__check(struct topics *ts, struct watch *w, enum access_right right)
@@ -54,7 +64,7 @@ enum access_verdict policy__check(struct topics *ts, struct watch *w, enum acces
     if (!make_query(w, room, &q))
         return ACCESS_DENIED;
     w->poll->is_periodic = true;
-    enum access_verdict cached = access_check_right(ts->access, &q, right, w->marks);
+    enum access_verdict cached = decide(ts, w, &q, right);
     if (cached == ACCESS_ALLOWED) {
         if (w->pause != NULL)
             w->pause->since_ns[right] = 0;
@@ -66,10 +76,17 @@ enum access_verdict policy__check(struct topics *ts, struct watch *w, enum acces
         w->pause->since_ns[right] = access_now(ts->access);
     q.since_ns = w->pause->since_ns[right];
     q.waiter = &w->pause->waiter;
-    enum access_verdict verdict = access_check_right(ts->access, &q, right, w->marks);
+    enum access_verdict verdict = decide(ts, w, &q, right);
     w->poll->confirms |= cached == ACCESS_DENIED && verdict == ACCESS_PENDING &&
                          ts->fx->now.mono_ns < q.since_ns + POLICY_CONFIRM_MS * NS_PER_MS;
     return verdict;
+}
+
+bool policy__is_stalled(const struct topics *ts, const struct watch *w)
+{
+    return w->verdict == ACCESS_FAILED ||
+           (w->pause != NULL &&
+            ts->fx->now.mono_ns > w->pause->since_ns[ACCESS_VIEW] + POLICY_CONFIRM_MS * NS_PER_MS);
 }
 
 /* ---- refusals ---- */
@@ -79,6 +96,8 @@ static struct rpc_error denial_of(const struct watch *w, char text[ERROR_TEXT_BY
     uint8_t room[BEHALF_BYTES_MAX];
     struct access_query q;
     make_query(w, room, &q);
+    if (w->query != NULL)
+        return target_denial(w->poll->topics->indexes, &w->query->live.query, q.caller, text);
     return access_denial(text, &q, "watch");
 }
 
@@ -88,8 +107,8 @@ static struct troupe_bytes list_denials(const struct poll *p)
     struct arena *arena = p->m->request->arena;
     Troupe__Rpc__PollReply reply = TROUPE__RPC__POLL_REPLY__INIT;
     char text[ERROR_TEXT_BYTES];
-    reply.news = arena_alloc(arena, p->n * sizeof(Troupe__Rpc__News *));
-    for (const struct watch *w = p->watches; w < p->watches + p->n; w++) {
+    reply.news = arena_alloc(arena, (p->n + p->queries_n) * sizeof(Troupe__Rpc__News *));
+    for (const struct watch *w = p->watches; w < p->watches + p->n + p->queries_n; w++) {
         if (w->verdict != ACCESS_DENIED)
             continue;
         struct rpc_error error = denial_of(w, text);
@@ -98,7 +117,7 @@ static struct troupe_bytes list_denials(const struct poll *p)
         if (reply.news == NULL || news == NULL || message == NULL)
             return troupe_bytes(NULL, 0);
         troupe__rpc__news__init(news);
-        news->topic = w->topic->name;
+        news->topic = w->query != NULL ? w->query->topic : w->topic->name;
         news->fault = error.status;
         news->fault_message = pack_text((const char *)message);
         reply.news[reply.n_news++] = news;
@@ -112,11 +131,11 @@ void policy__refuse_poll(struct topics *ts, struct poll *p)
     const struct watch *denied = NULL;
     char text[ERROR_TEXT_BYTES];
     message_unlink(ts->calls, m);
-    for (const struct watch *w = p->watches; w < p->watches + p->n; w++) {
+    for (const struct watch *w = p->watches; w < p->watches + p->n + p->queries_n; w++) {
         if (w->verdict != ACCESS_DENIED)
             continue;
         denied = w;
-        if (w->topic->presence != NULL)
+        if (w->query == NULL && w->topic->presence != NULL)
             seats__end_grace(ts, w->topic->presence, m->request->rpc->caller);
     }
     INVARIANT(denied != NULL);

@@ -138,7 +138,8 @@ void topics_flush(struct topics *ts)
 {
     if (ts->presence_changes_n != ts->ownership->changes_n)
         presence__follow_ownership(ts);
-    if (ts->topics_n == 0 && list_is_empty(&ts->listeners) && list_is_empty(&ts->sources))
+    if (ts->topics_n == 0 && ts->watched_n == 0 && list_is_empty(&ts->listeners) &&
+        list_is_empty(&ts->sources))
         return;
     topic__follow_ownership(ts);
     source__check_clocks(ts);
@@ -162,6 +163,8 @@ void topics_flush(struct topics *ts)
     listen__flush(ts);
     if (ts->self->phase == RUNTIME_SERVING)
         watch__flush(ts);
+    else if (ticks)
+        watch__flush_suspended(ts);
     if (ts->self->phase < RUNTIME_STOPPING)
         source__flush(ts);
     ts->flushes_n++;
@@ -171,7 +174,7 @@ uint64_t topics_next_ns(const struct topics *ts)
 {
     if (ts->self->phase >= RUNTIME_STOPPING)
         return UINT64_MAX;
-    uint64_t next = ts->topics_n == 0 ? UINT64_MAX : ts->tick_ns;
+    uint64_t next = ts->topics_n == 0 && ts->watched_n == 0 ? UINT64_MAX : ts->tick_ns;
     if (!list_is_empty(&ts->deferred) && ts->deferred_ns < next)
         next = ts->deferred_ns;
     if (ts->presences != NULL && !list_is_empty(&ts->presences->due))

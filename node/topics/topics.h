@@ -63,6 +63,7 @@ struct topics {
     struct calls *calls;
     struct kinds *kinds;
     struct access *access;
+    struct indexes *indexes;
     struct peer_requests *peers;
     struct members *members;
     const struct ownership *ownership;

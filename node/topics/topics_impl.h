@@ -148,8 +148,9 @@ struct position events__base(const struct topic *t);
 
 /* One topic of a poll, in the request's arena. */
 struct watch {
-    struct list link; /* in topic.watches */
-    struct topic *topic;
+    struct list link;          /* in topic.watches */
+    struct topic *topic;       /* NULL for a live query */
+    struct query_watch *query; /* see queries.h; NULL for any other topic */
     struct poll *poll;
     struct seat *seat; /* the caller's presence, or NULL */
     struct position since;
@@ -169,8 +170,8 @@ struct poll {
     struct timer timer; /* of type TIMER_POLL */
     struct list link, ready, deferred;
     struct message *m;
-    struct watch *watches;
-    size_t n;
+    struct watch *watches; /* n topics, followed by queries_n live queries */
+    size_t n, queries_n;
     uint64_t begun_ns, origin;
     uint64_t end_ns;    /* when the timer fires */
     uint64_t looked_ns; /* when the poll was last checked for news */
@@ -192,6 +193,8 @@ void watch__poll(struct topics *ts, struct message *m);
 void watch__fire(struct topics *ts, struct timer *timer);
 /* Answers polls that have news. */
 void watch__flush(struct topics *ts);
+/* Tells the watchers of live queries that a node without a lease has no pages. */
+void watch__flush_suspended(struct topics *ts);
 /* Looks again at who knew more than this node did: a source has told all that it knew then. */
 void watch__confirm(struct topics *ts);
 /* Answers those whose callers send no more, and wakes periodic polls. */

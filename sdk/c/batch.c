@@ -201,7 +201,7 @@ static int add(struct troupe_batch *b, struct troupe_bytes kind, struct troupe_b
                unsigned flags)
 {
     if (b->state != BATCH_FILLING || ack > TROUPE_ACK_DURABLE || kind.len > NAME_KIND_BYTES_MAX ||
-        id.len > NAME_ID_BYTES_MAX || method.len > METHOD_BYTES_MAX)
+        id.len > name_id_bytes_max(method) || method.len > METHOD_BYTES_MAX)
         return TROUPE_EINVAL;
     size_t calls_max = b->carrier != NULL ? RPC_TRANSACTION_CALLS_MAX : RPC_CALLS_MAX;
     if (b->calls_n == calls_max || payload.len > RPC_FRAME_BYTES_MAX - b->bytes)

@@ -9,20 +9,20 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "common/base/name.h"
+#include "common/base/query_name.h"
 
 /* A place on the hash circle, as fine as any cluster cuts it: its top bits are the partition. */
 typedef uint16_t ring_spot;
 
 static inline ring_spot ring_spot_of(struct troupe_bytes kind, struct troupe_bytes id)
 {
-    return (ring_spot)(name_hash(kind, id) >> 48);
+    return (ring_spot)(name_hash(kind, name_for_routing(id)) >> 48);
 }
 
 /* Returns where a topic lives. */
 static inline ring_spot ring_spot_of_topic(struct troupe_bytes topic)
 {
-    return (ring_spot)(name_topic_hash(topic) >> 48);
+    return (ring_spot)(name_topic_hash(name_for_routing(topic)) >> 48);
 }
 
 struct ring_table {

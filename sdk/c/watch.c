@@ -70,7 +70,7 @@ int troupe_watch_open(struct troupe_watch **watch, struct troupe_client *c, cons
 {
     const char *since = token == NULL ? "" : token;
     const char *why;
-    if (name_check_topic(troupe_bytes_of(topic), &why) != 0 || strlen(since) >= WATCH_TOKEN_BYTES ||
+    if (name_check_watch(troupe_bytes_of(topic), &why) != 0 || strlen(since) >= WATCH_TOKEN_BYTES ||
         callback == NULL || policy > TROUPE_WATCH_CLOSE)
         return TROUPE_EINVAL;
     struct troupe_watch *w = new_watch(c, topic, since);
@@ -107,7 +107,8 @@ void troupe_watch_close(struct troupe_watch *w)
         pthread_cond_wait(&c->watching.callback_over, &c->mu);
     w->closed = true;
     /* After a callback, the next poll is sent without the watch anyway. */
-    bool leaves = w->polled && !w->runs && !c->closing && strchr(w->topic, ':') != NULL;
+    bool leaves = w->polled && !w->runs && !c->closing && strchr(w->topic, ':') != NULL &&
+                  !name_is_query_topic(troupe_bytes_of(w->topic));
     if (leaves) {
         snprintf(topic, sizeof topic, "%s", w->topic);
         memcpy(token, w->token, sizeof token);

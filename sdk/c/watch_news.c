@@ -56,6 +56,15 @@ static void take(struct troupe_watch *w, const Troupe__Rpc__News *news)
     bool begins = w->token[0] == '\0';
     w->untried = false;
     keep_token(w, news->token);
+    if (news->waiting[0] != '\0') {
+        watch_tell(w, &(struct troupe_news){.type = TROUPE_NEWS_WAITING,
+                                            .topic = w->topic,
+                                            .token = news->token,
+                                            .json = "",
+                                            .status = TROUPE_UNAVAILABLE,
+                                            .message = news->waiting});
+        return;
+    }
     if (news->has_view || news->view_token[0] != '\0')
         snprintf(w->view_token, sizeof w->view_token, "%s", news->view_token);
     if (news->resync && !begins && w->policy == TROUPE_WATCH_CLOSE) {
@@ -81,6 +90,10 @@ void watch_take_news(struct troupe_watch *w, const Troupe__Rpc__News *news)
 {
     if (news->fault != 0) {
         watch_end(w, (enum troupe_status)news->fault, news->fault_message);
+        return;
+    }
+    if (news->resync && !news->has_view && name_is_query_topic(troupe_bytes_of(news->topic))) {
+        watch_end(w, TROUPE_UNIMPLEMENTED, "the node is too old for live queries: upgrade it");
         return;
     }
     for (; w != NULL; w = w->next)

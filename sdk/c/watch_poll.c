@@ -193,8 +193,9 @@ static bool add_poll(struct troupe_batch *batch, const Troupe__Rpc__PollRequest 
     struct troupe_bytes packed = pack_message(&batch->subbatch.scratch, &request->base);
     return packed.data != NULL &&
            troupe_batch_add(batch, troupe_bytes_of("$topic"),
-                            troupe_bytes_of(request->watches[0]->topic), troupe_bytes_of("poll"),
-                            packed, TROUPE_ACK_MEMORY, TROUPE_CALL_NO_ID) == 0;
+                            name_for_routing(troupe_bytes_of(request->watches[0]->topic)),
+                            troupe_bytes_of("poll"), packed, TROUPE_ACK_MEMORY,
+                            TROUPE_CALL_NO_ID) == 0;
 }
 
 static void on_left(struct troupe_batch *batch, void *data)

@@ -6,7 +6,7 @@ troupe_library(troupe_testcluster SOURCES cluster/testcluster.c cluster/calls.c 
 # troupe/test.h and troupe/entity.h declare is seen, and a test can make its kind's allocations fail
 # (ld --wrap) without making the node's fail.
 add_library(troupe_kit OBJECT caller.c calls.c settle.c checks.c child.c entries.c faults.c frames.c unchecked.c inspect.c messages.c outside.c plans.c
-  participants.c program.c published.c records.c remote.c report.c take.c task_workers.c tasks.c transactions.c watcher_polls.c watchers.c world.c)
+  participants.c program.c published.c queries.c records.c remote.c report.c take.c task_workers.c tasks.c transactions.c watcher_polls.c watchers.c world.c)
 target_include_directories(troupe_kit PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/include)
 target_link_libraries(troupe_kit PUBLIC troupe_testcluster troupe_os PkgConfig::PROTOBUF_C PkgConfig::JANSSON)
 add_library(troupe_test_kit SHARED)

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/query_name.h"
 #include "proto/json/json.h"
+#include "proto/uri.h"
 #include "sdk/testkit/world_impl.h"
 
 /* ---- what happens next ---- */
@@ -94,11 +96,11 @@ void calls__reconnect(struct world *w)
 static uint64_t begin(struct world *w, const char *entity, const struct troupe_method *method,
                       struct troupe_bytes payload)
 {
-    const char *why;
     struct asked *a = world__allocate(sizeof *a);
     arena_init(&a->arena, 256, 0);
     const char *name = world__print(&a->arena, "%s", entity);
-    (void)name_parse(troupe_bytes_of(name), &a->call.kind, &a->call.id, &why); /* it has one */
+    a->call.id = troupe_bytes_of(name);
+    a->call.kind = uri_take(&a->call.id, '/');
     a->call.method = troupe_bytes_of(method->name);
     a->call.payload = arena_copy(&a->arena, payload);
     a->call.sequence = next_sequence(w);
@@ -207,6 +209,9 @@ const struct troupe_method *calls__method(const struct troupe_kind *kind, const 
 static const struct troupe_method *find_method(struct world *w, const char *entity,
                                                const char *name)
 {
+    static const struct troupe_method query = {.name = QUERY_METHOD};
+    if (strcmp(name, QUERY_METHOD) == 0) /* the node checks the kind and the index */
+        return &query;
     const struct troupe_kind *kind = look__kind(w, look__find(w, entity).kind);
     const struct troupe_method *method = calls__method(kind, name);
     if (method == NULL)

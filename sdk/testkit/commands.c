@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/query_name.h"
 #include "proto/transaction.h"
 #include "sdk/testkit/remote.h"
 
@@ -104,18 +105,23 @@ static const struct troupe_kind *check_kind(struct run *r, struct troupe_bytes k
     return found;
 }
 
-/* NULL: there is none. */
-static const char *entity_or_null(struct run *r)
+static void check_entity(struct run *r, const char *name)
 {
-    const char *name = text_or_null(r, "an entity"), *why;
+    const char *why;
     struct troupe_bytes kind, id;
-    if (name == NULL)
-        return NULL;
     if (name_parse(troupe_bytes_of(name), &kind, &id, &why) != 0)
         fail(r, "invalid entity name \"%s\" (expected kind/id, such as \"counter/7\"): %s", name,
              why);
     else
         check_kind(r, kind);
+}
+
+/* NULL: there is none. */
+static const char *entity_or_null(struct run *r)
+{
+    const char *name = text_or_null(r, "an entity");
+    if (name != NULL)
+        check_entity(r, name);
     return name;
 }
 
@@ -264,13 +270,17 @@ static struct troupe_bytes read_transaction(struct run *r, const struct call *c)
 
 static struct call read_call(struct run *r)
 {
-    struct call c = {.entity = entity(r), .method = text(r, "a method")};
+    struct call c = {.entity = text(r, "an entity")};
+    c.method = text(r, "a method");
+    bool is_query = strcmp(c.method, QUERY_METHOD) == 0;
+    if (!is_query)
+        check_entity(r, c.entity);
     struct troupe_bytes kind, id;
     const char *why;
     c.request = value(r);
     r->w->timeout_ms = (uint32_t)number_or(r, "the time limit", 0);
     read_caller(r, text_or_null(r, "a caller's name"));
-    if (has_failed(r))
+    if (has_failed(r) || is_query)
         return c;
     (void)name_parse(troupe_bytes_of(c.entity), &kind, &id, &why);
     const struct troupe_kind *k = look__kind(r->w, kind);
@@ -533,12 +543,36 @@ static void run_watch(struct run *r)
 static struct watcher *read_watcher(struct run *r)
 {
     uint64_t n = number(r, "the watch number");
-    struct watcher *u = r->w->p->latest_watcher;
-    while (u != NULL && u->number != n)
-        u = u->earlier;
+    struct watcher *u = watchers__find(r->w, n);
     if (u == NULL)
         fail(r, "watch %llu does not exist", (unsigned long long)n);
     return u;
+}
+
+static void run_watch_query(struct run *r)
+{
+    const char *topic = text(r, "a topic");
+    if (!name_is_query_topic(troupe_bytes_of(topic)))
+        fail(r, "the topic must begin with " QUERY_TOPIC_PREFIX);
+    read_caller(r, text_or_null(r, "a user's name"));
+    if (has_failed(r))
+        return;
+    json_text_put_uint(&r->out, queries__watch(r->w, topic));
+    rest(r);
+}
+
+static void run_watch_pages(struct run *r)
+{
+    struct watcher *u = read_watcher(r);
+    if (u == NULL)
+        return;
+    if (u->pages.is_full)
+        fail(r, "the unread pages exceed 32 MiB: read them more often");
+    json_text_put_literal(&r->out, "[");
+    if (u->pages.len > 0)
+        json_text_put(&r->out, u->pages.data, u->pages.len);
+    json_text_put_literal(&r->out, "]");
+    u->pages.len = 0;
 }
 
 static void run_watch_error(struct run *r)
@@ -788,6 +822,8 @@ static const struct {
     {"lose_attempt", run_lose_attempt},
     {"watch", run_watch},
     {"unwatch", run_unwatch},
+    {"watch_query", run_watch_query},
+    {"watch_pages", run_watch_pages},
     {"watch_error", run_watch_error},
     {"close_watch", run_close_watch},
     {"sent", run_sent},

@@ -24,6 +24,11 @@
  * ["watch_error", n], ["close_watch", n]
  *     Take the number that "watch" has returned. The error is null, or [status, text] if a policy
  *     has refused or ended the watch.
+ * ["call", "KIND/INDEX/EQ", "$query", options, timeout_ms, ...]
+ *     See world_query.
+ * ["watch_query", topic, user, proof, claims, through, on_behalf, trusted], ["watch_pages", n]
+ *     Opens a live query, and returns a number like "watch". The latter returns the pages that have
+ *     arrived since it was last used.
  * ["reminders", entity]
  *     Omits tasks. Only a calendar reminder has the members `cron` and `zone`.
  * ["published"]

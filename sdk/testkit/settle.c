@@ -25,7 +25,8 @@ static bool is_work(const struct testcluster_event *e)
 {
     if (e->what == TESTCLUSTER_STORE || e->what == TESTCLUSTER_STORE_ANSWER)
         return e->store->op == STORE_SAVE || e->store->op == STORE_LOAD ||
-               e->store->op == STORE_ENTRIES || e->store->op == STORE_TRANSACT;
+               e->store->op == STORE_ENTRIES || e->store->op == STORE_TRANSACT ||
+               e->store->op == STORE_QUERY;
     return e->what != TESTCLUSTER_FRAME && e->what != TESTCLUSTER_CLOSE_DEAD;
 }
 
@@ -124,6 +125,8 @@ void calm__leap(struct world *w, uint64_t until_ns)
     if (until_ns - now->mono_ns < LEAP_MIN_MS * TESTCLUSTER_MS || !is_calm(w))
         return;
     uint64_t to_ns = wheel_next_ns(&node->rt->fx.wheel), most_ns = LEAP_MAX_MS * TESTCLUSTER_MS;
+    if (w->p->watchers != NULL) /* live queries need some time to catch up */
+        until_ns -= LEAP_EARLY_MS * TESTCLUSTER_MS;
     to_ns = to_ns < until_ns ? to_ns : until_ns;
     to_ns = to_ns < now->mono_ns + most_ns ? to_ns : now->mono_ns + most_ns;
     if (to_ns < now->mono_ns + LEAP_MIN_MS * TESTCLUSTER_MS)

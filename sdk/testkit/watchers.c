@@ -33,7 +33,7 @@ static struct troupe_caller identity_of(struct world *w, const char *user)
         world__misuse("out of memory");
     struct troupe_caller caller = behalf_read(behalf);
     caller.on_behalf = false;
-    if (strcmp(caller.name, user) == 0)
+    if (user == NULL || strcmp(caller.name, user) == 0)
         return caller;
     return (struct troupe_caller){.name = world__print(&w->p->lasting, "%s", user),
                                   .proof = TROUPE_PROOF_JWT};
@@ -44,18 +44,34 @@ static bool is_watch_of(const struct watcher *u, const char *topic, const char *
     return strcmp(u->topic, topic) == 0 && strcmp(u->user.name, user) == 0;
 }
 
-void world_watch(struct world *w, const char *entity, const char *user)
+struct watcher *watchers__add(struct world *w, const char *topic, const char *user)
 {
-    const char *why = watchers__check(entity, user);
     struct watcher *u = arena_calloc(&w->p->lasting, 1, sizeof *u);
-    if (why != NULL || u == NULL)
-        world__misuse("world_watch: %s", why == NULL ? "out of memory" : why);
-    u->topic = topic_of(w, entity);
+    if (u == NULL)
+        world__misuse("out of memory");
+    u->topic = topic;
     u->user = identity_of(w, user);
     u->earlier = w->p->latest_watcher;
     u->number = u->earlier == NULL ? 1 : u->earlier->number + 1;
     u->next = w->p->watchers;
     w->p->watchers = w->p->latest_watcher = u;
+    return u;
+}
+
+struct watcher *watchers__find(const struct world *w, uint64_t number)
+{
+    struct watcher *u = w->p->latest_watcher;
+    while (u != NULL && u->number != number)
+        u = u->earlier;
+    return u;
+}
+
+void world_watch(struct world *w, const char *entity, const char *user)
+{
+    const char *why = watchers__check(entity, user);
+    if (why != NULL)
+        world__misuse("world_watch: %s", why);
+    watchers__add(w, topic_of(w, entity), user);
     world_advance(w, ARRIVE_MS);
 }
 

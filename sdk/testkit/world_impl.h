@@ -291,21 +291,35 @@ struct watcher {
     uint64_t number;         /* from 1, in the order of opening */
     const char *topic;
     struct troupe_caller user;
-    enum troupe_status status; /* not OK: a policy has ended the watch */
+    enum troupe_status status; /* not OK: the node has ended the watch */
     const char *text;          /* the message for `status` */
     char token[WORLD_NAME_BYTES];
     struct testcluster_peer *poll; /* NULL: none is in progress */
     uint32_t node, run;            /* where the poll is */
     uint64_t retry_ns;
     atomic_bool left;
+
+    /* For live queries. */
+    bool is_query;
+    const char *page;       /* the latest one; NULL: there is none, or the query is waiting */
+    struct json_text pages; /* those that the test has not taken, separated by commas */
 };
 
 /* Renews the polls that have ended. */
 void watchers__poll(struct world *w);
+/* Adds a watcher of the topic. `user` NULL: the test's caller. */
+struct watcher *watchers__add(struct world *w, const char *topic, const char *user);
+/* Returns the watcher with this number, or NULL. */
+struct watcher *watchers__find(const struct world *w, uint64_t number);
 /* Closes a watch, unless it has ended. */
 void watchers__close(struct world *w, struct watcher *u);
 /* Returns why the user cannot watch the entity, or NULL. */
 const char *watchers__check(const char *entity, const char *user);
+
+/* ---- queries.c ---- */
+
+/* Opens a live query as the test's caller, and waits for its first page. Returns its number. */
+uint64_t queries__watch(struct world *w, const char *topic);
 
 /* ---- published.c ---- */
 

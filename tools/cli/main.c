@@ -51,6 +51,7 @@ static const struct {
     {CALL, "transaction", command_transaction, "call several entities in one transaction"},
     {CALL, "get", command_get, "show the state of an entity"},
     {CALL, "view", command_view, "show the published view of an entity"},
+    {CALL, "query", command_query, "list entities by an index"},
     {CALL, "load", command_load, "send calls in bulk from a JSON Lines file"},
     {CALL, "watch", command_watch, "stream the events of topics"},
     {CALL, "publish", command_publish, "publish an event to a topic"},

@@ -1,4 +1,5 @@
 /* troupe_also: a callback adds a call to its transaction. See locks/locks.h. */
+#include "common/base/query_name.h"
 #include "node/entities/locks/locks_impl.h"
 
 enum { ADDED_MAX = RPC_TRANSACTION_CALLS_MAX - 1 };
@@ -55,6 +56,8 @@ int troupe_also(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id
                           ? "`also` works only in methods that write, and in reminders"
                           : "the method needs TROUPE_METHOD_TRANSACTION; for a reminder, the kind "
                             "needs reminders_are_transactions");
+    if (number == METHOD_QUERY)
+        return refuse(ctx, TROUPE_EINVAL, QUERY_FROM_ENTITY);
     if (number < 0 || method_is_built_in(number))
         return refuse(ctx, TROUPE_EINVAL, API_NO_METHOD);
     if (name_check_id(id, &why) != 0) { /* the handler may have the id from its caller */

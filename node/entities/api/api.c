@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/query_name.h"
 #include "node/entities/entities_impl.h"
 #include "proto/unpack.h"
 
@@ -119,6 +120,8 @@ static int send(struct troupe_ctx *ctx, enum message_type type, const char *kind
         return api__refuse_here(ctx, function);
     if (method < 0)
         return api__refuse(ctx, TROUPE_EINVAL, function, API_NO_METHOD);
+    if (method == METHOD_QUERY)
+        return api__refuse(ctx, TROUPE_EINVAL, function, QUERY_FROM_ENTITY);
     if (name_check_id(id, &why) != 0)
         return api__refuse(ctx, TROUPE_EINVAL, function, why);
     if (ctx->letters_n == SENDS_MAX)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/query_name.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
@@ -164,6 +165,8 @@ void troupe_remind_cancel(struct troupe_ctx *ctx, const char *name)
 static const char *check_send(int method, struct troupe_bytes id, uint64_t delay_ms)
 {
     const char *why;
+    if (method == METHOD_QUERY)
+        return QUERY_FROM_ENTITY;
     if (method < 0 || method_is_built_in(method))
         return API_NO_METHOD;
     if (name_check_id(id, &why) != 0)

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/query_name.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/tasks/attempt.h"
@@ -116,6 +117,11 @@ static bool read_question(struct question *q, uint64_t asker, struct json_scan *
 static bool convert(struct entities *es, struct question *q)
 {
     char why[WORKER_WHY_BYTES];
+    if (name_is_query_method(q->call.method)) {
+        if (q->attempt == NULL)
+            decline(es, q, TROUPE_FAILED_PRECONDITION, NOT_STARTED(FAULT), QUERY_FROM_ENTITY);
+        return q->attempt != NULL;
+    }
     int rc = errands__convert(es, &q->arena, q->call.kind, q->call.method, &q->call.payload, why);
     if (rc != 0)
         answer(
@@ -329,7 +335,9 @@ static void take_reply(struct entities *es, struct question *q)
     int at = k == NULL ? -1 : kind_method(k, q->call.method);
     const ProtobufCMessageDescriptor *type =
         at < 0 || method_is_built_in(at) ? NULL : k->def->methods[at].response;
-    if (type == NULL) /* opaque bytes, which are no JSON */
+    if (name_is_query_method(q->call.method))
+        answer(es, q, (struct rpc_error){.text = reply});
+    else if (type == NULL) /* opaque bytes, which are no JSON */
         answer(es, q, (struct rpc_error){.text = troupe_bytes_of("null")});
     else if (json_from_message(&q->arena, type, reply, true, &reply, why) == 0)
         answer(es, q, (struct rpc_error){.text = reply});

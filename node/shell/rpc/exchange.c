@@ -360,6 +360,7 @@ static void start(struct rpc_exchange *e, struct troupe_bytes frame)
     e->request.from_peer = s->options.from_peer;
     e->request.speaker = s->options.from_peer ? tls_stream_node(&e->conn->stream) : NULL;
     e->request.origin = (uint64_t)(uintptr_t)e->conn;
+    e->request.address = name_text_hash(troupe_bytes(e->conn->slot.host, SLOTS_HOST_BYTES));
     e->request.caller_left = &e->conn->ended;
     if (!e->request.from_peer) /* clients have no say in it */
         e->rpc.hops = 0;

@@ -118,6 +118,8 @@ void web__ask(struct web_job *e, struct arena *arena, const atomic_bool *left)
     e->request.data = e;
     e->request.from_web = true;
     e->request.caller_left = left;
+    if (e->client != NULL && !e->client->hidden)
+        e->request.address = name_text_hash(troupe_bytes(e->client->host, HTTP_HOST_BYTES));
     e->request.arrived_ns = e->arrived_ns;
     if (e->has_dev_login && is_from_dashboard(e))
         dev_login_exempt_tools(&e->request);

@@ -67,6 +67,7 @@ int command_transaction(int argc, char **argv);
 int command_transfers(int argc, char **argv);
 int command_types(int argc, char **argv);
 int command_view(int argc, char **argv);
+int command_query(int argc, char **argv);
 int command_watch(int argc, char **argv);
 int command_why(int argc, char **argv);
 

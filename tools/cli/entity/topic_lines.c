@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "common/base/name.h"
+#include "common/base/query_name.h"
 #include "common/base/utf8.h"
 #include "tools/cli/common/options.h"
 #include "tools/cli/common/output.h"
@@ -35,6 +35,9 @@ void topic_line(FILE *out, const struct troupe_news *news)
     if (news->type == TROUPE_NEWS_END) {
         fprintf(out, ",\"end\":\"%s\",\"message\":", troupe_status_name((int)news->status));
         output_string(out, troupe_bytes_of(news->message));
+    } else if (news->type == TROUPE_NEWS_WAITING) {
+        fputs(",\"waiting\":", out);
+        output_string(out, troupe_bytes_of(news->message));
     } else if (news->type == TROUPE_NEWS_STATE && !news->has_view) {
         fputs(",\"now\":null", out);
     } else {
@@ -48,9 +51,10 @@ int topic_check(const char *command, const char *topic)
 {
     const char *why = "";
     struct troupe_bytes name = troupe_bytes_of(topic), kind, id;
-    if (name_check_topic(name, &why) != 0)
+    if (name_check_watch(name, &why) != 0)
         return usage_error(command, "\"%.300s\": %s", topic, why);
-    if (!name_split_topic(name, &kind, &id) && name_parse(name, &kind, &id, &why) == 0)
+    if (!name_is_query_topic(name) && !name_split_topic(name, &kind, &id) &&
+        name_parse(name, &kind, &id, &why) == 0)
         fprintf(stderr,
                 "troupe %s: warning: using the topic as given; the topic of the entity %s is "
                 "%.*s:%.*s\n",

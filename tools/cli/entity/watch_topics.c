@@ -8,6 +8,7 @@
 
 #include "tools/cli/cluster/watch.h"
 #include "tools/cli/entity/topic_lines.h"
+#include "tools/cli/entity/watch_topics.h"
 
 enum { DEFAULT_TIMEOUT_MS = 5000, TOPICS_MAX = 1000, TOKEN_BYTES = 64 };
 
@@ -34,6 +35,7 @@ struct watch_options {
     const char *from;
     uint32_t count;
     bool latest, tasks, views;
+    void (*show)(const struct troupe_news *news, const struct common *common);
 };
 
 static struct {
@@ -52,13 +54,19 @@ static void on_signal(int number)
     sem_post(&end);
 }
 
+static void show_line(const struct troupe_news *news, const struct common *common)
+{
+    (void)common;
+    topic_line(stdout, news);
+}
+
 static void on_news(struct troupe_watch *watch, const struct troupe_news *news, void *data)
 {
+    const struct watch_options *o = data;
     (void)watch;
-    (void)data;
     pthread_mutex_lock(&state.mu);
     if (!state.over) {
-        topic_line(stdout, news);
+        o->show(news, &o->common);
         state.over = fflush(stdout) != 0;
         if (news->type == TROUPE_NEWS_EVENT && state.left > 0 && --state.left == 0)
             state.over = true;
@@ -86,7 +94,7 @@ static bool next_token(const char **from, char token[TOKEN_BYTES])
     return true;
 }
 
-static int open_watches(const struct watch_options *o, struct troupe_client *client)
+static int open_watches(struct watch_options *o, struct troupe_client *client)
 {
     const char *from = o->from;
     enum troupe_watch_policy policy = o->latest ? TROUPE_WATCH_LATEST : TROUPE_WATCH_RESYNC;
@@ -99,8 +107,7 @@ static int open_watches(const struct watch_options *o, struct troupe_client *cli
         struct troupe_watch *watch;
         if (!next_token(&from, token))
             return usage_error("watch", "--from: \"%.80s\" is too long for a token", from);
-        int rc =
-            troupe_watch_open(&watch, client, o->topics[i], token, policy, flags, on_news, NULL);
+        int rc = troupe_watch_open(&watch, client, o->topics[i], token, policy, flags, on_news, o);
         if (rc != 0)
             return usage_error("watch", "%s: %s", o->topics[i], troupe_error_text(rc));
     }
@@ -154,10 +161,20 @@ static int watch(struct connection *connection, void *data)
     return rc;
 }
 
+int watch_topic(const struct usage *usage, char *topic,
+                void (*show)(const struct troupe_news *news, const struct common *common))
+{
+    struct watch_options o = {
+        .common = *usage->common, .topics = &topic, .topics_n = 1, .show = show};
+    int rc = topic_check(usage->command, topic);
+    return rc != OPTIONS_GO_ON ? rc : command_connect(usage, watch, &o);
+}
+
 int command_watch(int argc, char **argv)
 {
     static char *topics[TOPICS_MAX];
-    struct watch_options o = {.common.timeout_ms = DEFAULT_TIMEOUT_MS, .topics = topics};
+    struct watch_options o = {
+        .common.timeout_ms = DEFAULT_TIMEOUT_MS, .topics = topics, .show = show_line};
     const struct option options[] = {
         TEXT_OPTION("from", &o.from, "TOKEN",
                     "resume after this token; for several topics, give one\n"

@@ -1,7 +1,9 @@
 /* Percent-encoding (RFC 3986 §2.1). An id may be any text, so a name that is encoded and decoded
  * must be the same byte for byte, a slash in it included. */
+#include "proto/uri.h"
 #include "common/base/utf8.h"
-#include "node/gateway/gateway_impl.h"
+
+const char URI_NO_MEMORY[] = "out of memory";
 
 static int hex(uint8_t c)
 {
@@ -12,13 +14,13 @@ static int hex(uint8_t c)
     return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
-const char *gateway__decode(struct arena *arena, struct troupe_bytes text, bool form,
-                            struct troupe_bytes *out)
+const char *uri_decode(struct arena *arena, struct troupe_bytes text, bool form,
+                       struct troupe_bytes *out)
 {
     uint8_t *to = arena_alloc(arena, text.len + 1);
     size_t n = 0;
     if (to == NULL)
-        return "out of memory";
+        return URI_NO_MEMORY;
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
         if (c == '%') {
@@ -46,7 +48,7 @@ static bool is_plain(uint8_t c)
            c == '.' || c == '_' || c == '~';
 }
 
-void gateway__encode(struct json_text *to, struct troupe_bytes text)
+void uri_encode(struct json_text *to, struct troupe_bytes text)
 {
     static const char digits[] = "0123456789ABCDEF";
     for (size_t i = 0; i < text.len; i++) {
@@ -59,7 +61,7 @@ void gateway__encode(struct json_text *to, struct troupe_bytes text)
     }
 }
 
-struct troupe_bytes gateway__take(struct troupe_bytes *from, char end)
+struct troupe_bytes uri_take(struct troupe_bytes *from, char end)
 {
     const uint8_t *at = from->len == 0 ? NULL : memchr(from->data, end, from->len);
     struct troupe_bytes part = *from;

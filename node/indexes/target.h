@@ -1,0 +1,31 @@
+/* Finds the index of a query in this node's current code, and applies the kind's policy. */
+#ifndef TROUPE_NODE_INDEXES_TARGET_H
+#define TROUPE_NODE_INDEXES_TARGET_H
+
+#include "node/indexes/indexes.h"
+#include "proto/query.h"
+
+/* Why a query has no page. It waits if the status is TROUPE_UNAVAILABLE, and fails otherwise. */
+struct query_problem {
+    enum troupe_status status;
+    char text[ERROR_TEXT_BYTES];
+};
+
+/* Valid until the end of the step, because a reload can replace the code. */
+struct query_target {
+    const struct query *query;
+    const struct kind *kind;          /* NULL: this node lacks it */
+    const struct troupe_index *index; /* likewise */
+    uint64_t number;
+};
+
+struct query_target target_find(const struct indexes *ix, const struct query *query);
+/* Checks a client against the policy. `who` has the caller, since_ns and the waiter. `marks` has
+ * bits of enum access_mark. A query that cannot return rows may pass, to get its own error. */
+enum access_verdict target_authorize(struct indexes *ix, const struct query_target *t,
+                                     struct access_query who, unsigned marks);
+/* Returns the error for a caller that target_authorize has denied. */
+struct rpc_error target_denial(struct indexes *ix, const struct query *query,
+                               struct troupe_bytes caller, char room[ERROR_TEXT_BYTES]);
+
+#endif

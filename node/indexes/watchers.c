@@ -1,0 +1,94 @@
+/* Decides what a watcher of a live query is sent. See watchers.h.
+ *
+ * A shared page can be slightly behind the store. A newcomer gets it only once a later read or poll
+ * of the change log has confirmed it. So a first page includes the client's own writes, and a
+ * client that comes from another node does not go back in time. */
+#include "node/indexes/indexes_impl.h"
+
+enum { SILENCE_MS = 2000 }; /* without an answer from the store, before watchers are told */
+
+void watcher_detach(struct indexes *ix, struct live_watcher *w)
+{
+    if (w->use == NULL)
+        return;
+    /* Another busy topic may end each poll early, which must not restart the wait each time. */
+    const atomic_bool *left = w->request->caller_left;
+    if (w->digest == 0 && w->use->first_since == 0 && (left == NULL || !*left))
+        w->use->first_since = w->since;
+    list_remove(&w->link);
+    list_remove(&w->joining);
+    shares__give(ix, w->use);
+    w->use = NULL;
+}
+
+/* Attaches the watcher to the live query that the current code gives. */
+static bool attach(struct indexes *ix, struct live_watcher *w, struct query_problem *problem)
+{
+    const struct query_target t = target_find(ix, &w->query);
+    const struct query_range *range = w->use == NULL ? NULL : w->use->query->range;
+    if (range != NULL && range->number == t.number && range->stale == target__is_stale(ix, &t))
+        return target__is_ready(ix, &t, problem);
+    watcher_detach(ix, w);
+    arena_rewind(&ix->scratch);
+    if (!target__exists(ix, &t, problem) ||
+        (range = range__make(ix, &t, &ix->scratch, problem)) == NULL ||
+        !target__is_ready(ix, &t, problem) ||
+        (w->use = shares__take(ix, w->request, range, problem)) == NULL)
+        return false;
+    list_push(&w->use->query->watchers, &w->link);
+    list_init(&w->joining);
+    w->since = w->digest != 0 ? w->use->since : w->use->first_since;
+    if (w->since == 0)
+        w->since = ++ix->sequence;
+    return true;
+}
+
+static bool is_answering(const struct indexes *ix, const struct store_slot *slot,
+                         uint64_t unanswered_ns, struct query_problem *problem)
+{
+    if (unanswered_ns == 0 || ix->fx->now.mono_ns - unanswered_ns < SILENCE_MS * NS_PER_MS)
+        return true;
+    return problem__store(problem, ix,
+                          slot->out || slot->request.error == 0 ? "" : slot->request.errmsg);
+}
+
+static void await_poll(struct indexes *ix, struct live_watcher *w)
+{
+    list_remove(&w->joining);
+    list_push(&ix->live->joining, &w->joining);
+}
+
+enum live_news watcher_check(struct indexes *ix, struct live_watcher *w, struct live_page *page,
+                             struct query_problem *problem)
+{
+    if (!attach(ix, w, problem))
+        return LIVE_PROBLEM;
+    struct live_query *q = w->use->query;
+    /* A slow batch affects only the queries that need a read. */
+    uint64_t unread_ns = q->is_outdated || q->reading != NULL ? ix->live->unanswered_ns : 0;
+    if (!is_answering(ix, &ix->feed->slot, ix->feed->unanswered_ns, problem) ||
+        !is_answering(ix, &ix->live->batch.slot, unread_ns, problem)) {
+        await_poll(ix, w);
+        return LIVE_PROBLEM;
+    }
+    if (q->digest == w->digest && !q->is_incomplete)
+        return LIVE_NOTHING;
+    if (live__current(ix, q) < latest(w->since, ix->doubted)) {
+        await_poll(ix, w);
+        return LIVE_NOTHING;
+    }
+    if (q->is_incomplete) {
+        problem__incomplete(problem, &w->query);
+        return LIVE_PROBLEM;
+    }
+    if (q->json == NULL) {
+        if (q->reading == NULL)
+            live__outdate(ix, q);
+        return LIVE_NOTHING;
+    }
+    if (w->digest == 0)
+        w->use->first_since = 0;
+    w->digest = q->digest;
+    *page = (struct live_page){troupe_bytes(q->json, q->json_len), q->digest};
+    return LIVE_PAGE;
+}
