@@ -65,7 +65,7 @@ static const struct column COLUMNS[] = {
 };
 
 /* Per column, Y: the ACL allows the method in both versions of the file; 1: only in version 1.
- * The node refuses $later, $task and $roles from all clients, whatever the ACL says. */
+ * The node refuses $later, $task, $roles and $index from all clients, whatever the ACL says. */
 static const char *const ROWS[][2] = {
     /*                abcdef ghijklmn opqrstuvwxy zABC D */
     {"$import",      "....Y. ........ ........... ..Y. Y"},
@@ -79,6 +79,8 @@ static const char *const ROWS[][2] = {
     {"$later",       "..Y.Y. 111Y111Y 1111111Y11Y ..Y. Y"},
     {"$task",        "..Y.Y. 111Y111Y 1111111Y11Y ..Y. Y"},
     {"$roles",       "..Y.Y. 111Y111Y 1111111Y11Y .1Y. Y"},
+    {"$index",       "..Y.Y. 111Y111Y 1111111Y11Y ..Y. Y"},
+    {"$query",       ".YY.Y. ...Y...Y .......Y..Y .... Y"},
     /* The row says who may put the writing method `book` into a transaction. */
     {"$transaction", "..Y.Y. YY1Y111Y ........... ..Y. Y"},
 };
@@ -162,6 +164,50 @@ static void a_rule_that_names_the_method_grants_it(void **state)
     }
 }
 
+static void a_query_rule_matches_only_its_groups(void **state)
+{
+    (void)state;
+    char longest[300];
+    snprintf(longest, sizeof longest, "mine/%0255d", 1);
+    const struct {
+        const char *rules, *id;
+        enum acl_verdict verdict;
+    } cases[] = {
+        {"allow r sale mine/${sub} $query", "mine/ann", ACL_ALLOWED},
+        {"allow r sale mine/${sub} $query", "mine/ann/x", ACL_DENIED},
+        {"allow r sale mine/${sub} $query", "mine/x/ann", ACL_DENIED},
+        {"allow r sale mine/* $query", longest, ACL_ALLOWED},
+        {"allow r sale $query\ndeny r sale mine/0* $query", longest, ACL_DENIED},
+        {"allow r sale $query\ndeny r sale *", "all", ACL_DENIED},
+        {"allow r sale @policy", "all", ACL_BY_POLICY},
+        {"allow r sale ${sub} @policy", "ann", ACL_DENIED},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct acl *acl = open_acl("bind r ann\n", cases[i].rules);
+        const struct acl_standing has = {.roles = acl_roles(acl, "ann")};
+        const struct acl_call call = {troupe_bytes_of("sale"), troupe_bytes_of(cases[i].id),
+                                      troupe_bytes_of("$query")};
+        assert_int_equal(acl_decide(acl, "ann", &has, &call), cases[i].verdict);
+        assert_int_equal(acl_compile(acl, &(struct acl_method){"sale", "pay", false}, 1), 0);
+        assert_int_equal(acl_decide(acl, "ann", &has, &call), cases[i].verdict);
+        acl_close(acl);
+    }
+}
+
+static void a_query_rule_must_name_its_index(void **state)
+{
+    (void)state;
+    static const char *const rules[] = {"allow r sale */${sub} $query",
+                                        "allow r sale ${sub} $query",
+                                        "allow r sale byCity/* $query"};
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+        struct acl *acl;
+        char errmsg[ACL_ERRMSG_BYTES];
+        assert_int_equal(acl_open(&acl, troupe_bytes_of(rules[i]), errmsg), TROUPE_EINVAL);
+        assert_non_null(strstr(errmsg, "full name of an index"));
+    }
+}
+
 static void version_2_keeps_the_methods_of_kinds_and_of_the_node(void **state)
 {
     (void)state;
@@ -225,6 +271,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_built_in_method_has_its_callers),
         cmocka_unit_test(a_rule_that_names_the_method_grants_it),
+        cmocka_unit_test(a_query_rule_matches_only_its_groups),
+        cmocka_unit_test(a_query_rule_must_name_its_index),
         cmocka_unit_test(version_2_keeps_the_methods_of_kinds_and_of_the_node),
         cmocka_unit_test(a_wrong_version_line_is_an_error),
         cmocka_unit_test(notices_name_the_rules_that_imply_get),

@@ -1,0 +1,112 @@
+/* Policies of queries. */
+#include "node/kinds/policy.h"
+#include "node/kinds/policy_record.h"
+#include "tests/sim/indexes/query_stories.h"
+
+#define DENIED TROUPE_PERMISSION_DENIED
+
+/* Checks the query, and the same live query. */
+static void expect(struct client c, const char *kind, const char *index, const char *eq,
+                   enum troupe_status status)
+{
+    char id[64];
+    struct live l = {0};
+    struct poller p = {.client = c, .all = &l, .n = 1};
+    snprintf(id, sizeof id, "%s%s%s", index, eq[0] == '\0' ? "" : "/", eq);
+    snprintf(l.topic, sizeof l.topic, "$query/%s/%s%s%s", kind, index,
+             eq[0] == '\0' ? "" : "?eq=", eq);
+    const struct result *r = end_query(begin_query(c, kind, id, ""));
+    follow(&p, 200);
+    if (r->status != status || (l.news_n > 0 ? l.last.status : p.refusal.status) != status ||
+        (status == TROUPE_OK && l.news_n != 1))
+        fail_msg("%s: '%s', live '%s%s'", l.topic, r->text, l.last.text, p.refusal.text);
+}
+
+static void rules_apply_to_each_caller_of_a_shared_query(void **state)
+{
+    const struct client ann = {.user = "ann", .marks = ACCESS_NEEDS_POLICY}, eve = {.user = "eve"};
+    start_known(2);
+    put("team", "x", "ann");
+    expect(ann, "sale", "mine", "ann", TROUPE_OK);
+    expect(eve, "sale", "mine", "ann", DENIED);
+    expect(ann, "sale", "mine", "ann/x", DENIED);
+    expect(BACKEND, "sale", "mine", "ann", TROUPE_UNAUTHENTICATED);
+    expect(ann, "sale", "mine", "", TROUPE_INVALID_ARGUMENT);
+    expect(ann, "sale", "by_team", "x", TROUPE_OK);
+    expect(eve, "sale", "by_team", "x", DENIED);
+    expect(ann, "sale", "by_team", "y", DENIED);
+    expect(BACKEND, "sale", "public", "", TROUPE_OK);
+    expect((struct client){.marks = ACCESS_BYPASS}, "sale", "hidden", "", TROUPE_OK);
+    expect(ann, "sale", "hidden", "", DENIED);
+    expect(ann, "sale", "hidden", "x", DENIED);
+    expect(ann, "sale", "unknown", "", DENIED);
+    expect(ann, "unknown", "all", "", DENIED);
+    expect(eve, "show", "all", "", TROUPE_OK);
+    expect(ann, "show", "all", "", DENIED);
+    put("team", "x", "eve");
+    expect(eve, "sale", "by_team", "x", TROUPE_OK);
+}
+
+static void a_revocation_ends_a_live_query(void **state)
+{
+    struct live l = {.topic = "$query/sale/by_team?eq=x"};
+    struct poller p = {.client = {.node = 1, .user = "ann"}, .all = &l, .n = 1};
+    start_known(2);
+    put("team", "x", "ann");
+    put("sale", "a", "x 1");
+    follow(&p, 20000);
+    assert_string_equal(l.last.text, "a ");
+    assert_int_equal(l.news_n, 1);
+    put("team", "x", "bob");
+    follow(&p, 5000);
+    assert_has(p.refusal.text, "no policy lets ann query index by_team of sale for x");
+}
+
+static void a_lost_policy_refuses(void **state)
+{
+    static const struct troupe_kind unprotected =
+        SHOW_KIND("sale", .indexes = sale_indexes, .indexes_n = 4);
+    start_known(1);
+    deploy(0, &show_kind, &unprotected);
+    expect(BACKEND, "sale", "public", "", DENIED);
+}
+
+static void the_kind_that_gives_roles_is_a_parent(void **state)
+{
+    const struct kind sale = {.def = &sale_kind};
+    assert_true(policy_may_inherit(&sale, &(struct kind){.name = troupe_bytes_of("team")}));
+    assert_false(policy_may_inherit(&sale, &(struct kind){.name = troupe_bytes_of("show")}));
+}
+
+static void invalid_rules_are_refused(void **state)
+{
+    static const struct {
+        struct troupe_index index;
+        const char *why;
+    } cases[] = {
+        {SHOW_INDEX("i", .roles = "@self"), "without `by`"},
+        {SHOW_INDEX("i", .roles = "member", .roles_of = "team"), "without `by`"},
+        {SHOW_INDEX("i", .by = "g", .roles = "member"), "the kind that gives these roles"},
+        {SHOW_INDEX("i", .by = "g", .roles = "member", .roles_of = "Team"), "the name of a kind"},
+        {SHOW_INDEX("i", .roles = "@all"), "built-in roles"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        const struct troupe_kind kind =
+            SHOW_KIND("k", .indexes = &cases[i].index, .indexes_n = 1, .policy = &sale_policy);
+        char why[256];
+        assert_false(policy_is_valid(&kind, why, sizeof why));
+        assert_has(why, cases[i].why);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        STORY(rules_apply_to_each_caller_of_a_shared_query),
+        STORY(a_revocation_ends_a_live_query),
+        STORY(a_lost_policy_refuses),
+        STORY(the_kind_that_gives_roles_is_a_parent),
+        STORY(invalid_rules_are_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
