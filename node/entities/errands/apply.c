@@ -113,21 +113,30 @@ static enum troupe_status status_of_effects(int rc)
 }
 
 /* Prepares the index set of a result. If `upgrade` or `start` failed because of an index, no call
- * could correct the state. So these leave a placeholder instead. */
-static enum troupe_status prepare_index(struct troupe_ctx *ctx, const struct worker_entity *a,
+ * could correct the state. So these keep the old rows, and mark them as stale. */
+static enum troupe_status prepare_index(struct troupe_ctx *ctx, struct worker_entity *a,
                                         const struct errand_result *r, char why[WORKER_WHY_BYTES])
 {
     bool changes = r->keep != TROUPE_UNCHANGED && r->state.len > 0;
     bool has_defaults = ctx->e->absent && a->state.len == 0 && r->index_rows.len > 0;
+    bool creates = ctx->e->absent && a->todo == 0 && start_effects__creates(r);
+    if (creates && !changes && a->has_failed_rows) {
+        snprintf(why, WORKER_WHY_BYTES,
+                 "an index fails for the state that the kind's `start` has set");
+        return TROUPE_INTERNAL;
+    }
     if (r->keep == TROUPE_DELETE || !(changes || has_defaults))
         return TROUPE_OK;
-    struct index_update *update = indexing__prepare_json(ctx, r->index_rows, OLD_ROWS_WRONG);
+    bool keeps_old = a->todo != 0 && r->index_rows.len > 0;
+    struct index_update *update =
+        indexing__prepare_json(ctx, r->index_rows, keeps_old ? OLD_ROWS_STALE : OLD_ROWS_WRONG);
     if (update == NULL)
         return TROUPE_RESOURCE_EXHAUSTED;
-    if (update->status != TROUPE_OK && a->todo == 0 && r->keep != TROUPE_UNCHANGED) {
+    if (update->status != TROUPE_OK && a->todo == 0 && (changes || creates)) {
         snprintf(why, WORKER_WHY_BYTES, "%s", update->why);
         return update->status;
     }
+    a->has_failed_rows |= changes && update->status != TROUPE_OK;
     ctx->index_update = update;
     return TROUPE_OK;
 }

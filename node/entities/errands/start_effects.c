@@ -53,7 +53,7 @@ static int release(struct troupe_ctx *ctx, struct worker_entity *a, char why[WOR
     return rc == TROUPE_EINVAL ? TROUPE_EMALFORMED : rc; /* the value is not the caller's */
 }
 
-static bool creates(const struct errand_result *r)
+bool start_effects__creates(const struct errand_result *r)
 {
     if (r->keep == TROUPE_UNCHANGED)
         return (errands__classes_of(r->effects) & EFFECT_SAVED) != 0;
@@ -66,6 +66,8 @@ int start_effects__run(struct troupe_ctx *ctx, struct worker_entity *a,
     INVARIANT(a->e->absent);
     if (start_effects__is_start(a) && !a->e->tabled)
         return hold(ctx, a, r->effects, why);
-    int rc = a->start_effects != NULL && a->todo == 0 && creates(r) ? release(ctx, a, why) : 0;
+    int rc = a->start_effects != NULL && a->todo == 0 && start_effects__creates(r)
+                 ? release(ctx, a, why)
+                 : 0;
     return rc != 0 || r->effects.len == 0 ? rc : errands__run_effects(ctx, a, r->effects, why);
 }

@@ -21,6 +21,8 @@ static inline bool start_effects__was_removed(const struct entity *e)
     return e->absent && !e->transient && !e->tabled && (e->purged || e->version > 0);
 }
 
+/* Returns whether the result may create an entity that does not exist. */
+bool start_effects__creates(const struct errand_result *r);
 /* Runs the effects of a result for an entity that does not exist. Holds some of those of `start`,
  * and runs the held ones before those of a result that creates the entity. Fails like
  * errands__run_effects. */

@@ -101,6 +101,8 @@ static int restart_state(const struct savepoint *s, struct troupe_ctx *ctx)
         rc = entity__run_start(ctx, saved, s->is_new);
     if (rc != 0)
         ctx->e->state = NULL;
+    else
+        indexing__started(ctx);
     ctx->m = m;
     return rc;
 }

@@ -119,7 +119,8 @@ struct runtime_request *backfill_take_replies(struct entities *es, struct runtim
 
 bool visits__can_skip(const struct entities *es, const struct entity *e)
 {
-    bool is_stored = entity__index(e) == NULL ? entity__is_clean(e) : !indexing__is_unsaved(e);
+    bool is_stored =
+        entity__index(e) == NULL || e->absent ? entity__is_clean(e) : !indexing__is_unsaved(e);
     return e->phase == ENTITY_ACTIVE && is_stored && visit__is_current(&es->kinds->all[e->kind], e);
 }
 

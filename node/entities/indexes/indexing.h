@@ -18,7 +18,7 @@ struct entity_index {
 /* What becomes of the old rows of an index for which the code has given none. */
 enum old_rows {
     OLD_ROWS_WRONG, /* the state has changed: a placeholder replaces them */
-    OLD_ROWS_STALE, /* the node has added generated keys to the state: they serve until a backfill
+    OLD_ROWS_STALE, /* no call has changed the state: they serve until a backfill
                      */
     OLD_ROWS_VALID, /* the state has not changed */
 };
@@ -95,6 +95,8 @@ static inline bool indexing__has_callbacks(const struct kind *k)
 
 /* Works like indexing__prepare, with the rows that the kind's callbacks give. */
 struct index_update *indexing__compute(struct troupe_ctx *ctx, enum old_rows old);
+/* Updates the set after `start`, which may change the state. The next save stores both. */
+void indexing__started(struct troupe_ctx *ctx);
 /* Runs a handler and prepares the set. If an index fails, undoes the handler and fails its call. */
 int indexing__run(struct troupe_ctx *ctx, int (*handler)(struct troupe_ctx *ctx, void *data),
                   void *data);
@@ -105,6 +107,8 @@ int indexing__run(struct troupe_ctx *ctx, int (*handler)(struct troupe_ctx *ctx,
 bool visit__can_compute(const struct kind *k, const struct registered_index *index);
 /* Returns whether a visit could not improve the entity's set. */
 bool visit__is_current(const struct kind *k, const struct entity *e);
+/* Returns whether a visit is the first message that waits. */
+bool visit__is_next(const struct entity *e);
 /* Computes the set, and replies when it is saved. The reply is empty, or says what has failed. */
 void visit__run(struct troupe_ctx *ctx);
 

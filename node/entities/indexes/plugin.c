@@ -70,6 +70,19 @@ struct index_update *indexing__compute(struct troupe_ctx *ctx, enum old_rows old
     return indexing__prepare(ctx, &b, old);
 }
 
+void indexing__started(struct troupe_ctx *ctx)
+{
+    struct entity *e = ctx->e;
+    if (!indexing__has_callbacks(ctx->kind) || indexing__set(e).len == 0 ||
+        ctx->kind->registered_n == 0 || ctx->es->kinds->registry->is_unread)
+        return;
+    const struct index_update *update = indexing__compute(ctx, OLD_ROWS_VALID);
+    if (update == NULL || troupe_bytes_equal(update->set, indexing__set(e)))
+        return;
+    indexing__restore(e, update->set);
+    indexing__distrust(e);
+}
+
 /* `before` is NULL in a transaction, which rolls a failed participant back by itself. */
 static int check_rows(struct troupe_ctx *ctx, int outcome, struct savepoint *before)
 {

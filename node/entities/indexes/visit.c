@@ -64,6 +64,19 @@ static int compute(struct troupe_ctx *ctx, const struct worker_entity *a,
                                                                   : TROUPE_DURABLE;
 }
 
+/* Returns whether the store may have this version with another set, as after a failover. */
+static bool needs_new_version(const struct entity *e)
+{
+    return !e->absent && !e->tabled && entity__index(e) != NULL &&
+           entity__index(e)->since > e->version;
+}
+
+bool visit__is_next(const struct entity *e)
+{
+    return !list_is_empty(&e->mailbox) &&
+           LIST_ENTRY(e->mailbox.next, struct message, link)->method == METHOD_INDEX;
+}
+
 void visit__run(struct troupe_ctx *ctx)
 {
     struct entity *e = ctx->e;
@@ -79,11 +92,16 @@ void visit__run(struct troupe_ctx *ctx)
         return;
     }
     int outcome = visit__is_current(ctx->kind, e) ? TROUPE_UNCHANGED : compute(ctx, a, result);
+    if (outcome == TROUPE_UNCHANGED && needs_new_version(e))
+        save__changed(ctx->es, e, true);
     if (outcome == TROUPE_UNCHANGED && !entity__is_clean(e))
         save__want_durable(ctx->es, e);
     if (outcome_is_valid(outcome) && e->stop_idle) {
         watchers__drop_first_list(ctx->es, e);
-        outcome |= list_is_empty(&e->mailbox) ? TROUPE_STOP : 0;
+        if (list_is_empty(&e->mailbox))
+            outcome |= TROUPE_STOP;
+        else /* the commit would stop the entity while a worker runs its next call */
+            entity__use(ctx->es, e);
     }
     handler__conclude(ctx, outcome);
 }

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "node/entities/copies/copies_impl.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/tables/tables_in.h"
 
 /* How many of the remembered crashes lie within the window. */
@@ -60,7 +61,8 @@ static bool note(struct entities *es, struct entity *e, const char *why, bool de
             restart ? "entity crashed; it starts again on its next call"
                     : "entity crashed too often; quarantined",
             "entity", entity__name(es, e), "why", why, NULL);
-    breaker__crashed(es, e, why);
+    if (!visit__is_next(e)) /* a backfill finds all damaged entities at once */
+        breaker__crashed(es, e, why);
     return restart;
 }
 

@@ -170,6 +170,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
             snprintf(ctx.crash, sizeof ctx.crash, "start rejected its saved state (%d)", rc);
     }
     if (rc == 0) {
+        indexing__started(&ctx);
         set_active(es, e, saved.len);
         if (e->extra != NULL)
             e->extra->damaged = false;
@@ -247,8 +248,10 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
                 indexing__load(es, e, sealed, false) == 0 &&
                 state_version__upgrade(&ctx, version, &saved) == 0 &&
                 entity__run_start(&ctx, saved, false) == 0;
-    if (good)
+    if (good) {
+        indexing__started(&ctx);
         show_view(&ctx);
+    }
     context__close(&ctx);
     if (!good) {
         e->state = NULL;

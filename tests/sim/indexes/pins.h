@@ -22,6 +22,7 @@ static int pin_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_
     *state = calloc(1, TEXT_BYTES);
     if (saved.len > 0)
         memcpy(*state, saved.data, saved.len);
+    *strchrnul(*state, '.') = '\0'; /* what follows a dot does not survive a start */
     return 0;
 }
 

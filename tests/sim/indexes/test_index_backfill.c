@@ -248,6 +248,34 @@ static void a_kind_gets_no_index_while_its_map_has_in(void **state)
     await_ready();
 }
 
+static void damaged_entities_do_not_open_the_circuit_breaker(void **state)
+{
+    deploy(0, PLAIN);
+    fill(40, "put", "broken");
+    deploy(0, INDEXED);
+    for (int i = 0; i < 50; i++) {
+        testcluster_run(&t, 200);
+        assert_int_equal(stats_of(0).kinds_held, 0);
+    }
+    assert_true(stats_of(0).crashes >= 40);
+}
+
+static void a_lost_build_saves_loaded_entities_again(void **state)
+{
+    deploy(0, PLAIN);
+    pin("1", "put", "a");
+    t.fault.op = STORE_INDEX_STATES;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.back_ns = 1000 * TESTCLUSTER_MS};
+    deploy(0, INDEXED);
+    pin("1", "get", "");
+    assert_true(store_memory_keep(t.store));
+    testcluster_run(&t, 90000); /* too long ago for the usual rewrite */
+    store_memory_fail_over(t.store);
+    await_ready();
+    assert_letters("a:1 ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -263,6 +291,8 @@ int main(void)
         STORY(an_index_is_rebuilt_if_a_failover_loses_its_drop),
         STORY(an_evicted_node_learns_of_new_indexes_before_it_serves),
         STORY(a_kind_gets_no_index_while_its_map_has_in),
+        STORY(damaged_entities_do_not_open_the_circuit_breaker),
+        STORY(a_lost_build_saves_loaded_entities_again),
     };
     return cmocka_run_group_tests(tests, define_pins, NULL);
 }

@@ -159,6 +159,15 @@ static void a_set_moves_with_its_entity(void **state)
     assert_letters("a:1 a:2 a:3 a:4 a:5 a:6 a:7 a:8 ");
 }
 
+static void a_change_by_start_is_saved_with_its_rows(void **state)
+{
+    begin(1);
+    pin("1", "put", "a.b");
+    deploy(0, INDEXED);
+    pin("1", "remind", "c");
+    assert_letters("a:1 ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -171,6 +180,7 @@ int main(void)
         STORY(an_import_replaces_the_rows),
         STORY(lost_rows_are_written_again_after_a_failover),
         STORY(a_set_moves_with_its_entity),
+        STORY(a_change_by_start_is_saved_with_its_rows),
     };
     return cmocka_run_group_tests(tests, define_pins, NULL);
 }

@@ -112,6 +112,29 @@ static void a_batch_has_the_rows_of_its_last_state(void **state)
     assert_shops("z:a ");
 }
 
+static void a_call_behind_a_visit_runs_once(void **state)
+{
+    cause("['stop']");
+    t.load_ns = 500 * TESTCLUSTER_MS;
+    reload(HELLO("'handles':['start'],"));
+    struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
+    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
+    finish(next_invocation(), "['read',null,null,[]],['durable',7,{'n':1},[]," ROWS("y") "]");
+    assert_int_equal(manual.cancels_n, 0);
+    expect(p, TROUPE_OK, "7");
+}
+
+static void rows_that_fail_after_start_stop_no_queries(void **state)
+{
+    reload(HELLO("'handles':['start'],"));
+    pay("['volatile',null,{'n':0},[],['threw']],['durable',7,null,[['publish',null,1]]]",
+        TROUPE_INTERNAL, "`start`");
+    pay("['durable',7,{'n':1},[['stop']]," ROWS("x") "]", TROUPE_OK, "7");
+    assert_shops("x:a ");
+    pay("['volatile',null,{'n':2},[],['threw']],['read',7,null,[]]", TROUPE_OK, "7");
+    assert_shops("stale x:a ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -121,6 +144,8 @@ int main(void)
         TEST(a_refused_result_changes_no_rows),
         TEST(an_entity_without_a_state_has_the_rows_of_its_defaults),
         TEST(a_batch_has_the_rows_of_its_last_state),
+        TEST(a_call_behind_a_visit_runs_once),
+        TEST(rows_that_fail_after_start_stop_no_queries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
