@@ -9,6 +9,7 @@ import contextlib
 import hashlib
 import json
 import os
+import sqlite3
 import subprocess
 import sys
 import tempfile
@@ -16,7 +17,6 @@ from pathlib import Path
 
 from children import DEADLINE_S, wait
 from node_launcher import Node
-from postgres_launcher import Postgres
 
 NEW = Path(sys.argv[1]).absolute() / "bin"
 OLD = next(Path(sys.argv[2]).absolute().glob("build/*/bin"), None)
@@ -50,8 +50,8 @@ class Doc(Entity{ACCESS}):
 """
 
 
-def start(database: Postgres, programs: Path, name: str, app: str) -> Node:
-    options = (f"--store={database.url()}", "--partitions=256", "--acl=acl", f"--worker={sys.executable} -m troupe {app}")
+def start(programs: Path, name: str, app: str) -> Node:
+    options = ("--store=sqlite:store.db", "--partitions=256", "--acl=acl", f"--worker={sys.executable} -m troupe {app}")
     return Node(programs / "troupe-node", *options, name=name)
 
 
@@ -70,8 +70,9 @@ def partitions(node: str) -> dict[str, tuple[int, int]]:
     return {each["name"]: (each.get("owned", 0), each.get("proposed", 0)) for each in members}
 
 
-def is_recorded(database: Postgres) -> bool:
-    return "$access.doc" in database.sql("SELECT * FROM troupe.cluster_meta")
+def is_recorded() -> bool:
+    with contextlib.closing(sqlite3.connect("store.db", DEADLINE_S)) as store:
+        return "$access.doc" in str(store.execute("SELECT * FROM cluster_meta").fetchall())
 
 
 def the_owner_decides(old: str, new: str, doc: str) -> None:
@@ -93,38 +94,38 @@ def the_owner_decides(old: str, new: str, doc: str) -> None:
     assert "classified" not in Path("bob.out").read_text()
 
 
-def check(database: Postgres, old_programs: Path) -> None:
+def check(old_programs: Path) -> None:
     with contextlib.ExitStack() as stack:
-        with start(database, old_programs, "old", "unprotected.py").serving() as old:
-            new = stack.enter_context(start(database, NEW, "new", "protected.py")).wait_ready()
+        with start(old_programs, "old", "unprotected.py").serving() as old:
+            new = stack.enter_context(start(NEW, "new", "protected.py")).wait_ready()
             wait("both own their share", lambda: [has == due > 0 for has, due in partitions(new).values()] == [True] * 2)
             docs = (f"doc/{n}" for n in range(100))
             doc = next(doc for doc in docs if "PERMISSION_DENIED" in troupe(new, "bob", "call", doc, "edit"))
             the_owner_decides(old, new, doc)
-        wait("the policy is recorded", lambda: is_recorded(database))
-        with start(database, old_programs, "late", "unprotected.py").serving() as old:
+        wait("the policy is recorded", is_recorded)
+        with start(old_programs, "late", "unprotected.py").serving() as old:
             wait("the old node stands aside", lambda: "$access.doc" in troupe(old, "root", "status"))
             the_owner_decides(old, new, doc)
             assert partitions(new)["late"] == (0, 0)
             assert "export from node new" in troupe(old, "root", "export", "--all", "all")
             subprocess.run(command(new, "root", "export", "--all", "all"), timeout=DEADLINE_S, check=True)
-    with start(database, old_programs, "refusing", "protected.py") as node:
+    with start(old_programs, "refusing", "protected.py") as node:
         node.release()
         wait("the worker is refused", lambda: "the policy of Doc needs the node feature" in node.read_log())
         assert not node.ready.exists()
 
 
-def downgrade(database: Postgres, old_programs: Path) -> None:
-    with start(database, NEW, "new", "protected.py").serving() as new:
-        wait("the policy is recorded", lambda: is_recorded(database))
+def downgrade(old_programs: Path) -> None:
+    with start(NEW, "new", "protected.py").serving() as new:
+        wait("the policy is recorded", is_recorded)
         troupe(new, "ann", "call", "doc/kept", "edit")
         troupe(new, "root", "call", "doc/kept", "notify")
         wait("a row has only a receipt", lambda: "NOT_FOUND" in troupe(new, "root", "outbox", "doc/kept"))
-    with start(database, NEW, "new", "unprotected.py").serving() as new:
+    with start(NEW, "new", "unprotected.py").serving() as new:
         assert "with --free-id" in troupe(new, "root", "purge", "doc/kept", "--yes")
         for entry in "$access.doc", "$keys.doc":
             subprocess.run(command(new, "root", "kinds", "forget", entry, "--yes"), timeout=DEADLINE_S, check=True)
-    with start(database, old_programs, "old", "unprotected.py").serving() as old:
+    with start(old_programs, "old", "unprotected.py").serving() as old:
         assert "classified" in troupe(old, "bob", "get", "doc/kept")
         assert "NOT_FOUND" in troupe(old, "bob", "get", "doc/never")
         assert "classified" in troupe(old, "bob", "call", "doc/never", "edit")
@@ -138,7 +139,7 @@ def main() -> None:
         print("skipped: run tools/dev/old-release first")
         sys.exit(77)
     os.environ["PYTHONPATH"] = str(SDK)
-    with tempfile.TemporaryDirectory() as work, Postgres(work) as database:
+    with tempfile.TemporaryDirectory() as work:
         os.chdir(work)
         Path("protected.py").write_text(APP)
         Path("unprotected.py").write_text(APP.replace(ACCESS, ""))
@@ -148,8 +149,8 @@ def main() -> None:
             Path(user).write_text(user * 16)
             rules += f"token {hashlib.sha256(user.encode() * 16).hexdigest()} {user}\n"
         Path("acl").write_text(rules)
-        downgrade(database, OLD)  # first, because `check` leaves the row of a killed node, which blocks `forget`
-        check(database, OLD)
+        downgrade(OLD)  # first, because `check` leaves the row of a killed node, which blocks `forget`
+        check(OLD)
 
 
 main()
