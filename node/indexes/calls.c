@@ -82,7 +82,8 @@ static bool authorize(struct query_call *c, const struct query_target *t,
 
 /* Returns the range if the call can be read now. It is valid until the next use of the scratch
  * arena. */
-static const struct query_range *prepare(struct query_call *c, struct query_problem *problem)
+static const struct query_range *prepare(struct query_call *c, bool explains,
+                                         struct query_problem *problem)
 {
     struct indexes *ix = c->ix;
     const struct query_target t = target_find(ix, &c->query);
@@ -90,7 +91,7 @@ static const struct query_range *prepare(struct query_call *c, struct query_prob
         return NULL;
     arena_rewind(&ix->scratch);
     const struct query_range *range = range__make(ix, &t, &ix->scratch, problem);
-    return range != NULL && target__is_ready(ix, &t, problem) ? range : NULL;
+    return range != NULL && target__is_ready(ix, &t, explains, problem) ? range : NULL;
 }
 
 static void refuse(struct query_call *c, const struct query_problem *problem)
@@ -111,7 +112,7 @@ static void refuse(struct query_call *c, const struct query_problem *problem)
 static void attempt(struct query_call *c, struct read_batch *b)
 {
     struct query_problem problem;
-    const struct query_range *range = prepare(c, &problem);
+    const struct query_range *range = prepare(c, false, &problem);
     if (range != NULL && (c->reading = batch__add(b, range, c)) != NULL)
         treap_remove(&c->ix->queue->due, &c->due);
     else if (range != NULL || problem.status == TROUPE_UNAVAILABLE)
@@ -144,7 +145,7 @@ void indexes_query(struct indexes *ix, struct message *m)
     ix->in_use = true;
     m->waiter = &waiter;
     m->kept_in = c;
-    if (prepare(c, &problem) != NULL || problem.status == TROUPE_UNAVAILABLE)
+    if (prepare(c, false, &problem) != NULL || problem.status == TROUPE_UNAVAILABLE)
         schedule(c, 0);
     else
         refuse(c, &problem);
@@ -154,7 +155,7 @@ void indexes_expire(struct indexes *ix, struct message *m)
 {
     struct query_call *c = m->kept_in;
     struct query_problem problem;
-    bool is_readable = prepare(c, &problem) != NULL;
+    bool is_readable = prepare(c, true, &problem) != NULL;
     if (is_readable && c->was_incomplete)
         problem__incomplete(&problem, &c->query);
     else if (is_readable)

@@ -38,8 +38,8 @@ bool problem__store(struct query_problem *problem, const struct indexes *ix, con
 /* Checks that the index exists, and that `eq` suits it. */
 bool target__exists(const struct indexes *ix, const struct query_target *t,
                     struct query_problem *problem);
-/* Checks that the cluster maintains the index. */
-bool target__is_ready(const struct indexes *ix, const struct query_target *t,
+/* Checks that the cluster maintains the index. `explains` adds the cause, which is slow to find. */
+bool target__is_ready(const struct indexes *ix, const struct query_target *t, bool explains,
                       struct query_problem *problem);
 /* Returns whether this node's revision of the index is not the registered one. */
 bool target__is_stale(const struct indexes *ix, const struct query_target *t);

@@ -92,7 +92,7 @@ bool target__exists(const struct indexes *ix, const struct query_target *t,
                         t->index->by);
 }
 
-bool target__is_ready(const struct indexes *ix, const struct query_target *t,
+bool target__is_ready(const struct indexes *ix, const struct query_target *t, bool explains,
                       struct query_problem *problem)
 {
     const struct registered_index *entry = registry_find(ix->kinds, t->number);
@@ -109,7 +109,7 @@ bool target__is_ready(const struct indexes *ix, const struct query_target *t,
     return problem__set(problem, TROUPE_UNAVAILABLE,
                         "index %s of %s is not ready (%s): see `troupe indexes`", t->index->name,
                         t->kind->def->name,
-                        registry_obstacle(ix->kinds, t->kind, t->index, why)
+                        explains && registry_obstacle(ix->kinds, t->kind, t->index, why)
                             ? why
                             : "the cluster has not registered it yet");
 }

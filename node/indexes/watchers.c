@@ -27,12 +27,12 @@ static bool attach(struct indexes *ix, struct live_watcher *w, struct query_prob
     const struct query_target t = target_find(ix, &w->query);
     const struct query_range *range = w->use == NULL ? NULL : w->use->query->range;
     if (range != NULL && range->number == t.number && range->stale == target__is_stale(ix, &t))
-        return target__is_ready(ix, &t, problem);
+        return target__is_ready(ix, &t, !w->is_waiting, problem);
     watcher_detach(ix, w);
     arena_rewind(&ix->scratch);
     if (!target__exists(ix, &t, problem) ||
         (range = range__make(ix, &t, &ix->scratch, problem)) == NULL ||
-        !target__is_ready(ix, &t, problem) ||
+        !target__is_ready(ix, &t, !w->is_waiting, problem) ||
         (w->use = shares__take(ix, w->request, range, problem)) == NULL)
         return false;
     list_push(&w->use->query->watchers, &w->link);

@@ -14,6 +14,7 @@ struct live_watcher {
     struct query query;
     const struct runtime_request *request;
     uint64_t digest; /* of the page that the client has, or 0 */
+    bool is_waiting; /* the client knows that there is no current page */
     void (*wake)(struct live_watcher *w);
 
     struct live_use *use; /* NULL: not attached to a live query */

@@ -4,7 +4,7 @@
 
 #include "node/kinds/kinds.h"
 
-/* Returns the name of such an active node, or NULL. */
+/* Returns the name of such an active node, or NULL. Both names must be valid. */
 const char *declarers_find(const struct kinds *kinds, struct troupe_bytes kind,
                            struct troupe_bytes index);
 

@@ -24,6 +24,7 @@ bool queries__begin(struct watch *w, const Troupe__Rpc__Watch *request)
     if (!token__parse(request->token, &w->since))
         q->invalid = "invalid token. Send the token from the topic's last update, or omit it";
     q->live.digest = w->since.seq == 0 ? w->since.epoch : 0;
+    q->live.is_waiting = position_equal(w->since, WAITING);
     w->poll->is_periodic = true;
     return true;
 }
@@ -60,7 +61,7 @@ static bool tell_problem(const struct watch *w, enum troupe_status status, const
     }
     if (w->query->live.use == NULL) /* nothing else wakes the poll, so the next tick does */
         w->poll->looked_ns = 0;
-    if (position_equal(w->since, WAITING))
+    if (w->query->live.is_waiting)
         return false;
     if (r->from_end_user) /* the reason can name machines */
         text = "the query is temporarily unavailable";

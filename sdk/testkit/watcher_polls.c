@@ -1,4 +1,6 @@
 /* Polls the topic of each watching user as a client does. Keeps pages, and discards events. */
+#include "node/runtime/runtime_impl.h"
+#include "node/topics/topics_impl.h"
 #include "proto/pack.h"
 #include "sdk/testkit/cluster/impl.h"
 #include "sdk/testkit/world_impl.h"
@@ -9,6 +11,16 @@ enum {
     RETRY_MS = 100,
     LINGER_MS = 30000, /* for the node to forget a watcher */
 };
+
+/* Cancels the timers of a waiting poll, so that time can leap over days. */
+static void hold_indefinitely(struct runtime *rt, const struct runtime_request *request)
+{
+    if (request->calls->waiter == NULL)
+        return;
+    struct poll *poll = request->calls->kept_in;
+    wheel_cancel(&rt->fx.wheel, &poll->timer);
+    wheel_cancel(&rt->fx.wheel, &request->deadline->timer);
+}
 
 static void begin_poll(struct world *w, struct watcher *u)
 {
@@ -30,8 +42,10 @@ static void begin_poll(struct world *w, struct watcher *u)
                             .method = troupe_bytes_of("poll"),
                             .payload = pack_message(&arena, &request.base)};
     t->caller = &u->user;
-    u->poll = testcluster_begin(t, u->node, &call, 1, u->is_query ? RPC_TIMEOUT_MS_MAX : POLL_MS);
+    u->poll = testcluster_begin(t, u->node, &call, 1, POLL_MS);
     u->poll->request.caller_left = &u->left;
+    if (u->is_query)
+        hold_indefinitely(t->nodes[u->node].rt, &u->poll->request);
     t->caller = NULL;
     arena_close(&arena);
 }

@@ -18,6 +18,7 @@ from installed_tree import fail, run  # noqa: E402
 
 KINDS = "gigbook.so,counter.so,chat.so,tables.so,nickname.so,limiter.so"
 SKIPPED = 77
+WORKER = "%s -m troupe %s/tests/integration/indexes/query_app.py" % (sys.executable, SOURCE)
 
 
 def skip(why):
@@ -39,7 +40,9 @@ def main():
         skip("Node.js or npm is missing")
     folder, address = validator(), free_address()
     with tempfile.TemporaryDirectory() as work:
-        with Node(BUILD + "/bin/troupe-node", "--kinds", KINDS, "--http-listen", address, folder=work).serving():
+        options = ("--kinds", KINDS, "--worker", WORKER, "--http-listen", address)
+        env = dict(os.environ, PYTHONPATH=SOURCE + "/sdk/python/src")
+        with Node(BUILD + "/bin/troupe-node", *options, folder=work, env=env).serving():
             with urllib.request.urlopen("http://%s/v1/openapi.json" % address) as answer:
                 document = answer.read()
         path = os.path.join(work, "openapi.json")
@@ -47,6 +50,8 @@ def main():
             file.write(document)
         if b'"/v1/call/venue/{id}/book"' not in document:
             fail("the document lacks the methods of venue")
+        if b'"/v1/query/concert/by_city"' not in document:
+            fail("the document lacks the indexes of concert")
         print(run("node", os.path.join(folder, "validate.mjs"), path), end="")
 
 

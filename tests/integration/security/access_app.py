@@ -2,7 +2,7 @@
 
 import asyncio
 
-from troupe import Caller, Entity, Policy, Task, durable, read, task, transaction
+from troupe import Caller, Entity, Index, Policy, RolesOf, Task, durable, read, task, transaction
 
 
 @task
@@ -32,9 +32,12 @@ class Plain(Entity):
 
 
 CALLS = {"show": "member", "edit": "member", "sign": "member", "greet": "@anybody"}
+QUERIES = {"by_org": RolesOf(Org, "member")}
+INDEXES = {"by_org": Index(by="org", fields=["text"]), "all": Index(fields=["text"])}
+POLICY = Policy(parent=(Org, "org"), calls=CALLS, view="member", output="member", queries=QUERIES)
 
 
-class Doc(Entity, access=Policy(parent=(Org, "org"), calls=CALLS, view="member", output="member")):
+class Doc(Entity, access=POLICY, indexes=INDEXES):
     org: str = ""
     text: str = ""
     edits: int = 0

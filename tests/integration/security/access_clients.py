@@ -10,6 +10,7 @@ import socket
 import struct
 from dataclasses import dataclass
 from typing import NamedTuple
+from urllib.parse import quote
 
 from children import DEADLINE_S
 from troupe.client import rpc
@@ -36,7 +37,7 @@ def connect(address: str) -> socket.socket:
 
 
 def encode_call(entity: str, method: str, request: object) -> bytes:
-    kind, name = entity.encode().split(b"/")
+    kind, name = entity.encode().split(b"/", 1)
     head = rpc.call_head(kind, name, method.encode())
     if isinstance(request, bytes):
         return rpc.call_body(head, request, json=False)
@@ -44,7 +45,7 @@ def encode_call(entity: str, method: str, request: object) -> bytes:
 
 
 def json_call(entity: str, method: str) -> dict[str, object]:
-    kind, name = entity.split("/")
+    kind, name = entity.split("/", 1)
     return {"kind": kind, "id": name, "method": method}
 
 
@@ -105,13 +106,14 @@ class Http:
                 return Answer("OK" if response.status < 400 else json.loads(text)["title"], f"{response.headers}{text}")
 
     def call(self, entity: str, method: str, request: object = None, key: str = "") -> Answer:
-        return self.fetch(f"/v1/call/{entity}/{method}?timeout_ms={TIMEOUT_MS}", request or {}, key)
+        path = "/".join(part.replace("/", "%2F") for part in entity.split("/", 1))
+        return self.fetch(f"/v1/call/{path}/{method}?timeout_ms={TIMEOUT_MS}", request or {}, key)
 
     def transact(self, entity: str, method: str, key: str = "") -> Answer:
         return self.fetch(f"/v1/transaction?timeout_ms={TIMEOUT_MS}", {"calls": [json_call(entity, method)]}, key)
 
     def watch(self, topic: str, views: bool = False) -> Answer:
-        return self.fetch(f"/v1/watch?topic={topic}" + "&views=1" * views)
+        return self.fetch(f"/v1/watch?topic={quote(topic)}" + "&views=1" * views)
 
 
 @dataclass

@@ -55,7 +55,7 @@ def common_rows(c: Client, doc: str, uuid: str) -> Iterator[Row]:
         yield Row(method, Open.MEMBERS, partial(c.call, doc, method))
     for method in "$get", "$plans", "$import", "$purge", "$keeper", "$entries":
         yield Row(method, Open.NOBODY, partial(c.call, doc, method))
-    for method in "$later", "$task", "$roles":
+    for method in "$later", "$task", "$roles", "$index":
         yield Row(method, Open.INVALID, partial(c.call, doc, method))
     yield Row("unlisted method", Open.NOBODY, partial(c.call, doc, "create", {"org": "other", "text": ""}))
     yield Row("copied view", Open.MEMBERS, partial(c.call, doc, "$view", {"max_age_ms": 60000}))
@@ -106,6 +106,18 @@ def socket_rows(c: WebSocket, doc: str) -> Iterator[Row]:
     yield Row("watch, unwatch, of_topics", Open.MEMBERS, partial(c.say, both))
 
 
+def query_rows(c: Client) -> Iterator[Row]:
+    yield Row("$query", Open.MEMBERS, partial(c.call, "doc/by_org/acme", "$query"))
+    yield Row("live query", Open.MEMBERS, partial(c.watch, "$query/doc/by_org?eq=acme"))
+    yield Row("unlisted index", Open.NOBODY, partial(c.call, "doc/all", "$query"))
+    yield Row("unlisted live index", Open.NOBODY, partial(c.watch, "$query/doc/all"))
+    yield Row("second group", Open.INVALID, partial(c.call, "doc/by_org/other", "$query", {"eq": "acme"}))
+    yield Row("second live group", Open.INVALID, partial(c.watch, "$query/doc/by_org?eq=other&eq=acme"))
+    yield Row("$query in a transaction", Open.INVALID, partial(c.transact, "doc/by_org/acme", "$query"))
+    if isinstance(c, Http):
+        yield Row("/v1/query", Open.MEMBERS, partial(c.fetch, "/v1/query/doc/by_org?eq=acme"))
+
+
 def node_rows(c: Client, doc: str) -> Iterator[Row]:
     """Yield a row for each method of $node. test_auth checks that the gateway lists them all."""
     entity = {"kind": "doc", "id": base64.b64encode(doc.removeprefix("doc/").encode()).decode()}
@@ -128,3 +140,4 @@ def rows(c: Client, doc: str, uuid: str, at_owner: bool) -> Iterator[Row]:
         yield from socket_rows(c, doc)
     if at_owner:
         yield from node_rows(c, doc)
+        yield from query_rows(c)

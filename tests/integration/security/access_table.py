@@ -42,6 +42,7 @@ PERMISSIVE = f"""bind app @anybody
 allow app * *
 allow app * $get
 allow app * $plans
+allow app * $query
 allow app * $transaction
 allow app $topic * poll
 allow app $topic * publish
@@ -128,6 +129,7 @@ def populate(cluster: Cluster) -> None:
     for doc in cluster.docs.values():
         cluster.operate(doc, "create", org="acme", text=SECRET)
     wait("the tasks have output", lambda: all(reveals(cluster.operator.call(d, "$output")) for d in cluster.docs.values()))
+    wait("the index is built", lambda: reveals(cluster.operator.call("doc/by_org/acme", "$query")))
     wait("the policy is enforced", lambda: all(
         reveals(cluster.client(transport, "removed").call(doc, "$view", {"max_age_ms": 60000}))
         for transport, doc in itertools.product(cluster.transports, cluster.docs.values())

@@ -17,7 +17,7 @@ static void a_live_query_outlasts_restarts_and_days(void **state)
     assert_string_equal(world_live_page(w, live), EMPTY);
     put(w, "show/a", "x&y 1");
     assert_string_equal(world_query(w, "show/by_city/x&y", NULL), ONLY_A);
-    world_advance(w, UINT64_C(7) * 86400000);
+    world_advance(w, UINT64_C(365) * 86400000);
     assert_string_equal(world_live_page(w, live), ONLY_A);
     world_crash(w, NULL);
     world_handoff(w);

@@ -1,0 +1,5 @@
+troupe_script_test(query_ports SCRIPT query_ports.py ${CMAKE_BINARY_DIR})
+troupe_script_test(live_postgres SCRIPT live_postgres.py ${CMAKE_BINARY_DIR})
+troupe_script_test(live_failover SCRIPT live_failover.py ${CMAKE_BINARY_DIR})
+set_tests_properties(live_postgres live_failover PROPERTIES SKIP_RETURN_CODE 77)
+troupe_test_options(live_failover GROUP failover)
