@@ -16,7 +16,14 @@ const sdk = path.resolve(process.env.TROUPE_BUILD ?? "build/release", "share/tro
 const PATIENCE_MS = 120000;
 
 const kind = `
-  import { Entity } from "troupe";
+  import { Entity, index } from "troupe";
+  export class Item extends Entity {
+    static calls = { put: "durable" };
+    static byShelf = index(this, { by: "shelf", order: "at" });
+    shelf = "";
+    at = 0;
+    put(shelf) { this.shelf = shelf; }
+  }
   export class Tally extends Entity {
     static calls = { add: "durable", erase: "durable", readers: "read" };
     total = 0;
@@ -27,7 +34,7 @@ const kind = `
   }`;
 const common = `
   import { Client } from "troupe/browser";
-  import { app, renders } from "./react_page.mjs";
+  import { app, list, renders } from "./react_page.mjs";
   const connect = (user) => new Client("", { token: user.repeat(15), timeout: ${PATIENCE_MS} });
   const clients = { ann: connect("ann"), bob: connect("bob"), shared: connect("ann") };
   const initialView = () => ({ id: "a", total: 99 });
@@ -52,7 +59,7 @@ const browser = `${common}
     flushSync(() => root.render(app({ user: "ann", client: clients.ann, id, initialView: { id: "", total: 0 } })));
     return document.querySelector("p").textContent;
   };
-  Object.assign(window, { clients, renders, root, show, showBlank, signIn });`;
+  Object.assign(window, { clients, list, renders, root, show, showBlank, signIn });`;
 
 let node, page, html;
 const streams = new Set();
@@ -134,6 +141,30 @@ test("no_render_has_the_data_of_the_user_before_a_token_change", async () => {
 
 test("a_blank_initial_view_is_shown_for_every_id", async () => {
   for (const id of ["d", "e"]) assert.equal(await page.evaluate((id) => window.showBlank(id), id), "read connecting 0");
+  await show("ann", "a");
+  await expect("live 11");
+});
+
+test("a_list_is_live_and_never_has_the_rows_of_another_query", async () => {
+  const put = (id, shelf) => page.evaluate(([id, shelf]) => window.clients.ann.get("item", id).put(shelf), [id, shelf]);
+  const list = (eq, from = 0) => page.evaluate((props) => window.root.render(window.list({ ...props, client: window.clients.ann })), { eq, from });
+  const button = (name) => page.getByRole("button", { name, exact: true });
+  for (const id of "abc") await put(id, "top");
+  await page.evaluate(() => window.clients.ann.query("item", "byShelf", { eq: "top" })); // waits until the index is built
+  await list("top");
+  await button("top live ab").click();
+  await button("top live abc").waitFor();
+  await list("top");
+  await put("a", "low");
+  await button("top live bc").waitFor();
+  for (const [text, ...props] of [["low live a", "low"], ["undefined idle"], ["low failed INVALID_ARGUMENT", "low", NaN]]) {
+    await list(...props);
+    await button(text).waitFor();
+  }
+  const texts = await page.evaluate(() => window.renders.filter((text, i, all) => typeof text === "string" && text !== all[i - 1]));
+  assert.deepEqual(texts, [
+    "top connecting", "top live ab", "top live abc", "top live bc", "low connecting", "low live a", "undefined idle", "low failed INVALID_ARGUMENT",
+  ]);
   await show("ann", "a");
   await expect("live 11");
 });

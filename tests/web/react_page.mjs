@@ -1,6 +1,6 @@
 // The component of react.mjs, for the server and the browser. It records every render.
 import { createElement, StrictMode } from "react";
-import { useEntity, useLog } from "troupe/react";
+import { useEntity, useLog, useQuery } from "troupe/react";
 
 export const renders = [];
 
@@ -15,6 +15,15 @@ function Readers({ user, client, id }) {
   renders.push({ user, id, reader: entries[0]?.value });
   return createElement("output", null, entries[0]?.value);
 }
+
+function Items({ client, eq, from }) {
+  const { rows, status, error, hasMore, loadMore } = useQuery(client, "item", "byShelf", { eq, from: [new Date(from)], limit: 2 });
+  const text = `${eq} ${status} ${error?.status ?? rows.map(({ id }) => id).join("")}`.trim();
+  renders.push(text);
+  return createElement("button", { disabled: !hasMore, onClick: loadMore }, text);
+}
+
+export const list = (props) => createElement(StrictMode, null, createElement(Items, props));
 
 export function app(props) {
   const reduce = (view, { by }) => ({ ...view, total: view.total + by });

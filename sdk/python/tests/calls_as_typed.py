@@ -16,6 +16,7 @@ from troupe import (
     Client,
     Entity,
     Outcome,
+    Page,
     Refused,
     Task,
     durable,
@@ -162,3 +163,12 @@ class OtherOldRefusal(Refused):
 
 def fields_of(error: Refused) -> list[Any]:
     return [error.code, error.data, error.application_message, error.reason, error.error_id]
+
+
+async def queries(troupe: Client, aio: AsyncClient, t: Task) -> None:
+    assert_type(troupe.query(Venue, "by_city", eq="rome", from_=[1, "a"], limit=5), Page)
+    assert_type(await t.query("venue", "all", timeout=1), Page)
+    troupe.query(Venue, "all", limit="5")  # type: ignore[arg-type]
+    troupe.watch_query(Venue, "all", cursor="a")  # type: ignore[call-arg]
+    async for page in aio.watch_query(Venue, "all"):
+        assert_type(page.rows[0].id, str)

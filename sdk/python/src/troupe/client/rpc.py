@@ -384,7 +384,7 @@ class TopicNews(NamedTuple):
     view_json: str
     view: bytes
     fault: Result | None = None
-    """The error of an entity that keeps failing to start."""
+    """The error of an entity that keeps failing to start, or of a live query."""
     view_token: str = ""
     view_changed: bool = False
 
@@ -405,10 +405,14 @@ def _read_news(message: bytes) -> TopicNews:
             numbers[field] = value
         else:
             parts[field] = value
-    fault = None
+    fault, is_query = None, parts.get(1, b"").startswith(b"$query/")
     if numbers.get(9):
-        cause = Cause("FAULT", "MAY_HAVE_RUN")
+        cause = Cause() if is_query else Cause("FAULT", "MAY_HAVE_RUN")
         fault = Result(numbers[9], message=_text(parts.get(10, b"")), cause=cause)
+    elif is_query and numbers.get(4) and not numbers.get(6) and not parts.get(13):
+        # Only an older node begins without a page and without a reason for waiting.
+        text = "this node has no live queries; upgrade it to Troupe 0.5 or later"
+        fault = Result(Status.UNIMPLEMENTED, message=text)
     return TopicNews(
         topic=_text(parts.get(1, b"")),
         token=_text(parts.get(2, b"")),
