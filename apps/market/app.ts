@@ -9,8 +9,9 @@ import { User } from "./kinds/user.ts";
 export { Gig, Ledger, Order, Org, Site, User };
 export { mailDigest } from "./kinds/mail.ts";
 export { createPayment, refundPayment } from "./kinds/payments.ts";
+export { forgetOrders } from "./kinds/user.ts";
 
-/** The pages import this type to get typed calls and views. */
+/** The pages import this type to get typed calls, views and queries. */
 export type Kinds = {
   gig: typeof Gig;
   ledger: typeof Ledger;

@@ -109,7 +109,8 @@ export class Crowd {
       return login.token;
     };
     const call = (entity, method, body = {}) => request(`${this.url}/v1/call/${entity}/${method}`, { body, token });
-    return { name, token, call };
+    const tickets = (after) => request(`${this.url}/v1/query/order/mine?${new URLSearchParams({ eq: name, ...(after && { after }) })}`, { token });
+    return { name, token, call, tickets };
   }
 
   async #logIn(name) {
@@ -145,7 +146,7 @@ export class Crowd {
     for (const deadline = Date.now() + CALL_MS; Date.now() < deadline; await sleep(200)) {
       const [early] = isEarly ? await this.#payments(order) : [];
       if (early) return early.id;
-      const { payUrl, status } = await buyer.call(`user/${buyer.name}`, "ticket", { order });
+      const { payUrl, status } = await buyer.call(`order/${order}`, "details");
       if (payUrl) return new URL(payUrl).searchParams.get("id");
       if (status !== "held") return undefined;
     }
@@ -281,9 +282,9 @@ export class Crowd {
 
   async #ticketsOf(buyer) {
     const tickets = [];
-    for (let page, before; (page = await buyer.call(`user/${buyer.name}`, "history", { before })).length > 0; ) {
-      tickets.push(...page.map(({ value }) => ({ ...value, user: buyer.name })));
-      before = page[0].key;
+    for (let page; page?.next !== null; ) {
+      page = await buyer.tickets(page?.next);
+      tickets.push(...page.rows.map(({ id, value }) => ({ ...value.summary, order: id, user: buyer.name })));
     }
     return tickets;
   }

@@ -40,7 +40,7 @@ test("an_organiser_announces_gigs", async () => {
   await picture(olga, "market-orgs");
   await createOrg(olga, "Blue Cellar");
   await announce(olga, "Midnight Jazz Quartet", { seats: "75" });
-  await announce(olga, "Ada & the <Engines>", { day: "06-02", price: "18" });
+  await announce(olga, "Ada & the <Engines>", { city: "Lisbon", day: "06-02", price: "18" });
   await announce(olga, "A".repeat(80), { day: "07-21", price: "10000", seats: "1000" });
 }, slow);
 

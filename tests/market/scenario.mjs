@@ -118,19 +118,21 @@ test("strangers_reach_nothing_private", async () => {
   crowd = await Crowd.gather(variables, { buyers: BUYERS });
   const order = new URL(page.url()).pathname.split("/").at(-1);
   const bob = crowd.person("bob");
-  assert.deepEqual(await bob.call("user/bob", "history"), []);
+  assert.deepEqual((await bob.tickets()).rows, []);
   const gig = crowd.gigs[0].id;
   const entities = ["user/olga-petrova", `order/${order}`, crowd.org, crowd.ledger];
+  const queries = ["order/mine?eq=olga-petrova", `order/sales?eq=${crowd.run}`];
   const reads = [
     ...entities.flatMap((entity) => [`view/${entity}`, `state/${entity}`]),
     `state/gig/${gig}`, "cluster/members",
+    ...queries.map((query) => `query/${query}`),
   ];
   const calls = [
     [`call/gig/${gig}/$entries`, {}],
     [`call/${crowd.org}/invite`, {}],
     [`call/gig/${gig}/order_of`, { seat: 1 }],
     [`call/${crowd.ledger}/page`, {}],
-    ["call/user/olga-petrova/history", {}],
+    [`call/order/${order}/details`, {}],
     ["call/user/olga-petrova/close", {}],
     ["call/user/bob/joined", { org: "any", name: "Any" }],
     [`call/order/${order}/cancel`, {}],
@@ -157,13 +159,43 @@ test("strangers_reach_nothing_private", async () => {
   }
   const unauthenticated = { status: "UNAUTHENTICATED" };
   await assert.rejects(request(`${deployment.url}/v1/call/gig/${gig}/checkout`, { body: { seat: 1 } }), unauthenticated);
-  await assert.rejects(request(`${deployment.url}/v1/call/user/bob/history`, { body: {}, token: () => "dev:bob" }), unauthenticated);
+  await assert.rejects(request(`${deployment.url}/v1/call/user/bob/stop_digest`, { body: {}, token: () => "dev:bob" }), unauthenticated);
+});
+
+// One browser changes the data, and the other only watches. Their requests go to different nodes.
+test("three_lists_are_live_in_two_browsers", async () => {
+  const seller = await visit("/orgs", "Sam");
+  await createOrg(seller, "Dock Hall");
+  const fan = await visit("/account", "Fay");
+  await see(fan, "You are logged in");
+  await follow(fan, "Gigs");
+  await follow(fan, "Lisbon");
+  await see(fan, "No gigs are on sale in this city");
+  await announce(seller, "Fado Night", { city: "Lisbon", day: "09-12" });
+  await announce(seller, "Musette", { city: "Paris" });
+  await announce(seller, "Harbour Brass", { city: "Lisbon", day: "03-04" });
+  await see(fan, "Harbour Brass");
+  assert.deepEqual(await fan.locator(".cards strong").allTextContents(), ["Harbour Brass", "Fado Night"]);
+  await picture(fan, "market-city", { accessible: false });
+
+  const sales = seller.getByRole("region", { name: "Sales" });
+  await see(sales, "No ticket has been sold");
+  await follow(fan, "Fado Night");
+  await hold(fan, 3);
+  await pay(fan);
+  await see(sales, "Fado Night, seat 3");
+  await follow(fan, "Tickets");
+  await see(fan.locator(".cards"), "Paid");
+  await click(seller.once("dialog", (dialog) => dialog.accept()), "Call off Fado Night");
+  for (const list of [fan.locator(".cards"), sales]) await see(list, "Refunded");
+  assert.deepEqual([...seller.complaints, ...fan.complaints], []);
+  for (const tab of [seller, fan]) await tab.context().close();
 });
 
 // A busy browser may draw late, so the test does not time it. It checks that a change after five seconds never appears.
 test("a_removed_member_loses_the_page", async () => {
   const olga = crowd.person("olga-petrova");
-  const { org } = (await olga.call("user/olga-petrova", "history"))[0].value.gig;
+  const { org } = (await olga.tickets()).rows[0].value.summary.gig;
   const call = (method, body) => olga.call(`org/${org}`, method, body);
   const putOnSale = (title) => call("announce", { title, startsAt: Date.UTC(2199, 0), cents: 100, seats: 1 });
   const mia = await visit(`/orgs/${org}/join#${await call("invite")}`, "Mia");
@@ -219,7 +251,7 @@ test("seats_ledger_and_provider_agree_after_faults", async () => {
 
 // The page has stayed open while all nodes were replaced.
 test("the_open_page_sees_its_refund", async () => {
-  const gig = (await crowd.person("olga-petrova").call("user/olga-petrova", "history"))[0].value.gig;
+  const { gig } = (await crowd.person("olga-petrova").tickets()).rows[0].value.summary;
   await crowd.person("olga-petrova").call(`org/${gig.org}`, "call_off", { gig: gig.id });
   await see(page, "Your payment was refunded");
   await follow(page, "Account");

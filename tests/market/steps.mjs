@@ -11,8 +11,9 @@ export async function createOrg(page, name) {
   await page.getByRole("heading", { name }).waitFor();
 }
 
-export async function announce(page, title, { day = "05-17", price = "24.50", seats = "60" } = {}) {
+export async function announce(page, title, { city = "Berlin", day = "05-17", price = "24.50", seats = "60" } = {}) {
   await page.getByLabel("Title").fill(title);
+  await page.getByLabel("City").selectOption(city);
   await page.getByLabel("Start").fill(`${new Date().getFullYear() + 1}-${day}T20:00`);
   await page.getByLabel("Price").fill(price);
   await page.getByLabel("Seats").fill(seats);

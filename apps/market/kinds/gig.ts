@@ -1,11 +1,20 @@
-import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, policy, table } from "troupe";
+import { alreadyExists, type Calls, Entity, failedPrecondition, index, notFound, policy, table } from "troupe";
 import { z } from "zod";
 import { Order } from "./order.ts";
 import { internal, SEATS_MAX, stableId } from "./shared.ts";
-import { Site } from "./site.ts";
 
-export type Listing = { id: string; org: string; by: string; title: string; startsAt: number; cents: number };
+export type Listing = {
+  id: string;
+  org: string;
+  by: string;
+  title: string;
+  city?: string;
+  startsAt: number;
+  cents: number;
+};
 type Seat = "free" | "held" | "sold";
+
+const POSTER = ["by", "title", "city", "startsAt", "cents"] as const;
 
 /** A gig and its seats. It handles one call at a time, so no two buyers get the same seat. */
 export class Gig extends Entity {
@@ -17,29 +26,38 @@ export class Gig extends Entity {
     mark: internal,
     callOff: internal,
   } satisfies Calls<Gig>;
+  static upcoming = index(this, { order: "startsAt", where: "isOnSale", fields: POSTER });
+  static byCity = index(this, { by: "city", order: "startsAt", where: "isOnSale", fields: POSTER });
   static access = policy(this, {
     parent: ["org", "org"],
     calls: { checkout: "@user", orderOf: "member" },
     view: "@anybody",
+    queries: { upcoming: "@anybody", byCity: "@anybody" },
   });
 
-  static override version = 1;
-  static override upgrade(state: { listing?: Listing | null }) {
-    return { ...state, org: state.listing?.org ?? "" };
+  static override version = 2;
+  static override upgrade({ listing, ...state }: { listing?: Listing | null; isOff: boolean }) {
+    if (!listing) return state;
+    const { org, by, title, startsAt, cents } = listing;
+    return { ...state, org, by, title, startsAt, cents, isOnSale: !state.isOff && startsAt > Date.now() };
   }
 
   org = "";
-  listing: Listing | null = null;
+  by = "";
+  title = "";
+  city = ""; // a gig without a city is only in `upcoming`
+  startsAt = 0;
+  cents = 0;
+  isOnSale = false;
   isOff = false;
   seats: Seat[] = []; // seat 1 comes first
   orders = table<string>(); // the order of each seat that is not free
 
   open({ listing, seats }: { listing: Listing; seats: number }): void {
-    this.org = listing.org;
-    this.listing = listing;
+    const { org, by, title, city = "", startsAt, cents } = listing;
+    Object.assign(this, { org, by, title, city, startsAt, cents, isOnSale: true });
     this.seats = new Array<Seat>(seats).fill("free");
-    this.send(Site, "main").list(listing);
-    this.remind(this.unlist, { at: listing.startsAt });
+    this.remind(this.unlist, { at: startsAt });
   }
 
   /** Holds a seat for the caller, and returns the id of the new order. */
@@ -74,12 +92,17 @@ export class Gig extends Entity {
   }
 
   unlist(): void {
-    if (this.listing) this.send(Site, "main").unlist(this.listing);
+    this.isOnSale = false;
     this.forget(this.unlist);
   }
 
   /** The view is public, so it names no buyer and no order. */
   override view() {
     return { listing: this.listing, isOff: this.isOff, seats: this.seats };
+  }
+
+  private get listing(): Listing | null {
+    const { id, org, by, title, city, startsAt, cents } = this;
+    return org ? { id, org, by, title, city, startsAt, cents } : null;
   }
 }

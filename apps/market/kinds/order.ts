@@ -4,6 +4,7 @@ import {
   Entity,
   failedPrecondition,
   type GivenUp,
+  index,
   notFound,
   type Outcome,
   policy,
@@ -34,17 +35,21 @@ export type Ticket = {
 export class Order extends Entity {
   static override kind = "order";
   static override calls = {
+    details: "read",
     cancel: "durable",
     webhook: ["durable", signed],
     open: internal,
     callOff: internal,
     forgetBuyer: internal,
   } satisfies Calls<Order>;
+  static mine = index(this, { by: "buyer", fields: ["summary"] }); // an order's id sorts by time
+  static sales = index(this, { by: "org", where: "payment", fields: ["summary"] });
   static access = policy(this, {
     roles: (order, caller) => order.buyer === caller.name && "buyer",
     parent: ["org", "org"],
-    calls: { cancel: "buyer", webhook: "@anybody" }, // the provider has no login, but signs its requests
+    calls: { details: "buyer", cancel: "buyer", webhook: "@anybody" }, // the provider signs its requests
     view: ["buyer", "member"],
+    queries: { mine: "@self", sales: { of: "org", roles: "member" } },
   });
 
   static override version = 1;
@@ -63,7 +68,7 @@ export class Order extends Entity {
     this.saved = { order: this.id, gig, seat, status: "held", heldUntil };
     this.org = gig.org;
     this.buyer = this.caller.name;
-    this.also(User, this.buyer).addTicket(this.saved);
+    this.also(User, this.buyer).addTicket({ order: this.id });
     this.remind(this.release, { at: heldUntil }, { reason: "expired" });
     this.startTask(createPayment, { order: this.id, cents: gig.cents, title: gig.title }, { done: this.created });
   }
@@ -93,6 +98,10 @@ export class Order extends Entity {
     } else {
       this.refund({ payment }); // another buyer may have the seat by now
     }
+  }
+
+  details(): Ticket {
+    return this.ticket;
   }
 
   cancel(): void {
@@ -141,9 +150,14 @@ export class Order extends Entity {
     if (kind !== User.kind || status !== "NOT_FOUND") throw new Error(`${kind} refused ${method}: ${status}`);
   }
 
-  /** Members see this view too, so it has neither the buyer nor the payment link. */
   override view() {
-    return this.saved && { title: this.saved.gig.title, seat: this.saved.seat, status: this.saved.status };
+    return this.saved && { ...this.summary, hasPayUrl: this.saved.payUrl !== undefined };
+  }
+
+  /** Members see the summary too, so it has neither the buyer nor the payment link. */
+  get summary(): Pick<Ticket, "gig" | "seat" | "status" | "reason"> {
+    const { gig, seat, status, reason } = this.ticket;
+    return { gig, seat, status, reason };
   }
 
   private get ticket(): Ticket {
@@ -152,8 +166,10 @@ export class Order extends Entity {
   }
 
   private update(change: Partial<Ticket>): void {
+    if (this.buyer && change.status && this.ticket.status === "held") {
+      this.send(User, this.buyer).updateTicket({ order: this.id, status: change.status });
+    }
     this.saved = { ...this.ticket, ...change };
-    if (this.buyer) this.send(User, this.buyer).updateTicket(this.saved);
   }
 
   private freeSeat(reason: Ticket["reason"]): void {

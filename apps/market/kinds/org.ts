@@ -1,5 +1,6 @@
 import { alreadyExists, type Calls, Entity, failedPrecondition, notFound, permissionDenied, policy } from "troupe";
 import { z } from "zod";
+import { CITIES } from "./cities.ts";
 import { Gig, type Listing } from "./gig.ts";
 import { Ledger } from "./ledger.ts";
 import { id, internal, line, newId, SEATS_MAX } from "./shared.ts";
@@ -10,6 +11,7 @@ const GIGS_MAX = 50;
 
 const announcement = z.object({
   title: line,
+  city: z.enum(CITIES).optional(),
   startsAt: z.int().max(Date.UTC(2200, 0)),
   cents: z.int().min(100).max(1_000_000),
   seats: z.int().min(1).max(SEATS_MAX),
@@ -105,7 +107,7 @@ export class Org extends Entity {
 
   override view() {
     const members = [...this.members].map(([user, name]) => ({ user, name }));
-    const gigs = this.gigs.map(({ id, title, startsAt }) => ({ id, title, startsAt }));
+    const gigs = this.gigs.map(({ id, title, city, startsAt }) => ({ id, title, city, startsAt }));
     return { name: this.name, members, gigs: gigs.sort((a, b) => a.startsAt - b.startsAt) };
   }
 

@@ -1,20 +1,26 @@
-import { type Calls, Entity, failedPrecondition, notFound, policy, table } from "troupe";
+import { type Calls, Entity, failedPrecondition, notFound, type Outcome, policy, task } from "troupe";
 import { z } from "zod";
 import { mailDigest } from "./mail.ts";
 import { Order, type Ticket } from "./order.ts";
 import { Org } from "./org.ts";
-import { id, internal, line } from "./shared.ts";
+import { internal, line } from "./shared.ts";
 
-const ERASED_AT_ONCE = 1000; // the most that one read of a table returns
 const HOLDS_MAX = 4;
 const ORGS_MAX = 10; // `close` leaves them all in one transaction, which has room for 16 entities
+
+/** Removes a user's name from all their orders. Each order then leaves the index, so no cursor is needed. */
+export const forgetOrders = task(async (user: string, t): Promise<void> => {
+  for (;;) {
+    const { rows } = await t.query(Order, "mine", { eq: user });
+    if (rows.length === 0) return;
+    for (const { id } of rows) await t.ask(Order, id).forgetBuyer();
+  }
+});
 
 /** An account, under the user's login name. */
 export class User extends Entity {
   static override kind = "user";
   static override calls = {
-    ticket: ["read", z.object({ order: id })],
-    history: ["read", z.object({ before: id.optional() })],
     startDigest: ["durable", z.object({ zone: line })],
     stopDigest: "durable",
     close: "durable",
@@ -24,42 +30,27 @@ export class User extends Entity {
     left: internal,
   } satisfies Calls<User>;
   static access = policy(this, {
-    calls: { ticket: "@self", history: "@self", startDigest: "@self", stopDigest: "@self", close: "@self" },
+    calls: { startDigest: "@self", stopDigest: "@self", close: "@self" },
     view: "@self",
   });
 
-  tickets = table<Ticket>(); // a copy of each order, by its id
-  revision = 0; // of `tickets`: it tells the pages when to read them
   holds = new Set<string>(); // the orders that wait for a payment
   orgs: { org: string; name: string }[] = [];
   digestTo: string | null = null;
   isClosing = false;
 
-  async ticket({ order }: { order: string }): Promise<Ticket> {
-    const ticket = await this.tickets.get(order);
-    if (!ticket) throw notFound("You have no such ticket.");
-    return ticket;
-  }
-
-  history(range: { before?: string }) {
-    return this.tickets.last(24, range);
-  }
-
   /** A refusal undoes the whole checkout. */
-  addTicket(ticket: Ticket): void {
+  addTicket({ order }: Pick<Ticket, "order">): void {
     this.requireOpen();
     if (this.holds.size >= HOLDS_MAX)
       throw failedPrecondition(`Pay for or release your ${HOLDS_MAX} held seats first.`);
-    this.holds.add(ticket.order);
-    this.tickets.set(ticket.order, ticket);
-    this.revision++;
+    this.holds.add(order);
   }
 
-  async updateTicket(ticket: Ticket): Promise<void> {
-    await this.ticket(ticket); // refuses if the account was deleted meanwhile; a success would create it again
-    if (ticket.status !== "held") this.holds.delete(ticket.order);
-    this.tickets.set(ticket.order, ticket);
-    this.revision++;
+  /** Refuses if the account was deleted meanwhile, because a success would create it again. */
+  updateTicket({ order, status }: Pick<Ticket, "order" | "status">): void {
+    if (!this.holds.has(order)) throw notFound("This account has no such hold.");
+    if (status !== "held") this.holds.delete(order);
   }
 
   joined(membership: { org: string; name: string }): void {
@@ -94,23 +85,25 @@ export class User extends Entity {
 
   /** Deletes the account. If an organisation cannot do without the user, it refuses, and nothing changes. */
   close(): void {
+    if (this.isClosing) return;
     for (const { org } of this.orgs.splice(0)) this.also(Org, org).drop({ user: this.id });
     this.isClosing = true;
     this.stopDigest();
-    this.remind(this.erase, { every: 1000 });
+    this.erase();
   }
 
-  async erase(): Promise<void> {
-    const batch = await this.tickets.first(ERASED_AT_ONCE);
-    for (const { key: order } of batch) {
-      this.send(Order, order).forgetBuyer();
-      this.tickets.delete(order);
-    }
-    if (batch.length < ERASED_AT_ONCE) this.delete();
+  erase(): void {
+    this.forget(this.erase); // an earlier release made this reminder periodic
+    this.startTask(forgetOrders, this.id, { done: this.erased });
+  }
+
+  erased({ status }: Outcome<typeof forgetOrders>): void {
+    if (status === "ok") this.delete();
+    else this.remind(this.erase, { after: 60_000 });
   }
 
   override view() {
-    return { orgs: this.orgs, digestTo: this.digestTo, revision: this.revision };
+    return { orgs: this.orgs, digestTo: this.digestTo };
   }
 
   private requireOpen(): void {

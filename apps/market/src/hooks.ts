@@ -3,6 +3,7 @@ import { Refused, Unanswered } from "troupe/browser";
 import { useSession } from "./session.ts";
 
 const RETRY_MS = 3000;
+export const NO_ACCESS = "You do not have access to this.";
 
 /** Returns whether a policy has denied a request, or ended a watch. */
 export function isDenied(error: unknown): boolean {
@@ -12,7 +13,7 @@ export function isDenied(error: unknown): boolean {
 /** Returns a sentence for the user. */
 export function explain(error: unknown): string {
   if (error instanceof Unanswered) return "The market did not answer. Check whether it worked before you try again.";
-  if (isDenied(error)) return "You do not have access to this.";
+  if (isDenied(error)) return NO_ACCESS;
   if (error instanceof Refused) return String(error.applicationMessage ?? error.message);
   return error instanceof Error ? error.message : String(error);
 }

@@ -1,10 +1,21 @@
 /** The pieces that several pages share. */
 import type { ReactNode } from "react";
+import type { LiveQuery } from "troupe/react";
 import type { Listing } from "../kinds/gig.ts";
-import { useAction } from "./hooks.ts";
+import type { Ticket } from "../kinds/order.ts";
+import { explain, useAction } from "./hooks.ts";
 
 export const money = (cents: number) => (cents / 100).toLocaleString(undefined, { style: "currency", currency: "EUR" });
 export const when = (at: number) => new Date(at).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" });
+
+type Occasion = Pick<Listing, "by" | "city" | "startsAt">;
+export const occasion = ({ by, city, startsAt }: Occasion) => [by, city, when(startsAt)].filter(Boolean).join(" · ");
+
+const statuses = { held: "Held", paid: "Paid", released: "Released", refunding: "Refunding", refunded: "Refunded" };
+
+export function Badge({ status }: Pick<Ticket, "status">) {
+  return <span className={`badge ${status}`}>{statuses[status]}</span>;
+}
 
 export function Page({ title, lead, children }: { title: string; lead?: string; children: ReactNode }) {
   return (
@@ -34,7 +45,7 @@ export function Waiting({ problem }: { problem?: string }) {
   );
 }
 
-export function GigSummary({ gig, children }: { gig: Pick<Listing, "by" | "startsAt">; children: ReactNode }) {
+export function GigSummary({ gig, children }: { gig: Occasion; children: ReactNode }) {
   const date = new Date(gig.startsAt);
   return (
     <>
@@ -44,9 +55,7 @@ export function GigSummary({ gig, children }: { gig: Pick<Listing, "by" | "start
       </div>
       <div className="grow">
         <strong>{children}</strong>
-        <p className="muted">
-          {gig.by} · {when(gig.startsAt)}
-        </p>
+        <p className="muted">{occasion(gig)}</p>
       </div>
     </>
   );
@@ -91,6 +100,19 @@ export function Form({ action, submit, children }: FormProps) {
       </button>
       <Problem text={problem} />
     </form>
+  );
+}
+
+/** Follows the rows of a live list. It shows its children if the list is empty. */
+export function ListEnd({ list, children }: { list: LiveQuery; children: ReactNode }) {
+  const { rows, status, error, hasMore, isLoadingMore, loadMore, next } = list;
+  if (status !== "live") return <Waiting problem={error && explain(error)} />;
+  if (rows.length === 0) return children;
+  if (!hasMore) return next && <p className="muted">Only the first {rows.length} are shown.</p>;
+  return (
+    <button disabled={isLoadingMore} onClick={loadMore}>
+      Show more
+    </button>
   );
 }
 

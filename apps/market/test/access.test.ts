@@ -21,6 +21,8 @@ function membersOnly({ world, org, gig, order }: Club, caller: string): (() => P
     () => world.view(ledger),
     () => world.watch(ledger),
     () => ledger.page({}),
+    () => world.query(app.Order, "sales", { eq: "club", caller }),
+    () => world.watchQuery(app.Order, "sales", { eq: "club", caller }),
     () => world.view(world.get(app.Order, order, { caller })),
     () => world.watch(world.get(app.Order, order, { caller })),
     () => world.get(app.Gig, gig, { caller }).orderOf({ seat: 1 }),
@@ -44,7 +46,10 @@ test("a stranger sees only what is public", async () => {
   const { world, gig } = club;
   await assertShutOut(club, "bob");
   const account = world.get(app.User, "zoe", { caller: "bob" });
-  await assert.rejects(account.history({}), denied);
+  for (const caller of ["bob", "ann"]) {
+    await assert.rejects(world.query(app.Order, "mine", { eq: "zoe", caller }), denied);
+    await assert.rejects(club.ticket(caller, club.order), denied);
+  }
   await assert.rejects(account.close(), denied);
   await assert.rejects(world.view(account), denied);
   assert.equal((await world.view(world.get(app.Gig, gig)))?.seats[0], "sold");
@@ -71,11 +76,14 @@ test("a removed member loses the organisation's methods at once, and the rest wi
   await assertShutOut(club, "ann");
 });
 
-test("the views have no invitation, buyer or payment link", async () => {
-  const { world, org, order } = await openClub();
+test("the views and the sales have no invitation, buyer or payment link", async () => {
+  const { world, org, gig, order } = await openClub();
   assert.ok(!JSON.stringify(await world.view(org())).includes((await org().invite())!));
   const view = await world.view(world.get(app.Order, order, { caller: "zoe" }));
-  assert.deepEqual(view, { title: "Jazz", seat: 1, status: "paid" });
+  const summary = { gig: (await world.view(world.get(app.Gig, gig))).listing, seat: 1, status: "paid" };
+  assert.deepEqual(view, { ...summary, hasPayUrl: true });
+  const { rows } = await world.query(app.Order, "sales", { eq: "club", caller: "ann" });
+  assert.deepEqual(rows, [{ id: order, value: { summary } }]);
 });
 
 test("members reach what the release without policies has stored", async () => {
@@ -84,7 +92,7 @@ test("members reach what the release without policies has stored", async () => {
   const without = (field: string, state: object) =>
     Object.fromEntries(Object.entries(state).filter(([name]) => name !== field));
   const [gig, order] = [world.get(app.Gig, club.gig), world.get(app.Order, club.order)];
-  const { listing, seats } = await world.state(gig);
+  const { listing, seats } = await world.view(gig);
   await world.put(gig, { listing, seats, isOff: false });
   await world.put(order, without("org", await world.state(order)));
   await world.put(world.get(app.Ledger, "club"), { cents: { sale: 2500, refund: 0 } });

@@ -25,9 +25,9 @@ test("an invitation admits one person, and a former member can do nothing", asyn
 
 test("users cannot write their own tickets, or mark a seat", async () => {
   const { world, gig, checkout, user } = await openMarket();
-  const ticket = await user("ann").ticket({ order: await checkout("ann", 1) });
-  await assert.rejects(user("ann").addTicket({ ...ticket, order: "mine", status: "paid" }), denied);
-  await assert.rejects(user("ann").updateTicket({ ...ticket, status: "paid" }), denied);
+  const order = await checkout("ann", 1);
+  await assert.rejects(user("ann").addTicket({ order: "mine" }), denied);
+  await assert.rejects(user("ann").updateTicket({ order, status: "paid" }), denied);
   await assert.rejects(world.get(app.Gig, gig, { caller: "ann" }).mark({ seat: 1, as: "sold" }), denied);
 });
 
@@ -57,9 +57,13 @@ test("a deleted account leaves no name behind, and its tickets are still refunde
   const orders = [await checkout("ann", 80)];
   for (let number = 1; number <= 70; number++) orders.push(await buy("ann", number));
 
+  world.stubTask(app.forgetOrders, () => Promise.reject(new Error("no database")));
   await user("ann").close();
+  await user("ann").close();
+  await world.advance(10 * MINUTE);
   await assert.rejects(checkout("ann", 79), /being deleted/);
-  await world.advance(MINUTE);
+  world.stubTask(app.forgetOrders, app.forgetOrders.run);
+  await world.advance(2 * MINUTE);
   for (const order of orders) assert.equal((await world.state(world.get(app.Order, order))).buyer, null);
   assert.deepEqual((await world.view(org()))?.members, [{ user: "olga", name: "olga" }]);
   assert.deepEqual([await seat(1), await seat(80)], ["sold", "free"]);

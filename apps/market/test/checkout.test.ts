@@ -3,9 +3,9 @@ import { test } from "node:test";
 import { app, DAY, MINUTE, openMarket, webhookOf } from "./market.ts";
 
 test("a paid seat is sold once and booked once, whatever is repeated", async () => {
-  const { world, checkout, pay, user, seat, totals } = await openMarket();
+  const { world, checkout, pay, ticket, seat, totals } = await openMarket();
   const order = await checkout("ann", 7);
-  assert.match((await user("ann").ticket({ order })).payUrl!, /\/pay\//);
+  assert.match((await ticket("ann", order)).payUrl!, /\/pay\//);
   await assert.rejects(checkout("bob", 7), { status: "ALREADY_EXISTS" });
 
   await world.lose(app.Ledger);
@@ -15,13 +15,13 @@ test("a paid seat is sold once and booked once, whatever is repeated", async () 
   const second = webhookOf(order, "paid", undefined, "another-payment");
   await assert.rejects(world.get(app.Order, order).webhook(second), { status: "FAILED_PRECONDITION" });
   await world.advance(60 * MINUTE);
-  assert.equal((await user("ann").ticket({ order })).status, "paid");
+  assert.equal((await ticket("ann", order)).status, "paid");
   assert.equal(await seat(7), "sold");
   assert.deepEqual(await totals(), { sale: 2500, refund: 0 });
 });
 
 test("a hold lasts 15 minutes, and a later payment is refunded", async () => {
-  const { world, checkout, pay, buy, user, seat, totals, refunds } = await openMarket();
+  const { world, checkout, pay, buy, ticket, seat, totals, refunds } = await openMarket();
   const order = await checkout("ann", 7);
   await world.advance(14 * MINUTE);
   assert.equal(await seat(7), "held");
@@ -30,18 +30,18 @@ test("a hold lasts 15 minutes, and a later payment is refunded", async () => {
 
   await pay(order);
   await pay(order);
-  assert.equal((await user("ann").ticket({ order })).status, "refunded");
+  assert.equal((await ticket("ann", order)).status, "refunded");
   assert.equal(await seat(7), "sold");
   assert.deepEqual(refunds, [`pay-${order}`]);
   assert.deepEqual(await totals(), { sale: 5000, refund: 2500 });
 });
 
 test("a webhook may overtake the task that creates the payment, even if that task fails", async () => {
-  const { world, buy, user, seat } = await openMarket();
+  const { world, buy, ticket, seat } = await openMarket();
   world.stubTask(app.createPayment, () => Promise.reject(new Error("the reply was lost")));
   const order = await buy("ann", 7);
   await world.advance(20 * MINUTE);
-  assert.equal((await user("ann").ticket({ order })).status, "paid");
+  assert.equal((await ticket("ann", order)).status, "paid");
   assert.equal(await seat(7), "sold");
 });
 
@@ -58,13 +58,13 @@ test("a forged or misdirected webhook changes nothing", async () => {
 });
 
 test("a declined card or an unreachable provider frees the seat", async () => {
-  const { world, checkout, user, seat } = await openMarket();
+  const { world, checkout, tickets, seat } = await openMarket();
   const declined = await checkout("ann", 1);
   await world.get(app.Order, declined).webhook(webhookOf(declined, "declined"));
   world.stubTask(app.createPayment, () => Promise.reject(new Error("no answer")));
   await checkout("ann", 2);
   await world.advance(5 * MINUTE);
-  const reasons = (await user("ann").history({})).map(({ value }) => value.reason);
+  const reasons = (await tickets("ann")).map(({ value }) => value.summary.reason);
   assert.deepEqual(reasons.sort(), ["declined", "unavailable"]);
   assert.deepEqual([await seat(1), await seat(2)], ["free", "free"]);
 });
@@ -100,10 +100,10 @@ test("expired holds do not count against the buyer", async () => {
 });
 
 test("a checkout happens whole or not at all", async () => {
-  const { world, checkout, user, seat } = await openMarket();
+  const { world, checkout, tickets, seat } = await openMarket();
   await world.failEachParticipant(
     () => checkout("ann", 1),
-    async () => assert.deepEqual([await seat(1), await user("ann").history({})], ["free", []]),
+    async () => assert.deepEqual([await seat(1), await tickets("ann")], ["free", []]),
   );
   for (const number of [2, 3, 4]) await checkout("ann", number);
   await assert.rejects(checkout("ann", 5), /4 held seats/);
@@ -112,7 +112,7 @@ test("a checkout happens whole or not at all", async () => {
 });
 
 test("calling off refunds hundreds of holders, and those who pay afterwards", async () => {
-  const { world, gig, org, checkout, pay, buy, totals, refunds } = await openMarket({ seats: 300 });
+  const { world, gig, org, checkout, pay, buy, totals, refunds, programme } = await openMarket({ seats: 300 });
   for (let seat = 1; seat <= 200; seat++) await buy(`fan-${seat % 20}`, seat);
   const unpaid = await checkout("ann", 201);
 
@@ -125,7 +125,7 @@ test("calling off refunds hundreds of holders, and those who pay afterwards", as
   assert.deepEqual([refunds.length, new Set(refunds).size], [201, 201]);
   assert.deepEqual(await totals(), { sale: 201 * 2500, refund: 201 * 2500 });
   assert.deepEqual(await world.reminders(world.get(app.Gig, gig)), []);
-  assert.deepEqual(await world.get(app.Site, "main").programme({}), []);
+  assert.deepEqual(await programme(), []);
 });
 
 test("a refund outlasts a day without the provider", async () => {
@@ -155,10 +155,9 @@ test("all requests for one refund have the same idempotency key", async (t) => {
 });
 
 test("sales close when the gig starts", async () => {
-  const { world, checkout } = await openMarket();
-  const site = world.get(app.Site, "main");
-  assert.equal((await site.programme({})).length, 1);
+  const { world, checkout, programme } = await openMarket();
+  assert.equal((await programme()).length, 1);
   await world.advance(30 * DAY + MINUTE);
-  assert.deepEqual(await site.programme({}), []);
+  assert.deepEqual(await programme(), []);
   await assert.rejects(checkout("ann", 1), /no longer on sale/);
 });

@@ -40,6 +40,9 @@ export async function openMarket({ seats = 10, stubsRefunds = true } = {}) {
     checkout,
     pay,
     user: (name: string) => world.get(User, name, { caller: name }),
+    ticket: (caller: string, order: string) => world.get(Order, order, { caller }).details(),
+    tickets: async (caller: string) => (await world.query(Order, "mine", { eq: caller, caller })).rows,
+    programme: async () => (await world.query(Gig, "upcoming")).rows.map(({ value }) => value.title),
     seat: async (seat: number) => (await world.state(world.get(Gig, gig))).seats[seat - 1],
     totals: async () => (await world.state(world.get(Ledger, "club"))).cents,
     async buy(caller: string, seat: number) {

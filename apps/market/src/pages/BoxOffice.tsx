@@ -36,7 +36,7 @@ export function BoxOffice({ gigs }: { gigs: { id: string; title: string }[] }) {
       </Form>
       {view && (
         <p role="status">
-          Seat {view.seat} of {view.title} is {view.status}. Order {order}
+          Seat {view.seat} of {view.gig.title} is {view.status}. Order {order}
         </p>
       )}
       <Problem text={error && explain(error)} />

@@ -1,7 +1,7 @@
 import { useState } from "react";
 import { useEntity } from "troupe/react";
 import { Link, useLocation } from "wouter";
-import { Form, money, Page, Waiting, when } from "../parts.tsx";
+import { Form, money, occasion, Page, Waiting } from "../parts.tsx";
 import { useSession } from "../session.ts";
 import { LogIn } from "./LogIn.tsx";
 
@@ -21,7 +21,7 @@ export function Gig({ id }: { id: string }) {
   }
 
   const { listing, seats, isOff } = view;
-  const lead = `${listing.by} · ${when(listing.startsAt)}`;
+  const lead = occasion(listing);
   if (isOff || listing.startsAt <= Date.now()) {
     return (
       <Page title={listing.title} lead={lead}>

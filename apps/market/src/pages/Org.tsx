@@ -1,10 +1,12 @@
 import { useState } from "react";
 import { useEntity } from "troupe/react";
 import { Link, useLocation } from "wouter";
+import { CITIES } from "../../kinds/cities.ts";
 import { isDenied, useRead } from "../hooks.ts";
 import { Button, Form, GigSummary, money, Page, Pager, Waiting, when } from "../parts.tsx";
 import { useUser } from "../session.ts";
 import { BoxOffice } from "./BoxOffice.tsx";
+import { Sales } from "./Sales.tsx";
 
 const NOT_A_MEMBER = "You are not a member of this organisation, or you were removed from it.";
 
@@ -25,6 +27,7 @@ export function Org({ id }: { id: string }) {
   const announce = (field: (name: string) => string) =>
     org.announce({
       title: field("title"),
+      city: CITIES.find((city) => city === field("city")),
       startsAt: new Date(field("start")).getTime(),
       cents: Math.round(Number(field("price")) * 100),
       seats: Number(field("seats")),
@@ -61,6 +64,14 @@ export function Org({ id }: { id: string }) {
             <input name="title" required pattern=".*\S.*" maxLength={80} />
           </label>
           <label>
+            City
+            <select name="city">
+              {CITIES.map((city) => (
+                <option key={city}>{city}</option>
+              ))}
+            </select>
+          </label>
+          <label>
             Start
             <input name="start" type="datetime-local" required max="2199-12-30T00:00" />
           </label>
@@ -76,6 +87,7 @@ export function Org({ id }: { id: string }) {
       </section>
 
       {view.gigs.length > 0 && <BoxOffice gigs={view.gigs} />}
+      <Sales org={id} />
       <Books id={id} />
 
       <section className="card">

@@ -1,32 +1,37 @@
-import { useState } from "react";
-import { Link } from "wouter";
-import { useRead } from "../hooks.ts";
-import { GigSummary, money, Page, Pager, Waiting } from "../parts.tsx";
+import { useQuery } from "troupe/react";
+import { Link, useSearchParams } from "wouter";
+import { CITIES } from "../../kinds/cities.ts";
+import { GigSummary, ListEnd, money, Page } from "../parts.tsx";
 import { useSession } from "../session.ts";
 
 export function Programme() {
-  const site = useSession().troupe.get("site", "main");
-  const [after, setAfter] = useState<string>();
-  const { value: gigs, problem } = useRead(after, () => site.programme({ after }), "site:main");
+  const { troupe } = useSession();
+  const city = useSearchParams()[0].get("city") || undefined;
+  const gigs = useQuery(troupe, "gig", city ? "byCity" : "upcoming", { ...(city && { eq: city }), limit: 24 });
   return (
     <Page title="Gigs coming up" lead="Pick a gig, choose your seat, and you are in.">
-      {!gigs && <Waiting problem={problem} />}
-      {gigs?.length === 0 && (
-        <p className="empty">
-          No {after && "more "}gigs are on sale. <Link href="/orgs">Put one on</Link>
-        </p>
-      )}
+      <nav aria-label="Cities">
+        {[undefined, ...CITIES].map((name) => (
+          <Link key={name ?? ""} href={name ? `/?city=${name}` : "/"} aria-current={name === city || undefined}>
+            {name ?? "Everywhere"}
+          </Link>
+        ))}
+      </nav>
       <ul className="cards">
-        {gigs?.map(({ value: gig }) => (
-          <li key={gig.id} className="card row">
+        {gigs.rows.map(({ id, value: gig }) => (
+          <li key={id} className="card row">
             <GigSummary gig={gig}>
-              <Link href={`/gigs/${gig.id}`}>{gig.title}</Link>
+              <Link href={`/gigs/${id}`}>{gig.title}</Link>
             </GigSummary>
             <b>{money(gig.cents)}</b>
           </li>
         ))}
       </ul>
-      <Pager cursor={after} next={gigs?.[23]?.key} go={setAfter} />
+      <ListEnd list={gigs}>
+        <p className="empty">
+          No gigs are on sale{city && " in this city"}. <Link href="/orgs">Put one on</Link>
+        </p>
+      </ListEnd>
     </Page>
   );
 }

@@ -1,11 +1,8 @@
-import { useState } from "react";
+import { useQuery } from "troupe/react";
 import { Link } from "wouter";
-import type { Ticket as TicketData } from "../../kinds/order.ts";
-import { useRead } from "../hooks.ts";
-import { Button, GigSummary, money, Page, Pager, Waiting } from "../parts.tsx";
+import { NO_ACCESS, useRead } from "../hooks.ts";
+import { Badge, Button, GigSummary, ListEnd, money, Page, Waiting } from "../parts.tsx";
 import { useUser } from "../session.ts";
-
-const statuses = { held: "Held", paid: "Paid", released: "Released", refunding: "Refunding", refunded: "Refunded" };
 
 const reasons = {
   expired: "The payment did not arrive in time, so the seat was released.",
@@ -15,46 +12,40 @@ const reasons = {
   called_off: "The organiser called this gig off.",
 };
 
-const Badge = ({ status }: TicketData) => <span className={`badge ${status}`}>{statuses[status]}</span>;
-
 export function Tickets() {
   const { troupe, user } = useUser();
-  const [before, setBefore] = useState<string>();
-  const read = () => troupe.get("user", user.id).history({ before });
-  const { value: tickets, problem } = useRead(before, read, `user:${user.id}`);
+  const tickets = useQuery(troupe, "order", "mine", { eq: user.id, reverse: true, limit: 24 });
   return (
     <Page title="Your tickets">
-      {!tickets && <Waiting problem={problem} />}
-      {tickets?.length === 0 && (
-        <p className="empty">
-          You have no {before && "older "}tickets. <Link href="/">Find a gig</Link>
-        </p>
-      )}
       <ul className="cards">
-        {tickets?.toReversed().map(({ value: ticket }) => (
-          <li key={ticket.order} className="card row">
-            <GigSummary gig={ticket.gig}>
-              <Link href={`/tickets/${ticket.order}`}>
-                {ticket.gig.title}, seat {ticket.seat}
+        {tickets.rows.map(({ id, value: { summary } }) => (
+          <li key={id} className="card row">
+            <GigSummary gig={summary.gig}>
+              <Link href={`/tickets/${id}`}>
+                {summary.gig.title}, seat {summary.seat}
               </Link>
             </GigSummary>
-            <Badge {...ticket} />
+            <Badge status={summary.status} />
           </li>
         ))}
       </ul>
-      <Pager cursor={before} next={tickets?.length === 24 ? tickets[0]!.key : undefined} go={setBefore} />
+      <ListEnd list={tickets}>
+        <p className="empty">
+          You have no tickets. <Link href="/">Find a gig</Link>
+        </p>
+      </ListEnd>
     </Page>
   );
 }
 
 export function Ticket({ order }: { order: string }) {
-  const { troupe, user } = useUser();
-  const read = () => troupe.get("user", user.id).ticket({ order });
-  const { value: ticket, problem } = useRead(order, read, `user:${user.id}`);
+  const { troupe } = useUser();
+  const read = () => troupe.get("order", order).details();
+  const { value: ticket, problem } = useRead(order, read, `order:${order}`);
   if (!ticket) {
     return (
       <Page title="Your ticket">
-        <Waiting problem={problem} />
+        <Waiting problem={problem === NO_ACCESS ? "You have no such ticket." : problem} />
       </Page>
     );
   }
@@ -68,7 +59,7 @@ export function Ticket({ order }: { order: string }) {
           <GigSummary gig={gig}>
             <Link href={`/gigs/${gig.id}`}>{gig.title}</Link>
           </GigSummary>
-          <Badge {...ticket} />
+          <Badge status={status} />
         </div>
         <dl>
           <div>

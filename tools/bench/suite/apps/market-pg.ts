@@ -112,9 +112,9 @@ async function sweep() {
 async function handle({ id, method, json, authorization }: Call) {
   const user = users.get(createHash("sha256").update(authorization.slice("Bearer ".length)).digest("hex"));
   if (!user) return new Refusal(401, "The token is unknown.");
-  const body = json as Price & { seat: number; order: string; name: string; startsAt: number; seats: number };
+  const body = json as Price & { seat: number; name: string; startsAt: number; seats: number };
   if (method === "checkout") return checkout(id, body.seat, user);
-  if (method === "ticket") return (await query("ticket", body.order, user))[0];
+  if (method === "details") return (await query("ticket", id, user))[0];
   if (method === "create") return query("create", id, body.name, user);
   const gig = newId();
   await query("announce", gig, id, user, body.title, body.startsAt, body.cents, body.seats);

@@ -97,7 +97,7 @@ def has_payment_link(
     system: HttpSystem, buyer: str, order: str, seat: int
 ) -> Callable[[], bool]:
     def check() -> bool:
-        ticket = system.call(f"user/{buyer}/ticket", {"order": order}, token(buyer))
+        ticket = system.call(f"order/{order}/details", {}, token(buyer))
         expect(f"order {order}", (ticket["seat"], ticket["status"]), (seat, "held"))
         return bool(ticket.get("payUrl"))
 
