@@ -41,6 +41,7 @@ nav:
       - guides/transactions.md
       - guides/reminders.md
       - guides/collections.md
+      - guides/queries.md
       - guides/tasks.md
       - guides/events.md
       - guides/clients.md
@@ -53,7 +54,6 @@ nav:
       - guides/c-plugins.md
       - guides/sql-tables.md
       - guides/migrating.md
-      - guides/queries.md
       - guides/personal-data.md
   - Operations:
       - operations/README.md

@@ -1,6 +1,7 @@
 foreach(name counter limiter chat checkout saga tables)
   troupe_test(test_${name} LABELS unit SOURCES test_${name}.c LIBS ${name}_kind troupe_test_kit)
 endforeach()
+troupe_test(test_gig_index LABELS unit SOURCES test_gig_index.c LIBS troupe_test_kit)
 
 # Authors may have all warnings on, in C11 and in C++17.
 # Only tests need it: without one, they fail and the rest is built.
