@@ -65,6 +65,26 @@ static bool is_listed(const struct troupe_method *method)
     return (method->flags & TROUPE_METHOD_INTERNAL) == 0;
 }
 
+static bool list_indexes(const struct troupe_kind *kind, struct json_schemas *schemas,
+                         Troupe__Rpc__Methods *out)
+{
+    size_t n = kind->indexes_n;
+    Troupe__Rpc__DeclaredIndex *all = arena_calloc(schemas->arena, n + 1, sizeof *all);
+    out->indexes = arena_calloc(schemas->arena, n + 1, sizeof(Troupe__Rpc__DeclaredIndex *));
+    if (all == NULL || out->indexes == NULL)
+        return false;
+    for (size_t i = 0; i < n; i++) {
+        const struct troupe_index *index = &kind->indexes[i];
+        troupe__rpc__declared_index__init(&all[i]);
+        all[i].name = pack_text(index->name);
+        all[i].has_groups = index->by != NULL;
+        if (!put_schema(schemas, index->value, &all[i].value_schema))
+            return false;
+        out->indexes[out->n_indexes++] = &all[i];
+    }
+    return true;
+}
+
 static bool put_schemas(const struct troupe_kind *kind, struct arena *arena,
                         Troupe__Rpc__Methods *out)
 {
@@ -79,6 +99,8 @@ static bool put_schemas(const struct troupe_kind *kind, struct arena *arena,
             !put_schema(&schemas, method->response, &to->response_schema))
             return false;
     }
+    if (!list_indexes(kind, &schemas, out))
+        return false;
     json_text_put_literal(&types, "{");
     json_schemas_put_all(&schemas, &types);
     json_text_put(&types, "}", 2);

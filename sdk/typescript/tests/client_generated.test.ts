@@ -16,14 +16,15 @@ const TSC = join(dirname(createRequire(join(PACKAGE, "package.json")).resolve("t
 
 const APP = `
 from dataclasses import dataclass
-from troupe import Entity, durable, read
+from troupe import Entity, Index, durable, read
 
 @dataclass
 class Offer:
     price: float
     note: str | None
 
-class Auction(Entity):
+class Auction(Entity, indexes={"by_city": Index(by="city", fields=["offers"]), "every": Index()}):
+    city: str
     offers: dict[str, Offer]
 
     @durable
@@ -57,6 +58,16 @@ export async function use(troupe: Client<Kinds>): Promise<void> {
   await auction.makeOffer({ guest: "ann" });
   // @ts-expect-error: a price is no text
   await auction.makeOffer({ guest: "ann", price: "7" });
+
+  const { rows } = await troupe.query("auction", "byCity", { eq: "rome" });
+  const price: number | undefined = rows[0]?.value.offers["ann"]?.price;
+  await troupe.query("auction", "every");
+  // @ts-expect-error: the index does not have this field
+  console.log(price, rows[0]?.value.city);
+  // @ts-expect-error: the group is missing
+  await troupe.query("auction", "byCity");
+  // @ts-expect-error: there is no such index
+  await troupe.query("auction", "byTown", { eq: "rome" });
 
   const { slots } = await troupe.get("venue", "42").slots({});
   const slot: string | undefined = slots[0]?.slot;

@@ -42,6 +42,19 @@ static json_t *schema_of(const char *text)
     return schema != NULL ? schema : json_null();
 }
 
+/* Returns NULL if the kind has no index. */
+static json_t *describe_indexes(const Troupe__Rpc__Methods *kind)
+{
+    json_t *indexes = kind->n_indexes == 0 ? NULL : json_array();
+    for (size_t i = 0; i < kind->n_indexes; i++) {
+        const Troupe__Rpc__DeclaredIndex *index = kind->indexes[i];
+        json_array_append_new(indexes, json_pack("{s:s, s:b, s:o}", "name", index->name,
+                                                 "has_groups", index->has_groups, "value",
+                                                 schema_of(index->value_schema)));
+    }
+    return indexes;
+}
+
 static json_t *describe(const Troupe__Rpc__Methods *kind)
 {
     json_t *methods = json_array();
@@ -51,7 +64,8 @@ static json_t *describe(const Troupe__Rpc__Methods *kind)
                                                  m->text, "request", schema_of(m->request_schema),
                                                  "reply", schema_of(m->response_schema)));
     }
-    return json_pack("{s:s, s:o}", "name", kind->kind, "methods", methods);
+    return json_pack("{s:s, s:o, s:o*}", "name", kind->kind, "methods", methods, "indexes",
+                     describe_indexes(kind));
 }
 
 /* Adds a kind, of which `node` knows. Returns an exit code, after saying what is wrong. */

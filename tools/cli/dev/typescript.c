@@ -3,6 +3,9 @@
  *     export interface Kinds {
  *       venue: {
  *         book(request: { seat: number; guest: string }): void;
+ *         $indexes: {
+ *           byCity: { hasGroups: true; value: { name: string } };
+ *         };
  *       };
  *     }
  *
@@ -80,6 +83,8 @@ static void name_messages(struct typescript *ts, const json_t *kinds, enum types
         if (side == TYPESCRIPT_ANSWERED || !typescript_is_empty(ts, schema))
             name_all(ts, schema, side);
     }
+    for (i = 0; side == TYPESCRIPT_ANSWERED && i < json_array_size(kinds); i++)
+        name_all(ts, json_object_get(json_array_get(kinds, i), "indexes"), side);
 }
 
 /* Writes book_seat as bookSeat, unless clients would not find back from there (names.ts). */
@@ -135,12 +140,33 @@ static void put_method(const struct typescript *ts, const json_t *method)
     fputs(";\n", ts->out);
 }
 
+static void put_indexes(const struct typescript *ts, const json_t *indexes)
+{
+    if (indexes == NULL)
+        return;
+    fputs("    $indexes: {\n", ts->out);
+    for (size_t i = 0; i < json_array_size(indexes); i++) {
+        const json_t *index = json_array_get(indexes, i), *value = json_object_get(index, "value");
+        typescript_put_indent(ts->out, 3);
+        put_method_name(ts->out, json_string_value(json_object_get(index, "name")));
+        fprintf(ts->out, ": { hasGroups: %s; value: ",
+                json_is_true(json_object_get(index, "has_groups")) ? "true" : "false");
+        if (json_is_null(value))
+            fputs("Record<string, unknown>", ts->out);
+        else
+            typescript_put_type(ts, value, TYPESCRIPT_ANSWERED, 3);
+        fputs(" };\n", ts->out);
+    }
+    fputs("    };\n", ts->out);
+}
+
 static void put_kind(const struct typescript *ts, const json_t *kind)
 {
     json_t *method;
     size_t i;
     fprintf(ts->out, "  %s: {\n", json_string_value(json_object_get(kind, "name")));
     json_array_foreach(json_object_get(kind, "methods"), i, method) put_method(ts, method);
+    put_indexes(ts, json_object_get(kind, "indexes"));
     fputs("  };\n", ts->out);
 }
 

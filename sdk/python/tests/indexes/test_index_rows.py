@@ -84,7 +84,11 @@ class Declarations(unittest.TestCase):
             "order": "o id",
             "fields": "open",
             "version": 0,
-            "value": {"type": "object", "properties": {"open": {"type": "boolean"}}},
+            "value": {
+                "type": "object",
+                "properties": {"open": {"type": "boolean"}},
+                "required": ["open"],
+            },
             "roles": "owner staff",
             "roles_of": "org",
         }

@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-/** The types of queries, which follow from a class's indexes. For a kind without a class, they allow anything. */
+/** The types of queries, which follow from a class or from `troupe types`. For any other kind, they allow anything. */
 import type { KindClass } from "../types.ts";
 import type { Index } from "../worker/indexes/api.ts";
 
@@ -20,8 +20,10 @@ export interface Page<Value = any> {
   readonly stale?: true;
 }
 
+type AnyGroup = string | number | bigint | boolean;
+
 /** Selects rows of an index. */
-export interface QueryOptions<Group = string | number | bigint | boolean, Bound = unknown> {
+export interface QueryOptions<Group = AnyGroup, Bound = unknown> {
   /** The group. Required exactly if the index has `by`. */
   eq?: Group | undefined;
   /** The inclusive lower bound: the first order value, or an array of leading ones. `[null]` is the value null. */
@@ -54,9 +56,22 @@ export type IndexName<Kind> =
     ? string
     : Kind extends KindClass
       ? { [Name in keyof Kind]-?: Kind[Name] extends Index ? Name : never }[keyof Kind] & string
-      : string;
+      : Kind extends { $indexes: infer Generated }
+        ? keyof Generated & string
+        : string;
 
-type IndexOf<Kind, Name> = IsAny<Kind> extends true ? Index : Kind extends KindClass ? Kind[Name & keyof Kind] : Index;
+type IndexOf<Kind, Name> =
+  IsAny<Kind> extends true
+    ? Index
+    : Kind extends KindClass
+      ? Kind[Name & keyof Kind]
+      : Kind extends { $indexes: infer Generated }
+        ? GeneratedIndex<Generated[Name & keyof Generated]>
+        : Index;
+
+type GeneratedIndex<Of> = Of extends { hasGroups: infer HasGroups; value: infer Value }
+  ? Index<Value, HasGroups extends true ? AnyGroup : undefined>
+  : never;
 
 /** The `value` of an index's rows: `RowValue<typeof Gig, "byCity">`. */
 export type RowValue<Kind, Name> = IndexOf<Kind, Name> extends Index<infer Value> ? Value : never;
@@ -65,13 +80,18 @@ type Comparable<T> = T extends string ? string : T extends number | bigint | Dat
 type Prefix<Order> = Order extends [infer First, ...infer Rest]
   ? readonly [Comparable<First> | null] | readonly [Comparable<First> | null, ...Prefix<Rest>]
   : never;
-type BoundOf<Order> = Order extends [infer First, ...unknown[]] ? Comparable<First> | Prefix<Order> : never;
+type BoundOf<Order> =
+  IsAny<Order> extends true
+    ? unknown
+    : Order extends [infer First, ...unknown[]]
+      ? Comparable<First> | Prefix<Order>
+      : never;
 
 /** The options for a query of one index. `Missing` lists further values that `eq` may have. */
 export type QueryOptionsOf<Kind, Name, Missing = never> =
   IndexOf<Kind, Name> extends Index<any, infer Group, infer Order>
-    ? IsAny<Order> extends true
-      ? QueryOptions<string | number | bigint | boolean | Missing>
+    ? IsAny<Group> extends true
+      ? QueryOptions<AnyGroup | Missing>
       : QueryOptions<Group | Missing, BoundOf<Order>> & (undefined extends Group ? unknown : { eq: Group | Missing })
     : never;
 

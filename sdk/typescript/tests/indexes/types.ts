@@ -63,7 +63,7 @@ export async function queries(troupe: Client<Kinds>, page: BrowserClient<Kinds>,
   await troupe.query(Show, "byCity", { eq, from: [1, "a", "b"] });
 }
 
-/** Kinds that are unknown, or that `troupe types` describes, have untyped rows. */
+/** Kinds that are unknown, or whose interface lists no indexes, have untyped rows. */
 export async function untyped(unknown: BrowserClient, generated: Client<{ gig: { book(): void } }>) {
   expect<string>((await unknown.query("gig", "by_city", { eq: 7, from: [1, 2] })).rows[0]!.value.title);
   expect<string>((await generated.query("gig", "all")).rows[0]!.value.title);

@@ -111,7 +111,7 @@ class DeclaredIndex:
             "order": " ".join(renamed.get(name, name) for name in self.order),
             "fields": " ".join(self.value.members),
             "version": self._version,
-            "value": self.value.schema(),
+            "value": self.value.schema() | {"required": list(self.value.members)},
         }
         for option, name in ("by", self.by), ("where", self.where):
             if name is not None:
