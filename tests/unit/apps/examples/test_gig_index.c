@@ -91,8 +91,7 @@ static void the_open_gigs_of_a_city_are_listed_by_date(void **state)
     put(w, "gig/b", (struct gig){"berlin", 1, 10, 9, true});
     put(w, "gig/c", (struct gig){"berlin", 1, 10, 0, false});
     put(w, "gig/d", (struct gig){"paris", 1, 10, 0, true});
-    world_call_json(w, "gig/by_city/berlin", "$query", "{\"limit\": 20}");
-    const char *page = world_reply_json(w);
+    const char *page = world_query(w, "gig/by_city/berlin", "{\"limit\": 20}");
     assert_string_equal(page, "{\"rows\":[{\"id\":\"b\",\"value\":{\"free\":1}},"
                               "{\"id\":\"a\",\"value\":{\"free\":7}}],\"next\":null}");
     world_close(w);
