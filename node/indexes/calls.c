@@ -20,7 +20,7 @@ struct query_call {
     struct query query;
     struct treap_node due;
     struct list link;
-    void **reading; /* its place in a batch, or NULL */
+    void **reading; /* the call's place in a batch, or NULL */
     uint64_t begun_ns;
     bool was_incomplete;
 };

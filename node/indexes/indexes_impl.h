@@ -52,7 +52,7 @@ struct query_range {
     uint16_t limit, group_len; /* each key begins with the encoded group */
     uint16_t from_len, to_len, after_key_len, after_id_len;
     bool reverse, partial, stale;
-    uint8_t data[]; /* those four strings */
+    uint8_t data[]; /* the strings with these four lengths */
 };
 
 /* Validates a query whose index exists. Returns its range in the arena, or NULL. */
@@ -119,7 +119,7 @@ struct live_query {
     struct treap_node by_range, by_group_tag, by_index_tag, due;
     struct list watchers, cached;
     struct query_range *range;
-    void **reading; /* its place in the batch, or NULL */
+    void **reading; /* the query's place in the batch, or NULL */
     char *json;     /* NULL: there is no page, or it was evicted */
     size_t json_len;
     uint64_t digest;  /* of the page; 0: there is none */
@@ -207,7 +207,7 @@ uint64_t changes__next_ns(const struct indexes *ix);
 struct log_trimmer {
     struct store_slot slot;
     struct troupe_bytes cursor; /* in the slot's arena; len 0: there is none */
-    uint64_t server;            /* that has given the cursor */
+    uint64_t server;            /* the source of the cursor */
 };
 
 void trim__init(struct indexes *ix);

@@ -15,7 +15,7 @@ struct query_problem {
 struct query_target {
     const struct query *query;
     const struct kind *kind;          /* NULL: this node lacks it */
-    const struct troupe_index *index; /* likewise */
+    const struct troupe_index *index; /* NULL: this node lacks it */
     uint64_t number;
 };
 

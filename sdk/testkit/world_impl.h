@@ -302,7 +302,7 @@ struct watcher {
     /* For live queries. */
     bool is_query;
     const char *page;       /* the latest one; NULL: there is none, or the query is waiting */
-    struct json_text pages; /* those that the test has not taken, separated by commas */
+    struct json_text pages; /* unread pages, separated by commas */
 };
 
 /* Renews the polls that have ended. */

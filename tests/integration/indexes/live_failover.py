@@ -19,7 +19,7 @@ def main() -> None:
             server.put("lost", "berlin")
             server.put("unlogged", "rome")
         with (
-            serve(work, "a", store) as server,  # has none of those entities in memory
+            serve(work, "a", store, "--warm-entities=0") as server,  # has none of those entities in memory
             server.watch(BERLIN) as berlin,
             server.watch("$query/concert/by_city?eq=rome") as rome,
         ):

@@ -9,7 +9,7 @@
 #define assert_has(text, part)                                                                     \
     assert_string_equal(strstr(text, part) == NULL ? (text) : (part), part)
 
-/* Who calls, and where. All zero: an anonymous backend at node 0. */
+/* A caller and its node. All zero: an anonymous backend at node 0. */
 struct client {
     uint32_t node;
     const char *user;

@@ -1,5 +1,6 @@
 /* The ACL file, and what follows from it. */
 #include "common/acl/acl.h"
+#include "common/base/query_name.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -184,7 +185,7 @@ static void patterns(void **state)
         acl_close(acl);
     }
     /* Nothing has a name so long, which could take long to look through. */
-    char id[257];
+    char id[QUERY_ID_BYTES_MAX + 2];
     memset(id, 'a', sizeof id);
     id[sizeof id - 1] = '\0';
     struct acl *long_id = open_acl("bind user eve\nallow user note a* show\n");

@@ -91,12 +91,13 @@ static void rules_decide_calls_watches_and_bypasses(void **state)
             fail_msg("case %zu: %s", i, cases[i].rules);
 }
 
-static void policy_matches_two_built_in_methods(void **state)
+static void policy_matches_three_built_in_methods(void **state)
 {
     (void)state;
     for (int b = BUILT_IN_FIRST; b < BUILT_IN_END; b++)
         assert_int_equal(decide(APP, "org", "1", method_built_in(b)->name),
-                         b == METHOD_VIEW || b == METHOD_OUTPUT ? ACL_BY_POLICY : ACL_DENIED);
+                         b == METHOD_VIEW || b == METHOD_OUTPUT || b == METHOD_QUERY ? ACL_BY_POLICY
+                                                                                     : ACL_DENIED);
 }
 
 static void mistakes_are_reported(void **state)
@@ -146,7 +147,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rules_decide_calls_watches_and_bypasses),
-        cmocka_unit_test(policy_matches_two_built_in_methods),
+        cmocka_unit_test(policy_matches_three_built_in_methods),
         cmocka_unit_test(mistakes_are_reported),
         cmocka_unit_test(the_default_rules_have_two_operators_and_accept_claims),
     };
