@@ -75,6 +75,21 @@ bool index_set_is_valid(struct troupe_bytes set)
     return set.len == 0 && rows_n <= INDEX_SET_ROWS_MAX;
 }
 
+size_t envelope_index_bytes(struct troupe_bytes envelope)
+{
+    enum { ROW_OVERHEAD_BYTES = 200 }; /* the other columns, and two index entries */
+    struct envelope parts;
+    struct index_part part;
+    size_t bytes = 0;
+    if (!envelope_has_index_set(envelope) || !envelope_read(envelope, &parts))
+        return 0;
+    while (index_set_next(&parts.index_set, &part)) {
+        while (index_part_next(&part))
+            bytes += ROW_OVERHEAD_BYTES + part.row.key.len + part.row.value.len;
+    }
+    return bytes;
+}
+
 static bool repeats_value(const struct index_row *rows, size_t i)
 {
     return i > 0 && troupe_bytes_equal(rows[i].value, rows[i - 1].value);

@@ -47,6 +47,9 @@ bool index_part_next(struct index_part *part);
 bool index_set_find(struct troupe_bytes set, uint64_t number, struct index_part *out);
 /* Returns whether the set is well-formed, and within INDEX_SET_ROWS_MAX and INDEX_SET_BYTES_MAX. */
 bool index_set_is_valid(struct troupe_bytes set);
+/* Returns about how many bytes the store writes for the set of an envelope, with each value as
+ * often as it has rows. That can be a hundred times the size of the set. */
+size_t envelope_index_bytes(struct troupe_bytes envelope);
 
 /* Returns the size of the keys and values, as INDEX_ROWS_BYTES_MAX counts them. */
 size_t index_rows_bytes(const struct index_row *rows, size_t n);

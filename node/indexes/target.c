@@ -104,7 +104,7 @@ bool target__is_ready(const struct indexes *ix, const struct query_target *t, bo
         return problem__set(problem, TROUPE_UNAVAILABLE,
                             "kind %s has no worker on node %s. Retry on another node",
                             t->kind->def->name, ix->self->config.name);
-    if (entry != NULL && !registry_is_dropping(entry))
+    if (entry != NULL && registry_can_serve(entry, t->index))
         return true;
     return problem__set(problem, TROUPE_UNAVAILABLE,
                         "index %s of %s is not ready (%s): see `troupe indexes`", t->index->name,

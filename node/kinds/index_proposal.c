@@ -93,10 +93,22 @@ static void change(struct kinds *kinds, char *list, const struct registered_inde
 
 static void drop(struct kinds *kinds, char *list, struct registered_index entry)
 {
-    if (registry_is_dropping(&entry))
-        return;
     entry.revision = 0;
     change(kinds, list, &entry, STORE_INDEX_BUILD);
+}
+
+/* Registers an index, and drops any with the same name and another `by` or `order`. */
+static void add(struct kinds *kinds, char *list, const struct kind *k,
+                const struct registered_index *entry)
+{
+    if (!has_room(list, entry->kind))
+        return;
+    change(kinds, list, entry, STORE_INDEX_BUILD);
+    for (size_t i = 0; i < k->registered_n; i++) {
+        if (!registry_is_dropping(&k->registered[i]) &&
+            strcmp(k->registered[i].name, entry->name) == 0)
+            drop(kinds, list, k->registered[i]);
+    }
 }
 
 static void propose_declared(struct kinds *kinds, char *list, const struct kind *k,
@@ -104,15 +116,20 @@ static void propose_declared(struct kinds *kinds, char *list, const struct kind 
 {
     struct registered_index entry = registry__declared(k, index);
     const struct registered_index *old = registry_find(kinds, entry.number);
-    char why[KINDS_WHY_BYTES];
-    if ((old != NULL && old->revision == entry.revision) ||
-        registry_obstacle(kinds, k, index, why) || (old == NULL && !has_room(list, entry.kind)))
+    char why[KINDS_WHY_BYTES], text[REGISTRY_ENTRY_BYTES];
+    bool stays = old != NULL && (registry_is_dropping(old) || old->request != INDEX_KEEP ||
+                                 (old->revision == entry.revision && old->rule == entry.rule));
+    if (stays || registry_obstacle(kinds, k, index, why))
         return;
-    bool has_rows = old != NULL && !registry_is_dropping(old);
-    change(kinds, list, &entry, has_rows ? STORE_INDEX_REFRESH : STORE_INDEX_BUILD);
-    for (size_t i = 0; i < k->registered_n; i++) { /* the name had another `by` or `order` */
-        if (&k->registered[i] != old && strcmp(k->registered[i].name, entry.name) == 0)
-            drop(kinds, list, k->registered[i]);
+    if (old == NULL) {
+        add(kinds, list, k, &entry);
+    } else if (index_conflicts(index, old->version, old->rule)) {
+        drop(kinds, list, *old);
+    } else if (old->revision != entry.revision) {
+        change(kinds, list, &entry, STORE_INDEX_REFRESH);
+    } else { /* only the rule has changed */
+        remove_entry(list, old);
+        kinds__add(list, registry__name(&entry, text), old->build);
     }
 }
 
@@ -123,9 +140,7 @@ void registry__propose(struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]
     if (!registry__matches(kinds, list))
         return;
     for (const struct registered_index *entry = r->all; entry < r->all + r->n; entry++) {
-        if (entry->request == INDEX_REBUILD)
-            change(kinds, list, entry, STORE_INDEX_BUILD);
-        else if (entry->request == INDEX_REMOVE)
+        if (entry->request == INDEX_REMOVE)
             change(kinds, list, entry, STORE_INDEX_REMOVE);
         else if (entry->request == INDEX_DROP)
             drop(kinds, list, *entry);

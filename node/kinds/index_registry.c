@@ -24,8 +24,9 @@ bool registry_is_entry(struct troupe_bytes name)
 struct troupe_bytes registry__name(const struct registered_index *index,
                                    char text[REGISTRY_ENTRY_BYTES])
 {
-    snprintf(text, REGISTRY_ENTRY_BYTES, PREFIX "%s.%s.%016" PRIx64 ".%08" PRIx32, index->kind,
-             index->name, index->number, index->revision);
+    snprintf(text, REGISTRY_ENTRY_BYTES,
+             PREFIX "%s.%s.%016" PRIx64 ".%08" PRIx32 ".%08" PRIx32 ".%08" PRIx32, index->kind,
+             index->name, index->number, index->revision, index->version, index->rule);
     return troupe_bytes_of(text);
 }
 
@@ -37,16 +38,25 @@ static const char *take_field(const char *from, char field[NAME_KIND_BYTES_MAX +
     return from + len + (from[len] == '.');
 }
 
+static uint64_t take_hex(const char **from)
+{
+    char field[NAME_KIND_BYTES_MAX + 1];
+    *from = take_field(*from, field);
+    return strtoull(field, NULL, 16);
+}
+
 bool registry__parse(struct troupe_bytes name, struct registered_index *out)
 {
-    char text[REGISTRY_ENTRY_BYTES], number[NAME_KIND_BYTES_MAX + 1];
+    char text[REGISTRY_ENTRY_BYTES];
     if (!has_prefix(name) || name.len >= sizeof text)
         return false;
     snprintf(text, sizeof text, "%.*s", (int)name.len, (const char *)name.data);
     *out = (struct registered_index){0};
     const char *rest = take_field(take_field(text + strlen(PREFIX), out->kind), out->name);
-    out->revision = (uint32_t)strtoul(take_field(rest, number), NULL, 16);
-    out->number = strtoull(number, NULL, 16);
+    out->number = take_hex(&rest);
+    out->revision = (uint32_t)take_hex(&rest);
+    out->version = (uint32_t)take_hex(&rest);
+    out->rule = (uint32_t)take_hex(&rest);
     return troupe_bytes_equal(name, registry__name(out, text));
 }
 
@@ -78,7 +88,9 @@ const struct registered_index *registry_find(const struct kinds *kinds, uint64_t
 struct registered_index registry__declared(const struct kind *k, const struct troupe_index *index)
 {
     struct registered_index entry = {.number = index_number(k->def, index),
-                                     .revision = index_revision(k->def, index)};
+                                     .revision = index_revision(k->def, index),
+                                     .version = index->version,
+                                     .rule = index_rule(index)};
     snprintf(entry.kind, sizeof entry.kind, "%s", k->def->name);
     snprintf(entry.name, sizeof entry.name, "%s", index->name);
     return entry;
@@ -135,7 +147,7 @@ static enum index_request request_for(const struct kinds *kinds, const struct re
         return before->request;
     bool failed_over = kinds->opened.known && kinds->opened.read_ns <= kinds->self->timeline_ns;
     bool is_back = (before == NULL || registry_is_dropping(before)) && !registry_is_dropping(now);
-    return failed_over && is_back ? INDEX_REBUILD : INDEX_KEEP;
+    return failed_over && is_back ? INDEX_DROP : INDEX_KEEP;
 }
 
 static uint32_t hash_of(const char *list)

@@ -1,9 +1,10 @@
 /* The indexes that the cluster maintains, whether or not this node's code declares them.
  *
- * A node lists "$index.KIND.NAME.NUMBER.REVISION:0" in its row for each index that it declares.
- * When all nodes do, the entry joins the cluster's list, with a random *build* in place of the 0.
- * The same commit starts that build in the store. Older nodes do not know the entry, and therefore
- * take no partitions. An index that is being dropped has the revision 0.
+ * A node lists "$index.KIND.NAME.NUMBER.REVISION.VERSION.RULE:0" in its row for each index that it
+ * declares. When all nodes do, the entry joins the cluster's list, with a random *build* in place
+ * of the 0. The same commit starts that build in the store. Older nodes do not know the entry, and
+ * therefore take no partitions. An index that is being dropped has the revision 0. If nodes declare
+ * it, they register it again when the drop has ended.
  *
  * Each node *confirms* the cluster's entries by their hash, "$indexes:HASH". From then on, each
  * change that it makes has the rows of these indexes, or placeholders. */
@@ -16,16 +17,17 @@
 enum {
     REGISTRY_MAX = 128,
     REGISTRY_LIST_BYTES_MAX = 16000, /* indexes leave the rest of a list to other entries */
-    REGISTRY_ENTRY_BYTES = 2 * NAME_KIND_BYTES_MAX + 40,
+    REGISTRY_ENTRY_BYTES = 2 * NAME_KIND_BYTES_MAX + 56,
 };
 
 /* A change of an entry that this node is to propose. */
-enum index_request { INDEX_KEEP, INDEX_REBUILD, INDEX_DROP, INDEX_REMOVE };
+enum index_request { INDEX_KEEP, INDEX_DROP, INDEX_REMOVE };
 
 struct registered_index {
     char kind[NAME_KIND_BYTES_MAX + 1], name[NAME_KIND_BYTES_MAX + 1];
     uint64_t number;
     uint32_t revision, build;
+    uint32_t version, rule;     /* see index_conflicts */
     enum index_request request; /* lasts as long as `build` */
 };
 
@@ -45,6 +47,14 @@ struct index_registry {
 static inline bool registry_is_dropping(const struct registered_index *index)
 {
     return index->revision == 0;
+}
+
+/* Returns whether a node with this declaration may answer queries from the entry's rows. */
+static inline bool registry_can_serve(const struct registered_index *entry,
+                                      const struct troupe_index *declared)
+{
+    return !registry_is_dropping(entry) && entry->request == INDEX_KEEP &&
+           !index_conflicts(declared, entry->version, entry->rule);
 }
 
 /* Returns the entry of an index, also one that is being dropped, or NULL. */

@@ -46,6 +46,8 @@ static void add_registered(struct listing *l, const struct registered_index *ent
 {
     Troupe__Rpc__Index *index = add_index(l, entry->kind, entry->name, entry->number);
     const char *node = l->kinds->registry->unconfirmed;
+    index->version = entry->version;
+    index->rule = entry->rule;
     for (size_t i = 0; i < states->n; i++) {
         const struct store_index_state *state = &states->all[i];
         if (state->number != entry->number)

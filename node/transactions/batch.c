@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/index_set.h"
 #include "node/transactions/transactions_impl.h"
 
 enum { CHUNK_BYTES = 2048, OPEN_COMMITS = 4, OPEN_MS_MAX = 16 };
@@ -382,7 +383,8 @@ void batch__seal(struct transactions *ts, struct transaction_batch *b)
     add_remote_rows(b);
     b->bytes = 0;
     for (uint32_t i = 0; i < b->rows_n; i++)
-        b->bytes += b->rows[i].state.len + b->rows[i].dedup.len + b->rows[i].plans.len;
+        b->bytes += b->rows[i].state.len + b->rows[i].dedup.len + b->rows[i].plans.len +
+                    (b->rows[i].index_changed ? envelope_index_bytes(b->rows[i].dedup) : 0);
     if (b->bytes > BATCH_BYTES_MAX)
         batch__refuse(ts, b, NULL, TROUPE_RESOURCE_EXHAUSTED,
                       "the states of a transaction are limited to 32 MiB together");

@@ -52,6 +52,16 @@ uint32_t index_revision(const struct troupe_kind *def, const struct troupe_index
     return (uint32_t)mix(versions, troupe_bytes("", 0)) | 1;
 }
 
+uint32_t index_rule(const struct troupe_index *index)
+{
+    return (uint32_t)mix(mix(0, troupe_bytes_of(index->roles)), troupe_bytes_of(index->roles_of));
+}
+
+bool index_conflicts(const struct troupe_index *index, uint32_t version, uint32_t rule)
+{
+    return index->version != version && index_rule(index) != rule;
+}
+
 const struct troupe_index *index_named(const struct troupe_kind *def, struct troupe_bytes name)
 {
     for (size_t i = 0; i < def->indexes_n; i++) {

@@ -14,6 +14,11 @@ const struct troupe_index *index_named(const struct troupe_kind *def, struct tro
 uint64_t index_number(const struct troupe_kind *def, const struct troupe_index *index);
 /* Returns a hash of the versions of the index and the state. It is never 0. */
 uint32_t index_revision(const struct troupe_kind *def, const struct troupe_index *index);
+/* Returns a hash of the policy's rule for the index. */
+uint32_t index_rule(const struct troupe_index *index);
+/* Returns whether the index differs from a deployed one in both its version and its rule. The two
+ * must not share rows, because one rule might then show what only the other one allows. */
+bool index_conflicts(const struct troupe_index *index, uint32_t version, uint32_t rule);
 /* Returns troupe_index.version for a worker's declaration. The texts may be NULL. */
 uint32_t index_worker_version(uint32_t version, const char *where, const char *fields);
 /* Returns how many order values each row has. */

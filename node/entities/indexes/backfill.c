@@ -134,7 +134,8 @@ static void begin_round(struct entities *es)
     slot_submit(es->fx, &b->slot, STORE_INDEX_STATES);
 }
 
-/* A request has no effect if the store's list is newer than the registry. */
+/* If an index has lost its state, its rows may be lost too, and only a drop makes a build write all
+ * of them. A request has no effect if the store's list is newer than the registry. */
 static void take_states(struct entities *es)
 {
     struct backfill *b = es->backfill;
@@ -146,7 +147,7 @@ static void take_states(struct entities *es)
     for (const struct registered_index *index = r->all; index < r->all + r->n; index++) {
         const struct store_index_state *state = state_of(b, index);
         if (state == NULL)
-            registry_request(es->kinds, index, INDEX_REBUILD);
+            registry_request(es->kinds, index, INDEX_DROP);
         else if (registry_is_dropping(index) && state->pending_n == 0)
             registry_request(es->kinds, index, INDEX_REMOVE);
     }

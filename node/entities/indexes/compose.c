@@ -10,11 +10,12 @@ struct writer {
     struct index_row rows[1 + INDEX_SET_ROWS_MAX];
 };
 
-static bool take_new_rows(struct writer *w, uint64_t number)
+static bool take_new_rows(struct writer *w, const struct registered_index *index)
 {
     const struct index_builder *b = w->builder;
     for (size_t i = 0; i < b->parts_n; i++) {
-        if (b->parts[i].has_failed || index_number(b->def, &b->def->indexes[i]) != number)
+        if (b->parts[i].has_failed || index_number(b->def, &b->def->indexes[i]) != index->number ||
+            index_conflicts(&b->def->indexes[i], index->version, index->rule))
             continue;
         w->revision = index_revision(b->def, &b->def->indexes[i]);
         w->n = b->parts[i].n;
@@ -52,7 +53,7 @@ static uint8_t *put_part(struct writer *w, uint8_t *to, const struct registered_
     struct index_part part;
     bool is_stale = false;
     w->n = w->revision = 0;
-    if (!take_new_rows(w, index->number) && old != OLD_ROWS_WRONG &&
+    if (!take_new_rows(w, index) && old != OLD_ROWS_WRONG &&
         index_set_find(old_set, index->number, &part))
         is_stale = take_old_rows(w, part) || old == OLD_ROWS_STALE;
     if (!is_stale && w->revision == index->revision)

@@ -135,6 +135,30 @@ static void rows_that_fail_after_start_stop_no_queries(void **state)
     assert_shops("stale x:a ");
 }
 
+#define GUARDED(fields, roles)                                                                     \
+    "{'protocol':1,'kinds':[{'name':'till','policy':{'calls':{'pay':'@anybody'}},"                 \
+    "'indexes':[{'name':'by_shop','by':'shop','order':'sum','fields':'" fields "','roles':'" roles \
+    "'}],"                                                                                         \
+    "'methods':[{'name':'pay'}]}]}"
+
+static void a_new_rule_never_shows_the_rows_that_its_deploy_removes(void **state)
+{
+    struct rpc_call query = till_call("by_shop/x", "$query", 0);
+    query.payload = troupe_bytes_of("{\"partial\":true}");
+    reload(GUARDED("mail", "@user"));
+    pay("['durable',7,{'n':1},[],[[['x'],[1],{'mail':1}]]]", TROUPE_OK, "7");
+    reload(GUARDED("mail", "@self"));
+    expect_no_invocation();
+    assert_shops("x:a ");
+    t.fault.op = STORE_KINDS;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.to_ns = 500 * TESTCLUSTER_MS};
+    reload(GUARDED("", "@anybody"));
+    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"rows\":[]");
+    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
+    assert_shops("x:a ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +170,7 @@ int main(void)
         TEST(a_batch_has_the_rows_of_its_last_state),
         TEST(a_call_behind_a_visit_runs_once),
         TEST(rows_that_fail_after_start_stop_no_queries),
+        TEST(a_new_rule_never_shows_the_rows_that_its_deploy_removes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -35,6 +35,8 @@ static void read_declaration(const json_t *kind, struct declaration *d)
             .name = text_of(one, "name"),
             .by = text_of(one, "by"),
             .order = text_of(one, "order"),
+            .roles = text_of(one, "roles"),
+            .roles_of = text_of(one, "roles_of"),
             .version = index_worker_version(version_of(one, "version"), text_of(one, "where"),
                                             text_of(one, "fields"))};
     }
@@ -46,12 +48,13 @@ static void compare_deployed(struct precheck *c, const Troupe__Rpc__Index *deplo
 {
     const struct precheck_worker *w = precheck_find(c, deployed->kind);
     struct declaration d;
-    if (w == NULL || strcmp(deployed->state, "unused") == 0 ||
-        strcmp(deployed->state, "dropping") == 0)
+    if (w == NULL || strcmp(deployed->state, "waiting") == 0 ||
+        strcmp(deployed->state, "unused") == 0 || strcmp(deployed->state, "dropping") == 0)
         return;
     read_declaration(precheck_worker_kind(w, deployed->kind), &d);
     const struct troupe_index *index = index_named(&d.kind, troupe_bytes_of(deployed->name));
-    if (index == NULL || index_number(&d.kind, index) != deployed->number)
+    if (index == NULL || index_number(&d.kind, index) != deployed->number ||
+        index_conflicts(index, deployed->version, deployed->rule))
         precheck_report_add(
             &c->report,
             (struct precheck_finding){.problem = index == NULL ? "index_gone" : "index_replaced",

@@ -61,7 +61,8 @@ static const struct problem {
      "Increase the index's `version`, so that all rows are refreshed. Its getters may depend only "
      "on the state."},
     {"index_replaced", false,
-     "the index has another `by` or `order`, so its queries wait until it is rebuilt",
+     "the index has another `by` or `order`, or both other rows and another rule, so its queries "
+     "wait until it is rebuilt",
      "To avoid that, add it under a new name, and remove the old index later."},
     {"index_gone", false, "the index is gone", "Run `troupe indexes drop` after the deploy."},
     {"policy_gone", true, "the kind would lose its policy and deny its clients",
