@@ -165,6 +165,8 @@ test("a_list_is_live_and_never_has_the_rows_of_another_query", async () => {
   assert.deepEqual(texts, [
     "top connecting", "top live ab", "top live abc", "top live bc", "low connecting", "low live a", "undefined idle", "low failed INVALID_ARGUMENT",
   ]);
+  await list("top", null);
+  await button(/top failed .* round a bound/).waitFor();
   await show("ann", "a");
   await expect("live 11");
 });

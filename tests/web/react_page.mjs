@@ -17,8 +17,8 @@ function Readers({ user, client, id }) {
 }
 
 function Items({ client, eq, from }) {
-  const { rows, status, error, hasMore, loadMore } = useQuery(client, "item", "byShelf", { eq, from: [new Date(from)], limit: 2 });
-  const text = `${eq} ${status} ${error?.status ?? rows.map(({ id }) => id).join("")}`.trim();
+  const { rows, status, error, hasMore, loadMore } = useQuery(client, "item", "byShelf", { eq, from: [new Date(from ?? Date.now())], limit: 2 });
+  const text = `${eq} ${status} ${error?.status ?? error?.message ?? rows.map(({ id }) => id).join("")}`.trim();
   renders.push(text);
   return createElement("button", { disabled: !hasMore, onClick: loadMore }, text);
 }

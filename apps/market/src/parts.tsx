@@ -9,7 +9,8 @@ export const money = (cents: number) => (cents / 100).toLocaleString(undefined, 
 export const when = (at: number) => new Date(at).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "short" });
 
 type Occasion = Pick<Listing, "by" | "city" | "startsAt">;
-export const occasion = ({ by, city, startsAt }: Occasion) => [by, city, when(startsAt)].filter(Boolean).join(" · ");
+export const occasion = ({ by, city, startsAt }: Occasion) =>
+  [by, city, when(startsAt).replaceAll(" ", "\u00a0")].filter(Boolean).join(" · ");
 
 const statuses = { held: "Held", paid: "Paid", released: "Released", refunding: "Refunding", refunded: "Refunded" };
 

@@ -5,12 +5,13 @@ import json
 import logging
 import unittest
 from collections.abc import Callable
+from dataclasses import field
 from datetime import date, datetime, timezone
 from decimal import Decimal
 from http import HTTPStatus
 from typing import Any
 from unittest.mock import Mock
-from uuid import UUID
+from uuid import UUID, uuid4
 
 from troupe import Entity, Index, Log, Policy, RolesOf, durable, read
 from troupe.entity import kind_of
@@ -82,6 +83,7 @@ class Declarations(unittest.TestCase):
             "name": "by_org",
             "by": "old",
             "order": "o id",
+            "order_types": "any string",
             "fields": "open",
             "version": 0,
             "value": {
@@ -95,6 +97,20 @@ class Declarations(unittest.TestCase):
         self.assertEqual([expected], kind.describe()["indexes"])
         self.assertIn("from org, which is not among", str(parent_warnings({"sub": kind})[0]))
         self.assertNotIn("indexes", declared(indexes={"list": None}).describe())
+
+    def test_the_types_of_keys(self) -> None:
+        def described(hint: object, **options: Any) -> Any:
+            members = {"__annotations__": {"k": hint}}
+            return declared(members, indexes={"a": Index(**options)}).describe()["indexes"][1]
+
+        words = {datetime | None: "date", bool: "boolean", float: "number", int | str | None: "any"}
+        for hint, word in words.items():
+            self.assertEqual(word, described(hint, order="k")["order_types"])
+        self.assertEqual("k", described(set[UUID] | None, by="k")["by"])
+        for hint in Decimal | None, list[int]:
+            self.assertRaisesRegex(Mistake, "cannot be sorted", described, hint, order="k")
+        for hint in date | None, list[list[str]]:
+            self.assertRaisesRegex(Mistake, "cannot be a group", described, hint, by="k")
 
     def test_invalid_declarations_stop_the_worker(self) -> None:
         cases: dict[str, object] = {
@@ -211,7 +227,10 @@ class Rows(unittest.TestCase):
 
     def test_a_property_cannot_change_the_state(self) -> None:
         kind = computing(lambda gig: gig.v.pop(), order=["p", "id"])
-        last = invoke(kind, {"v": [1, 2]}, change(), change())[1]
-        self.assertEqual(([1, 2], [[""], [2, "7"], {}]), (last[2]["v"], last[4][1]))
-        kind.make_strict()
         self.assertIn("cannot change the fields", invoke(kind, {"v": [1]}, change())[0][1])
+
+    def test_an_unsaved_default_that_varies_is_not_indexed(self) -> None:
+        members = {"__annotations__": {"k": UUID}, "k": field(default_factory=uuid4)}
+        kind, saved = declared(members, indexes={"a": Index(by="k")}), str(uuid4())
+        self.assertIn("whose default varies", rows(kind, {}, hook("index"))[0][1])
+        self.assertEqual([saved], rows(kind, {"k": saved}, hook("index"))[0][1][0])

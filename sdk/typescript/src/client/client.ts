@@ -26,7 +26,7 @@ import { textOf } from "./address.ts";
 import { answerOf, bodyOf, Call } from "./call.ts";
 import { Core } from "./core.ts";
 import { idOfKey } from "./idempotency.ts";
-import type { ClientCallOptions, ClientOptions } from "./options.ts";
+import type { ClientCallOptions, ClientOptions, WatchQueryOptions } from "./options.ts";
 import { checkTimeout, defaultTimeout, settingsOf, type Settings } from "./settings.ts";
 import { checkName, checkUser, targetOf } from "./target.ts";
 import { encodeTransaction, repliesOf } from "./transaction.ts";
@@ -229,13 +229,13 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   watchQuery<Kind extends KindClass, Name extends IndexName<Kind>>(
     kind: Kind,
     index: Name,
-    ...options: QueryArguments<Kind, Name, Pick<WatchOptions, "signal">>
+    ...options: QueryArguments<Kind, Name, WatchQueryOptions>
   ): PagesOf<Kind, Name>;
   /** Watches a query by kind name. */
   watchQuery<Kind extends keyof Kinds & string, Name extends IndexName<Kinds[Kind]>>(
     kind: Kind,
     index: Name,
-    ...options: QueryArguments<Kinds[Kind], Name, Pick<WatchOptions, "signal">>
+    ...options: QueryArguments<Kinds[Kind], Name, WatchQueryOptions>
   ): PagesOf<Kinds[Kind], Name>;
   watchQuery(kind: KindClass | string, index: string, options: QueryOptions = {}): QueryWatch {
     const topic = topicOf(queryOf(WATCH_QUERY, kind, index, options));

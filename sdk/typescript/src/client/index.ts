@@ -2,4 +2,4 @@
 export type { News, TaskOutput, Watch, WatchOptions } from "../news.ts";
 export type { TokenFunction } from "../renewal.ts";
 export { Client } from "./client.ts";
-export type { ClientCallOptions, ClientOptions } from "./options.ts";
+export type { ClientCallOptions, ClientOptions, WatchQueryOptions } from "./options.ts";

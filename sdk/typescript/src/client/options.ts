@@ -30,3 +30,11 @@ export interface ClientOptions {
 
 /** Options of a call. */
 export type ClientCallOptions = CallOptions;
+
+/** The options of `watchQuery`, besides those that select rows. */
+export interface WatchQueryOptions {
+  /** Closes the watch when aborted. */
+  signal?: AbortSignal;
+  /** Called if the node cannot keep the page current, as while the index is being built. A page follows when it can. */
+  onWaiting?: (reason: string) => void;
+}

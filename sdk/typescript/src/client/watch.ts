@@ -6,6 +6,7 @@ import { Outputs, type ReadOutput } from "../outputs.ts";
 import { isQueryTopic } from "../queries/query.ts";
 import { Reading } from "../reading.ts";
 import { read } from "../values.ts";
+import type { WatchQueryOptions } from "./options.ts";
 import type { Published, TopicNews } from "./polls.ts";
 import { Queue } from "./queue.ts";
 import type { Watcher, Watching } from "./watching.ts";
@@ -28,7 +29,13 @@ export class TopicWatch extends Reading {
   #forget = () => {};
 
   /** Begins to watch. `Client.watch` does this. */
-  constructor(watching: Watching, topic: string, user: string, options: WatchOptions, readOutput: ReadOutput) {
+  constructor(
+    watching: Watching,
+    topic: string,
+    user: string,
+    options: WatchOptions & WatchQueryOptions,
+    readOutput: ReadOutput,
+  ) {
     super(topic);
     const { after = "", latest = false, signal } = options;
     this.#outputs = new Outputs(topic, options, {
@@ -47,7 +54,7 @@ export class TopicWatch extends Reading {
       get isFull() {
         return heard.length >= unread.max;
       },
-      hear: (news) => this.#hear(news),
+      hear: (news) => (news.waiting ? queueMicrotask(() => options.onWaiting?.(news.waiting!)) : this.#hear(news)),
       end: (why) => this.#end(why),
     };
     let [resolve, reject] = [() => {}, (_: Refused) => {}];

@@ -111,7 +111,7 @@ export class Watching {
     if (!state) return;
     this.#all.delete(watcher);
     this.#idle.delete(watcher);
-    if (state.polled && watcher.topic.includes(":")) {
+    if (state.polled && (watcher.topic.includes(":") || isQueryTopic(watcher.topic))) {
       if (!this.#left.get(watcher.user)?.push(watcher)) this.#left.set(watcher.user, [watcher]);
       if (!this.#timer) this.#pumpIn(0);
     }

@@ -114,7 +114,7 @@ export function selectionWith(more: Record<string, string>): OptionRules {
 }
 
 export const QUERY = selectionWith({ timeout: TIMEOUT_NAMES, signal: SIGNAL_NAMES });
-export const WATCH_QUERY = selectionWith({ signal: SIGNAL_NAMES });
+export const WATCH_QUERY = selectionWith({ signal: SIGNAL_NAMES, onWaiting: "connected" });
 export const PAGE_WATCH_QUERY = selectionWith({ signal: SIGNAL_NAMES, connected: PAGE_WATCH.known.connected });
 
 export const FOLLOW: OptionRules<FollowOptions> = { title: "log", known: { limit: "max maxentries" } };

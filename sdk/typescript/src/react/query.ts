@@ -1,5 +1,5 @@
 /** The `useQuery` hook. */
-import { useMemo, useSyncExternalStore } from "react";
+import { useInsertionEffect, useMemo, useRef, useSyncExternalStore } from "react";
 import type { Client } from "../browser/client.ts";
 import { Refused } from "../errors.ts";
 import { SELECTION } from "../options/clients.ts";
@@ -7,6 +7,9 @@ import { type Query, queryOf, topicOf } from "../queries/query.ts";
 import type { IndexName, QueryOptions, QueryOptionsOf, RowValue } from "../queries/types.ts";
 import { type LiveQuery, RowStore } from "./rows.ts";
 import { useSession } from "./session.ts";
+
+const UNSHOWN_MAX = 3;
+const UNSTABLE = "the options of useQuery change at each render: round a bound that comes from the clock";
 
 /**
  * Returns the rows of a query, and renders the component again when they change.
@@ -36,8 +39,20 @@ export function useQuery(
   const session = useSession(client);
   const query = wanted(kind, index, options);
   const key = query instanceof Refused ? query.message : query && topicOf(query);
-  const store = useMemo(() => new RowStore(client, query), [client, session, key]);
-  return useSyncExternalStore(store.subscribe, store.snapshot, store.serverSnapshot);
+  const last = useRef<{ store: RowStore; shown: LiveQuery }>(undefined);
+  const unshown = useRef(0); // consecutive updates whose own render has replaced the query, which would never end
+  const store = useMemo(
+    () => new RowStore(client, query && unshown.current >= UNSHOWN_MAX ? new TypeError(UNSTABLE) : query),
+    [client, session, key],
+  );
+  const shown = useSyncExternalStore(store.subscribe, store.snapshot, store.serverSnapshot);
+  useInsertionEffect(() => {
+    if (last.current?.store !== store)
+      unshown.current += Number(last.current?.store.snapshot() !== last.current?.shown);
+    else if (shown.status !== "connecting") unshown.current = 0;
+    last.current = { store, shown };
+  });
+  return shown;
 }
 
 /** Returns the query, if there is one. A wrong value may come from a form, so its error is returned and not thrown. */

@@ -94,7 +94,8 @@ function* unread(path: string, stored: unknown, oldName?: string): Generator<Fin
   yield [isEmpty(stored) ? `empty_${problem}` : problem, path, oldName ?? ""];
 }
 
-function isEmpty(value: unknown): boolean {
+/** Returns whether a value is falsy, or has no items or members. */
+export function isEmpty(value: unknown): boolean {
   if (typeof value !== "object" || value === null || value instanceof Date) return !value;
   return (value instanceof Map || value instanceof Set ? value.size : Object.keys(value).length) === 0;
 }

@@ -10,7 +10,6 @@ import type { Kind } from "../../src/worker/kind.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
 import { parentWarnings } from "../../src/worker/policy/parents.ts";
 import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
-import { strict } from "../../src/worker/strict.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
 /** Returns the kind of a class with this body, which no compiler has changed. `base` is added to its base class. */
@@ -50,7 +49,17 @@ test("hello has the indexes and their rules", () => {
   const value = { type: "object", properties: { g: { type: "string" }, v: {} } };
   const rule = { roles: "owner staff", roles_of: "org" };
   assert.deepEqual(indexesOf(kind), [
-    { name: "by_org", by: "old", order: "o id", where: "open", fields: "g v", version: 2, value, ...rule },
+    {
+      name: "by_org",
+      by: "old",
+      order: "o id",
+      order_types: "any string",
+      where: "open",
+      fields: "g v",
+      version: 2,
+      value,
+      ...rule,
+    },
     { name: "all", order: "", fields: "", version: 0, value: { type: "object" } },
   ]);
   assert.match(parentWarnings(new Map([["gig", kind]]))[0]!.message, /from org, which is not among/);
@@ -76,6 +85,8 @@ test("invalid declarations stop the worker", () => {
     ['static a = index(this, { where: "look" })', /is a method/],
     ["static a = index(this, { where: (gig) => gig.open })", /expects the name/],
     ['l = log(); static a = index(this, { fields: ["l"] })', /is a table or log/],
+    ['d = new Date(); static a = index(this, { by: "d" })', /d is of type Date, but a group/],
+    ['l = []; static a = index(this, { order: "l" })', /l is of type Array, but an order value/],
     ['static a = index(this, { orderBy: "o" })', /use `order`/],
     ['static a = index(this, { order: ["o", "g", "v", "id"] })', /3 values at most/],
     ["static a = index(this, { version: -1 })", /`version` must be/],
@@ -98,7 +109,10 @@ test("groups, order values and fields", () => {
     [{ g: 7, o: at, v: at }, [["7"], [5], { v: { $date: at.toISOString() } }]],
     [{ g: ["a", "a", "", null, 0, "0", false], o: -1.5 }, [["a", "0", "false"], [-1.5], { v: null }]],
     [{ g: new Set([3n]), o: 4n }, [["3"], [4], { v: null }]],
-    ...[{ g: "" }, { g: null }, { g: [] }, { open: false, o: [] }].map((to): [object, null] => [to, null]),
+    ...[{ g: "" }, { g: null }, { g: [] }, { open: [] }, { open: false, o: [] }].map((to): [object, null] => [
+      to,
+      null,
+    ]),
   ];
   for (const [to, item] of cases) assert.deepEqual(rowsOf(declared(LIST), {}, set(to)), [[item]]);
 });
@@ -171,8 +185,18 @@ test("a getter sees only the saved state, and cannot change it", () => {
     set(to) { super.set(to); this.#hidden++; }
     get hidden() { return this.#hidden; }
     get least() { return this.v.sort()[0]; }`);
-  const last = invoke(kind, {}, set({ v: [2, 1] }), set({ o: 1 }), set({ o: 2 }))[2]!;
-  assert.deepEqual(last[2].v, [2, 1]);
-  assert.deepEqual(last[4], [[[""], [0, 1, "7"], {}]]);
-  assert.match(invoke(strict(kind), {}, set({ v: [2, 1] }))[0]![1], /cannot change its fields/);
+  const [sorted, unsorted] = invoke(kind, {}, set({ v: [1, 2] }), set({ v: [2, 1] }));
+  assert.deepEqual(sorted![4], [[[""], [0, 1, "7"], {}]]);
+  assert.match(unsorted![1], /cannot change its fields/);
+});
+
+test("a view that changes the entity does not change the rows", () => {
+  const kind = declared(`${LIST} view() { return this.v.sort(); }`);
+  assert.deepEqual(rowsOf(kind, {}, set({ v: [2, 1] })), [[[["x"], [null], { v: [2, 1] }]]]);
+});
+
+test("an unsaved default that varies is not indexed", () => {
+  const kind = declared('me = this.id; luck = Math.random(); static a = index(this, { by: "me", order: "luck" });');
+  assert.match(rowsOf(kind, {}, hook("index"))[0][0], /lacks luck, whose default varies/);
+  assert.deepEqual(rowsOf(kind, { luck: 1 }, hook("index")), [[[["7"], [1], {}]]]);
 });

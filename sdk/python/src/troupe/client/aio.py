@@ -27,7 +27,7 @@ from .call import (
 from .core import Core
 from .idempotency import KeyedId, id_of_key
 from .options import Options, Uncopied
-from .pages import AsyncQueryWatch
+from .pages import AsyncQueryWatch, OnWaiting
 from .transactions import AsyncTransaction, Part, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher, Watching
 
@@ -198,11 +198,16 @@ class AsyncClient(Options):
         return query.read_reply(await self._call(body, self._time(timeout)))
 
     def watch_query(
-        self, kind: type[Entity] | str, index: str, **options: Unpack[QueryOptions]
+        self,
+        kind: type[Entity] | str,
+        index: str,
+        *,
+        on_waiting: OnWaiting = None,
+        **options: Unpack[QueryOptions],
     ) -> AsyncQueryWatch:
         """Watch a query with ``async for``, like ``Client.watch_query``."""
         query = Query(kind, index, options)
-        return AsyncQueryWatch(self, *self._open_watching(), query, self._user)
+        return AsyncQueryWatch(self, *self._open_watching(), query, self._user, on_waiting)
 
     async def close(self) -> None:
         """Cancel pending calls and close all watches."""

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import AsyncIterator, Iterator
-from typing import TYPE_CHECKING, Any
+from collections.abc import AsyncIterator, Callable, Iterator
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from ..errors import Refused
 from ..indexes.query import Page, Query
@@ -17,11 +17,15 @@ from .watching import Heard, News, Sign, Watcher, Watching
 if TYPE_CHECKING:
     from typing_extensions import Self
 
+OnWaiting: TypeAlias = Callable[[str], object] | None
+
 
 class _Newest:
     """The unread page, or the end of the watch. The client's loop writes it, and a reader takes it."""
 
-    def __init__(self, changed: threading.Event | asyncio.Event) -> None:
+    def __init__(self, changed: threading.Event | asyncio.Event, on_waiting: OnWaiting) -> None:
+        self._on_waiting = on_waiting
+        self._reason = ""  # for which the node waits, until it is reported or a page follows
         self._changed = changed
         self._lock = threading.Lock()
         self._page: Any = None
@@ -30,9 +34,15 @@ class _Newest:
     def hear(self, heard: Heard) -> None:
         with self._lock:
             if isinstance(heard, News):
-                self._page = heard.now or self._page
+                if heard.now:
+                    self._page, self._reason = heard.now, ""
             elif heard is not Sign.BEGUN:
                 self._end = heard
+            self._changed.set()
+
+    def hear_waiting(self, reason: str) -> None:
+        with self._lock:
+            self._reason = reason
             self._changed.set()
 
     def take(self, stop: type[Exception]) -> Any:
@@ -42,8 +52,13 @@ class _Newest:
                 end, self._end = self._end, Sign.OVER
                 raise end if isinstance(end, Refused) else stop
             page, self._page = self._page, None
+            if page is not None:
+                return page
+            reason, self._reason = self._reason, ""
             self._changed.clear()
-            return page
+        if reason and self._on_waiting:
+            self._on_waiting(reason)
+        return None
 
 
 class _Pages(Uncopied):
@@ -59,6 +74,7 @@ class _Pages(Uncopied):
         self._client = client  # which lives as long as this
         self._core, self._watching, self._query, self._newest = core, watching, query, newest
         self._watcher = Watcher(query.topic, "", False, newest.hear, lambda: 0, user, views=True)
+        self._watcher.on_waiting = newest.hear_waiting
 
     def close(self) -> None:
         """Close the watch, and wake a reader that is waiting on it."""
@@ -74,10 +90,14 @@ class QueryWatch(_Pages, Iterator[Page]):
     It ends when its ``close()`` or that of its client is called.
     """
 
-    def __init__(self, client: object, thread: CoreThread, query: Query, user: bytes) -> None:
+    def __init__(
+        self, client: object, thread: CoreThread, query: Query, user: bytes, on_waiting: OnWaiting
+    ) -> None:
         """Start the watch. Called by ``Client.watch_query``."""
         self._changed = threading.Event()
-        super().__init__(client, thread.core, thread.watching, query, user, _Newest(self._changed))
+        super().__init__(
+            client, thread.core, thread.watching, query, user, _Newest(self._changed, on_waiting)
+        )
         thread.core.tell(thread.watching.add, self._watcher)
 
     def __next__(self) -> Page:
@@ -100,11 +120,17 @@ class AsyncQueryWatch(_Pages, AsyncIterator[Page]):
     """The asyncio version of ``QueryWatch``."""
 
     def __init__(
-        self, client: object, core: Core, watching: Watching, query: Query, user: bytes
+        self,
+        client: object,
+        core: Core,
+        watching: Watching,
+        query: Query,
+        user: bytes,
+        on_waiting: OnWaiting,
     ) -> None:
         """Start the watch. Called by ``AsyncClient.watch_query``."""
         self._changed = asyncio.Event()
-        super().__init__(client, core, watching, query, user, _Newest(self._changed))
+        super().__init__(client, core, watching, query, user, _Newest(self._changed, on_waiting))
         watching.add(self._watcher)
 
     async def __anext__(self) -> Page:

@@ -387,6 +387,8 @@ class TopicNews(NamedTuple):
     """The error of an entity that keeps failing to start, or of a live query."""
     view_token: str = ""
     view_changed: bool = False
+    waiting: str = ""
+    """Why a live query has no current page."""
 
 
 def read_poll_reply(message: bytes) -> list[TopicNews]:
@@ -425,6 +427,7 @@ def _read_news(message: bytes) -> TopicNews:
         fault=fault,
         view_token=_text(parts.get(11, b"")),
         view_changed=bool(numbers.get(12, 0)),
+        waiting=_text(parts.get(13, b"")),
     )
 
 

@@ -30,7 +30,7 @@ from .call import (
 from .green import is_green
 from .idempotency import KeyedId, id_of_key
 from .options import Options, Uncopied
-from .pages import QueryWatch
+from .pages import OnWaiting, QueryWatch
 from .thread import CoreThread
 from .transactions import Part, Transaction, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher
@@ -210,14 +210,22 @@ class Client(Options):
         return query.read_reply(self._call(body, self._time(timeout)))
 
     def watch_query(
-        self, kind: type[Entity] | str, index: str, **options: Unpack[QueryOptions]
+        self,
+        kind: type[Entity] | str,
+        index: str,
+        *,
+        on_waiting: OnWaiting = None,
+        **options: Unpack[QueryOptions],
     ) -> QueryWatch:
         """Watch a query: ``for page in troupe.watch_query(Gig, "by_city", eq="berlin"): …``.
 
         Yields the current page, and then the whole page whenever it changes. The loop raises
         ``Refused`` if the query is invalid, or if access is denied or revoked.
+
+        :param on_waiting: called in the loop with a reason if the node cannot keep the page
+            current, as while the index is being built. A page follows when it can
         """
-        return QueryWatch(self, self._open(), Query(kind, index, options), self._user)
+        return QueryWatch(self, self._open(), Query(kind, index, options), self._user, on_waiting)
 
     def close(self) -> None:
         """Cancel pending calls and close all watches."""

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Container, Mapping
 from typing import TYPE_CHECKING, Any
 
 from ..faults import Mistake
@@ -13,6 +13,7 @@ from ..values.hints import hint_of
 from ..values.jsontext import code
 from ..values.records import Hint, Record, Schema, Unsuitable
 from .api import Index
+from .key_types import can_group, order_type
 
 if TYPE_CHECKING:
     from ..kinds import Kind
@@ -65,6 +66,28 @@ class DeclaredIndex:
             raise self._mistake(f"`order` can name {INDEX_ORDER_MAX} values at most")
         hints = {field: self._hint(field) for field in self._members("fields", index.fields)}
         self.value = Record(hints, (), open=True)
+        self._check_key_types()
+        used, initial = (self.by, self.where, *self.order, *hints), vars(kind.fields.load(None)[0])
+        self._defaults = {name: value for name, value in initial.items() if name in used}
+
+    def _check_key_types(self) -> None:
+        if self.by and not can_group(self._annotation(self.by)):
+            raise self._mistake(f"`by` names {self.by}, whose type cannot be a group: use a str")
+        for name in self.order:
+            if not order_type(self._annotation(name)):
+                raise self._mistake(
+                    f"`order` names {name}, whose type cannot be sorted: "
+                    "use a str, a bool, an int, a float, a date or a datetime"
+                )
+
+    def check_defaults(self, entity: Any, saved: Container[str]) -> None:
+        """Raise TypeError if the rows would use an unsaved default that differs at each load."""
+        for name, default in self._defaults.items():
+            is_saved = name in saved or self._kind.fields.renamed.get(name, name) in saved
+            if not is_saved and vars(entity)[name] != default:
+                raise TypeError(
+                    f"{self.title}: the state lacks {name}, whose default varies: set it in `upgrade`"
+                )
 
     def _mistake(self, text: str) -> Mistake:
         return self._kind.mistake(f"has an invalid index {self.name}: {text}")
@@ -93,13 +116,20 @@ class DeclaredIndex:
             return name
         raise self._mistake(f"`{option}` names {name}, which {why}")
 
+    def _annotation(self, name: str) -> Any:
+        if name in self._kind.fields.members:
+            return self._kind.fields.annotations[name]
+        getter = getattr(self._kind.cls, name).fget
+        try:
+            return hints_of(getter).get("return", Any) if inspect.isfunction(getter) else Any
+        except Unsuitable as why:
+            raise self._mistake(f"{name} has the type {why}") from None
+
     def _hint(self, name: str) -> Hint:
         if name in self._kind.fields.members:
             return self._kind.fields.members[name]
-        getter = getattr(self._kind.cls, name).fget
         try:
-            hints = hints_of(getter) if inspect.isfunction(getter) else {}
-            return hint_of(hints.get("return", Any), open=True)
+            return hint_of(self._annotation(name), open=True)
         except Unsuitable as why:
             raise self._mistake(f"{name} is not JSON serializable: {why}") from None
 
@@ -113,6 +143,8 @@ class DeclaredIndex:
             "version": self._version,
             "value": self.value.schema() | {"required": list(self.value.members)},
         }
+        if self.order:
+            about["order_types"] = " ".join(order_type(self._annotation(n)) for n in self.order)
         for option, name in ("by", self.by), ("where", self.where):
             if name is not None:
                 about[option] = renamed.get(name, name)

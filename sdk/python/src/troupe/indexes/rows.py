@@ -35,16 +35,21 @@ def write_rows(kind: Kind, id: str, state: str, entity: Any, *, tolerant: bool) 
 
     With ``tolerant``, an index that fails gets the reason as its item, and nothing is raised.
     """
-    is_copy, before, total = False, "", _Total()
+    before, total = "", _Total()  # `before` is the JSON of a copy
+    saved: set[str] | None = None
     items: list[str] = []
     for index in kind.indexes.values():
         try:
-            if entity is None or (index.has_getter and not is_copy):
-                entity, is_copy = kind.fields.load(read(state))[0], True
+            if entity is None or (index.has_getter and not before):
+                loaded = read(state)
+                saved = None if loaded is None else set(loaded)
+                entity = kind.fields.load(loaded)[0]
                 entity._turn = _OnlyId(id)
-                before = write(entity.__dict__) if kind.strict else ""
+                before = write(entity.__dict__)
+            if saved is not None:
+                index.check_defaults(entity, saved)
             item = _write_item(index, entity, total)
-            if before and write(entity.__dict__) != before:
+            if index.has_getter and write(entity.__dict__) != before:
                 raise TypeError(f"the properties of {index.title} cannot change the fields")
         except Exception as why:
             if not tolerant:

@@ -15,7 +15,7 @@ export interface IndexOptions<Name = string, By = Name, Order = Name | readonly 
   readonly by?: By;
   /** Up to three values that sort a group: `null`, booleans, numbers, dates or strings. The ID breaks ties. */
   readonly order?: Order;
-  /** The entity has rows only while this value is truthy. */
+  /** The entity has rows only while this value is truthy and not empty. */
   readonly where?: Name;
   /** The members of each row's `value`. Default: none. */
   readonly fields?: readonly Field[];

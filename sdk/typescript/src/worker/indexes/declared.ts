@@ -2,9 +2,13 @@
 import { NAME, snake } from "../../names.ts";
 import { checkOptions } from "../../options/check.ts";
 import { INDEX } from "../../options/entities.ts";
+import { orderValue } from "../../queries/keys.ts";
+import { classOf, write } from "../../values.ts";
+import type { State } from "../fields.ts";
 import { jsonSchemaLike } from "../jsonschema.ts";
 import type { Kind } from "../kind.ts";
 import { type IndexOptions, isIndex, OPTIONS } from "./api.ts";
+import { groupsOf } from "./rows.ts";
 
 const INDEXES_MAX = 8;
 const ORDER_MAX = 3;
@@ -21,6 +25,7 @@ export class DeclaredIndex {
   readonly fields: readonly string[];
   /** Whether computing the rows runs the author's code. */
   readonly hasGetter: boolean;
+  readonly #usedFields: readonly string[];
   readonly #version: number;
   readonly #kind: Kind;
 
@@ -36,32 +41,59 @@ export class DeclaredIndex {
     this.order = [order].flat().map((member) => check("order", member));
     this.where = where === undefined ? undefined : check("where", where);
     this.fields = [...new Set([fields].flat())].map((member) => check("fields", member));
-    this.hasGetter = [by, where, ...this.order, ...this.fields].some(
-      (member) => member !== undefined && member !== "id" && !kind.fields.has(member),
-    );
+    const members = [by, where, ...this.order, ...this.fields].filter((member) => member !== undefined);
+    this.#usedFields = members.filter((member) => kind.fields.has(member));
+    this.hasGetter = members.some((member) => member !== "id" && !kind.fields.has(member));
     this.#version = version;
     this.#kind = kind;
     if (!NAME.test(this.outside)) throw new TypeError("its name must have up to 63 letters and digits");
     if (this.order.length > ORDER_MAX) throw new TypeError(`\`order\` can name ${ORDER_MAX} values at most`);
     if (version !== version >>> 0) throw new TypeError("`version` must be an integer from 0 to 4294967295");
+    if (by !== undefined) groupsOf(this.#initial(by), by);
+    for (const member of this.order) orderValue(this.#initial(member), member);
+  }
+
+  #stored(name: string): string {
+    return this.#kind.fields.renames.stored.get(name) ?? name;
+  }
+
+  /** Returns a field's initial value, which stands for its type. A getter has none. */
+  #initial(name: string): unknown {
+    const { fields } = this.#kind;
+    return name === "id" ? "" : fields.has(name) ? fields.initial[this.#stored(name)] : undefined;
+  }
+
+  /** Throws if the rows would use an unsaved default that differs at each load, such as `new Date()`. */
+  checkDefaults(state: State): void {
+    for (const name of this.#usedFields) {
+      if (Object.hasOwn(state, this.#stored(name)) || Object.hasOwn(state, name) || this.#initial(name) === undefined)
+        continue;
+      if (write(Reflect.get(new this.#kind.cls(), name), name) !== write(this.#initial(name), name))
+        throw new TypeError(`${this.title}: the state lacks ${name}, whose default varies: set it in \`upgrade\``);
+    }
   }
 
   /** Returns the index as `hello` has it. Renaming a field keeps the index, because its stored name counts. */
   describe(): object {
-    const { fields, policy } = this.#kind;
-    const stored = (name: string) => fields.renames.stored.get(name) ?? name;
-    const word = (name: string) => stored(name).replace(/[ ,]/g, "_");
+    const word = (name: string) => this.#stored(name).replace(/[ ,]/g, "_");
     return {
       name: this.outside,
       by: this.by && word(this.by),
       order: this.order.map(word).join(" "),
+      order_types: this.order.map((name) => orderType(this.#initial(name))).join(" ") || undefined,
       where: this.where && word(this.where),
       fields: this.fields.join(" "),
       version: this.#version,
-      value: jsonSchemaLike(Object.fromEntries(this.fields.map((name) => [name, fields.initial[stored(name)]]))),
-      ...policy?.describeQuery(this.name),
+      value: jsonSchemaLike(Object.fromEntries(this.fields.map((name) => [name, this.#initial(name)]))),
+      ...this.#kind.policy?.describeQuery(this.name),
     };
   }
+}
+
+function orderType(initial: unknown): string {
+  if (typeof initial === "string" || typeof initial === "boolean") return typeof initial;
+  if (typeof initial === "number" || typeof initial === "bigint") return "number";
+  return initial && classOf(initial) === "Date" ? "date" : "any";
 }
 
 /** Returns a class's own and inherited indexes, or `undefined` if it has none. Throws a Mistake. */

@@ -6,6 +6,7 @@
 import { BadValue } from "../../badvalue.ts";
 import { GROUP_BYTES_MAX, groupText, orderValue } from "../../queries/keys.ts";
 import { write } from "../../values.ts";
+import { isEmpty } from "../checking.ts";
 import type { Entity } from "../entity.ts";
 import type { State } from "../fields.ts";
 import type { DeclaredIndex } from "./declared.ts";
@@ -24,11 +25,17 @@ interface Total {
   bytes: number;
 }
 
-/** Returns the rows of all indexes, as JSON. */
-export function writeRows(indexes: readonly DeclaredIndex[], entity: Entity, onFailure: OnFailure): string {
+/** Returns the rows of all indexes, as JSON. `loaded` is the state of the entity, if that may lack fields. */
+export function writeRows(
+  indexes: readonly DeclaredIndex[],
+  entity: Entity,
+  onFailure: OnFailure,
+  loaded?: State | null,
+): string {
   const total = { rows: 0, bytes: 0 };
   const items = indexes.map((index) => {
     try {
+      if (loaded) index.checkDefaults(loaded);
       return writeItem(index, entity, total);
     } catch (thrown) {
       return onFailure(thrown);
@@ -39,7 +46,7 @@ export function writeRows(indexes: readonly DeclaredIndex[], entity: Entity, onF
 
 function writeItem(index: DeclaredIndex, entity: Entity, total: Total): string {
   const { title, by, where } = index;
-  if (where !== undefined && !memberOf(entity, where, title)) return "null";
+  if (where !== undefined && isEmpty(memberOf(entity, where, title))) return "null";
   const groups = by === undefined ? [""] : groupsOf(memberOf(entity, by, title), `${title}: ${by}`);
   if (groups.length === 0) return "null";
   const order = index.order.map((name) => orderValue(memberOf(entity, name, title), `${title}: ${name}`));
@@ -57,7 +64,8 @@ function memberOf(entity: Entity, name: string, title: string): unknown {
   throw new TypeError(`${title}: ${name} returns a promise, but the getters of an index must be synchronous`);
 }
 
-function groupsOf(value: unknown, name: string): string[] {
+/** Returns the distinct groups in a value of `by`. Throws a BadValue that begins with `name`. */
+export function groupsOf(value: unknown, name: string): string[] {
   if (!Array.isArray(value) && !(value instanceof Set)) {
     const group = groupText(value, name);
     return group === "" ? [] : [group];
