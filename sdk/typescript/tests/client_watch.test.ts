@@ -24,6 +24,7 @@ class Topics {
   forgotten = new Map<string, number>();
   views = new Map<string, string>();
   forbidden = new Set<string>();
+  whyWaiting = "";
   polls: string[][] = [];
   left: string[] = [];
   #waiting = new Set<() => void>();
@@ -60,6 +61,7 @@ class Topics {
       .number(5, missed)
       .number(6, Number(view !== undefined))
       .text(8, view ?? "")
+      .text(13, this.whyWaiting)
       .finish();
   }
 
@@ -129,6 +131,17 @@ test("events come in order", async () => {
   const numbers = Array.from({ length: 100 }, (_, i) => i);
   for (const i of numbers) await topics.publish("chat", String(i));
   assert.deepEqual(eventsOf(await take(watch, 100)), numbers);
+});
+
+test("a live query reports an older node and a waiting one, and ends its poll", async () => {
+  await assert.rejects(troupe.watchQuery("gig", "all").next(), { status: "UNIMPLEMENTED" });
+  topics.whyWaiting = "building";
+  const reasons: string[] = [];
+  const pages = troupe.watchQuery("gig", "all", { onWaiting: (reason) => reasons.push(reason) });
+  await until(() => topics.polls.length >= 3);
+  assert.deepEqual(reasons, ["building"]);
+  pages.close();
+  await until(() => topics.left.includes("$query/gig/all"));
 });
 
 test("an unreadable event or view is a gap", async () => {

@@ -29,6 +29,7 @@ class Topics:
         self.views: dict[str, str] = {}
         self.forbidden: set[str] = set()
         self.counts_missed = True
+        self.why_waiting = b""
         self.changed = asyncio.Event()
         self.polls: list[list[str]] = []
 
@@ -65,6 +66,7 @@ class Topics:
                 rpc.put_number(5, missed if self.counts_missed else 0),
                 rpc.put_number(6, view is not None),
                 rpc.put_bytes(8, (view or "").encode()),
+                rpc.put_bytes(13, self.why_waiting),
             )
         )
 
@@ -108,6 +110,16 @@ class Watches(unittest.IsolatedAsyncioTestCase):
             for i in range(100):
                 await self.topics.publish("chat", str(i))
             self.assertEqual([news.event for news in await take(watch, 100)], list(range(100)))
+
+    async def test_a_live_query_reports_an_older_node_and_a_waiting_one(self) -> None:
+        with self.assertRaises(errors.Unimplemented):
+            await asyncio.wait_for(anext(self.troupe.watch_query("gig", "all")), 60)
+        self.topics.why_waiting = b"building"
+        give_up = mock.Mock(side_effect=LookupError)
+        async with self.troupe.watch_query("gig", "all", on_waiting=give_up) as pages:
+            with self.assertRaises(LookupError):
+                await asyncio.wait_for(anext(pages), 60)
+        give_up.assert_called_once_with("building")
 
     async def test_what_the_entity_shows_comes_first(self) -> None:
         self.topics.views["chat:a"] = '{"lines": 1}'
