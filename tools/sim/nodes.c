@@ -202,7 +202,7 @@ static void start(struct node *n)
         config.backlog = draw_small_thresholds(&w->dice);
     if (dice_below(&w->dice, 4) == 0)
         config.entry_cache_bytes_max = 1 + dice_below(&w->dice, SMALL_CACHE_BYTES);
-    combined_configure(w, &config);
+    combined_configure(w, run->node->index, &config);
     projects_configure(w, &config);
     journals_configure(w, &config);
     wallets_configure(w, &config);

@@ -31,7 +31,11 @@ void combined_authorize(struct runtime_request *r)
 {
     static uint8_t bypass[RPC_TRANSACTION_CALLS_MAX];
     for (size_t i = 0; i < r->rpc->calls_n; i++) {
-        if (!troupe_bytes_equal(r->rpc->calls[i].kind, troupe_bytes_of(member_kind.name)) ||
+        struct troupe_bytes kind = r->rpc->calls[i].kind;
+        bool watches = r->rpc->caller.len > 0 &&
+                       troupe_bytes_equal(kind, troupe_bytes_of("$topic")) &&
+                       combined__find_user(r->rpc->caller, r->rpc->claims) != 0;
+        if ((!watches && !troupe_bytes_equal(kind, troupe_bytes_of(member_kind.name))) ||
             r->rpc->from_entity ||
             user_is_guest(combined__find_user(r->rpc->caller, r->rpc->claims)))
             continue;

@@ -4,6 +4,7 @@
 
 #include "common/base/name.h"
 #include "node/entities/locks/locks.h"
+#include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/combined/model.h"
 #include "tools/sim/kinds.h"
 #include "tools/sim/wrap.h"
@@ -114,13 +115,16 @@ void combined_print(const struct world *w)
            " denied; %" PRIu64 " revocations\n",
            s->own_roles, s->inherited_roles, s->denied_calls, s->deliveries, s->denied_watches,
            s->revocations);
+    printf("           indexes: %" PRIu64 " pages, %" PRIu64 " live, %" PRIu64
+           " found current; %" PRIu64 " backfills, %" PRIu64 " placeholders\n",
+           s->pages, s->live_pages, s->current_pages, s->backfills, s->placeholders);
 }
 
-void combined_configure(struct world *w, struct runtime_config *config)
+void combined_configure(struct world *w, uint32_t node, struct runtime_config *config)
 {
     if (w->combined == NULL)
         return;
-    sim_kinds_add(&w->combined->story, config, &member_kind);
+    sim_kinds_add(&w->combined->story, config, combined__kind_for(w, node));
     config->task_grace_ms = world_chance(w, 500) ? TASK_GRACE_MS : 0;
     if (w->combined->has_relays)
         config->backlog.bytes_max = SMALL_BACKLOG_BYTES;
@@ -144,6 +148,7 @@ void combined_open(struct world *w)
         combined__add_member(w, slot);
     combined__start_clients(w);
     combined__start_watchers(w);
+    combined__open_indexes(w);
 }
 
 void combined_close(struct world *w)

@@ -25,7 +25,7 @@ struct script_roles member_script_roles(const struct script_call *c, struct trou
 void combined_open(struct world *w);
 void combined_close(struct world *w);
 /* Adds the kind and a task-grace to the configuration of a starting node. */
-void combined_configure(struct world *w, struct runtime_config *config);
+void combined_configure(struct world *w, uint32_t node, struct runtime_config *config);
 /* Prints the workload's line of a run's summary. */
 void combined_print(const struct world *w);
 

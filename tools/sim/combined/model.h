@@ -61,9 +61,10 @@ struct member {
     /* The run that has a lost transaction of the member in memory, and must report it; or NULL. */
     const struct run *reporter;
     uint64_t lost_version, lost_timeline;
-    bool has_parked_relay; /* in the stored outbox */
-    bool is_deleted;       /* the store has the deletion */
-    bool is_opaque;        /* a failover left no state, which looks the same as the deletion */
+    struct member_parts *parts; /* see indexes/model.h; NULL until its row is checked */
+    bool has_parked_relay;      /* in the stored outbox */
+    bool is_deleted;            /* the store has the deletion */
+    bool is_opaque;             /* a failover left no state, which looks the same as the deletion */
 };
 
 /* A logical call. Its effects and the orders that they cause are drawn in advance. */
@@ -175,6 +176,7 @@ struct combined {
     struct order *changed; /* orders that have just entered or left the store */
     struct member_client clients[MEMBER_CLIENTS + 1];
     struct guest_watcher watchers[GUEST_WATCHERS];
+    struct member_indexes *indexes;
     /* When a release that gives no roles was first deployed, and first seen to apply; or 0. */
     uint64_t ban_begun_ns, banned_ns;
     bool has_old_follower; /* see old_follower.c */

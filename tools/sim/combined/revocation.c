@@ -1,5 +1,6 @@
 /* Checks that a role works, and that its revocation ends the watches, in a calm cluster. The random
  * clients change the members all the time, which would hide a stamp that misses a reload. */
+#include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/combined/model.h"
 
 enum { GUEST = MEMBER_USERS, LIMIT_MS = 30000, LOOK_MS = 100 };
@@ -12,11 +13,11 @@ static void complete(struct world *w, struct order *o)
 }
 
 /* Runs until each watcher has been served, or denied, from now on. */
-static void await_watchers(struct world *w, bool denied)
+static void await_watchers(struct world *w, const struct guest_watcher *of_query, bool denied)
 {
     uint64_t since_ns = w->now_ns;
-    for (const struct guest_watcher *g = w->combined->watchers;
-         g < w->combined->watchers + GUEST_WATCHERS; g++) {
+    for (uint32_t i = 0; i <= GUEST_WATCHERS; i++) {
+        const struct guest_watcher *g = i < GUEST_WATCHERS ? &w->combined->watchers[i] : of_query;
         while (!w->failed && (denied ? g->denied_ns : g->served_ns) < since_ns) {
             if (w->now_ns > since_ns + LIMIT_MS * WORLD_MS)
                 world_fail(w, "member/%s: in a calm cluster, a guest is not %s", g->member->id,
@@ -74,11 +75,12 @@ void combined_test_revocation(struct world *w)
     /* The transaction could not commit if the child waited for roles while the parent is locked. */
     complete(w, combined__make_visit(w, parent, child, GUEST));
     watch(w, child, GUEST);
-    await_watchers(w, false);
+    const struct guest_watcher *of_query = combined__watch_group(w, child, GUEST);
+    await_watchers(w, of_query, false);
     if (group_is_on(w, GROUP_RELEASES))
         revoke_by_release(w, parent);
     else
         complete(w, combined__make_roles(w, parent, (struct member_roles){0}));
-    await_watchers(w, true);
+    await_watchers(w, of_query, true);
     w->stats.combined.revocations++;
 }

@@ -105,6 +105,8 @@ static enum script_outcome run(struct script_call *c, struct member_request requ
 
 enum script_outcome member_script(struct script_call *c)
 {
+    if (c->asks_rows)
+        return SCRIPT_READ;
     if (c->type == WORKER_START) {
         if (member_listens(c->w, c->id))
             script_effect(c, "[\"subscribe\",\"" MEMBER_TOPIC "\"]");

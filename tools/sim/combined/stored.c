@@ -3,6 +3,7 @@
  * store ever has. */
 #include <string.h>
 
+#include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/combined/model.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/workers/processes.h"
@@ -86,7 +87,9 @@ static void read_row(struct world *w, struct member *m, bool failed_over)
 {
     struct store_row row;
     arena_rewind(&w->combined->scratch);
-    if (!disk_load(w, &m->key, &w->combined->scratch, &row))
+    bool found = disk_load(w, &m->key, &w->combined->scratch, &row);
+    combined__check_index_set(w, m, found ? &row : NULL);
+    if (!found)
         row = (struct store_row){0};
     struct member_state state = member_unpack(processes_decode(w, m->key.kind, row.state));
     struct step *head = combined__step(w, state.head);
@@ -205,13 +208,21 @@ void combined_committed(struct world *w, const struct store_request *r)
     size_t rows_n;
     if (w->combined == NULL)
         return;
+    bool purges = r->op == STORE_PURGE && !r->u.purge.fenced;
+    struct member *purged = purges ? combined__find(w, &r->u.purge.key) : NULL;
+    bool changes_indexes = purged != NULL || r->op == STORE_KINDS || r->op == STORE_INDEX_BUILT;
+    if (purged != NULL)
+        combined__check_index_set(w, purged, NULL);
     const struct store_row *rows = disk_rows(r, &rows_n);
     for (size_t i = 0; i < rows_n; i++) {
         struct member *m = combined__find(w, &rows[i].key);
         if (m != NULL)
             read_row(w, m, false);
+        changes_indexes |= m != NULL;
     }
     check_changes(w, false);
+    if (changes_indexes)
+        combined__check_index_rows(w, false);
 }
 
 void combined_fail_over(struct world *w)
@@ -221,4 +232,5 @@ void combined_fail_over(struct world *w)
     for (struct member *m = w->combined->members; m != NULL; m = m->next)
         read_row(w, m, true);
     check_changes(w, true);
+    combined__check_index_rows(w, true);
 }

@@ -6,6 +6,7 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/combined/combined.h"
+#include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
@@ -583,7 +584,7 @@ static void take_off(struct run *run, struct store_request *request, bool recove
         if (late_ns > 0 && w->now_ns + late_ns > w->late_until_ns)
             w->late_until_ns = w->now_ns + late_ns;
         execute_ns += late_ns * dice_below(&w->dice, 2); /* or the answer alone is late */
-        answer_ns += late_ns;
+        answer_ns += late_ns + combined_query_delay_ns(w, request->op);
         execute_ns += doubts_strand_ns(run, request);
         f->awaited = doubts_await_claim(w, request);
     }

@@ -163,6 +163,17 @@ enum mutant {
     MUTANT_CACHE_DENIES,     /* roles from before a request deny it */
     MUTANT_COPY_UNCHECKED,   /* a copied view skips the policy */
     MUTANT_OLD_FOLLOWER,     /* a node that enforces no policies gets protected events */
+    /* Mutants of indexes. */
+    MUTANT_SKIPPED_SET,          /* a row that is not written applies its index set */
+    MUTANT_RESCUE_UNLOGGED,      /* a rescue logs no index changes */
+    MUTANT_PURGE_UNLOGGED,       /* a purge logs no index changes */
+    MUTANT_OLD_GROUP_UNLOGGED,   /* the group that a row leaves is not logged */
+    MUTANT_ROLLBACK_KEEPS_SET,   /* a rollback keeps the new index set */
+    MUTANT_SET_NOT_RESENT,       /* a failover leaves index_changed unset */
+    MUTANT_CURSOR_SKIPS_OPEN,    /* the change cursor passes open transactions */
+    MUTANT_TAG_DURING_READ,      /* a change that arrives during a read is dropped */
+    MUTANT_BACKFILL_STORED_ONLY, /* a backfill ignores unsaved entities */
+    MUTANT_NO_PLACEHOLDER,       /* code without an index keeps its old rows */
     /* Mutants of the scripted worker, which then sees what a broken node would send. */
     MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */

@@ -13,6 +13,7 @@
 #include "tools/sim/mutants/copies.h"
 #include "tools/sim/mutants/entries.h"
 #include "tools/sim/mutants/groups.h"
+#include "tools/sim/mutants/indexes.h"
 #include "tools/sim/mutants/keeper.h"
 #include "tools/sim/mutants/pairs.h"
 #include "tools/sim/mutants/product.h"
@@ -57,6 +58,7 @@ void mutant_open(struct world *w)
     mutant_transactions_open(w->mutant);
     mutant_combined_open(w->mutant);
     mutant_access_open(w->mutant);
+    mutant_indexes_open(w->mutant);
     mutant_backlogs_open(w->mutant);
     if (w->mutant == MUTANT_NONE)
         return;
@@ -378,6 +380,8 @@ static void save_apart(struct world *w, struct store_request *r)
 bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
 {
     mutant_combined_executes(r);
+    if (mutant_indexes_executes(w, r))
+        return true;
     if (r->op == STORE_TRANSACT)
         return mutant_groups_executes(w, r);
     switch (w->mutant) {

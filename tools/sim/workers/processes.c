@@ -205,6 +205,11 @@ static uint32_t count_processes(const struct run *run)
     return n;
 }
 
+static bool has_releases(const struct world *w)
+{
+    return group_is_on(w, GROUP_RELEASES) || group_is_on(w, GROUP_COMBINED);
+}
+
 /* A node takes all kinds of a changed `hello`, so a release omits those that it must not get. */
 static struct troupe_bytes write_hello(struct world *w, const struct release *release)
 {
@@ -214,7 +219,7 @@ static struct troupe_bytes write_hello(struct world *w, const struct release *re
         const char *name = script_kinds[i].def->name;
         bool unused = (strcmp(name, "slate") == 0 && group_is_on(w, GROUP_TRAPS)) ||
                       (strcmp(name, "shelf") == 0 && !group_is_on(w, GROUP_KEEPERS));
-        if ((unused && release->number != 0) ||
+        if ((unused && has_releases(w)) ||
             (strcmp(name, "journal") == 0 && !group_is_on(w, GROUP_COLLECTIONS)) ||
             (strcmp(name, "wallet") == 0 && !group_is_on(w, GROUP_TRANSACTIONS)) ||
             (strcmp(name, "member") == 0 && !group_is_on(w, GROUP_COMBINED)) ||
@@ -313,7 +318,7 @@ void processes_start(struct run *run, struct runtime_config *config)
     if (!group_is_on(w, GROUP_WORKERS))
         return;
     struct release release = releases_on_disk(w, run->node->index);
-    const struct worker_hello *hello = release.number == 0 ? ps->hello : read_hello(w, &release);
+    const struct worker_hello *hello = !has_releases(w) ? ps->hello : read_hello(w, &release);
     const struct worker_hello **programs = arena_alloc(&ps->story, sizeof(struct worker_hello *));
     const struct troupe_kind **kinds =
         arena_calloc(&ps->story, config->kinds_n + hello->kinds_n, sizeof(struct troupe_kind *));

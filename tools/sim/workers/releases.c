@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/invariant.h"
+#include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/workers/processes.h"
 #include "tools/sim/workloads/meters.h"
 #include "tools/sim/world.h"
@@ -115,8 +116,8 @@ void releases_begin(struct world *w)
 static void deploy_everywhere(struct world *w, bool gives_no_roles)
 {
     struct releases *rs = w->releases;
-    set_current(w,
-                (struct release){++rs->made_n, rs->current.version, ALL_FEATURES, gives_no_roles});
+    set_current(
+        w, (struct release){++rs->made_n, rs->current.version, ALL_FEATURES, gives_no_roles, 0});
     while (rs->next_node < w->nodes_n)
         deploy_to_next_node(w);
 }
@@ -138,7 +139,9 @@ void releases_withdraw_roles(struct world *w)
 
 struct release releases_on_disk(const struct world *w, uint32_t node)
 {
-    return w->releases == NULL ? (struct release){0} : w->releases->disks[node];
+    struct release r = w->releases == NULL ? (struct release){0} : w->releases->disks[node];
+    r.edition = member_edition(w, node);
+    return r;
 }
 
 bool releases_offer(const struct world *w, enum feature feature, uint64_t since_ns)

@@ -24,6 +24,7 @@ struct release {
     uint32_t version;
     unsigned features;   /* bits of enum feature */
     bool gives_no_roles; /* the members' policy gives nobody a role */
+    uint32_t edition;    /* of the members' indexes, which have their own deploys */
 };
 
 static inline bool release_has(const struct release *r, enum feature feature)

@@ -7,6 +7,7 @@
 
 #include "common/base/invariant.h"
 #include "proto/json/scan.h"
+#include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/json.h"
 #include "tools/sim/workers/policy.h"
 #include "tools/sim/workers/room.h"
@@ -155,7 +156,8 @@ enum script_outcome script_complain(struct script_call *c, const char *format, .
 
 /* ---- hello ---- */
 
-static void put_kind(struct json_text *t, const struct script_kind *k, size_t first_method)
+static void put_kind(struct json_text *t, const struct script_kind *k,
+                     const struct release *release)
 {
     const struct troupe_kind *def = k->def;
     const char *comma = "";
@@ -178,7 +180,7 @@ static void put_kind(struct json_text *t, const struct script_kind *k, size_t fi
                                               def->collections[i].is_log ? "log" : "table"));
     json_text_put_literal(t, "],\"methods\":[");
     for (size_t i = 0; i < def->methods_n; i++) {
-        size_t index = (first_method + i) % def->methods_n;
+        size_t index = (release->number + i) % def->methods_n;
         const struct troupe_method *method = &def->methods[index];
         unsigned flags = method->flags;
         const char *keep = (flags & TROUPE_METHOD_READ) != 0      ? "read"
@@ -197,6 +199,8 @@ static void put_kind(struct json_text *t, const struct script_kind *k, size_t fi
     json_text_put_literal(t, "]");
     if (def->policy != NULL)
         script_declare_policy(t, def);
+    if (def == &member_kind)
+        member_declare_indexes(t, release->edition);
     json_text_put_literal(t, "}");
 }
 
@@ -209,12 +213,13 @@ void script_hello(struct json_text *t, const struct release *release, unsigned o
         if ((omitted >> i & 1) != 0)
             continue;
         json_text_put_literal(t, comma);
-        put_kind(t, &script_kinds[i], release->number);
+        put_kind(t, &script_kinds[i], release);
         comma = ",";
     }
     if (release->number != 0)
         meter_declare(t, release);
-    json_text_put_literal(t, arena_printf(t->arena, "],\"code\":\"%u\"}", release->number));
+    json_text_put_literal(
+        t, arena_printf(t->arena, "],\"code\":\"%u.%u\"}", release->number, release->edition));
 }
 
 /* ---- reading an errand ---- */
@@ -295,7 +300,8 @@ static void read_call(struct script_call *c, const struct script_kind *k, struct
         c->type++;
     INVARIANT(c->type == WORKER_TYPES_N || (k->handles & 1U << c->type) != 0);
     c->asks_roles = strcmp(type, "roles") == 0;
-    while (c->type == WORKER_TYPES_N && !c->asks_roles &&
+    c->asks_rows = strcmp(type, "index") == 0;
+    while (c->type == WORKER_TYPES_N && !c->asks_roles && !c->asks_rows &&
            strcmp(c->name, k->def->methods[c->method].name) != 0)
         INVARIANT(++c->method < k->def->methods_n);
 }
@@ -458,7 +464,11 @@ static void put_result(struct errand_run *r, struct script_call *c, enum script_
     }
     json_text_put_literal(t, ",[");
     put_bytes(t, troupe_bytes(c->effects.data, c->effects.len));
-    json_text_put_literal(t, "]]");
+    json_text_put_literal(t, "]");
+    if (r->kind->def == &member_kind && !r->in_batch &&
+        (changed || was_in_batch || c->asks_rows || r->state.len == 0))
+        member_put_index_rows(t, c->release->edition, r->state);
+    json_text_put_literal(t, "]");
 }
 
 static void begin_errand(struct errand_run *r, struct arena *arena, struct troupe_bytes state)

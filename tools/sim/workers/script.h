@@ -70,7 +70,7 @@ struct script_call {
     /* For script.c. */
     const char *complaint;
     uint32_t index; /* among the calls of the errand */
-    bool has_also, waits_for_read, asks_roles;
+    bool has_also, waits_for_read, asks_roles, asks_rows;
     struct json_text effects, question;
     const struct script_answer *answer; /* NULL: the question has not been asked yet */
     struct json_scan *reads;            /* the answers that no read has taken yet */
