@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A field of a kind with a map becomes a collection: entries_maps.py SOURCE BUILD"""
+"""A field of a kind with a map becomes a collection, and an index forbids `in`: entries_maps.py SOURCE BUILD"""
 
 import contextlib
 import os
@@ -12,13 +12,17 @@ from children import wait
 from worker_node import BUILD, DEADLINE_S, Node
 
 OLD = """
-from troupe import Entity, Log, durable
+from troupe import Entity, Index, Log, durable
 class Note(Entity):
     title: str = ""
     lines: list[str]
     @durable
     def rename(self, title: str) -> None:
         self.title = title
+class Post(Entity, indexes={"by_title": Index(by="title")}):
+    title: str = ""
+    def read(self) -> str:
+        return self.title
 class Feed(Entity):
     items: Log[int]
     @durable
@@ -56,9 +60,18 @@ def assert_refused(node: Node, advice: str) -> None:
     assert "a log of" not in troupe(node, 0, "methods", "note")
 
 
+def refuse_in_for_an_index(node: Node) -> None:
+    sql(node, "CREATE TABLE posts (id TEXT PRIMARY KEY, title TEXT)")
+    wait("the index is registered", lambda: sql(node, "SELECT 1 FROM troupe_index_state"))
+    Path(node.folder, "post.sql").write_text("-- kind: post\n-- rows: posts r: r.id\n-- in\nSELECT id, title FROM posts;\n")
+    for command in ("check", "use"):
+        assert "troupe indexes drop post by_title" in troupe(node, 1, "map", command, "post.sql")
+
+
 def main() -> None:
     with Node(worker=f"'{sys.executable}' -m troupe app.py", files={"app.py": OLD}) as node:
         assert "collections but no state" in troupe(node, 1, "map", "draft", "feed", "--new", "main")
+        refuse_in_for_an_index(node)
         sql(node, "CREATE TABLE notes (id TEXT PRIMARY KEY, title TEXT, lines TEXT)")
         sql(node, """INSERT INTO notes VALUES ('1', 'old', '["a"]')""")
         troupe(node, 0, "map", "use", write_map(node, "s.state->'lines'", IN))

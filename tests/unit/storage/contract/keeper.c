@@ -2,7 +2,9 @@
 #include <string.h>
 
 #include "storage/conflicts.h"
+#include "tests/unit/storage/contract/indexes_rig.h"
 #include "tests/unit/storage/contract/tables_rig.h"
+#include "tests/unit/storage/contract/transactions_rig.h"
 
 enum { JSON_BYTES = 64, BATCH = 6 };
 
@@ -633,6 +635,49 @@ static void a_save_overwrites_no_rows_that_were_never_taken(void **state)
     assert_int_equal(count_conflicts(), 1);
 }
 
+static struct store_row indexed_row(struct index_rig *x, const char *id, const char *json)
+{
+    struct store_row row = rig_row_of(id, 1, json);
+    row.dedup = index_rig_row(x, id, 1, "a").dedup;
+    row.index_changed = true;
+    return row;
+}
+
+static size_t count_index_rows(void)
+{
+    static struct store_page page;
+    page = index_rig_page();
+    rig_begin(STORE_QUERY)->u.query = (struct store_query){&page, 1};
+    rig_must_run();
+    return page.rows_n;
+}
+
+/* The tables refuse n = 13. That stops a transaction's group, but not a save. */
+static void index_rows_follow_refusals_give_backs_and_conflicts(void **state)
+{
+    struct index_rig x = {0};
+    struct commit c = {0};
+    start(state);
+    arena_init(&x.arena, 0, 0);
+    commit_add(&c, 0, RUN_A, indexed_row(&x, "bad", "{\"n\":13}"));
+    commit_add(&c, 0, RUN_A, indexed_row(&x, "beside", "{\"n\":1}"));
+    commit_add(&c, 1, RUN_A, indexed_row(&x, "good", "{\"n\":2}"));
+    commit_run(&rig.s, &c);
+    commit_expect(&c, 0, STORE_GROUP_REFUSED, "bad");
+    commit_reset(&c);
+    assert_int_equal(count_index_rows(), 1);
+    assert_int_equal(give_back("good", 1), STORE_KEEPER_MOVED);
+    assert_int_equal(count_index_rows(), 0);
+    struct seen seen = look("x");
+    assert_true(rig_set("x", 600) && rig_set("y", 600));
+    assert_false(save_taken(indexed_row(&x, "x", "{\"n\":2}"), &seen, false));
+    assert_false(save_taken(indexed_row(&x, "y", "{\"n\":2}"), &seen, true));
+    assert_int_equal(count_index_rows(), 0);
+    rig_save_one(indexed_row(&x, "bad", "{\"n\":13}"));
+    assert_int_equal(count_index_rows(), 1);
+    arena_close(&x.arena);
+}
+
 int store_contract_keeper_run(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -659,6 +704,7 @@ int store_contract_keeper_run(void)
         RIG_TEST(a_rescue_undoes_no_give_back_and_takes_nothing),
         RIG_TEST(a_lost_take_is_repeated_only_if_the_rows_are_unchanged),
         RIG_TEST(a_save_overwrites_no_rows_that_were_never_taken),
+        RIG_TEST(index_rows_follow_refusals_give_backs_and_conflicts),
         RIG_TEST(a_newer_rescued_row_is_behind),
         RIG_TEST(without_in_a_new_entity_is_rescued),
         RIG_TEST(moves_that_break_the_specification_are_refused),
