@@ -4,6 +4,7 @@
 
 #include "common/acl/acl_impl.h"
 #include "common/acl/default.h"
+#include "common/acl/queries.h"
 #include "common/base/name.h"
 
 #define DEFAULT_RULES "version 2\n" ACL_POLICY_RULES("app") "bind operate %s uid:%u\n"
@@ -78,4 +79,19 @@ enum acl_bypass acl_bypass(const struct acl *acl, const struct acl_standing *has
         return ACL_BYPASS_NONE;
     bool has_denial = ((has->roles | has->withheld) & acl->bypass_denied) != 0;
     return (has->roles & acl->bypass_all) != 0 && !has_denial ? ACL_BYPASS_ALL : ACL_BYPASS_SOME;
+}
+
+bool acl_bypasses_kind(const struct acl *acl, const struct acl_standing *has,
+                       struct troupe_bytes kind)
+{
+    struct acl_search search = acl__search(kind, troupe_bytes_of(ACL_BYPASS));
+    bool allowed = false;
+    for (const struct acl_group *g; (g = acl__search_next(acl, &search)) != NULL;) {
+        if (!acl__is_for(&g->first, kind, troupe_bytes_of(ACL_BYPASS)))
+            continue;
+        if (g->first.denies && (g->roles & (has->roles | has->withheld)) != 0)
+            return false;
+        allowed |= !g->first.names_ids && (g->roles & has->roles) != 0;
+    }
+    return allowed;
 }

@@ -163,6 +163,10 @@ const char *gateway_content_type(const char *file);
  * Its payload is protobuf. False: there is nothing to watch (a WebSocket that only calls). */
 bool gateway_watch_poll(struct arena *arena, struct troupe_bytes state, struct rpc_request *rpc);
 
+/* Returns whether a live query of the stream awaits its first page. The stream must then not join
+ * an earlier poll, whose page may lack the client's own writes. */
+bool gateway_watch_has_new_query(struct troupe_bytes state);
+
 struct gateway_news {
     struct troupe_bytes text;  /* SSE: to be written as it is. Empty: nothing */
     struct troupe_bytes state; /* to be kept in place of the old one */

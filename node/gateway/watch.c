@@ -156,6 +156,12 @@ static bool pack_poll(struct arena *arena, const struct stream *s, struct rpc_ca
     return call->payload.data != NULL;
 }
 
+bool gateway_watch_has_new_query(struct troupe_bytes state)
+{
+    static const char line[] = "\n %24query%2F"; /* an empty token and the topic: see stream.c */
+    return memmem(state.data, state.len, line, sizeof line - 1) != NULL;
+}
+
 bool gateway_watch_poll(struct arena *arena, struct troupe_bytes state, struct rpc_request *rpc)
 {
     struct stream s;

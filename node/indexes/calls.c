@@ -7,7 +7,8 @@
 #include "node/indexes/indexes_impl.h"
 
 enum {
-    CALLS_MAX = 10000, /* anonymous end users get half of them */
+    CALLS_MAX = 10000,      /* anonymous end users get half of them */
+    ADDRESS_CALLS_MAX = 64, /* of anonymous end users; user-calls-max limits named ones */
     PAUSE_MS_MIN = 10,
     PAUSE_MS_MAX = 500,
     ATTEMPTS_PER_BATCH = 256, /* bounds the length of a turn */
@@ -18,7 +19,7 @@ struct query_call {
     struct indexes *ix;
     struct message *m;
     struct query query;
-    struct treap_node due;
+    struct treap_node due, by_address;
     struct list link;
     void **reading; /* the call's place in a batch, or NULL */
     uint64_t begun_ns;
@@ -55,6 +56,7 @@ static void let_go(struct message *m)
         *c->reading = NULL;
     treap_remove(&c->ix->queue->due, &c->due);
     list_remove(&c->roles.link);
+    treap_remove(&c->ix->queue->by_address, &c->by_address);
     list_remove(&c->link);
     c->ix->queue->n--;
     free(c);
@@ -86,7 +88,7 @@ static const struct query_range *prepare(struct query_call *c, bool explains,
                                          struct query_problem *problem)
 {
     struct indexes *ix = c->ix;
-    const struct query_target t = target_find(ix, &c->query);
+    const struct query_target t = target_find(ix, &c->query, c->m->request);
     if (!authorize(c, &t, problem) || !target__exists(ix, &t, problem))
         return NULL;
     arena_rewind(&ix->scratch);
@@ -115,10 +117,21 @@ static void attempt(struct query_call *c, struct read_batch *b)
     const struct query_range *range = prepare(c, false, &problem);
     if (range != NULL && (c->reading = batch__add(b, range, c)) != NULL)
         treap_remove(&c->ix->queue->due, &c->due);
-    else if (range != NULL || problem.status == TROUPE_UNAVAILABLE)
+    else if (range != NULL || problem.is_passing)
         postpone(c);
     else
         refuse(c, &problem);
+}
+
+static bool has_room(const struct query_calls *queue, const struct runtime_request *r)
+{
+    if (!is_anonymous_user(r))
+        return queue->n < CALLS_MAX;
+    uint32_t own_n = 0;
+    for (const struct treap_node *n = treap_find(&queue->by_address, r->address, 0); n != NULL;
+         n = treap_find(&queue->by_address, r->address, n->tie))
+        own_n++;
+    return own_n < ADDRESS_CALLS_MAX && queue->n < CALLS_MAX / 2;
 }
 
 void indexes_query(struct indexes *ix, struct message *m)
@@ -130,11 +143,11 @@ void indexes_query(struct indexes *ix, struct message *m)
         message_decline(ix->calls, m, TROUPE_INVALID_ARGUMENT, "%s", why);
         return;
     }
-    bool has_room = ix->queue->n < (is_anonymous_user(m->request) ? CALLS_MAX / 2 : CALLS_MAX);
-    struct query_call *c = has_room ? malloc(sizeof *c) : NULL;
+    struct query_call *c = has_room(ix->queue, m->request) ? malloc(sizeof *c) : NULL;
     if (c == NULL) {
-        message_decline(ix->calls, m, TROUPE_RESOURCE_EXHAUSTED,
-                        "%u queries are already waiting on this node: retry later", ix->queue->n);
+        message_decline(
+            ix->calls, m, TROUPE_RESOURCE_EXHAUSTED,
+            "too many queries are waiting, on this node or from this address: retry later");
         return;
     }
     *c = (struct query_call){
@@ -142,10 +155,12 @@ void indexes_query(struct indexes *ix, struct message *m)
     list_init(&c->roles.link);
     list_push(&ix->queue->all, &c->link);
     ix->queue->n++;
+    if (is_anonymous_user(m->request) && m->request->address != 0)
+        treap_set(&ix->queue->by_address, &c->by_address, m->request->address, ++ix->sequence);
     ix->in_use = true;
     m->waiter = &waiter;
     m->kept_in = c;
-    if (prepare(c, false, &problem) != NULL || problem.status == TROUPE_UNAVAILABLE)
+    if (prepare(c, false, &problem) != NULL || problem.is_passing)
         schedule(c, 0);
     else
         refuse(c, &problem);
@@ -189,7 +204,10 @@ static void batch_done(void *owner, struct store_slot *slot)
             continue;
         c->reading = NULL;
         c->was_incomplete = counts && b->pages[i].incomplete && !b->ranges[i]->partial;
-        if (!counts || c->was_incomplete)
+        const struct query_target t = target_find(ix, &c->query, c->m->request);
+        struct query_problem problem;
+        if (!counts || c->was_incomplete || t.number != b->ranges[i]->number ||
+            !authorize(c, &t, &problem))
             postpone(c);
         else
             answer(ix, c->m, b->ranges[i], &b->pages[i]);

@@ -62,6 +62,12 @@ struct troupe_bytes range__bytes(const struct query_range *range);
 /* Returns the request for the store, which points into the range. */
 struct store_page range__page(const struct query_range *range);
 
+/* ---- bound.c ---- */
+
+/* Like index_key_add_json, but checks and converts the values by troupe_index.order_types. */
+size_t bound__add(struct index_key *key, struct troupe_bytes json, const char *types,
+                  struct arena *scratch);
+
 /* ---- cursor.c, page.c ---- */
 
 /* Writes the cursor of a row, as a JSON string. */
@@ -101,7 +107,8 @@ void batch__clear(struct read_batch *b);
 /* ---- calls.c ---- */
 
 struct query_calls {
-    struct treap due; /* the calls that are in no batch, by the time of their next attempt */
+    struct treap due;        /* the calls that are in no batch, by the time of their next attempt */
+    struct treap by_address; /* the calls of anonymous end users */
     struct list all;
     uint32_t n;
     struct read_batch batches[QUERY_BATCHES];
@@ -125,6 +132,7 @@ struct live_query {
     uint64_t digest;  /* of the page; 0: there is none */
     uint64_t current; /* the page was current at this sequence; see live__current */
     uint64_t read_ns; /* when the last read began */
+    uint64_t previous_digest;
     uint32_t uses_n;
     bool is_outdated; /* a change may have followed the start of the last read */
     bool is_incomplete;
@@ -174,8 +182,8 @@ struct live_use {
     struct live_query *query;
     uint32_t watchers_n;
     uint64_t idle_ns;
-    uint64_t since;       /* the sequence of its creation */
-    uint64_t first_since; /* of a watcher whose poll ended before its first page, or 0 */
+    uint64_t since;  /* the sequence of its creation */
+    uint32_t weight; /* toward the limit of the share */
 };
 
 /* Counts a watcher of the range. Returns NULL at a limit. */

@@ -136,15 +136,18 @@ static bool cache_page(struct indexes *ix, struct live_query *q, const struct st
 
 static bool take_page(struct indexes *ix, struct live_query *q, const struct store_page *page)
 {
+    uint64_t before = q->digest;
     drop_json(ix->live, q);
     q->digest = 0;
     q->is_incomplete = page->incomplete && !q->range->partial;
     if (!q->is_incomplete && !cache_page(ix, q, page))
         return false;
+    if (q->digest != before)
+        q->previous_digest = before;
     q->current = ix->live->batch.sequence;
     for (struct list *l = q->watchers.next; l != &q->watchers; l = l->next) {
         struct live_watcher *w = LIST_ENTRY(l, struct live_watcher, link);
-        if (w->digest != q->digest || q->is_incomplete)
+        if (w->digest != q->digest || q->digest != before || q->is_incomplete)
             w->wake(w);
     }
     return true;

@@ -1,7 +1,6 @@
 /* Validates the options of a query, and converts them to keys. Every key begins with the encoded
  * group, so no bound or cursor can reach another one. */
 #include "node/indexes/indexes_impl.h"
-#include "proto/index/order.h"
 
 enum { LIMIT_DEFAULT = 50 };
 
@@ -35,7 +34,7 @@ static bool read_bound(const struct query_target *t, enum query_option option, s
 {
     struct troupe_bytes group = t->query->options[QUERY_EQ], json = t->query->options[option];
     index_key_begin(key, group);
-    size_t n = json.data == NULL ? 0 : index_key_add_json(key, json, arena);
+    size_t n = json.data == NULL ? 0 : bound__add(key, json, t->index->order_types, arena);
     if (key->wrong != NULL)
         return refuse(problem, option, key->wrong);
     if (n > 0 && index_order_n(t->index) == 0)

@@ -6,13 +6,18 @@
 
 #include "node/indexes/indexes_impl.h"
 
-enum { LINGER_MS = 2000, USES_MAX = 200000 };
+enum {
+    LINGER_MS = 2000,
+    BETWEEN_POLLS_MS = 500, /* a use that is idle for less does not give way */
+    USES_MAX = 200000,
+    ROWS_PER_WEIGHT = 50,
+};
 
 struct live_share {
     struct treap_node by_caller;
     struct treap uses; /* by the tie of the query */
     struct list idle;
-    uint32_t uses_n;
+    uint32_t weight; /* of all its uses */
     size_t caller_len;
     uint8_t caller[];
 };
@@ -64,7 +69,7 @@ static struct live_share *take_share(struct indexes *ix, const struct runtime_re
 
 static void free_if_empty(struct indexes *ix, struct live_share *s)
 {
-    if (s->uses_n > 0)
+    if (s->weight > 0)
         return;
     treap_remove(&ix->live->shares, &s->by_caller);
     free(s);
@@ -72,12 +77,17 @@ static void free_if_empty(struct indexes *ix, struct live_share *s)
 
 /* ---- uses ---- */
 
+static uint32_t weight_of(const struct query_range *range)
+{
+    return ((uint32_t)range->limit + ROWS_PER_WEIGHT - 1) / ROWS_PER_WEIGHT;
+}
+
 static void free_use(struct indexes *ix, struct live_use *use)
 {
     treap_remove(&use->share->uses, &use->in_share);
     list_remove(&use->idle);
     list_remove(&use->idle_in_share);
-    use->share->uses_n--;
+    use->share->weight -= use->weight;
     ix->live->uses_n--;
     if (--use->query->uses_n == 0)
         live__free(ix, use->query);
@@ -86,15 +96,20 @@ static void free_use(struct indexes *ix, struct live_use *use)
 
 /* Anonymous users can have many addresses, so the node's last quarter is kept from them. */
 static bool make_room(struct indexes *ix, const struct runtime_request *r, struct live_share *s,
-                      bool is_new_query, struct query_problem *problem)
+                      uint32_t weight, bool is_new_query, struct query_problem *problem)
 {
     uint32_t quarters = is_anonymous_user(r) ? 3 : 4;
-    if (s->uses_n >= limit_of(r) && !list_is_empty(&s->idle))
+    while (s->weight + weight > limit_of(r)) {
+        if (list_is_empty(&s->idle) ||
+            ix->fx->now.mono_ns <
+                LIST_ENTRY(s->idle.next, struct live_use, idle_in_share)->idle_ns +
+                    BETWEEN_POLLS_MS * NS_PER_MS)
+            return problem__set(problem, TROUPE_RESOURCE_EXHAUSTED,
+                                "this caller can have %u live queries on a node, and each 50 rows "
+                                "of `limit` count as one: close some",
+                                limit_of(r));
         free_use(ix, LIST_ENTRY(list_pop(&s->idle), struct live_use, idle_in_share));
-    if (s->uses_n >= limit_of(r))
-        return problem__set(problem, TROUPE_RESOURCE_EXHAUSTED,
-                            "this caller already has %u live queries on this node: close some",
-                            s->uses_n);
+    }
     if (ix->live->uses_n >= USES_MAX / 4 * quarters ||
         (is_new_query && ix->live->n >= LIVE_QUERIES_MAX / 4 * quarters))
         return problem__set(
@@ -113,11 +128,12 @@ static struct live_use *new_use(struct indexes *ix, struct live_share *s, struct
         problem__set(problem, TROUPE_RESOURCE_EXHAUSTED, QUERY_NO_MEMORY);
         return NULL;
     }
-    *use = (struct live_use){.share = s, .query = q, .since = ++ix->sequence};
+    *use = (struct live_use){
+        .share = s, .query = q, .weight = weight_of(range), .since = ++ix->sequence};
     list_init(&use->idle);
     list_init(&use->idle_in_share);
     treap_set(&s->uses, &use->in_share, q->by_range.tie, use->since);
-    s->uses_n++;
+    s->weight += use->weight;
     q->uses_n++;
     ix->live->uses_n++;
     return use;
@@ -135,7 +151,7 @@ struct live_use *shares__take(struct indexes *ix, const struct runtime_request *
     struct live_use *use = q == NULL ? NULL
                                      : TREAP_ENTRY(treap_find(&s->uses, q->by_range.tie, 0),
                                                    struct live_use, in_share);
-    if (use == NULL && make_room(ix, r, s, q == NULL, problem))
+    if (use == NULL && make_room(ix, r, s, weight_of(range), q == NULL, problem))
         use = new_use(ix, s, q, range, problem);
     if (use == NULL) {
         free_if_empty(ix, s);

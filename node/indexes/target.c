@@ -16,6 +16,7 @@ bool problem__set(struct query_problem *problem, enum troupe_status status, cons
     vsnprintf(problem->text, sizeof problem->text, format, args);
     va_end(args);
     problem->status = status;
+    problem->is_passing = status == TROUPE_UNAVAILABLE;
     return false;
 }
 
@@ -40,13 +41,26 @@ bool problem__store(struct query_problem *problem, const struct indexes *ix, con
 
 /* ---- the index ---- */
 
-struct query_target target_find(const struct indexes *ix, const struct query *query)
+/* Returns whether another node may have declared an index since the rows were read. */
+static bool has_old_rows(const struct indexes *ix, const struct runtime_request *r)
+{
+    enum { FRESH_MS = 200 };
+    uint64_t came_ns = r->deadline_ns - r->rpc->timeout_ms * NS_PER_MS;
+    return ix->kinds->opened.rows_n > 0 && health_is_ok(ix->view) &&
+           ix->kinds->mixed.asked_ns + FRESH_MS * NS_PER_MS < came_ns;
+}
+
+struct query_target target_find(const struct indexes *ix, const struct query *query,
+                                const struct runtime_request *request)
 {
     const struct kind *k = kinds_named(ix->kinds, query->kind);
-    if (k == NULL || k->removed)
-        return (struct query_target){.query = query};
-    const struct troupe_index *index = index_named(k->def, query->index);
-    return (struct query_target){query, k, index, index == NULL ? 0 : index_number(k->def, index)};
+    struct query_target t = {.query = query, .kind = k == NULL || k->removed ? NULL : k};
+    t.index = t.kind == NULL ? NULL : index_named(k->def, query->index);
+    t.number = t.index == NULL ? 0 : index_number(k->def, t.index);
+    t.is_unsure = t.index == NULL && has_old_rows(ix, request);
+    if (t.is_unsure)
+        kinds_look_for_news(ix->kinds);
+    return t;
 }
 
 static bool explain_missing(const struct indexes *ix, const struct query_target *t,
@@ -55,8 +69,12 @@ static bool explain_missing(const struct indexes *ix, const struct query_target 
     const struct query *q = t->query;
     const char *node = declarers_find(ix->kinds, q->kind, q->index);
     char names[INDEXES_MAX * (NAME_KIND_BYTES_MAX + 2) + 1] = "none";
-    if (!kinds_are_known(ix->kinds))
+    if (!kinds_are_known(ix->kinds) || t->is_unsure)
         return problem__store(problem, ix, "");
+    if (node != NULL && t->kind == NULL && kinds_have_opened(ix->kinds, q->kind))
+        return problem__set(problem, TROUPE_FAILED_PRECONDITION,
+                            "this node does not run kind %.*s: send the query to a node that does",
+                            SHOWN(q->kind));
     if (node != NULL)
         return problem__set(problem, TROUPE_UNAVAILABLE,
                             "node %s has index %.*s of %.*s, but node %s does not: see `troupe "
@@ -100,10 +118,13 @@ bool target__is_ready(const struct indexes *ix, const struct query_target *t, bo
     if (!reads__are_safe(ix))
         return problem__store(problem, ix, "");
     /* A node without workers misses deploys, so its policy may be out of date. */
-    if (!t->kind->served && t->kind->is_protected)
-        return problem__set(problem, TROUPE_UNAVAILABLE,
-                            "kind %s has no worker on node %s. Retry on another node",
-                            t->kind->def->name, ix->self->config.name);
+    if (!t->kind->served && t->kind->is_protected) {
+        problem__set(problem, TROUPE_UNAVAILABLE,
+                     "kind %s has no worker on node %s. Retry on another node", t->kind->def->name,
+                     ix->self->config.name);
+        problem->is_passing = false;
+        return false;
+    }
     if (entry != NULL && registry_can_serve(entry, t->index))
         return true;
     return problem__set(problem, TROUPE_UNAVAILABLE,
@@ -136,7 +157,7 @@ enum access_verdict target_authorize(struct indexes *ix, const struct query_targ
                                      struct access_query who, unsigned marks)
 {
     if (t->index == NULL)
-        return authorize_missing(ix, t->query, marks);
+        return t->is_unsure ? ACCESS_PENDING : authorize_missing(ix, t->query, marks);
     if (!t->kind->is_protected)
         return (marks & ACCESS_NEEDS_POLICY) == 0 ? ACCESS_ALLOWED : ACCESS_DENIED;
     if ((marks & ACCESS_BYPASS) != 0)

@@ -11,10 +11,6 @@ void watcher_detach(struct indexes *ix, struct live_watcher *w)
 {
     if (w->use == NULL)
         return;
-    /* Another busy topic may end each poll early, which must not restart the wait each time. */
-    const atomic_bool *left = w->request->caller_left;
-    if (w->digest == 0 && w->use->first_since == 0 && (left == NULL || !*left))
-        w->use->first_since = w->since;
     list_remove(&w->link);
     list_remove(&w->joining);
     shares__give(ix, w->use);
@@ -24,7 +20,7 @@ void watcher_detach(struct indexes *ix, struct live_watcher *w)
 /* Attaches the watcher to the live query that the current code gives. */
 static bool attach(struct indexes *ix, struct live_watcher *w, struct query_problem *problem)
 {
-    const struct query_target t = target_find(ix, &w->query);
+    const struct query_target t = target_find(ix, &w->query, w->request);
     const struct query_range *range = w->use == NULL ? NULL : w->use->query->range;
     if (range != NULL && range->number == t.number && range->stale == target__is_stale(ix, &t))
         return target__is_ready(ix, &t, !w->is_waiting, problem);
@@ -37,9 +33,9 @@ static bool attach(struct indexes *ix, struct live_watcher *w, struct query_prob
         return false;
     list_push(&w->use->query->watchers, &w->link);
     list_init(&w->joining);
-    w->since = w->digest != 0 ? w->use->since : w->use->first_since;
-    if (w->since == 0)
-        w->since = ++ix->sequence;
+    const struct live_query *q = w->use->query;
+    bool follows = w->digest != 0 && (w->digest == q->digest || w->digest == q->previous_digest);
+    w->since = follows ? w->use->since : ++ix->sequence;
     return true;
 }
 
@@ -56,6 +52,21 @@ static void await_poll(struct indexes *ix, struct live_watcher *w)
 {
     list_remove(&w->joining);
     list_push(&ix->live->joining, &w->joining);
+}
+
+bool watcher_is_joining(struct indexes *ix, struct live_watcher *w)
+{
+    struct query_problem problem;
+    if (w->use == NULL && !attach(ix, w, &problem))
+        return false;
+    const struct live_query *q = w->use->query;
+    bool has_news = q->is_incomplete ? !w->is_waiting : q->digest != 0 && q->digest != w->digest;
+    if (!has_news || live__current(ix, q) >= w->since ||
+        !is_answering(ix, &ix->feed->slot, ix->feed->unanswered_ns, &problem) ||
+        !is_answering(ix, &ix->live->batch.slot, ix->live->unanswered_ns, &problem))
+        return false;
+    await_poll(ix, w);
+    return true;
 }
 
 enum live_news watcher_check(struct indexes *ix, struct live_watcher *w, struct live_page *page,
@@ -86,9 +97,6 @@ enum live_news watcher_check(struct indexes *ix, struct live_watcher *w, struct 
             live__outdate(ix, q);
         return LIVE_NOTHING;
     }
-    if (w->digest == 0)
-        w->use->first_since = 0;
-    w->digest = q->digest;
     *page = (struct live_page){troupe_bytes(q->json, q->json_len), q->digest};
     return LIVE_PAGE;
 }

@@ -244,6 +244,7 @@ static bool resolve_query(struct router *router, struct message *m, const struct
 {
     const struct rpc_call *call = &m->request->rpc->calls[m->index];
     const char *why;
+    m->method = METHOD_QUERY;
     if (k == NULL && name_check_kind(call->kind, &why) == 0 && call->id.len > 0 &&
         call->id.len <= QUERY_ID_BYTES_MAX) {
         m->kind = (uint8_t)router->kinds->max;
@@ -252,7 +253,6 @@ static bool resolve_query(struct router *router, struct message *m, const struct
         return true;
     }
     m->kind = k == NULL ? KIND_NONE : (uint8_t)(k - router->kinds->all);
-    m->method = METHOD_QUERY;
     if (!refuse_when_stopping(router, m) && !refuse_when_isolated(router, m))
         indexes_query(router->indexes, m);
     return false;

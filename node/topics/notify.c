@@ -38,7 +38,7 @@ char *notify__token(const struct topics *ts, struct arena *arena, uint64_t diges
     return arena_printf(arena, "%016" PRIx64 "%08" PRIx32, digest, is_change ? now_ms(ts) : 0);
 }
 
-static void defer(struct topics *ts, struct poll *p, uint32_t ms)
+void notify__defer(struct topics *ts, struct poll *p, uint32_t ms)
 {
     uint64_t due_ns = ts->fx->now.mono_ns + ms * NS_PER_MS;
     if (list_is_empty(&ts->deferred) || due_ns < ts->deferred_ns)
@@ -52,7 +52,7 @@ enum view_update notify__decide(struct topics *ts, const struct watch *w)
     struct topic *t = w->topic;
     uint32_t age_ms = now_ms(ts) - w->view_ms;
     if (w->view_ms != 0 && age_ms < MERGE_MS) {
-        defer(ts, w->poll, MERGE_MS - age_ms);
+        notify__defer(ts, w->poll, MERGE_MS - age_ms);
         return UPDATE_NONE;
     }
     if (!view__is_ready(ts, t))

@@ -51,7 +51,8 @@ static enum access_verdict decide(struct topics *ts, const struct watch *w,
 {
     if (w->query == NULL)
         return access_check_right(ts->access, q, right, w->marks);
-    const struct query_target target = target_find(ts->indexes, &w->query->live.query);
+    const struct query_target target =
+        target_find(ts->indexes, &w->query->live.query, w->poll->m->request);
     return target_authorize(ts->indexes, &target, *q, w->marks);
 }
 

@@ -44,6 +44,7 @@ static void tell_page(struct topics *ts, const struct watch *w, const struct liv
     news->resync = w->since.epoch == 0;
     news->view_changed = !news->resync;
     news->has_view = true;
+    ts->page_bytes += page->json.len;
     if (!r->from_web) /* the gateway reads only the JSON */
         news->view = pack_binary(page->json);
     if (w->poll->json)
@@ -79,6 +80,8 @@ bool queries__tell(struct topics *ts, const struct watch *w, Troupe__Rpc__News *
     if (ts->self->phase != RUNTIME_SERVING)
         return tell_problem(w, TROUPE_UNAVAILABLE,
                             "the node is waiting for the store: see `troupe status`", news, failed);
+    if (w->verdict == ACCESS_PENDING) /* no waiter announces the other nodes' indexes */
+        w->poll->looked_ns = 0;
     if (w->verdict != ACCESS_ALLOWED)
         return policy__is_stalled(ts, w) &&
                tell_problem(w, TROUPE_UNAVAILABLE, ACCESS_UNKNOWN_ROLES, news, failed);

@@ -111,6 +111,7 @@ struct topics {
     struct list faults;               /* views of broken entities, in the order of their retries */
     size_t ring_bytes, burst_bytes, view_bytes;
     size_t burst_share; /* bytes of a burst that one poll may get in this flush */
+    size_t page_bytes;  /* of the live queries' pages that were packed in this flush */
     uint64_t flushes_n;
     uint64_t burst_quiet_ns; /* no oversized burst is logged before this time */
     uint64_t published_n, rate_s, rate_n, rate_last;

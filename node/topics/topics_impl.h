@@ -229,6 +229,8 @@ enum view_update notify__decide(struct topics *ts, const struct watch *w);
 /* Returns a view token, or NULL if out of memory. A watcher's first view is no change: its token
  * has no time, so that new streams can share a poll. */
 char *notify__token(const struct topics *ts, struct arena *arena, uint64_t digest, bool is_change);
+/* Has the poll checked again within that time. */
+void notify__defer(struct topics *ts, struct poll *p, uint32_t ms);
 void notify__wake_deferred(struct topics *ts);
 
 /* ---- copy.c: what is known of views ---- */

@@ -294,6 +294,7 @@ static struct troupe_index read_index(struct reader *r, const json_t *from)
     return (struct troupe_index){.name = r->method,
                                  .by = text(r, from, "by", NULL),
                                  .order = text(r, from, "order", NULL),
+                                 .order_types = text(r, from, "order_types", NULL),
                                  .version = version,
                                  .rows = rows_of_worker,
                                  .value = type(r, from, "value"),
@@ -373,7 +374,8 @@ static uint64_t shape_of_indexes(const struct troupe_kind *def, uint64_t kind)
     uint64_t hash = 0;
     for (size_t i = 0; i < def->indexes_n; i++) {
         const struct troupe_index *index = &def->indexes[i];
-        const char *texts[] = {index->name, index->by, index->order, index->roles, index->roles_of};
+        const char *texts[] = {index->name,  index->by,       index->order,
+                               index->roles, index->roles_of, index->order_types};
         hash += kind + index->version;
         for (size_t t = 0; t < sizeof texts / sizeof texts[0]; t++)
             hash = worker_hash(hash, troupe_bytes_of(texts[t]));

@@ -6,6 +6,7 @@
 #include "common/base/section.h"
 #include "node/entities/entities_impl.h"
 #include "node/entities/tasks/tasks.h"
+#include "node/kinds/index_registry.h"
 #include "node/runtime/runtime_impl.h"
 #include "sdk/testkit/world_impl.h"
 
@@ -236,6 +237,20 @@ static void ask_store(struct world *w, struct store_request *request)
         world__misuse("world_put_state: %s", request->errmsg);
 }
 
+/* Returns a set of placeholders, and has the node's backfill look for them. */
+static struct troupe_bytes mark_unindexed(const struct place *at, uint8_t room[INDEX_SET_BYTES_MAX])
+{
+    const struct kind *k = kinds_named(&at->rt->kinds, at->kind);
+    const struct index_row missing = {INDEX_KEY_MISSING, troupe_bytes("", 0)};
+    uint8_t *end = room;
+    for (size_t i = 0; i < k->registered_n; i++) {
+        if (!registry_is_dropping(&k->registered[i]))
+            end = index_set_put(end, k->registered[i].number, 0, &missing, 1);
+    }
+    at->rt->kinds.registry->revision += end > room;
+    return troupe_bytes(room, (size_t)(end - room));
+}
+
 void world_put_state(struct world *w, const char *entity, uint32_t state_version,
                      struct troupe_bytes state)
 {
@@ -251,13 +266,16 @@ void world_put_state(struct world *w, const char *entity, uint32_t state_version
     struct envelope old = {0}; /* the old section keeps the entity's collections */
     if (load.u.load.found[0])
         (void)envelope_read(load.u.load.rows[0].dedup, &old);
-    const struct envelope parts = {.version = state_version, .section = old.section};
+    uint8_t set[INDEX_SET_BYTES_MAX];
+    const struct envelope parts = {
+        .version = state_version, .section = old.section, .index_set = mark_unindexed(&at, set)};
     struct store_row row = {
         .key = key,
         .epoch = at.rt->ownership.entries[pid].epoch,
         .version = load.u.load.found[0] ? load.u.load.rows[0].version + 1 : 1,
         .state = state,
         .dedup = envelope_write(&parts, &w->p->shown),
+        .index_changed = parts.index_set.len > 0 || old.index_set.len > 0,
     };
     struct store_request save = {.op = STORE_SAVE,
                                  .u.save = {.name = at.rt->self.config.name,
@@ -267,5 +285,7 @@ void world_put_state(struct world *w, const char *entity, uint32_t state_version
     ask_store(w, &save);
     if (save.u.save.applied != 1)
         world__misuse("world_put_state: %s has another owner", entity);
+    if (row.index_changed)
+        testcluster_wake(&w->p->t, at.node);
     world__leave(w);
 }

@@ -5,6 +5,7 @@
  * under way, all else that can happen by itself is known: timers are in its wheel, and for plans
  * the store has the time. So the world leaps to a moment before the next of them. A node takes that
  * for a pause of its process, which its lease outlives. */
+#include "node/entities/indexes/backfill.h"
 #include "node/runtime/runtime_impl.h"
 #include "sdk/testkit/cluster/impl.h"
 #include "sdk/testkit/world_impl.h"
@@ -17,6 +18,7 @@ enum {
        sooner. */
     AT_ONCE_NS = 1 << WHEEL_TICK_SHIFT,
     REST_MS = 10000,
+    QUERY_REST_MS = 500, /* for the index that a task's query needs to be built */
 };
 
 /* ---- rest ---- */
@@ -55,11 +57,21 @@ static bool is_busy(const struct world *w)
     return false;
 }
 
+static bool has_queries(const struct runtime *rt)
+{
+    struct runtime_stats stats;
+    if (rt == NULL)
+        return false;
+    indexes_stats(&rt->indexes, &stats);
+    return stats.queries_waiting > 0;
+}
+
 void calm__rest(struct world *w)
 {
     const struct testcluster *t = &w->p->t;
     uint64_t until_ns = t->now.mono_ns + REST_MS * TESTCLUSTER_MS;
-    while (is_busy(w)) {
+    uint64_t queries_ns = t->now.mono_ns + QUERY_REST_MS * TESTCLUSTER_MS;
+    while (is_busy(w) || (t->now.mono_ns < queries_ns && has_queries(t->nodes[w->p->node].rt))) {
         if (world__once(w, until_ns))
             continue;
         world__mistake(
@@ -114,8 +126,9 @@ static bool is_calm(const struct world *w)
     return t->events == NULL && nodes_n == 1 && rt != NULL &&
            t->now.mono_ns >= w->p->watched_until_ns && rt->self.phase == RUNTIME_SERVING &&
            rt->entities.dirty_n == 0 && rt->entities.sends_out_n == 0 && rt->calls.waiting_n == 0 &&
-           rt->calls.gated_n == 0 && !transactions_are_busy(&rt->transactions) &&
-           messages__next_ns(w) == UINT64_MAX && remote__next_ns(w) == UINT64_MAX;
+           rt->calls.gated_n == 0 && !has_queries(rt) && !backfill_is_busy(&rt->entities) &&
+           !transactions_are_busy(&rt->transactions) && messages__next_ns(w) == UINT64_MAX &&
+           remote__next_ns(w) == UINT64_MAX;
 }
 
 void calm__leap(struct world *w, uint64_t until_ns)

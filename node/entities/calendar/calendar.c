@@ -1,7 +1,7 @@
 /* See calendar.h. The search visits the zone's spans of constant offset in order. */
 #include "node/entities/calendar/calendar.h"
 
-#include "node/entities/calendar/date.h"
+#include "common/base/date.h"
 
 #define YEAR_10000_S INT64_C(253402300800)
 

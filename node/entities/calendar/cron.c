@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "node/entities/calendar/date.h"
+#include "common/base/date.h"
 
 enum { MINUTE, HOUR, DAY, MONTH, WEEKDAY, FIELDS_N };
 enum { LAST_DAY = 0, LEAP_YEAR = 2000, NAME_LETTERS_MIN = 3, WEEK_DAYS = 7, WEEKS_MAX = 5 };

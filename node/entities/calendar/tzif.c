@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/entities/calendar/date.h"
+#include "common/base/date.h"
 
 enum { HEADER_BYTES = 44, COUNTS_AT = 20, TYPE_BYTES = 6, FOOTER_BYTES_MAX = 127 };
 enum { UT_FLAGS, STANDARD_FLAGS, LEAPS, TIMES, TYPES, CHARACTERS, COUNTS_N };

@@ -1,6 +1,7 @@
 /* Checks a request: authorizes each call, and marks what is left to the kind's policy. */
 #include "node/shell/auth/check.h"
 
+#include "common/acl/queries.h"
 #include "common/base/built_in.h"
 #include "common/base/query_name.h"
 #include "node/shell/config/development.h"
@@ -46,8 +47,8 @@ struct auth_grant auth__grant(const struct auth_session *s, const struct acl_cal
 static bool has_bypass_rule(const struct auth_session *s, const struct acl_call *call)
 {
     struct acl_call bypass = {call->kind, call->id, troupe_bytes_of(ACL_BYPASS)};
-    if (name_is_query_method(call->method)) /* only a rule for all entities matches no id */
-        bypass.id = troupe_bytes("", 0);
+    if (name_is_query_method(call->method))
+        return acl_bypasses_kind(s->rules->acl, &s->caller->has, call->kind);
     if (troupe_bytes_equal(call->kind, troupe_bytes_of("$topic")) &&
         !name_split_topic(call->id, &bypass.kind, &bypass.id))
         return false;

@@ -185,7 +185,7 @@ void web__watch(struct web_stream *s, struct troupe_bytes state, const char *cal
     struct web_group *g = *find(w, hash, state, caller, sockets, s->has_dev_login);
     if (g != NULL && g == s->group)
         return;
-    bool is_new = g == NULL;
+    bool is_new = g == NULL || gateway_watch_has_new_query(state);
     if (is_new)
         g = new_group(w, state, caller, sockets);
     web__unwatch(s); /* the state may be that of the group which it leaves */

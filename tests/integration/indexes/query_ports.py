@@ -40,6 +40,7 @@ def http_returns_pages(server: Server) -> None:
         "": "'eq' is required",
         "eq=a&eq=b": "given twice",
         "eq=a&from=monday": "must be JSON",
+        "eq=a&from=%221%22": "the order has a number",
         "eq=a&limit=-1": "1 to 1000",
         "eq=a&sort=title": "'sort' is unknown",
         f"eq=a&after={first['next']}": "another index or group",
@@ -116,9 +117,9 @@ def wildcards_do_not_allow_queries(server: Server) -> None:
 
 
 def an_address_has_a_limit(server: Server) -> None:
-    topics = [f"{BERLIN}&limit={n + 1}" for n in range(300)]
+    topics = [f"{BERLIN}&from={n}" for n in range(300)]
 
-    def is_refused() -> bool:  # not while another stream is between two polls
+    def is_refused() -> bool:  # an earlier stream can be the refused one
         with server.watch(*topics[:100]), server.watch(*topics[100:200]), server.watch(*topics[200:]) as last:
             return any(name == "fault" and data["problem"]["status"] == 429 for name, data in islice(last.events(), 100))
 

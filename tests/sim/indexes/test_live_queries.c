@@ -117,12 +117,10 @@ static void a_busy_topic_does_not_starve_a_first_page(void **state)
     struct live both[] = {{.topic = CITY_X}, {.topic = "news"}};
     struct poller p = {.all = both, .n = 2};
     start_watching(1);
-    for (int i = 0; i < 100; i++) {
-        both[1].token[0] = '\0';
-        send_poll(&p);
-        take_poll(&p);
-        testcluster_run(&t, 1);
-    }
+    send_poll(&p);
+    testcluster_run(&t, 60);
+    take_poll(&p);
+    assert_int_equal(both[1].news_n, 1);
     assert_string_equal(both[0].last.text, "a ");
 }
 
@@ -240,7 +238,10 @@ static void each_user_has_a_limit(void **state)
         follow(&poller, 100);
         assert_int_equal(count_pages(), 256);
     }
-    testcluster_run(&t, 9000); /* the polls end, but their queries linger */
+    testcluster_run(&t, 9000);
+    watch_many(users[3], "by_city?eq=new", 1); /* displaces no query between two polls */
+    follow(&poller, 600);
+    assert_int_equal(count_pages(), 0);
     assert_in_range(stats_of(0).live_queries, 256, 260);
     watch_many(users[3], "by_city?eq=new", 256);
     follow(&poller, 100);
@@ -265,12 +266,61 @@ static void an_evicted_page_is_read_again(void **state)
     start_known(1);
     put_large_shows();
     watch_many(BACKEND, "all?limit=300&from=-", 70);
-    follow(&poller, 500);
+    follow(&poller, 2000);
     assert_int_equal(count_pages(), 70);
     assert_in_range(stats_of(0).live_query_bytes, 60 << 20, 64 << 20);
     watch_many(BACKEND, "all?limit=300&from=-", 70);
-    follow(&poller, 500);
+    follow(&poller, 2000);
     assert_int_equal(count_pages(), 70);
+}
+
+static void large_limits_count_several_times(void **state)
+{
+    start_known(1);
+    watch_many((struct client){.user = "ann"}, "by_city?limit=1000&eq=", 20);
+    follow(&poller, 100);
+    assert_int_equal(count_pages(), 12);
+}
+
+static void a_resumed_page_does_not_go_back(void **state)
+{
+    start_watching(2);
+    hold_next(STORE_INDEX_CHANGES);
+    follow(&poller, 100);
+    put("show", "b", "x 2");
+    watch(0);
+    assert_page_in(100, "a b ");
+    poller = (struct poller){.client.node = 1, .all = &live, .n = 1};
+    assert_page_in(700, "a b ");
+    testcluster_release(&t);
+    follow(&poller, 500);
+    assert_int_equal(live.news_n, 1);
+}
+
+static void large_pages_leave_in_portions(void **state)
+{
+    struct testcluster_peer *polls[40];
+    start_known(1);
+    put_large_shows();
+    for (size_t i = 0; i < 40; i++) {
+        watch_many(BACKEND, "all?limit=30", 1);
+        send_poll(&poller);
+        polls[i] = poller.poll;
+    }
+    while (testcluster_answered(polls[0]) == NULL)
+        testcluster_run(&t, 1);
+    assert_null(testcluster_answered(polls[39]));
+    testcluster_run(&t, 50);
+    assert_non_null(testcluster_answered(polls[39]));
+}
+
+static void a_node_without_the_kind_refuses(void **state)
+{
+    start_known(1);
+    deploy(1, NULL, &sale_kind);
+    watch(1);
+    follow(&poller, 300);
+    assert_int_equal(live.last.status, TROUPE_FAILED_PRECONDITION);
 }
 
 int main(void)
@@ -292,6 +342,10 @@ int main(void)
         STORY(each_user_has_a_limit),
         STORY(anonymous_users_cannot_fill_the_node),
         STORY(an_evicted_page_is_read_again),
+        STORY(large_limits_count_several_times),
+        STORY(a_resumed_page_does_not_go_back),
+        STORY(large_pages_leave_in_portions),
+        STORY(a_node_without_the_kind_refuses),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -216,6 +216,50 @@ static void a_former_primary_does_not_answer(void **state)
     assert_string_equal(shows("all", "")->text, "a ");
 }
 
+static void an_anonymous_address_cannot_fill_the_queue(void **state)
+{
+    start_known(1);
+    for (int i = 0; i < 64; i++)
+        begin_query((struct client){.address = 1}, "show", "all", "");
+    for (uint64_t a = 1; a <= 2; a++)
+        assert_int_equal(
+            end_query(begin_query((struct client){.address = a}, "show", "all", ""))->status,
+            a == 1 ? TROUPE_RESOURCE_EXHAUSTED : TROUPE_OK);
+}
+
+static void an_index_that_was_just_declared_elsewhere_is_not_unknown(void **state)
+{
+    deploy(0, &plain_show_kind, &sale_kind);
+    deploy(1, &plain_show_kind, &sale_kind);
+    testcluster_run(&t, 3500);
+    assert_int_equal(shows("all", "")->status, TROUPE_NOT_FOUND);
+    testcluster_run(&t, 300);
+    t.nodes[2].cut = true;
+    testcluster_start(&t, 2);
+    testcluster_run(&t, 50);
+    assert_int_equal(shows("all", "")->status, TROUPE_UNAVAILABLE);
+}
+
+static void a_bound_must_have_the_type_of_the_order(void **state)
+{
+    static const struct troupe_index indexes[] = {SHOW_INDEX("dates", .order_types = "date"),
+                                                  SHOW_INDEX("sums", .order_types = "number")};
+    static const struct troupe_kind typed = SHOW_KIND("show", .indexes = indexes, .indexes_n = 2);
+    static const char *const same[] = {
+        "{\"from\":\"2027-03-01\"}", "{\"from\":[\"2027-03-01T01:30+01:30\"]}",
+        "{\"from\":1803859200000}",
+        "{\"from\":\"2027-02-28 19:00:00-05:00\",\"to\":\"2027-03-01T00:00:00.001Z\"}"};
+    deploy(0, &typed, &sale_kind);
+    put("show", "a", "x 1803859199999");
+    put("show", "b", "x 1803859200000");
+    for (size_t i = 0; i < sizeof same / sizeof same[0]; i++)
+        assert_string_equal(shows("dates", same[i])->text, "b ");
+    assert_string_equal(shows("sums", "{\"from\":[null]}")->text, "a b ");
+    assert_has(shows("dates", "{\"to\":\"2027-02-29\"}")->text, "the order has a date");
+    assert_has(shows("dates", "{\"to\":\"2027-02-28x\"}")->text, "the order has a date");
+    assert_has(shows("sums", "{\"to\":\"7\"}")->text, "the order has a number");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -233,6 +277,9 @@ int main(void)
         STORY(a_node_without_the_kind_forwards),
         STORY(queries_wait_for_the_store_in_a_bounded_queue),
         STORY(a_former_primary_does_not_answer),
+        STORY(an_anonymous_address_cannot_fill_the_queue),
+        STORY(an_index_that_was_just_declared_elsewhere_is_not_unknown),
+        STORY(a_bound_must_have_the_type_of_the_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -99,6 +99,20 @@ static void invalid_rules_are_refused(void **state)
     }
 }
 
+static void a_slow_read_does_not_outlast_a_revocation(void **state)
+{
+    start_known(1);
+    put("team", "x", "ann");
+    hold_next(STORE_QUERY);
+    struct testcluster_peer *p =
+        begin_query((struct client){.user = "ann"}, "sale", "by_team/x", "");
+    testcluster_run(&t, 100);
+    put("team", "x", "bob");
+    testcluster_run(&t, 5000);
+    testcluster_release(&t);
+    assert_int_equal(end_query(p)->status, DENIED);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -107,6 +121,7 @@ int main(void)
         STORY(a_lost_policy_refuses),
         STORY(the_kind_that_gives_roles_is_a_parent),
         STORY(invalid_rules_are_refused),
+        STORY(a_slow_read_does_not_outlast_a_revocation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/acl/acl.h"
+#include "common/acl/queries.h"
 #include "common/base/built_in.h"
 #include "troupe/error.h"
 
@@ -266,6 +267,20 @@ static void notices_name_the_rules_that_imply_get(void **state)
     }
 }
 
+static void only_a_full_bypass_covers_queries(void **state)
+{
+    (void)state;
+    static const char *const rules[] = {"allow r sale $bypass\ndeny r org $bypass",
+                                        "allow r sale mine* $bypass", "allow r sale $*",
+                                        "allow r sale $bypass\ndeny r sale vip-* $bypass"};
+    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+        struct acl *acl = open_acl("bind r ann\n", rules[i]);
+        const struct acl_standing has = {.roles = acl_roles(acl, "ann")};
+        assert_int_equal(acl_bypasses_kind(acl, &has, troupe_bytes_of("sale")), i == 0);
+        acl_close(acl);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -276,6 +291,7 @@ int main(void)
         cmocka_unit_test(version_2_keeps_the_methods_of_kinds_and_of_the_node),
         cmocka_unit_test(a_wrong_version_line_is_an_error),
         cmocka_unit_test(notices_name_the_rules_that_imply_get),
+        cmocka_unit_test(only_a_full_bypass_covers_queries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

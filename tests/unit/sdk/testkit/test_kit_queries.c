@@ -49,11 +49,23 @@ static void the_policy_applies_to_the_caller(void **state)
     world_close(w);
 }
 
+static void a_stored_state_gets_its_rows(void **state)
+{
+    struct world *w = world_open(WORLD_KINDS(&show_kind));
+    world_put_state(w, "show/a", 0, troupe_bytes_of("x 1"));
+    assert_string_equal(world_query(w, "show/by_city/x", NULL), ONLY_A);
+    world_put_state(w, "show/a", 0, troupe_bytes_of("y 1"));
+    assert_string_equal(world_query(w, "show/by_city/y", NULL), ONLY_A);
+    assert_string_equal(world_query(w, "show/by_city/x", NULL), EMPTY);
+    world_close(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_live_query_outlasts_restarts_and_days),
         cmocka_unit_test(the_policy_applies_to_the_caller),
+        cmocka_unit_test(a_stored_state_gets_its_rows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

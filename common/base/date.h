@@ -1,7 +1,7 @@
 /* Converts between Gregorian dates and days since 1970, with Howard Hinnant's algorithms. Years
  * must be positive. */
-#ifndef TROUPE_NODE_ENTITIES_CALENDAR_DATE_H
-#define TROUPE_NODE_ENTITIES_CALENDAR_DATE_H
+#ifndef TROUPE_COMMON_BASE_DATE_H
+#define TROUPE_COMMON_BASE_DATE_H
 
 #include <stdint.h>
 
