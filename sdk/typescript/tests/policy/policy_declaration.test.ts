@@ -64,7 +64,7 @@ test("the compiler knows the methods and fields", () => {
 test("invalid options are errors", () => {
   for (const [options, error] of [
     ["", /without options/],
-    ["{ queries: {} }", /unknown policy option `queries`/],
+    ["{ entries: {} }", /unknown policy option `entries`/],
     ["{ roles: 'owner' }", /must be a function/],
     ["{ calls: ['openUp'] }", /must be an object/],
     ["{ calls: { close: 'a' } }", /close has a rule, but is not a method/],
