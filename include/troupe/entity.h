@@ -271,7 +271,7 @@ struct troupe_index {
     /* If the kind has a policy: the roles that may query, or NULL for none. Roles that are not
      * built in come from the entity of the kind `roles_of` whose id is the group. */
     const char *roles, *roles_of;
-    /* One of date, number, string, boolean or any for each name in `order`, separated by spaces. A
+    /* Lists date, number, string, boolean or any for each name in `order`, separated by spaces. A
      * bound must then have that type, or be null. A date also takes ISO 8601 text. NULL: any. */
     const char *order_types;
 };
