@@ -100,15 +100,15 @@ void troupe_watch_close(struct troupe_watch *w)
     if (w == NULL)
         return;
     struct troupe_client *c = w->client;
-    char topic[NAME_ID_BYTES_MAX + 1], token[WATCH_TOKEN_BYTES];
+    char topic[QUERY_TOPIC_BYTES_MAX + 1], token[WATCH_TOKEN_BYTES];
     pthread_mutex_lock(&c->mu);
     w->over = true; /* no other callback comes; and nobody else frees the watch while this waits */
     while (w->runs && !pthread_equal(w->runner, pthread_self()))
         pthread_cond_wait(&c->watching.callback_over, &c->mu);
     w->closed = true;
     /* After a callback, the next poll is sent without the watch anyway. */
-    bool leaves = w->polled && !w->runs && !c->closing && strchr(w->topic, ':') != NULL &&
-                  !name_is_query_topic(troupe_bytes_of(w->topic));
+    bool leaves = w->polled && !w->runs && !c->closing &&
+                  (strchr(w->topic, ':') != NULL || name_is_query_topic(troupe_bytes_of(w->topic)));
     if (leaves) {
         snprintf(topic, sizeof topic, "%s", w->topic);
         memcpy(token, w->token, sizeof token);

@@ -323,6 +323,19 @@ static void a_node_without_the_kind_refuses(void **state)
     assert_int_equal(live.last.status, TROUPE_FAILED_PRECONDITION);
 }
 
+static void leaving_frees_a_live_query(void **state)
+{
+    char leave[64]; /* a PollRequest with one watch and `leave` */
+    snprintf(leave, sizeof leave, "\n%c\n%c" CITY_X " \1", (int)strlen(CITY_X) + 2,
+             (int)strlen(CITY_X));
+    start_watching(1);
+    send_as((struct client){.user = "eve"}, "$topic", "self", "poll", troupe_bytes_of(leave));
+    assert_null(testcluster_answered(poller.poll));
+    send_as(BACKEND, "$topic", "self", "poll", troupe_bytes_of(leave));
+    testcluster_run(&t, 2100);
+    assert_int_equal(stats_of(0).live_queries, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -346,6 +359,7 @@ int main(void)
         STORY(a_resumed_page_does_not_go_back),
         STORY(large_pages_leave_in_portions),
         STORY(a_node_without_the_kind_refuses),
+        STORY(leaving_frees_a_live_query),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
