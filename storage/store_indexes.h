@@ -111,7 +111,7 @@ struct store_index_scan {
     /* in */
     enum {
         STORE_SCAN_KIND,    /* the entities of `kind` in `pids`, without tombstones, in key order */
-        STORE_SCAN_MISSING, /* those with that placeholder in the index `number`, ordered by id */
+        STORE_SCAN_MISSING, /* the entities with that placeholder in the index `number`, by id */
         STORE_SCAN_STALE,
     } what;
     struct troupe_bytes kind; /* always set; the results point to it */

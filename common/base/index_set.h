@@ -14,7 +14,7 @@
 #include "common/base/index_key.h"
 
 enum {
-    INDEXES_MAX = 8,      /* that a kind declares */
+    INDEXES_MAX = 8,      /* declared by one kind */
     INDEX_PARTS_MAX = 32, /* indexes that are registered for a kind, including unused ones */
     INDEX_VALUE_BYTES_MAX = 4 << 10,
     /* Of one entity in all indexes, without placeholders. A repeated value counts once. */
@@ -35,7 +35,7 @@ struct index_row {
 struct index_part {
     uint64_t number;          /* identifies the index; 1 to 2^63 - 1 */
     uint32_t revision;        /* identifies the code that computed the rows; 0: none has */
-    struct troupe_bytes rows; /* those that index_part_next has not taken */
+    struct troupe_bytes rows; /* the rows that index_part_next has not taken */
     struct index_row row;     /* the last one that index_part_next has taken */
 };
 

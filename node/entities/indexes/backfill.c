@@ -5,7 +5,7 @@
 enum {
     ROUND_REST_MS = 20,
     ROUND_IDLE_MS = 60000, /* also the longest pause before failed visits are repeated */
-    JOBS_PER_INDEX = 3,    /* one for each kind of scan */
+    JOBS_PER_INDEX = 3,    /* a job for each kind of scan */
 };
 
 /* ---- when to work ---- */

@@ -1,4 +1,4 @@
-/* What the files of the backfill share. A *round* (backfill.c) reads the states of all indexes, and
+/* The backfill's internal interface. A *round* (backfill.c) reads the states of all indexes, and
  * runs one *job* (backfill_job.c) after another. A job lists entities, and visits them in pages
  * (backfill_visits.c). Only one request is in flight at a time. */
 #ifndef TROUPE_NODE_ENTITIES_INDEXES_BACKFILL_IMPL_H
@@ -42,7 +42,7 @@ struct backfill_visits {
     bool are_out;
 };
 
-/* What a round builds on. Any change ends the round. */
+/* The assumptions of a round. Any change ends the round. */
 struct backfill_basis {
     uint64_t revision, generation, server, timeline_ns;
 };

@@ -15,7 +15,7 @@ struct entity_index {
     uint8_t set[];
 };
 
-/* What becomes of the old rows of an index for which the code has given none. */
+/* The treatment of the old rows of an index for which the code has given none. */
 enum old_rows {
     OLD_ROWS_WRONG, /* the state has changed: a placeholder replaces them */
     OLD_ROWS_STALE, /* no call has changed the state: they serve until a backfill

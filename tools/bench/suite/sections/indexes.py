@@ -24,7 +24,9 @@ ROWS = "SELECT count(*) FROM troupe.index_row"
 
 
 def start(box: Sandbox, database: Database) -> tuple[servers.Node, servers.Driver]:
-    node = servers.Node(box, database.url, servers.typescript_worker(box, "indexes.mjs"))
+    node = servers.Node(
+        box, database.url, servers.typescript_worker(box, "indexes.mjs")
+    )
     return node, servers.Driver(box, "indexes-load.mjs", node.address, database.url)
 
 
@@ -40,7 +42,10 @@ def writes(box: Sandbox) -> Iterator[Sample]:
     for kind in "plain", "gig":
         driver.run("fill", kind=kind, entities=entities, groups=100)
     for title, (method, required) in WRITES.items():
-        ours, plain = (side(driver, "writes", kind=kind, method=method, entities=entities) for kind in ("gig", "plain"))
+        ours, plain = (
+            side(driver, "writes", kind=kind, method=method, entities=entities)
+            for kind in ("gig", "plain")
+        )
         yield from turns(box, title, RATE, ours, "No index", plain, required)
     expect("index rows", database.number(ROWS), entities)
 
@@ -49,7 +54,13 @@ def filled(box: Sandbox, rows: int) -> servers.Driver:
     """Start a node whose index has that many rows, beside an equal SQL table."""
     database, groups = Database(box), rows // GROUP_ROWS
     _, driver = start(box, database)
-    driver.run("fill", kind="gig", entities=rows // ENTITY_ROWS, groups=groups, rows=ENTITY_ROWS)
+    driver.run(
+        "fill",
+        kind="gig",
+        entities=rows // ENTITY_ROWS,
+        groups=groups,
+        rows=ENTITY_ROWS,
+    )
     expect("index rows", database.number(ROWS), rows)
     database.sql(TABLE.format(rows=rows, groups=groups, per_entity=ENTITY_ROWS))
     database.quiet_down()
@@ -58,12 +69,18 @@ def filled(box: Sandbox, rows: int) -> servers.Driver:
 
 def pages(box: Sandbox) -> Iterator[Sample]:
     rows = box.options.size(1_000_000, 4000)
-    loads = {f"Pages among {rows:,} rows, {name}": callers for name, callers in (("one caller", 1), ("concurrent", 64))}
+    loads = {
+        f"Pages among {rows:,} rows, {name}": callers
+        for name, callers in (("one caller", 1), ("concurrent", 64))
+    }
     if not box.options.wants(*loads):
         return
     many, few = filled(box, rows), filled(box, FEW_ROWS)
     for title, callers in loads.items():
-        ours, sql = (side(many, "pages", sql=is_sql, groups=rows // GROUP_ROWS, callers=callers) for is_sql in (False, True))
+        ours, sql = (
+            side(many, "pages", sql=is_sql, groups=rows // GROUP_ROWS, callers=callers)
+            for is_sql in (False, True)
+        )
         small = side(few, "pages", groups=FEW_ROWS // GROUP_ROWS, callers=callers)
         yield from turns(box, title, RATE, ours, f"{FEW_ROWS:,} rows", small, 0.77)
         yield from turns(box, title, RATE, ours, "Node.js with `pg`", sql, 0.67)
@@ -79,7 +96,11 @@ def live(box: Sandbox) -> Iterator[Sample]:
     driver.run("watch", groups=groups)
     for _ in rounds(box):
         settled(box)
-        yield Sample(title, MS, driver.run("delay", groups=groups, seconds=box.options.size(2, 1)))
+        yield Sample(
+            title,
+            MS,
+            driver.run("delay", groups=groups, seconds=box.options.size(2, 1)),
+        )
 
 
 def build(parent: Sandbox, entities: int) -> tuple[float, float]:
@@ -96,7 +117,12 @@ def build(parent: Sandbox, entities: int) -> tuple[float, float]:
         def is_built() -> bool:
             time.sleep(0.1)  # psql would otherwise compete with the build
             memory.append(memory_mb(node.pid()))
-            return database.number("SELECT count(*) FROM troupe.index_state WHERE complete") == 2
+            return (
+                database.number(
+                    "SELECT count(*) FROM troupe.index_state WHERE complete"
+                )
+                == 2
+            )
 
         wait_until("the index is built", is_built)
         rate = entities / (time.monotonic() - began)
@@ -110,7 +136,9 @@ def backfill(box: Sandbox) -> Iterator[Sample]:
     if not box.options.wants(*titles):
         return
     for _ in rounds(box)[:3]:
-        figures = zip(titles, (RATE, " MB"), build(box, many), build(box, few), strict=True)
+        figures = zip(
+            titles, (RATE, " MB"), build(box, many), build(box, few), strict=True
+        )
         for title, unit, ours, small in figures:
             yield Sample(title, unit, ours, f"{few:,} entities", small)
 
