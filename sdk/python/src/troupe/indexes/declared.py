@@ -67,7 +67,8 @@ class DeclaredIndex:
         hints = {field: self._hint(field) for field in self._members("fields", index.fields)}
         self.value = Record(hints, (), open=True)
         self._check_key_types()
-        used, initial = (self.by, self.where, *self.order, *hints), vars(kind.fields.load(None)[0])
+        used = (self.by, self.where, *self.order, *hints)
+        initial: dict[str, Any] = kind.fields.load(None)[0].__dict__
         self._defaults = {name: value for name, value in initial.items() if name in used}
 
     def _check_key_types(self) -> None:
