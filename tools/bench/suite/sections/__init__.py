@@ -23,7 +23,7 @@ SECTIONS = {
     "languages": Section(native.LANGUAGES),
     "reload": Section([*native.RELOAD, tasks.hung_method]),
     "collections": Section([entries.long_log]),
-    "indexes": Section(indexes.PARTS),
+    "indexes": Section([indexes.writes, indexes.pages, indexes.live, indexes.backfill]),
     "transactions": Section([transfers.typescript, *native.TRANSACTIONS]),
     "tasks": Section([tasks.tasks]),
     "backlogs": Section(backlogs.PARTS),

@@ -141,6 +141,3 @@ def backfill(box: Sandbox) -> Iterator[Sample]:
         )
         for title, unit, ours, small in figures:
             yield Sample(title, unit, ours, f"{few:,} entities", small)
-
-
-PARTS = [writes, pages, live, backfill]
