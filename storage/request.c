@@ -370,7 +370,7 @@ static int check_keeper(struct store_request *r)
     if (rc == 0)
         rc = check_rows(r, keeper->rows, keeper->rows_n);
     for (size_t i = 0; rc == 0 && i < keeper->rows_n; i++)
-        keeper->rows[i].index_changed = true;
+        keeper->rows[i].index_changed |= envelope_has_index_set(keeper->rows[i].dedup);
     return rc != 0 ? rc : store__check_tables(r);
 }
 

@@ -2,11 +2,11 @@
  *
  * An entity's row carries its index set (common/base/index_set.h). The store keeps:
  *
- * - The *index rows*, ordered by (number, key, id). When SAVE or TRANSACT writes a row with
+ * - The *index rows*, ordered by (number, key, id). When SAVE, TRANSACT or KEEPER writes a row with
  *   `index_changed`, it makes the entity's index rows equal to the set, in the same transaction. A
- *   rescue, KEEPER and a conflict do so for every row that they write. A row without a set has no
- * index rows. A row that is not written changes none. PURGE deletes them. A malformed set, or a
- * tombstone with a set, is TROUPE_EINVAL.
+ *   rescue does so for every row that it writes, and KEEPER for every row with a set. A row without
+ *   a set has no index rows. A row that is not written changes none. PURGE and conflicts delete
+ *   them. A malformed set, or a tombstone with a set, is TROUPE_EINVAL.
  * - The *change log*. A commit logs the index_tag of each index row that it inserts, deletes or
  *   alters. KINDS logs the placeholders' tag of each index that it changes, as does the INDEX_BUILT
  *   that ends a build.

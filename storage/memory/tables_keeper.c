@@ -84,7 +84,8 @@ static void move(struct cluster *c, uint64_t now_ms, const struct store_row *row
     if (!row->wake.changed)
         written.wake = stored == NULL ? (struct store_wake){0} : stored->wake;
     tables_put(&c->rows, &written, now_ms);
-    stored_indexes_put(&c->indexes, &written);
+    if (row->index_changed)
+        stored_indexes_put(&c->indexes, &written);
     if (!to_troupe) {
         tables_remove(&c->tables.keepers, &name.key);
         tables_remove(&c->tables.behind, &row->key);

@@ -51,7 +51,8 @@ static struct sizes measure(const struct store_save *save)
 
 size_t pg_count_index_rows(const struct store_save *save)
 {
-    return measure(save).rows_n;
+    struct sizes z = measure(save);
+    return z.rows_n + z.entities_n;
 }
 
 static void add_entities(const struct store_save *save, const struct sizes *z, struct pg_params *p)

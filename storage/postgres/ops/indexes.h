@@ -15,7 +15,7 @@ void pg_add_index_changes(const struct store_kinds *kinds, struct pg_params *p);
 /* Lists the statement that writes the rows. If some row has `index_changed`, it comes between
  * PG_INDEX_OPEN and PG_INDEX. Returns the number of statements. */
 unsigned pg_with_index_sets(const struct store_request *r, unsigned rows, unsigned *statements);
-/* Returns the number of index rows that are sent. */
+/* Returns the number of index rows that are sent, plus one for each entity's deletions. */
 size_t pg_count_index_rows(const struct store_save *save);
 void pg_index_sets_params(const struct pg_store *s, const struct store_request *r,
                           struct pg_params *p);

@@ -77,11 +77,16 @@ unsigned pg_transact_statements(const struct pg_store *s, const struct store_req
         return n + pg_with_index_sets(r, update, statements + n);
     }
     bool tables = pg_tables_are_written(r);
+    bool has_short_limit = tables && !t->note_only && t->extra_ms == 0;
     if (t->extra_ms > 0)
         statements[n++] = PG_SECTIONS_LIMIT;
-    else if (tables && !t->note_only)
+    if (has_short_limit)
         statements[n++] = PG_TABLES_LIMIT;
     n += pg_with_index_sets(r, STORE_TRANSACT, statements + n);
+    if (has_short_limit && statements[n - 1] == PG_INDEX) { /* restore the usual limit first */
+        statements[n - 1] = PG_SECTIONS_LIMIT;
+        statements[n++] = PG_INDEX;
+    }
     if (tables) {
         statements[n++] = PG_ENTRY_KEYS;
         statements[n++] = PG_BEHIND_REASONS;

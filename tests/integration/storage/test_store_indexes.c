@@ -154,6 +154,27 @@ static void an_unchanged_set_costs_no_statement(void **state)
     assert_int_equal(statements[1], PG_SAVE_ONE);
 }
 
+static void the_time_limit_of_maps_does_not_apply(void **state)
+{
+    struct commit c = {0};
+    (void)state;
+    begin("limit", url);
+    sql("CREATE TABLE seen (timeout text); CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql "
+        "AS $$ BEGIN"
+        " INSERT INTO public.seen VALUES (current_setting('statement_timeout')); RETURN NULL; END "
+        "$$;"
+        "CREATE TRIGGER see AFTER INSERT ON troupe.index_row EXECUTE FUNCTION see()");
+    struct store_row row = index_rig_row(&rig, "x", 1, "a");
+    row.tables = STORE_TABLES_STATE;
+    row.json = troupe_bytes_of("{}");
+    commit_add(&c, 0, RUN_A, row);
+    commit_run(&rig.store, &c);
+    commit_reset(&c);
+    uint32_t usual_ms = ((struct pg_store *)(void *)rig.store.store)->timeout_ms;
+    assert_int_not_equal(usual_ms, CONTRACT_DEADLINE_MS); /* the limit of maps in commit_run */
+    assert_string_equal(sql("DROP FUNCTION see CASCADE; TABLE seen"), TEXT("%us", usual_ms / 1000));
+}
+
 static long count_blocks(const char *call)
 {
     static const char blocks[] = "SELECT sum(pg_stat_get_xact_blocks_fetched(oid)) FROM pg_class"
@@ -268,6 +289,7 @@ int main(void)
         cmocka_unit_test_teardown(the_cursor_reports_each_commit_once, end),
         cmocka_unit_test(locks_stop_no_other_row_behind_a_pooler),
         cmocka_unit_test_teardown(an_unchanged_set_costs_no_statement, end),
+        cmocka_unit_test_teardown(the_time_limit_of_maps_does_not_apply, end),
         cmocka_unit_test_teardown(the_cost_does_not_grow_with_equal_keys, end),
         cmocka_unit_test_teardown(a_build_survives_a_copy_to_sqlite_and_back, end),
         cmocka_unit_test_teardown(roles_get_the_privileges_that_they_have_on_states, end),

@@ -666,7 +666,9 @@ static void index_rows_follow_refusals_give_backs_and_conflicts(void **state)
     commit_expect(&c, 0, STORE_GROUP_REFUSED, "bad");
     commit_reset(&c);
     assert_int_equal(count_index_rows(), 1);
-    assert_int_equal(give_back("good", 1), STORE_KEEPER_MOVED);
+    struct store_row last = tombstone("good", 2);
+    last.index_changed = true;
+    assert_int_equal(give_row(last, 1, false), STORE_KEEPER_MOVED);
     assert_int_equal(count_index_rows(), 0);
     struct seen seen = look("x");
     assert_true(rig_set("x", 600) && rig_set("y", 600));
