@@ -28,7 +28,7 @@ static const struct planted {
     {MUTANT_SET_NOT_RESENT, 18, 0, "the table differs"},
     {MUTANT_CURSOR_SKIPS_OPEN, 1, 0, "has an outdated page"},
     {MUTANT_TAG_DURING_READ, 1, 0, "has an outdated page"},
-    {MUTANT_BACKFILL_STORED_ONLY, 104, WORKERS, "counts as built"},
+    {MUTANT_BACKFILL_STORED_ONLY, 101, WORKERS, "counts as built"},
     {MUTANT_NO_PLACEHOLDER, 2, WORKERS, "its set does not match"},
 };
 
@@ -47,6 +47,8 @@ static bool passes(const struct planted *p, uint64_t seed, enum mutant mutant)
                                     .mutant = mutant};
     if (p->mutant == MUTANT_SET_NOT_RESENT)
         options.mutant_after = FAILOVER_LOSSY;
+    if (p->mutant == MUTANT_BACKFILL_STORED_ONLY) /* so that the last deploy is the first */
+        options.seconds = 3;
     bool passed = story_tell(&w, &options);
     world_close(&w);
     return passed;
