@@ -240,7 +240,7 @@ void web__move(struct web_group *g, struct troupe_bytes state, uint32_t again_ms
         struct web_group *other =
             *find(w, hash, state, g->caller, g->sockets, g->poll.has_dev_login);
         take_out(w, g);
-        if (other != NULL) {
+        if (other != NULL && !gateway_watch_has_new_query(state)) {
             merge(g, other);
             return;
         }

@@ -132,7 +132,7 @@ def main() -> None:
             assert (ids(node, "o"), len(ids(node, "b"))) == ([], GIGS)
             assert "still declares" in troupe(node, "indexes", "drop", "gig", "by_initial", code=1)
             release(node, "unused", "")
-            troupe(node, "indexes", "drop", "gig", "by_initial")
+            troupe(node, "indexes", "drop", "Gig", "byInitial")
             await_states(node)
         assert database.sql("SELECT count(*) FROM troupe.index_row").strip() == "0"
 

@@ -4,10 +4,12 @@
 
 #include "common/base/name.h"
 #include "indexes.pb-c.h"
+#include "proto/pack.h"
 #include "tools/cli/cluster/question.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/common/snake_case.h"
 #include "tools/cli/common/table.h"
 
 enum { DEFAULT_TIMEOUT_MS = 5000, POLL_MS = 200, COUNT_MAX = 10000 };
@@ -205,7 +207,11 @@ int command_indexes(int argc, char **argv)
         return command_connect(&usage, list, NULL);
     if (n != 3 || strcmp(arguments[0], "drop") != 0)
         return usage_error("indexes", "expected no arguments, or drop KIND INDEX");
-    request.kind = arguments[1];
-    request.name = arguments[2];
-    return command_connect(&usage, drop, &request);
+    struct arena arena;
+    arena_init(&arena, 0, 0);
+    request.kind = pack_text((const char *)snake_case(&arena, arguments[1]).data);
+    request.name = pack_text((const char *)snake_case(&arena, arguments[2]).data);
+    rc = command_connect(&usage, drop, &request);
+    arena_close(&arena);
+    return rc;
 }

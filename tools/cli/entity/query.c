@@ -1,12 +1,11 @@
 /* troupe query KIND INDEX: one page of an index, or each page of a live query. */
 #include "proto/query.h"
 
-#include <ctype.h>
-
 #include "common/base/utf8.h"
 #include "proto/pack.h"
 #include "tools/cli/common/connect.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/common/snake_case.h"
 #include "tools/cli/csv/time.h"
 #include "tools/cli/entity/query_layout.h"
 #include "tools/cli/entity/watch_topics.h"
@@ -35,23 +34,6 @@ struct query_options {
 };
 
 /* ---- input ---- */
-
-/* Converts byCity or by-city to by_city, as the SDKs do. */
-static struct troupe_bytes snake_case(struct arena *arena, const char *name)
-{
-    const unsigned char *in = (const unsigned char *)name;
-    uint8_t *out = arena_alloc(arena, 2 * strlen(name));
-    size_t n = 0;
-    if (out == NULL)
-        return troupe_bytes_of(name);
-    for (size_t i = 0; in[i] != '\0'; i++) {
-        if (i > 0 && isupper(in[i]) && isalnum(in[i - 1]) &&
-            (!isupper(in[i - 1]) || islower(in[i + 1])))
-            out[n++] = '_';
-        out[n++] = (uint8_t)(in[i] == '-' ? '_' : tolower(in[i]));
-    }
-    return troupe_bytes(out, n);
-}
 
 static bool begins_with_date(const char *text)
 {

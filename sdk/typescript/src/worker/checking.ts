@@ -96,6 +96,9 @@ function* unread(path: string, stored: unknown, oldName?: string): Generator<Fin
 
 /** Returns whether a value is falsy, or has no items or members. */
 export function isEmpty(value: unknown): boolean {
-  if (typeof value !== "object" || value === null || value instanceof Date) return !value;
-  return (value instanceof Map || value instanceof Set ? value.size : Object.keys(value).length) === 0;
+  if (typeof value !== "object" || value === null) return !value;
+  if (value instanceof Map || value instanceof Set) return value.size === 0;
+  if (Array.isArray(value) || value instanceof Uint8Array) return value.length === 0;
+  const prototype: unknown = Object.getPrototypeOf(value); // an instance, such as a Date, can hide its members
+  return (prototype === null || prototype === Object.prototype) && Object.keys(value).length === 0;
 }
