@@ -276,6 +276,47 @@ static void a_lost_build_saves_loaded_entities_again(void **state)
     assert_letters("a:1 ");
 }
 
+static void a_build_waits_until_computed_rows_are_saved(void **state)
+{
+    t.fault.op = STORE_INDEX_STATES;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.back_ns = 1000 * TESTCLUSTER_MS};
+    deploy(0, INDEXED);
+    testcluster_run(&t, 200);
+    t.fault.op = STORE_SAVE;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.to_ns = 3000 * TESTCLUSTER_MS};
+    pin("1", "soon", "a");
+    await_ready();
+    assert_letters("a:1 ");
+}
+
+static void refuse_reports(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                           struct testcluster_fate *fate)
+{
+    assert_int_not_equal(r->op, STORE_INDEX_BUILT);
+}
+
+static void a_build_waits_until_all_nodes_know_the_index(void **state)
+{
+    deploy(0, INDEXED);
+    await_ready();
+    deploy(1, REGROUPED);
+    testcluster_run(&t, 3000);
+    t.nodes[1].paused = true;
+    testcluster_crash(&t, 0);
+    t.nodes[0].believes = STORE_FATE_BURIED;
+    t.nodes[0].believes_own = true;
+    t.on_store = refuse_reports;
+    deploy(0, REGROUPED);
+    testcluster_run(&t, 2000);
+    assert_int_equal(t.nodes[0].rt->kinds.registry->n, 2);
+    t.on_store = NULL;
+    t.nodes[1].paused = false;
+    testcluster_run(&t, 10000);
+    assert_string_equal(listed(), "ready ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -293,6 +334,8 @@ int main(void)
         STORY(a_kind_gets_no_index_while_its_map_has_in),
         STORY(damaged_entities_do_not_open_the_circuit_breaker),
         STORY(a_lost_build_saves_loaded_entities_again),
+        STORY(a_build_waits_until_computed_rows_are_saved),
+        STORY(a_build_waits_until_all_nodes_know_the_index),
     };
     return cmocka_run_group_tests(tests, define_pins, NULL);
 }

@@ -1,5 +1,6 @@
 /* Each way of changing an entity in C keeps its index rows right. */
 #include "inventory.pb-c.h"
+#include "node/rescue/redo.h"
 #include "tests/sim/indexes/pins.h"
 
 static unsigned index_writes_n;
@@ -168,6 +169,109 @@ static void a_change_by_start_is_saved_with_its_rows(void **state)
     assert_letters("a:1 ");
 }
 
+static struct rpc_call first_pin_call(const char *method, const char *text)
+{
+    return (struct rpc_call){.kind = troupe_bytes_of("pin"),
+                             .id = troupe_bytes_of("1"),
+                             .method = troupe_bytes_of(method),
+                             .payload = troupe_bytes_of(text)};
+}
+
+static bool is_stored_after(struct testcluster *tc, uint32_t version)
+{
+    return stored_version(tc, 0, "pin", "1") > version;
+}
+
+static void the_first_save_after_a_failover_writes_the_rows(void **state)
+{
+    struct rpc_call same_rows = first_pin_call("put", "cc");
+    begin(1);
+    assert_true(store_memory_keep(t.store));
+    pin("1", "put", "c");
+    store_memory_fail_over(t.store);
+    testcluster_begin(&t, 0, &same_rows, 1, 9000);
+    assert_true(testcluster_until(&t, is_stored_after, 1, 9000));
+    assert_letters("c:1 ");
+}
+
+static void a_lost_transaction_leaves_the_rows_of_the_earlier_state(void **state)
+{
+    struct rpc_call calls[] = {first_pin_call("soon", "d"), first_pin_call("pair", "cz")};
+    begin(1);
+    pin("c", "get", "");
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EOUTCOME};
+    testcluster_begin(&t, 0, calls, 2, 9000);
+    assert_true(testcluster_until(&t, is_stored_after, 1, 9000));
+    assert_letters("d:1 ");
+}
+
+static void a_refused_commit_restores_the_set(void **state)
+{
+    begin(1);
+    deploy(0, PLAIN); /* cannot compute the set again */
+    t.fault.op = STORE_TRANSACT;
+    t.fault.n = UINT32_MAX;
+    t.fault.fate =
+        (struct testcluster_fate){.lost = true, .refused = true, .error = TROUPE_EUNAVAILABLE};
+    assert_int_not_equal(try_pin("1", "pair", "cz").status, TROUPE_OK);
+    pin("1", "remind", "y"); /* saves the set in memory, without computing it */
+    assert_letters("a:1 b:1 ");
+}
+
+static void allow_one_save(struct testcluster *tc, uint32_t n, struct runtime_config *config)
+{
+    config->saves_in_flight_max = 1;
+}
+
+static void unsaved_rows_are_written_after_a_handoff(void **state)
+{
+    t.tune = allow_one_save;
+    begin(1);
+    for (char id[] = "a"; id[0] <= 'z'; id[0]++)
+        pin(id, "put", "a");
+    t.fault.op = STORE_SAVE;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.back_ns = TESTCLUSTER_NEVER};
+    pin("3", "soon", "0"); /* stays on node 0, and its save holds up the others */
+    for (char id[] = "a"; id[0] <= 'z'; id[0]++)
+        pin(id, "soon", "ab");
+    start_node(1);
+    assert_true(testcluster_until(&t, has_resident, 1, 20000));
+    testcluster_release(&t);
+    testcluster_run(&t, 1000);
+    assert_int_equal(letters()->rows_n, 2 + 2 * 26);
+}
+
+static uint64_t trail[1 << 17];
+
+static void give_trail(struct testcluster *tc, uint32_t n, struct runtime_config *config)
+{
+    config->trail = trail;
+    config->trail_bytes = sizeof trail;
+}
+
+static void a_rescue_writes_the_rows_from_the_trail(void **state)
+{
+    t.tune = give_trail;
+    begin(1);
+    t.nodes[0].saves_cut = true;
+    pin("1", "soon", "c");
+    testcluster_crash(&t, 0);
+    assert_letters("a:1 b:1 ");
+    struct redo *redo = redo_open(&(struct redo_options){
+        .name = t.nodes[0].name, .trail = trail, .trail_bytes = sizeof trail});
+    for (struct store_request *r; (r = redo_next(redo, t.now.mono_ns)) != NULL;) {
+        r->done = stored_done;
+        store_submit(t.store, r);
+        store_memory_poll(t.store, SIZE_MAX);
+        redo_answer(redo, r, t.now.mono_ns);
+    }
+    redo_close(redo);
+    assert_letters("c:1 ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -181,6 +285,11 @@ int main(void)
         STORY(lost_rows_are_written_again_after_a_failover),
         STORY(a_set_moves_with_its_entity),
         STORY(a_change_by_start_is_saved_with_its_rows),
+        STORY(the_first_save_after_a_failover_writes_the_rows),
+        STORY(a_lost_transaction_leaves_the_rows_of_the_earlier_state),
+        STORY(a_refused_commit_restores_the_set),
+        STORY(unsaved_rows_are_written_after_a_handoff),
+        STORY(a_rescue_writes_the_rows_from_the_trail),
     };
     return cmocka_run_group_tests(tests, define_pins, NULL);
 }

@@ -159,6 +159,37 @@ static void a_new_rule_never_shows_the_rows_that_its_deploy_removes(void **state
     assert_shops("x:a ");
 }
 
+static void a_failed_visit_leaves_old_rows_stale(void **state)
+{
+    reload(HELLO("'handles':['start'],"));
+    pay("['read',null,null,[]],['durable',7,{'n':1},[['stop']]," ROWS("x") "]", TROUPE_OK, "7");
+    pay("['volatile',null,{'n':2},[],['threw']],['read',7,null,[]]", TROUPE_OK, "7");
+    answer_visit("index", "['read',null,null,[],['threw']]");
+    assert_shops("stale x:a ");
+}
+
+static void a_change_by_code_without_the_index_removes_old_rows(void **state)
+{
+    reload(HELLO(""));
+    pay("['durable',7,{'n':1},[]," ROWS("x") "]", TROUPE_OK, "7");
+    reload(FIRST_HELLO);
+    pay(PAID, TROUPE_OK, "7");
+    assert_shops("incomplete ");
+}
+
+static void a_node_without_workers_refuses_protected_queries(void **state)
+{
+    struct rpc_call query = till_call("by_shop/x", "$query", 0);
+    reload(GUARDED("", "@anybody"));
+    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"rows\":[]");
+    for (uint64_t w = 1; w <= manual.workers_n; w++)
+        testcluster_hear_worker(&t, 0, worker_frame_new(w, WORKER_GONE, troupe_bytes_of("")),
+                                t.now.mono_ns);
+    testcluster_run(&t, 12000);
+    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_UNAVAILABLE,
+           "not executed: kind till has no worker");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -171,6 +202,9 @@ int main(void)
         TEST(a_call_behind_a_visit_runs_once),
         TEST(rows_that_fail_after_start_stop_no_queries),
         TEST(a_new_rule_never_shows_the_rows_that_its_deploy_removes),
+        TEST(a_failed_visit_leaves_old_rows_stale),
+        TEST(a_change_by_code_without_the_index_removes_old_rows),
+        TEST(a_node_without_workers_refuses_protected_queries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,6 @@
 /* Live queries. */
+#include "node/indexes/indexes_impl.h"
+#include "node/runtime/runtime_impl.h"
 #include "tests/sim/indexes/query_stories.h"
 
 #define CITY_X "$query/show/by_city?eq=x"
@@ -336,6 +338,60 @@ static void leaving_frees_a_live_query(void **state)
     assert_int_equal(stats_of(0).live_queries, 0);
 }
 
+static void a_page_stops_being_stale_when_the_deploy_ends(void **state)
+{
+    static const struct troupe_index index = SHOW_INDEX("by_city", .by = "city", .version = 1);
+    static const struct troupe_kind newer = SHOW_KIND("show", .indexes = &index, .indexes_n = 1);
+    start_known(1);
+    put("show", "a", "x 1");
+    deploy(1, &newer, &sale_kind);
+    watch(1);
+    assert_page_in(500, "a stale ");
+    testcluster_stop(&t, 0);
+    assert_page_in(5000, "a ");
+}
+
+static void a_change_between_a_failover_and_the_new_cursor_is_not_lost(void **state)
+{
+    start_watching(1);
+    hold_next(STORE_INDEX_CHANGES);
+    follow(&poller, 100);
+    assert_true(store_memory_keep(t.store));
+    store_memory_fail_over(t.store);
+    put("show", "b", "x 2");
+    follow(&poller, 1000);
+    testcluster_release(&t);
+    assert_page_in(1000, "a b ");
+}
+
+/* Edits the store's answer, because a real overflow needs more than STORE_TAGS_MAX groups. */
+static void too_many_changes_refresh_every_page(void **state)
+{
+    start_watching(1);
+    put("show", "b", "x 2");
+    hold_next(STORE_INDEX_CHANGES);
+    assert_page_in(200, "a ");
+    struct store_index_changes *answer = &t.nodes[0].rt->indexes.feed->slot.request.u.index_changes;
+    assert_true(answer->tags_n > 0);
+    answer->tags_n = 0;
+    answer->all = true;
+    testcluster_release(&t);
+    assert_page_in(200, "a b ");
+}
+
+static void a_watch_outlives_another_of_the_same_caller(void **state)
+{
+    struct live same = {.topic = CITY_X};
+    struct poller other = {.all = &same, .n = 1};
+    start_watching(1);
+    send_poll(&other);
+    follow(&poller, 3000);
+    assert_non_null(testcluster_answered(other.poll));
+    assert_int_equal(stats_of(0).live_queries, 1);
+    put("show", "b", "x 2");
+    assert_page_in(200, "a b ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -360,6 +416,10 @@ int main(void)
         STORY(large_pages_leave_in_portions),
         STORY(a_node_without_the_kind_refuses),
         STORY(leaving_frees_a_live_query),
+        STORY(a_page_stops_being_stale_when_the_deploy_ends),
+        STORY(a_change_between_a_failover_and_the_new_cursor_is_not_lost),
+        STORY(too_many_changes_refresh_every_page),
+        STORY(a_watch_outlives_another_of_the_same_caller),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

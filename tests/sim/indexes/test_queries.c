@@ -260,6 +260,16 @@ static void a_bound_must_have_the_type_of_the_order(void **state)
     assert_has(shows("sums", "{\"to\":\"7\"}")->text, "the order has a number");
 }
 
+static void a_cursor_does_not_fit_another_index_with_the_same_keys(void **state)
+{
+    start_known(1);
+    put("sale", "a", "x 1");
+    put("sale", "b", "x 2");
+    struct result first = *end_query(begin_query(BACKEND, "sale", "public", "{\"limit\":1}"));
+    assert_string_not_equal(first.next, "");
+    assert_has(after("all", first.next, "")->text, "another index or group");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -280,6 +290,7 @@ int main(void)
         STORY(an_anonymous_address_cannot_fill_the_queue),
         STORY(an_index_that_was_just_declared_elsewhere_is_not_unknown),
         STORY(a_bound_must_have_the_type_of_the_order),
+        STORY(a_cursor_does_not_fit_another_index_with_the_same_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* Policies of queries. */
 #include "node/kinds/policy.h"
 #include "node/kinds/policy_record.h"
+#include "node/runtime/runtime_impl.h"
 #include "tests/sim/indexes/query_stories.h"
 
 #define DENIED TROUPE_PERMISSION_DENIED
@@ -113,6 +114,25 @@ static void a_slow_read_does_not_outlast_a_revocation(void **state)
     assert_int_equal(end_query(p)->status, DENIED);
 }
 
+static void an_old_rule_never_shows_the_rows_of_a_stricter_release(void **state)
+{
+    static const struct troupe_index index = SHOW_INDEX("public", .version = 1, .roles = "@user");
+    static const struct troupe_kind stricter =
+        SHOW_KIND("sale", .indexes = &index, .indexes_n = 1, .policy = &sale_policy);
+    size_t old_n = 0;
+    start_known(1);
+    deploy(1, &show_kind, &stricter);
+    assert_true(testcluster_until(&t, is_balanced, 2, 20000));
+    for (char id[] = "a"; id[0] <= 'z'; id[0]++) {
+        put("sale", id, "x 1");
+        old_n += ownership_is_owned(&t.nodes[0].rt->ownership, entity_pid("sale", id));
+    }
+    assert_in_range(old_n, 1, 25);
+    const struct result *r =
+        end_query(begin_query(BACKEND, "sale", "public", "{\"partial\":true}"));
+    assert_int_equal(r->rows_n, old_n);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -122,6 +142,7 @@ int main(void)
         STORY(the_kind_that_gives_roles_is_a_parent),
         STORY(invalid_rules_are_refused),
         STORY(a_slow_read_does_not_outlast_a_revocation),
+        STORY(an_old_rule_never_shows_the_rows_of_a_stricter_release),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
