@@ -1,6 +1,8 @@
 /* See query.h. */
 #include "proto/query.h"
 
+#include <strings.h>
+
 #include "common/base/utf8.h"
 #include "proto/uri.h"
 
@@ -26,8 +28,8 @@ static bool is_named(struct troupe_bytes name, unsigned option)
     return troupe_bytes_equal(name, troupe_bytes_of(query_option_names[option]));
 }
 
-const char *query_set(struct arena *arena, struct query *q, struct troupe_bytes name,
-                      struct troupe_bytes value)
+static const char *set_option(struct arena *arena, struct query *q, struct troupe_bytes name,
+                              struct troupe_bytes value)
 {
     unsigned i = 0;
     while (i < QUERY_OPTIONS_N && !is_named(name, i))
@@ -46,13 +48,52 @@ const char *query_set(struct arena *arena, struct query *q, struct troupe_bytes 
     return NULL;
 }
 
+static bool is_word(struct troupe_bytes text, const char *word)
+{
+    return text.len == strlen(word) && strncasecmp((const char *)text.data, word, text.len) == 0;
+}
+
+/* Checks only for a year and the characters of a date, none of which JSON escapes. */
+static bool looks_like_date(struct troupe_bytes text)
+{
+    for (size_t i = 0; i < text.len; i++) {
+        const char *allowed = i < 4 ? "0123456789" : i == 4 ? "-" : "0123456789-+:. TZ";
+        if (text.data[i] == '\0' || strchr(allowed, text.data[i]) == NULL)
+            return false;
+    }
+    return text.len > 4;
+}
+
+/* Unlike a JSON request, a URL can have empty values, unquoted dates and `True`. */
+const char *query_set(struct arena *arena, struct query *q, struct troupe_bytes name,
+                      struct troupe_bytes value)
+{
+    bool is_bound = is_named(name, QUERY_FROM) || is_named(name, QUERY_TO);
+    bool is_null = troupe_bytes_equal(value, troupe_bytes_of("null"));
+    if ((is_bound || is_named(name, QUERY_AFTER)) && (value.len == 0 || is_null))
+        return NULL;
+    if (is_bound && looks_like_date(value)) {
+        const char *json =
+            arena_printf(arena, "{\"$date\":\"%.*s\"}", (int)value.len, (const char *)value.data);
+        if (json == NULL)
+            return URI_NO_MEMORY;
+        value = troupe_bytes_of(json);
+    } else if ((is_named(name, QUERY_REVERSE) || is_named(name, QUERY_PARTIAL)) && !is_null) {
+        if (!is_word(value, "true") && !is_word(value, "false"))
+            return explain(arena, name, "is invalid: expected true or false");
+        value = troupe_bytes_of(is_word(value, "true") ? "true" : "false");
+    }
+    return set_option(arena, q, name, value);
+}
+
 static const char *check_names(const struct query *q)
 {
     const char *why;
     if (name_check_kind(q->kind, &why) != 0)
         return why;
     if (name_check_kind(q->index, &why) != 0)
-        return "the name of an index is 1 to 63 characters from a-z, 0-9 and _, such as by_city";
+        return "the name of an index is snake_case: 1 to 63 characters from a-z, 0-9 and _, such "
+               "as by_city";
     return NULL;
 }
 
@@ -64,11 +105,11 @@ static const char *read_member(struct arena *arena, struct json_scan *s, struct 
     if (is_named(name, QUERY_EQ))
         return explain(arena, name, "belongs in the call's id, as in by_city/berlin");
     if (!is_named(name, QUERY_AFTER))
-        return json_scan_value(s, &value) ? query_set(arena, q, name, value) : NOT_AN_OBJECT;
+        return json_scan_value(s, &value) ? set_option(arena, q, name, value) : NOT_AN_OBJECT;
     if (json_scan_null(s))
         return NULL;
     return json_scan_string(s, arena, &value)
-               ? query_set(arena, q, name, value)
+               ? set_option(arena, q, name, value)
                : explain(arena, name, "must be the `next` of the previous page");
 }
 

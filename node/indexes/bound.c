@@ -36,33 +36,37 @@ static bool add_time(const char **at, int64_t *ms)
     return true;
 }
 
+enum date_text { NOT_A_DATE, IS_DATE, LACKS_PLUS /* a URL turns + into a space */ };
+
 /* Reads a date, with an optional time and offset. The default is UTC. `text` is followed by a NUL.
  */
-static bool read_date(struct troupe_bytes text, int64_t *ms)
+static enum date_text read_date(struct troupe_bytes text, int64_t *ms)
 {
     const char *at = (const char *)text.data, *end = at + text.len;
     int year, month, day;
     int64_t offset_ms = 0;
     if (!take(&at, 4, 1, 9999, &year) || !skip(&at, "-") || !take(&at, 2, 1, 12, &month) ||
         !skip(&at, "-") || !take(&at, 2, 1, date_month_length(year, month), &day))
-        return false;
+        return NOT_A_DATE;
     *ms = (date_month_start(year, month) + day - 1) * DATE_DAY_S * 1000;
     if (skip(&at, "T ") && !add_time(&at, ms))
-        return false;
-    bool is_west = *at == '-';
-    if (!skip(&at, "Z") && skip(&at, "+-") && !add_time(&at, &offset_ms))
-        return false;
-    *ms += is_west ? offset_ms : -offset_ms;
-    return at == end;
+        return NOT_A_DATE;
+    char sign = *at;
+    if ((!skip(&at, "Z") && skip(&at, "+- ") && !add_time(&at, &offset_ms)) || at != end)
+        return NOT_A_DATE;
+    *ms += sign == '-' ? offset_ms : -offset_ms;
+    return sign == ' ' ? LACKS_PLUS : IS_DATE;
 }
 
 /* ---- values ---- */
 
 #define NUMBER_START "-0123456789"
 
+enum order_type { TYPE_DATE, TYPE_NUMBER, TYPE_STRING, TYPE_BOOLEAN, TYPE_ANY };
+
 static const struct {
     const char *name, *starts, *expected;
-} TYPES[] = {
+} TYPES[TYPE_ANY] = {
     {"date", NUMBER_START,
      "the order has a date: expected milliseconds, or text such as \"2027-03-01T20:00Z\""},
     {"number", NUMBER_START, "the order has a number: expected a number without quotes"},
@@ -70,31 +74,64 @@ static const struct {
     {"boolean", "tf", "the order has a boolean: expected true or false"},
 };
 
-static bool add_date(struct index_key *key, struct troupe_bytes json, struct arena *scratch)
+/* An unknown type counts as `any`, because it may come from a newer worker. */
+static enum order_type take_type(struct troupe_bytes *types)
 {
-    struct json_scan s = json_scan(json);
-    struct troupe_bytes text;
-    int64_t ms;
-    if (!json_scan_string(&s, scratch, &text) || (text = arena_copy(scratch, text)).data == NULL ||
-        !read_date(text, &ms))
+    struct troupe_bytes name = uri_take(types, ' ');
+    enum order_type type = TYPE_DATE;
+    while (type < TYPE_ANY && !troupe_bytes_equal(name, troupe_bytes_of(TYPES[type].name)))
+        type++;
+    return type;
+}
+
+/* If *json is {"$date": VALUE}, replaces it with VALUE. */
+static bool unwrap_date(struct troupe_bytes *json)
+{
+    struct json_scan s = json_scan(*json);
+    struct troupe_bytes name, value;
+    if (!json_scan_enter(&s, '{') || !json_scan_next(&s, '}') || !json_scan_name(&s, &name) ||
+        !troupe_bytes_equal(name, troupe_bytes_of("$date")) || !json_scan_value(&s, &value) ||
+        json_scan_next(&s, '}'))
         return false;
-    index_key_add_number(key, (double)ms);
+    *json = value;
     return true;
 }
 
-/* An unknown type counts as `any`, because it may come from a newer worker. */
-static void add_value(struct index_key *key, struct troupe_bytes json, struct troupe_bytes type,
+/* Adds or refuses a value that is written as a date. Returns false for other values. */
+static bool add_date(struct index_key *key, struct troupe_bytes json, enum order_type type,
+                     struct arena *scratch)
+{
+    bool is_tagged = unwrap_date(&json);
+    struct json_scan s = json_scan(json);
+    struct troupe_bytes text;
+    enum date_text found = NOT_A_DATE;
+    int64_t ms = 0;
+    if (json_scan_string(&s, scratch, &text) && (text = arena_copy(scratch, text)).data != NULL)
+        found = read_date(text, &ms);
+    if (!is_tagged && (found == NOT_A_DATE || type == TYPE_NUMBER))
+        return false;
+    if (found == NOT_A_DATE)
+        key->wrong = "expected a valid date, such as 2027-03-01 or 2027-03-01T20:00Z";
+    else if (found == LACKS_PLUS)
+        key->wrong = "the date has a space before its offset: in a URL, write + as %2B";
+    else if (!is_tagged && type == TYPE_ANY)
+        key->wrong = "the bound is ambiguous, because the order could have dates or text. For a "
+                     "date, send milliseconds or {\"$date\": \"...\"}, or else declare the type "
+                     "of the order value";
+    else
+        index_key_add_number(key, (double)ms);
+    return true;
+}
+
+static void add_value(struct index_key *key, struct troupe_bytes json, enum order_type type,
                       struct arena *scratch)
 {
-    if (troupe_bytes_equal(type, troupe_bytes_of("date")) && add_date(key, json, scratch))
+    if (type != TYPE_STRING && type != TYPE_BOOLEAN && add_date(key, json, type, scratch))
         return;
     if (json.data[0] == '[')
         key->wrong = "an order value cannot be an array";
-    for (size_t i = 0; json.data[0] != 'n' && i < sizeof TYPES / sizeof TYPES[0]; i++) {
-        if (troupe_bytes_equal(type, troupe_bytes_of(TYPES[i].name)) &&
-            strchr(TYPES[i].starts, json.data[0]) == NULL)
-            key->wrong = TYPES[i].expected;
-    }
+    if (type != TYPE_ANY && json.data[0] != 'n' && strchr(TYPES[type].starts, json.data[0]) == NULL)
+        key->wrong = TYPES[type].expected;
     if (key->wrong == NULL)
         index_key_add_json(key, json, scratch);
 }
@@ -106,10 +143,10 @@ size_t bound__add(struct index_key *key, struct troupe_bytes json, const char *t
     struct json_scan s = json_scan(json);
     size_t n = 0;
     if (!json_scan_enter(&s, '[')) {
-        add_value(key, json, uri_take(&rest, ' '), scratch);
+        add_value(key, json, take_type(&rest), scratch);
         return 1;
     }
     for (; key->wrong == NULL && json_scan_next(&s, ']') && json_scan_value(&s, &json); n++)
-        add_value(key, json, uri_take(&rest, ' '), scratch);
+        add_value(key, json, take_type(&rest), scratch);
     return n;
 }

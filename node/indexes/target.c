@@ -23,8 +23,8 @@ bool problem__set(struct query_problem *problem, enum troupe_status status, cons
 bool problem__incomplete(struct query_problem *problem, const struct query *query)
 {
     return problem__set(problem, TROUPE_UNAVAILABLE,
-                        "index %.*s of %.*s is still being built: see `troupe indexes`. Retry "
-                        "later, or set `partial`",
+                        "index %.*s of %.*s has failing entities or is still being built: see "
+                        "`troupe indexes`. Retry when it is complete, or set `partial`",
                         SHOWN(query->index), SHOWN(query->kind));
 }
 

@@ -49,8 +49,8 @@ static void add_columns(struct layout *l, struct troupe_bytes object)
 
 static void add_cell(struct layout *l, struct table *table, struct troupe_bytes json)
 {
-    struct json_scan s = json_scan(json);
-    struct troupe_bytes text;
+    struct troupe_bytes text, date = member(json, "$date");
+    struct json_scan s = json_scan(date.len > 0 ? date : json);
     if (!json_scan_string(&s, &l->arena, &text))
         text = json;
     table_cell(table, "%.*s", (int)text.len, (const char *)text.data);

@@ -112,6 +112,13 @@ class Declarations(unittest.TestCase):
         for hint in date | None, list[list[str]]:
             self.assertRaisesRegex(Mistake, "cannot be a group", described, hint, by="k")
 
+    def test_a_return_annotation_gives_the_order_type(self) -> None:
+        def due(_: object) -> datetime | None:
+            return None
+
+        kind = declared({"due": property(due)}, indexes={"a": Index(order="due")})
+        self.assertEqual("date", kind.describe()["indexes"][1]["order_types"])
+
     def test_invalid_declarations_stop_the_worker(self) -> None:
         cases: dict[str, object] = {
             "invalid index a: `by` names cty, which is neither": {"a": Index(by="cty")},

@@ -137,7 +137,14 @@ export const QUERY_RULE: OptionRules<RolesOf> = { title: "query rule", known: { 
 
 export const INDEX: OptionRules<IndexOptions> = {
   title: "index",
-  known: { by: "group groupby key", order: "orderby sort sortby", where: "filter", fields: "select", version: "" },
+  known: {
+    by: "group groupby key",
+    order: "orderby sort sortby",
+    where: "filter",
+    fields: "select",
+    types: "ordertypes",
+    version: "",
+  },
   misplaced: [
     ["reverse desc descending limit", "pass `reverse` and `limit` to the query"],
     ["unique", "indexes cannot be unique; use `also` on an entity that is named after the value"],

@@ -89,6 +89,10 @@ test("invalid declarations stop the worker", () => {
     ['l = []; static a = index(this, { order: "l" })', /l is of type Array, but an order value/],
     ['static a = index(this, { orderBy: "o" })', /use `order`/],
     ['static a = index(this, { order: ["o", "g", "v", "id"] })', /3 values at most/],
+    ['static a = index(this, { order: "o", types: "date" })', /`types` expects an object/],
+    ['static a = index(this, { order: "o", types: { v: "date" } })', /names v, which is not in `order`/],
+    ['static a = index(this, { order: "o", types: { o: "time" } })', /must be date, number/],
+    ['static a = index(this, { order: "g", types: { g: "date" } })', /g is a string, but/],
     ["static a = index(this, { version: -1 })", /`version` must be/],
     ["static byA = index(this); static by_a = index(this)", /external name by_a/],
     ["a = index(this)", /needs its class/],
@@ -136,6 +140,14 @@ test("a wrong value or an exceeded limit refuses only its own call", () => {
     assert.equal(invoke(kind, {}, set(at(0)))[0]![0], "durable");
     refuses(at(1), "RESOURCE_EXHAUSTED");
   }
+});
+
+test("an order value must be null or have its declared or initial type", () => {
+  const kind = declared('n = 0; static a = index(this, { order: ["o", "n", "g"], types: { o: "date" } });');
+  assert.equal(indexesOf(kind)[0].order_types, "date number string");
+  assert.deepEqual(rowsOf(kind, {}, set({ o: new Date(5), n: null })), [[[[""], [5, null, "x"], {}]]]);
+  for (const to of [{ o: "2020-01-01" }, { n: "0" }, { g: true }])
+    assert.match(invoke(kind, {}, set(to))[0]!.join(), /^refused,INVALID_ARGUMENT,.*but the index sorts it as a/);
 });
 
 test("rows accompany every state, and results that could create the entity", () => {

@@ -14,6 +14,8 @@ export class Misspelled extends Entity {
   static b = index(this, { order: ["city", "now"] });
   // @ts-expect-error -- there is no such field
   static c = index(this, { fields: ["city", "title"] });
+  // @ts-expect-error -- there is no such type
+  static e = index(this, { order: "city", types: { city: "text" } });
   // @ts-expect-error -- there is no such index
   static access = policy(this, { queries: { d: "@user" } });
   city = "";
@@ -21,6 +23,7 @@ export class Misspelled extends Entity {
 
 export class Festival extends Show {
   static byDays = index(this, { by: "days", where: "loud" });
+  static byName = index(this, { order: "loud", types: { loud: "string" } });
   days = 1;
 }
 

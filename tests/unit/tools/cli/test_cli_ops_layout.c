@@ -16,6 +16,7 @@
 #include "tools/cli/cluster/judge.h"
 #include "tools/cli/cluster/why_layout.h"
 #include "tools/cli/entity/plans_layout.h"
+#include "tools/cli/entity/query_layout.h"
 
 enum { NODES = 3 };
 
@@ -547,6 +548,20 @@ static void a_drained_node_is_healthy(void **state)
     arena_close(&arena);
 }
 
+/* ---- queries ---- */
+
+static void a_page_shows_dates_as_text(void **state)
+{
+    static const char page[] =
+        "{\"rows\":[{\"id\":\"a\",\"value\":{\"due\":{\"$date\":\"2027-03-01T00:00:00.000Z\"}}}]}";
+    char text[200] = "";
+    FILE *out = fmemopen(text, sizeof text, "w");
+    assert_non_null(out);
+    query_layout(troupe_bytes_of(page), out, out);
+    fclose(out);
+    assert_has(text, " 2027-03-01T00:00:00.000Z\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -562,6 +577,7 @@ int main(void)
         cmocka_unit_test(owners_that_are_gone_are_named),
         cmocka_unit_test(only_what_persists_is_told),
         cmocka_unit_test(a_drained_node_is_healthy),
+        cmocka_unit_test(a_page_shows_dates_as_text),
     };
     return cmocka_run_group_tests_name("cli for operators", tests, NULL, NULL);
 }

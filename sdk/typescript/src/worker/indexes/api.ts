@@ -15,6 +15,8 @@ export interface IndexOptions<Name = string, By = Name, Order = Name | readonly 
   readonly by?: By;
   /** Up to three values that sort a group: `null`, booleans, numbers, dates or strings. The ID breaks ties. */
   readonly order?: Order;
+  /** The types of names in `order`. Declare them for getters and for fields that start as `null`. */
+  readonly types?: { readonly [Key in Name & string]?: "date" | "number" | "string" | "boolean" };
   /** The entity has rows only while this value is truthy and not empty. */
   readonly where?: Name;
   /** The members of each row's `value`. Default: none. */
@@ -29,7 +31,7 @@ export const OPTIONS: unique symbol = Symbol.for("troupe.index");
 /** The result of {@link index}. `Group` is `undefined` without `by`, and `Order` is a tuple. */
 export interface Index<Value = any, Group = any, Order = any> {
   /** @hidden */
-  readonly [OPTIONS]: IndexOptions & { readonly types?: [Value, Group, Order] };
+  readonly [OPTIONS]: IndexOptions & { readonly inferred?: [Value, Group, Order] };
 }
 
 type Member<E, Name> = E[Name & keyof E];

@@ -2,12 +2,12 @@
 import { NAME, snake } from "../../names.ts";
 import { checkOptions } from "../../options/check.ts";
 import { INDEX } from "../../options/entities.ts";
-import { orderValue } from "../../queries/keys.ts";
-import { classOf, write } from "../../values.ts";
+import { write } from "../../values.ts";
 import type { State } from "../fields.ts";
 import { jsonSchemaLike } from "../jsonschema.ts";
 import type { Kind } from "../kind.ts";
 import { type IndexOptions, isIndex, OPTIONS } from "./api.ts";
+import { declaredTypes, orderType, typedOrderValue } from "./order.ts";
 import { groupsOf } from "./rows.ts";
 
 const INDEXES_MAX = 8;
@@ -21,6 +21,7 @@ export class DeclaredIndex {
   readonly title: string;
   readonly by: string | undefined;
   readonly order: readonly string[];
+  readonly orderTypes: readonly string[];
   readonly where: string | undefined;
   readonly fields: readonly string[];
   /** Whether computing the rows runs the author's code. */
@@ -32,7 +33,7 @@ export class DeclaredIndex {
   /** Throws a TypeError if the index is invalid. */
   constructor(kind: Kind, base: Function, name: string, options: IndexOptions) {
     checkOptions(INDEX, options);
-    const { by, order = [], where, fields = [], version = 0 } = options;
+    const { by, order = [], types = {}, where, fields = [], version = 0 } = options;
     const check = (option: string, member: unknown) => checkedMember(kind, base, option, member);
     this.name = name;
     this.outside = snake(name);
@@ -50,7 +51,9 @@ export class DeclaredIndex {
     if (this.order.length > ORDER_MAX) throw new TypeError(`\`order\` can name ${ORDER_MAX} values at most`);
     if (version !== version >>> 0) throw new TypeError("`version` must be an integer from 0 to 4294967295");
     if (by !== undefined) groupsOf(this.#initial(by), by);
-    for (const member of this.order) orderValue(this.#initial(member), member);
+    const declared = declaredTypes(types, this.order);
+    this.orderTypes = this.order.map((member) => declared.get(member) ?? orderType(this.#initial(member)));
+    for (const [i, member] of this.order.entries()) typedOrderValue(this.#initial(member), this.orderTypes[i]!, member);
   }
 
   #stored(name: string): string {
@@ -80,7 +83,7 @@ export class DeclaredIndex {
       name: this.outside,
       by: this.by && word(this.by),
       order: this.order.map(word).join(" "),
-      order_types: this.order.map((name) => orderType(this.#initial(name))).join(" ") || undefined,
+      order_types: this.orderTypes.join(" ") || undefined,
       where: this.where && word(this.where),
       fields: this.fields.join(" "),
       version: this.#version,
@@ -88,12 +91,6 @@ export class DeclaredIndex {
       ...this.#kind.policy?.describeQuery(this.name),
     };
   }
-}
-
-function orderType(initial: unknown): string {
-  if (typeof initial === "string" || typeof initial === "boolean") return typeof initial;
-  if (typeof initial === "number" || typeof initial === "bigint") return "number";
-  return initial && classOf(initial) === "Date" ? "date" : "any";
 }
 
 /** Returns a class's own and inherited indexes, or `undefined` if it has none. Throws a Mistake. */

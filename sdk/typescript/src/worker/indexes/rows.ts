@@ -4,12 +4,13 @@
  * Sizes are counted as the node encodes keys (common/base/index_key.h), so the node never refuses these rows.
  */
 import { BadValue } from "../../badvalue.ts";
-import { GROUP_BYTES_MAX, groupText, orderValue } from "../../queries/keys.ts";
+import { GROUP_BYTES_MAX, groupText } from "../../queries/keys.ts";
 import { write } from "../../values.ts";
 import { isEmpty } from "../checking.ts";
 import type { Entity } from "../entity.ts";
 import type { State } from "../fields.ts";
 import type { DeclaredIndex } from "./declared.ts";
+import { typedOrderValue } from "./order.ts";
 
 const KEY_BYTES_MAX = 512;
 const VALUE_BYTES_MAX = 4 << 10;
@@ -49,7 +50,9 @@ function writeItem(index: DeclaredIndex, entity: Entity, total: Total): string {
   if (where !== undefined && isEmpty(memberOf(entity, where, title))) return "null";
   const groups = by === undefined ? [""] : groupsOf(memberOf(entity, by, title), `${title}: ${by}`);
   if (groups.length === 0) return "null";
-  const order = index.order.map((name) => orderValue(memberOf(entity, name, title), `${title}: ${name}`));
+  const order = index.order.map((name, i) =>
+    typedOrderValue(memberOf(entity, name, title), index.orderTypes[i]!, `${title}: ${name}`),
+  );
   const members: State = {};
   for (const name of index.fields) members[name] = memberOf(entity, name, title);
   const value = write(members, title);
