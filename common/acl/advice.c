@@ -25,13 +25,13 @@ static void write_rule(const struct acl_group *g, const char *role, const char *
 {
     char kind[KIND_SHOWN_BYTES], id[ID_SHOWN_BYTES] = "";
     name_escape(call->kind, kind, sizeof kind);
-    if (built_in_named(call->method) == METHOD_QUERY)
-        name_escape(call->id, id, sizeof id);
-    else if (g->first.names_ids && acl__glob(g->first.id, caller, call->id))
+    bool is_query = built_in_named(call->method) == METHOD_QUERY;
+    bool may_use_pattern = g->first.names_ids && !is_query;
+    if (may_use_pattern && acl__glob(g->first.id, caller, call->id))
         snprintf(id, sizeof id, "%s", g->first.id);
-    else if (g->first.names_ids && acl__glob(ACL_SUB, caller, call->id))
+    else if (may_use_pattern && acl__glob(ACL_SUB, caller, call->id))
         snprintf(id, sizeof id, "%s", ACL_SUB);
-    else if (g->first.names_ids)
+    else if (g->first.names_ids || is_query)
         name_escape(call->id, id, sizeof id);
     snprintf(text, ACL_ERRMSG_BYTES, "allow %s %s %s%s%s", role, kind, id, id[0] == '\0' ? "" : " ",
              method);

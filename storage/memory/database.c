@@ -710,6 +710,34 @@ static int run_save(struct cluster *c, uint64_t now_ms, struct store_request *r)
 
 /* ---- */
 
+static int run_tables_write(struct cluster *c, uint64_t now_ms, struct store_request *r)
+{
+    tables_write(c, now_ms, r->u.tables_write.rows, r->u.tables_write.rows_n);
+    tables_report_behind(&c->tables, r);
+    return 0;
+}
+
+static int run_on_indexes(struct cluster *c, struct store_request *r)
+{
+    switch (r->op) {
+    case STORE_QUERY:
+        return stored_indexes_query(&c->indexes, r);
+    case STORE_INDEX_CHANGES:
+        return index_log_read(&c->indexes, r);
+    case STORE_INDEX_TRIM:
+        index_log_trim(&c->indexes, &r->u.index_trim);
+        return 0;
+    case STORE_INDEX_STATES:
+        return index_states_read(&c->indexes, r);
+    case STORE_INDEX_SCAN:
+        return r->u.index_scan.what == STORE_SCAN_KIND ? inventory_scan(c, r)
+                                                       : stored_indexes_scan(&c->indexes, r);
+    default:
+        INVARIANT(r->op == STORE_INDEX_BUILT);
+        return index_states_built(c, r);
+    }
+}
+
 static int run(struct database *db, struct cluster *c, uint32_t partitions, struct store_request *r)
 {
     if (store_server_limit(r) != 0 && cluster_server(c) >= store_server_limit(r))
@@ -765,9 +793,7 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
     case STORE_TABLES_READ:
         return tables_read(c, r);
     case STORE_TABLES_WRITE:
-        tables_write(c, now_ms(db), r->u.tables_write.rows, r->u.tables_write.rows_n);
-        tables_report_behind(&c->tables, r);
-        return 0;
+        return run_tables_write(c, now_ms(db), r);
     case STORE_CHANGES:
         return tables_changes(&c->tables, now_ms(db), r);
     case STORE_CHANGES_DROP:
@@ -784,19 +810,12 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
         stored_entries_reap(&c->entries, &r->u.reap);
         return 0;
     case STORE_QUERY:
-        return stored_indexes_query(&c->indexes, r);
     case STORE_INDEX_CHANGES:
-        return index_log_read(&c->indexes, r);
     case STORE_INDEX_TRIM:
-        index_log_trim(&c->indexes, &r->u.index_trim);
-        return 0;
     case STORE_INDEX_STATES:
-        return index_states_read(&c->indexes, r);
     case STORE_INDEX_SCAN:
-        return r->u.index_scan.what == STORE_SCAN_KIND ? inventory_scan(c, r)
-                                                       : stored_indexes_scan(&c->indexes, r);
     case STORE_INDEX_BUILT:
-        return index_states_built(c, r);
+        return run_on_indexes(c, r);
     }
     return TROUPE_EINVAL;
 }

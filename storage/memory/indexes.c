@@ -63,11 +63,11 @@ static bool stage_row(struct stored_indexes *x, const struct store_key *key,
     return tree_stage(&x->rows, &change) && index_log_stage(x, part->number, part->row.key);
 }
 
-/* Removes the rows of `set` whose keys `other` lacks, or writes those that differ from `other`. */
+/* Removes those `rows` whose keys `other` lacks, or writes those that differ from `other`. */
 static bool stage_difference(struct stored_indexes *x, const struct store_key *key,
-                             struct troupe_bytes set, struct troupe_bytes other, bool removes)
+                             struct troupe_bytes rows, struct troupe_bytes other, bool removes)
 {
-    for (struct index_part part = {0}; store__next_index_row(&set, &part);) {
+    for (struct index_part part = {0}; store__next_index_row(&rows, &part);) {
         struct troupe_bytes value;
         bool stays = store__find_index_row(other, part.number, part.row.key, &value) &&
                      (removes || troupe_bytes_equal(value, part.row.value));

@@ -48,6 +48,25 @@ static const uint32_t cache_kib[ROLES_N] = {
 
 /* ---- one request ---- */
 
+static int execute_on_indexes(struct sqlite_connection *c, struct store_request *r)
+{
+    switch (r->op) {
+    case STORE_QUERY:
+        return sqlite__query(c, r);
+    case STORE_INDEX_CHANGES:
+        return sqlite__index_changes(c, r);
+    case STORE_INDEX_TRIM:
+        return sqlite__index_trim(c, r);
+    case STORE_INDEX_STATES:
+        return sqlite__index_states(c, r);
+    case STORE_INDEX_SCAN:
+        return sqlite__index_scan(c, r);
+    default:
+        INVARIANT(r->op == STORE_INDEX_BUILT);
+        return sqlite__index_built(c, r);
+    }
+}
+
 static int execute(struct sqlite_connection *c, struct store_request *r)
 {
     switch (r->op) {
@@ -117,17 +136,12 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
     case STORE_REAP:
         return sqlite__reap(c, r);
     case STORE_QUERY:
-        return sqlite__query(c, r);
     case STORE_INDEX_CHANGES:
-        return sqlite__index_changes(c, r);
     case STORE_INDEX_TRIM:
-        return sqlite__index_trim(c, r);
     case STORE_INDEX_STATES:
-        return sqlite__index_states(c, r);
     case STORE_INDEX_SCAN:
-        return sqlite__index_scan(c, r);
     case STORE_INDEX_BUILT:
-        return sqlite__index_built(c, r);
+        return execute_on_indexes(c, r);
     }
     return store__fail(r, TROUPE_EINVAL, "there is no operation number %d", (int)r->op);
 }

@@ -335,11 +335,10 @@ static void take_reply(struct entities *es, struct question *q)
     int at = k == NULL ? -1 : kind_method(k, q->call.method);
     const ProtobufCMessageDescriptor *type =
         at < 0 || method_is_built_in(at) ? NULL : k->def->methods[at].response;
-    if (name_is_query_method(q->call.method))
-        answer(es, q, (struct rpc_error){.text = reply});
-    else if (type == NULL) /* opaque bytes, which are no JSON */
+    bool is_json = name_is_query_method(q->call.method);
+    if (!is_json && type == NULL) /* opaque bytes, which are no JSON */
         answer(es, q, (struct rpc_error){.text = troupe_bytes_of("null")});
-    else if (json_from_message(&q->arena, type, reply, true, &reply, why) == 0)
+    else if (is_json || json_from_message(&q->arena, type, reply, true, &reply, why) == 0)
         answer(es, q, (struct rpc_error){.text = reply});
     else
         answer(es, q, node_error(TROUPE_INTERNAL, why));

@@ -6,7 +6,10 @@
 #include "tools/sim/json.h"
 
 /* Two users differ only in their claims, and so do two guests. */
-static const struct troupe_caller users[MEMBER_USERS + MEMBER_GUESTS] = {
+static const struct {
+    const char *name, *claims, *through;
+    enum troupe_proof proof;
+} users[MEMBER_USERS + MEMBER_GUESTS] = {
     {.name = "", .claims = "{}", .through = ""},
     {.name = "ann", .proof = TROUPE_PROOF_JWT, .claims = "{\"shop\":1}", .through = ""},
     {.name = "ann", .proof = TROUPE_PROOF_JWT, .claims = "{\"shop\":2}", .through = ""},
@@ -15,6 +18,14 @@ static const struct troupe_caller users[MEMBER_USERS + MEMBER_GUESTS] = {
     {.name = "cid", .proof = TROUPE_PROOF_JWT, .claims = "{\"shop\":2}", .through = ""},
     {.name = "dee", .proof = TROUPE_PROOF_IMPERSONATED, .claims = "{}", .through = "backend"},
 };
+
+static struct troupe_caller caller_of(uint32_t user)
+{
+    return (struct troupe_caller){.name = users[user].name,
+                                  .proof = users[user].proof,
+                                  .claims = users[user].claims,
+                                  .through = users[user].through};
+}
 
 uint32_t combined__find_user(struct troupe_bytes name, struct troupe_bytes claims)
 {
@@ -69,7 +80,7 @@ static struct description describe(const struct troupe_caller *c)
 void combined__check_caller(struct world *w, const struct order *o,
                             const struct troupe_caller *seen, const char *who)
 {
-    struct troupe_caller expected = users[o->user];
+    struct troupe_caller expected = caller_of(o->user);
     expected.on_behalf = o->user != 0 && o->parent != NULL;
     if (seen->proof == expected.proof && seen->on_behalf == expected.on_behalf &&
         strcmp(seen->name, expected.name) == 0 && strcmp(seen->claims, expected.claims) == 0 &&
@@ -88,7 +99,7 @@ void combined__check_json_caller(struct world *w, const struct order *o, struct 
                                  const char *who)
 {
     struct arena *arena = &w->combined->scratch;
-    struct troupe_caller seen = users[0];
+    struct troupe_caller seen = caller_of(0);
     arena_rewind(arena);
     if (json.len > 0) {
         struct troupe_bytes proof = sim_json_string(json, "proof");
