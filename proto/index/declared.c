@@ -84,6 +84,8 @@ static const char *check_index(const struct troupe_kind *def, const struct troup
         return "`by` is empty; leave it out for an index with one group";
     if (index_order_n(index) > INDEX_ORDER_MAX)
         return "`order` can name at most three values";
+    if (def->policy == NULL && (index->roles != NULL || index->roles_of != NULL))
+        return "it has `roles`, which protect nothing unless the kind has a policy";
     return index->rows == NULL ? "`rows` is not set" : NULL;
 }
 

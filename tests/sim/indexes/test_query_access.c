@@ -65,8 +65,9 @@ static void a_revocation_ends_a_live_query(void **state)
 
 static void a_lost_policy_refuses(void **state)
 {
+    static const struct troupe_index index = SHOW_INDEX("public");
     static const struct troupe_kind unprotected =
-        SHOW_KIND("sale", .indexes = sale_indexes, .indexes_n = 4);
+        SHOW_KIND("sale", .indexes = &index, .indexes_n = 1);
     start_known(1);
     deploy(0, &show_kind, &unprotected);
     expect(BACKEND, "sale", "public", "", DENIED);

@@ -33,6 +33,10 @@ void node_all_open(struct node_all *h, bool gossip)
     h->topics.peers = &ps->peers;
     h->topics.members = &ps->members;
     h->topics.ownership = &ps->ownership;
+    h->topics.indexes = &h->indexes;
+    h->indexes = (struct indexes){
+        .self = &ps->self, .fx = &ps->fx, .calls = &ps->calls, .kinds = &ps->kinds};
+    assert_int_equal(indexes_init(&h->indexes), 0);
     topics_init(&h->topics);
     ownership_part_init(&h->ownership_part);
     assert_int_equal(owner_gossip_init(&h->ownership_part), 0);
@@ -60,6 +64,7 @@ void node_all_open_serving(struct node_all *h, bool gossip)
 void node_all_close(struct node_all *h)
 {
     topics_close(&h->topics);
+    indexes_close(&h->indexes);
     entities_close(&h->entities);
     workers_close(&h->workers);
     ownership_part_close(&h->ownership_part);

@@ -4,6 +4,7 @@
 #ifndef TROUPE_TESTS_NODE_HOUSE_H
 #define TROUPE_TESTS_NODE_HOUSE_H
 
+#include "node/indexes/indexes.h"
 #include "node/ownership/ownership.h"
 #include "node/topics/topics.h"
 #include "tests/unit/node/node_parts.h"
@@ -26,6 +27,7 @@ struct node_all {
     struct entities entities;
     struct ownership_part ownership_part;
     struct topics topics;
+    struct indexes indexes;
     struct node_all_call calls[NODE_ALL_CALLS_MAX];
     size_t calls_n;
 };

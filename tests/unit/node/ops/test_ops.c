@@ -19,7 +19,7 @@ static int open_story(void **state)
 {
     (void)state;
     node_all_open_serving(&node_all, true);
-    router = (struct router){.self = &parts->self};
+    router = (struct router){.self = &parts->self, .indexes = &node_all.indexes};
     route_init(&router);
     handoffs = (struct handoffs){.self = &parts->self, .members = &parts->members};
     handoff_init(&handoffs);

@@ -115,6 +115,7 @@ static void wrong_declarations_are_explained(void **state)
     } cases[] = {{{0}, "its name"},
                  {{.name = "by.city"}, "its name"},
                  {{.name = "a", .by = ""}, "`by`"},
+                 {{.name = "a", .roles = "@self"}, "has a policy"},
                  {{.name = "a", .order = "a, b c d"}, "three"},
                  {{.name = "a", .order = " a, b, c "}, "`rows`"}};
     char why[256];
