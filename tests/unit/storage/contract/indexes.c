@@ -217,6 +217,7 @@ static const char *scan_all(struct store_index_scan scan)
                 arena_printf(&rig.arena, "%s%u%c", text, scan.keys[i].pid, scan.keys[i].id.data[0]);
         text = arena_printf(&rig.arena, "%s|", text);
         scan.after = scan.last;
+        scan.after.id = arena_copy(&rig.arena, scan.last.id); /* the next request frees it */
         for (; scan.pids_n > 0 && scan.pids[0] < scan.after.pid; scan.pids_n--)
             scan.pids++;
     } while (scan.more);
