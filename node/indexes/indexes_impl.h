@@ -174,7 +174,7 @@ uint64_t live__next_ns(const struct indexes *ix);
 
 /* ---- shares.c ---- */
 
-/* One caller's use of one live query. */
+/* A caller's use of a live query. */
 struct live_use {
     struct treap_node in_share;
     struct list idle, idle_in_share; /* linked while it has no watchers */

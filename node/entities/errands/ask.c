@@ -336,7 +336,7 @@ static void take_reply(struct entities *es, struct question *q)
     const ProtobufCMessageDescriptor *type =
         at < 0 || method_is_built_in(at) ? NULL : k->def->methods[at].response;
     bool is_json = name_is_query_method(q->call.method);
-    if (!is_json && type == NULL) /* opaque bytes, which are no JSON */
+    if (!is_json && type == NULL) /* opaque bytes, which are not JSON */
         answer(es, q, (struct rpc_error){.text = troupe_bytes_of("null")});
     else if (is_json || json_from_message(&q->arena, type, reply, true, &reply, why) == 0)
         answer(es, q, (struct rpc_error){.text = reply});

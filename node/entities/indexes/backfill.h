@@ -17,7 +17,7 @@ struct backfill_failure {
 
 /* Returns the first failures of the latest round, and sets *n. */
 const struct backfill_failure *backfill_failures(const struct entities *es, size_t *n);
-/* Returns whether a round is under way, or will begin because something has changed. */
+/* Returns whether a round is in progress, or will begin because something has changed. */
 bool backfill_is_busy(const struct entities *es);
 /* Returns whether a store request is in flight. */
 bool backfill_is_out(const struct entities *es);

@@ -83,7 +83,7 @@ void indexing__started(struct troupe_ctx *ctx)
     indexing__distrust(e);
 }
 
-/* `before` is NULL in a transaction, which rolls a failed participant back by itself. */
+/* `before` is NULL in a transaction, which rolls a failed participant back automatically. */
 static int check_rows(struct troupe_ctx *ctx, int outcome, struct savepoint *before)
 {
     if (!indexing__is_needed(ctx, outcome) ||

@@ -234,7 +234,7 @@ static void unsaved_rows_are_written_after_a_handoff(void **state)
     t.fault.op = STORE_SAVE;
     t.fault.n = 1;
     t.fault.fate = (struct testcluster_fate){.back_ns = TESTCLUSTER_NEVER};
-    pin("3", "soon", "0"); /* stays on node 0, and its save holds up the others */
+    pin("3", "soon", "0"); /* stays on node 0, and its save delays the others */
     for (char id[] = "a"; id[0] <= 'z'; id[0]++)
         pin(id, "soon", "ab");
     start_node(1);

@@ -5,7 +5,7 @@
 #include "tools/sim/world.h"
 
 void mutant_indexes_open(enum mutant mutant);
-/* Returns whether it has executed the request in place of the ordinary store. */
+/* Returns whether it has executed the request instead of the ordinary store. */
 bool mutant_indexes_executes(struct world *w, struct store_request *r);
 
 #endif

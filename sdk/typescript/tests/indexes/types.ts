@@ -73,7 +73,7 @@ export async function untyped(unknown: BrowserClient, generated: Client<{ gig: {
   expect<string>(useQuery(unknown, "gig", "mine", { eq: null }).rows[0]!.value.title);
 }
 
-// These classes are older than the methods that they override.
+// The subclasses below predate the methods that they override.
 export class OldClient extends Client {
   override query(sql: string, values: unknown[], retries: number): number {
     return sql.length + values.length + retries;
