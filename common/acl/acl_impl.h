@@ -15,10 +15,11 @@ struct acl_rule {
     uint32_t line; /* 0: ready-made */
     uint32_t group;
     bool denies;
-    bool names_ids; /* the rule is not for all ids */
-    bool reads;     /* only for methods that change nothing: "@read" */
-    bool by_policy; /* only for the requests that a policy decides: "@policy" */
-    bool is_strict; /* in a file of version 2: a wildcard allows no built-in method but $view */
+    bool names_ids;  /* the rule is not for all ids */
+    bool reads;      /* only for methods that change nothing: "@read" */
+    bool by_policy;  /* only for the requests that a policy decides: "@policy" */
+    bool is_strict;  /* in a file of version 2: a wildcard allows no built-in method but $view */
+    bool is_implied; /* a built-in role's `$query`, which a `deny` for entities withdraws */
     const char *role, *kind, *id, *method; /* patterns; in acl.text, as are all texts */
 };
 

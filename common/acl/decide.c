@@ -2,7 +2,10 @@
  * denied, whatever else allows it.
  *
  * For an end user (users.c), a wildcard does not allow the methods that are
- * BUILT_IN_NOT_FOR_END_USERS. The table has only roles, so it leaves these methods out. */
+ * BUILT_IN_NOT_FOR_END_USERS. The table has only roles, so it leaves these methods out.
+ *
+ * A page can show any entity of its kind. So a built-in role includes `$query` only if the caller
+ * may read them all. The table leaves that method out too. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +13,7 @@
 #include "common/acl/acl_impl.h"
 #include "common/base/built_in.h"
 #include "common/base/invariant.h"
+#include "common/base/query_name.h"
 #include "troupe/error.h"
 
 enum reads { READS_NOT, READS, READS_MAYBE };
@@ -101,7 +105,8 @@ static bool add(struct acl *acl, char **names, const char *kind, const char *met
     size_t kind_len = strlen(kind), method_len = strlen(method);
     INVARIANT(kind_len > 0 && method_len > 0);
     struct acl_cell *c = place_of(acl, troupe_bytes(kind, kind_len), troupe_bytes_of(method));
-    if (c->kind.len > 0 || is_not_for_end_users(troupe_bytes_of(method)))
+    if (c->kind.len > 0 || is_not_for_end_users(troupe_bytes_of(method)) ||
+        strcmp(method, QUERY_METHOD) == 0)
         return true;
     memcpy(*names, kind, kind_len);
     memcpy(*names + kind_len, method, method_len);
@@ -175,7 +180,7 @@ static enum reads reads_of(const struct acl_cell *cell, const struct acl_call *c
 
 /* The first rules of each sort that are for a call. */
 struct findings {
-    const struct acl_rule *denies, *allows, *maybe, *by_policy;
+    const struct acl_rule *denies, *allows, *maybe, *by_policy, *implied;
     bool may_deny; /* if the method reads */
 };
 
@@ -185,10 +190,11 @@ static void weigh(struct findings *f, const struct acl_rule *r, enum reads reads
     bool sure = !r->reads || reads == READS;
     if (!sure && reads == READS_NOT)
         return;
-    const struct acl_rule **first = r->denies      ? &f->denies
-                                    : r->by_policy ? &f->by_policy
-                                    : sure         ? &f->allows
-                                                   : &f->maybe;
+    const struct acl_rule **first = r->denies       ? &f->denies
+                                    : r->by_policy  ? &f->by_policy
+                                    : r->is_implied ? &f->implied
+                                    : sure          ? &f->allows
+                                                    : &f->maybe;
     if (r->denies && !sure)
         f->may_deny = true;
     else if (*first == NULL)
@@ -227,6 +233,33 @@ static bool covers(const struct acl_group *g, struct subject who, struct troupe_
     return (g->roles & who.roles) != 0 && (acl__group_roles(g, who.name, id) & who.roles) != 0;
 }
 
+/* Returns a group that denies the caller the state or view of some of the kind's entities. */
+static const struct acl_group *hiding_group(const struct acl *acl, const struct acl_standing *has,
+                                            struct troupe_bytes kind)
+{
+    static const int methods[] = {METHOD_GET, METHOD_VIEW};
+    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
+        struct troupe_bytes method = troupe_bytes_of(method_built_in(methods[i])->name);
+        struct acl_search search = acl__search(kind, method);
+        for (const struct acl_group *g; (g = acl__search_next(acl, &search)) != NULL;)
+            if (g->first.denies && (g->roles & (has->roles | has->withheld)) != 0 &&
+                acl__is_for(&g->first, kind, method))
+                return g;
+    }
+    return NULL;
+}
+
+/* Applies a built-in role's `$query`. Returns the group that prevents this, or NULL. */
+static const struct acl_group *apply_implied(const struct acl *acl, const struct acl_standing *has,
+                                             struct troupe_bytes kind, struct findings *f)
+{
+    if (f->implied == NULL || f->allows != NULL)
+        return NULL;
+    const struct acl_group *hiding = hiding_group(acl, has, kind);
+    f->allows = hiding == NULL ? f->implied : NULL;
+    return hiding;
+}
+
 static struct findings search_groups(const struct acl *acl, const char *caller,
                                      const struct acl_standing *has, const struct acl_call *call,
                                      enum reads reads, bool not_end_users)
@@ -237,6 +270,7 @@ static struct findings search_groups(const struct acl *acl, const char *caller,
         if (covers(g, subject_for(&g->first, caller, has, not_end_users), call->id) &&
             acl__is_for(&g->first, call->kind, call->method))
             weigh(&f, &g->first, reads);
+    apply_implied(acl, has, call->kind, &f);
     return f;
 }
 
@@ -307,6 +341,16 @@ enum acl_verdict acl_decide_transaction(const struct acl *acl, const char *calle
     return f.allows != NULL ? ACL_ALLOWED : ACL_DEPENDS;
 }
 
+/* Returns the group's first rule for one of the roles. */
+static const struct acl_rule *rule_in(const struct acl *acl, const struct acl_group *g,
+                                      uint64_t roles)
+{
+    for (const struct acl_rule *r = acl->rules; r < acl->rules + acl->rules_n; r++)
+        if (r->group == g->first.group && (r->roles & roles) != 0)
+            return r;
+    return NULL;
+}
+
 /* Goes through all rules, as groups do not know their lines. */
 enum acl_verdict acl_explain(const struct acl *acl, const char *caller,
                              const struct acl_standing *has, const struct acl_call *call,
@@ -322,6 +366,9 @@ enum acl_verdict acl_explain(const struct acl *acl, const char *caller,
             (!rule->names_ids || acl__glob(rule->id, who.name, call->id)))
             weigh(&f, rule, reads);
     }
+    const struct acl_group *hiding = apply_implied(acl, has, call->kind, &f);
+    if (hiding != NULL && f.denies == NULL && f.by_policy == NULL)
+        f.denies = rule_in(acl, hiding, has->roles | has->withheld);
     const struct acl_rule *r = f.denies != NULL   ? f.denies
                                : f.allows != NULL ? f.allows
                                : f.maybe != NULL  ? f.maybe

@@ -32,8 +32,8 @@ static uint32_t find_own(const struct acl *acl, const struct acl_rule *r, uint32
     for (; i != ACL_NONE; i = acl__table_next(&acl->groups_table, i)) {
         const struct acl_rule *like = &acl->groups[i].first;
         if (like->denies == r->denies && like->names_ids == r->names_ids &&
-            like->is_strict == r->is_strict && strcmp(like->kind, r->kind) == 0 &&
-            strcmp(like->method, r->method) == 0)
+            like->is_strict == r->is_strict && like->is_implied == r->is_implied &&
+            strcmp(like->kind, r->kind) == 0 && strcmp(like->method, r->method) == 0)
             break;
     }
     return i;

@@ -220,6 +220,7 @@ static int take_rule(struct parser *p)
     rule.reads = strcmp(rule.method, "@read") == 0;
     rule.by_policy = strcmp(rule.method, ACL_POLICY) == 0;
     rule.is_strict = acl->is_strict;
+    rule.is_implied = p->line == 0 && strcmp(rule.method, QUERY_METHOD) == 0;
     int rc = take_role(p, rule.role, &rule.roles);
     if (rc == 0)
         rc = check_kind(p, rule.kind);

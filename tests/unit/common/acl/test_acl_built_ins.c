@@ -195,6 +195,38 @@ static void a_query_rule_matches_only_its_groups(void **state)
     }
 }
 
+static void a_built_in_role_cannot_list_hidden_entities(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *rules;
+        enum acl_verdict verdict;
+        uint32_t line;
+    } cases[] = {
+        {"deny write sale x *\ndeny read sale vip-* *", ACL_DENIED, 3},
+        {"deny * sale 7 $view", ACL_DENIED, 2},
+        {"deny * * $get", ACL_DENIED, 2},
+        {"deny read sale 7 @read", ACL_DENIED, 2},
+        {"deny read sale 7 pay\ndeny read gig 7 *\ndeny write sale 7 *", ACL_ALLOWED, 0},
+        {"deny read sale 7 *\nallow read * $query", ACL_ALLOWED, 3},
+        {"deny read sale 7 *\nallow read sale all $query", ACL_ALLOWED, 3},
+        {"deny read sale 7 *\nallow read sale other $query", ACL_DENIED, 2},
+        {"deny read sale 7 *\nallow read sale @policy", ACL_BY_POLICY, 3},
+    };
+    const struct acl_call call = {troupe_bytes_of("sale"), troupe_bytes_of("all"),
+                                  troupe_bytes_of("$query")};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct acl *acl = open_acl("bind read ann\n", cases[i].rules);
+        const struct acl_standing has = {.roles = acl_roles(acl, "ann")};
+        struct acl_reason reason;
+        assert_int_equal(acl_compile(acl, &(struct acl_method){"sale", "pay", false}, 1), 0);
+        assert_int_equal(acl_decide(acl, "ann", &has, &call), cases[i].verdict);
+        assert_int_equal(acl_explain(acl, "ann", &has, &call, &reason), cases[i].verdict);
+        assert_int_equal(reason.line, cases[i].line);
+        acl_close(acl);
+    }
+}
+
 static void a_query_rule_must_name_its_index(void **state)
 {
     (void)state;
@@ -287,6 +319,7 @@ int main(void)
         cmocka_unit_test(each_built_in_method_has_its_callers),
         cmocka_unit_test(a_rule_that_names_the_method_grants_it),
         cmocka_unit_test(a_query_rule_matches_only_its_groups),
+        cmocka_unit_test(a_built_in_role_cannot_list_hidden_entities),
         cmocka_unit_test(a_query_rule_must_name_its_index),
         cmocka_unit_test(version_2_keeps_the_methods_of_kinds_and_of_the_node),
         cmocka_unit_test(a_wrong_version_line_is_an_error),
