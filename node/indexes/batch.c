@@ -54,6 +54,15 @@ void batch__send(struct indexes *ix, struct read_batch *b)
     slot_submit(ix->fx, &b->slot, STORE_QUERY);
 }
 
+bool batch__accept(struct indexes *ix, struct read_batch *b)
+{
+    for (size_t i = 0; i < b->n; i++) {
+        if (b->ranges[i]->has_new_rule && b->pages[i].stale)
+            b->pages[i] = (struct store_page){.incomplete = true};
+    }
+    return reads__accept(ix, &b->slot, b->sequence);
+}
+
 void batch__clear(struct read_batch *b)
 {
     b->n = b->rows_n = 0;

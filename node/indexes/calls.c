@@ -194,7 +194,7 @@ static void batch_done(void *owner, struct store_slot *slot)
 {
     struct indexes *ix = owner;
     struct read_batch *b = (struct read_batch *)slot;
-    bool counts = reads__accept(ix, slot, b->sequence);
+    bool counts = batch__accept(ix, b);
     snprintf(ix->queue->error, sizeof ix->queue->error, "%s",
              slot->request.error == 0 ? "" : slot->request.errmsg);
     slot->retry_ns = counts ? 0 : ix->fx->now.mono_ns + QUERY_RETRY_MS * NS_PER_MS;

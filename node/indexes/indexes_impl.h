@@ -43,6 +43,8 @@ bool target__is_ready(const struct indexes *ix, const struct query_target *t, bo
                       struct query_problem *problem);
 /* Returns whether this node's revision of the index is not the registered one. */
 bool target__is_stale(const struct indexes *ix, const struct query_target *t);
+/* Returns whether this node's rule for the index is not the registered one. */
+bool target__has_new_rule(const struct indexes *ix, const struct query_target *t);
 
 /* ---- range.c ---- */
 
@@ -51,7 +53,7 @@ struct query_range {
     uint64_t number;
     uint16_t limit, group_len; /* each key begins with the encoded group */
     uint16_t from_len, to_len, after_key_len, after_id_len;
-    bool reverse, partial, stale;
+    bool reverse, partial, stale, has_new_rule;
     uint8_t data[]; /* the strings with these four lengths */
 };
 
@@ -102,6 +104,8 @@ bool batch__has_room(const struct read_batch *b);
 /* Copies the range. Returns the reader's place in the batch, or NULL if out of memory. */
 void **batch__add(struct read_batch *b, const struct query_range *range, void *reader);
 void batch__send(struct indexes *ix, struct read_batch *b);
+/* Like reads__accept. Also empties the stale pages of a new rule, and marks them as incomplete. */
+bool batch__accept(struct indexes *ix, struct read_batch *b);
 void batch__clear(struct read_batch *b);
 
 /* ---- calls.c ---- */

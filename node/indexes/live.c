@@ -158,7 +158,7 @@ static void batch_done(void *owner, struct store_slot *slot)
     struct indexes *ix = owner;
     struct read_batch *b = &ix->live->batch;
     uint64_t now_ns = ix->fx->now.mono_ns;
-    bool counts = reads__accept(ix, slot, b->sequence);
+    bool counts = batch__accept(ix, b);
     for (size_t i = 0; i < b->n; i++) {
         struct live_query *q = b->readers[i];
         if (q == NULL)

@@ -93,6 +93,7 @@ const struct query_range *range__make(const struct indexes *ix, const struct que
     memset(r, 0, sizeof *r);
     r->number = t->number;
     r->stale = target__is_stale(ix, t);
+    r->has_new_rule = target__has_new_rule(ix, t);
     bool is_valid = read_limit(t->query, &r->limit, problem) &&
                     read_flag(t->query, QUERY_REVERSE, &r->reverse, problem) &&
                     read_flag(t->query, QUERY_PARTIAL, &r->partial, problem) &&

@@ -141,6 +141,12 @@ bool target__is_stale(const struct indexes *ix, const struct query_target *t)
     return entry != NULL && entry->revision != index_revision(t->kind->def, t->index);
 }
 
+bool target__has_new_rule(const struct indexes *ix, const struct query_target *t)
+{
+    const struct registered_index *entry = registry_find(ix->kinds, t->number);
+    return entry != NULL && entry->rule != index_rule(t->index);
+}
+
 /* ---- the policy ---- */
 
 /* Callers who depend on policies do not learn which kinds and indexes exist. */

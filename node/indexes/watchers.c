@@ -22,7 +22,8 @@ static bool attach(struct indexes *ix, struct live_watcher *w, struct query_prob
 {
     const struct query_target t = target_find(ix, &w->query, w->request);
     const struct query_range *range = w->use == NULL ? NULL : w->use->query->range;
-    if (range != NULL && range->number == t.number && range->stale == target__is_stale(ix, &t))
+    if (range != NULL && range->number == t.number && range->stale == target__is_stale(ix, &t) &&
+        range->has_new_rule == target__has_new_rule(ix, &t))
         return target__is_ready(ix, &t, !w->is_waiting, problem);
     watcher_detach(ix, w);
     arena_rewind(&ix->scratch);

@@ -111,25 +111,50 @@ static void add(struct kinds *kinds, char *list, const struct kind *k,
     }
 }
 
+static void set_freshness(struct kinds *kinds, const struct registered_index *entry,
+                          enum index_freshness freshness)
+{
+    struct index_registry *r = kinds->registry;
+    r->all[entry - r->all].freshness = freshness;
+    r->revision += freshness == FRESHNESS_WANTED;
+}
+
+/* Changes the revision or the rule of an index whose rows can stay. */
+static void update(struct kinds *kinds, char *list, const struct registered_index *old,
+                   struct registered_index entry)
+{
+    char text[REGISTRY_ENTRY_BYTES];
+    if (old->rule != entry.rule && old->freshness == FRESHNESS_UNWANTED)
+        set_freshness(kinds, old, FRESHNESS_WANTED);
+    if (old->freshness == FRESHNESS_WANTED)
+        return;
+    if (old->freshness == FRESHNESS_STALE)
+        entry.rule = old->rule;
+    if (old->revision != entry.revision) {
+        change(kinds, list, &entry, STORE_INDEX_REFRESH);
+    } else if (old->rule != entry.rule) {
+        remove_entry(list, old);
+        kinds__add(list, registry__name(&entry, text), old->build);
+    }
+}
+
 static void propose_declared(struct kinds *kinds, char *list, const struct kind *k,
                              const struct troupe_index *index)
 {
     struct registered_index entry = registry__declared(k, index);
     const struct registered_index *old = registry_find(kinds, entry.number);
-    char why[KINDS_WHY_BYTES], text[REGISTRY_ENTRY_BYTES];
+    char why[KINDS_WHY_BYTES];
     bool stays = old != NULL && (registry_is_dropping(old) || old->request != INDEX_KEEP ||
                                  (old->revision == entry.revision && old->rule == entry.rule));
-    if (stays || registry_obstacle(kinds, k, index, why))
-        return;
-    if (old == NULL) {
+    if (stays || registry_obstacle(kinds, k, index, why)) {
+        if (old != NULL) /* other code may still write stale rows */
+            set_freshness(kinds, old, FRESHNESS_UNWANTED);
+    } else if (old == NULL) {
         add(kinds, list, k, &entry);
     } else if (index_conflicts(index, old->version, old->rule)) {
         drop(kinds, list, *old);
-    } else if (old->revision != entry.revision) {
-        change(kinds, list, &entry, STORE_INDEX_REFRESH);
-    } else { /* only the rule has changed */
-        remove_entry(list, old);
-        kinds__add(list, registry__name(&entry, text), old->build);
+    } else {
+        update(kinds, list, old, entry);
     }
 }
 
@@ -155,5 +180,14 @@ void registry_request(struct kinds *kinds, const struct registered_index *index,
                       enum index_request request)
 {
     kinds->registry->all[index - kinds->registry->all].request = request;
+    kinds__propose(kinds);
+}
+
+void registry_note_freshness(struct kinds *kinds, const struct registered_index *index,
+                             bool is_fresh)
+{
+    if (index->freshness == FRESHNESS_UNWANTED)
+        return;
+    set_freshness(kinds, index, is_fresh ? FRESHNESS_FRESH : FRESHNESS_STALE);
     kinds__propose(kinds);
 }

@@ -23,21 +23,26 @@ enum {
 /* A change of an entry that this node is to propose. */
 enum index_request { INDEX_KEEP, INDEX_DROP, INDEX_REMOVE };
 
+/* A new rule is registered only when no stale rows are left, because they can have data that only
+ * the old rule protects. The backfill finds that out on request. */
+enum index_freshness { FRESHNESS_UNWANTED, FRESHNESS_WANTED, FRESHNESS_STALE, FRESHNESS_FRESH };
+
 struct registered_index {
     char kind[NAME_KIND_BYTES_MAX + 1], name[NAME_KIND_BYTES_MAX + 1];
     uint64_t number;
     uint32_t revision, build;
     uint32_t version, rule;     /* see index_conflicts */
     enum index_request request; /* lasts as long as `build` */
+    enum index_freshness freshness;
 };
 
 struct index_registry {
     struct registered_index all[REGISTRY_MAX]; /* sorted by kind, name and number */
     size_t n;
-    uint32_t hash;           /* 0: there are no entries */
-    bool was_used;           /* there has been an entry since the node started */
-    bool is_unread;          /* this run has not renewed yet, so no backfill has waited for it */
-    uint32_t revision;       /* counts the changes of the entries and of this node's code */
+    uint32_t hash;     /* 0: there are no entries */
+    bool was_used;     /* there has been an entry since the node started */
+    bool is_unread;    /* this run has not renewed yet, so no backfill has waited for it */
+    uint32_t revision; /* grows with the entries' and the code's changes, and FRESHNESS_WANTED */
     const char *unconfirmed; /* an active node that has not confirmed the entries, or NULL */
 
     struct store_index_change changes[2 * REGISTRY_MAX]; /* of the last proposal */
@@ -70,6 +75,9 @@ bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
 /* Proposes a change of the entry, until it has another build. */
 void registry_request(struct kinds *kinds, const struct registered_index *index,
                       enum index_request request);
+/* Records whether the store has stale rows of the index, if a new rule waits for that. */
+void registry_note_freshness(struct kinds *kinds, const struct registered_index *index,
+                             bool is_fresh);
 
 /* ---- for this folder ---- */
 

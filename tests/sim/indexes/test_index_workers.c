@@ -135,8 +135,9 @@ static void rows_that_fail_after_start_stop_no_queries(void **state)
     assert_shops("stale x:a ");
 }
 
-#define GUARDED(fields, roles)                                                                     \
-    "{'protocol':1,'kinds':[{'name':'till','policy':{'calls':{'pay':'@anybody'}},"                 \
+#define GUARDED(fields, roles) GUARDED_KIND("", fields, roles)
+#define GUARDED_KIND(members, fields, roles)                                                       \
+    "{'protocol':1,'kinds':[{'name':'till'," members "'policy':{'calls':{'pay':'@anybody'}},"      \
     "'indexes':[{'name':'by_shop','by':'shop','order':'sum','fields':'" fields "','roles':'" roles \
     "'}],"                                                                                         \
     "'methods':[{'name':'pay'}]}]}"
@@ -157,6 +158,38 @@ static void a_new_rule_never_shows_the_rows_that_its_deploy_removes(void **state
     expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"rows\":[]");
     answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
     assert_shops("x:a ");
+}
+
+static void a_new_rule_waits_for_an_earlier_refresh(void **state)
+{
+    struct rpc_call query = till_call("by_shop/x", "$query", 0), partial = query;
+    partial.payload = troupe_bytes_of("{\"partial\":true}");
+    reload(GUARDED("mail", "@user"));
+    pay("['durable',7,{'n':1},[],[[['x'],[1],{'mail':1}]]]", TROUPE_OK, "7");
+    reload(GUARDED("", "@user"));
+    struct invocation visit = next_invocation();
+    reload(GUARDED("", "@anybody"));
+    struct testcluster_peer *waiting = testcluster_begin(&t, 0, &query, 1, LONG_MS);
+    testcluster_run(&t, 1000);
+    expect(testcluster_begin(&t, 0, &partial, 1, LONG_MS), TROUPE_OK,
+           "\"rows\":[],\"next\":null,\"partial\":true");
+    finish(visit, "['read',null,null,[],['threw']]");
+    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
+    expect(waiting, TROUPE_OK, "\"value\":{}}],\"next\":null}");
+
+    testcluster_run(&t, 1000);
+    reload(GUARDED("name", "@anybody")); /* the rule is registered, so this is only a refresh */
+    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"stale\":true");
+}
+
+static void a_new_rule_and_state_version_keep_queries_working(void **state)
+{
+    struct rpc_call query = till_call("by_shop/x", "$query", 0);
+    reload(GUARDED("", "@user"));
+    pay("['durable',7,{'n':1},[]," ROWS("x") "]", TROUPE_OK, "7");
+    reload(GUARDED_KIND("'state_version':1,", "", "@anybody"));
+    testcluster_run(&t, 1000);
+    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"stale\":true");
 }
 
 static void a_failed_visit_leaves_old_rows_stale(void **state)
@@ -202,6 +235,8 @@ int main(void)
         TEST(a_call_behind_a_visit_runs_once),
         TEST(rows_that_fail_after_start_stop_no_queries),
         TEST(a_new_rule_never_shows_the_rows_that_its_deploy_removes),
+        TEST(a_new_rule_waits_for_an_earlier_refresh),
+        TEST(a_new_rule_and_state_version_keep_queries_working),
         TEST(a_failed_visit_leaves_old_rows_stale),
         TEST(a_change_by_code_without_the_index_removes_old_rows),
         TEST(a_node_without_workers_refuses_protected_queries),
