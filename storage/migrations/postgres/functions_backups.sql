@@ -115,6 +115,7 @@ DECLARE
     v_written int[];
 BEGIN
     SELECT id, tableoid::bigint INTO v_cluster, r_tables FROM troupe.cluster_meta WHERE name = p_cluster;
+    PERFORM troupe.index_check_rescue(v_cluster, p_pids, p_kinds, p_ids, p_versions, p_dedups);
     PERFORM troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), NOT p_around);
     PERFORM troupe.rescue_lock(p_cluster, p_name, p_generation, true);
     v_holders := troupe.rescue_lock_rows(v_cluster, p_around, p_pids, p_kinds, p_ids);

@@ -13,47 +13,44 @@ BEGIN
 END $$;
 
 -- QUERY. Each page has a row without a key, whose o_number has the bits 1 (incomplete) and 2 (stale). Its rows follow,
--- including the first one that does not fit. A page begins beyond (p_keys, p_ids), and ends at p_ends. The end is no row
--- comparison, because that would not stop the scan among equal keys.
+-- with one more than its limit. A page begins beyond (p_keys, p_ids), and ends at p_ends. The end is no row
+-- comparison, because that would not stop the scan among equal keys. Nodes of schema 26 pass p_bytes, which is ignored.
 CREATE OR REPLACE FUNCTION troupe.index_query(
     p_cluster text, p_numbers bigint[], p_keys bytea[], p_ids bytea[], p_ends bytea[], p_reverse boolean[], p_limits int[],
-    p_bytes int[]) RETURNS TABLE (o_number bigint, o_key bytea, o_id bytea, o_value bytea)
+    p_bytes int[] DEFAULT NULL) RETURNS TABLE (o_number bigint, o_key bytea, o_id bytea, o_value bytea)
 LANGUAGE plpgsql STABLE
 SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off SET enable_indexscan = on
 SET plan_cache_mode = force_generic_plan SET jit = off AS $$
 DECLARE
     v_cluster int;
-    v_room int;
-    v_first boolean;
+    v_placeholder bytea;
 BEGIN
     SELECT id, tableoid::bigint INTO v_cluster, o_number FROM troupe.cluster_meta WHERE name = p_cluster;
     RETURN NEXT;
     FOR i IN 1 .. cardinality(p_numbers) LOOP
         IF p_numbers[i] IS DISTINCT FROM p_numbers[i - 1] THEN
-            o_number := coalesce((SELECT (NOT complete)::int + 2 * (pending <> '')::int FROM troupe.index_state
-                                  WHERE cluster_id = v_cluster AND number = p_numbers[i]), 1)
-                | troupe.index_placeholders(v_cluster, p_numbers[i], '', 1)
-                | 2 * troupe.index_placeholders(v_cluster, p_numbers[i], decode('00', 'hex'), 1);
+            SELECT (NOT complete)::int + 2 * (pending <> '')::int INTO o_number FROM troupe.index_state
+            WHERE cluster_id = v_cluster AND number = p_numbers[i];
+            o_number := coalesce(o_number, 1);
+            SELECT key INTO v_placeholder FROM troupe.index_row
+            WHERE pid >= 0 AND cluster_id = v_cluster AND number = p_numbers[i] AND key <= decode('00', 'hex')
+            ORDER BY key LIMIT 1;
+            IF v_placeholder = '' THEN
+                o_number := o_number | 1 | 2 * troupe.index_placeholders(v_cluster, p_numbers[i], decode('00', 'hex'), 1);
+            ELSIF FOUND THEN
+                o_number := o_number | 2;
+            END IF;
         END IF;
-        o_key := NULL;
-        o_value := NULL;
         RETURN NEXT;
-        v_room := p_bytes[i];
-        v_first := true;
-        FOR o_key, o_id, o_value IN
-            (SELECT key, id, value FROM troupe.index_row
-             WHERE NOT p_reverse[i] AND pid >= 0 AND cluster_id = v_cluster AND number = p_numbers[i]
-               AND (key, id) > (p_keys[i], p_ids[i]) AND key < p_ends[i] ORDER BY key, id LIMIT p_limits[i] + 1)
-            UNION ALL
-            (SELECT key, id, value FROM troupe.index_row
-             WHERE p_reverse[i] AND pid >= 0 AND cluster_id = v_cluster AND number = p_numbers[i]
-               AND (key, id) < (p_keys[i], p_ids[i]) AND key >= p_ends[i] ORDER BY key DESC, id DESC LIMIT p_limits[i] + 1)
-        LOOP
-            RETURN NEXT;
-            v_room := v_room - octet_length(o_id) - octet_length(o_value);
-            EXIT WHEN v_room < 0 AND NOT v_first;
-            v_first := false;
-        END LOOP;
+        IF p_reverse[i] THEN
+            RETURN QUERY SELECT NULL::bigint, key, id, value FROM troupe.index_row
+            WHERE pid >= 0 AND cluster_id = v_cluster AND number = p_numbers[i]
+              AND (key, id) < (p_keys[i], p_ids[i]) AND key >= p_ends[i] ORDER BY key DESC, id DESC LIMIT p_limits[i] + 1;
+        ELSE
+            RETURN QUERY SELECT NULL::bigint, key, id, value FROM troupe.index_row
+            WHERE pid >= 0 AND cluster_id = v_cluster AND number = p_numbers[i]
+              AND (key, id) > (p_keys[i], p_ids[i]) AND key < p_ends[i] ORDER BY key, id LIMIT p_limits[i] + 1;
+        END IF;
     END LOOP;
 END $$;
 

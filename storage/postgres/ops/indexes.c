@@ -48,7 +48,6 @@ static void query_params(const struct pg_store *s, const struct store_request *r
     struct pg_array end = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, end_keys);
     struct pg_array reverse = pg_add_array(p, PG_BOOL_ARRAY, PG_BOOL, n, n);
     struct pg_array limit = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
-    struct pg_array bytes = pg_add_array(p, PG_INT4_ARRAY, PG_INT4, n, n * 4);
     for (size_t i = 0; i < n; i++) {
         pg_put_int8(&number, pages[i].number);
         pg_put_bytes(&key, ends[i][pages[i].reverse].key);
@@ -56,7 +55,6 @@ static void query_params(const struct pg_store *s, const struct store_request *r
         pg_put_bytes(&end, ends[i][!pages[i].reverse].key);
         pg_put_bool(&reverse, pages[i].reverse);
         pg_put_int4(&limit, pages[i].limit);
-        pg_put_int4(&bytes, pages[i].bytes_max);
     }
 }
 
@@ -229,7 +227,7 @@ static const struct pg_op OPS[PG_OPS] = {
                        .params = pg_index_sets_params},
     [PG_INDEX] = {.name = "troupe_index", .sql = "MOVE troupe_save_index", .params = pg_no_params},
     [STORE_QUERY] = {.name = "troupe_query",
-                     .sql = "SELECT * FROM troupe.index_query($1, $2, $3, $4, $5, $6, $7, $8)",
+                     .sql = "SELECT * FROM troupe.index_query($1, $2, $3, $4, $5, $6, $7)",
                      .params = query_params,
                      .result = query_result},
     [STORE_INDEX_CHANGES] =

@@ -22,7 +22,7 @@ OLD = next(Path(sys.argv[2]).absolute().glob("build/*/bin"), None)
 SDK = Path(__file__).absolute().parents[3] / "sdk/python/src"
 INDEXES = ', indexes={"all": Index(fields=["n"])}'
 APP = f"""
-from troupe import Entity, Index, durable
+from troupe import Entity, Index, durable, soon
 
 class Doc(Entity{INDEXES}):
     n: int = 0
@@ -31,31 +31,58 @@ class Doc(Entity{INDEXES}):
     def add(self) -> int:
         self.n += 1
         return self.n
+
+    @soon
+    def add_soon(self) -> int:
+        return self.add()
 """
 DOCS = 12
 
 
-def serving(url: str, programs: Path, app: str) -> contextlib.AbstractContextManager[str]:
-    options = f"--store={url}", "--partitions=256", f"--worker={sys.executable} -B -m troupe {app}"
-    return Node(programs / "troupe-node", *options, name="new" if programs == NEW else "old").serving()
+def start(url: str, programs: Path, app: str, name: str, *more: str) -> Node:
+    options = (
+        f"--store={url}",
+        "--partitions=256",
+        f"--worker={sys.executable} -B -m troupe {app}",
+    )
+    return Node(programs / "troupe-node", *options, *more, name=name, own_group=True)
+
+
+def serving(
+    url: str, programs: Path, app: str, *more: str
+) -> contextlib.AbstractContextManager[str]:
+    return start(
+        url, programs, app, "new" if programs == NEW else "old", *more
+    ).serving()
 
 
 def troupe(node: str, *words: str) -> str:
     command = [str(NEW / "troupe"), "--node", node, "--timeout", "30s", *words]
-    done = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
+    done = subprocess.run(
+        command, capture_output=True, text=True, timeout=DEADLINE_S, check=False
+    )
     return done.stdout or done.stderr
 
 
 def add_to_all(node: str, expected: int) -> None:
-    assert [int(troupe(node, "call", f"doc/{n}", "add")) for n in range(DOCS)] == [expected] * DOCS
+    assert [int(troupe(node, "call", f"doc/{n}", "add")) for n in range(DOCS)] == [
+        expected
+    ] * DOCS
 
 
 def counts(node: str) -> list[int]:
-    return [row["value"]["n"] for row in json.loads(troupe(node, "call", "doc/all", "$query"))["rows"]]
+    return [
+        row["value"]["n"]
+        for row in json.loads(troupe(node, "call", "doc/all", "$query"))["rows"]
+    ]
 
 
 def check(url: str, old_programs: Path) -> None:
-    subprocess.run([NEW / "troupe-node", "migrate", f"--store={url}"], timeout=DEADLINE_S, check=True)
+    subprocess.run(
+        [NEW / "troupe-node", "migrate", f"--store={url}"],
+        timeout=DEADLINE_S,
+        check=True,
+    )
     with contextlib.ExitStack() as stack:
         with serving(url, old_programs, "plain.py") as old:
             add_to_all(old, 1)
@@ -64,14 +91,59 @@ def check(url: str, old_programs: Path) -> None:
             assert "node old does not run" in troupe(new, "indexes")
         assert counts(new) == [2] * DOCS
         with serving(url, old_programs, "plain.py") as old:
-            wait("the old node stands aside", lambda: "$index.doc.all" in troupe(old, "status"))
+            wait(
+                "the old node stands aside",
+                lambda: "$index.doc.all" in troupe(old, "status"),
+            )
             add_to_all(old, 3)
             assert counts(new) == [3] * DOCS
     with serving(url, NEW, "plain.py") as new:
         troupe(new, "indexes", "drop", "doc", "all")
-        wait("the index is dropped", lambda: "no kind has an index" in troupe(new, "indexes"))
+        wait(
+            "the index is dropped",
+            lambda: "no kind has an index" in troupe(new, "indexes"),
+        )
     with serving(url, old_programs, "plain.py") as old:
         add_to_all(old, 4)
+
+
+def check_forwarded_query(url: str, old_programs: Path) -> None:
+    """A wildcard of 0.4 matches `$query`, so the node that answers has to refuse."""
+    Path("acl").write_text("bind app @anybody\nallow app doc *\n")
+    Path("other.py").write_text(APP.replace(INDEXES, "").replace("Doc", "Other"))
+    with (
+        serving(url, NEW, "indexed.py", "--acl=acl"),
+        serving(url, old_programs, "other.py", "--acl=acl") as old,
+    ):
+        assert troupe(old, "call", "doc/0", "$get").count("4") == 1
+        reply = troupe(old, "call", "doc/all", "$query")
+        assert "UNAUTHENTICATED" in reply, reply
+
+
+def check_trail(database: Postgres, old_programs: Path) -> None:
+    """0.4 would write the state without its index rows."""
+    url, same_node = database.url(), ("n1", "--run-folder=run")
+    with start(url, NEW, "indexed.py", *same_node) as node:
+        address = node.wait_ready()
+        assert counts(address) == [4] * DOCS
+        database.sql(
+            "ALTER TABLE troupe.entity ADD CONSTRAINT no_saves CHECK (false) NOT VALID"
+        )
+        assert int(troupe(address, "call", "doc/0", "add_soon")) == 5
+    subprocess.run(["flock", "run", "true"], timeout=DEADLINE_S, check=True)
+    database.sql("ALTER TABLE troupe.entity DROP CONSTRAINT no_saves")
+    with start(url, old_programs, "plain.py", *same_node) as node:
+        wait(
+            "the store refuses",
+            lambda: "cannot recover an entity with indexes" in node.read_log(),
+        )
+        node.wait_ready()
+    subprocess.run(["flock", "run", "true"], timeout=DEADLINE_S, check=True)
+    with start(url, NEW, "indexed.py", *same_node).serving() as address:
+        wait(
+            "the index has the change",
+            lambda: counts(address) == [5] + [4] * (DOCS - 1),
+        )
 
 
 def main() -> None:
@@ -84,6 +156,8 @@ def main() -> None:
         Path("indexed.py").write_text(APP)
         Path("plain.py").write_text(APP.replace(INDEXES, ""))
         check(database.url(), OLD)
+        check_forwarded_query(database.url(), OLD)
+        check_trail(database, OLD)
 
 
 main()

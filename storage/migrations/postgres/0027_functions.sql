@@ -1,0 +1,1 @@
+-- Only the functions change: a rescue must maintain indexes, and troupe.index_query runs fewer statements.
