@@ -61,8 +61,8 @@ bool watcher_is_joining(struct indexes *ix, struct live_watcher *w)
     if (w->use == NULL && !attach(ix, w, &problem))
         return false;
     const struct live_query *q = w->use->query;
-    bool has_news = q->is_incomplete ? !w->is_waiting : q->digest != 0 && q->digest != w->digest;
-    if (!has_news || live__current(ix, q) >= w->since ||
+    bool has_update = q->is_incomplete ? !w->is_waiting : q->digest != 0 && q->digest != w->digest;
+    if (!has_update || live__current(ix, q) >= w->since ||
         !is_answering(ix, &ix->feed->slot, ix->feed->unanswered_ns, &problem) ||
         !is_answering(ix, &ix->live->batch.slot, ix->live->unanswered_ns, &problem))
         return false;

@@ -17,7 +17,7 @@ struct query_watch {
 
 /* Sets w->query. Returns false if out of memory. */
 bool queries__begin(struct watch *w, const Troupe__Rpc__Watch *request);
-/* Fills in the watch's news, and returns whether there is any. Sets *failed if out of memory. */
+/* Fills in the watch's update, and returns whether there is one. Sets *failed if out of memory. */
 bool queries__tell(struct topics *ts, const struct watch *w, Troupe__Rpc__News *news, bool *failed);
 
 #endif

@@ -22,7 +22,7 @@ static bool has_same_basis(const struct entities *es)
     return memcmp(&now, &es->backfill->basis, sizeof now) == 0;
 }
 
-static bool has_news(const struct entities *es)
+static bool needs_round(const struct entities *es)
 {
     return es->backfill->is_wanted || !has_same_basis(es) ||
            es->backfill->ownership_changes_n != es->ownership->changes_n;
@@ -37,7 +37,7 @@ static bool may_work(const struct entities *es)
 
 bool backfill_is_busy(const struct entities *es)
 {
-    return may_work(es) && (es->backfill->is_in_round || has_news(es));
+    return may_work(es) && (es->backfill->is_in_round || needs_round(es));
 }
 
 uint64_t backfill__next_ns(const struct entities *es)
@@ -120,7 +120,7 @@ static void begin_job(struct entities *es, size_t number)
 static void begin_round(struct entities *es)
 {
     struct backfill *b = es->backfill;
-    if (has_news(es))
+    if (needs_round(es))
         b->repeats_n = 0;
     b->round++;
     b->is_in_round = true;

@@ -1,5 +1,5 @@
-/* Stories of the kind `pin`, whose state is a text. Its index has a row for each letter, and fails
- * for a '!'. The release NEW ignores that character. */
+/* Test helpers for the kind `pin`, whose state is a text. Its index has a row for each letter, and
+ * fails for a '!'. The release NEW ignores that character. */
 #ifndef TROUPE_TESTS_SIM_INDEXES_PINS_H
 #define TROUPE_TESTS_SIM_INDEXES_PINS_H
 

@@ -1,4 +1,4 @@
-/* Stories of the kinds in shows.h. */
+/* Test helpers for the kinds in shows.h. */
 #ifndef TROUPE_TESTS_SIM_INDEXES_QUERY_STORIES_H
 #define TROUPE_TESTS_SIM_INDEXES_QUERY_STORIES_H
 
