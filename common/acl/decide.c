@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "common/acl/acl_impl.h"
+#include "common/acl/queries.h"
 #include "common/base/built_in.h"
 #include "common/base/invariant.h"
 #include "common/base/query_name.h"
@@ -247,6 +248,12 @@ static const struct acl_group *hiding_group(const struct acl *acl, const struct 
                 return g;
     }
     return NULL;
+}
+
+bool acl_hides_entities(const struct acl *acl, const struct acl_standing *has,
+                        struct troupe_bytes kind)
+{
+    return hiding_group(acl, has, kind) != NULL;
 }
 
 /* Applies a built-in role's `$query`. Returns the group that prevents this, or NULL. */

@@ -1,4 +1,4 @@
-/* The ACL's `$bypass` for queries, whose pages can show any entity of their kind. */
+/* What the ACL says about queries, whose pages can show any entity of their kind. */
 #ifndef TROUPE_COMMON_ACL_QUERIES_H
 #define TROUPE_COMMON_ACL_QUERIES_H
 
@@ -7,5 +7,8 @@
 /* Returns whether the roles have `$bypass` for all entities of the kind, without any exception. */
 bool acl_bypasses_kind(const struct acl *acl, const struct acl_standing *has,
                        struct troupe_bytes kind);
+/* Returns whether the roles are denied the state or view of some of the kind's entities. */
+bool acl_hides_entities(const struct acl *acl, const struct acl_standing *has,
+                        struct troupe_bytes kind);
 
 #endif

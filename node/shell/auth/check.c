@@ -59,6 +59,9 @@ uint8_t auth__marks(const struct auth_session *s, const struct acl_call *call, b
 {
     bool bypasses =
         s->bypass == ACL_BYPASS_ALL || (s->bypass == ACL_BYPASS_SOME && has_bypass_rule(s, call));
+    /* Otherwise `@policy` would open indexes that no rule names. */
+    if (bypasses && needs_policy && name_is_query_method(call->method))
+        bypasses = !acl_hides_entities(s->rules->acl, &s->caller->has, call->kind);
     return (uint8_t)((bypasses ? ACCESS_BYPASS : 0) | (needs_policy ? ACCESS_NEEDS_POLICY : 0));
 }
 

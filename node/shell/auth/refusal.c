@@ -1,7 +1,9 @@
 /* The errors for calls that the ACL denies. */
 #include <stdio.h>
 
+#include "common/acl/queries.h"
 #include "common/base/built_in.h"
+#include "common/base/query_name.h"
 #include "node/shell/auth/check.h"
 
 enum { ID_SHOWN_BYTES = 100, ROLES_SHOWN_BYTES = 100 };
@@ -54,13 +56,21 @@ void auth__refuse_with(const struct auth_session *s, struct runtime_request *r, 
          text != NULL ? text : "not executed: the ACL does not allow it");
 }
 
+static const char *why_not_granted(const struct auth_session *s, const struct acl_call *call)
+{
+    bool could_reveal = name_is_query_method(call->method) &&
+                        acl_hides_entities(s->rules->acl, &s->caller->has, call->kind);
+    return could_reveal ? "A `deny` hides some entities. If the index may show them,"
+                        : "Wildcards do not grant it;";
+}
+
 void auth__refuse(const struct auth_session *s, struct runtime_request *r, size_t i,
                   const struct acl_call *call)
 {
     const struct auth_caller *c = s->caller;
     char rule[ACL_ERRMSG_BYTES], advice[ADVICE_BYTES] = "";
     if (acl_suggest_rule(s->rules->acl, c->name, &c->has, call, built_in_named(call->method), rule))
-        snprintf(advice, sizeof advice, ". Wildcards do not grant it; the ACL needs the rule: %s",
+        snprintf(advice, sizeof advice, ". %s the ACL needs the rule: %s", why_not_granted(s, call),
                  rule);
     else if (!auth__is_unknown(c) && auth__lacks_policy(s, call->kind) &&
              acl_decide(s->rules->acl, c->name, &c->has, call) == ACL_BY_POLICY)
