@@ -57,7 +57,7 @@ void batch__send(struct indexes *ix, struct read_batch *b)
 bool batch__accept(struct indexes *ix, struct read_batch *b)
 {
     for (size_t i = 0; i < b->n; i++) {
-        if (b->ranges[i]->has_new_rule && b->pages[i].stale)
+        if (b->ranges[i]->has_new_rule && (b->pages[i].stale || b->ranges[i]->stale))
             b->pages[i] = (struct store_page){.incomplete = true};
     }
     return reads__accept(ix, &b->slot, b->sequence);

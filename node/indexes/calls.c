@@ -170,10 +170,10 @@ void indexes_expire(struct indexes *ix, struct message *m)
 {
     struct query_call *c = m->kept_in;
     struct query_problem problem;
-    bool is_readable = prepare(c, true, &problem) != NULL;
-    if (is_readable && c->was_incomplete)
-        problem__incomplete(&problem, &c->query);
-    else if (is_readable)
+    const struct query_range *range = prepare(c, true, &problem);
+    if (range != NULL && c->was_incomplete)
+        problem__incomplete(&problem, &c->query, range);
+    else if (range != NULL)
         problem__store(&problem, ix, ix->queue->error);
     refuse(c, &problem);
 }

@@ -30,9 +30,12 @@ static inline bool is_anonymous_user(const struct runtime_request *r)
 
 /* ---- target.c. Functions with a `problem` return false after setting it. ---- */
 
+struct query_range;
+
 bool problem__set(struct query_problem *problem, enum troupe_status status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-bool problem__incomplete(struct query_problem *problem, const struct query *query);
+bool problem__incomplete(struct query_problem *problem, const struct query *query,
+                         const struct query_range *range);
 /* `error` is that of the last read, or "". */
 bool problem__store(struct query_problem *problem, const struct indexes *ix, const char *error);
 /* Checks that the index exists, and that `eq` suits it. */

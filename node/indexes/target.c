@@ -20,8 +20,14 @@ bool problem__set(struct query_problem *problem, enum troupe_status status, cons
     return false;
 }
 
-bool problem__incomplete(struct query_problem *problem, const struct query *query)
+bool problem__incomplete(struct query_problem *problem, const struct query *query,
+                         const struct query_range *range)
 {
+    if (range->has_new_rule)
+        return problem__set(problem, TROUPE_UNAVAILABLE,
+                            "index %.*s of %.*s has a new rule, which shows no rows until all are "
+                            "current: see `troupe indexes`",
+                            SHOWN(query->index), SHOWN(query->kind));
     return problem__set(problem, TROUPE_UNAVAILABLE,
                         "index %.*s of %.*s has failing entities or is still being built: see "
                         "`troupe indexes`. Retry when it is complete, or set `partial`",

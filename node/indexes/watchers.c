@@ -90,7 +90,7 @@ enum live_news watcher_check(struct indexes *ix, struct live_watcher *w, struct 
         return LIVE_NOTHING;
     }
     if (q->is_incomplete) {
-        problem__incomplete(problem, &w->query);
+        problem__incomplete(problem, &w->query, q->range);
         return LIVE_PROBLEM;
     }
     if (q->json == NULL) {

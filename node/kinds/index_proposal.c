@@ -38,7 +38,7 @@ bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
                        const struct troupe_index *index, char why[KINDS_WHY_BYTES])
 {
     struct registered_index entry = registry__declared(k, index);
-    const char *node = k->served ? node_without(kinds, &entry) : kinds->self->config.name;
+    const char *node = node_without(kinds, &entry);
     why[0] = '\0';
     if (k->map != 0 && k->map != k->map_without_in)
         snprintf(why, KINDS_WHY_BYTES,
@@ -48,6 +48,9 @@ bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
              !has_room(kinds->opened.open, entry.kind))
         snprintf(why, KINDS_WHY_BYTES,
                  "the cluster has too many indexes: remove unused ones with `troupe indexes drop`");
+    else if (!k->served)
+        snprintf(why, KINDS_WHY_BYTES, "node %s does not serve the kind: see `troupe kinds`",
+                 kinds->self->config.name);
     else if (node != NULL)
         snprintf(why, KINDS_WHY_BYTES, "node %s does not run this version of the index yet", node);
     return why[0] != '\0';
@@ -119,20 +122,17 @@ static void set_freshness(struct kinds *kinds, const struct registered_index *en
     r->revision += freshness == FRESHNESS_WANTED;
 }
 
-/* Changes the revision or the rule of an index whose rows can stay. */
+/* Changes the revision of an index whose rows can stay, and after the refresh its rule. */
 static void update(struct kinds *kinds, char *list, const struct registered_index *old,
                    struct registered_index entry)
 {
     char text[REGISTRY_ENTRY_BYTES];
-    if (old->rule != entry.rule && old->freshness == FRESHNESS_UNWANTED)
-        set_freshness(kinds, old, FRESHNESS_WANTED);
-    if (old->freshness == FRESHNESS_WANTED)
-        return;
-    if (old->freshness == FRESHNESS_STALE)
-        entry.rule = old->rule;
     if (old->revision != entry.revision) {
+        entry.rule = old->rule;
         change(kinds, list, &entry, STORE_INDEX_REFRESH);
-    } else if (old->rule != entry.rule) {
+    } else if (old->freshness == FRESHNESS_UNWANTED) {
+        set_freshness(kinds, old, FRESHNESS_WANTED);
+    } else if (old->freshness == FRESHNESS_CONFIRMED) {
         remove_entry(list, old);
         kinds__add(list, registry__name(&entry, text), old->build);
     }
@@ -183,11 +183,10 @@ void registry_request(struct kinds *kinds, const struct registered_index *index,
     kinds__propose(kinds);
 }
 
-void registry_note_freshness(struct kinds *kinds, const struct registered_index *index,
-                             bool is_fresh)
+void registry_note_fresh(struct kinds *kinds, const struct registered_index *index)
 {
-    if (index->freshness == FRESHNESS_UNWANTED)
+    if (index->freshness != FRESHNESS_WANTED)
         return;
-    set_freshness(kinds, index, is_fresh ? FRESHNESS_FRESH : FRESHNESS_STALE);
+    set_freshness(kinds, index, FRESHNESS_CONFIRMED);
     kinds__propose(kinds);
 }

@@ -25,7 +25,7 @@ enum index_request { INDEX_KEEP, INDEX_DROP, INDEX_REMOVE };
 
 /* A new rule is registered only when no stale rows are left, because they can have data that only
  * the old rule protects. The backfill finds that out on request. */
-enum index_freshness { FRESHNESS_UNWANTED, FRESHNESS_WANTED, FRESHNESS_STALE, FRESHNESS_FRESH };
+enum index_freshness { FRESHNESS_UNWANTED, FRESHNESS_WANTED, FRESHNESS_CONFIRMED };
 
 struct registered_index {
     char kind[NAME_KIND_BYTES_MAX + 1], name[NAME_KIND_BYTES_MAX + 1];
@@ -75,9 +75,8 @@ bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
 /* Proposes a change of the entry, until it has another build. */
 void registry_request(struct kinds *kinds, const struct registered_index *index,
                       enum index_request request);
-/* Records whether the store has stale rows of the index, if a new rule waits for that. */
-void registry_note_freshness(struct kinds *kinds, const struct registered_index *index,
-                             bool is_fresh);
+/* Records that the store has no stale rows of the index, if a new rule waits for that. */
+void registry_note_fresh(struct kinds *kinds, const struct registered_index *index);
 
 /* ---- for this folder ---- */
 

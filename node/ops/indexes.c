@@ -48,6 +48,7 @@ static void add_registered(struct listing *l, const struct registered_index *ent
     const char *node = l->kinds->registry->unconfirmed;
     index->version = entry->version;
     index->rule = entry->rule;
+    index->revision = entry->revision;
     for (size_t i = 0; i < states->n; i++) {
         const struct store_index_state *state = &states->all[i];
         if (state->number != entry->number)
@@ -73,6 +74,9 @@ static void add_declared(struct listing *l, const struct kind *k,
                                               : add_index(l, k->def->name, declared->name, number);
     if (registry_obstacle(l->kinds, k, declared, why))
         index->why = arena_printf(l->arena, "%s", why);
+    else if (entry != NULL && entry->rule != index_rule(declared) &&
+             strcmp(index->state, "refreshing") == 0)
+        index->why = pack_text("queries wait for the refresh, because the policy's rule is new");
 }
 
 static struct troupe_bytes pack_with_failures(const struct ops *ops, Troupe__Rpc__Indexes reply,

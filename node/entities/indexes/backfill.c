@@ -150,8 +150,8 @@ static void take_states(struct entities *es)
             registry_request(es->kinds, index, INDEX_DROP);
         else if (registry_is_dropping(index) && state->pending_n == 0)
             registry_request(es->kinds, index, INDEX_REMOVE);
-        else
-            registry_note_freshness(es->kinds, index, state->pending_n == 0 && state->stale_n == 0);
+        else if (state->pending_n == 0 && state->stale_n == 0)
+            registry_note_fresh(es->kinds, index);
     }
 }
 

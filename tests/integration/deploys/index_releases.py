@@ -111,10 +111,32 @@ def a_restore_keeps_the_rows_of_loaded_entities(node: str, url: str) -> None:
     assert len(ids(node, "b")) == GIGS - 2
 
 
+def write_protected_app(rule: str, version: int) -> None:
+    write_app(INDEX + ', "unlisted": Index()')
+    options = f'Entity, version={version}, access=Policy(queries={{"by_initial": "{rule}"}}), '
+    app = Path("app.py").read_text().replace("(Entity, ", f"({options}")
+    upgrade = "    @classmethod\n    def upgrade(cls, state, version):\n        return state\n"
+    Path("app.py").write_text(f"from troupe import Policy\n{app}{upgrade}")
+
+
+def rules_protect_rows() -> None:
+    Path("acl").write_text("bind operate @anybody\ndeny operate gig vip-* *\nallow operate gig @policy\n")
+    write_protected_app("@anybody", 1)
+    with Node(BIN / "troupe-node", "--store=sqlite:rules.db", "--acl=acl", WORKER).serving() as node:
+        place(node, "1", "bern")
+        assert ids(node, "b") == ["1"]
+        assert "no policy lets" in troupe(node, "query", "gig", "unlisted", code=None)
+        await_states(node, "ready", "ready")
+        for rule, version, pauses in ("@user", 1, False), ("@anybody", 2, False), ("@user", 2, True):
+            write_protected_app(rule, version)
+            assert ("index_paused" in troupe(node, "reload", "--check", WORKER, "--json")) == pauses
+
+
 def main() -> None:
     os.environ["PYTHONPATH"] = str(SDK)
     with tempfile.TemporaryDirectory() as work, Postgres(work) as database:
         os.chdir(work)
+        rules_protect_rows()
         write_app("")
         Path("gigs").write_text("".join(json.dumps({"kind": "gig", "id": str(n), "state": {"city": "berlin"}}) + "\n" for n in range(GIGS)))
         with serving("sqlite:first.db") as node:

@@ -40,49 +40,30 @@ DOCS = 12
 
 
 def start(url: str, programs: Path, app: str, name: str, *more: str) -> Node:
-    options = (
-        f"--store={url}",
-        "--partitions=256",
-        f"--worker={sys.executable} -B -m troupe {app}",
-    )
+    options = (f"--store={url}", "--partitions=256", f"--worker={sys.executable} -B -m troupe {app}")
     return Node(programs / "troupe-node", *options, *more, name=name, own_group=True)
 
 
-def serving(
-    url: str, programs: Path, app: str, *more: str
-) -> contextlib.AbstractContextManager[str]:
-    return start(
-        url, programs, app, "new" if programs == NEW else "old", *more
-    ).serving()
+def serving(url: str, programs: Path, app: str, *more: str) -> contextlib.AbstractContextManager[str]:
+    return start(url, programs, app, "new" if programs == NEW else "old", *more).serving()
 
 
 def troupe(node: str, *words: str) -> str:
     command = [str(NEW / "troupe"), "--node", node, "--timeout", "30s", *words]
-    done = subprocess.run(
-        command, capture_output=True, text=True, timeout=DEADLINE_S, check=False
-    )
+    done = subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE_S, check=False)
     return done.stdout or done.stderr
 
 
 def add_to_all(node: str, expected: int) -> None:
-    assert [int(troupe(node, "call", f"doc/{n}", "add")) for n in range(DOCS)] == [
-        expected
-    ] * DOCS
+    assert [int(troupe(node, "call", f"doc/{n}", "add")) for n in range(DOCS)] == [expected] * DOCS
 
 
 def counts(node: str) -> list[int]:
-    return [
-        row["value"]["n"]
-        for row in json.loads(troupe(node, "call", "doc/all", "$query"))["rows"]
-    ]
+    return [row["value"]["n"] for row in json.loads(troupe(node, "call", "doc/all", "$query"))["rows"]]
 
 
 def check(url: str, old_programs: Path) -> None:
-    subprocess.run(
-        [NEW / "troupe-node", "migrate", f"--store={url}"],
-        timeout=DEADLINE_S,
-        check=True,
-    )
+    subprocess.run([NEW / "troupe-node", "migrate", f"--store={url}"], timeout=DEADLINE_S, check=True)
     with contextlib.ExitStack() as stack:
         with serving(url, old_programs, "plain.py") as old:
             add_to_all(old, 1)
@@ -91,18 +72,12 @@ def check(url: str, old_programs: Path) -> None:
             assert "node old does not run" in troupe(new, "indexes")
         assert counts(new) == [2] * DOCS
         with serving(url, old_programs, "plain.py") as old:
-            wait(
-                "the old node stands aside",
-                lambda: "$index.doc.all" in troupe(old, "status"),
-            )
+            wait("the old node stands aside", lambda: "$index.doc.all" in troupe(old, "status"))
             add_to_all(old, 3)
             assert counts(new) == [3] * DOCS
     with serving(url, NEW, "plain.py") as new:
         troupe(new, "indexes", "drop", "doc", "all")
-        wait(
-            "the index is dropped",
-            lambda: "no kind has an index" in troupe(new, "indexes"),
-        )
+        wait("the index is dropped", lambda: "no kind has an index" in troupe(new, "indexes"))
     with serving(url, old_programs, "plain.py") as old:
         add_to_all(old, 4)
 
@@ -126,24 +101,16 @@ def check_trail(database: Postgres, old_programs: Path) -> None:
     with start(url, NEW, "indexed.py", *same_node) as node:
         address = node.wait_ready()
         assert counts(address) == [4] * DOCS
-        database.sql(
-            "ALTER TABLE troupe.entity ADD CONSTRAINT no_saves CHECK (false) NOT VALID"
-        )
+        database.sql("ALTER TABLE troupe.entity ADD CONSTRAINT no_saves CHECK (false) NOT VALID")
         assert int(troupe(address, "call", "doc/0", "add_soon")) == 5
     subprocess.run(["flock", "run", "true"], timeout=DEADLINE_S, check=True)
     database.sql("ALTER TABLE troupe.entity DROP CONSTRAINT no_saves")
     with start(url, old_programs, "plain.py", *same_node) as node:
-        wait(
-            "the store refuses",
-            lambda: "cannot recover an entity with indexes" in node.read_log(),
-        )
+        wait("the store refuses", lambda: "cannot recover an entity with indexes" in node.read_log())
         node.wait_ready()
     subprocess.run(["flock", "run", "true"], timeout=DEADLINE_S, check=True)
     with start(url, NEW, "indexed.py", *same_node).serving() as address:
-        wait(
-            "the index has the change",
-            lambda: counts(address) == [5] + [4] * (DOCS - 1),
-        )
+        wait("the index has the change", lambda: counts(address) == [5] + [4] * (DOCS - 1))
 
 
 def main() -> None:

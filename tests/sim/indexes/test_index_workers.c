@@ -182,14 +182,15 @@ static void a_new_rule_waits_for_an_earlier_refresh(void **state)
     expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"stale\":true");
 }
 
-static void a_new_rule_and_state_version_keep_queries_working(void **state)
+static void a_new_rule_waits_for_the_upgrade_of_states(void **state)
 {
     struct rpc_call query = till_call("by_shop/x", "$query", 0);
     reload(GUARDED("", "@user"));
     pay("['durable',7,{'n':1},[]," ROWS("x") "]", TROUPE_OK, "7");
-    reload(GUARDED_KIND("'state_version':1,", "", "@anybody"));
-    testcluster_run(&t, 1000);
-    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"stale\":true");
+    reload(GUARDED_KIND("'state_version':1,'handles':['upgrade'],", "", "@anybody"));
+    expect(testcluster_begin(&t, 0, &query, 1, 1000), TROUPE_UNAVAILABLE, "has a new rule");
+    answer_visit("upgrade", "['volatile',null,{'n':1},[],[[['x'],[1],{'new':1}]]]");
+    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "{\"new\":1}}],\"next\":null}");
 }
 
 static void a_failed_visit_leaves_old_rows_stale(void **state)
@@ -236,7 +237,7 @@ int main(void)
         TEST(rows_that_fail_after_start_stop_no_queries),
         TEST(a_new_rule_never_shows_the_rows_that_its_deploy_removes),
         TEST(a_new_rule_waits_for_an_earlier_refresh),
-        TEST(a_new_rule_and_state_version_keep_queries_working),
+        TEST(a_new_rule_waits_for_the_upgrade_of_states),
         TEST(a_failed_visit_leaves_old_rows_stale),
         TEST(a_change_by_code_without_the_index_removes_old_rows),
         TEST(a_node_without_workers_refuses_protected_queries),

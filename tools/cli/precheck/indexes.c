@@ -44,6 +44,20 @@ static void read_declaration(const json_t *kind, struct declaration *d)
 
 /* ---- declarations ---- */
 
+static const char *problem_of(const struct troupe_kind *kind, const Troupe__Rpc__Index *deployed)
+{
+    const struct troupe_index *index = index_named(kind, troupe_bytes_of(deployed->name));
+    if (index == NULL)
+        return "index_gone";
+    if (index_number(kind, index) != deployed->number ||
+        index_conflicts(index, deployed->version, deployed->rule))
+        return "index_replaced";
+    bool will_refresh =
+        strcmp(deployed->state, "refreshing") == 0 ||
+        (deployed->revision != 0 && index_revision(kind, index) != deployed->revision);
+    return will_refresh && index_rule(index) != deployed->rule ? "index_paused" : NULL;
+}
+
 static void compare_deployed(struct precheck *c, const Troupe__Rpc__Index *deployed)
 {
     const struct precheck_worker *w = precheck_find(c, deployed->kind);
@@ -52,14 +66,10 @@ static void compare_deployed(struct precheck *c, const Troupe__Rpc__Index *deplo
         strcmp(deployed->state, "unused") == 0 || strcmp(deployed->state, "dropping") == 0)
         return;
     read_declaration(precheck_worker_kind(w, deployed->kind), &d);
-    const struct troupe_index *index = index_named(&d.kind, troupe_bytes_of(deployed->name));
-    if (index == NULL || index_number(&d.kind, index) != deployed->number ||
-        index_conflicts(index, deployed->version, deployed->rule))
-        precheck_report_add(
-            &c->report,
-            (struct precheck_finding){.problem = index == NULL ? "index_gone" : "index_replaced",
-                                      .kind = deployed->kind,
-                                      .member = deployed->name});
+    const struct precheck_finding f = {
+        .problem = problem_of(&d.kind, deployed), .kind = deployed->kind, .member = deployed->name};
+    if (f.problem != NULL)
+        precheck_report_add(&c->report, f);
 }
 
 void precheck_indexes(struct precheck *c, struct troupe_client *client)

@@ -64,6 +64,9 @@ static const struct problem {
      "the index has another `by` or `order`, or both other rows and another rule, so its queries "
      "wait until it is rebuilt",
      "To avoid that, add it under a new name, and remove the old index later."},
+    {"index_paused", false,
+     "the index gets another rule while its rows are refreshed, so its queries wait for that",
+     "To avoid that, deploy the rule separately, while the index is ready."},
     {"index_gone", false, "the index is gone", "Run `troupe indexes drop` after the deploy."},
     {"policy_gone", true, "the kind would lose its policy and deny its clients",
      "Restore the policy. To remove it on purpose, pass --ignore KIND.access, deploy, and run "
