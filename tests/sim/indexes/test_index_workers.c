@@ -1,6 +1,8 @@
 /* Index rows in the worker protocol. */
 #include "tests/sim/indexes/stored_index.h"
 #include "tests/sim/workers/manual_worker.h"
+/* Needs the cluster of that header. */
+#include "tests/sim/indexes/query_client.h"
 
 #define HELLO(members)                                                                             \
     "{'protocol':1,'code':'b','kinds':[{'name':'till'," members                                    \
@@ -182,6 +184,74 @@ static void a_new_rule_waits_for_an_earlier_refresh(void **state)
     expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"stale\":true");
 }
 
+static void store_mail_for_users(void)
+{
+    reload(GUARDED("mail", "@user"));
+    pay("['durable',7,{'n':1},[],[[['x'],[1],{'mail':1}]]]", TROUPE_OK, "7");
+    testcluster_run(&t, 1000);
+}
+
+static const char *partial_page(void)
+{
+    return end_query(begin_query((struct client){0}, "till", "by_shop/x", "{\"partial\":true}"))
+        ->text;
+}
+
+static void delay_next(enum store_op op)
+{
+    t.fault.op = op;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.to_ns = 500 * TESTCLUSTER_MS};
+}
+
+static void a_new_rule_waits_for_unscanned_partitions(void **state)
+{
+    store_mail_for_users();
+    delay_next(STORE_INDEX_SCAN);
+    reload(GUARDED("", "@user"));
+    reload(GUARDED("", "@anybody"));
+    testcluster_run(&t, 2000);
+    assert_string_equal(partial_page(), "partial ");
+}
+
+static void a_new_rule_waits_for_rows_that_fail_to_refresh(void **state)
+{
+    store_mail_for_users();
+    reload(GUARDED("", "@user"));
+    answer_visit("index", "['read',null,null,[],['threw']]");
+    reload(GUARDED("", "@anybody"));
+    for (int i = 0; i < 3; i++)
+        answer_visit("index", "['read',null,null,[],['threw']]");
+    assert_string_equal(partial_page(), "partial ");
+}
+
+static void a_new_rule_shows_fresh_rows_before_it_is_registered(void **state)
+{
+    store_mail_for_users();
+    delay_next(STORE_KINDS);
+    reload(GUARDED("mail", "@anybody"));
+    assert_string_equal(partial_page(), "a ");
+}
+
+static void a_new_rule_hides_stale_rows_from_a_live_query(void **state)
+{
+    struct live l = {.topic = "$query/till/by_shop?eq=x"};
+    struct poller p = {.all = &l, .n = 1};
+    reload(GUARDED("mail", "@anybody"));
+    pay("['durable',7,{'n':1},[],[[['x'],[1],{'mail':1}]]]", TROUPE_OK, "7");
+    reload(GUARDED("", "@anybody"));
+    struct invocation visit = next_invocation();
+    follow(&p, 1000);
+    assert_string_equal(l.last.text, "a stale ");
+    reload(GUARDED("", "@user @anybody"));
+    follow(&p, 1000);
+    assert_int_equal(l.last.status, TROUPE_UNAVAILABLE);
+    finish(visit, "['read',null,null,[],['threw']]");
+    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
+    follow(&p, 2000);
+    assert_string_equal(l.last.text, "a ");
+}
+
 static void a_new_rule_waits_for_the_upgrade_of_states(void **state)
 {
     struct rpc_call query = till_call("by_shop/x", "$query", 0);
@@ -237,6 +307,10 @@ int main(void)
         TEST(rows_that_fail_after_start_stop_no_queries),
         TEST(a_new_rule_never_shows_the_rows_that_its_deploy_removes),
         TEST(a_new_rule_waits_for_an_earlier_refresh),
+        TEST(a_new_rule_waits_for_unscanned_partitions),
+        TEST(a_new_rule_waits_for_rows_that_fail_to_refresh),
+        TEST(a_new_rule_shows_fresh_rows_before_it_is_registered),
+        TEST(a_new_rule_hides_stale_rows_from_a_live_query),
         TEST(a_new_rule_waits_for_the_upgrade_of_states),
         TEST(a_failed_visit_leaves_old_rows_stale),
         TEST(a_change_by_code_without_the_index_removes_old_rows),

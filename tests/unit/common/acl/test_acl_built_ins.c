@@ -211,6 +211,7 @@ static void a_built_in_role_cannot_list_hidden_entities(void **state)
         {"deny read sale 7 *\nallow read * $query", ACL_ALLOWED, 3},
         {"deny read sale 7 *\nallow read sale all $query", ACL_ALLOWED, 3},
         {"deny read sale 7 *\nallow read sale other $query", ACL_DENIED, 2},
+        {"deny read sale 7 $get\ndeny read sale $query", ACL_DENIED, 3},
         {"deny read sale 7 *\nallow read sale @policy", ACL_BY_POLICY, 3},
     };
     const struct acl_call call = {troupe_bytes_of("sale"), troupe_bytes_of("all"),
@@ -225,6 +226,21 @@ static void a_built_in_role_cannot_list_hidden_entities(void **state)
         assert_int_equal(reason.line, cases[i].line);
         acl_close(acl);
     }
+}
+
+static void the_denial_of_a_withheld_role_prevents_listing(void **state)
+{
+    (void)state;
+    struct acl *acl = open_acl("bind read ann\nbind write bob\n", "deny write sale 7 *");
+    const struct acl_standing has = {.roles = acl_roles(acl, "ann"),
+                                     .withheld = acl_roles(acl, "bob")};
+    const struct acl_call call = {troupe_bytes_of("sale"), troupe_bytes_of("all"),
+                                  troupe_bytes_of("$query")};
+    struct acl_reason reason;
+    assert_int_equal(acl_decide(acl, "ann", &has, &call), ACL_DENIED);
+    assert_int_equal(acl_explain(acl, "ann", &has, &call, &reason), ACL_DENIED);
+    assert_int_equal(reason.line, 3);
+    acl_close(acl);
 }
 
 static void a_query_rule_must_name_its_index(void **state)
@@ -320,6 +336,7 @@ int main(void)
         cmocka_unit_test(a_rule_that_names_the_method_grants_it),
         cmocka_unit_test(a_query_rule_matches_only_its_groups),
         cmocka_unit_test(a_built_in_role_cannot_list_hidden_entities),
+        cmocka_unit_test(the_denial_of_a_withheld_role_prevents_listing),
         cmocka_unit_test(a_query_rule_must_name_its_index),
         cmocka_unit_test(version_2_keeps_the_methods_of_kinds_and_of_the_node),
         cmocka_unit_test(a_wrong_version_line_is_an_error),

@@ -189,6 +189,9 @@ static void a_build_ends_when_all_owners_have_reported(void **state)
     assert_string_equal(describe(), "? incomplete: build 7, 0 pending, placeholders 1 0");
     index_rig_put(&rig, "x", 2, "~ a");
     assert_string_equal(describe(), "?a stale: build 7, 0 pending, placeholders 0 1");
+    index_rig_put(&rig, "y", 1, "?");
+    assert_string_equal(describe(), "? incomplete stale: build 7, 0 pending, placeholders 1 1");
+    index_rig_put(&rig, "y", 2, "");
     index_rig_put(&rig, "x", 3, "a");
     index_rig_change(&rig, (struct store_index_change){RIG_INDEX, STORE_INDEX_REFRESH, 8});
     send_built(&built);
