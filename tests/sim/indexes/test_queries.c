@@ -188,6 +188,20 @@ static void a_node_without_the_kind_forwards(void **state)
     assert_int_equal(end_query(begin_query(BACKEND, "shoe", id, ""))->status, TROUPE_NOT_FOUND);
 }
 
+static void a_forwarded_query_is_retried_if_its_answer_is_lost(void **state)
+{
+    start_known(1);
+    put("show", "a", "x 1");
+    deploy(1, NULL, &sale_kind);
+    hold_next(STORE_QUERY);
+    struct testcluster_peer *p = begin_query((struct client){.node = 1}, "show", "all", "");
+    testcluster_run(&t, 100);
+    assert_null(testcluster_answered(p));
+    testcluster_crash(&t, 0);
+    testcluster_start(&t, 0);
+    assert_string_equal(end_query(p)->text, "a ");
+}
+
 static void queries_wait_for_the_store_in_a_bounded_queue(void **state)
 {
     start_known(1);
@@ -285,6 +299,7 @@ int main(void)
         STORY(queries_wait_for_a_deploy),
         STORY(a_node_with_another_revision_says_stale),
         STORY(a_node_without_the_kind_forwards),
+        STORY(a_forwarded_query_is_retried_if_its_answer_is_lost),
         STORY(queries_wait_for_the_store_in_a_bounded_queue),
         STORY(a_former_primary_does_not_answer),
         STORY(an_anonymous_address_cannot_fill_the_queue),

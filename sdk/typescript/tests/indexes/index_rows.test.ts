@@ -66,6 +66,15 @@ test("hello has the indexes and their rules", () => {
   assert.equal(indexesOf(declared("")), undefined);
 });
 
+test("`where` is false for an empty collection, and true for an instance without visible members", () => {
+  const rowsWhere = (value: string) =>
+    rowsOf(declared(`${LIST.replace("open", "shown")} get shown() { return ${value}; }`), {}, set({ g: "y" }));
+  for (const value of ["{}", "Object.create(null)", "new Map()", "new Set()", "new Uint8Array(0)"])
+    assert.deepEqual(rowsWhere(value), [[null]], value);
+  for (const value of ["new (class { #cents = 1; })()", "new Date(0)", "{ a: 0 }", "new Set([0])", "[0]"])
+    assert.deepEqual(rowsWhere(value), [only("y")], value);
+});
+
 test("indexes do not make a class pay for sealing", () => {
   const source = `(Entity, index) => class Gig extends Entity { static a = index(this); static b = index(this, {}); }`;
   assert.equal(kindOf(runInThisContext(source)(Entity, index)).mayOutliveCall, false);
