@@ -1,4 +1,4 @@
-/* What the ACL says about queries, whose pages can show any entity of their kind. */
+/* ACL decisions for queries, whose pages can show any entity of their kind. */
 #ifndef TROUPE_COMMON_ACL_QUERIES_H
 #define TROUPE_COMMON_ACL_QUERIES_H
 

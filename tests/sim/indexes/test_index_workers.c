@@ -258,7 +258,8 @@ static void a_new_rule_waits_for_the_upgrade_of_states(void **state)
     reload(GUARDED("", "@user"));
     pay("['durable',7,{'n':1},[]," ROWS("x") "]", TROUPE_OK, "7");
     reload(GUARDED_KIND("'state_version':1,'handles':['upgrade'],", "", "@anybody"));
-    expect(testcluster_begin(&t, 0, &query, 1, 1000), TROUPE_UNAVAILABLE, "has a new rule");
+    expect(testcluster_begin(&t, 0, &query, 1, 1000), TROUPE_UNAVAILABLE,
+           "not executed: index by_shop of till has a new rule");
     answer_visit("upgrade", "['volatile',null,{'n':1},[],[[['x'],[1],{'new':1}]]]");
     expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "{\"new\":1}}],\"next\":null}");
 }
