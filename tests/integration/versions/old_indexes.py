@@ -37,6 +37,11 @@ class Doc(Entity{INDEXES}):
         return self.add()
 """
 DOCS = 12
+# The node retries after this error, so the change stays in the trail.
+FILL_DISK = """
+CREATE FUNCTION no_saves() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
+CREATE TRIGGER no_saves BEFORE UPDATE ON troupe.entity FOR EACH ROW EXECUTE FUNCTION no_saves()
+"""
 
 
 def start(url: str, programs: Path, app: str, name: str, *more: str) -> Node:
@@ -101,10 +106,11 @@ def check_trail(database: Postgres, old_programs: Path) -> None:
     with start(url, NEW, "indexed.py", *same_node) as node:
         address = node.wait_ready()
         assert counts(address) == [4] * DOCS
-        database.sql("ALTER TABLE troupe.entity ADD CONSTRAINT no_saves CHECK (false) NOT VALID")
+        database.sql(FILL_DISK)
         assert int(troupe(address, "call", "doc/0", "add_soon")) == 5
+        wait("the save fails", lambda: "disk_full" in node.read_log())
     subprocess.run(["flock", "run", "true"], timeout=DEADLINE_S, check=True)
-    database.sql("ALTER TABLE troupe.entity DROP CONSTRAINT no_saves")
+    database.sql("DROP TRIGGER no_saves ON troupe.entity")
     with start(url, old_programs, "plain.py", *same_node) as node:
         wait("the store refuses", lambda: "cannot recover an entity with indexes" in node.read_log())
         node.wait_ready()
