@@ -75,15 +75,8 @@ int name_parse(struct troupe_bytes name, struct troupe_bytes *kind, struct troup
     return rc != 0 ? rc : name_check_id(*id, why);
 }
 
-int name_check_topic(struct troupe_bytes topic, const char **why)
+static int check_topic(struct troupe_bytes topic, bool is_query, const char **why)
 {
-    *why = "a topic that begins with $query/ is a live query, which only clients can watch";
-    return name_is_query_topic(topic) ? TROUPE_EINVAL : name_check_watch(topic, why);
-}
-
-int name_check_watch(struct troupe_bytes topic, const char **why)
-{
-    bool is_query = name_is_query_topic(topic);
     *why = is_query ? "the topic of a live query can have at most 2,048 bytes"
                     : "a topic is 1 to 255 bytes of UTF-8";
     if (topic.len == 0 || topic.len > (is_query ? QUERY_TOPIC_BYTES_MAX : NAME_ID_BYTES_MAX))
@@ -92,6 +85,16 @@ int name_check_watch(struct troupe_bytes topic, const char **why)
     if (memchr(topic.data, 0, topic.len) != NULL || !utf8_is_valid(topic))
         return TROUPE_EINVAL;
     return 0;
+}
+
+int name_check_topic(struct troupe_bytes topic, const char **why)
+{
+    return check_topic(topic, false, why);
+}
+
+int name_check_watch(struct troupe_bytes topic, const char **why)
+{
+    return check_topic(topic, name_is_query_topic(topic), why);
 }
 
 bool name_split_topic(struct troupe_bytes topic, struct troupe_bytes *kind, struct troupe_bytes *id)

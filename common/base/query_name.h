@@ -18,10 +18,12 @@ static inline bool name_is_query_method(struct troupe_bytes method)
     return troupe_bytes_equal(method, troupe_bytes_of(QUERY_METHOD));
 }
 
+/* Returns whether a client's watch of the topic is a live query: "$query/KIND/...". */
 static inline bool name_is_query_topic(struct troupe_bytes topic)
 {
-    return topic.len >= sizeof QUERY_TOPIC_PREFIX - 1 &&
-           memcmp(topic.data, QUERY_TOPIC_PREFIX, sizeof QUERY_TOPIC_PREFIX - 1) == 0;
+    size_t start = sizeof QUERY_TOPIC_PREFIX - 1;
+    return topic.len > start && memcmp(topic.data, QUERY_TOPIC_PREFIX, start) == 0 &&
+           memchr(topic.data + start, '/', topic.len - start) != NULL;
 }
 
 /* Returns the longest id that a call of the method may have. */
@@ -36,7 +38,7 @@ static inline struct troupe_bytes name_for_routing(struct troupe_bytes name)
     return troupe_bytes(name.data, name.len < NAME_ID_BYTES_MAX ? name.len : NAME_ID_BYTES_MAX);
 }
 
-/* Checks a topic like name_check_topic, but also accepts a live query. */
+/* Checks a topic like name_check_topic, but a live query may be longer. */
 int name_check_watch(struct troupe_bytes topic, const char **why);
 
 #endif

@@ -35,7 +35,7 @@ struct live_page {
 enum live_news watcher_check(struct indexes *ix, struct live_watcher *w, struct live_page *page,
                              struct query_problem *problem);
 /* Returns whether an authorized watcher's update only needs to be confirmed, which `wake`
- * announces. A new poll would have to wait anew, so the owner should not end this one for other
+ * announces. A new poll would have to wait again, so the owner should not end this one for other
  * updates. */
 bool watcher_is_joining(struct indexes *ix, struct live_watcher *w);
 /* Ends the watch. The live query lingers for the client's next poll. */

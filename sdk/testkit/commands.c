@@ -553,7 +553,7 @@ static void run_watch_query(struct run *r)
 {
     const char *topic = text(r, "a topic");
     if (!name_is_query_topic(troupe_bytes_of(topic)))
-        fail(r, "the topic must begin with " QUERY_TOPIC_PREFIX);
+        fail(r, "the topic must begin with " QUERY_TOPIC_PREFIX "KIND/");
     read_caller(r, text_or_null(r, "a user's name"));
     if (has_failed(r))
         return;

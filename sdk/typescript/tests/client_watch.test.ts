@@ -133,6 +133,12 @@ test("events come in order", async () => {
   assert.deepEqual(eventsOf(await take(watch, 100)), numbers);
 });
 
+test("a topic below $query/ without an index is an ordinary topic", async () => {
+  const watch = await troupe.watch("$query/42").begun();
+  await topics.publish("$query/42", "7");
+  assert.deepEqual(eventsOf(await take(watch, 1)), [7]);
+});
+
 test("a live query reports an older node and a waiting one, and ends its poll", async () => {
   await assert.rejects(troupe.watchQuery("gig", "all").next(), { status: "UNIMPLEMENTED" });
   topics.whyWaiting = "building";

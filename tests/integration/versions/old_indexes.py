@@ -98,6 +98,13 @@ def check_forwarded_query(url: str, old_programs: Path) -> None:
         assert troupe(old, "call", "doc/0", "$get").count("4") == 1
         reply = troupe(old, "call", "doc/all", "$query")
         assert "UNAUTHENTICATED" in reply, reply
+    # Only the new node's rules change, which shows that the refusal came from that node.
+    Path("wider").write_text(Path("acl").read_text() + "allow app doc $query\n")
+    with (
+        serving(url, NEW, "indexed.py", "--acl=wider"),
+        serving(url, old_programs, "other.py", "--acl=acl") as old,
+    ):
+        assert counts(old) == [4] * DOCS
 
 
 def check_trail(database: Postgres, old_programs: Path) -> None:

@@ -144,46 +144,6 @@ static void rows_that_fail_after_start_stop_no_queries(void **state)
     "'}],"                                                                                         \
     "'methods':[{'name':'pay'}]}]}"
 
-static void a_new_rule_never_shows_the_rows_that_its_deploy_removes(void **state)
-{
-    struct rpc_call query = till_call("by_shop/x", "$query", 0);
-    query.payload = troupe_bytes_of("{\"partial\":true}");
-    reload(GUARDED("mail", "@user"));
-    pay("['durable',7,{'n':1},[],[[['x'],[1],{'mail':1}]]]", TROUPE_OK, "7");
-    reload(GUARDED("mail", "@self"));
-    expect_no_invocation();
-    assert_shops("x:a ");
-    t.fault.op = STORE_KINDS;
-    t.fault.n = 1;
-    t.fault.fate = (struct testcluster_fate){.to_ns = 500 * TESTCLUSTER_MS};
-    reload(GUARDED("", "@anybody"));
-    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"rows\":[]");
-    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
-    assert_shops("x:a ");
-}
-
-static void a_new_rule_waits_for_an_earlier_refresh(void **state)
-{
-    struct rpc_call query = till_call("by_shop/x", "$query", 0), partial = query;
-    partial.payload = troupe_bytes_of("{\"partial\":true}");
-    reload(GUARDED("mail", "@user"));
-    pay("['durable',7,{'n':1},[],[[['x'],[1],{'mail':1}]]]", TROUPE_OK, "7");
-    reload(GUARDED("", "@user"));
-    struct invocation visit = next_invocation();
-    reload(GUARDED("", "@anybody"));
-    struct testcluster_peer *waiting = testcluster_begin(&t, 0, &query, 1, LONG_MS);
-    testcluster_run(&t, 1000);
-    expect(testcluster_begin(&t, 0, &partial, 1, LONG_MS), TROUPE_OK,
-           "\"rows\":[],\"next\":null,\"partial\":true");
-    finish(visit, "['read',null,null,[],['threw']]");
-    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
-    expect(waiting, TROUPE_OK, "\"value\":{}}],\"next\":null}");
-
-    testcluster_run(&t, 1000);
-    reload(GUARDED("name", "@anybody")); /* the rule is registered, so this is only a refresh */
-    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"stale\":true");
-}
-
 static void store_mail_for_users(void)
 {
     reload(GUARDED("mail", "@user"));
@@ -202,6 +162,42 @@ static void delay_next(enum store_op op)
     t.fault.op = op;
     t.fault.n = 1;
     t.fault.fate = (struct testcluster_fate){.to_ns = 500 * TESTCLUSTER_MS};
+}
+
+static void a_new_rule_never_shows_the_rows_that_its_deploy_removes(void **state)
+{
+    struct rpc_call query = till_call("by_shop/x", "$query", 0);
+    query.payload = troupe_bytes_of("{\"partial\":true}");
+    store_mail_for_users();
+    reload(GUARDED("mail", "@self"));
+    expect_no_invocation();
+    assert_shops("x:a ");
+    delay_next(STORE_KINDS);
+    reload(GUARDED("", "@anybody"));
+    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"rows\":[]");
+    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
+    assert_shops("x:a ");
+}
+
+static void a_new_rule_waits_for_an_earlier_refresh(void **state)
+{
+    struct rpc_call query = till_call("by_shop/x", "$query", 0), partial = query;
+    partial.payload = troupe_bytes_of("{\"partial\":true}");
+    store_mail_for_users();
+    reload(GUARDED("", "@user"));
+    struct invocation visit = next_invocation();
+    reload(GUARDED("", "@anybody"));
+    struct testcluster_peer *waiting = testcluster_begin(&t, 0, &query, 1, LONG_MS);
+    testcluster_run(&t, 1000);
+    expect(testcluster_begin(&t, 0, &partial, 1, LONG_MS), TROUPE_OK,
+           "\"rows\":[],\"next\":null,\"partial\":true");
+    finish(visit, "['read',null,null,[],['threw']]");
+    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
+    expect(waiting, TROUPE_OK, "\"value\":{}}],\"next\":null}");
+
+    testcluster_run(&t, 1000);
+    reload(GUARDED("name", "@anybody")); /* the rule is registered, so this is only a refresh */
+    expect(testcluster_begin(&t, 0, &query, 1, LONG_MS), TROUPE_OK, "\"stale\":true");
 }
 
 static void a_new_rule_waits_for_unscanned_partitions(void **state)

@@ -210,7 +210,7 @@ static void a_bad_query_leaves_the_others_alone(void **state)
     struct live all[] = {{.topic = CITY_X},
                          {.topic = "news"},
                          {.topic = "$query/show/none"},
-                         {.topic = "$query/show"},
+                         {.topic = "$query/show/"},
                          {.topic = CITY_X "&eq=y"},
                          {.topic = CITY_X "%"},
                          {.topic = CITY_X "&from=1,%22limit%22:2"},
@@ -225,9 +225,23 @@ static void a_bad_query_leaves_the_others_alone(void **state)
     assert_int_equal(all[1].news_n, 1);
     for (size_t i = 2; i < p.n; i++)
         assert_int_equal(all[i].last.status, i == 2 ? TROUPE_NOT_FOUND : TROUPE_INVALID_ARGUMENT);
-    const struct result *r =
-        end_query(send_as(BACKEND, "$topic", CITY_X, "publish", troupe_bytes("", 0)));
-    assert_has(r->text, "is a live query");
+}
+
+static void events_reach_ordinary_topics_but_no_query(void **state)
+{
+    struct live all[] = {{.topic = CITY_X}, {.topic = "$query/show"}};
+    struct poller p = {.all = all, .n = 2};
+    start_watching(2);
+    follow(&p, 200);
+    for (size_t i = 0; i < p.n; i++) {
+        struct testcluster_peer *sent =
+            send_as(BACKEND, "$topic", all[i].topic, "publish", troupe_bytes("", 0));
+        follow(&p, 200);
+        assert_int_equal(testcluster_answered(sent)->results->status, TROUPE_OK);
+        testcluster_end(sent);
+    }
+    assert_int_equal(all[0].news_n, 1);
+    assert_int_equal(all[1].news_n, 2);
 }
 
 static void each_user_has_a_limit(void **state)
@@ -408,6 +422,7 @@ int main(void)
         STORY(a_trimmed_change_is_not_lost),
         STORY(watchers_wait_for_an_incomplete_index),
         STORY(a_bad_query_leaves_the_others_alone),
+        STORY(events_reach_ordinary_topics_but_no_query),
         STORY(each_user_has_a_limit),
         STORY(anonymous_users_cannot_fill_the_node),
         STORY(an_evicted_page_is_read_again),

@@ -171,7 +171,8 @@ static int check(const char *path, struct asker *who, char **words, int n)
         return EXIT_USAGE;
     if (n == 4 && name_parse(troupe_bytes_of(words[2]), &call.kind, &call.id, &why) != 0)
         return usage_error("acl", "\"%.300s\": %s", words[2], why);
-    if (name_is_query_topic(call.id) && troupe_bytes_equal(call.kind, troupe_bytes_of("$topic")))
+    if (n == 4 && name_is_query_topic(call.id) &&
+        troupe_bytes_equal(call.kind, troupe_bytes_of("$topic")) && strcmp(words[3], "poll") == 0)
         return usage_error("acl", "check a live query as its call: KIND/INDEX/EQ '$query'");
     int rc = acl_file_read("acl", path, false, &acl, &ends);
     if (rc != 0)

@@ -102,5 +102,5 @@ export function topicOf(query: Query): string {
 
 /** Returns whether a topic is a live query, of which only the newest update matters. */
 export function isQueryTopic(topic: string): boolean {
-  return topic.startsWith(TOPIC_START);
+  return topic.startsWith(TOPIC_START) && topic.includes("/", TOPIC_START.length);
 }

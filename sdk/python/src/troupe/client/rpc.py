@@ -407,7 +407,8 @@ def _read_news(message: bytes) -> TopicNews:
             numbers[field] = value
         else:
             parts[field] = value
-    fault, is_query = None, parts.get(1, b"").startswith(b"$query/")
+    topic = _text(parts.get(1, b""))
+    fault, is_query = None, is_query_topic(topic)
     if numbers.get(9):
         cause = Cause() if is_query else Cause("FAULT", "MAY_HAVE_RUN")
         fault = Result(numbers[9], message=_text(parts.get(10, b"")), cause=cause)
@@ -416,7 +417,7 @@ def _read_news(message: bytes) -> TopicNews:
         text = "this node has no live queries; upgrade it to Troupe 0.5 or later"
         fault = Result(Status.UNIMPLEMENTED, message=text)
     return TopicNews(
-        topic=_text(parts.get(1, b"")),
+        topic=topic,
         token=_text(parts.get(2, b"")),
         events=events,
         resync=bool(numbers.get(4, 0)),
@@ -429,6 +430,11 @@ def _read_news(message: bytes) -> TopicNews:
         view_changed=bool(numbers.get(12, 0)),
         waiting=_text(parts.get(13, b"")),
     )
+
+
+def is_query_topic(topic: str) -> bool:
+    """Return whether a watch of the topic is a live query: ``$query/KIND/…``."""
+    return topic.startswith("$query/") and topic.count("/") > 1
 
 
 def _read_event(message: bytes) -> TopicEvent:
