@@ -111,6 +111,11 @@ class Watches(unittest.IsolatedAsyncioTestCase):
                 await self.topics.publish("chat", str(i))
             self.assertEqual([news.event for news in await take(watch, 100)], list(range(100)))
 
+    async def test_a_query_prefix_without_an_index_is_an_ordinary_topic(self) -> None:
+        async with self.troupe.watch("$query/42") as watch:
+            await self.topics.publish("$query/42", "7")
+            self.assertEqual([news.event for news in await take(watch, 1)], [7])
+
     async def test_a_live_query_reports_an_older_node_and_a_waiting_one(self) -> None:
         with self.assertRaises(errors.Unimplemented):
             await asyncio.wait_for(anext(self.troupe.watch_query("gig", "all")), 60)
