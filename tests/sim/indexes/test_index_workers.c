@@ -229,6 +229,41 @@ static void a_new_rule_shows_fresh_rows_before_it_is_registered(void **state)
     assert_string_equal(partial_page(), "a ");
 }
 
+static void a_new_rule_is_registered_soon_after_all_nodes_run_it(void **state)
+{
+    start_node(1);
+    start_worker(1, GUARDED("", "@user"));
+    reload(GUARDED("", "@user"));
+    testcluster_run(&t, 10000);
+    /* Each node ends its backfill round before it learns of the other's code. */
+    delay_next(STORE_RENEW);
+    start_worker(1, GUARDED("", "@anybody"));
+    reload(GUARDED("", "@anybody"));
+    testcluster_run(&t, 10000);
+    reload(GUARDED("name", "@anybody")); /* needs a rebuild, unless the rule is registered */
+    assert_string_equal(partial_page(), "stale ");
+}
+
+static void a_new_rule_checks_the_rows_again_after_a_rollback(void **state)
+{
+    const char *for_users = GUARDED_KIND("'handles':['start'],", "", "@user");
+    const char *for_all = GUARDED_KIND("'handles':['start'],", "", "@anybody");
+    reload(for_users);
+    pay("['read',null,null,[]],['durable',7,{'n':1},[['stop']]," ROWS("x") "]", TROUPE_OK, "7");
+    testcluster_run(&t, 1000);
+    delay_next(STORE_KINDS);
+    t.fault.fate.lost = true;
+    t.fault.fate.error = TROUPE_EUNAVAILABLE;
+    reload(for_all); /* finds no stale rows, but fails to register the rule */
+    assert_int_equal(t.fault.n, 0);
+    reload(for_users);
+    testcluster_run(&t, 5000);
+    pay("['volatile',null,{'n':2},[],['threw']],['read',7,null,[]]", TROUPE_OK, "7");
+    assert_shops("stale x:a ");
+    reload(for_all);
+    assert_string_equal(partial_page(), "partial ");
+}
+
 static void a_new_rule_hides_stale_rows_from_a_live_query(void **state)
 {
     struct live l = {.topic = "$query/till/by_shop?eq=x"};
@@ -307,6 +342,8 @@ int main(void)
         TEST(a_new_rule_waits_for_unscanned_partitions),
         TEST(a_new_rule_waits_for_rows_that_fail_to_refresh),
         TEST(a_new_rule_shows_fresh_rows_before_it_is_registered),
+        TEST(a_new_rule_is_registered_soon_after_all_nodes_run_it),
+        TEST(a_new_rule_checks_the_rows_again_after_a_rollback),
         TEST(a_new_rule_hides_stale_rows_from_a_live_query),
         TEST(a_new_rule_waits_for_the_upgrade_of_states),
         TEST(a_failed_visit_leaves_old_rows_stale),
