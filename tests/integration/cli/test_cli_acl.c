@@ -380,6 +380,7 @@ static void the_line_that_decides(void **state)
     EXPECT(1, "line 7: deny write venue vip-* *", "acl", "check", "alice", "venue/vip-1", "book");
     EXPECT(1, "it depends on whether the method is read-only", "acl", "check", "bob", "venue/42",
            "book");
+    EXPECT(1, "entities that a `deny` hides", "acl", "check", "alice", "venue/all", "$query");
     EXPECT(1, "no rule allows it", "acl", "check", "eve", "venue/42", "book");
     EXPECT(2, "invalid caller", "acl", "check", "e/ve", "venue/42", "book");
     EXPECT(1, "alice.token: File exists", "token", "create", "--role", "read", "--for", "alice");

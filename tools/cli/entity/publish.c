@@ -81,7 +81,7 @@ int command_publish(int argc, char **argv)
     const struct usage usage = USAGE("publish", "TOPIC [EVENT]", 1, 2, &common, options);
     int rc = options_parse(&usage, argc, argv, arguments, &n);
     if (rc == OPTIONS_GO_ON)
-        rc = topic_check("publish", arguments[0]);
+        rc = topic_check("publish", arguments[0], false);
     if (rc != OPTIONS_GO_ON)
         return rc;
     event.topic = arguments[0];

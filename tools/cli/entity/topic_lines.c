@@ -47,13 +47,13 @@ void topic_line(FILE *out, const struct troupe_news *news)
     fputs("}\n", out);
 }
 
-int topic_check(const char *command, const char *topic)
+int topic_check(const char *command, const char *topic, bool is_watch)
 {
     const char *why = "";
     struct troupe_bytes name = troupe_bytes_of(topic), kind, id;
-    if (name_check_watch(name, &why) != 0)
+    if ((is_watch ? name_check_watch(name, &why) : name_check_topic(name, &why)) != 0)
         return usage_error(command, "\"%.300s\": %s", topic, why);
-    if (!name_is_query_topic(name) && !name_split_topic(name, &kind, &id) &&
+    if (topic[0] != '$' && !name_split_topic(name, &kind, &id) &&
         name_parse(name, &kind, &id, &why) == 0)
         fprintf(stderr,
                 "troupe %s: warning: using the topic as given; the topic of the entity %s is "

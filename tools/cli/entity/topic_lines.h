@@ -10,8 +10,8 @@
  * topic shows none; of the end "end", a status, and "message". */
 void topic_line(FILE *out, const struct troupe_news *news);
 
-/* Checks the name of a topic. OPTIONS_GO_ON, or EXIT_USAGE after saying what is wrong. Says on
- * standard error what may have been meant. */
-int topic_check(const char *command, const char *topic);
+/* Checks the name of a topic to watch or publish to. OPTIONS_GO_ON, or EXIT_USAGE after saying what
+ * is wrong. Says on standard error what may have been meant. */
+int topic_check(const char *command, const char *topic, bool is_watch);
 
 #endif

@@ -166,7 +166,7 @@ int watch_topic(const struct usage *usage, char *topic,
 {
     struct watch_options o = {
         .common = *usage->common, .topics = &topic, .topics_n = 1, .show = show};
-    int rc = topic_check(usage->command, topic);
+    int rc = topic_check(usage->command, topic, true);
     return rc != OPTIONS_GO_ON ? rc : command_connect(usage, watch, &o);
 }
 
@@ -188,6 +188,6 @@ int command_watch(int argc, char **argv)
     const struct usage usage = USAGE("watch", "TOPIC...", 1, TOPICS_MAX, &o.common, options);
     int rc = options_parse(&usage, argc, argv, topics, &o.topics_n);
     for (int i = 0; rc == OPTIONS_GO_ON && i < o.topics_n; i++)
-        rc = topic_check("watch", topics[i]);
+        rc = topic_check("watch", topics[i], true);
     return rc != OPTIONS_GO_ON ? rc : command_connect(&usage, watch, &o);
 }

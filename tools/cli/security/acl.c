@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/acl/queries.h"
 #include "common/base/built_in.h"
 #include "common/base/name.h"
 #include "common/base/query_name.h"
@@ -91,8 +92,11 @@ static int explain(const struct acl *acl, const char *caller, struct acl_standin
     if (has.withheld != 0)
         printf("not granted, because users can choose their names: %s\n  ", roles);
     print_reason(&why);
-    if (verdict != ACL_ALLOWED && acl_suggest_rule(acl, caller, &has, call, built_in, rule))
+    if (verdict != ACL_ALLOWED && acl_suggest_rule(acl, caller, &has, call, built_in, rule)) {
         printf("  wildcards do not grant it; this rule would: %s\n", rule);
+        if (name_is_query_method(call->method) && acl_hides_entities(acl, &has, call->kind))
+            printf("  warning: the index can then show entities that a `deny` hides\n");
+    }
     return verdict == ACL_ALLOWED ? EXIT_OK : EXIT_ANSWERED;
 }
 
