@@ -52,7 +52,9 @@ bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
         snprintf(why, KINDS_WHY_BYTES, "node %s does not serve the kind: see `troupe kinds`",
                  kinds->self->config.name);
     else if (node != NULL)
-        snprintf(why, KINDS_WHY_BYTES, "node %s does not run this version of the index yet", node);
+        snprintf(why, KINDS_WHY_BYTES,
+                 "node %s does not run the same version of the index as node %s", node,
+                 kinds->self->config.name);
     return why[0] != '\0';
 }
 
@@ -133,6 +135,8 @@ static void update(struct kinds *kinds, char *list, const struct registered_inde
     } else if (old->freshness == FRESHNESS_UNWANTED) {
         set_freshness(kinds, old, FRESHNESS_WANTED);
     } else if (old->freshness == FRESHNESS_CONFIRMED) {
+        if (old->rule != REGISTRY_RULE_CHANGING)
+            entry.rule = REGISTRY_RULE_CHANGING;
         remove_entry(list, old);
         kinds__add(list, registry__name(&entry, text), old->build);
     }

@@ -99,7 +99,7 @@ struct registered_index registry__declared(const struct kind *k, const struct tr
 void registry__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
 {
     char text[REGISTRY_ENTRY_BYTES];
-    if (kinds->registry->n > 0)
+    if (kinds->registry->n > 0 && kinds->registry->save_until_ns == 0)
         kinds__add(list, troupe_bytes_of(CONFIRMATION), kinds->registry->hash);
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
         for (size_t i = 0; k->served && i < k->def->indexes_n; i++) {
@@ -170,9 +170,12 @@ static void read_entries(struct kinds *kinds)
     struct index_registry *r = kinds->registry;
     struct registered_index all[REGISTRY_MAX];
     size_t n = 0;
+    r->save_until_ns = 0;
     for (const char *list = kinds->opened.open; n < REGISTRY_MAX && next_index(&list, &all[n]);
          n++) {
         all[n].request = request_for(kinds, &all[n]);
+        if (all[n].rule == REGISTRY_RULE_CHANGING)
+            r->save_until_ns = kinds->fx->now.mono_ns;
     }
     qsort(all, n, sizeof *all, compare_entries);
     memcpy(r->all, all, n * sizeof *all);
@@ -220,4 +223,10 @@ bool registry__learn(struct kinds *kinds)
     kinds->registry->is_unread = false;
     kinds->registry->unconfirmed = find_unconfirmed(kinds);
     return has_changed;
+}
+
+void registry_note_saved(struct kinds *kinds)
+{
+    kinds->registry->save_until_ns = 0;
+    kinds__changed(kinds);
 }

@@ -4,6 +4,7 @@
 
 enum {
     ROUND_REST_MS = 20,
+    SAVES_CHECK_MS = 200,
     ROUND_IDLE_MS = 60000, /* also the longest pause before failed visits are repeated */
     JOBS_PER_INDEX = 3,    /* a job for each kind of scan */
 };
@@ -35,6 +36,19 @@ static bool may_work(const struct entities *es)
     return r->n > 0 && r->unconfirmed == NULL && es->self->phase == RUNTIME_SERVING;
 }
 
+static bool awaits_saves(const struct entities *es)
+{
+    return es->kinds->registry->save_until_ns != 0 && es->self->phase == RUNTIME_SERVING;
+}
+
+static void check_saves(struct entities *es)
+{
+    if (entities_hurry(es, es->kinds->registry->save_until_ns))
+        es->backfill->rests_until_ns = es->fx->now.mono_ns + SAVES_CHECK_MS * NS_PER_MS;
+    else
+        registry_note_saved(es->kinds);
+}
+
 bool backfill_is_busy(const struct entities *es)
 {
     return may_work(es) && (es->backfill->is_in_round || needs_round(es));
@@ -43,6 +57,8 @@ bool backfill_is_busy(const struct entities *es)
 uint64_t backfill__next_ns(const struct entities *es)
 {
     const struct backfill *b = es->backfill;
+    if (awaits_saves(es))
+        return b->rests_until_ns;
     if (!may_work(es) || b->visits.are_out)
         return UINT64_MAX;
     uint64_t free_ns = slot_next_ns(es->fx, &b->slot, true);
@@ -174,6 +190,10 @@ void backfill__tick(struct entities *es)
     struct backfill *b = es->backfill;
     if (backfill__next_ns(es) > es->fx->now.mono_ns)
         return;
+    if (awaits_saves(es)) {
+        check_saves(es);
+        return;
+    }
     if (!b->is_in_round || !has_same_basis(es)) {
         begin_round(es);
         return;

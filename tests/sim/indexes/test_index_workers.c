@@ -229,12 +229,20 @@ static void a_new_rule_shows_fresh_rows_before_it_is_registered(void **state)
     assert_string_equal(partial_page(), "a ");
 }
 
-static void a_new_rule_is_registered_soon_after_all_nodes_run_it(void **state)
+/* Returns the id of a till on node 1. */
+static const char *start_two_nodes_for_users(void)
 {
     start_node(1);
+    const char *id = till_on(1);
     start_worker(1, GUARDED("", "@user"));
     reload(GUARDED("", "@user"));
     testcluster_run(&t, 10000);
+    return id;
+}
+
+static void a_new_rule_is_registered_soon_after_all_nodes_run_it(void **state)
+{
+    start_two_nodes_for_users();
     /* Each node ends its backfill round before it learns of the other's code. */
     delay_next(STORE_RENEW);
     start_worker(1, GUARDED("", "@anybody"));
@@ -262,6 +270,47 @@ static void a_new_rule_checks_the_rows_again_after_a_rollback(void **state)
     assert_shops("stale x:a ");
     reload(for_all);
     assert_string_equal(partial_page(), "partial ");
+    reload(for_users); /* the old rule is still registered */
+    assert_string_equal(
+        end_query(begin_query((struct client){.user = "ann"}, "till", "by_shop/x", ""))->text,
+        "a stale ");
+}
+
+static struct testcluster_peer *begin_storing_mail_on_node_1(const char *id)
+{
+    struct rpc_call call = till_call(id, "pay", 0);
+    start_worker(1, GUARDED("mail", "@user"));
+    struct testcluster_peer *p = testcluster_begin(&t, 1, &call, 1, LONG_MS);
+    finish(next_invocation(), "['durable',7,{'n':1},[],[[['x'],[1],{'mail':1}]]]");
+    return p;
+}
+
+static void a_new_rule_hides_the_rows_of_a_node_that_has_not_learned_it(void **state)
+{
+    const char *id = start_two_nodes_for_users();
+    start_worker(1, GUARDED("", "@anybody"));
+    testcluster_run(&t, 50);
+    reload(GUARDED("", "@anybody"));
+    delay_next(STORE_RENEW);
+    expect(begin_storing_mail_on_node_1(id), TROUPE_OK, "7");
+    testcluster_run(&t, 10000);
+    assert_string_equal(partial_page(), "partial ");
+}
+
+static void a_new_rule_waits_for_a_slow_save_of_other_rows(void **state)
+{
+    const char *id = start_two_nodes_for_users();
+    delay_next(STORE_SAVE);
+    t.fault.fate.to_ns = 4500 * TESTCLUSTER_MS;
+    struct testcluster_peer *p = begin_storing_mail_on_node_1(id);
+    start_worker(1, GUARDED("", "@anybody"));
+    reload(GUARDED("", "@anybody"));
+    expect(p, TROUPE_OK, "7");
+    assert_string_equal(partial_page(), "partial ");
+    answer_visit("index", "['read',null,null,[]," ROWS("y") "]");
+    testcluster_run(&t, 10000);
+    reload(GUARDED("name", "@anybody")); /* needs a rebuild, unless the rule is registered */
+    assert_string_equal(partial_page(), "stale ");
 }
 
 static void a_new_rule_hides_stale_rows_from_a_live_query(void **state)
@@ -344,6 +393,8 @@ int main(void)
         TEST(a_new_rule_shows_fresh_rows_before_it_is_registered),
         TEST(a_new_rule_is_registered_soon_after_all_nodes_run_it),
         TEST(a_new_rule_checks_the_rows_again_after_a_rollback),
+        TEST(a_new_rule_hides_the_rows_of_a_node_that_has_not_learned_it),
+        TEST(a_new_rule_waits_for_a_slow_save_of_other_rows),
         TEST(a_new_rule_hides_stale_rows_from_a_live_query),
         TEST(a_new_rule_waits_for_the_upgrade_of_states),
         TEST(a_failed_visit_leaves_old_rows_stale),

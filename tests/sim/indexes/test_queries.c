@@ -157,7 +157,7 @@ static void queries_wait_for_a_deploy(void **state)
     put("show", "a", "x 1");
     start_node(1);
     const struct result *r = end_query(begin_query((struct client){.node = 1}, "show", "all", ""));
-    assert_has(r->text, "node n0 does not run this version of the index");
+    assert_has(r->text, "node n0 does not run the same version of the index as node n1");
     assert_int_equal(shows("all", "")->status, TROUPE_UNAVAILABLE);
     struct testcluster_peer *p = begin_query((struct client){.node = 1}, "show", "all", "");
     struct testcluster_peer *stopped = begin_query(BACKEND, "show", "all", "");
