@@ -5,6 +5,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/tasks/tasks_impl.h"
 
@@ -134,11 +135,12 @@ uint32_t partition_entities(const struct entities *es, uint32_t pid)
 }
 
 /* A change that moves unsaved has no backup, and is in no trail that counts until the receiver
- * hears of the transfer. */
+ * hears of the transfer. Stale index rows could reach a node that has confirmed a new rule. */
 static bool must_be_saved(const struct entities *es, const struct entity *e)
 {
     return e->has_copy ||
-           (e->phase == ENTITY_ACTIVE && !entity__is_clean(e) && es->trailing != NULL);
+           (e->phase == ENTITY_ACTIVE && !entity__is_clean(e) &&
+            (es->trailing != NULL || unsaved__has_stale_rows(&es->kinds->all[e->kind], e)));
 }
 
 bool partition_is_held(const struct entities *es, uint32_t pid)

@@ -139,15 +139,19 @@ static int compare_entries(const void *left, const void *right)
     return order != 0 ? order : (a->number > b->number) - (a->number < b->number);
 }
 
+static bool has_failed_over(const struct kinds *kinds)
+{
+    return kinds->opened.known && kinds->opened.read_ns <= kinds->self->timeline_ns;
+}
+
 /* A failover or restore can bring back an index that this node had stopped maintaining. */
 static enum index_request request_for(const struct kinds *kinds, const struct registered_index *now)
 {
     const struct registered_index *before = registry_find(kinds, now->number);
     if (before != NULL && before->build == now->build)
         return before->request;
-    bool failed_over = kinds->opened.known && kinds->opened.read_ns <= kinds->self->timeline_ns;
     bool is_back = (before == NULL || registry_is_dropping(before)) && !registry_is_dropping(now);
-    return failed_over && is_back ? INDEX_DROP : INDEX_KEEP;
+    return has_failed_over(kinds) && is_back ? INDEX_DROP : INDEX_KEEP;
 }
 
 static uint32_t hash_of(const char *list)
@@ -170,12 +174,9 @@ static void read_entries(struct kinds *kinds)
     struct index_registry *r = kinds->registry;
     struct registered_index all[REGISTRY_MAX];
     size_t n = 0;
-    r->save_until_ns = 0;
     for (const char *list = kinds->opened.open; n < REGISTRY_MAX && next_index(&list, &all[n]);
          n++) {
         all[n].request = request_for(kinds, &all[n]);
-        if (all[n].rule == REGISTRY_RULE_CHANGING)
-            r->save_until_ns = kinds->fx->now.mono_ns;
     }
     qsort(all, n, sizeof *all, compare_entries);
     memcpy(r->all, all, n * sizeof *all);
@@ -213,6 +214,16 @@ static const char *find_unconfirmed(const struct kinds *kinds)
     return NULL;
 }
 
+static void await_saves(struct kinds *kinds)
+{
+    struct index_registry *r = kinds->registry;
+    r->save_until_ns = 0;
+    for (size_t i = 0; i < r->n; i++) {
+        if (r->all[i].rule == REGISTRY_RULE_CHANGING)
+            r->save_until_ns = kinds->fx->now.mono_ns;
+    }
+}
+
 bool registry__learn(struct kinds *kinds)
 {
     bool has_changed = !registry__matches(kinds, kinds->opened.open);
@@ -220,6 +231,8 @@ bool registry__learn(struct kinds *kinds)
         read_entries(kinds);
         registry__assign(kinds);
     }
+    if (has_changed || has_failed_over(kinds))
+        await_saves(kinds);
     kinds->registry->is_unread = false;
     kinds->registry->unconfirmed = find_unconfirmed(kinds);
     return has_changed;

@@ -29,7 +29,7 @@ enum index_freshness { FRESHNESS_UNWANTED, FRESHNESS_WANTED, FRESHNESS_CONFIRMED
 
 /* Stands between an entry's old and new rule. It differs from every declared rule, so no node shows
  * stale rows or writes rows of another version. The rows are checked again once all nodes have
- * saved their earlier changes and confirmed it. */
+ * saved their stale rows and confirmed it. */
 #define REGISTRY_RULE_CHANGING UINT32_MAX
 
 struct registered_index {
@@ -49,7 +49,7 @@ struct index_registry {
     bool is_unread;    /* this run has not renewed yet, so no backfill has waited for it */
     uint32_t revision; /* grows with the entries' and the code's changes, and FRESHNESS_WANTED */
     const char *unconfirmed; /* an active node that has not confirmed the entries, or NULL */
-    uint64_t save_until_ns;  /* nonzero: this node confirms once its changes up to then are saved */
+    uint64_t save_until_ns;  /* nonzero: the node confirms once earlier stale rows are saved */
 
     struct store_index_change changes[2 * REGISTRY_MAX]; /* of the last proposal */
     size_t changes_n;
@@ -83,7 +83,7 @@ void registry_request(struct kinds *kinds, const struct registered_index *index,
                       enum index_request request);
 /* Records that the store has no stale rows of the index, if a new rule waits for that. */
 void registry_note_fresh(struct kinds *kinds, const struct registered_index *index);
-/* Records that the changes up to `save_until_ns` are saved. */
+/* Records that this node has no unsaved stale rows from before `save_until_ns`. */
 void registry_note_saved(struct kinds *kinds);
 
 /* ---- for this folder ---- */

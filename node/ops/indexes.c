@@ -58,7 +58,10 @@ static void add_registered(struct listing *l, const struct registered_index *ent
         index->missing = state->missing_n;
         index->stale = state->stale_n;
     }
-    if (node != NULL && index->pending + index->missing + index->stale > 0)
+    if (entry->rule == REGISTRY_RULE_CHANGING)
+        index->why =
+            pack_text("a new rule is being registered; backfills wait for all nodes' saves");
+    else if (node != NULL && index->pending + index->missing + index->stale > 0)
         index->why = arena_printf(
             l->arena, "node %s has not confirmed the index yet; nodes before 0.5 never do", node);
 }

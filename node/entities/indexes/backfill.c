@@ -4,7 +4,7 @@
 
 enum {
     ROUND_REST_MS = 20,
-    SAVES_CHECK_MS = 200,
+    SAVES_CHECK_MS = 1000,
     ROUND_IDLE_MS = 60000, /* also the longest pause before failed visits are repeated */
     JOBS_PER_INDEX = 3,    /* a job for each kind of scan */
 };
@@ -43,7 +43,7 @@ static bool awaits_saves(const struct entities *es)
 
 static void check_saves(struct entities *es)
 {
-    if (entities_hurry(es, es->kinds->registry->save_until_ns))
+    if (unsaved__delays_rule(es))
         es->backfill->rests_until_ns = es->fx->now.mono_ns + SAVES_CHECK_MS * NS_PER_MS;
     else
         registry_note_saved(es->kinds);

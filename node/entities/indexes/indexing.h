@@ -86,6 +86,14 @@ int indexing__complete(struct troupe_ctx *ctx, int outcome);
 /* Installs the prepared set. Returns the outcome to record, since a new set needs a new version. */
 int indexing__record(struct troupe_ctx *ctx, int what);
 
+/* ---- unsaved.c ---- */
+
+/* Returns whether the entity has unsaved rows of another revision than the registered one. */
+bool unsaved__has_stale_rows(const struct kind *k, const struct entity *e);
+/* Returns whether the node must save more before it confirms REGISTRY_RULE_CHANGING. Reads all
+ * loaded entities. */
+bool unsaved__delays_rule(const struct entities *es);
+
 /* ---- plugin.c: kinds in C ---- */
 
 static inline bool indexing__has_callbacks(const struct kind *k)
