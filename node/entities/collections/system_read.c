@@ -46,6 +46,7 @@ static int take_page(struct entities *es, struct entity *e, const struct system_
                      const struct page_result *page)
 {
     struct entity_entries *own = entity__entries(e);
+    INVARIANT(own != NULL);
     for (const struct troupe_entry *at = page->entries; at < page->entries + page->n; at++) {
         int rc = at->key.len == 0 || at->key.len > sizeof own->read_key
                      ? TROUPE_EMALFORMED

@@ -120,6 +120,7 @@ static int subscribe_again(const struct undo *u, const struct undo__topic *topic
     int rc = troupe_subscribe(ctx, topic->name);
     if (rc != 0)
         return rc;
+    INVARIANT(*at != NULL);
     (*at)->missed = u->spans_steps ? TROUPE_MISSED_SOME : topic->missed;
     (*at)->renewed = u->spans_steps || topic->renewed;
     return 0;
