@@ -14,7 +14,9 @@ struct entry_change *collections__append(struct collection *c, const struct sect
     const uint64_t seed[] = {c->number, number};
     size_t value_len = from->removed ? 0 : from->value.len;
     INVARIANT(from->key.len <= ENTRY_KEY_BYTES_MAX && value_len <= ENTRY_VALUE_BYTES_MAX);
-    struct entry_change *change = malloc(sizeof *change + from->key.len + value_len);
+    size_t bytes = sizeof(struct entry_change) + from->key.len + value_len;
+    INVARIANT(bytes > 0);
+    struct entry_change *change = malloc(bytes);
     if (change == NULL)
         return NULL;
     *change = (struct entry_change){

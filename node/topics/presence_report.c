@@ -120,6 +120,7 @@ void report__send_all(struct topics *ts)
 /* Removes and returns the first string. `rest` must end with a zero byte. */
 static struct troupe_bytes take_string(struct troupe_bytes *rest)
 {
+    INVARIANT(rest->data != NULL);
     struct troupe_bytes first = troupe_bytes_of((const char *)rest->data);
     *rest = troupe_bytes(rest->data + first.len + 1, rest->len - first.len - 1);
     return first;

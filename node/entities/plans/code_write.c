@@ -126,7 +126,9 @@ static bool fill_planned(const struct plans *p, struct arena *a, Troupe__Plans__
 static bool fill_receipts(const struct plans *p, struct arena *a, Troupe__Plans__Plans *to)
 {
     const struct list *rejected = &p->rejected_receipts;
-    bool good = p->receipts_n == 0 || make_room_for_receipts(to, p->receipts_n, a);
+    if (p->receipts_n == 0)
+        return true;
+    bool good = make_room_for_receipts(to, p->receipts_n, a);
     for (const struct treap_node *n = treap_first(&p->receipts); good && n != NULL;
          n = treap_next(&p->receipts, n))
         add_receipt(to, plans__receipt_of(n));
