@@ -28,6 +28,8 @@ troupe_test_options(typescript_projects typescript_worker COST 100)
 troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_real COST 40)
 troupe_test_options(typescript_client typescript_frames typescript_reload typescript_round_trip typescript_task_worker
   typescript_transaction_node typescript_watchdog COST 20)
+# This test depends on a transaction's time limit of 1 s, and a node retries an attempt that other programs have delayed.
+set_tests_properties(typescript_transaction_node PROPERTIES RUN_SERIAL ON)
 
 # Compiles what the tests of both SDKs load. Without Node.js or its packages, the tests report a skip.
 add_custom_target(sdk_tests COMMAND sh -c "\"$0\" || [ $? = 77 ]" ${CMAKE_CURRENT_SOURCE_DIR}/tests/support/prepare
