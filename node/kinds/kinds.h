@@ -186,8 +186,9 @@ void kinds_registered(struct kinds *kinds);
 const char *kinds_to_tell(struct kinds *kinds);
 /* Reads the rows of the other active nodes, which a renewal has brought. */
 void kinds_renewed(struct kinds *kinds, const struct store_renew *renew);
-/* Notes that the store remembers this list now: an operator has changed it. */
-void kinds_set_open(struct kinds *kinds, const char *open);
+/* Takes the store's reply to a change of the cluster's list. If the change was based on an outdated
+ * list, reads the current one. */
+void kinds_note_change(struct kinds *kinds, const struct store_kinds *change);
 /* Returns whether the store still has to answer whether a kind has opened. */
 bool kinds_is_out(const struct kinds *kinds);
 
@@ -276,6 +277,8 @@ struct kinds_row {
     bool draining;
 };
 
+enum { KINDS_REPLACED_MAX = 8 };
+
 struct kinds_open {
     /* For whoever shows it: see kinds_opened. */
     char open[STORE_KINDS_BYTES_MAX + 1]; /* what has opened, as the store last told */
@@ -289,6 +292,9 @@ struct kinds_open {
     uint32_t arena;         /* which of them is the last one's */
     char was[STORE_KINDS_BYTES_MAX + 1], is[STORE_KINDS_BYTES_MAX + 1]; /* the change under way */
     char maps[STORE_KINDS_BYTES_MAX + 1];                               /* the maps in `open` */
+    /* Hashes of the first lists that this node has replaced since it sent the last renewal. */
+    uint64_t replaced[KINDS_REPLACED_MAX];
+    uint32_t replaced_n;
     bool known;               /* a renewal has told what is open */
     bool told, telling;       /* `mine` is in our row; it is on its way there */
     bool unanswered;          /* the last renewal has a new list, and has not succeeded */

@@ -26,11 +26,16 @@ static void write_mine(struct kinds *kinds)
     interface_write(&kinds->mixed.own, o->mine, sizeof o->mine);
 }
 
+static void renew_now(struct kinds *kinds)
+{
+    if (kinds->lease->held)
+        lease_renew_at(kinds->lease, kinds->fx->now.mono_ns);
+}
+
 static void tell_anew(struct kinds *kinds)
 {
     kinds->opened.told = kinds->opened.telling = false;
-    if (kinds->lease->held)
-        lease_renew_at(kinds->lease, kinds->fx->now.mono_ns);
+    renew_now(kinds);
 }
 
 void kinds_registered(struct kinds *kinds)
@@ -51,6 +56,7 @@ bool kinds_are_settled(const struct kinds *kinds)
 const char *kinds_to_tell(struct kinds *kinds)
 {
     struct kinds_open *o = &kinds->opened;
+    o->replaced_n = 0;
     o->telling = !o->told;
     if (o->telling) /* the store may still read what an earlier renewal had to write */
         write_mine(kinds);
@@ -216,6 +222,16 @@ static void review(struct kinds *kinds)
     kinds->opened.known = true;
 }
 
+/* Returns whether the renewal read the list before this node changed it. */
+static bool is_outdated(const struct kinds_open *o, const char *list)
+{
+    for (uint32_t i = 0; i < o->replaced_n; i++) {
+        if (o->replaced[i] == name_text_hash(troupe_bytes_of(list)))
+            return true;
+    }
+    return false;
+}
+
 /* Rows that do not fit or cannot be read are not believed: what was known before stands. */
 void kinds_renewed(struct kinds *kinds, const struct store_renew *renew)
 {
@@ -224,6 +240,10 @@ void kinds_renewed(struct kinds *kinds, const struct store_renew *renew)
     o->unanswered = false;
     if (!o->told) /* the kinds changed during this renewal, whose end has postponed the next */
         tell_anew(kinds);
+    if (renew->kinds_open != NULL && is_outdated(o, renew->kinds_open)) {
+        renew_now(kinds);
+        return;
+    }
     if (renew->kinds_open == NULL || strlen(renew->kinds_open) > STORE_KINDS_BYTES_MAX ||
         !kinds__take_rows(o, renew->others, renew->others_n))
         return;
@@ -240,10 +260,17 @@ void kinds_renewed(struct kinds *kinds, const struct store_renew *renew)
     o->wanted = false;
 }
 
-void kinds_set_open(struct kinds *kinds, const char *open)
+void kinds_note_change(struct kinds *kinds, const struct store_kinds *change)
 {
     struct kinds_open *o = &kinds->opened;
-    snprintf(o->open, sizeof o->open, "%s", open);
+    if (!change->done) { /* another change came first */
+        renew_now(kinds);
+        return;
+    }
+    if (o->replaced_n < KINDS_REPLACED_MAX)
+        o->replaced[o->replaced_n++] = name_text_hash(troupe_bytes_of(change->was));
+    if (strcmp(o->open, change->was) == 0) /* otherwise a renewal has brought a later list */
+        snprintf(o->open, sizeof o->open, "%s", change->is);
     review(kinds);
 }
 
@@ -266,17 +293,11 @@ void kinds_serve(struct kinds *kinds, struct kind *kind, bool serves)
 static void set_done(void *owner, struct store_slot *slot)
 {
     struct kinds *kinds = owner;
-    struct kinds_open *o = &kinds->opened;
     const struct store_request *request = &slot->request;
-    bool stands = request->error == 0 && request->u.kinds.generation == kinds->self->generation;
-    if (stands && request->u.kinds.done)
-        memcpy(o->open, o->is, sizeof o->open);
-    if (!registry__matches(kinds, o->open))
+    if (request->error == 0 && request->u.kinds.generation == kinds->self->generation)
+        kinds_note_change(kinds, &request->u.kinds);
+    if (!registry__matches(kinds, kinds->opened.open))
         tell_anew(kinds); /* the registry learns only from a renewal */
-    if (stands && !request->u.kinds.done && kinds->lease->held)
-        lease_renew_at(kinds->lease, kinds->fx->now.mono_ns); /* somebody was faster */
-    else if (stands)
-        review(kinds);
 }
 
 /* ---- from the start to the end ---- */

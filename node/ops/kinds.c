@@ -173,16 +173,23 @@ static bool begin_forget(struct ops *ops, struct message *m, struct store_reques
     return false;
 }
 
-/* Whoever asked sees in the list whether it was done, or somebody else has changed it just then. */
-static struct troupe_bytes pack_forget(struct ops *ops, const struct store_request *request,
-                                       struct arena *arena)
+static void forget_done(struct ops *ops, struct message *m, const struct store_request *request)
 {
-    if (request->u.kinds.done) {
-        kinds_set_open(ops->kinds, request->u.kinds.is);
+    if (request->error == 0) {
+        kinds_note_change(ops->kinds, &request->u.kinds);
         ops__changed(ops);
     }
-    return ops__kinds(ops, arena);
+    if (m == NULL)
+        return;
+    if (request->error != 0)
+        request_fail(ops->calls, m, TROUPE_UNAVAILABLE, "the store query failed: %s",
+                     request->errmsg);
+    else if (!request->u.kinds.done)
+        message_decline(ops->calls, m, TROUPE_UNAVAILABLE,
+                        "the list of kinds changed at the same time: retry");
+    else
+        request_finish_packed(ops->calls, m, ops__kinds(ops, m->request->arena));
 }
 
 const struct node_answer ops__forget_kind = {
-    .op = STORE_KINDS, .begin = begin_forget, .pack = pack_forget};
+    .op = STORE_KINDS, .begin = begin_forget, .done = forget_done};

@@ -268,6 +268,52 @@ static void a_forgotten_kind_hides_nothing(void **unused)
     assert_int_equal(a.status, TROUPE_NOT_FOUND);
 }
 
+/* Starts nodes that have none of the cluster's kinds. */
+static void retire_all_kinds(uint32_t nodes_n)
+{
+    start(0, v1, 2);
+    assert_true(testcluster_until(&t, has_all, 0, 10000));
+    stop(0);
+    for (uint32_t n = 0; n < nodes_n; n++)
+        start(n, v1, 0);
+    testcluster_run(&t, 10000);
+}
+
+static bool has_met_fault(struct testcluster *tc, uint32_t n)
+{
+    (void)n;
+    return tc->fault.n == 0;
+}
+
+static void a_late_renewal_does_not_restore_a_forgotten_kind(void **unused)
+{
+    (void)unused;
+    retire_all_kinds(1);
+    t.fault.op = STORE_RENEW;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.back_ns = 200 * TESTCLUSTER_MS};
+    assert_true(testcluster_until(&t, has_met_fault, 0, 10000));
+    testcluster_run(&t, 50);
+    assert_int_equal(forget(0, "note"), TROUPE_OK);
+    for (int ms = 0; ms < 300; ms++) {
+        testcluster_run(&t, 1);
+        assert_false(kinds_have_opened(&t.nodes[0].rt->kinds, troupe_bytes_of("note")));
+    }
+    assert_int_equal(forget(0, "bag"), TROUPE_OK);
+    assert_string_equal(held_by(0), "");
+}
+
+static void forgetting_with_an_outdated_list_fails_and_can_be_retried(void **unused)
+{
+    (void)unused;
+    retire_all_kinds(2);
+    assert_int_equal(forget(0, "note"), TROUPE_OK);
+    assert_int_equal(forget(1, "bag"), TROUPE_UNAVAILABLE);
+    testcluster_run(&t, 20);
+    assert_int_equal(forget(1, "bag"), TROUPE_OK);
+    assert_string_equal(held_by(1), "");
+}
+
 static uint32_t claims_of_n1;
 
 static void fail_claims_of_n1(struct testcluster *tc, uint32_t n,
@@ -456,6 +502,8 @@ int main(void)
         STORY(a_rolling_upgrade_loses_nothing),
         STORY(a_new_form_waits_for_the_old_nodes),
         STORY(a_forgotten_kind_hides_nothing),
+        STORY(a_late_renewal_does_not_restore_a_forgotten_kind),
+        STORY(forgetting_with_an_outdated_list_fails_and_can_be_retried),
         STORY(a_failed_claim_is_not_repeated_by_a_node_that_lacks_a_kind),
         STORY(nodes_that_lack_different_kinds_go_on),
         STORY(a_kind_may_fail_on_a_running_node),

@@ -261,7 +261,7 @@ static int forget(struct connection *connection, char *name)
     if (message == NULL)
         return view_show_error(&view, connection->common->json, stdout, stderr);
     const Troupe__Rpc__Kind *k = find_kind((const Troupe__Rpc__Kinds *)(const void *)message, name);
-    bool is_still_open = k != NULL && k->open;
+    bool is_still_open = k != NULL && k->open; /* nodes before 0.5 report a conflict this way */
     protobuf_c_message_free_unpacked(message, NULL);
     list(connection);
     if (is_still_open)

@@ -288,6 +288,43 @@ static void who_is_too_late_looks_again(void **state)
     node_parts_close(&p);
 }
 
+static void a_late_renewal_does_not_undo_a_change_of_the_list(void **state)
+{
+    (void)state;
+    struct node_parts p;
+    open_venue(&p);
+    kinds_to_tell(&p.kinds);
+    renewed(&p, "", NULL, 0);
+    kinds_to_tell(&p.kinds);
+    expect_opening(&p, "", "venue:2");
+    renewed(&p, "", NULL, 0);
+    assert_true(p.kinds.all[0].open);
+    assert_true(lease_renewal_is_due(&p.lease, p.fx.now.mono_ns));
+
+    kinds_to_tell(&p.kinds); /* this renewal is newer, so the store has really lost the change */
+    renewed(&p, "", NULL, 0);
+    assert_false(p.kinds.all[0].open);
+    node_parts_close(&p);
+}
+
+static void another_nodes_later_change_is_kept_in_any_order_of_replies(void **state)
+{
+    (void)state;
+    for (int renewal_first = 0; renewal_first < 2; renewal_first++) {
+        struct node_parts p;
+        open_venue(&p);
+        renewed(&p, "", NULL, 0);
+        kinds_to_tell(&p.kinds);
+        if (renewal_first)
+            renewed(&p, "venue:2,user:1", NULL, 0);
+        expect_opening(&p, "", "venue:2");
+        if (!renewal_first)
+            renewed(&p, "venue:2,user:1", NULL, 0);
+        assert_string_equal(kinds_opened(&p.kinds)->open, "venue:2,user:1");
+        node_parts_close(&p);
+    }
+}
+
 static void an_answer_for_an_earlier_run_opens_nothing(void **state)
 {
     (void)state;
@@ -354,7 +391,8 @@ static void a_kind_that_nobody_has_stops_no_other(void **state)
     renewed(&p, "venue:2,user:1", "5;+,venue:2", 1); /* node-2 does not have it either */
     assert_false(kinds_lacks(&p.kinds));
     assert_int_equal(node_parts_take_logged(&p, "rejecting calls to kinds"), 0);
-    kinds_set_open(&p.kinds, "venue:2"); /* an operator has given it up */
+    struct store_kinds forget = {.was = "venue:2,user:1", .is = "venue:2", .done = true};
+    kinds_note_change(&p.kinds, &forget);
     assert_false(kinds_refuses(&p.kinds, troupe_bytes_of("user"), why));
     assert_int_equal(node_parts_take_logged(&p, "all kinds are served again"), 1);
     node_parts_close(&p);
@@ -544,6 +582,7 @@ static void tasks_open_at_first_use_once_all_nodes_know_them(void **state)
     assert_true(kinds_use_feature(&p.kinds, FEATURE_TASKS));
     assert_false(kinds_lacks(&p.kinds));
 
+    kinds_to_tell(&p.kinds);
     renewed(&p, "venue:2", "5;+maps,venue:2", 6); /* forgotten, for a downgrade */
     assert_false(kinds_use_feature(&p.kinds, FEATURE_TASKS));
     assert_false(kinds_is_out(&p.kinds));
@@ -561,6 +600,8 @@ int main(void)
         cmocka_unit_test(a_kind_opens_when_every_node_has_it),
         cmocka_unit_test(a_row_that_does_not_tell_yet_holds_up),
         cmocka_unit_test(who_is_too_late_looks_again),
+        cmocka_unit_test(a_late_renewal_does_not_undo_a_change_of_the_list),
+        cmocka_unit_test(another_nodes_later_change_is_kept_in_any_order_of_replies),
         cmocka_unit_test(an_answer_for_an_earlier_run_opens_nothing),
         cmocka_unit_test(a_call_for_a_closed_kind_has_the_rows_read_again),
         cmocka_unit_test(a_node_that_lacks_an_open_kind_says_so),
