@@ -175,6 +175,12 @@ static void topics_are_watched(void **state)
     expect_output("NOT_FOUND: the entity has no view");
     assert_int_equal(RUN("publish", "chat:lobby", "{\"txt\": 1}"), 1);
     expect_output("INVALID_ARGUMENT: json: there is no field");
+    char long_query[300];
+    snprintf(long_query, sizeof long_query, "$query/chat/by_name?eq=%0255d", 0);
+    assert_int_equal(RUN("publish", long_query, "x", "--text"), 2);
+    expect_output("a topic is 1 to 255 bytes");
+    assert_int_equal(RUN("publish", "$other/news", "x", "--text"), 0);
+    assert_false(proc_has_line(&cli, "the topic of the entity"));
     assert_int_equal(RUN("watch", "news", "--from", "rubbish"), 1);
     expect_output("\"end\":\"INVALID_ARGUMENT\"");
     assert_int_equal(RUN("watch", ""), 2);

@@ -303,6 +303,49 @@ static void a_late_renewal_does_not_restore_a_forgotten_kind(void **unused)
     assert_string_equal(held_by(0), "");
 }
 
+static void forgetting_with_an_unknown_outcome_fails_and_keeps_the_list(void **unused)
+{
+    (void)unused;
+    retire_all_kinds(1);
+    t.fault.op = STORE_KINDS;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.error = TROUPE_EOUTCOME};
+    assert_int_equal(forget(0, "note"), TROUPE_UNAVAILABLE);
+    assert_true(kinds_have_opened(&t.nodes[0].rt->kinds, troupe_bytes_of("note")));
+    testcluster_run(&t, 10000);
+    assert_false(kinds_have_opened(&t.nodes[0].rt->kinds, troupe_bytes_of("note")));
+}
+
+static void a_kind_is_forgotten_after_the_call_has_timed_out(void **unused)
+{
+    (void)unused;
+    retire_all_kinds(1);
+    t.fault.op = STORE_KINDS;
+    t.fault.n = 1;
+    t.fault.fate = (struct testcluster_fate){.to_ns = 5500 * TESTCLUSTER_MS};
+    assert_int_equal(forget(0, "note"), TROUPE_UNAVAILABLE);
+    testcluster_run(&t, 600);
+    assert_false(kinds_have_opened(&t.nodes[0].rt->kinds, troupe_bytes_of("note")));
+}
+
+static size_t count_listed_kinds(void)
+{
+    struct troupe_bytes packed = ask_node(0, "kinds").payload;
+    Troupe__Rpc__Kinds *all = troupe__rpc__kinds__unpack(NULL, packed.len, packed.data);
+    size_t n = all->n_kinds;
+    troupe__rpc__kinds__free_unpacked(all, NULL);
+    return n;
+}
+
+static void a_forgotten_kind_leaves_the_cached_listing_at_once(void **unused)
+{
+    (void)unused;
+    retire_all_kinds(1);
+    assert_int_equal(count_listed_kinds(), 2);
+    assert_int_equal(forget(0, "note"), TROUPE_OK);
+    assert_int_equal(count_listed_kinds(), 1);
+}
+
 static void forgetting_with_an_outdated_list_fails_and_can_be_retried(void **unused)
 {
     (void)unused;
@@ -503,6 +546,9 @@ int main(void)
         STORY(a_new_form_waits_for_the_old_nodes),
         STORY(a_forgotten_kind_hides_nothing),
         STORY(a_late_renewal_does_not_restore_a_forgotten_kind),
+        STORY(forgetting_with_an_unknown_outcome_fails_and_keeps_the_list),
+        STORY(a_kind_is_forgotten_after_the_call_has_timed_out),
+        STORY(a_forgotten_kind_leaves_the_cached_listing_at_once),
         STORY(forgetting_with_an_outdated_list_fails_and_can_be_retried),
         STORY(a_failed_claim_is_not_repeated_by_a_node_that_lacks_a_kind),
         STORY(nodes_that_lack_different_kinds_go_on),

@@ -1,4 +1,5 @@
 /* Deploys that change the policy's rule for an index. */
+#include "indexes.pb-c.h"
 #include "tests/sim/indexes/indexed_worker.h"
 
 #define GUARDED(fields, roles) GUARDED_KIND("", fields, roles)
@@ -177,8 +178,8 @@ static void a_new_rule_waits_for_a_slow_save_of_other_rows(void **state)
     assert_string_equal(partial_page(), "stale ");
 }
 
-/* Leaves node 1 with an unsaved change by that code, and then widens the rule. */
-static void widen_rule_beside_locked_row(const char *hello)
+/* Leaves node 1 with an unsaved change by that code, and widens the rule. Returns the till's id. */
+static const char *widen_rule_beside_locked_row(const char *hello)
 {
     const char *id = start_two_nodes_for_users();
     struct rpc_call call = till_call(id, "pay", 0);
@@ -190,11 +191,25 @@ static void widen_rule_beside_locked_row(const char *hello)
     start_worker(1, GUARDED("", "@anybody"));
     reload(GUARDED("", "@anybody"));
     testcluster_run(&t, 30000);
+    return id;
+}
+
+static bool is_listed_as_registering(void)
+{
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "$node", "self", "indexes", troupe_bytes_of(""), 0, 1000);
+    assert_int_equal(a.status, TROUPE_OK);
+    Troupe__Rpc__Indexes *all = troupe__rpc__indexes__unpack(NULL, a.payload.len, a.payload.data);
+    assert_int_equal(all->n_indexes, 1);
+    bool has_note = strstr(all->indexes[0]->why, "a new rule is being registered") != NULL;
+    troupe__rpc__indexes__free_unpacked(all, NULL);
+    return has_note;
 }
 
 static void a_new_rule_waits_for_locked_stale_rows(void **state)
 {
     widen_rule_beside_locked_row(GUARDED("mail", "@user"));
+    assert_true(is_listed_as_registering());
     testcluster_lock(&t, NULL);
     testcluster_run(&t, 3000);
     assert_string_equal(partial_page(), "partial ");
@@ -213,8 +228,65 @@ static void stale_rows_are_saved_before_they_move(void **state)
 static void a_new_rule_does_not_wait_for_locked_current_rows(void **state)
 {
     widen_rule_beside_locked_row(GUARDED("", "@user"));
+    assert_false(is_listed_as_registering());
     reload(GUARDED("name", "@anybody")); /* needs a rebuild, unless the rule is registered */
     assert_string_equal(partial_page(), "stale ");
+}
+
+static void a_new_rule_waits_for_a_slow_save_of_replaced_rows(void **state)
+{
+    const char *id = start_two_nodes_for_users();
+    struct rpc_call call = till_call(id, "pay", 0);
+    delay_next(STORE_SAVE);
+    t.fault.n = 2;
+    t.fault.fate.to_ns = 4500 * TESTCLUSTER_MS;
+    struct testcluster_peer *first = begin_storing_mail_on_node_1(id);
+    start_worker(1, GUARDED("", "@anybody"));
+    struct testcluster_peer *second = testcluster_begin(&t, 1, &call, 1, LONG_MS);
+    finish(next_invocation(), "['durable',8,{'n':2},[]," ROWS("y") "]");
+    reload(GUARDED("", "@anybody"));
+    expect(first, TROUPE_OK, "7");
+    assert_string_equal(partial_page(), "partial ");
+    expect(second, TROUPE_OK, "8");
+    testcluster_run(&t, 10000);
+    reload(GUARDED("name", "@anybody")); /* needs a rebuild, unless the rule is registered */
+    assert_string_equal(partial_page(), "stale ");
+}
+
+static void a_new_rule_waits_for_a_transaction_that_may_restore_stale_rows(void **state)
+{
+    const char *id = widen_rule_beside_locked_row(GUARDED("mail", "@user"));
+    struct rpc_call call = till_call(id, "pay", 1);
+    struct testcluster_peer *p = testcluster_begin(&t, 1, &call, 1, LONG_MS);
+    finish(next_invocation(),
+           "['durable',8,{'n':2},[['also','till','a','pay',null]]," ROWS("y") "]");
+    delay_next(STORE_TRANSACT);
+    t.fault.fate = (struct testcluster_fate){.back_ns = 4500 * TESTCLUSTER_MS,
+                                             .lost = true,
+                                             .refused = true,
+                                             .error = TROUPE_EUNAVAILABLE};
+    finish(next_invocation(), "['durable',9,{'n':1},[]," ROWS("y") "]");
+    expect(p, TROUPE_UNAVAILABLE, "");
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 3000);
+    assert_true(stored_index(&t, "till", &by_shop)->stale);
+    assert_string_equal(partial_page(), "partial ");
+}
+
+static void a_new_rule_waits_again_for_stale_rows_that_a_failover_loses(void **state)
+{
+    const char *id = widen_rule_beside_locked_row(GUARDED("mail", "@user"));
+    store_memory_keep(t.store);
+    testcluster_lock(&t, NULL);
+    next_invocation(); /* node 1 has saved and confirmed, and now visits the stale rows */
+    store_memory_fail_over(t.store);
+    testcluster_lock(&t, id);
+    testcluster_run(&t, 10000);
+    assert_shops("");
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 3000);
+    assert_true(stored_index(&t, "till", &by_shop)->stale);
+    assert_string_equal(partial_page(), "partial ");
 }
 
 static void a_new_rule_hides_stale_rows_from_a_live_query(void **state)
@@ -276,6 +348,9 @@ int main(void)
         TEST(a_new_rule_waits_for_locked_stale_rows),
         TEST(stale_rows_are_saved_before_they_move),
         TEST(a_new_rule_does_not_wait_for_locked_current_rows),
+        TEST(a_new_rule_waits_for_a_slow_save_of_replaced_rows),
+        TEST(a_new_rule_waits_for_a_transaction_that_may_restore_stale_rows),
+        TEST(a_new_rule_waits_again_for_stale_rows_that_a_failover_loses),
         TEST(a_new_rule_hides_stale_rows_from_a_live_query),
         TEST(a_new_rule_waits_for_the_upgrade_of_states),
         TEST(a_node_without_workers_refuses_protected_queries),

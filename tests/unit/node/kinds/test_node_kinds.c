@@ -325,6 +325,43 @@ static void another_nodes_later_change_is_kept_in_any_order_of_replies(void **st
     }
 }
 
+static void a_late_renewal_does_not_undo_any_of_several_changes(void **state)
+{
+    (void)state;
+    enum { CHANGES = KINDS_REPLACED_MAX + 2 };
+    char lists[CHANGES + 1][32];
+    for (int i = 0; i <= CHANGES; i++)
+        snprintf(lists[i], sizeof lists[i], "venue:2,user:%d", i);
+    for (int late = 0; late < KINDS_REPLACED_MAX; late++) {
+        struct node_parts p;
+        open_venue(&p);
+        renewed(&p, lists[0], NULL, 0);
+        kinds_to_tell(&p.kinds);
+        for (int i = 0; i < CHANGES; i++) {
+            struct store_kinds change = {.was = lists[i], .is = lists[i + 1], .done = true};
+            kinds_note_change(&p.kinds, &change);
+        }
+        assert_int_equal(kinds_opened(&p.kinds)->replaced_n, KINDS_REPLACED_MAX);
+        renewed(&p, lists[late], NULL, 0);
+        assert_string_equal(kinds_opened(&p.kinds)->open, lists[CHANGES]);
+        node_parts_close(&p);
+    }
+}
+
+/* A reply from a former primary has both `done` and an error. */
+static void a_failed_change_opens_nothing(void **state)
+{
+    (void)state;
+    struct node_parts p;
+    open_venue(&p);
+    renewed(&p, "", NULL, 0);
+    struct store_request *request = node_parts_asked_once(&p, STORE_KINDS);
+    request->u.kinds.done = true;
+    node_parts_answer(&p, request, TROUPE_EOUTCOME);
+    assert_false(p.kinds.all[0].open);
+    node_parts_close(&p);
+}
+
 static void an_answer_for_an_earlier_run_opens_nothing(void **state)
 {
     (void)state;
@@ -602,6 +639,8 @@ int main(void)
         cmocka_unit_test(who_is_too_late_looks_again),
         cmocka_unit_test(a_late_renewal_does_not_undo_a_change_of_the_list),
         cmocka_unit_test(another_nodes_later_change_is_kept_in_any_order_of_replies),
+        cmocka_unit_test(a_late_renewal_does_not_undo_any_of_several_changes),
+        cmocka_unit_test(a_failed_change_opens_nothing),
         cmocka_unit_test(an_answer_for_an_earlier_run_opens_nothing),
         cmocka_unit_test(a_call_for_a_closed_kind_has_the_rows_read_again),
         cmocka_unit_test(a_node_that_lacks_an_open_kind_says_so),
