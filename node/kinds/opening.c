@@ -236,14 +236,14 @@ static bool is_outdated(const struct kinds_open *o, const char *list)
 void kinds_renewed(struct kinds *kinds, const struct store_renew *renew)
 {
     struct kinds_open *o = &kinds->opened;
-    o->told |= o->telling;
     o->unanswered = false;
-    if (!o->told) /* the kinds changed during this renewal, whose end has postponed the next */
-        tell_anew(kinds);
     if (renew->kinds_open != NULL && is_outdated(o, renew->kinds_open)) {
         renew_now(kinds);
         return;
     }
+    o->told |= o->telling;
+    if (!o->told) /* the kinds changed during this renewal, whose end has postponed the next */
+        tell_anew(kinds);
     if (renew->kinds_open == NULL || strlen(renew->kinds_open) > STORE_KINDS_BYTES_MAX ||
         !kinds__take_rows(o, renew->others, renew->others_n))
         return;
