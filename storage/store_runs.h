@@ -207,6 +207,7 @@ struct store_kinds {
     const char *was, *is;
     const struct store_index_change *indexes; /* distinct numbers; see store_indexes.h */
     size_t indexes_n;
+    uint64_t server_limit; /* as in SAVE */
     /* out */
     bool done; /* false: the stored text differs from `was`; the next renewal returns it */
 };

@@ -182,6 +182,13 @@ const char *runtime_phase_name(enum runtime_phase phase);
 /* Returns a setting, or its default when it is 0. */
 uint32_t or_default(uint32_t value, uint32_t fallback);
 
+/* Returns a number that all nodes on the same timeline of the store share, or 0 if the store cannot
+ * tell servers apart. */
+static inline uint64_t self_history(const struct self *self)
+{
+    return self->server > self->restores ? self->timeline + 1 : 0;
+}
+
 /* Returns how long a stopping node waits for something that usually gets `ms`. */
 static inline uint32_t self_stop_wait_ms(const struct self *self, uint32_t ms)
 {

@@ -139,6 +139,7 @@ static void update(struct kinds *kinds, char *list, const struct registered_inde
             entry.rule = REGISTRY_RULE_CHANGING;
         remove_entry(list, old);
         kinds__add(list, registry__name(&entry, text), old->build);
+        kinds->registry->server_limit = kinds->registry->server + 1;
     }
 }
 
@@ -166,6 +167,7 @@ void registry__propose(struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]
 {
     struct index_registry *r = kinds->registry;
     r->changes_n = 0;
+    r->server_limit = 0;
     if (!registry__matches(kinds, list))
         return;
     for (const struct registered_index *entry = r->all; entry < r->all + r->n; entry++) {

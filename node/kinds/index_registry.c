@@ -100,7 +100,7 @@ void registry__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MA
 {
     char text[REGISTRY_ENTRY_BYTES];
     if (kinds->registry->n > 0 && kinds->registry->save_until_ns == 0)
-        kinds__add(list, troupe_bytes_of(CONFIRMATION), kinds->registry->hash);
+        kinds__add(list, troupe_bytes_of(CONFIRMATION), kinds->registry->confirmation);
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
         for (size_t i = 0; k->served && i < k->def->indexes_n; i++) {
             struct registered_index entry = registry__declared(k, &k->def->indexes[i]);
@@ -139,11 +139,6 @@ static int compare_entries(const void *left, const void *right)
     return order != 0 ? order : (a->number > b->number) - (a->number < b->number);
 }
 
-static bool has_failed_over(const struct kinds *kinds)
-{
-    return kinds->opened.known && kinds->opened.read_ns <= kinds->self->timeline_ns;
-}
-
 /* A failover or restore can bring back an index that this node had stopped maintaining. */
 static enum index_request request_for(const struct kinds *kinds, const struct registered_index *now)
 {
@@ -151,7 +146,7 @@ static enum index_request request_for(const struct kinds *kinds, const struct re
     if (before != NULL && before->build == now->build)
         return before->request;
     bool is_back = (before == NULL || registry_is_dropping(before)) && !registry_is_dropping(now);
-    return has_failed_over(kinds) && is_back ? INDEX_DROP : INDEX_KEEP;
+    return kinds__has_failed_over(kinds) && is_back ? INDEX_DROP : INDEX_KEEP;
 }
 
 static uint32_t hash_of(const char *list)
@@ -201,6 +196,7 @@ void registry__assign(struct kinds *kinds)
     }
 }
 
+/* A node that cannot detect failovers always confirms with the plain hash. */
 static const char *find_unconfirmed(const struct kinds *kinds)
 {
     const struct kinds_open *o = &kinds->opened;
@@ -208,19 +204,23 @@ static const char *find_unconfirmed(const struct kinds *kinds)
     for (size_t i = 0; kinds->registry->n > 0 && i < o->rows_n; i++) {
         const char *list = o->rows[i].kinds;
         if (list == NULL || !kinds_find(list, troupe_bytes_of(CONFIRMATION), &hash) ||
-            hash != kinds->registry->hash)
+            (hash != kinds->registry->confirmation && hash != kinds->registry->hash))
             return o->rows[i].name;
     }
     return NULL;
 }
 
-static void await_saves(struct kinds *kinds)
+static void restart_rule_checks(struct kinds *kinds)
 {
     struct index_registry *r = kinds->registry;
     r->save_until_ns = 0;
+    r->confirmation = r->hash;
     for (size_t i = 0; i < r->n; i++) {
-        if (r->all[i].rule == REGISTRY_RULE_CHANGING)
-            r->save_until_ns = kinds->fx->now.mono_ns;
+        r->all[i].freshness = FRESHNESS_UNWANTED;
+        if (r->all[i].rule != REGISTRY_RULE_CHANGING)
+            continue;
+        r->save_until_ns = kinds->fx->now.mono_ns;
+        r->confirmation = r->hash + (uint32_t)self_history(kinds->self);
     }
 }
 
@@ -231,8 +231,9 @@ bool registry__learn(struct kinds *kinds)
         read_entries(kinds);
         registry__assign(kinds);
     }
-    if (has_changed || has_failed_over(kinds))
-        await_saves(kinds);
+    if (has_changed || kinds__has_failed_over(kinds))
+        restart_rule_checks(kinds);
+    kinds->registry->server = kinds->self->server;
     kinds->registry->is_unread = false;
     kinds->registry->unconfirmed = find_unconfirmed(kinds);
     return has_changed;

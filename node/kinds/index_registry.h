@@ -29,7 +29,8 @@ enum index_freshness { FRESHNESS_UNWANTED, FRESHNESS_WANTED, FRESHNESS_CONFIRMED
 
 /* Stands between an entry's old and new rule. It differs from every declared rule, so no node shows
  * stale rows or writes rows of another version. The rows are checked again once all nodes have
- * saved their stale rows and confirmed it. */
+ * saved their stale rows and confirmed it. A failover can lose those saves, so the confirmations
+ * and the check count only on the server that they are about. */
 #define REGISTRY_RULE_CHANGING UINT32_MAX
 
 struct registered_index {
@@ -50,9 +51,12 @@ struct index_registry {
     uint32_t revision; /* grows with the entries' and the code's changes, and FRESHNESS_WANTED */
     const char *unconfirmed; /* an active node that has not confirmed the entries, or NULL */
     uint64_t save_until_ns;  /* nonzero: the node confirms once earlier stale rows are saved */
+    uint32_t confirmation;   /* `hash`, plus self_history while a rule changes */
+    uint64_t server;         /* of the last renewal */
 
     struct store_index_change changes[2 * REGISTRY_MAX]; /* of the last proposal */
     size_t changes_n;
+    uint64_t server_limit; /* of the last proposal */
 };
 
 static inline bool registry_is_dropping(const struct registered_index *index)

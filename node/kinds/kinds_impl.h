@@ -109,6 +109,8 @@ bool kinds__find_lacks(struct kinds *kinds);
 
 /* Asks the store to change the cluster's list, if it should change and no request is in flight. */
 void kinds__propose(struct kinds *kinds);
+/* Returns whether the store has failed over since the rows were last read. */
+bool kinds__has_failed_over(const struct kinds *kinds);
 /* Tells the other nodes of changed kinds, and works out which of them are open. */
 void kinds__changed(struct kinds *kinds);
 /* False: the names of the kinds are too long, in all. */

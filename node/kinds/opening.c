@@ -114,12 +114,14 @@ void kinds__propose(struct kinds *kinds)
         return;
     memcpy(o->was, o->open, sizeof o->was);
     arena_reset(&kinds->set.arena);
-    kinds->set.request.u.kinds = (struct store_kinds){.name = kinds->self->config.name,
-                                                      .generation = kinds->self->generation,
-                                                      .was = o->was,
-                                                      .is = o->is,
-                                                      .indexes = kinds->registry->changes,
-                                                      .indexes_n = kinds->registry->changes_n};
+    kinds->set.request.u.kinds =
+        (struct store_kinds){.name = kinds->self->config.name,
+                             .generation = kinds->self->generation,
+                             .was = o->was,
+                             .is = o->is,
+                             .indexes = kinds->registry->changes,
+                             .indexes_n = kinds->registry->changes_n,
+                             .server_limit = kinds->registry->server_limit};
     slot_submit(kinds->fx, &kinds->set, STORE_KINDS);
 }
 
@@ -222,9 +224,17 @@ static void review(struct kinds *kinds)
     kinds->opened.known = true;
 }
 
-/* Returns whether the renewal read the list before this node changed it. */
-static bool is_outdated(const struct kinds_open *o, const char *list)
+bool kinds__has_failed_over(const struct kinds *kinds)
 {
+    return kinds->opened.known && kinds->opened.read_ns <= kinds->self->timeline_ns;
+}
+
+/* Returns whether the renewal read the list before this node changed it. */
+static bool is_outdated(const struct kinds *kinds, const char *list)
+{
+    const struct kinds_open *o = &kinds->opened;
+    if (kinds__has_failed_over(kinds)) /* the change may really be lost */
+        return false;
     for (uint32_t i = 0; i < o->replaced_n; i++) {
         if (o->replaced[i] == name_text_hash(troupe_bytes_of(list)))
             return true;
@@ -237,7 +247,7 @@ void kinds_renewed(struct kinds *kinds, const struct store_renew *renew)
 {
     struct kinds_open *o = &kinds->opened;
     o->unanswered = false;
-    if (renew->kinds_open != NULL && is_outdated(o, renew->kinds_open)) {
+    if (renew->kinds_open != NULL && is_outdated(kinds, renew->kinds_open)) {
         renew_now(kinds);
         return;
     }

@@ -225,7 +225,7 @@ static bool read_added(struct part *part, struct troupe_bytes encoded)
  * commits on. */
 static bool has_other_history(const struct part *part, const Troupe__Peer__Prepared *answer)
 {
-    uint64_t own = history_of(part->t->ts);
+    uint64_t own = self_history(part->t->ts->self);
     return own != 0 && answer->history != 0 && answer->history != own;
 }
 

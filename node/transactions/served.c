@@ -113,7 +113,7 @@ static void agree(struct transaction *t, bool written)
     prepared.reply = pack_binary(t->wants_reply ? p->reply : troupe_bytes(NULL, 0));
     prepared.added = pack_binary(added);
     prepared.row = written ? &row : NULL;
-    prepared.history = history_of(t->ts);
+    prepared.history = self_history(t->ts->self);
     prepared.awaited = participant_is_awaited(t->ts->entities, p);
     prepared.waited_ms = part__waited_ms(t->parts[0]);
     if (added.data == NULL || protobuf_c_message_get_packed_size(&prepared.base) >

@@ -163,12 +163,6 @@ static inline uint32_t age_clock_ms(const struct transactions *ts)
     return (uint32_t)ts->fx->now.wall_ms + ts->clock_lead_ms;
 }
 
-/* Returns Prepared.history. A store that cannot tell servers apart counts only restores. */
-static inline uint64_t history_of(const struct transactions *ts)
-{
-    return ts->self->server > ts->self->restores ? ts->self->timeline + 1 : 0;
-}
-
 static inline void wake_at(struct transactions *ts, uint64_t ns)
 {
     ts->next_ns = ns < ts->next_ns ? ns : ts->next_ns;

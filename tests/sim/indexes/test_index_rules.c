@@ -289,6 +289,86 @@ static void a_new_rule_waits_again_for_stale_rows_that_a_failover_loses(void **s
     assert_string_equal(partial_page(), "partial ");
 }
 
+static const char *till_to_lock;
+
+/* Loses the commits since store_memory_keep, and keeps the till from being saved again. */
+static void fail_over_once(void)
+{
+    t.on_store = NULL;
+    store_memory_fail_over(t.store);
+    testcluster_lock(&t, till_to_lock);
+}
+
+static void fail_over_before_confirmation(struct testcluster *tc, uint32_t n,
+                                          const struct store_request *r,
+                                          struct testcluster_fate *fate)
+{
+    if (n == 1 && r->op == STORE_RENEW && r->u.renew.kinds != NULL &&
+        strstr(r->u.renew.kinds, "$indexes:") != NULL) {
+        fail_over_once();
+        fate->back_ns = 1500 * TESTCLUSTER_MS;
+    }
+}
+
+static void a_new_rule_ignores_a_confirmation_of_saves_on_the_former_primary(void **state)
+{
+    till_to_lock = widen_rule_beside_locked_row(GUARDED("mail", "@user"));
+    store_memory_keep(t.store);
+    t.on_store = fail_over_before_confirmation;
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 10000);
+    assert_null(t.on_store);
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 3000);
+    assert_string_equal(partial_page(), "partial ");
+    answer_visit("index", "['read',null,null,[]," ROWS("y") "]");
+    testcluster_run(&t, 10000);
+    assert_false(is_listed_as_registering());
+}
+
+static void fail_over_before_registration(struct testcluster *tc, uint32_t n,
+                                          const struct store_request *r,
+                                          struct testcluster_fate *fate)
+{
+    if (r->op == STORE_KINDS)
+        fail_over_once();
+}
+
+static void a_new_rule_checks_the_rows_again_on_a_new_primary(void **state)
+{
+    till_to_lock = widen_rule_beside_locked_row(GUARDED("mail", "@user"));
+    testcluster_lock(&t, NULL);
+    struct invocation visit = next_invocation();
+    store_memory_keep(t.store);
+    t.on_store = fail_over_before_registration;
+    finish(visit, "['read',null,null,[]," ROWS("y") "]");
+    testcluster_run(&t, 10000);
+    assert_null(t.on_store);
+    assert_true(stored_index(&t, "till", &by_shop)->stale);
+    assert_string_equal(partial_page(), "partial ");
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 60000);
+    assert_false(is_listed_as_registering());
+}
+
+static void a_failover_that_loses_a_new_rule_hides_stale_rows_again(void **state)
+{
+    struct live l = {.topic = "$query/till/by_shop?eq=x"};
+    struct poller p = {.all = &l, .n = 1};
+    store_mail_for_users();
+    reload(GUARDED("", "@user"));
+    struct invocation visit = next_invocation();
+    store_memory_keep(t.store);
+    finish(visit, "['read',null,null,[]," ROWS("y") "]");
+    reload(GUARDED("", "@anybody"));
+    follow(&p, 10000);
+    till_to_lock = "a";
+    fail_over_once();
+    assert_string_equal(partial_page(), "partial ");
+    follow(&p, 3000);
+    assert_int_equal(l.last.status, TROUPE_UNAVAILABLE);
+}
+
 static void a_new_rule_hides_stale_rows_from_a_live_query(void **state)
 {
     struct live l = {.topic = "$query/till/by_shop?eq=x"};
@@ -351,6 +431,9 @@ int main(void)
         TEST(a_new_rule_waits_for_a_slow_save_of_replaced_rows),
         TEST(a_new_rule_waits_for_a_transaction_that_may_restore_stale_rows),
         TEST(a_new_rule_waits_again_for_stale_rows_that_a_failover_loses),
+        TEST(a_new_rule_ignores_a_confirmation_of_saves_on_the_former_primary),
+        TEST(a_new_rule_checks_the_rows_again_on_a_new_primary),
+        TEST(a_failover_that_loses_a_new_rule_hides_stale_rows_again),
         TEST(a_new_rule_hides_stale_rows_from_a_live_query),
         TEST(a_new_rule_waits_for_the_upgrade_of_states),
         TEST(a_node_without_workers_refuses_protected_queries),

@@ -307,6 +307,20 @@ static void a_late_renewal_does_not_undo_a_change_of_the_list(void **state)
     node_parts_close(&p);
 }
 
+static void a_renewal_after_a_failover_can_undo_a_change_of_the_list(void **state)
+{
+    (void)state;
+    struct node_parts p;
+    open_venue(&p);
+    renewed(&p, "", NULL, 0);
+    kinds_to_tell(&p.kinds);
+    expect_opening(&p, "", "venue:2");
+    p.self.timeline_ns = p.fx.now.mono_ns;
+    renewed(&p, "", NULL, 0);
+    assert_false(p.kinds.all[0].open);
+    node_parts_close(&p);
+}
+
 static void another_nodes_later_change_is_kept_in_any_order_of_replies(void **state)
 {
     (void)state;
@@ -638,6 +652,7 @@ int main(void)
         cmocka_unit_test(a_row_that_does_not_tell_yet_holds_up),
         cmocka_unit_test(who_is_too_late_looks_again),
         cmocka_unit_test(a_late_renewal_does_not_undo_a_change_of_the_list),
+        cmocka_unit_test(a_renewal_after_a_failover_can_undo_a_change_of_the_list),
         cmocka_unit_test(another_nodes_later_change_is_kept_in_any_order_of_replies),
         cmocka_unit_test(a_late_renewal_does_not_undo_any_of_several_changes),
         cmocka_unit_test(a_failed_change_opens_nothing),

@@ -269,7 +269,7 @@ static void invalid_requests_are_refused(void **state)
         {.op = STORE_QUERY},
         {.op = STORE_QUERY, .u.query = {&no_bound, 1}},
         {.op = STORE_QUERY, .u.query = {&too_long, 1}},
-        {.op = STORE_KINDS, .u.kinds = {"a", 1, "", "", twice, 2, false}},
+        {.op = STORE_KINDS, .u.kinds = {"a", 1, "", "", twice, 2, 0, false}},
         {.op = STORE_INDEX_TRIM},
         {.op = STORE_INDEX_SCAN, .u.index_scan.rows_max = 1},
         {.op = STORE_INDEX_BUILT, .u.index_built = {.name = "a", .number = 1, .build = 1}},

@@ -76,6 +76,27 @@ static void kinds_are_compared_and_set(void **state)
     contract_close(&t);
 }
 
+static void a_later_server_refuses_the_kinds(void **state)
+{
+    struct contract_store s;
+    struct contract_request q;
+    bed_open(&s, *state);
+    contract_must_register(&s, "a", 7);
+    assert_int_equal(renew(&s, &q, "a", NULL), 0);
+    uint64_t server = q.r.server; /* 0: the store only ever has one server */
+    contract_free(&q);
+    for (uint64_t limit = server == 0 ? 1 : server; limit <= server + 1; limit++) {
+        contract_init(&q, STORE_KINDS);
+        q.r.u.kinds = (struct store_kinds){
+            .name = "a", .generation = 1, .was = "", .is = "x:0", .server_limit = limit};
+        contract_submit(&s, &q);
+        assert_int_equal(contract_wait(&s, &q), limit > server ? 0 : TROUPE_EUNAVAILABLE);
+        assert_int_equal(q.r.u.kinds.done, limit > server);
+        contract_free(&q);
+    }
+    contract_close(&s);
+}
+
 static void long_kinds_are_kept(void **state)
 {
     static char text[STORE_KINDS_BYTES_MAX + 2];
@@ -101,6 +122,7 @@ static const struct CMUnitTest tests[] = {
     cmocka_unit_test(kinds_go_about),
     cmocka_unit_test(kinds_are_compared_and_set),
     cmocka_unit_test(long_kinds_are_kept),
+    cmocka_unit_test(a_later_server_refuses_the_kinds),
 };
 
 CONTRACT_PART(kinds, tests);
