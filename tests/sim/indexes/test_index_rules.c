@@ -324,6 +324,8 @@ static void a_new_rule_ignores_a_confirmation_of_saves_on_the_former_primary(voi
     answer_visit("index", "['read',null,null,[]," ROWS("y") "]");
     testcluster_run(&t, 10000);
     assert_false(is_listed_as_registering());
+    reload(GUARDED("name", "@anybody")); /* needs a rebuild, unless the rule is registered */
+    assert_string_equal(partial_page(), "stale ");
 }
 
 static void fail_over_before_registration(struct testcluster *tc, uint32_t n,
@@ -349,6 +351,8 @@ static void a_new_rule_checks_the_rows_again_on_a_new_primary(void **state)
     testcluster_lock(&t, NULL);
     testcluster_run(&t, 60000);
     assert_false(is_listed_as_registering());
+    reload(GUARDED("name", "@anybody")); /* needs a rebuild, unless the rule is registered */
+    assert_string_equal(partial_page(), "stale ");
 }
 
 static void a_failover_that_loses_a_new_rule_hides_stale_rows_again(void **state)

@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "node/kinds/index_registry.h"
 #include "node/kinds/kinds.h"
 #include "tests/unit/node/node_parts.h"
 
@@ -304,6 +305,23 @@ static void a_late_renewal_does_not_undo_a_change_of_the_list(void **state)
     kinds_to_tell(&p.kinds); /* this renewal is newer, so the store has really lost the change */
     renewed(&p, "", NULL, 0);
     assert_false(p.kinds.all[0].open);
+    node_parts_close(&p);
+}
+
+/* Calls wait for `told`, and only an accepted renewal releases the earlier ones. */
+static void a_late_renewal_does_not_count_as_telling(void **state)
+{
+    (void)state;
+    struct node_parts p;
+    open_venue(&p);
+    renewed(&p, "", NULL, 0);
+    assert_non_null(kinds_to_tell(&p.kinds));
+    expect_opening(&p, "", "venue:2");
+    renewed(&p, "", NULL, 0);
+    assert_false(kinds_opened(&p.kinds)->told);
+    assert_non_null(kinds_to_tell(&p.kinds));
+    renewed(&p, "venue:2", NULL, 0);
+    assert_true(kinds_opened(&p.kinds)->told);
     node_parts_close(&p);
 }
 
@@ -640,6 +658,79 @@ static void tasks_open_at_first_use_once_all_nodes_know_them(void **state)
     node_parts_close(&p);
 }
 
+/* ---- a changing rule of an index ---- */
+
+#define STEADY_LIST   "venue:2,$index.gig.by_city.0000000000000001.00000001.00000000.00000001:7"
+#define CHANGING_LIST "venue:2,$index.gig.by_city.0000000000000001.00000001.00000000.ffffffff:7"
+
+/* Server 0 stands for store-timeline = none. */
+struct position {
+    uint64_t server, timeline;
+};
+
+static void open_at(struct node_parts *p, struct position at)
+{
+    open_venue(p);
+    p->self.server = at.server;
+    p->self.timeline = at.timeline;
+}
+
+static bool accepts_confirmation(const char *list, struct position reader, struct position writer)
+{
+    struct node_parts own, other;
+    open_at(&other, writer);
+    other.self.generation = 5;
+    renewed(&other, list, NULL, 0);
+    registry_note_saved(&other.kinds);
+    open_at(&own, reader);
+    renewed(&own, list, kinds_to_tell(&other.kinds), 1);
+    bool accepts = own.kinds.registry->unconfirmed == NULL;
+    node_parts_close(&own);
+    node_parts_close(&other);
+    return accepts;
+}
+
+static void a_confirmation_names_its_timeline_only_while_a_rule_changes(void **state)
+{
+    (void)state;
+    const struct position former = {1, 1}, failed_over = {2, 2}, started_later = {1, 2}, none = {0};
+    assert_false(accepts_confirmation(CHANGING_LIST, failed_over, former));
+    assert_true(accepts_confirmation(CHANGING_LIST, failed_over, started_later));
+    assert_true(accepts_confirmation(CHANGING_LIST, failed_over, none));
+    assert_true(accepts_confirmation(CHANGING_LIST, none, none));
+    assert_true(accepts_confirmation(STEADY_LIST, failed_over, former));
+    assert_true(accepts_confirmation(STEADY_LIST, none, former));
+}
+
+static void only_a_rule_is_limited_to_the_server_of_the_last_renewal(void **state)
+{
+    (void)state;
+    static const struct troupe_index by_city = {.name = "by_city", .by = "city"};
+    char name[REGISTRY_ENTRY_BYTES], list[2 * REGISTRY_ENTRY_BYTES];
+    struct troupe_kind indexed = venue;
+    struct node_parts p;
+    indexed.indexes = &by_city;
+    indexed.indexes_n = 1;
+    open_at(&p, (struct position){1, 1});
+    p.kinds.all[0].def = &indexed;
+    struct registered_index entry = registry__declared(&p.kinds.all[0], &by_city);
+    entry.rule = REGISTRY_RULE_CHANGING;
+    registry__name(&entry, name);
+    snprintf(list, sizeof list, "venue:2,%s:7", name);
+    renewed(&p, list, NULL, 0);
+    registry_note_saved(&p.kinds);
+
+    p.self.server = 2; /* another reply has revealed a failover */
+    registry_note_fresh(&p.kinds, registry_find(&p.kinds, entry.number));
+    struct store_request *request = node_parts_asked_once(&p, STORE_KINDS);
+    assert_int_equal(store_server_limit(request), 2);
+    node_parts_answer(&p, request, TROUPE_EUNAVAILABLE);
+
+    renewed(&p, "", NULL, 0);
+    assert_int_equal(store_server_limit(node_parts_asked_once(&p, STORE_KINDS)), 0);
+    node_parts_close(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -652,6 +743,7 @@ int main(void)
         cmocka_unit_test(a_row_that_does_not_tell_yet_holds_up),
         cmocka_unit_test(who_is_too_late_looks_again),
         cmocka_unit_test(a_late_renewal_does_not_undo_a_change_of_the_list),
+        cmocka_unit_test(a_late_renewal_does_not_count_as_telling),
         cmocka_unit_test(a_renewal_after_a_failover_can_undo_a_change_of_the_list),
         cmocka_unit_test(another_nodes_later_change_is_kept_in_any_order_of_replies),
         cmocka_unit_test(a_late_renewal_does_not_undo_any_of_several_changes),
@@ -669,6 +761,8 @@ int main(void)
         cmocka_unit_test(a_version_that_cannot_be_written_is_lacking),
         cmocka_unit_test(tasks_open_at_first_use_once_all_nodes_know_them),
         cmocka_unit_test(nodes_never_give_way_to_each_other),
+        cmocka_unit_test(a_confirmation_names_its_timeline_only_while_a_rule_changes),
+        cmocka_unit_test(only_a_rule_is_limited_to_the_server_of_the_last_renewal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
