@@ -36,7 +36,8 @@ static bool is_in_doubt(const struct store_view *view)
 void stale_primary_hear(struct store_view *view, uint64_t timeline)
 {
     struct stale_primary *d = &view->doubt;
-    if (timeline <= view->self->timeline || !view->self->timeline_known || view->self->server == 0)
+    if (timeline <= view->self->timeline || !view->self->timeline_known ||
+        self_history(view->self) == 0)
         return;
     if (d->heard_ns == 0 || view->fx->now.mono_ns - d->heard_ns > CALM_MS * NS_PER_MS)
         *d = (struct stale_primary){.wait_ms = REDIAL_MS_MIN, .redials_n = d->redials_n};

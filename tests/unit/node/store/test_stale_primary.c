@@ -44,7 +44,10 @@ static void a_store_of_one_server_is_never_in_doubt(void **state)
     a.p.self.server = 0;
     stale_primary_hear(&a.p.view, 9);
     assert_false(stale_primary_is_due(&a.p.view));
-    a.p.self.server = 1;
+    a.p.self.server = a.p.self.restores = 1; /* a restore counts as another server */
+    stale_primary_hear(&a.p.view, 9);
+    assert_false(stale_primary_is_due(&a.p.view));
+    a.p.self.restores = 0;
     a.p.self.timeline_known = false; /* nothing to compare with */
     stale_primary_hear(&a.p.view, 9);
     assert_false(stale_primary_is_due(&a.p.view));
