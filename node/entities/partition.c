@@ -135,7 +135,8 @@ uint32_t partition_entities(const struct entities *es, uint32_t pid)
 }
 
 /* A change that moves unsaved has no backup, and is in no trail that counts until the receiver
- * hears of the transfer. Stale index rows could reach a node that has confirmed a new rule. */
+ * hears of the transfer. The receiver of stale index rows could overlook their save when it
+ * reports to a rule's barrier. */
 static bool must_be_saved(const struct entities *es, const struct entity *e)
 {
     return e->has_copy ||

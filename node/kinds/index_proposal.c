@@ -75,25 +75,38 @@ static void remove_entry(char *list, const struct registered_index *entry)
     memmove(start, end, strlen(end) + 1);
 }
 
+/* Adds a change of a state in the store, and returns its build. Returns 0 if the state already
+ * changes: the next proposal then makes this change. */
+static uint32_t change_state(struct kinds *kinds, uint64_t number, unsigned action)
+{
+    enum { BUILD_MIN = 1 << 30 };
+    struct index_registry *r = kinds->registry;
+    for (size_t i = 0; i < r->changes_n; i++) {
+        if (r->changes[i].number == number)
+            return 0;
+    }
+    uint32_t build = BUILD_MIN + (uint32_t)(effects_random(kinds->fx) % BUILD_MIN);
+    r->changes[r->changes_n++] =
+        (struct store_index_change){.number = number, .action = action, .build = build};
+    return build;
+}
+
 /* Replaces the entry with that number. Builds have ten digits, so a replacement always fits. */
 static void change(struct kinds *kinds, char *list, const struct registered_index *entry,
                    unsigned action)
 {
-    enum { BUILD_MIN = 1 << 30 };
-    struct index_registry *r = kinds->registry;
     const struct registered_index *old = registry_find(kinds, entry->number);
     char text[REGISTRY_ENTRY_BYTES];
-    for (size_t i = 0; i < r->changes_n; i++) {
-        if (r->changes[i].number == entry->number)
-            return; /* the next proposal makes this change */
-    }
-    uint32_t build = BUILD_MIN + (uint32_t)(effects_random(kinds->fx) % BUILD_MIN);
+    uint32_t build = change_state(kinds, entry->number, action);
+    if (build == 0)
+        return;
     if (old != NULL)
         remove_entry(list, old);
     if (action != STORE_INDEX_REMOVE)
         kinds__add(list, registry__name(entry, text), build);
-    r->changes[r->changes_n++] =
-        (struct store_index_change){.number = entry->number, .action = action, .build = build};
+    if (entry->rule == REGISTRY_RULE_CHANGING)
+        change_state(kinds, registry_barrier(entry),
+                     registry_is_dropping(entry) ? STORE_INDEX_REMOVE : STORE_INDEX_BUILD);
 }
 
 static void drop(struct kinds *kinds, char *list, struct registered_index entry)
@@ -135,10 +148,13 @@ static void update(struct kinds *kinds, char *list, const struct registered_inde
     } else if (old->freshness == FRESHNESS_UNWANTED) {
         set_freshness(kinds, old, FRESHNESS_WANTED);
     } else if (old->freshness == FRESHNESS_CONFIRMED) {
-        if (old->rule != REGISTRY_RULE_CHANGING)
+        bool begins = old->rule != REGISTRY_RULE_CHANGING;
+        if (begins)
             entry.rule = REGISTRY_RULE_CHANGING;
+        change_state(kinds, registry_barrier(old), begins ? STORE_INDEX_BUILD : STORE_INDEX_REMOVE);
         remove_entry(list, old);
         kinds__add(list, registry__name(&entry, text), old->build);
+        /* A later server may have lost the saves that made the rows fresh. */
         kinds->registry->server_limit = kinds->registry->server + 1;
     }
 }

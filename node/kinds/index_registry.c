@@ -83,6 +83,11 @@ const struct registered_index *registry_find(const struct kinds *kinds, uint64_t
     return NULL;
 }
 
+uint64_t registry_barrier(const struct registered_index *index)
+{
+    return worker_hash(index->number, troupe_bytes_of("$barrier")) | 1;
+}
+
 /* ---- declarations ---- */
 
 struct registered_index registry__declared(const struct kind *k, const struct troupe_index *index)
@@ -99,8 +104,8 @@ struct registered_index registry__declared(const struct kind *k, const struct tr
 void registry__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
 {
     char text[REGISTRY_ENTRY_BYTES];
-    if (kinds->registry->n > 0 && kinds->registry->save_until_ns == 0)
-        kinds__add(list, troupe_bytes_of(CONFIRMATION), kinds->registry->confirmation);
+    if (kinds->registry->n > 0)
+        kinds__add(list, troupe_bytes_of(CONFIRMATION), kinds->registry->hash);
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
         for (size_t i = 0; k->served && i < k->def->indexes_n; i++) {
             struct registered_index entry = registry__declared(k, &k->def->indexes[i]);
@@ -196,7 +201,6 @@ void registry__assign(struct kinds *kinds)
     }
 }
 
-/* A node that cannot detect failovers always confirms with the plain hash. */
 static const char *find_unconfirmed(const struct kinds *kinds)
 {
     const struct kinds_open *o = &kinds->opened;
@@ -204,7 +208,7 @@ static const char *find_unconfirmed(const struct kinds *kinds)
     for (size_t i = 0; kinds->registry->n > 0 && i < o->rows_n; i++) {
         const char *list = o->rows[i].kinds;
         if (list == NULL || !kinds_find(list, troupe_bytes_of(CONFIRMATION), &hash) ||
-            (hash != kinds->registry->confirmation && hash != kinds->registry->hash))
+            hash != kinds->registry->hash)
             return o->rows[i].name;
     }
     return NULL;
@@ -213,15 +217,9 @@ static const char *find_unconfirmed(const struct kinds *kinds)
 static void restart_rule_checks(struct kinds *kinds)
 {
     struct index_registry *r = kinds->registry;
-    r->save_until_ns = 0;
-    r->confirmation = r->hash;
-    for (size_t i = 0; i < r->n; i++) {
+    r->learned_ns = kinds->fx->now.mono_ns;
+    for (size_t i = 0; i < r->n; i++)
         r->all[i].freshness = FRESHNESS_UNWANTED;
-        if (r->all[i].rule != REGISTRY_RULE_CHANGING)
-            continue;
-        r->save_until_ns = kinds->fx->now.mono_ns;
-        r->confirmation = r->hash + (uint32_t)self_history(kinds->self);
-    }
 }
 
 bool registry__learn(struct kinds *kinds)
@@ -237,10 +235,4 @@ bool registry__learn(struct kinds *kinds)
     kinds->registry->is_unread = false;
     kinds->registry->unconfirmed = find_unconfirmed(kinds);
     return has_changed;
-}
-
-void registry_note_saved(struct kinds *kinds)
-{
-    kinds->registry->save_until_ns = 0;
-    kinds__changed(kinds);
 }

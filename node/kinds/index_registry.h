@@ -28,9 +28,9 @@ enum index_request { INDEX_KEEP, INDEX_DROP, INDEX_REMOVE };
 enum index_freshness { FRESHNESS_UNWANTED, FRESHNESS_WANTED, FRESHNESS_CONFIRMED };
 
 /* Stands between an entry's old and new rule. It differs from every declared rule, so no node shows
- * stale rows or writes rows of another version. The rows are checked again once all nodes have
- * saved their stale rows and confirmed it. A failover can lose those saves, so the confirmations
- * and the check count only on the server that they are about. */
+ * stale rows or writes rows of another version. Earlier rows may still be unsaved, so the entry
+ * begins a *barrier*: a build under another number, in which each partition's owner only reports
+ * that it has saved them. Queries do not wait for it. */
 #define REGISTRY_RULE_CHANGING UINT32_MAX
 
 struct registered_index {
@@ -50,11 +50,10 @@ struct index_registry {
     bool is_unread;    /* this run has not renewed yet, so no backfill has waited for it */
     uint32_t revision; /* grows with the entries' and the code's changes, and FRESHNESS_WANTED */
     const char *unconfirmed; /* an active node that has not confirmed the entries, or NULL */
-    uint64_t save_until_ns;  /* nonzero: the node confirms once earlier stale rows are saved */
-    uint32_t confirmation;   /* `hash`, plus self_history while a rule changes */
+    uint64_t learned_ns;     /* when the node learned the entries, or of a later failover */
     uint64_t server;         /* of the last renewal */
 
-    struct store_index_change changes[2 * REGISTRY_MAX]; /* of the last proposal */
+    struct store_index_change changes[3 * REGISTRY_MAX]; /* of the last proposal */
     size_t changes_n;
     uint64_t server_limit; /* of the last proposal */
 };
@@ -74,6 +73,8 @@ static inline bool registry_can_serve(const struct registered_index *entry,
 
 /* Returns the entry of an index, also one that is being dropped, or NULL. */
 const struct registered_index *registry_find(const struct kinds *kinds, uint64_t number);
+/* Returns the number of the index's barrier: see REGISTRY_RULE_CHANGING. */
+uint64_t registry_barrier(const struct registered_index *index);
 /* Returns whether the name in a list of kinds belongs to the registry. */
 bool registry_is_entry(struct troupe_bytes name);
 /* Returns an active node that declares the index in any revision, or NULL. */
@@ -87,8 +88,6 @@ void registry_request(struct kinds *kinds, const struct registered_index *index,
                       enum index_request request);
 /* Records that the store has no stale rows of the index, if a new rule waits for that. */
 void registry_note_fresh(struct kinds *kinds, const struct registered_index *index);
-/* Records that this node has no unsaved stale rows from before `save_until_ns`. */
-void registry_note_saved(struct kinds *kinds);
 
 /* ---- for this folder ---- */
 

@@ -60,7 +60,7 @@ static void add_registered(struct listing *l, const struct registered_index *ent
     }
     if (entry->rule == REGISTRY_RULE_CHANGING)
         index->why =
-            pack_text("a new rule is being registered; backfills wait for all nodes' saves");
+            pack_text("a new rule is being registered; it waits until all old rows are saved");
     else if (node != NULL && index->pending + index->missing + index->stale > 0)
         index->why = arena_printf(
             l->arena, "node %s has not confirmed the index yet; nodes before 0.5 never do", node);

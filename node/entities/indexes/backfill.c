@@ -4,9 +4,9 @@
 
 enum {
     ROUND_REST_MS = 20,
-    SAVES_CHECK_MS = 1000,
     ROUND_IDLE_MS = 60000, /* also the longest pause before failed visits are repeated */
-    JOBS_PER_INDEX = 3,    /* a job for each kind of scan */
+    SCANS_N = 3,
+    JOBS_PER_INDEX = 1 + SCANS_N, /* a job for a barrier, and one for each kind of scan */
 };
 
 /* ---- when to work ---- */
@@ -36,19 +36,6 @@ static bool may_work(const struct entities *es)
     return r->n > 0 && r->unconfirmed == NULL && es->self->phase == RUNTIME_SERVING;
 }
 
-static bool awaits_saves(const struct entities *es)
-{
-    return es->kinds->registry->save_until_ns != 0 && es->self->phase == RUNTIME_SERVING;
-}
-
-static void check_saves(struct entities *es)
-{
-    if (unsaved__delays_rule(es))
-        es->backfill->rests_until_ns = es->fx->now.mono_ns + SAVES_CHECK_MS * NS_PER_MS;
-    else
-        registry_note_saved(es->kinds);
-}
-
 bool backfill_is_busy(const struct entities *es)
 {
     return may_work(es) && (es->backfill->is_in_round || needs_round(es));
@@ -57,8 +44,6 @@ bool backfill_is_busy(const struct entities *es)
 uint64_t backfill__next_ns(const struct entities *es)
 {
     const struct backfill *b = es->backfill;
-    if (awaits_saves(es))
-        return b->rests_until_ns;
     if (!may_work(es) || b->visits.are_out)
         return UINT64_MAX;
     uint64_t free_ns = slot_next_ns(es->fx, &b->slot, true);
@@ -77,14 +62,35 @@ void backfill__saved(struct entities *es, const struct entity *e)
 
 /* ---- choosing jobs ---- */
 
-static const struct store_index_state *state_of(const struct backfill *b,
-                                                const struct registered_index *index)
+static const struct store_index_state *find_state(const struct backfill *b, uint64_t number)
 {
     for (size_t i = 0; i < b->states.n; i++) {
-        if (b->states.all[i].number == index->number && b->states.all[i].build == index->build)
+        if (b->states.all[i].number == number)
             return &b->states.all[i];
     }
     return NULL;
+}
+
+static const struct store_index_state *state_of(const struct backfill *b,
+                                                const struct registered_index *index)
+{
+    const struct store_index_state *state = find_state(b, index->number);
+    return state != NULL && state->build == index->build ? state : NULL;
+}
+
+/* Returns the state of the barrier that this node's entry began, or NULL. */
+static const struct store_index_state *barrier_of(const struct backfill *b,
+                                                  const struct registered_index *index)
+{
+    return index->rule == REGISTRY_RULE_CHANGING && state_of(b, index) != NULL
+               ? find_state(b, registry_barrier(index))
+               : NULL;
+}
+
+static bool awaits_barrier(const struct backfill *b, const struct registered_index *index)
+{
+    const struct store_index_state *barrier = barrier_of(b, index);
+    return index->rule == REGISTRY_RULE_CHANGING && (barrier == NULL || barrier->pending_n > 0);
 }
 
 /* Returns the index's state if this node's code can work on it, or else NULL. */
@@ -116,15 +122,20 @@ static void begin_build(struct entities *es, const struct registered_index *firs
         job__begin(es, first->kind, STORE_SCAN_KIND, targets, n);
 }
 
-/* Missing rows come first, because they stop the queries of an index that is in use. */
+/* Missing rows are scanned first, because they stop the queries of an index that is in use. */
 static void begin_job(struct entities *es, size_t number)
 {
-    static const unsigned order[JOBS_PER_INDEX] = {STORE_SCAN_MISSING, STORE_SCAN_KIND,
-                                                   STORE_SCAN_STALE};
+    static const unsigned order[SCANS_N] = {STORE_SCAN_MISSING, STORE_SCAN_KIND, STORE_SCAN_STALE};
     const struct index_registry *r = es->kinds->registry;
     const struct registered_index *index = &r->all[number % r->n];
+    if (number < r->n) {
+        const struct store_index_state *barrier = barrier_of(es->backfill, index);
+        if (barrier != NULL)
+            job__begin_barrier(es, index->kind, barrier);
+        return;
+    }
     const struct store_index_state *state = target_of(es, index);
-    unsigned what = order[number / r->n];
+    unsigned what = order[number / r->n - 1];
     if (what == STORE_SCAN_KIND)
         begin_build(es, index);
     else if (state != NULL && (what == STORE_SCAN_MISSING ? state->missing_n : state->stale_n) > 0)
@@ -166,7 +177,7 @@ static void take_states(struct entities *es)
             registry_request(es->kinds, index, INDEX_DROP);
         else if (registry_is_dropping(index) && state->pending_n == 0)
             registry_request(es->kinds, index, INDEX_REMOVE);
-        else if (state->pending_n == 0 && state->stale_n == 0)
+        else if (state->pending_n == 0 && state->stale_n == 0 && !awaits_barrier(b, index))
             registry_note_fresh(es->kinds, index);
     }
 }
@@ -190,10 +201,6 @@ void backfill__tick(struct entities *es)
     struct backfill *b = es->backfill;
     if (backfill__next_ns(es) > es->fx->now.mono_ns)
         return;
-    if (awaits_saves(es)) {
-        check_saves(es);
-        return;
-    }
     if (!b->is_in_round || !has_same_basis(es)) {
         begin_round(es);
         return;

@@ -74,6 +74,9 @@ struct backfill {
 /* Begins a job for a kind, with STORE_SCAN_KIND or the placeholders of one index. */
 void job__begin(struct entities *es, const char *kind, unsigned what,
                 const struct store_index_state *const *targets, size_t targets_n);
+/* Begins a job that reports this node's partitions to a barrier, if their stale rows are saved. */
+void job__begin_barrier(struct entities *es, const char *kind,
+                        const struct store_index_state *barrier);
 /* Takes the job's next step. Returns false if the job has ended. */
 bool job__step(struct entities *es);
 /* Takes the answer to a scan. */

@@ -48,6 +48,16 @@ void job__begin(struct entities *es, const char *kind, unsigned what,
     es->backfill->has_found_work |= job->pids_n > 0;
 }
 
+void job__begin_barrier(struct entities *es, const char *kind,
+                        const struct store_index_state *barrier)
+{
+    struct backfill_job *job = &es->backfill->job;
+    job__begin(es, kind, STORE_SCAN_KIND, &barrier, 1);
+    job->phase = JOB_DONE;
+    if (job->pids_n > 0 && !unsaved__delays_rule(es))
+        job->listed_n = job->pids_n;
+}
+
 /* ---- loaded entities ---- */
 
 static bool is_unsaved(const struct entities *es, const struct entity *e)

@@ -90,7 +90,7 @@ int indexing__record(struct troupe_ctx *ctx, int what);
 
 /* Returns whether the entity has unsaved rows of another revision than the registered one. */
 bool unsaved__has_stale_rows(const struct kind *k, const struct entity *e);
-/* Returns whether the node must save more before it confirms REGISTRY_RULE_CHANGING. Reads all
+/* Returns whether the node must save more before it reports to a rule's barrier. Reads all
  * loaded entities. */
 bool unsaved__delays_rule(const struct entities *es);
 

@@ -29,14 +29,14 @@ static bool is_awaited(const struct entities *es, const struct entity *e)
     const struct kind *k = &es->kinds->all[e->kind];
     return has_changing_rule(k) &&
            (unsaved__has_stale_rows(k, e) ||
-            (e->undecided && e->dirty_ns <= es->kinds->registry->save_until_ns));
+            (e->undecided && e->dirty_ns <= es->kinds->registry->learned_ns));
 }
 
 bool unsaved__delays_rule(const struct entities *es)
 {
     /* A save in flight can have a set that its entity has since replaced. */
     for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
-        if (es->saves[i].used && es->saves[i].oldest_ns <= es->kinds->registry->save_until_ns)
+        if (es->saves[i].used && es->saves[i].oldest_ns <= es->kinds->registry->learned_ns)
             return true;
     }
     for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {

@@ -278,7 +278,7 @@ static void a_new_rule_waits_again_for_stale_rows_that_a_failover_loses(void **s
     const char *id = widen_rule_beside_locked_row(GUARDED("mail", "@user"));
     store_memory_keep(t.store);
     testcluster_lock(&t, NULL);
-    next_invocation(); /* node 1 has saved and confirmed, and now visits the stale rows */
+    next_invocation(); /* node 1 has saved and reported, and now visits the stale rows */
     store_memory_fail_over(t.store);
     testcluster_lock(&t, id);
     testcluster_run(&t, 10000);
@@ -299,22 +299,20 @@ static void fail_over_once(void)
     testcluster_lock(&t, till_to_lock);
 }
 
-static void fail_over_before_confirmation(struct testcluster *tc, uint32_t n,
-                                          const struct store_request *r,
-                                          struct testcluster_fate *fate)
+static void fail_over_before_report(struct testcluster *tc, uint32_t n,
+                                    const struct store_request *r, struct testcluster_fate *fate)
 {
-    if (n == 1 && r->op == STORE_RENEW && r->u.renew.kinds != NULL &&
-        strstr(r->u.renew.kinds, "$indexes:") != NULL) {
+    if (n == 1 && r->op == STORE_INDEX_BUILT) {
         fail_over_once();
         fate->back_ns = 1500 * TESTCLUSTER_MS;
     }
 }
 
-static void a_new_rule_ignores_a_confirmation_of_saves_on_the_former_primary(void **state)
+static void a_new_rule_ignores_a_report_of_saves_on_the_former_primary(void **state)
 {
     till_to_lock = widen_rule_beside_locked_row(GUARDED("mail", "@user"));
     store_memory_keep(t.store);
-    t.on_store = fail_over_before_confirmation;
+    t.on_store = fail_over_before_report;
     testcluster_lock(&t, NULL);
     testcluster_run(&t, 10000);
     assert_null(t.on_store);
@@ -417,9 +415,53 @@ static void a_node_without_workers_refuses_protected_queries(void **state)
            "not executed: kind till has no worker");
 }
 
+static void a_new_rule_waits_for_the_copies_of_a_crashed_node(void **state)
+{
+    const char *id = start_two_nodes_for_users();
+    struct rpc_call call = till_call(id, "pay", 0);
+    call.ack = TROUPE_ACK_REPLICA;
+    struct testcluster_peer *p = testcluster_begin(&t, 1, &call, 1, LONG_MS);
+    finish(next_invocation(), "['soon',7,{'n':0},[]," ROWS("y") "]");
+    expect(p, TROUPE_OK, "7");
+    testcluster_run(&t, 3000); /* the partition gets a backup */
+    testcluster_lock(&t, id);
+    start_worker(1, GUARDED("mail", "@user"));
+    p = testcluster_begin(&t, 1, &call, 1, LONG_MS);
+    finish(next_invocation(), "['soon',7,{'n':1},[],[[['x'],[1],{'mail':1}]]]");
+    expect(p, TROUPE_OK, "7");
+    testcluster_crash(&t, 1);
+    reload(GUARDED("", "@anybody"));
+    testcluster_run(&t, 20000);
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 3000);
+    assert_string_equal(partial_page(), "partial ");
+}
+
+static void evict_node_1(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                         struct testcluster_fate *fate)
+{
+    if (n == 0 && r->op == STORE_RENEW) {
+        t.on_store = NULL;
+        store_memory_evict(t.store, t.nodes[1].name);
+        fate->back_ns = 2500 * TESTCLUSTER_MS;
+    }
+}
+
+static void a_new_rule_waits_for_an_evicted_node_that_returns(void **state)
+{
+    widen_rule_beside_locked_row(GUARDED("mail", "@user"));
+    t.on_store = evict_node_1;
+    testcluster_run(&t, 10000);
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 3000);
+    assert_string_equal(partial_page(), "partial ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_new_rule_waits_for_the_copies_of_a_crashed_node),
+        TEST(a_new_rule_waits_for_an_evicted_node_that_returns),
         TEST(a_new_rule_never_shows_the_rows_that_its_deploy_removes),
         TEST(a_new_rule_waits_for_an_earlier_refresh),
         TEST(a_new_rule_waits_for_unscanned_partitions),
@@ -435,7 +477,7 @@ int main(void)
         TEST(a_new_rule_waits_for_a_slow_save_of_replaced_rows),
         TEST(a_new_rule_waits_for_a_transaction_that_may_restore_stale_rows),
         TEST(a_new_rule_waits_again_for_stale_rows_that_a_failover_loses),
-        TEST(a_new_rule_ignores_a_confirmation_of_saves_on_the_former_primary),
+        TEST(a_new_rule_ignores_a_report_of_saves_on_the_former_primary),
         TEST(a_new_rule_checks_the_rows_again_on_a_new_primary),
         TEST(a_failover_that_loses_a_new_rule_hides_stale_rows_again),
         TEST(a_new_rule_hides_stale_rows_from_a_live_query),

@@ -660,48 +660,6 @@ static void tasks_open_at_first_use_once_all_nodes_know_them(void **state)
 
 /* ---- a changing rule of an index ---- */
 
-#define STEADY_LIST   "venue:2,$index.gig.by_city.0000000000000001.00000001.00000000.00000001:7"
-#define CHANGING_LIST "venue:2,$index.gig.by_city.0000000000000001.00000001.00000000.ffffffff:7"
-
-/* Server 0 stands for store-timeline = none. */
-struct position {
-    uint64_t server, timeline;
-};
-
-static void open_at(struct node_parts *p, struct position at)
-{
-    open_venue(p);
-    p->self.server = at.server;
-    p->self.timeline = at.timeline;
-}
-
-static bool accepts_confirmation(const char *list, struct position reader, struct position writer)
-{
-    struct node_parts own, other;
-    open_at(&other, writer);
-    other.self.generation = 5;
-    renewed(&other, list, NULL, 0);
-    registry_note_saved(&other.kinds);
-    open_at(&own, reader);
-    renewed(&own, list, kinds_to_tell(&other.kinds), 1);
-    bool accepts = own.kinds.registry->unconfirmed == NULL;
-    node_parts_close(&own);
-    node_parts_close(&other);
-    return accepts;
-}
-
-static void a_confirmation_names_its_timeline_only_while_a_rule_changes(void **state)
-{
-    (void)state;
-    const struct position former = {1, 1}, failed_over = {2, 2}, started_later = {1, 2}, none = {0};
-    assert_false(accepts_confirmation(CHANGING_LIST, failed_over, former));
-    assert_true(accepts_confirmation(CHANGING_LIST, failed_over, started_later));
-    assert_true(accepts_confirmation(CHANGING_LIST, failed_over, none));
-    assert_true(accepts_confirmation(CHANGING_LIST, none, none));
-    assert_true(accepts_confirmation(STEADY_LIST, failed_over, former));
-    assert_true(accepts_confirmation(STEADY_LIST, none, former));
-}
-
 static void only_a_rule_is_limited_to_the_server_of_the_last_renewal(void **state)
 {
     (void)state;
@@ -711,14 +669,14 @@ static void only_a_rule_is_limited_to_the_server_of_the_last_renewal(void **stat
     struct node_parts p;
     indexed.indexes = &by_city;
     indexed.indexes_n = 1;
-    open_at(&p, (struct position){1, 1});
+    open_venue(&p);
+    p.self.server = 1;
     p.kinds.all[0].def = &indexed;
     struct registered_index entry = registry__declared(&p.kinds.all[0], &by_city);
     entry.rule = REGISTRY_RULE_CHANGING;
     registry__name(&entry, name);
     snprintf(list, sizeof list, "venue:2,%s:7", name);
     renewed(&p, list, NULL, 0);
-    registry_note_saved(&p.kinds);
 
     p.self.server = 2; /* another reply has revealed a failover */
     registry_note_fresh(&p.kinds, registry_find(&p.kinds, entry.number));
@@ -761,7 +719,6 @@ int main(void)
         cmocka_unit_test(a_version_that_cannot_be_written_is_lacking),
         cmocka_unit_test(tasks_open_at_first_use_once_all_nodes_know_them),
         cmocka_unit_test(nodes_never_give_way_to_each_other),
-        cmocka_unit_test(a_confirmation_names_its_timeline_only_while_a_rule_changes),
         cmocka_unit_test(only_a_rule_is_limited_to_the_server_of_the_last_renewal),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
