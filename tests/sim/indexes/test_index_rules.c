@@ -457,6 +457,194 @@ static void a_new_rule_waits_for_an_evicted_node_that_returns(void **state)
     assert_string_equal(partial_page(), "partial ");
 }
 
+/* Returns the state that the store has besides the index's, without `pending`, or else zeros. */
+static struct store_index_state stored_barrier(void)
+{
+    uint64_t index = index_number(&(struct troupe_kind){.name = "till"}, &by_shop);
+    struct store_index_state barrier = {0};
+    struct arena arena;
+    struct store_request read = {.op = STORE_INDEX_STATES, .arena = &arena, .done = stored_done};
+    arena_init(&arena, 0, 0);
+    store_submit(t.store, &read);
+    store_memory_poll(t.store, SIZE_MAX);
+    assert_int_equal(read.error, 0);
+    for (size_t i = 0; i < read.u.index_states.n; i++) {
+        if (read.u.index_states.all[i].number != index)
+            barrier = read.u.index_states.all[i];
+    }
+    barrier.pending = NULL;
+    arena_close(&arena);
+    return barrier;
+}
+
+static void reload_both(const char *hello)
+{
+    start_worker(1, hello);
+    reload(hello);
+    testcluster_run(&t, 5000);
+}
+
+static void expect_barrier_to_end(void)
+{
+    testcluster_run(&t, 130000); /* two of the longest pauses between rounds */
+    assert_false(is_listed_as_registering());
+    assert_int_equal(stored_barrier().number, 0);
+    assert_string_equal(
+        end_query(begin_query((struct client){.user = "ann"}, "till", "by_shop/x", ""))->text, "");
+}
+
+static void a_registration_removes_the_barrier(void **state)
+{
+    widen_rule_beside_locked_row(GUARDED("mail", "@user"));
+    assert_true(stored_barrier().pending_n > 0);
+    testcluster_lock(&t, NULL);
+    answer_visit("index", "['read',null,null,[]," ROWS("y") "]");
+    expect_barrier_to_end();
+}
+
+static void a_rollback_waits_for_the_barrier_and_removes_it(void **state)
+{
+    widen_rule_beside_locked_row(GUARDED("mail", "@user"));
+    reload_both(GUARDED("", "@user"));
+    assert_true(is_listed_as_registering());
+    testcluster_lock(&t, NULL);
+    answer_visit("index", "['read',null,null,[]," ROWS("y") "]");
+    expect_barrier_to_end();
+}
+
+static void lose_reports(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                         struct testcluster_fate *fate)
+{
+    if (n == 1 && r->op == STORE_INDEX_BUILT)
+        *fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EUNAVAILABLE};
+}
+
+/* Begins a barrier for an empty index. Node 1 cannot report until t.on_store changes. */
+static void hold_barrier(void)
+{
+    start_two_nodes_for_users();
+    t.on_store = lose_reports;
+    reload_both(GUARDED("", "@anybody"));
+    testcluster_run(&t, 5000);
+    assert_true(stored_barrier().pending_n > 0);
+}
+
+static void a_drop_removes_the_barrier(void **state)
+{
+    hold_barrier();
+    reload_both(GUARDED("name", "@anybody")); /* drops the index, and then builds it again */
+    assert_shops("incomplete ");
+    assert_int_equal(stored_barrier().number, 0);
+    t.on_store = NULL;
+    expect_barrier_to_end();
+}
+
+static void a_refresh_restarts_the_barrier(void **state)
+{
+    hold_barrier();
+    uint32_t build = stored_barrier().build;
+    reload_both(GUARDED_KIND("'state_version':1,'handles':['upgrade'],", "", "@anybody"));
+    assert_shops("stale ");
+    assert_string_equal(partial_page(), "partial ");
+    assert_true(stored_barrier().pending_n > 0);
+    assert_int_not_equal(stored_barrier().build, build);
+    t.on_store = NULL;
+    expect_barrier_to_end();
+}
+
+static void a_lost_barrier_does_not_count_as_ended(void **state)
+{
+    widen_rule_beside_locked_row(GUARDED("mail", "@user"));
+    const struct runtime *rt = t.nodes[0].rt;
+    struct arena arena;
+    struct store_index_change removal = {.number = stored_barrier().number,
+                                         .action = STORE_INDEX_REMOVE};
+    struct store_request change = {.op = STORE_KINDS,
+                                   .arena = &arena,
+                                   .done = stored_done,
+                                   .u.kinds = {.name = t.nodes[0].name,
+                                               .generation = rt->self.generation,
+                                               .was = rt->kinds.opened.open,
+                                               .is = rt->kinds.opened.open,
+                                               .indexes = &removal,
+                                               .indexes_n = 1}};
+    arena_init(&arena, 0, 0);
+    store_submit(t.store, &change);
+    store_memory_poll(t.store, SIZE_MAX);
+    arena_close(&arena);
+    assert_int_equal(stored_barrier().number, 0);
+    testcluster_run(&t, 70000);
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 3000);
+    assert_string_equal(partial_page(), "partial ");
+}
+
+/* Lets node 1 read the states after node 0 has changed the entry, but before it learns of that. */
+static void keep_node_1_behind(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                               struct testcluster_fate *fate)
+{
+    if (n == 1 && r->op == STORE_RENEW)
+        fate->back_ns = 2500 * TESTCLUSTER_MS;
+    if (n == 1 && r->op == STORE_INDEX_STATES)
+        fate->to_ns = 1500 * TESTCLUSTER_MS;
+}
+
+static void a_node_does_not_report_to_a_barrier_before_it_learns_the_entry(void **state)
+{
+    start_two_nodes_for_users();
+    t.on_store = keep_node_1_behind;
+    start_worker(1, GUARDED("", "@anybody"));
+    reload(GUARDED("", "@anybody"));
+    testcluster_run(&t, 2000);
+    assert_int_equal(stored_barrier().pending_n, t.nodes[0].rt->self.config.partitions);
+    t.on_store = NULL;
+    expect_barrier_to_end();
+}
+
+static void keep_node_1_behind_with_its_partitions(struct testcluster *tc, uint32_t n,
+                                                   const struct store_request *r,
+                                                   struct testcluster_fate *fate)
+{
+    keep_node_1_behind(tc, n, r, fate);
+    if (r->op == STORE_TRANSFER)
+        fate->to_ns = 2500 * TESTCLUSTER_MS;
+}
+
+static void a_node_does_not_report_to_a_barrier_before_it_learns_a_refresh(void **state)
+{
+    const char *upgraded = GUARDED_KIND("'state_version':1,'handles':['upgrade'],", "", "@anybody");
+    hold_barrier();
+    uint32_t build = stored_barrier().build;
+    t.on_store = keep_node_1_behind_with_its_partitions;
+    start_worker(1, upgraded);
+    reload(upgraded);
+    testcluster_run(&t, 2000);
+    assert_int_not_equal(stored_barrier().build, build);
+    assert_int_equal(stored_barrier().pending_n, t.nodes[0].rt->self.config.partitions);
+}
+
+static void reload_ordered_by(char field, const char *roles)
+{
+    char hello[512];
+    snprintf(hello, sizeof hello, GUARDED("", "%s"), roles);
+    *strstr(hello, "sum") = field;
+    reload(hello);
+}
+
+/* The barrier's number is a hash, and the store refuses numbers from 2^63 on. */
+static void a_barrier_begins_whatever_the_number_of_its_index(void **state)
+{
+    for (char field = 'a'; field <= 'p'; field++) {
+        reload_ordered_by(field, "@user");
+        testcluster_run(&t, 10000);
+        delay_next(STORE_INDEX_BUILT);
+        reload_ordered_by(field, "@anybody");
+        testcluster_run(&t, 10000);
+        assert_int_equal(t.fault.n, 0);
+        assert_false(is_listed_as_registering());
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -483,6 +671,14 @@ int main(void)
         TEST(a_new_rule_hides_stale_rows_from_a_live_query),
         TEST(a_new_rule_waits_for_the_upgrade_of_states),
         TEST(a_node_without_workers_refuses_protected_queries),
+        TEST(a_registration_removes_the_barrier),
+        TEST(a_rollback_waits_for_the_barrier_and_removes_it),
+        TEST(a_drop_removes_the_barrier),
+        TEST(a_refresh_restarts_the_barrier),
+        TEST(a_node_does_not_report_to_a_barrier_before_it_learns_a_refresh),
+        TEST(a_lost_barrier_does_not_count_as_ended),
+        TEST(a_node_does_not_report_to_a_barrier_before_it_learns_the_entry),
+        TEST(a_barrier_begins_whatever_the_number_of_its_index),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
