@@ -85,7 +85,7 @@ const struct registered_index *registry_find(const struct kinds *kinds, uint64_t
 
 uint64_t registry_barrier(const struct registered_index *index)
 {
-    return worker_hash(index->number, troupe_bytes_of("$barrier")) | 1;
+    return worker_hash(index->number, troupe_bytes_of("$barrier")) >> 1 | 1; /* 1 to 2^63 - 1 */
 }
 
 /* ---- declarations ---- */

@@ -54,8 +54,10 @@ void job__begin_barrier(struct entities *es, const char *kind,
     struct backfill_job *job = &es->backfill->job;
     job__begin(es, kind, STORE_SCAN_KIND, &barrier, 1);
     job->phase = JOB_DONE;
-    if (job->pids_n > 0 && !unsaved__delays_rule(es))
-        job->listed_n = job->pids_n;
+    if (job->pids_n == 0 || unsaved__delays_rule(es))
+        return;
+    job->listed_n = job->pids_n;
+    es->backfill->repeats_n = 0; /* the next round can register the rule */
 }
 
 /* ---- loaded entities ---- */
