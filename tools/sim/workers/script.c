@@ -11,6 +11,7 @@
 #include "tools/sim/json.h"
 #include "tools/sim/workers/policy.h"
 #include "tools/sim/workers/room.h"
+#include "tools/sim/workloads/keepers/keepers.h"
 #include "tools/sim/workloads/meters.h"
 #include "tools/sim/world.h"
 
@@ -418,6 +419,8 @@ static void put_result(struct errand_run *r, struct script_call *c, enum script_
                                         "[\"durable\",", "[\"delete\","};
     struct json_text *t = &r->results;
     json_text_put_literal(t, t->len == 0 ? "" : ",");
+    if (fault != SCRIPT_WELL && c->type == WORKER_SENT)
+        keepers_note_failed_handler(c);
     if (fault == SCRIPT_NO_RESULT) {
         json_text_put_literal(t, "[\"perhaps\",1]");
         return;

@@ -91,6 +91,23 @@ static void await(struct world *w, struct record *r, lack_cb lack)
     }
 }
 
+/* Acts as `troupe outbox shelf/ID --retry`, only where an injected fault may have parked a message.
+ */
+static void retry_parked(struct world *w)
+{
+    for (uint32_t i = 0; i < w->keepers->records_n; i++) {
+        const struct record *r = w->keepers->records[i];
+        struct rpc_call call = {.kind = r->key.kind,
+                                .id = r->key.id,
+                                .method = troupe_bytes_of("$plans"),
+                                .payload =
+                                    troupe_bytes_of("\x10\x01\x18\x01")}; /* messages, retry */
+        struct rpc_request rpc = {.calls = &call, .calls_n = 1, .timeout_ms = LOOK_MS};
+        if (r->parked.n > 0)
+            ports_ask(w, w->owners[r->key.pid].node, &rpc, ports_ignore, NULL, 0);
+    }
+}
+
 void keepers_settle(struct world *w)
 {
     struct keepers *k = w->keepers;
@@ -98,8 +115,10 @@ void keepers_settle(struct world *w)
         return;
     k->rest = true;
     store_memory_refuse(w->store, NULL); /* a failover may have brought a refusal back */
-    for (uint32_t ms = 0; ms < REST_MS; ms += LOOK_MS)
+    for (uint32_t ms = 0; ms < REST_MS; ms += LOOK_MS) {
+        retry_parked(w);
         pass_time(w, LOOK_MS);
+    }
     for (uint32_t i = 0; i < k->records_n; i++)
         await(w, k->records[i], lack_of_agreement);
     for (uint32_t i = 0; i < k->records_n && !w->failed; i++) {

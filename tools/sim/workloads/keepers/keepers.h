@@ -14,6 +14,8 @@
  *   - what the operator is told was so, and a read has all that Troupe had committed before.
  * At the end a token that was passed on has arrived or come back, never both; rows equal states,
  * and every shelf changes its keeper once more and is written by the new one.
+ * A fault in the sender's handler parks a refused token. An operator retries it, unless a give-back
+ * has dropped it.
  *
  * A failover of the store loses commits of both sides. Of a shelf that has seen one, only this is
  * asked: what the application has written since is not lost, and the end. A save may repeat a
@@ -22,6 +24,7 @@
 #define TROUPE_TOOLS_SIM_WORKLOADS_KEEPERS_KEEPERS_H
 
 struct run;
+struct script_call;
 struct store_key;
 struct store_request;
 struct world;
@@ -32,6 +35,8 @@ void keepers_close(struct world *w);
 void keepers_judge(struct world *w, const struct run *run, const struct store_request *request);
 /* Takes a shelf out of use, so that a late request finds it as it was. */
 void keepers_retire(struct world *w, const struct store_key *key);
+/* Notes a fault that was injected into an entity's `sent` handler. It parks the message. */
+void keepers_note_failed_handler(const struct script_call *c);
 /* Forgets what a failover of the store has just lost. */
 void keepers_fail_over(struct world *w);
 /* Ends the story, after the last fault. */

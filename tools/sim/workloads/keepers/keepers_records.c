@@ -66,6 +66,14 @@ void keepers_retire(struct world *w, const struct store_key *key)
         r->writes = KEEPERS_WRITES_MAX;
 }
 
+void keepers_note_failed_handler(const struct script_call *c)
+{
+    const struct store_key key = {.kind = troupe_bytes_of(c->kind), .id = troupe_bytes_of(c->id)};
+    struct record *r = keepers__find(c->w, &key);
+    if (r != NULL && r->parked.n < SHELF_TOKENS_MAX)
+        r->parked.tokens[r->parked.n++] = (uint32_t)strtoul(c->text, NULL, 10);
+}
+
 /* ---- the truth ---- */
 
 bool keepers__rows(struct world *w, const struct record *r, struct shelf *rows)
@@ -136,6 +144,8 @@ void keepers__look(struct world *w, struct record *r, const char *who, bool may_
     w->stats.retaken += moves && !may_move && troupe;
     w->stats.taken += moves && troupe;
     w->stats.given_back += moves && !troupe;
+    if (moves && !troupe)
+        r->dropped = r->parked;
     r->changed_ns = moves ? w->now_ns : r->changed_ns;
     r->floor = troupe || moves ? now.n : r->floor;
     r->troupe = troupe;
@@ -158,6 +168,7 @@ static bool is_due(struct world *w, const struct record *r, const struct debt *d
                !excuse_if(w, EXCUSE_CLONE, w->lease_stolen);
     case TOKEN_PASS:
         return at_rest && !shelf_has(&debt->sender->truth, debt->token) &&
+               !shelf_has(&debt->sender->dropped, debt->token) &&
                !excuse_if(w, EXCUSE_COMMITS, debt->sender->shaken);
     default:
         return true;
