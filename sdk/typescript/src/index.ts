@@ -28,6 +28,7 @@ export {
   Unanswered,
   unavailable,
 } from "./errors.ts";
+export { type HistoryOptions, keepHistory, type KeptHistory } from "./worker/history.ts";
 export { type Index, index, type IndexedName, type IndexOptions } from "./worker/indexes/api.ts";
 export { type Policy, policy, type PolicyOptions, type Roles, type RolesOf, type Rule } from "./worker/policy/api.ts";
 export type * from "./queries/types.ts";

@@ -26,6 +26,7 @@ from .errors import (
     Unimplemented,
     Unknown,
 )
+from .history import KeptHistory, keep_history
 from .indexes.api import Index
 from .indexes.query import Page, QueryOptions, Row
 from .policy.api import Policy, RolesOf
@@ -52,6 +53,7 @@ __all__ = [
     "Index",
     "Internal",
     "InvalidArgument",
+    "KeptHistory",
     "Log",
     "News",
     "NotFound",
@@ -77,6 +79,7 @@ __all__ = [
     "durable",
     "entries_of_version",
     "http_status",
+    "keep_history",
     "read",
     "soon",
     "task",

@@ -20,6 +20,7 @@ from .entries.turn import EntriesTurn
 from .errors import BadTime, BadValue, Refused
 from .faults import caller
 from .frames import local_errand
+from .history import KeptHistory
 from .indexes.api import Index
 from .kinds import Kind, Options, known, snake
 from .limits import check_name, check_size
@@ -105,6 +106,7 @@ class Entity:
     __troupe_kind__: str
     __troupe_options__: Options
     __troupe_policy__: Policy  # absent if the class neither declares nor inherits one
+    __troupe_history__: KeptHistory  # absent without the class keyword
 
     def __init_subclass__(
         cls,
@@ -123,6 +125,7 @@ class Entity:
         upgrade_entry: str = "",
         access: Policy | None = None,
         indexes: Mapping[str, Index | None] | None = None,
+        history: KeptHistory | None = None,
     ) -> None:
         """Make the class a kind.
 
@@ -142,6 +145,7 @@ class Entity:
         :param access: the policy, which decides what clients may do [that of the base class]
         :param indexes: the sorted lists that clients can query, by name; ``None`` removes an
             inherited one
+        :param history: the result of :func:`keep_history` [that of the base class]
         """
         super().__init_subclass__()
         unhide_types(cls)
@@ -158,6 +162,8 @@ class Entity:
         }
         if access is not None:
             cls.__troupe_policy__ = access
+        if history is not None:
+            cls.__troupe_history__ = history
         cls.__troupe_kind__ = kind or snake(cls.__name__)
         cls.__troupe_options__ = Options(
             where=caller(),

@@ -29,12 +29,23 @@ _OMITTED = '["omitted"]'  # instead of a result that does not fit; the node send
 _ERRORS = ('["refused"', '["failed"', '["unfit"', '["denied"')
 
 
-def _add_last(results: list[str], result: str, room: Room | None) -> None:
+def _add_last(turn: Turn, results: list[str], result: str, room: Room | None) -> None:
     """Add the result that fills the frame. An older node has no space for it behind others."""
     if not results or (room and room.fits_any_result):
         results.append(result)
-    elif room:
+        return
+    if turn.notes:
+        turn.notes.pop(len(results), None)
+    if room:
         results.append(_OMITTED)
+
+
+def _answer(turn: Turn, results: str) -> str:
+    """Return an element of ``done``."""
+    if not turn.notes:
+        return f"[{turn.errand.number},[{results}]]"
+    notes = ",".join([f"[{index},{note}]" for index, note in turn.notes.items()])
+    return f"[{turn.errand.number},[{results}],[{notes}]]"
 
 
 def _is_certain(room: Room, turn: Turn, call: ErrandCall, result: str) -> bool:
@@ -104,7 +115,7 @@ class Errands:
         if getrefcount(turn.made) > 2 and turn.made is not None:  # the author's code has kept it
             seal(turn.made)
         turn.made = None  # which refers to the turn; no need for a garbage collection
-        return f"[{errand.number},[{results}]]"
+        return _answer(turn, results) if turn.notes else f"[{errand.number},[{results}]]"
 
     def _new_turn(self, kind: Kind) -> Turn:
         """Return a turn for a kind with a policy or collections."""
@@ -138,9 +149,9 @@ class Errands:
                     result = batches.run(len(results))
             except self.faults as why:
                 result = self._error(turn, why)
-            size += len(result)
+            size += len(result + turn.notes.get(len(results), "")) if turn.notes else len(result)
             if size > SURELY_FITS:
-                _add_last(results, result, room)
+                _add_last(turn, results, result, room)
                 break
             results.append(result)
             if turn.participants:
@@ -171,7 +182,7 @@ class Errands:
                 if call.type in PREPARES:
                     result = turn.run(call)
                 else:
-                    turn.questions = 0
+                    turn.call, turn.questions = call, 0
                     reply = turn.begin(call, *kind.find(call))
                     result = turn.end(await self._wait(turn, reply) if turn.method.waits else reply)
             except CancelledError as why:  # by the node, which drops the answer, or by the method
@@ -181,9 +192,9 @@ class Errands:
                 if isinstance(why, GeneratorExit) and self.turn is not turn:
                     raise  # the coroutine is being closed between two steps
                 result = self._error(turn, why)
-            size += len(result)
+            size += len(result + turn.notes.get(len(results), "")) if turn.notes else len(result)
             if size > SURELY_FITS:
-                _add_last(results, result, room)
+                _add_last(turn, results, result, room)
                 break
             results.append(result)
             if turn.participants or (room and not _is_certain(room, turn, call, result)):
@@ -196,7 +207,7 @@ class Errands:
         if turn.made is not None:
             seal(turn.made)
         turn.made = None
-        return f"[{errand.number},[{','.join(results)}]]"
+        return _answer(turn, ",".join(results))
 
     def _refuse(self, errand: Errand) -> str:
         why = write(f"this worker has no kind {errand.kind}")

@@ -103,6 +103,7 @@ def begin_with_author(error: BaseException) -> BaseException:
     return error
 
 
-def whole(error: BaseException) -> str:
-    """Return the traceback, beginning with the author's code."""
-    return "".join(traceback.format_exception(begin_with_author(error))).rstrip()
+def whole(error: BaseException, most: int = 60_000) -> str:
+    """Return the traceback, beginning with the author's code. A long one loses its middle."""
+    text = "".join(traceback.format_exception(begin_with_author(error))).rstrip()
+    return text if len(text) <= most else f"{text[: most // 2 - 3]}...{text[-most // 2 :]}"

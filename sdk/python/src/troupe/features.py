@@ -8,6 +8,7 @@ _SINCE = {
     "transactions": "0.4",
     "access": "0.5",
     "indexes": "0.5",
+    "history": "0.5",
 }
 _missing: set[str] = set()  # on the node that sent the last welcome
 _needed: dict[str, str] = {}

@@ -600,4 +600,4 @@ def _result_of(elements: list[Any]) -> Result:
 def done_of(text: str) -> list[Done]:
     """Decode a worker's frame if it is ``done``. Returns an empty list for any other."""
     body: list[Any] = read(text)["done"] if text.startswith('{"done"') else []
-    return [Done(errand, list(map(_result_of, results))) for errand, results in body]
+    return [Done(errand, list(map(_result_of, results))) for errand, results, *_ in body]

@@ -20,6 +20,7 @@ from .entries.declared import is_entry_upgrader
 from .faults import Mistake, short
 from .fields import WATCHERS, Fields, warnings_of
 from .frames import ErrandCall, FailedSend
+from .history import find_history
 from .indexes.api import Index
 from .indexes.declared import check_index_placement, find_indexes
 from .limits import NAME
@@ -111,6 +112,7 @@ class Kind:
         self.shared = SharedData(cls, self.fields.annotations, self.mistake)
         self.methods = self._look_at_methods()
         self.indexes = find_indexes(self)
+        self.history = find_history(self)
         policy = getattr(cls, "__troupe_policy__", None)
         self.policy = None if policy is None else Rules(self, policy)
         self.is_plain = policy is None and not self.collections  # needs no subclass of Turn
@@ -358,6 +360,8 @@ class Kind:
             about["indexes"] = [index.describe() for index in self.indexes.values()]
         if self.policy is not None:
             about["policy"] = self.policy.describe()
+        if self.history is not None:
+            about["history"] = self.history
         if self.options.events is not None:
             about["events"] = self.events.schema
         if view := self.own("view"):

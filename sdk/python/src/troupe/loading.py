@@ -45,6 +45,8 @@ def load(names: list[str], *, strict: bool = False) -> Application:
     for kind in kinds.values():
         if kind.policy is not None:
             need("access", f"the policy of {kind.cls.__name__}")
+        if kind.history is not None:
+            need("history", f"the history of {kind.cls.__name__}")
         for index in kind.indexes.values():
             need("indexes", index.title)
         for collection in kind.collections.values():

@@ -37,6 +37,7 @@ from .indexes.rows import write_rows
 from .kinds import Kind
 from .limits import VIEW_BYTES_MAX, check_size
 from .methods import UNCHANGED, Method
+from .notes import write_error, write_note
 from .reading import Before, before, changed
 from .refusals import write_refusal
 from .values.conversions import storage
@@ -124,6 +125,7 @@ class Turn:
         "kind",
         "made",
         "method",
+        "notes",
         "participants",
         "questions",
     )
@@ -137,6 +139,7 @@ class Turn:
         self.made: Any = None  # the entity that was loaded last
         self.call = _NO_CALL
         self.method = kind.start
+        self.notes: dict[int, str] | None = None  # of results, by their index
         self.ends = False  # the entity is to be deleted
         self.participants: tuple[str, ...] = ()  # the entities that the call has added by `also`
         self.questions: int  # so many the call has asked other entities; only async methods do
@@ -427,11 +430,10 @@ class Turn:
 
     def run(self, call: ErrandCall) -> str:
         """Run a call that does not wait, of whatever type, and return its result."""
-        reason = call.type
+        self.call, reason = call, call.type
         if reason not in PREPARES:
             return self.end(self.begin(call, *self.kind.find(call)))
         if reason == UNREADABLE:
-            self.call = call
             return self._refusal(InvalidArgument(WHY))
         if self._state is _REFUSED:
             return self._refusal(Aborted("the state was refused before"))
@@ -576,12 +578,19 @@ class Turn:
         self.entity, self.participants = None, ()
         self._drops_offer()
         method = self.method
+        self.annotate(write_error(why, method.where))
         if isinstance(why, TookTooLong) and self.call.type == "call":
             limit = seconds(method.terms.timeout)
             return self.refused(
                 fault(DeadlineExceeded(f"{method.title} timed out after {limit:g} s"))
             )
         return f'["failed",{write_line(one_line(why, method.where))}]'
+
+    def annotate(self, error: str = "") -> None:
+        """Set the note of the current call's result."""
+        if "traces" in self.host.features and (note := write_note(None, error)):
+            self.notes = self.notes or {}
+            self.notes[self.errand.calls.index(self.call)] = note
 
     # ---- what the entity asks ----
 

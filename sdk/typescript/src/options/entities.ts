@@ -5,6 +5,7 @@ import type { Terms } from "../types.ts";
 import type { Caller } from "../worker/caller.ts";
 import type { TableRange } from "../worker/collections/api.ts";
 import type { When } from "../worker/entity.ts";
+import type { HistoryOptions } from "../worker/history.ts";
 import type { IndexOptions } from "../worker/indexes/api.ts";
 import type { OptionRules } from "./check.ts";
 import type { PolicyOptions, RolesOf } from "../worker/policy/api.ts";
@@ -149,6 +150,12 @@ export const INDEX: OptionRules<IndexOptions> = {
     ["reverse desc descending limit", "pass `reverse` and `limit` to the query"],
     ["unique", "indexes cannot be unique; use `also` on an entity that is named after the value"],
   ],
+  isClosed: true,
+};
+
+export const HISTORY: OptionRules<HistoryOptions> = {
+  title: "keepHistory",
+  known: { changes: "limit max records", days: "retention ttl maxage", redact: "hide mask omit", afterDelete: "" },
   isClosed: true,
 };
 

@@ -13,6 +13,7 @@ import { oneLine } from "../worker/faults.ts";
 import { whyMissing } from "../worker/features.ts";
 import { isTooLarge, wholeMs, writeLine } from "../worker/frames.ts";
 import type { Level } from "../worker/logs.ts";
+import { writeError, writeNote } from "../worker/notes.ts";
 import type { Run } from "../worker/protocol/messages.ts";
 import { Fault, isRefusal, writeRefusal } from "../worker/refusals.ts";
 import type { Task, TaskDefinition } from "./task.ts";
@@ -58,6 +59,7 @@ export class Attempt {
   #aborter: AbortController | undefined; // created on demand, because an abort costs more than a short task
   #endedBecause: string | undefined;
   #emitted = 0;
+  #error = ""; // for the note
 
   constructor(order: Run, run: TaskDefinition["run"], runner: Runner) {
     this.number = order.number;
@@ -83,15 +85,26 @@ export class Attempt {
     } catch (thrown) {
       outcome = this.isRunning ? this.blame(thrown) : ABORTED;
     }
-    this.#runner.finished(this, outcome);
+    this.#runner.finished(this, this.isRunning ? this.#withNote(outcome) : outcome);
     this.end("the attempt has ended");
   }
 
   /** Logs an error of this attempt. Returns its status and message, for the node. */
   blame(thrown: unknown): string {
     if (isRefusal(thrown) && thrown.status !== "OK") return writeRefusal(thrown, this.#runner.features);
-    this.#runner.failed(this, thrown);
+    this.#fail(thrown);
     return writeRefusal(new Fault("INTERNAL", oneLine(thrown, this.#run)), this.#runner.features);
+  }
+
+  #fail(thrown: unknown): void {
+    this.#runner.failed(this, thrown);
+    this.#error = writeError(thrown, this.#run);
+  }
+
+  #withNote(outcome: string): string {
+    const note = writeNote(undefined, this.#error);
+    if (note === "" || !this.#runner.features.has("traces")) return outcome;
+    return `${outcome}${outcome.startsWith('"OK"') ? ",null" : ""},${note}`;
   }
 
   /** Confirms the oldest checkpoint. */
@@ -192,7 +205,7 @@ export class Attempt {
       return this.#write(result, "result");
     } catch (thrown) {
       if (isRefusal(thrown)) throw thrown;
-      this.#runner.failed(this, thrown);
+      this.#fail(thrown);
       throw new Fault("INVALID_ARGUMENT", oneLine(thrown, this.#run));
     }
   }

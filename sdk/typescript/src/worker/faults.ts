@@ -45,7 +45,7 @@ export function isOwn(line: string): boolean {
 }
 
 /** Returns the file and line of the author's code that an error comes from, or "". */
-function authorsLine(error: Error): string {
+export function authorsLine(error: Error): string {
   const frames = textOf(error.stack).split("\n");
   const frame = frames.find((line) => isAuthors(line) && !line.includes("/node_modules/"));
   const found = /(?:\(|at (?:async )?)((?:file:|\/|[A-Z]:).*?):(\d+):\d+\)?$/.exec(frame ?? "");
@@ -73,12 +73,17 @@ function shown(thrown: unknown): string {
   }
 }
 
-/** Returns an error with its stack and its causes, for the log. */
-export function whole(thrown: unknown, causesMax = 16): string {
+/** Returns an error with its stack and its causes, for the log. A long text loses its middle, so that frames remain. */
+export function whole(thrown: unknown, max = 60_000): string {
+  const text = withCauses(thrown, 16);
+  return text.length <= max ? text : `${text.slice(0, max / 2 - 3)}...${text.slice(-max / 2)}`;
+}
+
+function withCauses(thrown: unknown, causesMax: number): string {
   if (!(thrown instanceof Error)) return shown(thrown);
   const lines = textOf(thrown.stack ?? thrown.message)
     .split("\n")
     .filter((line) => !FRAME.test(line) || isAuthors(line));
   const hasCause = thrown.cause !== undefined && causesMax > 0; // there may be a circle of them
-  return lines.join("\n") + (hasCause ? `\ncaused by ${whole(thrown.cause, causesMax - 1)}` : "");
+  return lines.join("\n") + (hasCause ? `\ncaused by ${withCauses(thrown.cause, causesMax - 1)}` : "");
 }

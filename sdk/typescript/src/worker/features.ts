@@ -15,6 +15,7 @@ const SINCE = {
   causes: "0.5",
   access: "0.5",
   indexes: "0.5",
+  history: "0.5",
 };
 export type Feature = keyof typeof SINCE;
 const needed = new Map<Feature, string>();

@@ -7,7 +7,7 @@ export const FRAME_MAX = 16 << 20;
 // So many characters of results fit into a frame for sure: each is 3 bytes at most.
 export const SURELY_FITS = Math.floor(FRAME_MAX / 3) - 1000;
 
-export const LINE_MAX = 50_000;
+export const LINE_MAX = 64 << 10;
 
 /** Returns a text for people as JSON. A long one is cut, since it may quote a request, and must fit into a frame. */
 export function writeLine(text: unknown): string {

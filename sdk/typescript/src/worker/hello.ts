@@ -46,6 +46,7 @@ export function describe(kind: Kind): object {
     })),
     policy: kind.policy?.describe(),
     indexes: kind.indexes?.map((index) => index.describe()),
+    history: kind.history,
     events: schemaOf(events, "output"),
   };
 }

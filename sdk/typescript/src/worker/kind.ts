@@ -11,6 +11,7 @@ import { mayOutliveCall } from "./ended.ts";
 import type { Entity, EntityClass } from "./entity.ts";
 import { Mistake } from "./faults.ts";
 import { ADDED_NAMES, Fields, type State } from "./fields.ts";
+import { findHistory } from "./history.ts";
 import { type DeclaredIndex, findIndexes } from "./indexes/declared.ts";
 import { jsonSchemaOf } from "./jsonschema.ts";
 import { type Members, membersOf } from "./parameters.ts";
@@ -68,6 +69,8 @@ export class Kind {
   readonly policy: Rules | undefined;
   /** Undefined if the kind has no index. */
   readonly indexes: readonly DeclaredIndex[] | undefined;
+  /** The options of `keepHistory`, as `hello` has them. */
+  readonly history: object | undefined;
   /** Whether an entity has to be sealed after its call. */
   readonly mayOutliveCall: boolean;
   /** Problems that do not prevent the class from running. */
@@ -97,6 +100,7 @@ export class Kind {
     this.statics = new Statics(cls, base);
     this.#lookAtMethods(change);
     this.indexes = findIndexes(this, base);
+    this.history = findHistory(this, base);
     const policy = findPolicy(this, base);
     this.policy = policy && this.#rulesOf(policy);
     this.mayOutliveCall = mayOutliveCall(cls, base, policy?.roles);

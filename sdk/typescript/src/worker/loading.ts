@@ -62,8 +62,9 @@ export async function load(files: readonly string[]): Promise<Application> {
 /** Makes the worker exit on a node that would ignore part of the application. */
 function needFeatures({ kinds, tasks }: Application): void {
   for (const name of tasks.keys()) need("tasks", `the task ${name}`);
-  for (const { cls, policy, indexes, methods, fields, watchHook, unwatchHook } of kinds.values()) {
+  for (const { cls, policy, history, indexes, methods, fields, watchHook, unwatchHook } of kinds.values()) {
     if (policy !== undefined) need("access", `the policy of ${cls.name}`);
+    if (history !== undefined) need("history", `the history of ${cls.name}`);
     for (const { title } of indexes ?? []) need("indexes", title);
     for (const { title } of fields.collections?.all ?? []) need("entries", title);
     for (const { terms, title } of methods.values()) if (terms.internal) need("internal", title);

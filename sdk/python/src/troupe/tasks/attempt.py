@@ -25,6 +25,7 @@ from ..forks import exit_child
 from ..frames import WHY, Run
 from ..indexes.query import Query
 from ..methods import Method
+from ..notes import write_error, write_note
 from ..refusals import write_refusal
 from ..values.conversions import UNFIT, Use, prepare, storage
 from ..values.jsontext import code, write, write_public
@@ -75,6 +76,7 @@ class Attempt:
         self._waits: set[asyncio.Future[Any]] = set()  # cancelled when the attempt is over
         self._questions = self._emitted = 0
         self._has_thread = False
+        self._error = ""  # for the note
         self.work = self._loop.create_task(self._run())
 
     @cached_property
@@ -118,7 +120,13 @@ class Attempt:
             await offloaded.wait()
         else:
             self._end()
-            self.finish(ending)
+            self.finish(self._with_note(ending))
+
+    def _with_note(self, ending: str) -> str:
+        note = write_note(None, self._error)
+        if not note or "traces" not in self._runner.features:
+            return ending
+        return f"{ending},null,{note}" if ending.startswith('"OK"') else f"{ending},{note}"
 
     def finish(self, ending: str) -> None:
         """Tell the node, once, that the function has ended. That frees the slot."""
@@ -160,6 +168,7 @@ class Attempt:
             _logger.error(
                 "the task %s failed", place[1], exc_info=why, extra={"troupe_task": place}
             )
+            self._error = write_error(why, self.task.where)
         return one_line(why, self.task.where)
 
     def _end_forked_child(self) -> None:

@@ -254,7 +254,7 @@ class World:
         if isinstance(message, Other):
             self._hear_for_test(message.name, message.body)
         elif isinstance(message, Welcome):
-            features = message.features & {"causes", "finishes"}  # tasks get no welcome
+            features = message.features & {"causes", "finishes", "traces"}  # tasks get no welcome
             self._hand.errands.host.features = self._runner.features = features
             kinds = self._kinds.values()
             if "access" not in message.features and any(kind.policy for kind in kinds):

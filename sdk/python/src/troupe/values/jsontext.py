@@ -19,7 +19,7 @@ from ..errors import TooLarge
 from . import scalars
 
 _SHOWN_MAX = 60
-_LINE_MAX = 50_000
+_LINE_MAX = 64 << 10
 
 TEXT_OF: dict[type, Callable[[Any], str]] = {
     datetime: scalars.write_datetime,

@@ -1,0 +1,23 @@
+"""Writes the notes that accompany results (docs/reference/worker-protocol.md)."""
+
+from __future__ import annotations
+
+from .faults import TookTooLong, authors_line, whole
+from .values.jsontext import write_line
+
+_STACK_MAX = 4096  # characters; the log has the whole traceback
+
+
+def write_error(error: BaseException, where: str) -> str:
+    """Return the ``error`` member of a note. ``where`` is the place of the failed function."""
+    # A timeout strikes at any line, which would split one failure into many groups.
+    frame = where if isinstance(error, TookTooLong) else authors_line(error) or where
+    name, stack = write_line(type(error).__name__), write_line(whole(error, _STACK_MAX))
+    return f'"error":{{"class":{name},"frame":{write_line(frame)},"stack":{stack}}}'
+
+
+def write_note(span: str | None, error: str) -> str:
+    """Return a note with a span and the result of ``write_error``, or "" if there is neither."""
+    if span is None:
+        return error and f"{{{error}}}"
+    return f'{{"span":"{span}"{error and ","}{error}}}'
