@@ -69,6 +69,9 @@ static inline bool rpc_id_is_same(uint64_t client, uint64_t sequence, uint64_t o
 
 enum rpc_format { RPC_PROTOBUF = 0, RPC_JSON = 1 };
 
+/* How a call has reached its entity. */
+enum rpc_via { RPC_VIA_CALL, RPC_VIA_ASK, RPC_VIA_CAST, RPC_VIA_SEND, RPC_VIA_ALSO, RPC_VIA_TASK };
+
 struct rpc_call {
     struct troupe_bytes kind, id, method, payload;
     uint64_t sequence;
@@ -78,12 +81,15 @@ struct rpc_call {
     bool retried;     /* between nodes: see rpc.proto */
     bool is_joint;    /* between nodes: see rpc.proto */
     bool first;       /* the caller has just made the idempotency key */
+    uint8_t via;      /* between nodes: enum rpc_via; whatever was sent */
     uint32_t backlog; /* with sender: see rpc.proto */
     /* Between nodes: a hash of the name of a durable send's sender. 0: not a durable send. */
     uint64_t sender;
-    struct troupe_bytes behalf; /* between nodes; whatever was sent. See behalf.h */
-    uint64_t random;            /* between nodes: see rpc.proto */
-    uint64_t after;             /* with sender: see rpc.proto */
+    struct troupe_bytes behalf;      /* between nodes; whatever was sent. See behalf.h */
+    uint64_t random;                 /* between nodes: see rpc.proto */
+    uint64_t after;                  /* with sender: see rpc.proto */
+    struct troupe_bytes trace;       /* overrides the request's traceparent; whatever was sent */
+    struct troupe_bytes sender_name; /* between nodes: "kind/id"; whatever was sent */
 };
 
 enum { RPC_BATCH_SEVERAL = 1 }; /* a bit of rpc_request.batch */

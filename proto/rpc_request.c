@@ -3,7 +3,7 @@
 #include "proto/rpc_frame.h"
 #include "troupe/error.h"
 
-enum { CALL_FIELDS = 17, REQUEST_FIELDS = 19 };
+enum { CALL_FIELDS = 20, REQUEST_FIELDS = 19 };
 
 /* ---- decode ---- */
 
@@ -66,6 +66,15 @@ static bool read_call(struct troupe_bytes part, struct rpc_call *call)
             break;
         case WIRE_TAG(17, WIRE_VARINT):
             call->backlog = (uint32_t)field.value;
+            break;
+        case WIRE_TAG(18, WIRE_BYTES):
+            call->trace = field.bytes;
+            break;
+        case WIRE_TAG(19, WIRE_VARINT):
+            call->via = rpc__to_byte((uint32_t)field.value);
+            break;
+        case WIRE_TAG(20, WIRE_BYTES):
+            call->sender_name = field.bytes;
             break;
         default:
             if (wire_is_known(field.tag, CALL_FIELDS))
@@ -182,24 +191,44 @@ int rpc_request_decode(struct arena *arena, struct troupe_bytes frame, struct rp
 
 /* ---- encode ---- */
 
-/* The tag of field 16 has two bytes, and those that wire.h writes have one. */
-static size_t field_16_size(struct troupe_bytes bytes)
+/* The tags from field 16 on have two bytes, and those that wire.h writes have one. */
+static size_t high_field_size(struct troupe_bytes bytes)
 {
     return bytes.len == 0 ? 0 : 1 + wire_bytes_size(bytes);
 }
 
-static uint8_t *put_field_16(uint8_t *out, struct troupe_bytes bytes)
+static uint8_t *put_high_field(uint8_t *out, uint32_t number, struct troupe_bytes bytes)
 {
     if (bytes.len == 0)
         return out;
-    out = wire_put_varint(wire_put_varint(out, WIRE_TAG(16, WIRE_BYTES)), bytes.len);
+    out = wire_put_varint(wire_put_varint(out, WIRE_TAG(number, WIRE_BYTES)), bytes.len);
     memcpy(out, bytes.data, bytes.len);
     return out + bytes.len;
 }
 
+static inline bool has_provenance(const struct rpc_call *call)
+{
+    return (call->trace.len | call->via | call->sender_name.len) != 0;
+}
+
+static size_t provenance_size(const struct rpc_call *call)
+{
+    return high_field_size(call->trace) + (call->via == 0 ? 0 : 1 + wire_uint_size(call->via)) +
+           high_field_size(call->sender_name);
+}
+
+static uint8_t *put_provenance(uint8_t *out, const struct rpc_call *call)
+{
+    out = put_high_field(out, 18, call->trace);
+    if (call->via != 0)
+        out = wire_put_varint(wire_put_varint(out, WIRE_TAG(19, WIRE_VARINT)), call->via);
+    return put_high_field(out, 20, call->sender_name);
+}
+
 static size_t call_size(const struct rpc_call *call)
 {
-    size_t method = call->after == 0 ? wire_bytes_size(call->method) : field_16_size(call->method);
+    size_t method =
+        call->after == 0 ? wire_bytes_size(call->method) : high_field_size(call->method);
     size_t backlog = call->backlog == 0 ? 0 : 1 + wire_uint_size(call->backlog);
     return wire_bytes_size(call->kind) + wire_bytes_size(call->id) + method +
            wire_bytes_size(call->payload) + wire_fixed64_size(call->sequence) +
@@ -207,7 +236,8 @@ static size_t call_size(const struct rpc_call *call)
            wire_fixed64_size(call->sender) + wire_uint_size(call->again) +
            wire_bytes_size(call->behalf) + wire_uint_size(call->retried) +
            wire_fixed64_size(call->random) + wire_uint_size(call->is_joint) +
-           wire_uint_size(call->first) + wire_fixed64_size(call->after) + backlog;
+           wire_uint_size(call->first) + wire_fixed64_size(call->after) + backlog +
+           (has_provenance(call) ? provenance_size(call) : 0);
 }
 
 static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call)
@@ -230,10 +260,10 @@ static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call
     out = wire_put_uint(out, 14, call->first);
     out = wire_put_fixed64(out, 15, call->after);
     if (call->after != 0)
-        out = put_field_16(out, call->method);
+        out = put_high_field(out, 16, call->method);
     if (call->backlog != 0)
         out = wire_put_varint(wire_put_varint(out, WIRE_TAG(17, WIRE_VARINT)), call->backlog);
-    return out;
+    return has_provenance(call) ? put_provenance(out, call) : out;
 }
 
 size_t rpc_call_size(const struct rpc_call *call)
@@ -250,7 +280,7 @@ size_t rpc_request_size(const struct rpc_request *request)
                   wire_bytes_size(request->traceparent) + wire_fixed64_size(request->chain) +
                   wire_bytes_size(request->user) + wire_uint_size(request->proof) +
                   wire_bytes_size(request->claims) + wire_bytes_size(request->through) +
-                  field_16_size(request->roles);
+                  high_field_size(request->roles);
     if (request->age_ms != 0) /* a tag of two bytes */
         size += 1 + wire_uint_size(request->age_ms);
     if (request->from_entity)
@@ -282,7 +312,7 @@ size_t rpc_request_encode(const struct rpc_request *request, uint8_t *out)
     at = wire_put_uint(at, 13, request->proof);
     at = wire_put_bytes(at, 14, request->claims);
     at = wire_put_bytes(at, 15, request->through);
-    at = put_field_16(at, request->roles);
+    at = put_high_field(at, 16, request->roles);
     for (size_t i = 0; i < request->calls_n && request->user.len != 0; i++)
         at = put_call(at, RPC_USER_CALLS_TAG, &request->calls[i]);
     if (request->age_ms != 0)
@@ -317,6 +347,11 @@ bool rpc_trace_is_valid(struct troupe_bytes t)
     return trace && parent;
 }
 
+static bool copy_optional(struct arena *arena, struct troupe_bytes *bytes)
+{
+    return bytes->len == 0 || (*bytes = arena_copy(arena, *bytes)).data != NULL;
+}
+
 bool rpc_call_copy(struct arena *arena, struct rpc_call *call)
 {
     struct troupe_bytes *parts[] = {&call->kind, &call->id, &call->method, &call->payload};
@@ -325,8 +360,6 @@ bool rpc_call_copy(struct arena *arena, struct rpc_call *call)
         if (parts[i]->data == NULL)
             return false;
     }
-    if (call->behalf.len == 0)
-        return true;
-    call->behalf = arena_copy(arena, call->behalf);
-    return call->behalf.data != NULL;
+    return copy_optional(arena, &call->behalf) && copy_optional(arena, &call->trace) &&
+           copy_optional(arena, &call->sender_name);
 }

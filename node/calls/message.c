@@ -35,6 +35,30 @@ bool message_is_on_behalf(const struct message *m)
     return (m->transaction & MESSAGE_DIRECT) == 0 && message_relayed_behalf(m).len > 0;
 }
 
+enum rpc_via message_via(const struct message *m)
+{
+    if (m->sent)
+        return RPC_VIA_SEND;
+    if (m->type == MESSAGE_REQUEST) {
+        if (!m->request->from_entity)
+            return RPC_VIA_CALL;
+        return m->request->rpc->calls[m->index].via == RPC_VIA_TASK ? RPC_VIA_TASK : RPC_VIA_ASK;
+    }
+    if ((m->transaction & MESSAGE_PARTICIPATES) != 0)
+        return (m->transaction & MESSAGE_DIRECT) != 0 ? RPC_VIA_CALL : RPC_VIA_ALSO;
+    return m->type == MESSAGE_CAST ? RPC_VIA_CAST : RPC_VIA_ASK;
+}
+
+struct troupe_bytes message_sender(const struct message *m)
+{
+    struct troupe_bytes name = {0};
+    if (m->type != MESSAGE_REQUEST)
+        name = ((const struct letter *)(const void *)m)->sender;
+    else if (m->request->from_entity)
+        name = m->request->rpc->calls[m->index].sender_name;
+    return name.len <= NAME_KIND_BYTES_MAX + 1 + NAME_ID_BYTES_MAX ? name : troupe_bytes(NULL, 0);
+}
+
 uint64_t message_random(const struct message *m)
 {
     if (m->drawn)
@@ -69,9 +93,10 @@ static struct troupe_bytes append(struct letter *l, size_t *at, struct troupe_by
 struct letter *letter_new_for(struct calls *calls, enum message_type type, uint8_t kind,
                               uint16_t method, uint64_t hash, struct troupe_bytes id,
                               struct troupe_bytes payload, struct troupe_bytes caller_id,
-                              struct troupe_bytes behalf)
+                              struct troupe_bytes behalf, struct troupe_bytes sender)
 {
-    struct letter *l = malloc(sizeof *l + id.len + payload.len + caller_id.len + behalf.len);
+    struct letter *l =
+        malloc(sizeof *l + id.len + payload.len + caller_id.len + behalf.len + sender.len);
     if (l == NULL)
         return NULL;
     memset(l, 0, sizeof *l);
@@ -89,7 +114,16 @@ struct letter *letter_new_for(struct calls *calls, enum message_type type, uint8
     l->caller_id = append(l, &at, caller_id);
     if (behalf.len > 0)
         l->behalf = append(l, &at, behalf);
+    if (sender.len > 0)
+        l->sender = append(l, &at, sender);
     return l;
+}
+
+void letter_set_trace(struct letter *l, struct troupe_bytes traceparent)
+{
+    l->trace[0] = '\0';
+    if (rpc_trace_is_valid(traceparent))
+        memcpy(l->trace, traceparent.data, RPC_TRACE_BYTES);
 }
 
 struct letter *letter_new(struct calls *calls, enum message_type type, uint8_t kind,
@@ -97,7 +131,7 @@ struct letter *letter_new(struct calls *calls, enum message_type type, uint8_t k
                           struct troupe_bytes payload, struct troupe_bytes caller_id)
 {
     return letter_new_for(calls, type, kind, method, hash, id, payload, caller_id,
-                          troupe_bytes(NULL, 0));
+                          troupe_bytes(NULL, 0), troupe_bytes(NULL, 0));
 }
 
 struct letter *letter_new_error(struct calls *calls, uint8_t kind, uint64_t hash,
@@ -206,7 +240,8 @@ void message_gate(struct calls *calls, struct message *m, struct list *gate, uin
 
 static uint64_t size_of(const struct letter *l)
 {
-    return sizeof *l + l->id.len + l->payload.len + l->caller_id.len + l->behalf.len;
+    return sizeof *l + l->id.len + l->payload.len + l->caller_id.len + l->behalf.len +
+           l->sender.len;
 }
 
 void letter_free(struct letter *l)

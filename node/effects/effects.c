@@ -127,7 +127,7 @@ struct runtime_frame *frames_take(struct effects *fx)
 
 void effects_init(struct effects *fx)
 {
-    arena_init(&fx->log.arena, 0, 1 << 20);
+    arena_init(&fx->log.arena, 0, 0);
     fx->frames_tail = &fx->frames;
     fx->store_tail = &fx->store;
     fx->turn.config = &fx->self->config;
@@ -140,6 +140,8 @@ void effects_close(struct effects *fx)
         free(f);
     }
     arena_close(&fx->log.arena);
+    free(fx->log.grown);
+    fx->log.grown = NULL;
 }
 
 struct store_request *effects_take_store(struct effects *fx)

@@ -17,6 +17,7 @@
 #include "node/effects/self.h"
 #include "node/effects/turn.h"
 #include "node/effects/upcalls.h"
+#include "proto/trace.h"
 
 #define NS_PER_MS UINT64_C(1000000)
 #define NS_PER_S  UINT64_C(1000000000)
@@ -143,10 +144,14 @@ enum {
     LOGS_MAX = 64,      /* lines of one collect; of more than that only the number is told */
     LOGS_RESERVED = 48, /* further lines of one collect, for log_add_reserved */
     LOG_NUMBER_BYTES = 24,
+    LOG_TEXT_BYTES_MAX = 64 << 10, /* of an application's line */
+    /* The memory for the application's lines of one collect. The last quarter is for errors. */
+    LOG_APPLICATION_BYTES_MAX = 32 << 20,
 };
 
 struct runtime_log {
     enum runtime_log_level level;
+    bool is_foreign; /* from log_application, so no rate limit applies */
     const char *message;
     struct {
         const char *key, *value;
@@ -155,9 +160,10 @@ struct runtime_log {
 
 /* Makes lines of the log, and letters, belong to that trace, until trace_end or the end of the
  * step. An invalid traceparent counts as none. */
-enum { TRACE_BYTES = 56, TRACE_ID_BYTES = 33 /* each with a NUL */ };
 void trace_begin(struct effects *fx, struct troupe_bytes traceparent);
 static inline void trace_end(struct effects *fx);
+/* Returns the current traceparent, or no bytes. */
+static inline struct troupe_bytes trace_current(const struct effects *fx);
 
 /* Adds a line with pairs of key and value, all strings, ended by NULL. The message and the keys are
  * static; values are copied. */
@@ -167,6 +173,18 @@ void log_add(struct effects *fx, enum runtime_log_level level, const char *messa
  * per collect. */
 void log_add_reserved(struct effects *fx, enum runtime_log_level level, const char *message, ...)
     __attribute__((sentinel));
+
+/* A line that an entity or a task has logged. Any member can be empty. */
+struct application_line {
+    enum runtime_log_level level;
+    struct troupe_bytes entity, method, task, trace_id, span_id, text;
+};
+
+/* Adds a copy of the line, which does not count toward LOGS_MAX. */
+void log_application(struct effects *fx, const struct application_line *line);
+/* Points the line's ids into a traceparent, which is valid or empty. */
+void log_set_trace(struct application_line *line, struct troupe_bytes traceparent);
+
 /* Writes a number as a value. Returns text. */
 const char *log_number(char text[LOG_NUMBER_BYTES], uint64_t value);
 /* For the driver: takes the lines since the last time, valid until the next log_add. If some did
@@ -175,7 +193,11 @@ const struct runtime_log *log_take(struct effects *fx, size_t *n);
 
 struct log_buffer {
     struct runtime_log entries[LOGS_MAX + LOGS_RESERVED];
-    uint32_t n, dropped;
+    struct runtime_log *grown; /* replaces `entries` when more room is needed; or NULL */
+    uint32_t n, grown_max, dropped;
+    uint32_t foreign_n; /* the application's share of n */
+    size_t foreign_bytes;
+    uint64_t lost_n;    /* all lines that were ever dropped */
     struct arena arena; /* of the values */
     bool taken;
 };
@@ -213,6 +235,11 @@ struct effects {
 static inline void trace_end(struct effects *fx)
 {
     fx->trace[0] = '\0';
+}
+
+static inline struct troupe_bytes trace_current(const struct effects *fx)
+{
+    return troupe_bytes(fx->trace, fx->trace[0] == '\0' ? 0 : TRACE_BYTES - 1);
 }
 
 #endif

@@ -26,7 +26,8 @@ struct outside_figures {
     uint64_t loop_lag_us;  /* how late the loop's timer was, at worst, since the last time this was
                               asked */
     uint64_t log_lines[4]; /* by level */
-    uint64_t no_memory;    /* how often a port has found rpc-memory-max used up */
+    uint64_t log_lines_lost;
+    uint64_t no_memory; /* how often a port has found rpc-memory-max used up */
     uint64_t certificate_ends_s;
     uint64_t tokens_refused, tokens_checked; /* so far; checked: signed ones */
     uint64_t beyond_share; /* calls and connections that were refused, as their user had too many */

@@ -62,6 +62,7 @@ enum entity_queue {
 struct entity_timer {
     uint64_t tag, due_ns;
     struct timer_label *label; /* replaces the tag of a named timer; otherwise NULL */
+    struct trace_context trace;
 };
 
 /* The name and payload of a named timer. Heap-allocated. */
@@ -80,13 +81,21 @@ struct outcall {
     uint8_t kind, id_len; /* the callee */
     bool reads;           /* a read of entries; `id` is the collection's name, with its NUL */
     bool timed_out;       /* the timeout waits in the mailbox of a locked entity */
-    uint16_t behalf_len;  /* length of the on-behalf-of identity, which follows the id */
+    struct trace_context trace;
+    uint16_t behalf_len; /* length of the on-behalf-of identity, which follows the id */
     uint8_t id[];
 };
 
-static inline struct troupe_bytes outcall_behalf(const struct outcall *call)
+/* What an `info` callback inherits from the callback that has caused it. */
+struct info_origin {
+    struct troupe_bytes behalf; /* see proto/behalf.h */
+    struct trace_context trace;
+};
+
+static inline struct info_origin outcall_origin(const struct outcall *call)
 {
-    return troupe_bytes(call->id + call->id_len, call->behalf_len);
+    return (struct info_origin){troupe_bytes(call->id + call->id_len, call->behalf_len),
+                                call->trace};
 }
 
 /* Work that waits for the end of an entity's lock. */

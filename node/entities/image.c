@@ -24,6 +24,7 @@ static bool capture_timers(struct entities *es, struct arena *a, const struct en
         uint64_t due = x->timers[i].due_ns, now = es->fx->now.mono_ns;
         troupe__peer__timer__init(&all[i]);
         all[i].tag = x->timers[i].tag;
+        all[i].trace = pack_binary(trace_stored(&x->timers[i].trace));
         all[i].due_in_ms = due > now ? (due - now) / NS_PER_MS : 0;
         if (x->timers[i].label != NULL) {
             all[i].name = pack_binary(troupe_bytes_of(x->timers[i].label->name));
@@ -85,6 +86,7 @@ static bool set_timer(const struct entities *es, struct entity_timer *to,
     uint64_t due_ms = from->due_in_ms % (UINT64_C(1) << 40);
     *to =
         (struct entity_timer){.tag = from->tag, .due_ns = es->fx->now.mono_ns + due_ms * NS_PER_MS};
+    to->trace = trace_load(troupe_bytes(from->trace.data, from->trace.len));
     if (from->name.len == 0)
         return true;
     if (from->name.len > TIMER_NAME_BYTES_MAX)

@@ -114,7 +114,7 @@ struct key {
  * run twice, and a misspelled "request" makes an empty call. */
 struct shape {
     const char *where, *example;
-    struct key keys[9]; /* up to one without a name */
+    struct key keys[10]; /* up to one without a name */
 };
 
 #define A_TEXT  "a string"
@@ -135,7 +135,8 @@ static const struct shape within_call = {"inside \"call\"",
                                           {"key", is_text, A_TEXT},
                                           {"ack", is_text, A_TEXT},
                                           {"timeout_ms", NULL, NULL},
-                                          {"attempt", NULL, NULL}}};
+                                          {"attempt", NULL, NULL},
+                                          {"traceparent", is_text, A_TEXT}}};
 static const struct shape within_transaction = {
     "inside \"call\" in a transaction",
     "{\"call\":{\"transaction\":[{\"kind\":\"venue\",\"id\":\"42\",\"method\":\"book\","
@@ -144,7 +145,8 @@ static const struct shape within_transaction = {
      {"key", is_text, A_TEXT},
      {"ack", is_text, A_TEXT},
      {"timeout_ms", NULL, NULL},
-     {"attempt", NULL, NULL}}};
+     {"attempt", NULL, NULL},
+     {"traceparent", is_text, A_TEXT}}};
 static const struct shape of_topics = {
     "in a watch message",
     "{\"watch\":[\"venue:42\"],\"unwatch\":[\"venue:7\"],\"lag\":\"resync\",\"id\":\"THE LAST "
@@ -242,6 +244,16 @@ static struct troupe_bytes request_text(struct arena *arena, json_t *message,
     return source.len > 0 ? arena_copy(arena, source) : dump(arena, json_object_get(call, name));
 }
 
+/* Returns the call's own traceparent, or else the handshake's. Copies it, because the socket may
+ * end before the call. */
+static struct troupe_bytes trace_of(struct arena *arena, const struct gateway_request *handshake,
+                                    const json_t *call)
+{
+    if (json_object_get(call, "traceparent") != NULL)
+        return member_text(arena, call, "traceparent");
+    return arena_copy(arena, handshake->traceparent);
+}
+
 static void say_call(struct saying *s, const struct gateway_request *request, const json_t *call,
                      struct troupe_bytes body)
 {
@@ -258,7 +270,7 @@ static void say_call(struct saying *s, const struct gateway_request *request, co
         .idempotency_key = json_object_get(call, "key") == NULL
                                ? troupe_bytes(NULL, 0)
                                : member_text(s->arena, call, "key"),
-        .traceparent = arena_copy(s->arena, request->traceparent), /* the socket may end first */
+        .traceparent = trace_of(s->arena, request, call),
     };
     struct work w = {
         .config = s->config,

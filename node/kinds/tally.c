@@ -82,8 +82,8 @@ void tally_replies(struct kinds *kinds, const struct runtime_request *replies)
             slow__note(kinds, r, came_ns);
         bool here = r->reply.results_n > 0 && !r->calls[0].elsewhere;
         uint8_t first = here ? r->calls[0].kind : KIND_NONE;
-        if (r->rpc->traceparent.len > 0 && first < kinds->n)
-            note_example(kinds, kinds->all[first].tally, r->rpc->traceparent, us, bucket);
+        if (first < kinds->n && message_trace(r->calls).len > 0)
+            note_example(kinds, kinds->all[first].tally, message_trace(r->calls), us, bucket);
         for (size_t i = 0; i < r->reply.results_n;) {
             uint8_t kind = r->calls[i].kind;
             i = kind < kinds->n ? count(&kinds->all[kind], r, i, us, bucket) : i + 1;

@@ -91,8 +91,8 @@ static bool fill_in(struct remote *r, const struct message *m)
         .method = arena_copy(&r->arena, from->method),
         .payload = arena_copy(&r->arena, from->payload),
     };
-    if (rpc_trace_is_valid(m->request->rpc->traceparent))
-        r->peer.rpc.traceparent = arena_copy(&r->arena, m->request->rpc->traceparent);
+    if (rpc_trace_is_valid(message_trace(m)))
+        r->peer.rpc.traceparent = arena_copy(&r->arena, message_trace(m));
     return r->call.method.data != NULL && r->call.payload.data != NULL &&
            behalf_pass_on(&r->arena, m->request->rpc, &r->peer.rpc);
 }

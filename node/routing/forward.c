@@ -20,7 +20,6 @@ enum {
     FORWARDS_MAX = 4096,     /* requests to other nodes under way … */
     LONES_MAX = 2048,        /* … and those of them that may take as long as an entity likes */
     FORWARD_CALLS_MAX = 512, /* of one request */
-    FORWARDS_TRACED_MAX = 32,
     /* The arena chunk of a batch with few calls. One chunk holds a typical call and its reply. */
     SMALL_CHUNK_BYTES = 768,
     SMALL_CALLS_MAX = 4,
@@ -128,6 +127,8 @@ static struct forward *forward_new(struct router *router, uint32_t node, struct 
         forward__free(f);
         return NULL;
     }
+    if (of != NULL && rpc_trace_is_valid(of->rpc->traceparent))
+        memcpy(f->trace, of->rpc->traceparent.data, RPC_TRACE_BYTES);
     f->node = node;
     f->of = of;
     f->capacity = (uint32_t)calls;
@@ -139,28 +140,10 @@ static struct forward *forward_new(struct router *router, uint32_t node, struct 
     return f;
 }
 
-/* A batch can tell of one trace only. So letters of different traces go in batches of their own, as
- * long as there are few; beyond that they share them, which then tell of none. */
-static bool takes_trace(const struct router *router, const struct forward *f,
-                        struct troupe_bytes trace)
-{
-    return f->of != NULL || router->forwards_n >= FORWARDS_TRACED_MAX ||
-           troupe_bytes_equal(troupe_bytes_of(f->trace), trace);
-}
-
-static void keep_trace(struct forward *f, struct troupe_bytes trace)
-{
-    if (f->n == 0 && rpc_trace_is_valid(trace))
-        memcpy(f->trace, trace.data, RPC_TRACE_BYTES);
-    else if (f->of == NULL && !troupe_bytes_equal(troupe_bytes_of(f->trace), trace))
-        f->trace[0] = '\0';
-}
-
 /* The latest batch, if it has room for so many bytes, or else a new one. Earlier batches are not
  * filled up: what is in them was sent first, and goes first. */
 static struct forward *find_filling(struct router *router, uint32_t node,
-                                    struct runtime_request *of, struct troupe_bytes trace,
-                                    size_t bytes)
+                                    struct runtime_request *of, size_t bytes)
 {
     size_t calls = of == NULL ? FORWARD_CALLS_MAX : of->rpc->calls_n;
     if (calls == 1) /* no earlier call of the request can have begun a batch */
@@ -169,8 +152,7 @@ static struct forward *find_filling(struct router *router, uint32_t node,
         struct forward *f = LIST_ENTRY(l, struct forward, link);
         if (f->node != node || f->of != of || f->until_ns != 0)
             continue;
-        if (f->n < f->capacity && f->bytes + bytes <= RPC_FRAME_BYTES_MAX &&
-            takes_trace(router, f, trace))
+        if (f->n < f->capacity && f->bytes + bytes <= RPC_FRAME_BYTES_MAX)
             return f;
         break;
     }
@@ -201,6 +183,8 @@ static bool pack_cast(struct arena *a, struct rpc_call *call)
     cast.joint = call->is_joint;
     cast.random = call->random;
     cast.behalf = pack_binary(call->behalf);
+    cast.trace = pack_binary(call->trace);
+    cast.sender_name = pack_binary(call->sender_name);
     /* A method of its own: a node that does not know it must not take it for a cast. */
     enum peer_method method = call->sender == 0 ? PEER_METHOD_CAST : PEER_METHOD_SETTLED;
     *call = peer_method_call(method, pack_message(a, &cast.base));
@@ -273,6 +257,15 @@ static struct rpc_call call_of(const struct router *router, const struct message
     }
     mark_repeat(m, &call);
     return call;
+}
+
+/* Replaces whatever a client has claimed. A request's own trace goes with the batch. */
+static void set_provenance(const struct message *m, struct rpc_call *call)
+{
+    call->trace =
+        m->type == MESSAGE_REQUEST ? m->request->rpc->calls[m->index].trace : message_trace(m);
+    call->via = (uint8_t)message_via(m);
+    call->sender_name = message_sender(m);
 }
 
 /* Copies the call into the batch: the caller may go before the answer comes. */
@@ -351,6 +344,7 @@ void forward__message(struct router *router, struct message *m, uint32_t node)
     struct runtime_request *of = m->type == MESSAGE_REQUEST ? m->request : NULL;
     INVARIANT((m->type == MESSAGE_REQUEST) == (of != NULL));
     struct rpc_call call = call_of(router, m);
+    set_provenance(m, &call);
     bool wrapped = m->type == MESSAGE_CAST || method_has(m->method, BUILT_IN_CONTINUES);
     size_t bytes = rpc_call_size(&call) + (wrapped ? CAST_BYTES : 0);
     if (RPC_REQUEST_HEAD_BYTES_MAX + bytes > RPC_FRAME_BYTES_MAX) {
@@ -359,7 +353,7 @@ void forward__message(struct router *router, struct message *m, uint32_t node)
     }
     struct forward *f = of == NULL && method_has(m->method, BUILT_IN_CONTINUES)
                             ? lone(router, node, m)
-                            : find_filling(router, node, of, message_trace(m), bytes);
+                            : find_filling(router, node, of, bytes);
     if (f == NULL && router->forwards_n >= FORWARDS_MAX && m->type != MESSAGE_CAST) {
         forward__retry_later(router, m);
         return;
@@ -369,7 +363,6 @@ void forward__message(struct router *router, struct message *m, uint32_t node)
                      "too many calls are being forwarded to other nodes: retry later");
         return;
     }
-    keep_trace(f, message_trace(m));
     m->waiter = &waiter;
     m->kept_in = f;
     m->kept_at = f->n;

@@ -77,7 +77,7 @@ struct forward {
     uint32_t n, capacity;
     size_t bytes;            /* of the frame, at most */
     uint8_t hops;            /* of letters: the most that one of them has */
-    char trace[TRACE_BYTES]; /* the traceparent of all of them; "": none */
+    char trace[TRACE_BYTES]; /* the traceparent of `of`; "": none */
     /* Of one letter that waits for an answer to come: no other joins it. 0: it is not that. */
     uint64_t until_ns;
 };

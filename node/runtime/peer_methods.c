@@ -34,7 +34,8 @@ static struct letter *read_cast(struct runtime *rt, const Troupe__Peer__Cast *ca
     return letter_new_for(
         &rt->calls, MESSAGE_CAST, (uint8_t)(k - rt->kinds.all), (uint8_t)method,
         name_hash(kind, id), id, troupe_bytes(cast->payload.data, cast->payload.len),
-        troupe_bytes(NULL, 0), behalf_checked(troupe_bytes(cast->behalf.data, cast->behalf.len)));
+        troupe_bytes(NULL, 0), behalf_checked(troupe_bytes(cast->behalf.data, cast->behalf.len)),
+        troupe_bytes(cast->sender_name.data, cast->sender_name.len));
 }
 
 static struct peer_answer take_cast(struct runtime *rt, struct asked *asked,
@@ -43,11 +44,12 @@ static struct peer_answer take_cast(struct runtime *rt, struct asked *asked,
     const Troupe__Peer__Cast *cast = (const Troupe__Peer__Cast *)(const void *)message;
     bool event = troupe_bytes_equal(troupe_bytes(cast->kind.data, cast->kind.len),
                                     troupe_bytes_of("$topic"));
-    trace_begin(&rt->fx, asked->rpc->traceparent);
     struct letter *l = event ? read_event(rt, cast) : read_cast(rt, cast);
-    trace_end(&rt->fx);
     if (l == NULL)
         return (struct peer_answer){TROUPE_NOT_FOUND, "no such kind, method or id here"};
+    /* An older node has one trace for the whole request. */
+    letter_set_trace(l, cast->trace.len > 0 ? troupe_bytes(cast->trace.data, cast->trace.len)
+                                            : asked->rpc->traceparent);
     l->hops = asked->rpc->hops;
     l->m.sent = cast->sender != 0;
     l->caller_hash = cast->sender;

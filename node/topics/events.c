@@ -155,7 +155,7 @@ static void trim(struct topics *ts, struct topic_ring *r)
 }
 
 bool events__add(struct topics *ts, struct topic *t, struct position at,
-                 struct troupe_bytes payload)
+                 struct troupe_bytes payload, struct trace_context trace)
 {
     INVARIANT(position_is_above(at, t->last));
     struct topic_ring *r = take_ring(ts, t);
@@ -166,7 +166,7 @@ bool events__add(struct topics *ts, struct topic *t, struct position at,
         return false;
     }
     *e = (struct topic_event){
-        .at = at, .added_ns = ts->fx->now.mono_ns, .len = (uint32_t)payload.len};
+        .at = at, .added_ns = ts->fx->now.mono_ns, .len = (uint32_t)payload.len, .trace = trace};
     if (payload.len > 0)
         memcpy(e->data, payload.data, payload.len);
     append(ts, r, e);

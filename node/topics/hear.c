@@ -19,7 +19,8 @@ static bool add_events(struct topics *ts, struct topic *t, const Troupe__Peer__T
         struct position at = {e->epoch, e->seq};
         if (!position_is_above(at, t->last) || e->payload.len > TROUPE_EVENT_BYTES_MAX)
             return false;
-        bool kept = events__add(ts, t, at, troupe_bytes(e->payload.data, e->payload.len));
+        bool kept = events__add(ts, t, at, troupe_bytes(e->payload.data, e->payload.len),
+                                trace_load(troupe_bytes(e->trace.data, e->trace.len)));
         if (!position_is_above(at, told))
             continue; /* from before somebody wanted it */
         if (kept)

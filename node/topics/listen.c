@@ -102,9 +102,10 @@ static void add_events(struct answer *a, Troupe__Peer__TopicNews *out,
         troupe__peer__topic_event__init(event);
         event->epoch = e->at.epoch;
         event->seq = e->at.seq;
+        event->trace = pack_binary(trace_stored(&e->trace));
         event->payload = pack_binary(troupe_bytes(e->data, e->len));
         out->events[out->n_events++] = event;
-        a->bytes += e->len + 32;
+        a->bytes += e->len + event->trace.len + 32;
     }
 }
 

@@ -23,10 +23,10 @@ bool topics_is_for_owner(const struct message *m)
 }
 
 /* The event's position; epoch 0: nobody has to be told, and nothing was kept. */
-static struct position publish(struct topics *ts, struct troupe_bytes name, uint64_t hash,
+static struct position publish(struct topics *ts, const struct message *m,
                                struct troupe_bytes payload)
 {
-    struct topic *t = topic__find(ts, name, hash);
+    struct topic *t = topic__find(ts, message_id(m), m->hash);
     struct position at = {0, 0};
     if (t == NULL)
         return at;
@@ -37,7 +37,7 @@ static struct position publish(struct topics *ts, struct troupe_bytes name, uint
     ts->stamp = at.seq > ts->stamp ? at.seq : ts->stamp;
     ts->published_n++;
     t->silent = false;
-    if (events__add(ts, t, at, payload))
+    if (events__add(ts, t, at, payload, trace_parse(message_trace(m))))
         subscribe__tell(ts, t, LIST_ENTRY(t->ring->end, struct topic_event, next));
     else
         subscribe__note_gap(t);
@@ -122,7 +122,7 @@ static void publish_call(struct topics *ts, struct message *m)
     if (!read_event(ts, m, request, &event))
         return;
     Troupe__Rpc__PublishReply reply = TROUPE__RPC__PUBLISH_REPLY__INIT;
-    struct position at = publish(ts, message_id(m), m->hash, event);
+    struct position at = publish(ts, m, event);
     char *token = at.epoch == 0 ? pack_text("") : token__text(arena, at);
     if (token != NULL)
         reply.token = token;
@@ -185,7 +185,7 @@ static void take_letter(struct topics *ts, const struct letter *l)
     }
     switch (l->m.method) {
     case TOPIC_PUBLISH:
-        publish(ts, l->id, l->m.hash, l->payload);
+        publish(ts, &l->m, l->payload);
         break;
     case TOPIC_VIEW:
         if (t == NULL)

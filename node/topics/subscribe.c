@@ -66,6 +66,7 @@ void subscribe__tell(struct topics *ts, struct topic *t, const struct topic_even
             s->missed += s->missed != TROUPE_MISSED_SOME;
             continue;
         }
+        trace_format(&event->trace, l->trace);
         l->call_id = s->missed;
         s->missed = 0;
         calls_post(ts->calls, &l->m);

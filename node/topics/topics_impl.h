@@ -34,6 +34,7 @@ struct topic_event {
     struct position at;
     uint64_t added_ns;
     uint32_t len;
+    struct trace_context trace; /* for subscribed entities; clients do not get it */
     uint8_t data[];
 };
 
@@ -131,7 +132,7 @@ void topic__free(struct topics *ts, struct topic *t);
 /* Adds the topic's next event. Whoever wants it is still to be told. False: out of memory; the
  * topic has moved on all the same, without the event. */
 bool events__add(struct topics *ts, struct topic *t, struct position at,
-                 struct troupe_bytes payload);
+                 struct troupe_bytes payload, struct trace_context trace);
 /* Drops the bursts of topics that have become quiet. */
 void events__tick(struct topics *ts);
 /* Drops the events that are kept. */

@@ -60,6 +60,7 @@ static bool add_calls(struct transaction *t)
     uint8_t room[BEHALF_BYTES_MAX];
     struct rpc_call outer = m->request->rpc->calls[m->index];
     outer.behalf = message_behalf(m, room);
+    outer.sender_name = message_sender(m);
     bool copied = rpc_call_copy(&t->arena, &outer); /* the request may expire first */
     const char *why = copied ? rpc_transaction_open(&outer, &inner) : NULL;
     if (why != NULL || !copied) {
@@ -76,7 +77,8 @@ static bool add_calls(struct transaction *t)
                                       .method = from->method,
                                       .payload = from->payload,
                                       .format = from->format,
-                                      .behalf = outer.behalf};
+                                      .behalf = outer.behalf,
+                                      .sender_name = outer.sender_name};
         struct part *part = transaction__add(t, &call, !m->request->from_entity);
         if (part == NULL)
             return false;

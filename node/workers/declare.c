@@ -13,7 +13,7 @@
 #define FEATURES                                                                                   \
     "[\"redeclare\",\"unfit\",\"view\",\"stale\",\"reload\",\"tasks\",\"internal\",\"schedules\"," \
     "\"watchers\",\"entries\",\"transactions\",\"causes\",\"finishes\",\"room\",\"access\","       \
-    "\"indexes\"]"
+    "\"indexes\",\"traces\",\"history\"]"
 
 enum { FALL_BACK_MS = 2000 }; /* longer than the restart of a crashed worker usually takes */
 

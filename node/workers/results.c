@@ -114,6 +114,21 @@ static bool read_results(struct json_scan *s, struct arena *arena,
     return !s->failed;
 }
 
+/* Reads [[index, note], …]. A note for a missing result is ignored. */
+static bool read_notes(struct json_scan *s, struct arena *arena, struct errand_result *results,
+                       uint32_t n)
+{
+    struct errand_result ignored = {0};
+    uint64_t i;
+    bool good = json_scan_enter(s, '[');
+    while (good && json_scan_next(s, ']'))
+        good = json_scan_enter(s, '[') && json_scan_next(s, ']') && json_scan_uint(s, &i) &&
+               json_scan_next(s, ']') &&
+               worker_note_read(s, arena, i < n ? &results[i] : &ignored) &&
+               !json_scan_next(s, ']');
+    return good && !s->failed;
+}
+
 static struct errand_answer *read_answer(struct json_scan *s, struct arena *arena)
 {
     struct errand_result all[ERRAND_CALLS_MAX + 1];
@@ -135,8 +150,10 @@ static struct errand_answer *read_answer(struct json_scan *s, struct arena *aren
             .text = troupe_bytes_of("the worker returned an invalid result")};
         n += n < ERRAND_CALLS_MAX;
     }
+    if (json_scan_next(s, ']') && (!read_notes(s, arena, all, n) || json_scan_next(s, ']')))
+        return NULL;
     struct errand_answer *answer = arena_alloc(arena, sizeof *answer + n * sizeof all[0]);
-    if (answer == NULL || json_scan_next(s, ']') || s->failed)
+    if (answer == NULL || s->failed)
         return NULL;
     *answer = (struct errand_answer){.number = number, .malformed = malformed, .n = n};
     memcpy(answer->results, all, n * sizeof all[0]);

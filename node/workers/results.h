@@ -23,6 +23,10 @@ struct errand_result {
     bool denied;
     struct troupe_bytes text;  /* the error message for `status` */
     struct troupe_bytes cause; /* as JSON; empty if the worker has given none */
+
+    /* From the result's note. Each can be empty. */
+    struct troupe_bytes span; /* a valid traceparent */
+    struct troupe_bytes error_class, error_frame, error_stack;
 };
 
 /* The results of one errand. */
@@ -37,6 +41,10 @@ struct errand_answer {
 
 /* Reads the value of `done` into a list. Returns false if it is not a list of numbered answers. */
 bool errand_answers_read(struct json_scan *s, struct arena *arena, struct errand_answer **list);
+/* Reads a note, or null, into the last members of the result. Returns false if it is malformed. */
+bool worker_note_read(struct json_scan *s, struct arena *arena, struct errand_result *r);
+/* Reads the rest of an item of `log`, after its number. Leaves the closing bracket. */
+bool worker_line_read(struct json_scan *s, struct arena *arena, struct application_line *line);
 /* Returns the error status with this name, or else TROUPE_UNKNOWN. */
 enum troupe_status worker_error_named(struct troupe_bytes name);
 

@@ -108,10 +108,12 @@ static void move(struct workers *ws, struct worker *w)
         n++;
     }
     w->program->again_n += n;
+    struct application_line line = {
+        .level = RUNTIME_WARN,
+        .text = troupe_bytes_of("a slow handler is blocking its worker: other workers take "
+                                "over its remaining calls")};
     if (n > 0 && stays != NULL)
-        ws->owner.says(ws->owner.owner, stays, RUNTIME_WARN,
-                       troupe_bytes_of("a slow handler is blocking its worker: other workers take "
-                                       "over its remaining calls"));
+        ws->owner.says(ws->owner.owner, stays, &line);
 }
 
 /* Returns whether the worker takes nothing that comes, and has not for a while. */

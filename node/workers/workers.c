@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/utf8.h"
+#include "node/workers/results.h"
 
 /* ---- frames ---- */
 
@@ -207,23 +208,23 @@ enum runtime_log_level worker_log_level(struct troupe_bytes name)
     return (enum runtime_log_level)i;
 }
 
-/* Lines of the log: [[errand, level, text], …]. */
+/* Lines of the log: [[errand, level, text, context], …]. A line can outlive its errand. */
 static bool read_log(struct workers *ws, struct worker *w, struct troupe_bytes text)
 {
     struct json_scan s = json_scan(text);
     uint64_t number;
-    struct troupe_bytes level, line;
+    struct application_line line;
     if (!json_scan_enter(&s, '['))
         return false;
     while (json_scan_next(&s, ']')) {
         if (!json_scan_enter(&s, '[') || !json_scan_next(&s, ']') || !json_scan_uint(&s, &number) ||
-            !json_scan_next(&s, ']') || !json_scan_string(&s, &ws->arena, &level) ||
-            !json_scan_next(&s, ']') || !json_scan_string(&s, &ws->arena, &line) ||
-            json_scan_next(&s, ']'))
+            !worker_line_read(&s, &ws->arena, &line) || json_scan_next(&s, ']'))
             return false;
-        struct errand *r = errands__find(w, number);
+        struct errand *r = line.entity.len > 0 ? NULL : errands__find(w, number);
         if (r != NULL)
-            ws->owner.says(ws->owner.owner, r, worker_log_level(level), line);
+            ws->owner.says(ws->owner.owner, r, &line);
+        else
+            log_application(ws->fx, &line);
     }
     return !s.failed;
 }

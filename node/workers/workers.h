@@ -130,9 +130,8 @@ struct errand_owner {
     bool (*asks)(void *owner, struct errand *r, uint64_t number, struct json_scan *s);
     /* Like `asks`, for a read of the entity's entries. */
     bool (*reads)(void *owner, struct errand *r, uint64_t number, struct json_scan *s);
-    /* Receives a log line about the errand. */
-    void (*says)(void *owner, struct errand *r, enum runtime_log_level level,
-                 struct troupe_bytes line);
+    /* Logs a line for which the worker has named no entity. */
+    void (*says)(void *owner, struct errand *r, struct application_line *line);
     /* Replaces the program's kinds by those of `hello`, which lives until workers_close. Returns
      * false, with the reason in `why`, if nothing has changed. must_serve: refuse code that cannot
      * read the cluster's states. */

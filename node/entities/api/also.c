@@ -1,6 +1,7 @@
 /* troupe_also: a callback adds a call to its transaction. See locks/locks.h. */
 #include "common/base/query_name.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/run/provenance.h"
 
 enum { ADDED_MAX = RPC_TRANSACTION_CALLS_MAX - 1 };
 
@@ -66,7 +67,10 @@ int troupe_also(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id
     }
     if (ctx->participant->added_n == ADDED_MAX)
         return refuse(ctx, TROUPE_ELIMIT, TRANSACTION_TOO_LARGE);
+    uint8_t sender[SENDER_BYTES_MAX];
     call.behalf = context__behalf(ctx);
+    call.trace = trace_current(ctx->es->fx);
+    call.sender_name = provenance__sender(ctx->es, ctx->e, k, sender);
     return add(ctx->participant, call) ? 0
                                        : refuse(ctx, TROUPE_ENOMEM, "the node is out of memory");
 }

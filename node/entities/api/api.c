@@ -5,6 +5,7 @@
 
 #include "common/base/query_name.h"
 #include "node/entities/entities_impl.h"
+#include "node/entities/run/provenance.h"
 #include "proto/unpack.h"
 
 /* ---- replies ---- */
@@ -90,15 +91,28 @@ uint32_t troupe_state_version(const struct troupe_ctx *ctx)
 
 void troupe_log(struct troupe_ctx *ctx, enum troupe_log_level level, const char *format, ...)
 {
-    char text[512];
+    char start[512];
     va_list args;
     va_start(args, format);
-    vsnprintf(text, sizeof text, format, args);
+    int len = vsnprintf(start, sizeof start, format, args);
     va_end(args);
-    enum runtime_log_level to =
-        level > TROUPE_LOG_ERROR ? RUNTIME_ERROR : (enum runtime_log_level)level;
-    log_add(ctx->es->fx, to, "entity says", "entity", entity__name(ctx->es, ctx->e), "text", text,
-            NULL);
+    char *whole = len >= (int)sizeof start ? malloc((size_t)len + 1) : NULL;
+    if (whole != NULL) {
+        va_start(args, format);
+        vsnprintf(whole, (size_t)len + 1, format, args);
+        va_end(args);
+    }
+    const struct provenance cause = provenance__of(ctx);
+    struct application_line line = {
+        .level = level > TROUPE_LOG_ERROR ? RUNTIME_ERROR : (enum runtime_log_level)level,
+        .entity = troupe_bytes_of(entity__name(ctx->es, ctx->e)),
+        .method = troupe_bytes_of(cause.method),
+        .text = troupe_bytes_of(len < 0         ? format
+                                : whole != NULL ? whole
+                                                : start)};
+    log_set_trace(&line, cause.trace);
+    log_application(ctx->es->fx, &line);
+    free(whole);
 }
 
 /* ---- letters ---- */
@@ -129,11 +143,12 @@ static int send(struct troupe_ctx *ctx, enum message_type type, const char *kind
     uint8_t to = (uint8_t)(k - ctx->es->kinds->all);
     if (!limit__has_room(ctx, to))
         return TROUPE_ELIMIT;
+    uint8_t sender[SENDER_BYTES_MAX];
     bool call = type == MESSAGE_CALL;
     struct troupe_bytes from = call ? troupe_self_id(ctx) : troupe_bytes(NULL, 0);
-    struct letter *l =
-        letter_new_for(ctx->es->calls, type, to, (uint16_t)method, name_hash(k->name, id), id,
-                       payload, from, context__behalf(ctx));
+    struct letter *l = letter_new_for(
+        ctx->es->calls, type, to, (uint16_t)method, name_hash(k->name, id), id, payload, from,
+        context__behalf(ctx), provenance__sender(ctx->es, ctx->e, k, sender));
     if (l == NULL)
         return TROUPE_ENOMEM;
     letter_count(ctx->es->calls, l);

@@ -142,7 +142,7 @@ static void deliver(struct entities *es, struct entity *e, const struct entry_qu
     info.entries = answer->page.entries;
     info.entries_n = answer->page.n;
     info.truncated = answer->page.truncated;
-    handler__info(es, e, &info, outcall_behalf(call), INPUT_ENTRIES);
+    handler__info(es, e, &info, outcall_origin(call), INPUT_ENTRIES);
     free(call);
 }
 

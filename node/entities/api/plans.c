@@ -7,6 +7,7 @@
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
+#include "node/entities/run/provenance.h"
 
 /* start, save and stop may not. */
 static bool may_plan(const struct troupe_ctx *ctx, enum context_bar what)
@@ -80,6 +81,9 @@ static int remind(struct troupe_ctx *ctx, const char *function, const struct rem
     r->period_ms = spec->period_ms;
     r->catch_up = (uint8_t)spec->catch_up;
     r->schedule = spec->schedule;
+    uint64_t now_ms = ctx->es->fx->now.wall_ms;
+    r->trace =
+        provenance__trace_after(ctx, due_ms > now_ms ? due_ms - now_ms : 0, plans_repeats(r));
     r->tag = continues && before.tag != 0 ? before.tag : spec->tag;
     if (repeats_alike) {
         r->failed_turns_n = before.failed_turns_n;
@@ -185,7 +189,8 @@ int troupe_send_tagged(struct troupe_ctx *ctx, const char *kind, struct troupe_b
                                          .method = troupe_bytes_of(method),
                                          .payload = payload,
                                          .tag = tag,
-                                         .behalf = context__behalf(ctx)};
+                                         .behalf = context__behalf(ctx),
+                                         .trace = provenance__trace(ctx)};
     const struct kind *k = kinds_named(es->kinds, message.kind);
     int at = k == NULL ? -1 : kind_method(k, message.method), rc;
     if (es->watch != NULL) {

@@ -4,6 +4,7 @@
 
 #include "node/entities/collections/system.h"
 #include "node/entities/entities_impl.h"
+#include "node/entities/run/provenance.h"
 
 static const char TOO_MANY[] = "an entity is limited to 1,000 timers: use reminders for more";
 
@@ -58,6 +59,7 @@ static int set(struct troupe_ctx *ctx, uint32_t i, struct entity_timer timer, ui
     else
         x->timers_n++;
     timer.due_ns = ctx->es->fx->now.mono_ns + (delay_ms < most_ms ? delay_ms : most_ms) * NS_PER_MS;
+    timer.trace = provenance__trace_after(ctx, delay_ms, false);
     x->timers[i] = timer;
     timers__rearm(ctx->es, ctx->e);
     return 0;

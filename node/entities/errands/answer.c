@@ -21,7 +21,7 @@ static void run_todo(struct entities *es, struct worker_entity *a)
     char why[160];
     snprintf(why, sizeof why, "its %s failed: %.*s", worker_type_names[type],
              (int)utf8_cut(text, 120), (const char *)text.data);
-    handler__info(es, a->e, &none, troupe_bytes(NULL, 0), INPUT_RESULT);
+    handler__info(es, a->e, &none, (struct info_origin){0}, INPUT_RESULT);
     if (es->worker_entity != a)
         return;
     if (type == WORKER_VIEW) { /* after a failure, the entity keeps its old view */
@@ -229,11 +229,14 @@ void errands__failed(void *entities, struct errand *r, enum errand_failure why)
     end_errand(es, a, detached);
 }
 
-void errands__says(void *entities, struct errand *r, enum runtime_log_level level,
-                   struct troupe_bytes line)
+void errands__says(void *entities, struct errand *r, struct application_line *line)
 {
     struct entities *es = entities;
-    const char *text = (const char *)arena_copy(&es->scratch, line).data;
-    log_add(es->fx, level, "entity says", "entity", entity__name(es, worker_entity_of(r)->e),
-            "text", text == NULL ? "" : text, NULL);
+    const struct worker_entity *a = worker_entity_of(r);
+    const struct trace_context trace = errands__trace_of(a, 0);
+    char text[TRACE_BYTES];
+    line->entity = troupe_bytes_of(entity__name(es, a->e));
+    if (line->trace_id.len == 0 && trace.relation == TRACE_PARENT)
+        log_set_trace(line, trace_format(&trace, text));
+    log_application(es->fx, line);
 }

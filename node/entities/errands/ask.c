@@ -10,6 +10,7 @@
 #include "common/base/query_name.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/run/provenance.h"
 #include "node/entities/tasks/attempt.h"
 
 struct question {
@@ -21,6 +22,8 @@ struct question {
     uint64_t copied;                     /* version that is to be at its backup before, or saved */
     struct attempt *attempt;             /* set instead of worker_entity while a task asks */
     uint64_t asking_call;                /* the `random` of the call that asks; 0: unknown */
+    uint64_t place;                      /* of that call in its errand; UINT64_MAX: unknown */
+    char trace[TRACE_BYTES];
     bool sent;
     struct rpc_request rpc;
     struct rpc_call call;
@@ -93,7 +96,33 @@ static bool read_text(struct json_scan *s, struct arena *arena, struct troupe_by
     return text->data != NULL;
 }
 
-/* Reads [key, kind, id, method, request, timeout_ms]. */
+/* Reads the optional index of the asking call, and the optional span after it. */
+static void read_origin(struct question *q, struct json_scan *s)
+{
+    struct json_scan ahead = *s;
+    struct troupe_bytes span;
+    uint64_t place = q->place = UINT64_MAX;
+    if (!json_scan_next(&ahead, ']') || !(json_scan_null(&ahead) || json_scan_uint(&ahead, &place)))
+        return;
+    q->place = place;
+    *s = ahead;
+    if (read_text(&ahead, &q->arena, &span) && rpc_trace_is_valid(span))
+        q->rpc.traceparent = span;
+}
+
+/* Names the entity that asks. `trace` applies unless the worker has given a span. */
+static void set_provenance(struct question *q, struct troupe_bytes kind, struct troupe_bytes id,
+                           const struct trace_context *trace)
+{
+    uint8_t *room = arena_alloc(&q->arena, SENDER_BYTES_MAX);
+    q->call.via = q->attempt != NULL ? RPC_VIA_TASK : RPC_VIA_ASK;
+    if (room != NULL)
+        q->call.sender_name = provenance__name(kind, id, room);
+    if (q->rpc.traceparent.len == 0 && trace->relation == TRACE_PARENT)
+        q->rpc.traceparent = trace_format(trace, q->trace);
+}
+
+/* Reads [key, kind, id, method, request, timeout_ms, index, span]. */
 static bool read_question(struct question *q, uint64_t asker, struct json_scan *s)
 {
     struct troupe_bytes key, request;
@@ -105,6 +134,7 @@ static bool read_question(struct question *q, uint64_t asker, struct json_scan *
         !json_scan_uint(s, &timeout_ms))
         return false;
     q->call.payload = arena_copy(a, request);
+    read_origin(q, s);
     draw_id(q, asker, key);
     q->asking_call = call_of_key(key);
     q->rpc.timeout_ms = timeout_ms < 1                    ? 1
@@ -131,23 +161,22 @@ static bool convert(struct entities *es, struct question *q)
     return rc == 0;
 }
 
-/* Reads which call of the errand asks, if the worker says it, and makes the question on behalf of
- * that call's caller. False: the question has been answered. */
-static bool take_behalf(struct entities *es, struct question *q, struct json_scan *s)
+/* Gives the question the caller and the trace of the call that asks. False: the question has been
+ * answered. */
+static bool inherit(struct entities *es, struct question *q)
 {
+    const struct entity *e = q->worker_entity->e;
     uint8_t room[BEHALF_BYTES_MAX];
-    struct troupe_bytes behalf;
-    struct json_scan ahead = *s;
-    uint64_t place;
-    if (!json_scan_next(&ahead, ']') || !json_scan_uint(&ahead, &place))
-        return true;
-    *s = ahead;
-    if (!errands__behalf_of(q->worker_entity, place, room, &behalf)) {
+    struct info_origin origin = {0};
+    if (q->place == UINT64_MAX) {
+        origin.trace = errands__trace_of(q->worker_entity, q->asking_call);
+    } else if (!errands__origin_of(q->worker_entity, q->place, room, &origin)) {
         decline(es, q, TROUPE_CANCELLED, NOT_STARTED(NODE),
                 "the call that made this request has been abandoned");
         return false;
     }
-    q->call.behalf = arena_copy(&q->arena, behalf);
+    set_provenance(q, es->kinds->all[e->kind].name, troupe_bytes(e->id, e->id_len), &origin.trace);
+    q->call.behalf = arena_copy(&q->arena, origin.behalf);
     if (q->call.behalf.data == NULL)
         answer(es, q, node_error(TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory"));
     return q->call.behalf.data != NULL;
@@ -224,6 +253,7 @@ bool errands__task_asks(struct entities *es, struct attempt *a, uint64_t number,
     a->questions_n++;
     q->call.behalf = arena_copy(&q->arena, a->behalf);
     bool good = q->call.behalf.data != NULL && read_question(q, a->token, s);
+    set_provenance(q, a->kind, a->id, &a->trace);
     if (good && convert(es, q))
         send(es, q);
     else
@@ -244,7 +274,7 @@ bool errands__asks(void *entities, struct errand *r, uint64_t number, struct jso
     q->version = a->e->durable;
     q->copied = copies__wanted(a->e);
     bool good = read_question(q, a->e->hash, s);
-    if (!good || !take_behalf(es, q, s) || !is_allowed(es, q) || !convert(es, q)) {
+    if (!good || !inherit(es, q) || !is_allowed(es, q) || !convert(es, q)) {
         free_question(es, q);
         return good;
     }

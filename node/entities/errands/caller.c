@@ -59,20 +59,36 @@ static const struct message *message_at(const struct worker_entity *a, uint32_t 
     return NULL;
 }
 
-bool errands__behalf_of(const struct worker_entity *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
-                        struct troupe_bytes *behalf)
+bool errands__origin_of(const struct worker_entity *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
+                        struct info_origin *origin)
 {
-    *behalf = troupe_bytes(NULL, 0);
+    *origin = (struct info_origin){0};
     if (i >= a->errand.calls_n)
         return false;
     if (i < (uint64_t)__builtin_popcount(a->todo)) /* `upgrade` and `start` */
         return true;
     if (a->info != NULL) {
-        *behalf = a->info_behalf;
+        *origin = *a->origin;
         return true;
     }
     const struct message *m = message_at(a, (uint32_t)i);
     if (m != NULL)
-        *behalf = message_behalf(m, room);
+        *origin = (struct info_origin){message_behalf(m, room), trace_parse(message_trace(m))};
     return m != NULL;
+}
+
+struct trace_context errands__trace_of(const struct worker_entity *a, uint64_t call)
+{
+    const struct list *mailbox = &a->e->mailbox;
+    bool is_alone = a->errand.calls_n == 1 && a->todo == 0;
+    if (a->info != NULL)
+        return is_alone ? a->origin->trace : (struct trace_context){0};
+    for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
+        const struct message *m = LIST_ENTRY(l, struct message, link);
+        if (!errands__is_in_errand(a, m))
+            break;
+        if (is_alone || m->random == call)
+            return trace_parse(message_trace(m));
+    }
+    return (struct trace_context){0};
 }

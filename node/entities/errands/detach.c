@@ -112,15 +112,15 @@ static bool copy_request(struct detached_call *d, const struct message *m)
     d->rpc.calls = &d->call;
     d->rpc.calls_n = 1;
     d->rpc.token = d->rpc.user = d->rpc.roles = d->rpc.cluster_uid = troupe_bytes(NULL, 0);
-    struct troupe_bytes *parts[] = {&d->call.kind,    &d->call.id,     &d->call.method,
-                                    &d->call.payload, &d->call.behalf, &d->rpc.caller,
-                                    &d->rpc.claims,   &d->rpc.through, &d->rpc.traceparent};
+    struct troupe_bytes *parts[] = {&d->rpc.caller, &d->rpc.claims, &d->rpc.through,
+                                    &d->rpc.traceparent};
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
         *parts[i] = arena_copy(&d->arena, *parts[i]);
         if (parts[i]->data == NULL)
             return false;
     }
-    if (runtime_request_init(&d->request, &d->arena, &d->rpc) != 0)
+    if (!rpc_call_copy(&d->arena, &d->call) ||
+        runtime_request_init(&d->request, &d->arena, &d->rpc) != 0)
         return false;
     d->request.from_peer = from->from_peer;
     d->request.from_entity = from->from_entity;

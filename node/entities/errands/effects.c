@@ -122,14 +122,11 @@ static int convert(struct reader *r, const char *kind, const char *method,
     return rc;
 }
 
-#define MESSAGE(kind, id, method, payload)                                                         \
-    (struct plan_message)                                                                          \
-    {                                                                                              \
-        troupe_bytes_of(kind), troupe_bytes_of(id), troupe_bytes_of(method), payload, 0,           \
-        {                                                                                          \
-            0                                                                                      \
-        }                                                                                          \
-    }
+#define MESSAGE(to_kind, to_id, name, request)                                                     \
+    ((struct plan_message){.kind = troupe_bytes_of(to_kind),                                       \
+                           .id = troupe_bytes_of(to_id),                                           \
+                           .method = troupe_bytes_of(name),                                        \
+                           .payload = (request)})
 
 static int run_send(struct reader *r)
 {

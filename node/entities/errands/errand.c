@@ -100,6 +100,8 @@ static enum troupe_outcome run(struct troupe_ctx *ctx, struct worker_entity *a)
 {
     const struct errand_result *result = a->result;
     a->result = NULL;
+    if (result->span.len > 0) /* the caller of the callback restores the trace */
+        trace_begin(ctx->es->fx, result->span);
     return errands__apply(ctx, a, result);
 }
 

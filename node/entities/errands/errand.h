@@ -40,13 +40,13 @@ struct worker_entity {
     struct start_effects *start_effects; /* held ones (start_effects.h); heap-allocated, or NULL */
 
     /* The next item to process. */
-    bool found;                      /* the item needs the worker */
-    uint64_t found_ms;               /* wall-clock time at which `info` became the next item */
-    struct troupe_info *info;        /* heap copy of the pending info callback; NULL for a call */
-    struct troupe_bytes info_behalf; /* caller identity for `info`; in the same allocation */
-    struct reread *reread;           /* pending reread, runs before all messages; or NULL */
-    struct entry_keys *keys;         /* keys to put into the state after the errand; or NULL */
-    struct offers *offers;           /* offers being evaluated (offer.c); or NULL */
+    bool found;                       /* the item needs the worker */
+    uint64_t found_ms;                /* wall-clock time at which `info` became the next item */
+    struct troupe_info *info;         /* heap copy of the pending info callback; NULL for a call */
+    const struct info_origin *origin; /* with `info`, and in the same allocation */
+    struct reread *reread;            /* pending reread, runs before all messages; or NULL */
+    struct entry_keys *keys;          /* keys to put into the state after the errand; or NULL */
+    struct offers *offers;            /* offers being evaluated (offer.c); or NULL */
 
     /* The errand that was written last. */
     uint64_t asked;        /* the errand's serial number on this node */
@@ -176,8 +176,7 @@ void errands__answered(void *entities, struct errand *r, struct errand_result *r
 void errands__failed(void *entities, struct errand *r, enum errand_failure why);
 /* Applies or drops a->held. Returns false if the result has to wait longer. */
 bool errands__run_held(struct entities *es, struct worker_entity *a);
-void errands__says(void *entities, struct errand *r, enum runtime_log_level level,
-                   struct troupe_bytes line);
+void errands__says(void *entities, struct errand *r, struct application_line *line);
 
 /* ---- batch.c ---- */
 
@@ -327,10 +326,12 @@ bool errands__is_first_run(const struct worker_entity *a, uint64_t call);
 void errands__put_caller(struct json_text *t, struct troupe_bytes behalf, bool on_behalf);
 /* Returns whether two messages have the same caller identity. Both must have a caller. */
 bool errands__same_caller(const struct message *a, const struct message *b);
-/* Sets *behalf to the caller identity of call i of the errand in flight; the bytes may be in
+/* Sets *origin to the caller and trace of call i of the errand in flight; the bytes may be in
  * `room`. Returns false if the errand has no such call. */
-bool errands__behalf_of(const struct worker_entity *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
-                        struct troupe_bytes *behalf);
+bool errands__origin_of(const struct worker_entity *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
+                        struct info_origin *origin);
+/* Returns the trace of the errand's call with this `random`, or else of its only call, or none. */
+struct trace_context errands__trace_of(const struct worker_entity *a, uint64_t call);
 
 /* ---- apply.c ---- */
 

@@ -44,18 +44,23 @@ static void put(char **to, const void *from, size_t len)
     *to += len;
 }
 
-/* Returns a copy on the heap, in one block with a copy of *behalf; NULL: out of memory. */
-static struct troupe_info *copy_info(const struct troupe_info *i, struct troupe_bytes *behalf)
+struct kept_info {
+    struct troupe_info info; /* first, because the block is freed through this member */
+    struct info_origin origin;
+};
+
+/* Returns a copy in one block on the heap; NULL: out of memory. */
+static struct kept_info *copy_info(const struct troupe_info *i, struct info_origin origin)
 {
     struct troupe_info fields = *i;
     struct troupe_bytes *parts[] = {
         &fields.id,         &fields.payload,    &fields.request,       &fields.cause.refused_by,
-        &fields.cause.code, &fields.cause.data, &fields.cause.message, behalf};
+        &fields.cause.code, &fields.cause.data, &fields.cause.message, &origin.behalf};
     size_t name = strlen(i->name) + 1, kind = strlen(i->kind) + 1, method = strlen(i->method) + 1;
-    size_t size = sizeof fields + name + kind + method;
+    size_t size = sizeof(struct kept_info) + name + kind + method;
     for (size_t k = 0; k < sizeof parts / sizeof parts[0]; k++)
         size += parts[k]->len;
-    struct troupe_info *copy = malloc(size);
+    struct kept_info *copy = malloc(size);
     if (copy == NULL)
         return NULL;
     char *at = (char *)(copy + 1);
@@ -70,7 +75,7 @@ static struct troupe_info *copy_info(const struct troupe_info *i, struct troupe_
         parts[k]->data = (const uint8_t *)at - parts[k]->len;
     }
     fields.cause.error_id = troupe_bytes(NULL, 0); /* only end users get one */
-    *copy = fields;
+    *copy = (struct kept_info){fields, origin};
     return copy;
 }
 
@@ -98,19 +103,20 @@ static enum worker_type type_of(enum troupe_info_type type)
 }
 
 bool errands__has_to_ask(struct entities *es, struct entity *e, const struct troupe_info *i,
-                         struct troupe_bytes behalf)
+                         struct info_origin origin)
 {
     struct worker_entity *a = errands__worker_entity(es, e);
     if ((a->declared->handles & (1U << type_of(i->type))) == 0)
         return false;
     if (a->result != NULL && a->info != NULL && is_same(a->info, i) &&
-        troupe_bytes_equal(a->info_behalf, behalf))
+        troupe_bytes_equal(a->origin->behalf, origin.behalf))
         return false;
     INVARIANT(!errand_is_asked(&a->errand));
     a->result = NULL; /* was for something else, which is not next any more */
     errands__forget_info(a);
-    a->info = copy_info(i, &behalf);
-    a->info_behalf = behalf;
+    struct kept_info *kept = copy_info(i, origin);
+    a->info = kept == NULL ? NULL : &kept->info;
+    a->origin = kept == NULL ? NULL : &kept->origin;
     a->found_ms = es->fx->now.wall_ms;
     a->found = a->info != NULL;
     if (!a->found) /* nothing is lost: the entity looks again */

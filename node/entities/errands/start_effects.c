@@ -31,7 +31,7 @@ static int hold(struct troupe_ctx *ctx, struct worker_entity *a, struct troupe_b
     return errands__run_some_effects(ctx, a, effects, ~held, why);
 }
 
-/* Runs the held effects as `start` would have: without a caller. */
+/* Runs the held effects as `start` would have: without a caller or a trace. */
 static int release(struct troupe_ctx *ctx, struct worker_entity *a, char why[WORKER_WHY_BYTES])
 {
     const struct start_effects *s = a->start_effects;
@@ -41,10 +41,13 @@ static int release(struct troupe_ctx *ctx, struct worker_entity *a, char why[WOR
     char reason[WORKER_WHY_BYTES];
     /* A volatile change leaves the entity absent, and has released the timers already. */
     unsigned classes = a->e->transient ? s->held & ~(unsigned)EFFECT_WAKES : s->held;
+    char outer[TRACE_BYTES];
+    trace__suspend(ctx->es->fx, outer);
     ctx->m = NULL;
     ctx->behalf = troupe_bytes(NULL, 0);
     a->random = s->random;
     int rc = errands__run_some_effects(ctx, a, troupe_bytes(s->text, s->len), classes, reason);
+    trace__resume(ctx->es->fx, outer);
     ctx->m = m;
     ctx->behalf = behalf;
     a->random = random;

@@ -84,7 +84,8 @@ void errands__hold(struct worker_entity *a, const struct errand_result *r)
 {
     INVARIANT(a->held == NULL);
     a->held = malloc(sizeof *r + r->reply.len + r->state.len + r->effects.len + r->text.len +
-                     r->cause.len + r->index_rows.len);
+                     r->cause.len + r->index_rows.len + r->span.len + r->error_class.len +
+                     r->error_frame.len + r->error_stack.len);
     if (a->held == NULL) /* the call goes to the worker again */
         return;
     uint8_t *to = (uint8_t *)(a->held + 1);
@@ -95,6 +96,10 @@ void errands__hold(struct worker_entity *a, const struct errand_result *r)
     a->held->text = append(&to, r->text);
     a->held->cause = append(&to, r->cause);
     a->held->index_rows = append(&to, r->index_rows);
+    a->held->span = append(&to, r->span);
+    a->held->error_class = append(&to, r->error_class);
+    a->held->error_frame = append(&to, r->error_frame);
+    a->held->error_stack = append(&to, r->error_stack);
 }
 
 void errands__drop_held(struct worker_entity *a)

@@ -8,6 +8,7 @@
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/policy/guard.h"
+#include "node/entities/run/provenance.h"
 #include "node/entities/tables/tables_in.h"
 #include "node/entities/tasks/record.h"
 
@@ -172,6 +173,24 @@ static void put_message(struct entities *es, struct json_text *t, const struct k
         put_member(t, "trace", until == 0);
         json_text_put_string(t, trace);
     }
+    enum rpc_via via = message_via(m);
+    if (via == RPC_VIA_CALL)
+        return;
+    put_flag(t, "\"via\":");
+    json_text_put_string(t, troupe_bytes_of(provenance__via_name(via)));
+    if (message_sender(m).len > 0) {
+        put_flag(t, "\"sender\":");
+        json_text_put_mended(t, message_sender(m));
+    }
+}
+
+static void put_trace(struct json_text *t, const struct trace_context *trace)
+{
+    char text[TRACE_BYTES];
+    if (trace->relation == TRACE_NONE)
+        return;
+    put_flag(t, trace->relation == TRACE_LINK ? "\"link\":" : "\"trace\":");
+    json_text_put_string(t, trace_format(trace, text));
 }
 
 static bool is_json(struct troupe_bytes text, struct troupe_bytes *value)
@@ -503,6 +522,7 @@ static void put_found(struct writer *w)
     }
     next_call(w, WORKER_TIMEOUT_MS);
     put_info(w->es, w->t, w->a->info, random);
+    put_trace(w->t, &w->a->origin->trace);
     if (errands__names_transaction(w->k, w->a->info)) {
         w->a->transaction_call = random;
         put_flag(w->t, "\"transaction\":true");
@@ -510,8 +530,8 @@ static void put_found(struct writer *w)
     bool again = is_info_again(w->a);
     w->a->first_runs |= again ? 0 : UINT64_C(1) << (w->n - 1);
     end_extra(w->t, again);
-    if (w->a->info_behalf.len > 0)
-        errands__put_caller(w->t, w->a->info_behalf, true);
+    if (w->a->origin->behalf.len > 0)
+        errands__put_caller(w->t, w->a->origin->behalf, true);
     end_call(w->t);
 }
 

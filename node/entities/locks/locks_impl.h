@@ -114,7 +114,7 @@ bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
                            const struct troupe_info *info);
 /* Runs `info` for the reminder that has locked the entity. */
 void locks__run_reminder(struct entities *es, struct entity *e, struct troupe_info *info,
-                         struct troupe_bytes behalf);
+                         struct info_origin origin);
 /* Makes the running participant refuse, whatever its callback returns. `why` is copied. */
 void locks__spoil_with(struct troupe_ctx *ctx, struct rpc_error error);
 static inline void locks__spoil(struct troupe_ctx *ctx, enum troupe_status status, const char *why)

@@ -51,15 +51,17 @@ struct letter *participant__letter(struct entities *es, struct participant *p,
                                    const struct rpc_call *call)
 {
     const struct kind *k = kinds_named(es->kinds, call->kind);
-    struct letter *l =
-        letter_new_for(es->calls, MESSAGE_CALL, (uint8_t)(k - es->kinds->all),
-                       (uint16_t)kind_method(k, call->method), name_hash(call->kind, call->id),
-                       call->id, call->payload, troupe_bytes(NULL, 0), call->behalf);
+    struct letter *l = letter_new_for(es->calls, MESSAGE_CALL, (uint8_t)(k - es->kinds->all),
+                                      (uint16_t)kind_method(k, call->method),
+                                      name_hash(call->kind, call->id), call->id, call->payload,
+                                      troupe_bytes(NULL, 0), call->behalf, call->sender_name);
     if (l == NULL) {
         participant_fail(p, PARTICIPANT_REFUSED,
                          node_error(TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory"));
         return NULL;
     }
+    if (call->trace.len > 0) /* or else the transaction's trace applies */
+        letter_set_trace(l, call->trace);
     l->m.transaction = MESSAGE_PARTICIPATES | (p->is_direct ? MESSAGE_DIRECT : 0);
     l->m.denied_if_write = p->must_read; /* a reload can change the method meanwhile */
     l->m.access = p->access & (ACCESS_BYPASS | ACCESS_NEEDS_POLICY);

@@ -255,12 +255,15 @@ bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
 }
 
 void locks__run_reminder(struct entities *es, struct entity *e, struct troupe_info *info,
-                         struct troupe_bytes behalf)
+                         struct info_origin origin)
 {
     struct troupe_ctx ctx;
+    char outer[TRACE_BYTES];
+    trace__enter(es->fx, &origin.trace, outer);
     context__open(&ctx, es, e, NULL);
     ctx.participant = e->extra->lock->holder;
-    ctx.behalf = behalf;
+    ctx.behalf = origin.behalf;
     ctx.planned = true;
     conclude(&ctx, handler__call_info(&ctx, info));
+    trace__resume(es->fx, outer);
 }

@@ -44,6 +44,7 @@ static int read_reminder(struct plans *p, const Troupe__Plans__Reminder *from)
     r->failed_turns_n = from->failed_turns;
     r->missed = from->missed;
     r->tag = from->tag;
+    r->trace = trace_load(bytes_of(from->trace));
     int rc = is_task ? task_read(from->task, r) : 0;
     if (from->cron.len > 0)
         rc = schedule_read(&r->schedule, bytes_of(from->cron), bytes_of(from->zone));
@@ -57,9 +58,13 @@ static int read_reminder(struct plans *p, const Troupe__Plans__Reminder *from)
 static int read_send(struct plans *p, const Troupe__Plans__Send *from)
 {
     const char *why;
-    struct plan_message m = {
-        bytes_of(from->kind),    bytes_of(from->id), bytes_of(from->method),
-        bytes_of(from->payload), from->tag,          behalf_checked(bytes_of(from->behalf))};
+    struct plan_message m = {bytes_of(from->kind),
+                             bytes_of(from->id),
+                             bytes_of(from->method),
+                             bytes_of(from->payload),
+                             from->tag,
+                             behalf_checked(bytes_of(from->behalf)),
+                             trace_load(bytes_of(from->trace))};
     if (name_check_kind(m.kind, &why) != 0 || name_check_id(m.id, &why) != 0 || m.method.len == 0 ||
         from->status >= TROUPE_STATUS_COUNT || from->not_before_ms > 2 * PLAN_TIME_MS_MAX ||
         from->numbered_ms > PLAN_TIME_MS_MAX || from->sequence == UINT64_MAX ||

@@ -26,6 +26,7 @@ static bool add_reminder(Troupe__Plans__Plans *plans, const struct plan_reminder
     to->missed = r->missed;
     to->tag = r->tag;
     to->behalf = pack_binary(r->behalf);
+    to->trace = pack_binary(trace_stored(&r->trace));
     if (r->schedule != NULL) {
         to->cron = pack_binary(troupe_bytes_of(r->schedule->cron));
         to->zone = pack_binary(troupe_bytes_of(r->schedule->zone));
@@ -56,6 +57,7 @@ static bool add_send(Troupe__Plans__Plans *plans, const struct plan_send *s, str
     to->retried = s->retried;
     to->unverified = s->unverified;
     to->behalf = pack_binary(s->behalf);
+    to->trace = pack_binary(trace_stored(&s->trace));
     return true;
 }
 

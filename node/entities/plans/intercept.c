@@ -27,11 +27,11 @@ bool planning__intercept(struct entities *es, struct entity *e, struct message *
     if (m->type == MESSAGE_CAST) {
         receiving__settled(es, e, letter_of(m));
     } else if (sending__gives_up(es, e, letter_of(m), &g) &&
-               !errands__may_tell(es, e, &g.info, g.behalf)) {
+               !errands__may_tell(es, e, &g.info, g.origin)) {
         errands__keep(es, e, m);
         return true;
     } else if (sending__answered(es, e, letter_of(m), &g)) {
-        handler__info(es, e, &g.info, g.behalf, input);
+        handler__info(es, e, &g.info, g.origin, input);
     }
     letter_free(letter_of(m));
     return true;

@@ -12,6 +12,7 @@
 
 #include "common/base/list.h"
 #include "common/base/treap.h"
+#include "proto/trace.h"
 #include "storage/store.h"
 
 enum {

@@ -164,7 +164,7 @@ void sending__settle(struct entities *es, struct entity *e);
 /* An abandoned send, as reported to the sender's `info` callback. */
 struct given_up {
     struct troupe_info info;
-    struct troupe_bytes behalf; /* caller identity of the send */
+    struct info_origin origin;
     char kind[NAME_KIND_BYTES_MAX + 1], method[NAME_KIND_BYTES_MAX + 1];
 };
 

@@ -159,9 +159,10 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
         fail_schedule(es, e, r, why);
         return;
     }
+    const struct info_origin origin = {r->behalf, r->trace};
     info->due_ms = turn.due_ms;
     info->missed = turn.missed_before + turn.missed;
-    if (turn.call && !errands__may_tell(es, e, info, r->behalf))
+    if (turn.call && !errands__may_tell(es, e, info, origin))
         return;
     if (turn.call && !locks__begin_reminder(es, e, plans_reminder_key(r), info))
         return;
@@ -178,8 +179,8 @@ static void take_turn(struct entities *es, struct entity *e, struct plan_reminde
     es->tasks->in_schedule = plans_repeats(r);
     bool transacts = e->in_transaction; /* then a rollback returns the turn */
     if (transacts)
-        locks__run_reminder(es, e, info, r->behalf);
-    if (!transacts && !handler__info(es, e, info, r->behalf, INPUT_TIMER)) {
+        locks__run_reminder(es, e, info, origin);
+    if (!transacts && !handler__info(es, e, info, origin, INPUT_TIMER)) {
         plans_return_turn(p, r, &turn);
         failed_turns__count(es, e, r);
         save__changed(es, e, false);

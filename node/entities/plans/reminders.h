@@ -27,7 +27,8 @@ struct plan_reminder {
     uint8_t catch_up;               /* enum troupe_catch_up */
     uint8_t restarts_n;             /* of its transaction, until the next attempt. Not saved */
     bool parked;
-    bool in_turn, is_garbage;            /* see plans_take_turn */
+    bool in_turn, is_garbage; /* see plans_take_turn */
+    struct trace_context trace;
     struct troupe_bytes payload, behalf; /* follow the name */
     char name[];
 };

@@ -4,6 +4,7 @@
 #include "node/entities/dedup/joint.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/run/provenance.h"
 
 enum { DEPLOY_PAUSE_MS = 1000 }; /* between looks for a method that only other nodes have */
 
@@ -28,14 +29,17 @@ static struct letter *make_letter(struct entities *es, const struct entity *e,
                                   struct troupe_bytes method, struct troupe_bytes payload)
 {
     const struct kind *k = kinds_named(es->kinds, s->kind);
+    uint8_t sender[SENDER_BYTES_MAX];
     bool call = type == MESSAGE_CALL;
     struct letter *l =
         letter_new_for(es->calls, type, (uint8_t)(k - es->kinds->all),
                        (uint16_t)kind_method(k, method), plans_receiver_hash(s), s->id, payload,
                        call ? troupe_bytes(e->id, e->id_len) : troupe_bytes(NULL, 0),
-                       call ? s->behalf : troupe_bytes(NULL, 0));
+                       call ? s->behalf : troupe_bytes(NULL, 0),
+                       call ? provenance__sender(es, e, k, sender) : troupe_bytes(NULL, 0));
     if (l == NULL)
         return NULL;
+    trace_format(&s->trace, l->trace); /* another call's trace may be current */
     l->m.sent = true;
     l->m.ack = call ? TROUPE_ACK_DURABLE : TROUPE_ACK_MEMORY;
     l->call_id = s->sequence;

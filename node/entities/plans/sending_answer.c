@@ -131,7 +131,7 @@ static struct troupe_bytes error_of(const struct plan_send *s, const struct lett
 /* Fills in what the sender is told of s. */
 static void tell(struct given_up *g, const struct plan_send *s, const struct letter *reply)
 {
-    *g = (struct given_up){.behalf = s->behalf};
+    *g = (struct given_up){.origin = {s->behalf, s->trace}};
     memcpy(g->kind, s->kind.data, s->kind.len < sizeof g->kind ? s->kind.len : 0);
     memcpy(g->method, s->method.data, s->method.len < sizeof g->method ? s->method.len : 0);
     g->info = (struct troupe_info){

@@ -122,6 +122,7 @@ struct plan_send *plans__new_send(struct plans *p, const struct plan_message *m,
     s->method = append(s, &at, m->method);
     s->payload = append(s, &at, m->payload);
     s->behalf = append(s, &at, m->behalf);
+    s->trace = m->trace;
     s->tag = m->tag;
     list_init(&s->link);
     list_init(&s->flight);

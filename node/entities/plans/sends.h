@@ -66,6 +66,7 @@ struct plan_send {
     bool probing;    /* the attempt in flight cannot execute the send: see sending.c */
     bool is_single;  /* the attempt in flight leaves no receipt, so no send can follow it */
     bool is_queued, is_silent;
+    struct trace_context trace;
     char *error;                  /* why the last attempt failed; heap-allocated, or NULL */
     struct troupe_bytes kind, id; /* point into the recipient */
     struct troupe_bytes method, payload, behalf; /* point into `data` */
@@ -77,6 +78,7 @@ struct plan_message {
     struct troupe_bytes kind, id, method, payload;
     uint64_t tag;
     struct troupe_bytes behalf; /* caller identity (proto/behalf.h) */
+    struct trace_context trace;
 };
 
 static inline size_t plans_message_bytes(const struct plan_message *m)

@@ -40,13 +40,13 @@ enum { ERRAND_ASKED = -100 }; /* pseudo-outcome: the callback needs a worker's r
 /* Returns whether this `info` callback needs a worker's result that has not arrived. If so, makes
  * the callback the entity's next errand. */
 bool errands__has_to_ask(struct entities *es, struct entity *e, const struct troupe_info *info,
-                         struct troupe_bytes behalf);
+                         struct info_origin origin);
 /* Returns whether the `info` callback can run now. Call this before dequeuing a timer, reminder or
  * event: on false, the input must stay queued until the worker has answered. */
 static inline bool errands__may_tell(struct entities *es, struct entity *e,
-                                     const struct troupe_info *info, struct troupe_bytes behalf)
+                                     const struct troupe_info *info, struct info_origin origin)
 {
-    return es->kinds->all[e->kind].worker == NULL || !errands__has_to_ask(es, e, info, behalf);
+    return es->kinds->all[e->kind].worker == NULL || !errands__has_to_ask(es, e, info, origin);
 }
 /* Schedules a worker's entity to process its next input at the end of the node's turn. */
 void errands__want(struct entities *es, struct entity *e);
@@ -71,9 +71,10 @@ struct troupe_ctx {
     struct entities *es;
     struct entity *e;
     struct kind *kind;
-    struct message *m;     /* the message being handled; NULL in start, save, stop and info */
-    struct arena *replies; /* arena for the reply's payload */
-    struct list letters;   /* sent by this callback; held back until it ends */
+    struct message *m; /* the message being handled; NULL in start, save, stop and info */
+    const struct troupe_info *info; /* the argument of `info`; NULL in other callbacks */
+    struct arena *replies;          /* arena for the reply's payload */
+    struct list letters;            /* sent by this callback; held back until it ends */
     uint32_t letters_n;
     struct participant *participant;     /* set if the callback runs in a transaction */
     struct own_roles *roles;             /* set while a policy's `roles` runs */
@@ -173,6 +174,15 @@ static inline void trace__resume(struct effects *fx, const char outer[TRACE_BYTE
         memcpy(fx->trace, outer, TRACE_BYTES);
 }
 
+/* Like trace__suspend, and then continues `trace` unless that is only a link. */
+static inline void trace__enter(struct effects *fx, const struct trace_context *trace,
+                                char outer[TRACE_BYTES])
+{
+    trace__suspend(fx, outer);
+    if (trace->relation == TRACE_PARENT)
+        trace_format(trace, fx->trace);
+}
+
 struct troupe_buffer {
     struct arena *arena;
     uint8_t *data;
@@ -255,11 +265,11 @@ void handler__send_letters(struct troupe_ctx *ctx);
 /* Calls the kind's `info`, which must exist, and returns the outcome. */
 int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info);
 /* Runs `info` on an active entity, if the kind has that callback, and applies the outcome. The
- * bytes of behalf (proto/behalf.h) must stay valid until the callback returns. Returns false if
+ * bytes of origin.behalf must stay valid until the callback returns. Returns false if
  * the callback failed in a worker, or the node could not apply the worker's result: the
  * entity is then active and unchanged. After a crash it returns true. */
 bool handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
-                   struct troupe_bytes behalf, enum entity_input input);
+                   struct info_origin origin, enum entity_input input);
 
 /* Returns whether the sender is an entity, on this node, in a worker or on another node. */
 static inline bool message_is_of_entity(const struct message *m)

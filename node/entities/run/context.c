@@ -11,6 +11,7 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
     ctx->e = e;
     ctx->kind = &es->kinds->all[e->kind];
     ctx->m = m;
+    ctx->info = NULL;
     ctx->behalf = troupe_bytes(NULL, 0);
     ctx->replies = m != NULL && m->type == MESSAGE_REQUEST ? m->request->arena : &es->scratch;
     list_init(&ctx->letters);

@@ -235,7 +235,7 @@ static void run_reply(struct entities *es, struct entity *e, struct message *m,
         struct troupe_info info =
             timers__reply_info(es, call, (enum troupe_status)l->status, l->payload);
         info.cause = cause_of(letter_error(l));
-        handler__info(es, e, &info, outcall_behalf(call), input);
+        handler__info(es, e, &info, outcall_origin(call), input);
     }
     free(call);
     letter_free(l);
@@ -462,6 +462,7 @@ static int call_info(struct troupe_ctx *ctx, void *data)
 /* An offer has its own savepoint, and computes its own index rows. */
 int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info)
 {
+    ctx->info = info;
     bool is_offer = info->type == TROUPE_INFO_TAKEN || info->type == TROUPE_INFO_REREAD;
     return indexing__has_callbacks(ctx->kind) && !is_offer ? indexing__run(ctx, call_info, info)
                                                            : call_info(ctx, info);
@@ -479,11 +480,13 @@ static int keep_deleted(const struct troupe_ctx *ctx, enum troupe_info_type type
 }
 
 bool handler__info(struct entities *es, struct entity *e, struct troupe_info *info,
-                   struct troupe_bytes behalf, enum entity_input input)
+                   struct info_origin origin, enum entity_input input)
 {
     struct troupe_ctx ctx;
+    char outer[TRACE_BYTES];
+    trace__enter(es->fx, &origin.trace, outer);
     begin(&ctx, es, e, NULL, input);
-    ctx.behalf = behalf;
+    ctx.behalf = origin.behalf;
     if (info->type == TROUPE_INFO_REMINDER || info->type == TROUPE_INFO_SENT ||
         info->type == TROUPE_INFO_TASK)
         ctx.planned = true; /* that it is done is a change of them */
@@ -494,5 +497,6 @@ bool handler__info(struct entities *es, struct entity *e, struct troupe_info *in
         es->watch->unheard(es->watch->data, entity__name(es, e), info->type);
     }
     conclude(&ctx, outcome);
+    trace__resume(es->fx, outer);
     return !ctx.undone || ctx.crash[0] != '\0';
 }

@@ -115,8 +115,9 @@ void subscriber__run(struct entities *es, struct entity *e, struct message *m,
                                .method = "",
                                .missed = l->call_id};
     bool lost;
-    if (errands__may_tell(es, e, &info, troupe_bytes(NULL, 0))) {
-        lost = !handler__info(es, e, &info, troupe_bytes(NULL, 0), input);
+    const struct info_origin origin = {.trace = trace_parse(message_trace(m))};
+    if (errands__may_tell(es, e, &info, origin)) {
+        lost = !handler__info(es, e, &info, origin, input);
         letter_free(l);
     } else {
         lost = !errands__keep(es, e, m);

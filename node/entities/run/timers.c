@@ -4,6 +4,7 @@
 
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/run/provenance.h"
 #include "node/entities/tables/keeper.h"
 
 static void free_outcall(struct entities *es, struct outcall *call)
@@ -22,6 +23,7 @@ struct outcall *timers__new_outcall(struct troupe_ctx *ctx, struct troupe_bytes 
         return NULL;
     call->call_id = ++ctx->es->next_call_id;
     call->tag = tag;
+    call->trace = provenance__trace(ctx);
     call->made_ns = ctx->es->fx->now.mono_ns;
     call->caller = ctx->e;
     call->id_len = (uint8_t)id.len;

@@ -20,18 +20,19 @@ static void fire_timers(struct entities *es, struct entity *e)
         return;
     }
     struct entity_timer timer = x->timers[i];
+    const struct info_origin origin = {.trace = timer.trace};
     struct troupe_info info = {
         .type = TROUPE_INFO_TIMER, .tag = timer.tag, .name = "", .kind = "", .method = ""};
     if (timer.label != NULL) {
         info.name = timer.label->name;
         info.payload = timer.label->payload;
     }
-    if (!errands__may_tell(es, e, &info, troupe_bytes(NULL, 0)))
+    if (!errands__may_tell(es, e, &info, origin))
         return;
     timers__take(x, i);
     e->used_ns = es->fx->now.mono_ns;
     timers__rearm(es, e);
-    handler__info(es, e, &info, troupe_bytes(NULL, 0), INPUT_TIMER);
+    handler__info(es, e, &info, origin, INPUT_TIMER);
     free(timer.label);
 }
 
@@ -120,7 +121,7 @@ void entity__outcall_expired(struct entities *es, struct outcall *call)
     if (stops == 0) {
         struct troupe_info info =
             timers__reply_info(es, call, TROUPE_DEADLINE_EXCEEDED, troupe_bytes_of(TIMED_OUT));
-        handler__info(es, e, &info, outcall_behalf(call), INPUT_TIMEOUT);
+        handler__info(es, e, &info, outcall_origin(call), INPUT_TIMEOUT);
     }
     free(call);
 }

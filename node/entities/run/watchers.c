@@ -137,7 +137,7 @@ void watchers__run(struct entities *es, struct entity *e, struct message *m,
         letter_free(list);
         return;
     }
-    struct troupe_bytes nobody = {NULL, 0};
+    struct info_origin nobody = {0};
     struct troupe_info info = {.type = TROUPE_INFO_WATCHERS,
                                .payload = list->payload,
                                .name = "",

@@ -1,6 +1,7 @@
 /* Starts and cancels tasks, for kinds in C and for the effects of workers. */
 #include "common/base/utf8.h"
 #include "node/entities/plans/backlog.h"
+#include "node/entities/run/provenance.h"
 #include "node/entities/tasks/tasks_impl.h"
 
 bool tasks__may_start(const struct troupe_ctx *ctx)
@@ -43,6 +44,7 @@ static int add(struct troupe_ctx *ctx, struct plan_task *t, const char *done)
     while (r->tag == 0)
         r->tag = effects_random(ctx->es->fx);
     r->task = t;
+    r->trace = provenance__trace(ctx);
     t->reminder = r;
     t->started_ms = ctx->es->fx->now.wall_ms;
     tasks__changed(t);

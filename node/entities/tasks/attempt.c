@@ -46,6 +46,7 @@ bool attempt__reserve(struct plan_task *t, struct task_worker *tw)
         .task = t,
         .number = ++es->tasks->last_number,
         .token = t->token,
+        .trace = t->reminder->trace,
         .group_max = t->group_max,
         .is_first = t->attempt == 1,
         .kind = es->kinds->all[t->e->kind].name,

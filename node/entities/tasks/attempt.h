@@ -42,7 +42,8 @@ struct attempt {
     uint32_t group_max; /* the task's; after the attempt's end, its new one */
     uint64_t token;
     uint64_t started_ns, timeout_ns;
-    uint32_t questions_n; /* unanswered calls to entities */
+    uint32_t questions_n;       /* unanswered calls to entities */
+    struct trace_context trace; /* the task's; after `finish`, the worker's span if it has one */
     struct troupe_bytes kind;
     struct troupe_bytes id, behalf; /* on the heap, like `run`, `checkpoint` and `result` */
     struct troupe_bytes run;        /* the attempt's element of a `run` message, until it is sent */

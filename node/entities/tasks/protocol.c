@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "node/entities/errands/errand.h"
+#include "node/entities/run/provenance.h"
 #include "node/entities/tasks/attempt.h"
 
 enum { RUN_FRAME_BYTES = 256 << 10 }; /* no attempt is added to a frame of this size */
@@ -25,6 +26,11 @@ bool protocol__describe(struct attempt *a, const struct plan_task *t)
     if (t->checkpoint.len > 0) {
         json_text_put_literal(&json, ",\"resumed\":");
         tasks__put_value(&json, t->checkpoint);
+    }
+    if (a->trace.relation == TRACE_PARENT) {
+        char text[TRACE_BYTES];
+        json_text_put_literal(&json, ",\"trace\":");
+        json_text_put_string(&json, trace_format(&a->trace, text));
     }
     json_text_put_literal(&json, "}");
     if (a->behalf.len > 0)
@@ -93,8 +99,9 @@ void protocol__notify(const struct attempt *a, const char *message)
 /* ---- from workers; each reader returns false if its element is malformed ---- */
 
 struct element {
-    struct attempt *attempt;
-    uint64_t question; /* the number of a `call` */
+    struct entities *es;
+    struct attempt *attempt; /* NULL only for a log line that has outlived its attempt */
+    uint64_t question;       /* the number of a `call` */
     struct json_scan *s;
     struct arena *arena;
 };
@@ -154,18 +161,33 @@ static bool read_checkpoint(const struct element *el)
     return true;
 }
 
+/* Reads the optional cause and note into *end, and gives the attempt the note's span. */
+static bool read_end(const struct element *el, struct errand_result *end)
+{
+    struct json_scan ahead = *el->s;
+    *end = (struct errand_result){0};
+    if (!json_scan_next(&ahead, ']'))
+        return true;
+    if (!json_scan_null(&ahead) && !json_scan_value(&ahead, &end->cause))
+        return false;
+    if (json_scan_next(&ahead, ']') && !worker_note_read(&ahead, el->arena, end))
+        return false;
+    if (end->span.len > 0)
+        el->attempt->trace = trace_parse(end->span);
+    return true;
+}
+
 /* A task's message stays as it is, because no caller takes it for the outcome of a call. */
 static bool read_failure(const struct element *el, enum troupe_status status, bool still_runs)
 {
-    struct troupe_bytes text, cause = {0};
-    if (!next_string(el, &text))
+    struct troupe_bytes text;
+    struct errand_result end;
+    if (!next_string(el, &text) || !read_end(el, &end))
         return false;
-    struct json_scan ahead = *el->s;
-    if (json_scan_next(&ahead, ']') && json_scan_value(&ahead, &cause))
-        *el->s = ahead;
     const struct refusal refusal = {.status = status,
                                     .text = text,
-                                    .cause = errands__given_cause(status, cause, false, el->arena)};
+                                    .cause =
+                                        errands__given_cause(status, end.cause, false, el->arena)};
     struct error_room room;
     struct rpc_error error = api__refusal(&refusal, &room);
     if (cause_code_is_valid(refusal.cause.code) && cause_data_is_valid(refusal.cause.data))
@@ -179,12 +201,13 @@ static bool read_failure(const struct element *el, enum troupe_status status, bo
 static bool read_finish(const struct element *el)
 {
     struct troupe_bytes name, result;
+    struct errand_result end;
     if (!next_string(el, &name))
         return false;
     el->attempt->group_max = 0; /* the process has survived the function */
     if (!troupe_bytes_equal(name, troupe_bytes_of("OK")))
         return read_failure(el, worker_error_named(name), false);
-    if (!next_value(el, &result))
+    if (!next_value(el, &result) || !read_end(el, &end))
         return false;
     if (troupe_bytes_equal(result, troupe_bytes_of("null")))
         result.len = 0;
@@ -206,16 +229,18 @@ static bool read_uncaught(const struct element *el)
 static bool read_log(const struct element *el)
 {
     const struct attempt *a = el->attempt;
-    struct troupe_bytes level, line;
-    if (!next_string(el, &level) || !next_string(el, &line))
+    struct application_line line;
+    uint8_t entity[SENDER_BYTES_MAX];
+    char trace[TRACE_BYTES];
+    if (!worker_line_read(el->s, el->arena, &line))
         return false;
-    const char *text = (const char *)arena_copy(el->arena, line).data;
-    const char *entity =
-        arena_printf(el->arena, "%.*s/%.*s", (int)a->kind.len, (const char *)a->kind.data,
-                     (int)a->id.len, (const char *)a->id.data);
-    if (text != NULL && entity != NULL)
-        log_add(a->queue->es->fx, worker_log_level(level), "entity says", "entity", entity, "task",
-                a->queue->name, "text", text, NULL);
+    if (a != NULL) {
+        line.entity = provenance__name(a->kind, a->id, entity);
+        line.method = line.task = troupe_bytes_of(a->queue->name);
+        if (line.trace_id.len == 0)
+            log_set_trace(&line, trace_format(&a->trace, trace));
+    }
+    log_application(el->es->fx, &line);
     return true;
 }
 
@@ -239,7 +264,7 @@ static bool read_elements(struct entities *es, struct task_worker *tw, struct tr
                           bool (*read)(const struct element *el))
 {
     struct json_scan s = json_scan(text);
-    struct element el = {.s = &s, .arena = &es->workers->arena};
+    struct element el = {.es = es, .s = &s, .arena = &es->workers->arena};
     struct troupe_bytes rest;
     uint64_t number;
     if (!json_scan_enter(&s, '['))
@@ -250,7 +275,7 @@ static bool read_elements(struct entities *es, struct task_worker *tw, struct tr
             !json_scan_next(&s, ']') || !json_scan_uint(&s, &number))
             return false;
         el.attempt = find_running(tw, number);
-        if (el.attempt != NULL && !read(&el))
+        if ((el.attempt != NULL || read == read_log) && !read(&el))
             return false;
         if (read == read_finish)
             aborted__finish(tw, number);

@@ -78,6 +78,12 @@ static void take_end(struct plan_task *t, const Troupe__Plans__TaskReport *r)
     tasks__end_attempt(t, r->end,
                        (struct rpc_error){(enum troupe_status)r->status, tasks__bytes(r->result),
                                           tasks__bytes(r->cause)});
+    /* The last attempt is the parent of `done`. The version with the end saves this change too. */
+    const struct trace_context span = trace_load(tasks__bytes(r->trace));
+    if (t->phase == TASK_FINISHED && span.relation == TRACE_PARENT) {
+        t->reminder->trace = span;
+        tasks__changed(t);
+    }
 }
 
 static void take_report(struct plan_task *t, const Troupe__Plans__TaskReport *r)

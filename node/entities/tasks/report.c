@@ -55,6 +55,8 @@ static Troupe__Plans__TaskReport compose(const struct attempt *a)
         m.result = pack_binary(a->result);
         m.cause = pack_binary(a->cause);
         m.group_max = a->end == END(RUNNING) ? 0 : a->group_max;
+        if (a->end != END(RUNNING))
+            m.trace = pack_binary(trace_stored(&a->trace));
     }
     return m;
 }
