@@ -18,6 +18,7 @@ foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop en
     cache_read cache_update collections_roll_back collections_reveal entity__forget_state entries__forget caching__touch
     held_copy members_is_listed held__is_overtaken held__is_sealed held__is_saved held__is_for_this_run
     cluster_may_write doubt__begin lock_take_row lock_take_old_row lock_roll_back batch__seal batch__review
+    errands__answered plans__new_send
     archive_finish archive_write
     aside_add conflicts__find remote__prepare dedup_trial__end undo__effects savepoint__merge
     errands__same_caller joint__set dedup_parse relay_ask tasks__renew_locked plans_roll_back

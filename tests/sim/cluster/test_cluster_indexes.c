@@ -1,5 +1,5 @@
-/* Each mutant of indexes fails the check that is meant for it. test_cluster_sim.c has the runs
- * without mutants. */
+/* Each mutant of indexes and traces fails the check that is meant for it. test_cluster_sim.c has
+ * the runs without mutants. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -30,6 +30,8 @@ static const struct planted {
     {MUTANT_TAG_DURING_READ, 1, 0, "has an outdated page"},
     {MUTANT_BACKFILL_STORED_ONLY, 101, WORKERS, "counts as built"},
     {MUTANT_NO_PLACEHOLDER, 2, WORKERS, "its set does not match"},
+    {MUTANT_FIRST_TRACE, 1, WORKERS, "its trace is \"00-"},
+    {MUTANT_TRACE_NOT_LOADED, 1, WORKERS, "its trace is \"\""},
 };
 
 static struct world w;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/sim/combined/model.h"
+#include "tools/sim/combined/traces.h"
 #include "tools/sim/workers/processes.h"
 
 enum {
@@ -188,6 +189,7 @@ static void attempt(struct world *w, void *data)
     if (!w->quiet)
         rpc.timeout_ms = TIMEOUT_MS_MIN + (uint32_t)world_while(w, TIMEOUT_MS_MAX);
     combined__sign(&rpc, c->order->user);
+    traces__sign(&rpc, c->order, &w->combined->scratch);
     wait_ms(c, rpc.timeout_ms + SLACK_MS);
     ports_ask(w, draw_node(c), &rpc, answered, c, c->ticket);
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "tools/sim/combined/model.h"
+#include "tools/sim/combined/traces.h"
 #include "tools/sim/peek.h"
 
 static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
@@ -51,6 +52,7 @@ static enum troupe_outcome run(struct troupe_ctx *ctx, struct member_state *kept
     const struct step *step = combined__run(w, troupe_self_id_text(ctx), s, request);
     const struct order *o = step->order;
     combined__check_caller(w, o, troupe_caller(ctx), "the handler");
+    traces__check_in_c(ctx, o);
     if (!step->refuses || o->transaction != NULL) {
         int rc = apply_effects(ctx, step, true);
         if (rc == TROUPE_ELIMIT && w->combined->has_relays)
@@ -81,6 +83,7 @@ static void take_answer(struct troupe_ctx *ctx, const struct troupe_info *info)
     struct world *w = combined__world();
     struct order *asked = combined__order(w, (uint32_t)info->tag);
     combined__check_caller(w, asked, troupe_caller(ctx), "the handler of the reply");
+    traces__check_in_c(ctx, asked);
     if (info->status == TROUPE_OK)
         combined__check_reply(w, asked, info->payload);
     else
@@ -105,8 +108,10 @@ static enum troupe_outcome take_info(struct troupe_ctx *ctx, void *state,
     const struct step *refusal = info->type == TROUPE_INFO_SENT
                                      ? combined__find_refusal(w, info->payload, &info->cause)
                                      : NULL;
-    if (info->type == TROUPE_INFO_SENT)
+    if (info->type == TROUPE_INFO_SENT) {
         combined__check_report(w, info->request, refusal != NULL);
+        traces__check_in_c(ctx, combined__order(w, member_request_of(info->request).order));
+    }
     if (refusal != NULL)
         combined__check_caller(w, refusal->order, troupe_caller(ctx), "the sender");
     if (info->type == TROUPE_INFO_ENTRIES && info->status == TROUPE_OK)

@@ -1,5 +1,6 @@
 /* The member in a scripted worker. */
 #include "tools/sim/combined/model.h"
+#include "tools/sim/combined/traces.h"
 #include "tools/sim/json.h"
 
 /* Belongs to script_call.writes: what earlier calls of the errand have done. */
@@ -92,6 +93,7 @@ static enum script_outcome run(struct script_call *c, struct member_request requ
     struct member_state s = member_unpack(c->state);
     const struct order *o = combined__order(c->w, request.order);
     combined__check_json_caller(c->w, o, c->caller, "the method");
+    traces__run_in_worker(c, o);
     enum script_outcome outcome = read_entry(c, o, &s);
     if (outcome != SCRIPT_READ)
         return outcome;
@@ -120,6 +122,7 @@ enum script_outcome member_script(struct script_call *c)
         const struct step *refusal = combined__find_refusal(c->w, troupe_bytes_of(c->text), &cause);
         struct troupe_bytes request = script_decode(c->arena, sim_json_member(c->json, "request"));
         combined__check_report(c->w, request, refusal != NULL);
+        traces__check_in_worker(c, combined__order(c->w, member_request_of(request).order));
         if (refusal != NULL && member_request_of(request).order != refusal->order->number &&
             refusal->order->transaction == NULL)
             combined__fail(c->w, refusal->order, "the report of its refusal has another request");

@@ -1,6 +1,7 @@
 /* The code of the members' task process. An attempt only waits and then succeeds; ../tasks covers
  * output, checkpoints and failures. The first attempt of a task takes the drawn time. */
 #include "tools/sim/combined/model.h"
+#include "tools/sim/combined/traces.h"
 #include "tools/sim/json.h"
 #include "tools/sim/workers/processes.h"
 
@@ -34,12 +35,13 @@ static void exit_if_done(const struct member_tasks *tasks)
 static void finish(struct world *w, void *data)
 {
     struct member_attempt *a = data;
-    char frame[64];
-    (void)w;
+    char frame[160], span[TRACE_BYTES];
     if (a->aborted || !process_is_running(a->tasks->process))
         return;
     a->finished = true;
-    snprintf(frame, sizeof frame, "{\"finish\":[[%" PRIu64 ",\"OK\",{}]]}", a->id);
+    traces__task_span(w, a->cause->order->children[EFFECT_TASK], span);
+    snprintf(frame, sizeof frame, "{\"finish\":[[%" PRIu64 ",\"OK\",{},null,{\"span\":\"%s\"}]]}",
+             a->id, span);
     process_write(a->tasks->process, frame);
     exit_if_done(a->tasks);
 }
@@ -74,6 +76,7 @@ static void start_attempt(struct member_tasks *tasks, struct troupe_bytes elemen
                                  .key = sim_json_tag(sim_json_string(task, "key"))};
     o->attempts = tasks->attempts = a;
     combined__check_json_caller(w, o, sim_json_element(element, 2), "its task");
+    traces__check_task(w, o, task);
     check_attempt(w, o, a);
     world_at(w, w->now_ns + 1 + (a->earlier == NULL ? o->delay_ms : RETRY_MS) * WORLD_MS, finish,
              a);

@@ -174,6 +174,8 @@ enum mutant {
     MUTANT_TAG_DURING_READ,      /* a change that arrives during a read is dropped */
     MUTANT_BACKFILL_STORED_ONLY, /* a backfill ignores unsaved entities */
     MUTANT_NO_PLACEHOLDER,       /* code without an index keeps its old rows */
+    MUTANT_FIRST_TRACE,          /* all effects of an errand get its first call's trace */
+    MUTANT_TRACE_NOT_LOADED,     /* a send loses its trace when it is loaded */
     /* Mutants of the scripted worker, which then sees what a broken node would send. */
     MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */

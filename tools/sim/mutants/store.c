@@ -17,6 +17,7 @@
 #include "tools/sim/mutants/keeper.h"
 #include "tools/sim/mutants/pairs.h"
 #include "tools/sim/mutants/product.h"
+#include "tools/sim/mutants/traces.h"
 #include "tools/sim/mutants/transactions.h"
 #include "tools/sim/peek.h"
 
@@ -59,6 +60,7 @@ void mutant_open(struct world *w)
     mutant_combined_open(w->mutant);
     mutant_access_open(w->mutant);
     mutant_indexes_open(w->mutant);
+    mutant_traces_open(w->mutant);
     mutant_backlogs_open(w->mutant);
     if (w->mutant == MUTANT_NONE)
         return;

@@ -131,6 +131,10 @@ bool script_ask(struct script_call *c, const char *kind, const char *id, const c
                                        script_json(c, request.data, request.len), timeout_ms));
     if (c->caller.len > 0)
         json_text_put_literal(&c->question, arena_printf(c->arena, ",%u", c->index));
+    if (c->span[0] != '\0')
+        json_text_put_literal(
+            &c->question,
+            arena_printf(c->arena, "%s,\"%s\"", c->caller.len > 0 ? "" : ",null", c->span));
     return false;
 }
 
@@ -324,7 +328,7 @@ struct errand_run {
     struct troupe_bytes state; /* decoded, after the calls so far */
     const char *complaint;     /* stays in all later states; NULL: there is none */
     const void *writes;        /* see struct script_call */
-    struct json_text results;
+    struct json_text results, notes;
     bool next_joins; /* the next call may share a batch with the current one */
     bool in_batch;   /* the last result has left out its state */
     struct troupe_bytes callers[CALLS_MAX];
@@ -474,10 +478,18 @@ static void put_result(struct errand_run *r, struct script_call *c, enum script_
     json_text_put_literal(t, "]");
 }
 
+static void put_note(struct errand_run *r, const struct script_call *c)
+{
+    if (c->span[0] != '\0')
+        json_text_put_literal(&r->notes,
+                              arena_printf(c->arena, "%s[%u,{\"span\":\"%s\"}]",
+                                           r->notes.len == 0 ? "],[" : ",", c->index, c->span));
+}
+
 static void begin_errand(struct errand_run *r, struct arena *arena, struct troupe_bytes state)
 {
     struct troupe_bytes complaint = script_complaint(state);
-    r->results.arena = arena;
+    r->results.arena = r->notes.arena = arena;
     r->state = r->kind->plain_state ? state : script_decode(arena, state);
     if (complaint.len > 0)
         r->complaint = (const char *)arena_copy(arena, complaint).data;
@@ -544,6 +556,7 @@ enum script_message script_run(struct world *w, const struct release *release,
         }
         if (outcome != SCRIPT_WAITS) {
             put_result(&r, &c, outcome, more ? SCRIPT_WELL : fault);
+            put_note(&r, &c);
         } else if (r.results.len > 0 && (!reads || (has_asked && !r.in_batch))) {
             ran_all = false;
             json_text_put_literal(&r.results, ",[\"omitted\"]");
@@ -560,6 +573,7 @@ enum script_message script_run(struct world *w, const struct release *release,
     put_bytes(t, troupe_bytes(r.results.data, r.results.len));
     if (fault == SCRIPT_MORE && ran_all) /* else the node would take it for the next call's */
         json_text_put_literal(t, ",[\"delete\",null,null,[]]");
+    put_bytes(t, troupe_bytes(r.notes.data, r.notes.len));
     json_text_put_literal(t, "]]]}");
     return SCRIPT_SENDS_DONE;
 }

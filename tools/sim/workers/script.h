@@ -13,6 +13,7 @@
 #include "node/workers/hello.h"
 #include "proto/json/scan.h"
 #include "proto/json/text.h"
+#include "proto/trace.h"
 #include "tools/sim/workers/releases.h"
 
 struct world;
@@ -63,6 +64,7 @@ struct script_call {
 
     struct troupe_bytes state; /* empty for a new entity. The handler replaces it to change it */
     struct troupe_bytes reply;
+    char span[TRACE_BYTES]; /* the handler's own; "": none */
 
     struct troupe_bytes bounds; /* of the logs before the errand, as JSON */
     const void *writes; /* belongs to the handler; a successful call passes it on to the next */
