@@ -314,6 +314,8 @@ const struct metric metrics_table[] = {
     {"troupe_loop_lag_seconds", "Maximum event loop delay in the last second.",
      GAUGE_US(outside.loop_lag_us)},
     {"troupe_log_lines_total", "Log lines.", METRIC_COUNTER, "level", .write = labelled__log},
+    {"troupe_log_lines_lost_total", "Log lines lost to a full buffer.",
+     COUNTER(outside.log_lines_lost)},
     {"process_cpu_seconds_total", "CPU time used by the node.", .type = METRIC_COUNTER,
      .figure = STATS_FIGURE(outside.cpu_us, 1e-6)},
     {"process_resident_memory_bytes", "Resident memory of the node's process.",

@@ -59,6 +59,7 @@ void ops__metrics(struct ops *ops, struct message *m)
         return;
     ops_stats(ops, ops->fx->now, &stats);
     stats.outside = ops->past.look.stats.outside; /* a second old at most */
+    stats.outside.log_lines_lost += ops->fx->log.lost_n;
     struct metrics_source source = {
         .stats = &stats, .kinds = ops->kinds, .self = ops->self, .workers = ops->entities->workers};
     source.tasks = ops__task_stats(ops, arena, &source.tasks_n);

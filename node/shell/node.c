@@ -165,6 +165,13 @@ static void look_at_drain(struct node *n)
     web_note_drained(n->web, s.drain_asked);
 }
 
+/* A pipe takes 64 KiB at a time, so the tick alone would need minutes for a full buffer. */
+static void drain_log(uv_timer_t *timer)
+{
+    if (!log_drain())
+        uv_timer_start(timer, drain_log, NODE_LOG_DRAIN_MS, 0);
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct node *n = timer->data;
@@ -181,6 +188,7 @@ static void on_tick(uv_timer_t *timer)
     }
     node__look_at_tokens(n);
     log_flush(false);
+    drain_log(&n->drain);
 }
 
 static void on_frames(void *data, struct runtime_frame *frames)
@@ -225,6 +233,7 @@ static void arm(struct node *n)
     uv_signal_init(&n->loop, &n->sighup);
     uv_timer_init(&n->loop, &n->watch);
     uv_timer_init(&n->loop, &n->tick);
+    uv_timer_init(&n->loop, &n->drain);
     uv_timer_init(&n->loop, &n->hold);
     n->hold.data = n;
     n->sigterm.data = n->sigint.data = n->sighup.data = n->watch.data = n->tick.data = n;

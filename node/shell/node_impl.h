@@ -24,6 +24,7 @@ struct own_call {
 
 enum {
     NODE_TICK_MS = 1000,
+    NODE_LOG_DRAIN_MS = 5,
     NODE_REPLIES_OUT_MS = 2000, /* at the end: for replies to leave, and for connections to close */
     NODE_WORKERS_OUT_MS = 3000, /* at the end: for workers to end by themselves */
 };
@@ -34,8 +35,9 @@ struct node {
     uv_signal_t sigterm, sigint, sighup;
     uv_timer_t
         watch; /* store-wait, then stop-timeout, then the last replies, then the store's end */
-    uv_timer_t tick; /* housekeeping */
-    uv_timer_t hold; /* while a registration waits for the trail of the run before */
+    uv_timer_t tick;  /* housekeeping */
+    uv_timer_t drain; /* while log lines wait for their reader */
+    uv_timer_t hold;  /* while a registration waits for the trail of the run before */
     struct store_request *held;
     uint64_t held_until_ns;
     struct kinds kinds; /* at the start */

@@ -57,6 +57,7 @@ static void on_store_closed(void *data)
     signal(SIGINT, SIG_IGN);
     uv_close((uv_handle_t *)&n->watch, NULL);
     uv_close((uv_handle_t *)&n->tick, NULL);
+    uv_close((uv_handle_t *)&n->drain, NULL);
     uv_close((uv_handle_t *)&n->hold, NULL);
     if (n->cluster.looks_up) /* the loop, and libuv at the exit, would wait for the resolver */
         leave(n, LOG_LEVEL_INFO, "exiting without waiting for a pending DNS lookup");

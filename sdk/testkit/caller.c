@@ -34,6 +34,7 @@ const char *caller__set(struct world *w, const struct troupe_caller *caller)
     w->p->caller_len = why == NULL ? behalf_write(&rpc, w->p->caller).len : 0;
     w->p->on_behalf = caller != NULL && caller->on_behalf;
     w->p->is_trusted = false;
+    w->p->trace = (struct trace_context){0};
     return why;
 }
 
@@ -46,6 +47,7 @@ void caller__give(const struct world *w, struct asked *a)
     a->caller = behalf_read(behalf);
     a->caller.on_behalf = w->p->on_behalf;
     a->is_trusted = w->p->is_trusted;
+    a->call.trace = trace_format(&w->p->trace, a->trace);
     if (a->caller.on_behalf)
         a->call.behalf = behalf;
 }

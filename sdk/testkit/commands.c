@@ -280,6 +280,7 @@ static struct call read_call(struct run *r)
     c.request = value(r);
     r->w->timeout_ms = (uint32_t)number_or(r, "the time limit", 0);
     read_caller(r, text_or_null(r, "a caller's name"));
+    r->w->p->trace = trace_parse(troupe_bytes_of(text_or_null(r, "a traceparent")));
     if (has_failed(r) || is_query)
         return c;
     (void)name_parse(troupe_bytes_of(c.entity), &kind, &id, &why);

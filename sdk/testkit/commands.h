@@ -8,7 +8,7 @@
  * ["call", entity, method, request, timeout_ms, user, proof, claims, through, on_behalf, trusted]
  *     If on_behalf is true, the call comes from an entity, and may reach internal methods. The
  *     user may still be null. If trusted is true, no policy applies. "begin" has the same
- *     arguments. The method may be "$entries", "$view" or "$output".
+ *     arguments. The method may be "$entries", "$view" or "$output". A traceparent can follow.
  * ["call", entity, "$transaction", [[entity, method, request], ...], timeout_ms, ...]
  *     Runs a client's transaction; `entity` is that of its first call. The reply is a list with one
  *     reply for each call.

@@ -43,6 +43,7 @@ struct asked {
     struct rpc_call call;
     struct troupe_caller caller;
     bool is_trusted;
+    char trace[TRACE_BYTES];
     const struct troupe_method *method;
     struct testcluster_peer *peer;
     uint32_t node, run; /* of the test cluster, that had it */
@@ -161,6 +162,7 @@ struct world_private {
     uint8_t caller[BEHALF_BYTES_MAX]; /* of the next call: proto/behalf.h */
     size_t caller_len;
     bool on_behalf, is_trusted;
+    struct trace_context trace; /* of the next call */
 
     struct record *records[WORLD_RECORDS];
     struct world_run slowest;

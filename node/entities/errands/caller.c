@@ -81,8 +81,8 @@ struct trace_context errands__trace_of(const struct worker_entity *a, uint64_t c
 {
     const struct list *mailbox = &a->e->mailbox;
     bool is_alone = a->errand.calls_n == 1 && a->todo == 0;
-    if (a->info != NULL)
-        return is_alone ? a->origin->trace : (struct trace_context){0};
+    if (a->info != NULL && is_alone)
+        return a->origin->trace;
     for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
         const struct message *m = LIST_ENTRY(l, struct message, link);
         if (!errands__is_in_errand(a, m))

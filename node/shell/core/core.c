@@ -150,7 +150,10 @@ static void write_logs(const struct runtime_effects *fx)
         struct log_field fields[RUNTIME_LOG_FIELDS_MAX] = {{0}};
         for (size_t k = 0; k < RUNTIME_LOG_FIELDS_MAX; k++)
             fields[k] = (struct log_field){l->fields[k].key, l->fields[k].value};
-        log_fields((enum log_level)l->level, l->message, fields, RUNTIME_LOG_FIELDS_MAX);
+        if (l->is_foreign)
+            log_foreign((enum log_level)l->level, l->message, fields, RUNTIME_LOG_FIELDS_MAX);
+        else
+            log_fields((enum log_level)l->level, l->message, fields, RUNTIME_LOG_FIELDS_MAX);
     }
 }
 

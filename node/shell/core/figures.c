@@ -69,6 +69,7 @@ static void read_figures(void *data, struct outside_figures *out)
         .web_streams = atomic_load(&f->web_streams),
     };
     log_tail_count(out->log_lines);
+    out->log_lines_lost = log_count_lost();
     for (size_t i = 0; i < PORTS_N; i++) {
         struct port_counts *p = &f->ports[i];
         out->no_memory += atomic_load(&p->no_memory);

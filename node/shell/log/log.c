@@ -15,7 +15,15 @@
 #include "node/shell/log/sink.h"
 #include "node/shell/log/tail.h"
 
-enum { SLOTS = 64, TAIL_BYTES = 8, FLUSH_MS = 200 /* at the end, for a reader to make room */ };
+enum {
+    SLOTS = 64,
+    TAIL_BYTES = 8,
+    ESCAPE_BYTES = 8,
+    TEXT_ROOM_MIN = 256,
+    TEXT_MARGIN_BYTES = 48, /* the key and quotes of `text`, and the reserve of put_field */
+    FLUSH_MS = 200,         /* at the end, for a reader to make room */
+    FLUSH_MS_MAX = 2000,    /* for a reader that keeps making room */
+};
 
 static const char *const NAMES[] = {"debug", "info", "warn", "error"};
 
@@ -35,6 +43,7 @@ static struct {
     uint64_t until_ms;    /* when the configured level counts again; 0: no time is set */
     struct log_file file; /* path NULL: none */
     bool file_fails;      /* stderr has been told */
+    bool spares_reserve;  /* the current line must leave the sink's reserve to others */
     const char *instance; /* NULL: lines have no such field */
     struct slot slots[SLOTS];
 } logger = {.lock = PTHREAD_MUTEX_INITIALIZER,
@@ -96,31 +105,62 @@ static void put(struct line *l, const char *text)
     l->len += len;
 }
 
-/* A quoted string as JSON has it; logfmt uses the same. Invalid UTF-8 is shown as \xNN, escaped. */
+/* Returns whether a reader could take the character for a line break or a terminal's command. */
+static bool is_control(unsigned c)
+{
+    return c < 0x20 || (c >= 0x7F && c <= 0x9F) || (c >= 0x2028 && c <= 0x202E) ||
+           (c >= 0x2066 && c <= 0x2069);
+}
+
+/* Writes the first character as a JSON string has it, and returns its length in `text`. Unless the
+ * text is valid UTF-8, a byte above 0x7F is shown as \xNN, escaped. */
+static size_t escape(const char *text, bool is_valid, char out[ESCAPE_BYTES])
+{
+    const unsigned char *p = (const unsigned char *)text;
+    size_t len = !is_valid || *p < 0x80 ? 1 : *p < 0xE0 ? 2 : *p < 0xF0 ? 3 : 4;
+    unsigned c = len == 1 ? *p : *p & (0x7FU >> len);
+    for (size_t i = 1; i < len; i++)
+        c = c << 6 | (p[i] & 0x3FU);
+    memcpy(out, text, len);
+    out[len] = '\0';
+    if (c == '"' || c == '\\' || c == '\n')
+        snprintf(out, ESCAPE_BYTES, "\\%c", c == '\n' ? 'n' : *p);
+    else if (c >= 0x80 && !is_valid)
+        snprintf(out, ESCAPE_BYTES, "\\\\x%02x", *p);
+    else if (is_control(c))
+        snprintf(out, ESCAPE_BYTES, "\\u%04x", c & 0xFFFF);
+    return len;
+}
+
+/* Writes a quoted string, which is the same in JSON and logfmt. */
 static void put_quoted(struct line *l, const char *text)
 {
-    bool valid = utf8_is_valid(troupe_bytes_of(text));
+    bool is_valid = utf8_is_valid(troupe_bytes_of(text));
     put(l, "\"");
-    for (const unsigned char *p = (const unsigned char *)text; *p != '\0'; p++) {
-        char buf[12] = {(char)*p};
-        if (*p == '"' || *p == '\\')
-            snprintf(buf, sizeof buf, "\\%c", *p);
-        else if (*p == '\n')
-            snprintf(buf, sizeof buf, "\\n");
-        else if (*p < 0x20 || *p == 0x7F)
-            snprintf(buf, sizeof buf, "\\u%04x", *p);
-        else if (*p >= 0x80 && !valid)
-            snprintf(buf, sizeof buf, "\\\\x%02x", *p);
-        if (!has_room(l, strlen(buf) + 4)) { /* cut, but not within a character */
-            while (l->len > 0 && ((unsigned char)l->out[l->len - 1] & 0xC0) == 0x80)
-                l->len--;
-            if (l->len > 0 && (unsigned char)l->out[l->len - 1] >= 0xC0)
-                l->len--;
+    while (*text != '\0') {
+        char escaped[ESCAPE_BYTES];
+        text += escape(text, is_valid, escaped);
+        if (!has_room(l, strlen(escaped) + 4))
             break;
-        }
-        put(l, buf);
+        put(l, escaped);
     }
     put(l, "\"");
+}
+
+/* Returns how much of the text fits into `room` when it is escaped. Prefers to end at a newline. */
+static size_t fitting_len(const char *text, bool is_valid, size_t room)
+{
+    size_t len = 0, line_end = 0;
+    for (size_t used = 0; text[len] != '\0';) {
+        char escaped[ESCAPE_BYTES];
+        size_t n = escape(text + len, is_valid, escaped);
+        used += strlen(escaped);
+        if (used > room)
+            return line_end > len / 2 ? line_end : len;
+        len += n;
+        line_end = text[len - 1] == '\n' ? len : line_end;
+    }
+    return len;
 }
 
 static bool is_plain(const char *text)
@@ -201,7 +241,7 @@ static int put_line(enum log_level level, const char *message, const struct log_
     size_t len = log_format_line(out, logger.format, time_text, level, message, fields, n);
     int error = logger.file.path == NULL ? 0 : log_file_write(&logger.file, out, len);
     if (logger.file.path == NULL || error != 0)
-        log_sink_write(out, len);
+        log_sink_write(out, len, level == LOG_LEVEL_ERROR || !logger.spares_reserve);
     log_tail_add(level, message, fields, n);
     return error;
 }
@@ -294,8 +334,7 @@ static void end_window(struct slot *slot)
     slot->message = NULL;
 }
 
-/* Whether the line may go out. Each level has its own count, so that an application's prints do not
- * use up the limit for its stack traces. */
+/* Whether the line may go out. Each level has its own count. */
 static bool admit(enum log_level level, const char *message)
 {
     struct slot *slot = &logger.slots[(((uintptr_t)message >> 3) + level) % SLOTS];
@@ -317,13 +356,32 @@ void log_flush(bool all)
     }
     if (logger.until_ms != 0 && monotonic_ms() >= logger.until_ms)
         set_level(logger.configured, 0);
-    log_sink_flush(all ? FLUSH_MS : 0);
+    uint64_t until_ms = all ? monotonic_ms() + FLUSH_MS_MAX : 0;
+    while (!log_sink_flush() && monotonic_ms() < until_ms && log_sink_await(FLUSH_MS))
+        continue;
     tell_lost();
     if (all)
         log_file_close(&logger.file);
     else
         log_file_close_moved(&logger.file);
     pthread_mutex_unlock(&logger.lock);
+}
+
+bool log_drain(void)
+{
+    pthread_mutex_lock(&logger.lock);
+    bool is_empty = log_sink_flush();
+    tell_lost();
+    pthread_mutex_unlock(&logger.lock);
+    return is_empty;
+}
+
+uint64_t log_count_lost(void)
+{
+    pthread_mutex_lock(&logger.lock);
+    uint64_t lost = log_sink_count_lost();
+    pthread_mutex_unlock(&logger.lock);
+    return lost;
 }
 
 void log_fields(enum log_level level, const char *message, const struct log_field *fields, size_t n)
@@ -336,13 +394,52 @@ void log_fields(enum log_level level, const char *message, const struct log_fiel
     pthread_mutex_unlock(&logger.lock);
 }
 
+/* Writes as many lines as the field `text` needs. `fields` has room for one more than n. */
+static void write_parts(enum log_level level, const char *message, struct log_field *fields,
+                        size_t n, struct log_field *text)
+{
+    char part[LOG_LINE_BYTES_MAX], time_text[LOG_TIME_BYTES], number[16] = "99999";
+    const char *rest = text->value;
+    bool is_valid = utf8_is_valid(troupe_bytes_of(rest));
+    fields[n] = (struct log_field){"part", number};
+    text->value = "";
+    log_time(time_text);
+    size_t used = TEXT_MARGIN_BYTES +
+                  log_format_line(part, logger.format, time_text, level, message, fields, n + 1);
+    size_t room =
+        used + TEXT_ROOM_MIN < LOG_LINE_BYTES_MAX ? LOG_LINE_BYTES_MAX - used : TEXT_ROOM_MIN;
+    text->value = part;
+    for (unsigned i = 1; i == 1 || *rest != '\0'; i++) {
+        size_t len = fitting_len(rest, is_valid, room);
+        memcpy(part, rest, len);
+        part[len] = '\0';
+        rest += len;
+        snprintf(number, sizeof number, "%u", i);
+        write_line(level, message, fields, i == 1 && *rest == '\0' ? n : n + 1);
+    }
+    fields[n].value = text->value = NULL;
+}
+
 void log_foreign(enum log_level level, const char *message, const struct log_field *fields,
                  size_t n)
 {
+    struct log_field own[LOG_FIELDS_MAX], *text = NULL;
+    size_t own_n = 0, bytes = 0;
+    for (; own_n < n && own_n < LOG_FIELDS_MAX - 1 && fields[own_n].key != NULL; own_n++) {
+        own[own_n] = fields[own_n];
+        bytes += troupe_bytes_of(own[own_n].value).len;
+        if (strcmp(own[own_n].key, "text") == 0 && own[own_n].value != NULL)
+            text = &own[own_n];
+    }
     pthread_mutex_lock(&logger.lock);
     if (level >= logger.least) {
         tell_lost();
-        write_line(level, message, fields, n);
+        logger.spares_reserve = true;
+        if (text != NULL && bytes > LOG_LINE_BYTES_MAX / ESCAPE_BYTES)
+            write_parts(level, message, own, own_n, text);
+        else
+            write_line(level, message, fields, n);
+        logger.spares_reserve = false;
     }
     pthread_mutex_unlock(&logger.lock);
 }

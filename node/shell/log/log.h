@@ -46,8 +46,8 @@ bool log_level_change(const char *name, uint32_t for_ms);
  * into fields, up to the first NULL key. */
 void log_fields(enum log_level level, const char *message, const struct log_field *fields,
                 size_t n);
-/* Writes a line of another program. Its message is what many such lines have in common, so they are
- * not held back: who passes them on has a limit of its own. */
+/* Writes a line of the application, without a rate limit. A long field `text` continues on further
+ * lines, which all have the field `part`. */
 void log_foreign(enum log_level level, const char *message, const struct log_field *fields,
                  size_t n);
 /* Writes a line of the level info whatever the least level is: `troupe reload` waits for it. */
@@ -60,6 +60,10 @@ void log_line(enum log_level level, const char *message, ...) __attribute__((sen
  * be called each second or so, and at the end. With all the log's file is closed until the next
  * line, for a guardian may not write one for months. */
 void log_flush(bool all);
+/* Writes lines that have waited for the reader. Returns whether none is left. */
+bool log_drain(void);
+/* Returns how many lines this process has lost to a slow reader. */
+uint64_t log_count_lost(void);
 
 /* Writes the time as lines have it: 2026-01-31T12:00:00.000Z. */
 void log_time(char text[LOG_TIME_BYTES]);

@@ -10,16 +10,22 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "node/shell/log/log.h"
+
 enum way { WAY_POLL, WAY_SOCKET, WAY_PLAIN /* never waits for a reader */ };
 
 /* The process's only way out for its lines. */
 static struct {
     enum way way;
     int fd;
-    char pending[LOG_PENDING_BYTES]; /* whole lines, but for the first, which may have begun */
-    size_t begin, end;
-    unsigned long lost;
+    size_t begin, len;  /* of the bytes in `pending` */
+    unsigned long lost; /* since log_sink_take_lost */
+    uint64_t lost_total;
 } sink = {.way = WAY_POLL, .fd = STDERR_FILENO};
+
+/* A ring of whole lines, except that the first may have begun to leave. It has no initializer, so
+ * it takes no space in the executable. */
+static char pending[LOG_PENDING_BYTES];
 
 void log_sink_open(void)
 {
@@ -43,11 +49,11 @@ void log_sink_open(void)
 
 void log_sink_forget(void)
 {
-    sink.begin = sink.end = 0;
-    sink.lost = 0;
+    sink.begin = sink.len = 0;
+    sink.lost_total = sink.lost = 0;
 }
 
-static bool is_ready(int wait_ms)
+bool log_sink_await(int wait_ms)
 {
     struct pollfd p = {.fd = sink.fd, .events = POLLOUT};
     return poll(&p, 1, wait_ms) == 1;
@@ -58,7 +64,7 @@ static bool is_ready(int wait_ms)
 static size_t put(const char *bytes, size_t len)
 {
     ssize_t n;
-    if (sink.way == WAY_POLL && !is_ready(0))
+    if (sink.way == WAY_POLL && !log_sink_await(0))
         return 0;
     do {
         n = sink.way == WAY_SOCKET ? send(sink.fd, bytes, len, MSG_DONTWAIT | MSG_NOSIGNAL)
@@ -69,55 +75,63 @@ static size_t put(const char *bytes, size_t len)
     return n < 0 ? len : (size_t)n;
 }
 
-/* One line, one write, also of those that had to wait. */
-static bool put_pending(void)
+/* Copies the first waiting line, which may wrap around, and returns its length. */
+static size_t peek(char line[LOG_LINE_BYTES_MAX])
 {
-    while (sink.begin < sink.end) {
-        const char *from = sink.pending + sink.begin;
-        const char *newline = memchr(from, '\n', sink.end - sink.begin);
-        size_t len = newline == NULL ? sink.end - sink.begin : (size_t)(newline - from) + 1;
-        size_t n = put(from, len);
-        sink.begin += n;
+    size_t len = 0;
+    while (len < sink.len && len < LOG_LINE_BYTES_MAX && (len == 0 || line[len - 1] != '\n')) {
+        line[len] = pending[(sink.begin + len) % LOG_PENDING_BYTES];
+        len++;
+    }
+    return len;
+}
+
+/* One line, one write, also of those that had to wait. */
+bool log_sink_flush(void)
+{
+    while (sink.len > 0) {
+        char line[LOG_LINE_BYTES_MAX];
+        size_t len = peek(line), n = put(line, len);
+        sink.begin = (sink.begin + n) % LOG_PENDING_BYTES;
+        sink.len -= n;
         if (n < len)
             return false;
     }
-    sink.begin = sink.end = 0;
+    sink.begin = 0; /* short delays then touch only the first pages */
     return true;
 }
 
 static void keep(const char *bytes, size_t len)
 {
-    if (sink.begin > 0) {
-        memmove(sink.pending, sink.pending + sink.begin, sink.end - sink.begin);
-        sink.end -= sink.begin;
-        sink.begin = 0;
-    }
-    memcpy(sink.pending + sink.end, bytes, len);
-    sink.end += len;
+    size_t at = (sink.begin + sink.len) % LOG_PENDING_BYTES;
+    size_t first = len < LOG_PENDING_BYTES - at ? len : LOG_PENDING_BYTES - at;
+    memcpy(pending + at, bytes, first);
+    memcpy(pending, bytes + first, len - first);
+    sink.len += len;
 }
 
-void log_sink_write(const char *line, size_t len)
+void log_sink_write(const char *line, size_t len, bool is_important)
 {
-    size_t n = put_pending() ? put(line, len) : 0;
-    if (n == len)
-        return;
-    if (len - n > LOG_PENDING_BYTES - (sink.end - sink.begin))
+    size_t max = is_important ? LOG_PENDING_BYTES : LOG_PENDING_BYTES - LOG_RESERVED_BYTES;
+    size_t n = log_sink_flush() ? put(line, len) : 0;
+    if (sink.len + len - n > max) {
         sink.lost++;
-    else
+        sink.lost_total++;
+    } else if (n < len) {
         keep(line + n, len - n);
+    }
+}
+
+uint64_t log_sink_count_lost(void)
+{
+    return sink.lost_total;
 }
 
 unsigned long log_sink_take_lost(void)
 {
     unsigned long lost = sink.lost;
-    if (lost == 0 || !put_pending() || (sink.way == WAY_POLL && !is_ready(0)))
+    if (lost == 0 || !log_sink_flush() || (sink.way == WAY_POLL && !log_sink_await(0)))
         return 0;
     sink.lost = 0;
     return lost;
-}
-
-void log_sink_flush(int wait_ms)
-{
-    if (!put_pending() && wait_ms > 0 && is_ready(wait_ms))
-        put_pending();
 }

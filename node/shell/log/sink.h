@@ -16,21 +16,28 @@
 #ifndef TROUPE_NODE_SHELL_LOG_SINK_H
 #define TROUPE_NODE_SHELL_LOG_SINK_H
 
+#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
-enum { LOG_PENDING_BYTES = 256 << 10 };
+enum { LOG_PENDING_BYTES = 8 << 20, LOG_RESERVED_BYTES = LOG_PENDING_BYTES / 4 };
 
 /* Takes standard error as it is now. Before it has been called, and after a fork, lines go there,
  * too. */
 void log_sink_open(void);
 /* Forgets what waits, in a child after a fork: the parent writes it. */
 void log_sink_forget(void);
-/* Writes a whole line of at most LOG_LINE_BYTES_MAX. It is copied if it has to wait. */
-void log_sink_write(const char *line, size_t len);
+/* Writes a whole line of at most LOG_LINE_BYTES_MAX. It is copied if it has to wait. Only an
+ * important line can use the last LOG_RESERVED_BYTES of the buffer. */
+void log_sink_write(const char *line, size_t len, bool is_important);
+/* Returns how many lines this process has lost. */
+uint64_t log_sink_count_lost(void);
 /* Returns how many lines were lost that nobody has been told of, and counts anew; 0 while older
  * lines still wait, for then there is no room to tell it. */
 unsigned long log_sink_take_lost(void);
-/* Writes what waits, as far as there is room, and waits for room for wait_ms at most. */
-void log_sink_flush(int wait_ms);
+/* Writes what waits, as far as there is room. Returns whether nothing is left. */
+bool log_sink_flush(void);
+/* Returns whether the reader makes room within wait_ms. */
+bool log_sink_await(int wait_ms);
 
 #endif

@@ -5,7 +5,7 @@
 #include "node/effects/outside.h"
 #include "node/shell/log/log.h"
 
-enum { LOG_TAIL_LINES = 500, LOG_TAIL_LINE_BYTES_MAX = 2048 };
+enum { LOG_TAIL_LINES = 500, LOG_TAIL_LINE_BYTES_MAX = LOG_LINE_BYTES_MAX };
 
 /* Keeps a line that has been written. What does not fit is left out, field by field. */
 void log_tail_add(enum log_level level, const char *message, const struct log_field *fields,

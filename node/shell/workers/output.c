@@ -1,7 +1,6 @@
 /* See output.h. */
 #include "node/shell/workers/output.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "node/shell/log/log.h"
@@ -9,31 +8,6 @@
 void worker_output_init(struct worker_output *o, const char *command)
 {
     *o = (struct worker_output){.command = command};
-}
-
-static void tell_left_out(struct worker_output *o)
-{
-    char lines[16];
-    if (o->left_out_n == 0)
-        return;
-    snprintf(lines, sizeof lines, "%u", o->left_out_n);
-    log_line(LOG_LEVEL_WARN, "a worker prints too much; some lines were dropped", "lines", lines,
-             "pid", o->pid, "command", o->command, NULL);
-}
-
-static bool has_room(struct worker_output *o, uint64_t now_ms)
-{
-    if (now_ms - o->window_ms >= OUTPUT_WINDOW_MS) {
-        tell_left_out(o);
-        o->window_ms = now_ms;
-        o->lines_n = o->left_out_n = 0;
-    }
-    if (o->lines_n < OUTPUT_LINES_MAX) {
-        o->lines_n++;
-        return true;
-    }
-    o->left_out_n++;
-    return false;
 }
 
 /* Returns where a text can be cut that is longer than len: not within a character. */
@@ -88,8 +62,6 @@ static void end_line(struct worker_output *o, uint64_t now_ms)
         return;
     }
     note_last(o, now_ms);
-    if (!has_room(o, now_ms))
-        return;
     const struct log_field fields[] = {{"text", o->line}, {"pid", o->pid}, {"command", o->command}};
     log_foreign(LOG_LEVEL_INFO, "worker", fields, sizeof fields / sizeof fields[0]);
 }
@@ -115,6 +87,4 @@ void worker_output_end(struct worker_output *o, uint64_t now_ms)
 {
     if (o->len > 0)
         end_line(o, now_ms);
-    tell_left_out(o);
-    o->left_out_n = 0;
 }

@@ -7,12 +7,10 @@
 #include <stdint.h>
 
 enum {
-    OUTPUT_LINE_BYTES = 2000, /* longer lines are cut */
+    OUTPUT_LINE_BYTES = 64 << 10, /* longer lines are cut */
     OUTPUT_LAST_BYTES = 300,
     OUTPUT_STACK_LINES = 4,
     OUTPUT_PAUSE_MS = 1000,
-    OUTPUT_LINES_MAX = 10000, /* within OUTPUT_WINDOW_MS; further ones are counted */
-    OUTPUT_WINDOW_MS = 30000,
     OUTPUT_PID_BYTES = 16,
 };
 
@@ -28,9 +26,6 @@ struct worker_output {
     char last[OUTPUT_LAST_BYTES], stack[OUTPUT_LAST_BYTES];
     uint32_t block_n; /* lines since the last empty one, or the last pause */
     uint64_t last_ms;
-
-    uint64_t window_ms;
-    uint32_t lines_n, left_out_n; /* in this window */
 };
 
 /* The command must live as long as the output. */

@@ -64,11 +64,9 @@ def floods():
         if node.call("a", "say", {"lines": 200000}) is None:
             fail("a worker that prints much does not answer")
         node.put("a", 1)
-        for pid in workers(node.folder):
-            os.kill(pid, signal.SIGKILL)
-        node.wait_log("a worker prints too much")
-        if node.log().count("line ") > 20000:
-            fail("all of it is in the log")
+        wait("all lines in the log", lambda: node.log().count("line ") >= 200000)
+        if "\ntroupe_log_lines_lost_total 0\n" not in node.get("/metrics"):
+            fail("lines count as lost")
 
 
 # ---- new code ----

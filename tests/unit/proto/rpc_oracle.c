@@ -60,6 +60,9 @@ static Troupe__Rpc__Call *to_call(const struct rpc_call *from, Troupe__Rpc__Call
     to->first = from->first;
     to->after = from->after;
     to->backlog = from->backlog;
+    to->trace = data_of(from->trace);
+    to->via = from->via;
+    to->sender_name = data_of(from->sender_name);
     if (from->after != 0) {
         to->method_after = to->method;
         to->method = (ProtobufCBinaryData){0};
@@ -179,6 +182,9 @@ static const char *compare_call(const struct rpc_call *ours, const Troupe__Rpc__
         ours->is_joint != (theirs->is_joint != 0) || ours->first != (theirs->first != 0) ||
         ours->after != theirs->after || ours->backlog != theirs->backlog)
         return "the sender of a call";
+    if (!same(ours->trace, theirs->trace) || !same(ours->sender_name, theirs->sender_name) ||
+        !same_number(ours->via, (int)theirs->via))
+        return "the provenance of a call";
     if (!same_number(ours->ack, (int)theirs->ack) ||
         !same_number(ours->format, (int)theirs->format))
         return "the ack or format of a call";

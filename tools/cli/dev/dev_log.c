@@ -48,6 +48,23 @@ static void show_other(json_t *line)
     putchar('\n');
 }
 
+/* Indents the further lines of the text, so that none looks like another entity's or the node's. */
+static void show_entity(const json_t *line)
+{
+    char entity[DEV_TEXT_BYTES];
+    snprintf(entity, sizeof entity, "%s", text_at(line, "entity"));
+    terminal_clean(entity);
+    printf("%s: ", entity[0] == '\0' ? "worker" : entity);
+    for (const char *text = text_at(line, "text");;) {
+        size_t len = strcspn(text, "\n");
+        printf("%.*s\n", (int)len, text);
+        if (text[len] == '\0' || text[len + 1] == '\0')
+            return;
+        text += len + 1;
+        fputs("  ", stdout);
+    }
+}
+
 static enum dev_news read_message(json_t *line, bool quiet, char text[DEV_TEXT_BYTES])
 {
     const char *message = text_at(line, "msg"), *level = text_at(line, "level");
@@ -58,7 +75,7 @@ static enum dev_news read_message(json_t *line, bool quiet, char text[DEV_TEXT_B
             return news_of[i].news;
         }
     if (strcmp(message, "entity says") == 0) {
-        printf("%s: %s\n", text_at(line, "entity"), text_at(line, "text"));
+        show_entity(line);
     } else if (strcmp(message, "worker") == 0 && !quiet) {
         puts(text_at(line, "text"));
     } else if (!quiet && (strcmp(level, "warn") == 0 || strcmp(level, "error") == 0)) {

@@ -2,6 +2,7 @@
  * a pipe here while a test runs; what went wrong is told on the true one. */
 #include <errno.h>
 #include <fcntl.h>
+#include <jansson.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -20,7 +21,7 @@
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
 
-enum { MANY = 20000, MESSAGES = 40, HANG_S = 60 };
+enum { MANY = 20000, MESSAGES = 40, HANG_S = 60, TEXT_BYTES = 2 * LOG_PENDING_BYTES };
 
 static int true_stderr = -1, reader = -1;
 static char *text; /* what was read */
@@ -51,7 +52,8 @@ static void read_on(void)
     char bytes[65536];
     ssize_t n;
     while ((n = read(reader, bytes, sizeof bytes)) > 0) {
-        text = realloc(text, text_len + (size_t)n + 1);
+        text = text != NULL ? text : malloc(TEXT_BYTES);
+        assert_true(text_len + (size_t)n < TEXT_BYTES);
         assert_non_null(text);
         memcpy(text + text_len, bytes, (size_t)n);
         text_len += (size_t)n;
@@ -80,8 +82,9 @@ static int look_away(void **state)
 static size_t lines_with(const char *what)
 {
     size_t n = 0;
-    for (const char *at = text; at != NULL && (at = strstr(at, what)) != NULL; at += strlen(what))
-        n++;
+    for (const char *at = text;
+         at != NULL && (at = memchr(at, what[0], text_len - (size_t)(at - text))) != NULL; at++)
+        n += strncmp(at, what, strlen(what)) == 0;
     return n;
 }
 
@@ -91,6 +94,13 @@ static const char *message(size_t i)
     static char messages[MANY][8];
     snprintf(messages[i], sizeof messages[i], "m%zu", i);
     return messages[i];
+}
+
+/* Returns a text of which MANY overflow the sink's buffer. */
+static const char *filler(void)
+{
+    static char bytes[LOG_PENDING_BYTES / MANY + 20];
+    return memset(bytes, 'x', sizeof bytes - 1);
 }
 
 static void a_line_is_logfmt_or_json(void **state)
@@ -118,7 +128,6 @@ static void repetitions_are_held_back_and_counted(void **state)
                      1);
 }
 
-/* All of an application's lines have one message: its prints and its stack traces. */
 static void repetitions_do_not_hold_back_another_level(void **state)
 {
     (void)state;
@@ -155,13 +164,19 @@ static void what_finds_no_room_waits_for_it(void **state)
     assert_int_equal(lines_with("lost"), 0);
 }
 
+static void read_all(void)
+{
+    while (!log_drain()) /* the alarm is the deadline */
+        read_on();
+    read_on();
+    log_flush(false);
+    read_on();
+}
+
 static void expect_all_or_told(void)
 {
     char *told;
-    for (size_t i = 0; i < MANY && lines_with("the log reader is too slow") == 0; i++) {
-        log_flush(false);
-        read_on();
-    }
+    read_all();
     assert_int_equal(lines_with("the log reader is too slow\" lines="), 1);
     told = strstr(text, "the log reader is too slow\" lines=");
     size_t lost = strtoul(told + strlen("the log reader is too slow\" lines="), NULL, 10);
@@ -174,7 +189,7 @@ static void nobody_waits_for_a_reader_who_has_stopped(void **state)
     (void)state;
     watch_pipe();
     for (size_t i = 0; i < MANY; i++)
-        log_line(LOG_LEVEL_WARN, message(i), NULL);
+        log_line(LOG_LEVEL_WARN, message(i), "filler", filler(), NULL);
     expect_all_or_told();
 }
 
@@ -186,8 +201,86 @@ static void nor_at_a_socket(void **state)
     assert_int_equal(fcntl(fds[0], F_SETFL, O_NONBLOCK), 0);
     watch(fds);
     for (size_t i = 0; i < MANY; i++)
-        log_line(LOG_LEVEL_WARN, message(i), NULL);
+        log_line(LOG_LEVEL_WARN, message(i), "filler", filler(), NULL);
     expect_all_or_told();
+}
+
+static void application_says(enum log_level level, const char *said)
+{
+    const struct log_field fields[] = {{"entity", "box/1"}, {"text", said}, {"method", "go"}};
+    log_foreign(level, "says", fields, 3);
+}
+
+static void a_full_buffer_has_room_for_errors_and_the_node(void **state)
+{
+    (void)state;
+    uint64_t before = log_count_lost();
+    watch_pipe();
+    for (size_t i = 0; i < MANY; i++)
+        application_says(LOG_LEVEL_WARN, filler());
+    uint64_t lost = log_count_lost() - before;
+    assert_in_range(lost, 1, MANY / 2);
+    for (int i = 0; i < 2 * LOG_BURST; i++)
+        application_says(LOG_LEVEL_ERROR, filler());
+    log_line(LOG_LEVEL_INFO, "own", "filler", filler(), NULL);
+    read_all();
+    assert_int_equal(lines_with("level=warn msg=says") + lost, MANY);
+    assert_int_equal(lines_with("level=error msg=says"), 2 * LOG_BURST);
+    assert_int_equal(lines_with("msg=own"), 1);
+}
+
+static void a_lagging_reader_gets_whole_lines_when_the_buffer_wraps(void **state)
+{
+    (void)state;
+    watch_pipe();
+    for (size_t i = 0; i < MANY; i++) {
+        application_says(LOG_LEVEL_INFO, filler());
+        if (i % 200 == 199)
+            read_on();
+    }
+    read_all();
+    size_t len = strcspn(text, "\n") + 1, time_len = strcspn(text, " ");
+    assert_int_equal(text_len, MANY * len);
+    for (size_t i = 1; i < MANY; i++)
+        assert_true(memcmp(text + time_len, text + i * len + time_len, len - time_len) == 0);
+}
+
+static void a_long_text_continues_on_further_lines(void **state)
+{
+    (void)state;
+    static char stack[30000];
+    size_t len = 0, parts_n = 0;
+    for (int i = 0; len < sizeof stack - 100; i++)
+        len += (size_t)sprintf(stack + len, i < 500 ? "  at \"f%d\"\n" : "é\x01😀%d", i);
+    watch_pipe();
+    log_setup(LOG_FORMAT_JSON, LOG_LEVEL_INFO);
+    application_says(LOG_LEVEL_ERROR, stack);
+    read_all();
+    const char *rest = stack;
+    for (const char *at = text; *at != '\0'; at = strchr(at, '\n') + 1) {
+        const char *said, *part, *method;
+        json_t *line = json_loadb(at, strcspn(at, "\n"), 0, NULL);
+        assert_int_equal(
+            json_unpack(line, "{ssssss}", "text", &said, "part", &part, "method", &method), 0);
+        assert_int_equal(strtoul(part, NULL, 10), ++parts_n);
+        assert_string_equal(method, "go");
+        assert_memory_equal(said, rest, strlen(said));
+        rest += strlen(said);
+        assert_true(parts_n > 1 || rest[-1] == '\n');
+        json_decref(line);
+    }
+    assert_string_equal(rest, "");
+}
+
+static void text_cannot_forge_a_line_or_a_field(void **state)
+{
+    (void)state;
+    watch_pipe();
+    application_says(LOG_LEVEL_INFO, "\" method=x\r\nts=1\x1b[2J\xc2\x85\xe2\x80\xa8é");
+    read_on();
+    assert_string_equal(
+        strstr(text, "text="),
+        "text=\"\\\" method=x\\u000d\\nts=1\\u001b[2J\\u0085\\u2028é\" method=go\n");
 }
 
 /* Standard error is others', too: they find it as they knew it. */
@@ -278,6 +371,10 @@ int main(void)
         TEST(what_finds_no_room_waits_for_it),
         TEST(nobody_waits_for_a_reader_who_has_stopped),
         TEST(nor_at_a_socket),
+        TEST(a_full_buffer_has_room_for_errors_and_the_node),
+        TEST(a_lagging_reader_gets_whole_lines_when_the_buffer_wraps),
+        TEST(a_long_text_continues_on_further_lines),
+        TEST(text_cannot_forge_a_line_or_a_field),
         TEST(the_descriptor_stays_as_it_was),
         TEST(a_reader_that_has_gone_is_no_loss),
     };
