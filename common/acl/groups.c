@@ -89,9 +89,10 @@ static bool must_be_named(const struct acl_rule *r, struct troupe_bytes method)
 /* Returns the method whose rules apply. $output shows what watchers receive anyway. */
 static struct troupe_bytes ruling_method(struct troupe_bytes method)
 {
-    return built_in_named(method) == METHOD_OUTPUT
-               ? troupe_bytes_of(method_built_in(METHOD_VIEW)->name)
-               : method;
+    int built_in = built_in_named(method);
+    if (built_in == METHOD_CLEAR_HISTORY)
+        return troupe_bytes_of(method_built_in(METHOD_PURGE)->name);
+    return built_in == METHOD_OUTPUT ? troupe_bytes_of(method_built_in(METHOD_VIEW)->name) : method;
 }
 
 static bool is_decided_by_policy(struct troupe_bytes method)

@@ -157,6 +157,9 @@ static bool is_for_no_method(const struct lint *d, const struct acl_rule *r)
     if (built_in_named(troupe_bytes_of(r->method)) == METHOD_OUTPUT)
         return tell(d, r->line, "this rule has no effect, because the rules for $view apply to",
                     r->method, meant);
+    if (built_in_named(troupe_bytes_of(r->method)) == METHOD_CLEAR_HISTORY)
+        return tell(d, r->line, "this rule has no effect, because the rules for $purge apply to",
+                    r->method, meant);
     if (r->by_policy)
         return is_for_no_policy(d, r);
     if (is_for_all_kinds(r->method))

@@ -22,15 +22,17 @@ enum built_in_method {
     METHOD_LATER, /* a node asks for a deferred reply */
     METHOD_GET,
     METHOD_KEEPER,
-    METHOD_TASK,        /* a node reports on an attempt of a task */
-    METHOD_OUTPUT,      /* reads the output of running tasks */
-    METHOD_ENTRIES,     /* lists collections and reads their entries */
-    METHOD_TRANSACTION, /* runs the calls in its payload as one transaction */
-    METHOD_ROLES,       /* a node asks for the roles of callers */
-    METHOD_QUERY,       /* reads a page of an index; the id is the index and the group */
-    METHOD_INDEX,       /* a backfill computes and saves the index rows of an entity */
+    METHOD_TASK,          /* a node reports on an attempt of a task */
+    METHOD_OUTPUT,        /* reads the output of running tasks */
+    METHOD_ENTRIES,       /* lists collections and reads their entries */
+    METHOD_TRANSACTION,   /* runs the calls in its payload as one transaction */
+    METHOD_ROLES,         /* a node asks for the roles of callers */
+    METHOD_QUERY,         /* reads a page of an index; the id is the index and the group */
+    METHOD_INDEX,         /* a backfill computes and saves the index rows of an entity */
+    METHOD_HISTORY,       /* reads records of changes */
+    METHOD_CLEAR_HISTORY, /* the ACL treats it as $purge */
 };
-enum { BUILT_IN_FIRST = METHOD_IMPORT, BUILT_IN_END = METHOD_INDEX + 1 };
+enum { BUILT_IN_FIRST = METHOD_IMPORT, BUILT_IN_END = METHOD_CLEAR_HISTORY + 1 };
 
 enum built_in_flag {
     /* Only reads: the ACL's @read and HTTP GET allow it, and it is not audited. */

@@ -228,6 +228,7 @@ enum row_feature {
     /* "$backlog": system collections, and plans beyond the limits of a row. Such a node also keeps
      * the order of several durable sends in flight. */
     FEATURE_BACKLOG,
+    FEATURE_HISTORY, /* "$history": records of changes */
     ROW_FEATURES_N,
 };
 

@@ -36,13 +36,13 @@ void mixed__review(struct kinds *kinds);
 /* The same entry of a program that also knows maps. */
 #define KINDS_KNOWS_MAPS KINDS_TAKES_SOME "maps"
 /* The same entry of this program: each row feature follows, in order, with '+' for its '$'. */
-#define KINDS_KNOWS_ALL KINDS_KNOWS_MAPS "+tasks+entries+transactions+grants+backlog"
+#define KINDS_KNOWS_ALL KINDS_KNOWS_MAPS "+tasks+entries+transactions+grants+backlog+history"
 
 /* Returns the entry of the open kinds which says that the feature is in use. */
 static inline struct troupe_bytes kinds__feature_name(unsigned feature)
 {
-    static const char *const names[ROW_FEATURES_N] = {"$tasks", "$entries", "$transactions",
-                                                      "$grants", "$backlog"};
+    static const char *const names[ROW_FEATURES_N] = {"$tasks",  "$entries", "$transactions",
+                                                      "$grants", "$backlog", "$history"};
     return troupe_bytes_of(names[feature]);
 }
 

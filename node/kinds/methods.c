@@ -91,6 +91,8 @@ bool kinds_method_types(const struct kinds *kinds, struct troupe_bytes kind,
         break;
     case METHOD_OUTPUT:
     case METHOD_ENTRIES:
+    case METHOD_HISTORY:
+    case METHOD_CLEAR_HISTORY:
     case METHOD_QUERY:
         *request = *response = &json_type_any.type;
         break;

@@ -187,6 +187,16 @@ struct troupe_bytes ops__ring(struct ops *ops, struct arena *arena)
     return pack_message(arena, &ring.base);
 }
 
+/* Declared histories count too, because their first record can come at any moment. */
+static bool has_history(const struct kinds *kinds)
+{
+    for (size_t i = 0; i < kinds->n; i++) {
+        if (kinds->all[i].worker != NULL && kinds->all[i].worker->history != NULL)
+            return kinds_allow_feature(kinds, FEATURE_HISTORY);
+    }
+    return kinds_have_feature(kinds, FEATURE_HISTORY);
+}
+
 static void fill_cluster(const struct ops *ops, Troupe__Rpc__NodeStatus *status)
 {
     const struct members *m = ops->members;
@@ -210,6 +220,7 @@ static void fill_cluster(const struct ops *ops, Troupe__Rpc__NodeStatus *status)
         status->machine = pack_text(outside->machine);
         status->machine_nodes = outside->machine_nodes;
     }
+    status->has_history = has_history(ops->kinds);
 }
 
 /* Last who holds the node's own name, if somebody does. */

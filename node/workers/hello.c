@@ -319,6 +319,45 @@ static int read_indexes(struct reader *r, const json_t *from, struct troupe_kind
     return r->rc;
 }
 
+static struct redaction read_redaction(struct reader *r, const json_t *all)
+{
+    enum { NAMES_MAX = 64, NAME_BYTES_MAX = 255 };
+    size_t n = json_array_size(all);
+    const char **names = arena_calloc(r->arena, n + 1, sizeof *names);
+    bool is_valid = all == NULL || (json_is_array(all) && n <= NAMES_MAX),
+         has_memory = names != NULL;
+    for (size_t i = 0; is_valid && has_memory && i < n; i++) {
+        const json_t *name = json_array_get(all, i);
+        is_valid = json_string_length(name) > 0 && json_string_length(name) <= NAME_BYTES_MAX;
+        names[i] = is_valid ? arena_printf(r->arena, "%s", json_string_value(name)) : "";
+        has_memory = names[i] != NULL;
+    }
+    if (!is_valid)
+        fail(r, "redact", "expected a list of at most 64 names of 1 to 255 bytes");
+    if (!has_memory)
+        fail_memory(r);
+    return (struct redaction){names, n};
+}
+
+static int read_history(struct reader *r, const json_t *kind, struct worker_kind *k)
+{
+    enum { CHANGES = 1000, CHANGES_MAX = 1000000, DAYS = 30, DAYS_MAX = 3650 };
+    const json_t *from = json_object_get(kind, "history");
+    if (from == NULL || !json_is_object(from))
+        return from == NULL ? r->rc : fail(r, "history", "expected an object");
+    struct worker_history *history = arena_alloc(r->arena, sizeof *history);
+    if (history == NULL)
+        return fail_memory(r);
+    history->changes = number(r, from, "changes", CHANGES, CHANGES_MAX);
+    history->days = number(r, from, "days", DAYS, DAYS_MAX);
+    history->redact = read_redaction(r, json_object_get(from, "redact"));
+    history->after_delete = read_switch(r, from, "after_delete", false);
+    k->history = history;
+    if (history->changes == 0 || history->days == 0)
+        return fail(r, "history", "`changes` and `days` must be at least 1");
+    return r->rc;
+}
+
 static int read_kind(struct reader *r, const json_t *from, const struct troupe_kind *callbacks,
                      struct worker_kind *k)
 {
@@ -344,7 +383,7 @@ static int read_kind(struct reader *r, const json_t *from, const struct troupe_k
     k->has_watchers_table = read_switch(r, from, "watchers_table", false);
     k->kind.wants_watchers = (k->handles & (1U << WORKER_WATCHERS)) != 0;
     if (read_policy(r, from, k) != 0 || read_collections(r, from, &k->kind) != 0 ||
-        read_indexes(r, from, &k->kind) != 0)
+        read_indexes(r, from, &k->kind) != 0 || read_history(r, from, k) != 0)
         return r->rc;
     return read_methods(r, from, k);
 }
@@ -383,12 +422,24 @@ static uint64_t shape_of_indexes(const struct troupe_kind *def, uint64_t kind)
     return hash;
 }
 
+static uint64_t shape_of_history(const struct worker_history *h, uint64_t kind)
+{
+    if (h == NULL)
+        return 0;
+    uint64_t numbers = (uint64_t)h->changes << 32 | h->days << 1 | h->after_delete;
+    uint64_t seed = worker_hash(kind + numbers, troupe_bytes_of("history")), sum = seed;
+    for (size_t i = 0; i < h->redact.n; i++)
+        sum += worker_hash(seed, troupe_bytes_of(h->redact.names[i]));
+    return sum;
+}
+
 /* Adds up the hashes of the parts, so that their order does not matter. */
 static uint64_t shape_of(const struct worker_kind *k)
 {
     uint64_t kind = worker_hash((uint64_t)k->kind.state_version << 32 | k->handles,
                                 troupe_bytes_of(k->kind.name));
-    uint64_t sum = kind + shape_of_policy(k, kind) + shape_of_indexes(&k->kind, kind);
+    uint64_t sum = kind + shape_of_policy(k, kind) + shape_of_indexes(&k->kind, kind) +
+                   shape_of_history(k->history, kind);
     for (size_t i = 0; i < k->kind.collections_n; i++) {
         const struct troupe_collection *c = &k->kind.collections[i];
         sum += worker_hash(~kind + c->is_log, troupe_bytes_of(c->name));

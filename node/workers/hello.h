@@ -4,6 +4,7 @@
 #define TROUPE_NODE_HELLO_H
 
 #include "common/base/arena.h"
+#include "proto/history/redact.h"
 #include "proto/json/type.h"
 #include "troupe/entity.h"
 
@@ -52,12 +53,19 @@ struct worker_method {
     bool is_volatile;     /* the method's changes are not saved */
 };
 
+struct worker_history {
+    uint32_t changes, days; /* the retention; both are at least 1 */
+    struct redaction redact;
+    bool after_delete;
+};
+
 struct worker_kind {
     struct troupe_kind kind; /* the kind as the node runs it; payloads and states are JSON */
     unsigned handles;        /* bit 1 << enum worker_type for each callback that the kind has */
     bool has_watchers_table; /* see node/entities/run/announced.h */
     const struct worker_method *methods; /* in the order of kind.methods */
     const char *parent; /* the kind from which the policy inherits roles, or NULL */
+    const struct worker_history *history; /* NULL: the kind keeps none */
 };
 
 struct worker_task {

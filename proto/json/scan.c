@@ -284,6 +284,14 @@ bool json_scan_name(struct json_scan *s, struct troupe_bytes *name)
     return take(s, ':') || fail(s);
 }
 
+bool json_scan_member(struct json_scan *s, struct arena *arena, struct troupe_bytes *name)
+{
+    if (!json_scan_next(s, '}') || !json_scan_string(s, arena, name))
+        return false;
+    skip_blanks(s);
+    return take(s, ':') || fail(s);
+}
+
 static bool skip_value(struct json_scan *s, unsigned depth)
 {
     struct troupe_bytes name;

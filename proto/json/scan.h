@@ -36,6 +36,8 @@ bool json_scan_enter(struct json_scan *s, char bracket);
 bool json_scan_next(struct json_scan *s, char closing);
 /* Reads the name of a member, and the colon. Names with escapes are given as they stand. */
 bool json_scan_name(struct json_scan *s, struct troupe_bytes *name);
+/* Steps to the value of an object's next member, and reads its name as json_scan_string does. */
+bool json_scan_member(struct json_scan *s, struct arena *arena, struct troupe_bytes *name);
 /* Read a value of that type. An error: it is of another one. */
 bool json_scan_uint(struct json_scan *s, uint64_t *value);
 bool json_scan_bool(struct json_scan *s, bool *value);

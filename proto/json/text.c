@@ -49,6 +49,20 @@ void json_text_put_literal(struct json_text *t, const char *text)
     json_text_put(t, text, strlen(text));
 }
 
+void json_text_put_comma(struct json_text *t)
+{
+    if (t->len > 0 && t->data[t->len - 1] != '[' && t->data[t->len - 1] != '{')
+        json_text_put(t, ",", 1);
+}
+
+void json_text_put_key(struct json_text *t, const char *name)
+{
+    json_text_put_comma(t);
+    json_text_put(t, "\"", 1);
+    json_text_put_literal(t, name);
+    json_text_put(t, "\":", 2);
+}
+
 /* ---- strings ---- */
 
 static void put_escape(struct json_text *t, uint8_t c)

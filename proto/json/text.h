@@ -16,6 +16,10 @@ struct json_text {
 
 void json_text_put(struct json_text *t, const char *bytes, size_t len);
 void json_text_put_literal(struct json_text *t, const char *text);
+/* Writes a comma, unless the text ends with the start of an array or object. */
+void json_text_put_comma(struct json_text *t);
+/* Begins a member of an object. The name must need no escapes. */
+void json_text_put_key(struct json_text *t, const char *name);
 /* Writes a string in quotes, with escapes; it must be UTF-8. */
 void json_text_put_string(struct json_text *t, struct troupe_bytes text);
 /* Writes a string in quotes. If the text is not UTF-8, its bytes above 127 become '?'. */

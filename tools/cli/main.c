@@ -88,6 +88,8 @@ static const struct {
 
     {TROUBLESHOOT, "explain", command_explain, "explain a log message and what to do about it"},
     {TROUBLESHOOT, "check", command_check, "check that the nodes and the store agree on ownership"},
+    {TROUBLESHOOT, "history", command_history,
+     "show the changes of an entity, or an earlier state"},
     {TROUBLESHOOT, "why", command_why, "show the ownership history of an entity's partition"},
     {TROUBLESHOOT, "quarantine", command_quarantine, "list quarantined entities"},
     {TROUBLESHOOT, "release", command_release,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/entities/collections/system.h"
+#include "node/entities/history/history.h"
 #include "node/entities/indexes/indexing.h"
 
 enum {
@@ -205,7 +206,8 @@ enum gap_remedy entries__gap(struct entities *es, struct entity *e, const struct
     if (own == NULL || !section_of_row(row->dedup, &refused))
         return GAP_RELOAD;
     if (own->fresh_ns > es->self->timeline_ns)
-        return GAP_DAMAGED;
-    bool resends = collections_rewind(&own->set, &refused) || system__rewrite(e, &refused);
+        return history__skip_lost(es, e, &refused, true) ? GAP_RESEND : GAP_DAMAGED;
+    bool resends = collections_rewind(&own->set, &refused) ||
+                   history__skip_lost(es, e, &refused, false) || system__rewrite(e, &refused);
     return resends ? GAP_RESEND : GAP_RELOAD;
 }

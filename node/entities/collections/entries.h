@@ -27,8 +27,9 @@ struct entity_entries {
     bool unchecked; /* the store has failed over since the last save, so no change expires */
 
     /* See system.h. */
-    bool system_wrote; /* an owner has staged changes */
-    bool rewrites;     /* the next row replaces the system collections */
+    bool system_wrote;    /* an owner has staged changes */
+    bool rewrites;        /* the next row replaces the system collections */
+    bool has_new_history; /* see history__skip_lost */
     uint8_t read_key_len;
     uint8_t read_key[SYSTEM_KEY_BYTES_MAX]; /* while the entity is partial: the last key read */
 };

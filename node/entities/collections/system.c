@@ -2,6 +2,7 @@
 #include "node/entities/collections/system.h"
 
 #include "node/entities/dedup/overflow.h"
+#include "node/entities/history/history.h"
 #include "node/entities/plans/planning.h"
 
 const struct system_owner *const system__owners[] = {&planning__owner, &overflow__owner, NULL};
@@ -81,6 +82,7 @@ int system__write(struct entities *es, struct entity *e)
     int rc = 0;
     if (e->extra == NULL || e->tabled)
         return 0;
+    history__record_volatile(es, e);
     begin_rewrite(e);
     for (const struct system_owner *const *o = system__owners; *o != NULL && rc == 0; o++)
         rc = (*o)->is_unread(e) ? 0 : (*o)->write(es, e);

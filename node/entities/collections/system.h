@@ -9,7 +9,9 @@
  * nothing meanwhile (WAIT_PLANS). It can be saved or moved, with its entries unchanged.
  *
  * If a failover loses more changes than the overlay has retained, the owners write everything
- * again, into new collections. */
+ * again, into new collections.
+ *
+ * The history (history/history.h) is a system collection too, but has no owner in memory. */
 #ifndef TROUPE_NODE_ENTITIES_COLLECTIONS_SYSTEM_H
 #define TROUPE_NODE_ENTITIES_COLLECTIONS_SYSTEM_H
 

@@ -3,6 +3,7 @@
 #include "node/entities/copies/trail.h"
 #include "node/entities/dedup/log.h"
 #include "node/entities/format/format.h"
+#include "node/entities/history/history.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/plans/planning.h"
@@ -92,7 +93,9 @@ int trail__copy(struct entities *es, struct entity *e, const struct record_log *
     if (current && !record->logged)
         return 0;
     arena_rewind(&es->record_arena);
-    /* The plans must match the section, which may have changed within the same version. */
+    /* The plans must match the section, which may have changed within the same version. With a
+     * history, so must the state. */
+    current = current && !history__is_kept(es, e);
     int rc = !current ? capture(es, e, record) : e->extra != NULL ? add_plans(es, e, record) : 0;
     if (rc == 0)
         rc = add_window(es, e, DEDUP_LOG_BACKUP, have, record);

@@ -5,6 +5,7 @@
 #include "common/base/utf8.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/errands/start_effects.h"
+#include "node/entities/history/history.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/rollback/savepoint.h"
 
@@ -56,6 +57,8 @@ static enum troupe_outcome refuse(struct troupe_ctx *ctx, const struct worker_en
         .cause = errands__given_cause(r->status, r->cause, a->asks != NULL, &ctx->es->scratch),
         .note = ctx->m == NULL ? NULL : rollback,
         .needs_note = needs_explanation(ctx, r)};
+    if (r->what == ERRAND_FAILED || refusal.cause.reason == TROUPE_REASON_FAULT)
+        history__note_error(ctx, r->text);
     return context__fail_with(ctx, api__refusal(&refusal, &room));
 }
 
@@ -65,6 +68,8 @@ static enum troupe_outcome reject(struct troupe_ctx *ctx, const struct worker_en
 {
     char rollback[ERRAND_ROLLBACK_BYTES] = "";
     ctx->index_update = NULL;
+    if (status == TROUPE_INTERNAL)
+        history__note_error(ctx, troupe_bytes_of(why));
     log_unheard(ctx, status, troupe_bytes_of(why));
     if (ctx->m != NULL)
         errands__describe_rollback(a, rollback);
@@ -162,6 +167,9 @@ static enum troupe_status take(struct troupe_ctx *ctx, struct worker_entity *a,
     if (ctx->m != NULL) /* before the effects: one may be another answer, or a later one */
         troupe_reply(ctx, r->reply);
     int rc = run_effects(ctx, a, r, why);
+    if (a->declared->history != NULL && rc == 0 &&
+        (r->keep != TROUPE_UNCHANGED || r->effects.len > 2))
+        history__note_change(ctx, r->effects);
     if (ctx->wrote) /* older code must not load an entity with newer entries */
         a->version = a->declared->kind.state_version;
     if (rc != 0 || !changes) {

@@ -35,11 +35,11 @@ static bool is_batchable(const struct worker_entity *a, const struct message *m)
 }
 
 /* Mapped tables, deferred replies, held effects of `start` and the test kit each handle a call in
- * ways that no trial shows. */
+ * ways that no trial shows. A history needs the state after each call. */
 static bool takes_batches(const struct worker_entity *a)
 {
     return !a->e->tabled && !a->e->owes && !(a->e->absent && a->start_effects != NULL) &&
-           a->es->watch == NULL;
+           a->es->watch == NULL && a->declared->history == NULL;
 }
 
 /* Calls with different durability stay apart, so that none waits longer than it has to. */

@@ -6,6 +6,7 @@
 
 #include "common/base/utf8.h"
 #include "node/entities/errands/entries.h"
+#include "node/entities/history/history.h"
 
 /* A request and a state of so many bytes fit into a frame, beside other errands. */
 enum { CALL_BYTES_MAX = WORKER_FRAME_BYTES_MAX - (1 << 20) };
@@ -82,6 +83,7 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
     errands__forget_offers(a);
     letter_free(a->batch_view);
     errands__drop_held(a);
+    history__forget(a);
     free(a->start_effects);
     free(a->reread);
     free(a->keys);
@@ -92,7 +94,7 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
 static size_t memory(const void *state)
 {
     const struct worker_entity *a = state;
-    return sizeof *a + a->state.len;
+    return sizeof *a + a->state.len + history__memory(a);
 }
 
 /* Runs a callback by the result that is there for it. */

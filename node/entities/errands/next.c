@@ -1,6 +1,7 @@
 /* An entity whose callbacks run in a worker finds out what is next, and asks for it. */
 #include "node/entities/admin/replace.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/history/history.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
@@ -71,6 +72,10 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
             entity__wake(es, e); /* looks again in a while */
         return false;
     }
+    if (a->errors != NULL)
+        history__save_errors(es, a);
+    if (e->extra != NULL && history__expire_and_stop(es, e)) /* before the kind's `start` can run */
+        return false;
     if (a->revision != es->kinds->all[e->kind].revision)
         errands__take_code(es, a);
     if (a->reread != NULL) {

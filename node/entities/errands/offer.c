@@ -7,6 +7,7 @@
 #include "common/base/utf8.h"
 #include "node/entities/admin/replace.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/history/history.h"
 #include "node/entities/indexes/indexing.h"
 
 enum { STEPS_MAX = 4, OFFERS_MAX = 2 /* an import compares two states */, CHUNK_BYTES = 2048 };
@@ -268,6 +269,7 @@ bool errands__keep_offer(struct troupe_ctx *ctx, const struct offer *o)
     uint8_t *state = malloc(o->told.len + 1);
     if (state == NULL)
         return false;
+    history__note_change(ctx, troupe_bytes(NULL, 0));
     memcpy(state, o->told.data, o->told.len);
     free((void *)(uintptr_t)a->state.data);
     a->state = troupe_bytes(state, o->told.len);

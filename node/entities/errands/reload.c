@@ -7,6 +7,7 @@
 
 #include "node/entities/admin/hot.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/history/history.h"
 #include "node/entities/tables/map_fit.h"
 #include "node/entities/tables/tables.h"
 #include "node/entities/tables/tables_in.h"
@@ -140,6 +141,8 @@ void errands__take_code(struct entities *es, struct worker_entity *a)
         view__withdraw(es, a->e);
     errands__forget_offers(a);
     a->resumes |= a->state.len > 0;
+    if (a->recorded != NULL) /* by the old code's redaction */
+        history__record_volatile(es, a->e);
     a->declared = k->worker;
     a->revision = k->revision;
     a->errand.program = k->program;

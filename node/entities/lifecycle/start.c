@@ -99,7 +99,8 @@ static int read_parts(struct troupe_ctx *ctx, const struct store_row *row)
 static void follow_purge(struct entities *es, struct entity *e)
 {
     bool may_have_had = es->kinds->all[e->kind].def->collections_n > 0 ||
-                        kinds_have_feature(es->kinds, FEATURE_BACKLOG);
+                        kinds_have_feature(es->kinds, FEATURE_BACKLOG) ||
+                        kinds_have_feature(es->kinds, FEATURE_HISTORY);
     if (!e->tabled && may_have_had && kinds_have_feature(es->kinds, FEATURE_ENTRIES) &&
         entity__extra(e) != NULL)
         entries__ensure(es, e);

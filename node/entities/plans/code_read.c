@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/base/name.h"
+#include "node/entities/history/summary.h"
 #include "node/entities/plans/code.h"
 #include "node/entities/plans/entries.h"
 #include "node/entities/plans/schedule.h"
@@ -167,12 +168,14 @@ static bool fits_format(const struct plans *p, const Troupe__Plans__Plans *from)
 static int read_all(struct plans *p, const Troupe__Plans__Plans *from)
 {
     int rc = from->version == 0               ? TROUPE_EMALFORMED
-             : from->version > FORMAT_BACKLOG ? TROUPE_EVERSION
+             : from->version > FORMAT_HISTORY ? TROUPE_EVERSION
                                               : code__read_lists(p, from);
     if (rc == 0 && !fits_format(p, from))
         rc = TROUPE_EMALFORMED;
     if (rc == 0 && from->summary != NULL)
         rc = read_summary(p, from->summary);
+    if (rc == 0 && from->history != NULL)
+        rc = summary_read(from->history, &p->history);
     p->receipts_from = from->receipts_from;
     p->last_sequence = from->last_sequence;
     p->again = from->again != 0;

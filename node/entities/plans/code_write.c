@@ -1,4 +1,5 @@
 /* Writes plans as messages: see code.h. */
+#include "node/entities/history/summary.h"
 #include "node/entities/plans/code.h"
 #include "node/entities/plans/schedule.h"
 #include "node/entities/tasks/record.h"
@@ -154,6 +155,8 @@ static void fill_summary(const struct plans *p, Troupe__Plans__Summary *to)
 
 static uint32_t format_of(const struct plans *p)
 {
+    if (summary_has_records(p->history))
+        return FORMAT_HISTORY;
     if (p->in_entries || !plans_fit_old_row(p))
         return FORMAT_BACKLOG;
     if (p->counts[PLANS_TASKS] + p->counts[PLANS_SCHEDULES] > 0)
@@ -178,9 +181,14 @@ struct troupe_bytes plans_write(const struct plans *p, struct arena *arena)
 {
     Troupe__Plans__Plans to = TROUPE__PLANS__PLANS__INIT;
     Troupe__Plans__Summary summary = TROUPE__PLANS__SUMMARY__INIT;
+    Troupe__Plans__History history;
     if (plans_are_empty(p))
         return troupe_bytes(NULL, 0);
     to.version = format_of(p);
+    if (summary_has_records(p->history)) {
+        summary_write(p->history, &history);
+        to.history = &history;
+    }
     if (!p->in_entries)
         return pack(p, &to, fill_planned(p, arena, &to) && fill_receipts(p, arena, &to), arena);
     fill_summary(p, &summary);

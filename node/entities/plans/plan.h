@@ -170,6 +170,8 @@ struct plans {
     uint32_t removals_n, removals_cap;
     struct plans_reading *reading; /* set while the entries are being read */
 
+    struct history_summary *history; /* see history/summary.h; heap-allocated, or NULL */
+
     bool taken; /* the entity was taken from table rows with this fingerprint */
     uint8_t fingerprint[STORE_FINGERPRINT_BYTES];
 };

@@ -38,6 +38,8 @@ int planning__loaded(struct entities *es, struct entity *e)
         (void)kinds_use_feature(es->kinds, FEATURE_TASKS);
     if (!plans_fit_old_row(p))
         (void)kinds_use_feature(es->kinds, FEATURE_BACKLOG);
+    if (p->history != NULL)
+        (void)kinds_use_feature(es->kinds, FEATURE_HISTORY);
     return tasks__loaded(es, e);
 }
 

@@ -23,8 +23,8 @@ static bool is_told(const struct planning *g, const struct store_wake *wake)
 int planning__write(struct entities *es, struct entity *e, struct arena *arena,
                     struct store_row *row)
 {
-    struct plans *p = entity__plans(e);
     int rc = system__write(es, e);
+    struct plans *p = entity__plans(e);
     if (p == NULL || rc != 0)
         return rc;
     struct planning *g = e->extra->planning;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/entities/dedup/joint.h"
+#include "node/entities/history/history.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
@@ -213,6 +214,8 @@ bool planning__wake(struct entities *es, struct entity *e)
     uint64_t now_ms = errands__now_ms(es, e);
     if (p == NULL || es->self->phase != RUNTIME_SERVING)
         return false;
+    if (p->history != NULL)
+        history__expire(es, e);
     if (plans_find_lost(p, now_ms) > 0)
         plans_note_again(p, es->fx->now.mono_ns / NS_PER_MS);
     if (plans_number_due(p, now_ms, e->version + 1, NUMBERED_BYTES_MAX))

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/invariant.h"
+#include "node/entities/history/summary.h"
 #include "node/entities/plans/entries.h"
 #include "node/entities/plans/schedule.h"
 #include "node/entities/tasks/record.h"
@@ -31,6 +32,7 @@ void plans_clear(struct plans *p)
 {
     plans__free_all(p);
     plans__end_reading(p);
+    free(p->history);
     free(p->marks);
     free(p->removals);
     init(p);
@@ -46,7 +48,7 @@ void plans_free(struct plans *p)
 bool plans_are_empty(const struct plans *p)
 {
     return p->reminders_n == 0 && p->sends_n == 0 && p->last_sequence == 0 && p->receipts_n == 0 &&
-           p->receipts_from == 0 && !p->taken && !p->in_entries;
+           p->receipts_from == 0 && !p->taken && !p->in_entries && !summary_has_records(p->history);
 }
 
 void plans_drop_planned(struct plans *p)
@@ -171,7 +173,7 @@ uint64_t plans_next_ms(const struct plans *p, uint64_t saved)
     if (p->reading != NULL)
         return UINT64_MAX;
     return earlier(earlier(treap_min(&p->due), treap_min(&p->delayed)),
-                   recipients__next_ms(p, saved));
+                   earlier(recipients__next_ms(p, saved), summary_expiry_ms(p->history)));
 }
 
 struct store_wake plans_wake(const struct plans *p)
@@ -187,8 +189,8 @@ struct store_wake plans_wake(const struct plans *p)
         earlier(earlier(treap_min(&p->wakes), treap_min(&p->delayed)), STORE_WAKE_NEVER);
     if (due_ms == 0 || counts[PLANS_LIVE_TASKS] + counts[PLANS_DELIVERABLE] > 0)
         due_ms = PLAN_WAKE_NOW;
-    if (p->reminders_n + p->sends_n > 0)
-        wake.due_ms = due_ms;
+    if (p->reminders_n + p->sends_n > 0 || summary_has_records(p->history))
+        wake.due_ms = earlier(due_ms, summary_expiry_ms(p->history));
     return wake;
 }
 

@@ -4,6 +4,7 @@
 
 #include "node/entities/collections/system.h"
 #include "node/entities/copies/trail.h"
+#include "node/entities/history/summary.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/tasks/tasks_impl.h"
@@ -24,7 +25,9 @@ static bool keep_plans(struct recorded *r, const struct entity *e, struct arena 
     r->tried_version = e->extra->planning->tried_version;
     r->wake = plans_wake(p);
     r->plans = plans_write(p, arena);
-    if (is_lost(r->plans) || plans_mark(p) != 0)
+    if (p->history != NULL)
+        r->history = arena_copy(arena, troupe_bytes(p->history, sizeof *p->history));
+    if (is_lost(r->plans) || (p->history != NULL && r->history.data == NULL) || plans_mark(p) != 0)
         return false;
     r->marked_plans = p;
     return true;
@@ -110,6 +113,10 @@ static int restore_plans(struct recorded *r, struct entity *e)
     g->tried_version = r->tried_version;
     g->delivering = NULL;
     g->sure = false; /* the store may have seen another wake time */
+    if (r->history.len > 0)
+        memcpy(g->plans->history, r->history.data, r->history.len);
+    else if (g->plans->history != NULL)
+        *g->plans->history = (struct history_summary){0};
     if (r->marked_plans != NULL)
         rc = plans_roll_back(g->plans);
     else

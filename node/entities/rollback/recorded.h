@@ -18,6 +18,7 @@ struct recorded {
     struct troupe_bytes plans, section, index_set;
     struct store_wake wake;
 
+    struct troupe_bytes history;    /* the struct history_summary, if there was one */
     uint64_t trying, tried_version; /* see struct planning */
     struct collections *marked;     /* the entity's collections, while they have our mark */
     struct plans *marked_plans;     /* the entity's plans, while they have our mark */

@@ -80,6 +80,7 @@ struct troupe_ctx {
     struct own_roles *roles;             /* set while a policy's `roles` runs */
     struct index_builder *index_builder; /* set while an index's `rows` runs */
     struct index_update *index_update;   /* the rows of the changed state; NULL: not known */
+    struct noted_change *change;         /* for the history; NULL: there is nothing to record */
     struct letter *view;                 /* the view that this callback has set; NULL: none */
     enum troupe_status status;
     struct troupe_bytes payload;

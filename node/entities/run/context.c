@@ -20,6 +20,7 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
     ctx->roles = NULL;
     ctx->index_builder = NULL;
     ctx->index_update = NULL;
+    ctx->change = NULL;
     ctx->view = NULL;
     ctx->status = TROUPE_OK;
     ctx->payload = troupe_bytes(NULL, 0);

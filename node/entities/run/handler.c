@@ -11,6 +11,7 @@
 #include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/deferred/deferred.h"
+#include "node/entities/history/history.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
@@ -123,6 +124,8 @@ __attribute__((always_inline)) static inline int outcome_record(struct troupe_ct
         what = planning__conclude(ctx, what);
     if (__builtin_expect(ctx->kind->is_indexed, 0))
         what = indexing__record(ctx, what);
+    if (__builtin_expect(ctx->change != NULL || what == TROUPE_DELETE, 0))
+        history__record(ctx, what);
     /* A user who recreates a deleted entity must not be able to replay its earlier events. */
     if (__builtin_expect(e->absent, 0) && ctx->kind->is_protected && e->version > 0 &&
         !e->transient && what != TROUPE_UNCHANGED && what != TROUPE_DELETE)
@@ -271,6 +274,12 @@ static void run_built_in(struct entities *es, struct entity *e, struct message *
         break;
     case METHOD_ENTRIES:
         run = entries_call__run;
+        break;
+    case METHOD_HISTORY:
+        run = history__run_read;
+        break;
+    case METHOD_CLEAR_HISTORY:
+        run = history__run_clear;
         break;
     case METHOD_VIEW:
         view__answer(es, e, m);

@@ -5,6 +5,7 @@
 #include "node/entities/admin/purge.h"
 #include "node/entities/collections/entries.h"
 #include "node/entities/dedup/overflow.h"
+#include "node/entities/history/history.h"
 #include "node/entities/policy/guard.h"
 #include "node/entities/tables/tables_in.h"
 
@@ -62,7 +63,8 @@ static void stop(struct entities *es, struct entity *e, struct message *m, bool 
 {
     if (!mailbox__put_back(es, e, m))
         return;
-    if (saves) { /* with rows, whatever the tables have been given before */
+    saves |= history__clear(es, e); /* the tombstone can have no collections and no wake time */
+    if (saves) {                    /* with rows, whatever the tables have been given before */
         e->given = 0;
         save__changed(es, e, true);
     }

@@ -5,6 +5,7 @@
  * The row of a provisional entity has the store wake it: the node may die before it has given it
  * back. */
 #include "node/entities/dedup/overflow.h"
+#include "node/entities/history/history.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_in.h"
@@ -33,7 +34,8 @@ void keeper__unmark(struct plans *p)
 bool keeper__is_provisional(const struct entities *es, const struct entity *e)
 {
     const struct plans *p = entity__plans(e);
-    if (p == NULL || e->partial || !tables_in__applies(es, e->kind) || overflow__exists(e))
+    if (p == NULL || e->partial || !tables_in__applies(es, e->kind) || overflow__exists(e) ||
+        history__exists(e))
         return false;
     const struct plan_receipt *mark = find_mark(p);
     return mark != NULL && mark->sequence == e->version && !e->transient && !e->owes &&

@@ -126,7 +126,7 @@ void dev_login_exempt_tools(struct runtime_request *r)
     for (size_t i = 0; i < rpc->calls_n; i++) {
         int method = built_in_named(rpc->calls[i].method);
         if (method == METHOD_GET || method == METHOD_PLANS || method == METHOD_ENTRIES ||
-            method == METHOD_QUERY)
+            method == METHOD_QUERY || method == METHOD_HISTORY)
             r->calls[i].access = ACCESS_BYPASS;
     }
 }

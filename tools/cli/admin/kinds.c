@@ -231,6 +231,9 @@ static bool has_agreed(const char *name)
                         "Nodes older than 0.5 will take partitions, but cannot load entities that "
                         "still have a backlog or many idempotency keys. Continue?") ==
                OPTIONS_GO_ON;
+    if (strcmp(name, "$history") == 0)
+        return ask_back("kinds", "Nodes older than 0.5 will take partitions, but cannot load "
+                                 "entities that still have a history. Continue?") == OPTIONS_GO_ON;
     if (strncmp(name, "$access.", strlen("$access.")) == 0)
         return ask_back("kinds", "Only the ACL will protect this kind, and without an ACL every "
                                  "client can use it. Continue?") == OPTIONS_GO_ON;

@@ -68,6 +68,7 @@ int command_transfers(int argc, char **argv);
 int command_types(int argc, char **argv);
 int command_view(int argc, char **argv);
 int command_query(int argc, char **argv);
+int command_history(int argc, char **argv);
 int command_watch(int argc, char **argv);
 int command_why(int argc, char **argv);
 

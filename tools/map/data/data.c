@@ -7,6 +7,7 @@
 #include "common/base/utf8.h"
 #include "proto/json/scan.h"
 #include "tools/cli/cluster/entries.h"
+#include "tools/cli/cluster/history_pages.h"
 #include "tools/cli/cluster/plan_pages.h"
 #include "tools/cli/common/duration.h"
 #include "tools/cli/common/now.h"
@@ -19,9 +20,9 @@
 enum { DEFAULT_TIMEOUT_MS = 30000 };
 
 static const char about[] =
-    "Exports an entity's data as JSON: its state, entries, reminders, messages and rows, and the\n"
-    "rows that refer to it through a foreign key or a `-- refers:` line. `not_looked_at` lists\n"
-    "the places that were not searched. The nodes save pending changes first.\n\n"
+    "Exports an entity's data as JSON: its state, entries, history, reminders, messages and rows,\n"
+    "and the rows that refer to it through a foreign key or a `-- refers:` line. `not_looked_at`\n"
+    "lists the places that were not searched. The nodes save pending changes first.\n\n"
     "Examples:\n"
     "  troupe data user/7 > user-7.json";
 
@@ -177,6 +178,26 @@ static void put_collections(struct data *d)
     }
     fputs(json_array_size(all) > 0 ? "}" : "", d->out);
     json_decref(reply);
+}
+
+static void put_history(struct data *d)
+{
+    struct history_pages h = {.connection = d->connection,
+                              .kind = troupe_bytes_of(d->kind),
+                              .id = troupe_bytes_of(d->id)};
+    if (!d->view.status->has_history)
+        return;
+    history_pages_open(&h);
+    fputs(",\"history\":[", d->out);
+    while (history_pages_next(&h))
+        fprintf(d->out, "%s%.*s", h.records_n > 1 ? "," : "", (int)h.text.len,
+                (const char *)h.text.data);
+    fputc(']', d->out);
+    d->found |= h.records_n > 0;
+    if (h.error.status != TROUPE_OK)
+        note_refusal(d, "its history", &h.error);
+    note(d, false, "the histories of other entities");
+    history_pages_close(&h);
 }
 
 static void put_plans(struct data *d)
@@ -388,6 +409,7 @@ static void put_all(struct data *d)
     put_text(d, ",\"at\":", duration_date(wall_ms(), time));
     put_state(d);
     put_collections(d);
+    put_history(d);
     put_plans(d);
     put_own(d, places);
     put_others(d, places);

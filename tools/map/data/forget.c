@@ -105,6 +105,7 @@ static int check_kinds(const struct forget *f)
 static int run_with_view(struct forget *f, const struct view *view)
 {
     struct map_session *s = &f->session;
+    f->has_history = view->status->has_history;
     if (!refers_open(&f->refers, s, view->status) || !find_places(f)) {
         db_fail(&s->db, "nothing was removed: %s", s->db.error);
         return map_failed(s, NULL);

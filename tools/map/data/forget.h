@@ -26,7 +26,8 @@ struct forget {
     struct refers refers;
     struct forget_subject *subjects;
     size_t n;
-    bool unreached; /* a call has had no answer: no more are made */
+    bool has_history; /* some entities may have history records */
+    bool unreached;   /* a call has had no answer: no more are made */
 };
 
 /* Returns whether the place has references to the subject, in rows of known entities. */

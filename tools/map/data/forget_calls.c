@@ -75,6 +75,41 @@ static bool judge(struct forget *f, struct forget_subject *s, const struct refer
     return true;
 }
 
+static int add_clearing(struct troupe_batch *batch, const struct refers_map *m, const char *id)
+{
+    return troupe_batch_add(batch, troupe_bytes_of(m->map.kind), troupe_bytes_of(id),
+                            troupe_bytes_of("$clear_history"), troupe_bytes(NULL, 0),
+                            TROUPE_ACK_DURABLE, 0);
+}
+
+/* The record of the forget method has the erased data. */
+static bool clear_histories(struct forget *f, struct forget_subject *s, const struct refers_map *m,
+                            const char *const *ids, size_t n)
+{
+    struct troupe_batch *batch = db__must(troupe_batch_new(f->connection->client));
+    int rc = 0;
+    for (size_t i = 0; i < n && rc == 0; i++)
+        rc = add_clearing(batch, m, ids[i]);
+    if (rc == 0)
+        rc = troupe_batch_send_wait(batch, f->order.common.timeout_ms);
+    for (size_t i = 0; rc == 0 && i < n; i++) {
+        const struct troupe_call_result *r = troupe_batch_result(batch, i);
+        const char *name = name_of(f, m->map.kind, ids[i]);
+        if (r->status != TROUPE_OK && json_object_get(s->pending, name) == NULL)
+            forget__add_pending(s, name, r->status,
+                                db_printf(&f->session.db,
+                                          "its history may still have the data, and another purge "
+                                          "will not find it. Use `troupe history --clear`: %.*s",
+                                          (int)r->message.len, (const char *)r->message.data),
+                                false);
+    }
+    troupe_batch_free(batch);
+    return rc == 0 || db_fail(&f->session.db, "cannot clear the histories of %s: %s", m->map.kind,
+                              troupe_error_text(rc));
+}
+
+/* The same request clears the histories, in case this command is interrupted. The client can retry
+ * a forget call after that, so they are cleared once more. */
 static bool call_some(struct forget *f, struct forget_subject *s, const struct refers_map *m,
                       const char *const *ids, size_t n)
 {
@@ -86,6 +121,8 @@ static bool call_some(struct forget *f, struct forget_subject *s, const struct r
         rc = troupe_batch_add(batch, troupe_bytes_of(m->map.kind), troupe_bytes_of(ids[i]),
                               troupe_bytes_of(m->map.forget), troupe_bytes_of(payload),
                               TROUPE_ACK_DURABLE, TROUPE_CALL_JSON);
+    for (size_t i = 0; f->has_history && i < n && rc == 0; i++)
+        rc = add_clearing(batch, m, ids[i]);
     if (rc == 0)
         rc = troupe_batch_send_wait(batch, f->order.common.timeout_ms);
     bool ok = rc == 0 || db_fail(&f->session.db, "%s of %s cannot be called: %s", m->map.forget,
@@ -95,7 +132,7 @@ static bool call_some(struct forget *f, struct forget_subject *s, const struct r
     troupe_batch_free(batch);
     free(payload);
     json_decref(request);
-    return ok;
+    return ok && (!f->has_history || clear_histories(f, s, m, ids, n));
 }
 
 static bool call_all(struct forget *f, struct forget_subject *s, const struct refers_map *m,

@@ -235,12 +235,13 @@ static void show_json(struct forget *f, const struct forget_subject *s, json_t *
 {
     const char *name = db_printf(&f->session.db, "%s/%s", s->entry->kind, s->entry->id);
     view_print_json(stdout,
-                    json_pack("{s:s, s:b, s:b, s:I, s:O, s:O, s:O, s:O, s:o}", "entity", name,
+                    json_pack("{s:s, s:b, s:b, s:I, s:O, s:O, s:O, s:O, s:o, s:o*}", "entity", name,
                               "purged", s->purged, "done", is_done(f, s), "forgotten_by",
                               (json_int_t)(f->unreached ? 0 : count_done(s)), "pending", s->pending,
                               "left", s->left, "kinds_not_looked_at", unseen, "entries", s->entries,
                               "entries_not_looked_at",
-                              s->unsearched == NULL ? json_null() : view_text_json(s->unsearched)));
+                              s->unsearched == NULL ? json_null() : view_text_json(s->unsearched),
+                              "histories_not_looked_at", f->has_history ? json_true() : NULL));
 }
 
 static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n)
@@ -253,6 +254,8 @@ static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n
     printf(
         "Not searched: unmapped fields of states, and entries of collections that have neither the "
         "name nor the id as a string or JSON number.\n");
+    if (f->has_history)
+        printf("The histories of other entities can name it until their records expire.\n");
     if (f->order.again != NULL)
         printf("%s of %s done.\n", output_number(f->n - open_n, done), output_number(f->n, all));
     if (open_n > 0)

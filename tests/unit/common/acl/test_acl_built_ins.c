@@ -73,6 +73,8 @@ static const char *const ROWS[][2] = {
     {"$purge",       "....Y. ........ ........... ..Y. Y"},
     {"$keeper",      "....Y. ........ ........... ..Y. Y"},
     {"$entries",     "....Y. ........ ........... ..Y. Y"},
+    {"$history",     "....Y. ........ ........... ..Y. Y"},
+    {"$clear_history", "....Y. ........ ........... ..Y. Y"},
     {"$view",        "YYY.Y. YYYYYYYY YYYYYYYYYYY Y.Y. Y"},
     {"$output",      "YYY.Y. YYYYYYYY YYYYYYYYYYY Y.Y. Y"},
     {"$get",         ".YY.Y. 111Y111Y 1111111Y11Y 1.Y. Y"},

@@ -26,13 +26,14 @@ static void each_property_has_its_methods(void **state)
 {
     (void)state;
     expect_methods(BUILT_IN_READS, "$view $get $output $query");
-    expect_methods(BUILT_IN_OPERATES, "$import $purge $keeper $entries");
+    expect_methods(BUILT_IN_OPERATES, "$import $purge $keeper $entries $history $clear_history");
     expect_methods(BUILT_IN_CHANGES, "$import $purge");
     expect_methods(BUILT_IN_DURABLE, "$import");
-    expect_methods(BUILT_IN_VISITS, "$import $keeper $entries $index");
-    expect_methods(BUILT_IN_IDEMPOTENT, "$later $keeper $task $entries $roles $query $index");
+    expect_methods(BUILT_IN_VISITS, "$import $keeper $entries $index $history $clear_history");
+    expect_methods(BUILT_IN_IDEMPOTENT,
+                   "$later $keeper $task $entries $roles $query $index $history $clear_history");
     expect_methods(BUILT_IN_CONTINUES, "$later");
-    expect_methods(BUILT_IN_BEFORE_START, "$import $task $index");
+    expect_methods(BUILT_IN_BEFORE_START, "$import $task $index $clear_history");
     expect_methods(BUILT_IN_NO_STATE, "$purge");
     expect_methods(BUILT_IN_FROM_COPY, "$view");
     expect_methods(BUILT_IN_MUST_EXIST, "$get");
