@@ -39,7 +39,7 @@ export function readCause(status: string, text: string, sent: Cause | null | und
   return { reason: REASONS.includes(reason) ? reason : "NODE", execution, refused_by, error_id, application };
 }
 
-/** Derives the fields for a node that sends none. This is the only code that decides by the text of an error. */
+/** Derives the fields for a node that sends none. Only this file decides by the text of an error. */
 function causeOfOlderNode(status: string, text: string): Cause {
   if (status === "OUT_OF_RANGE" && ID_RANGE.test(text)) return { reason: "REQUEST_ID_RANGE" };
   if (status === "INVALID_ARGUMENT" && NO_ATTEMPT.test(text)) return { reason: "NODE", lacksAttempt: true };
@@ -48,4 +48,9 @@ function causeOfOlderNode(status: string, text: string): Cause {
     execution: text.startsWith("not executed") ? "NOT_STARTED" : "MAY_HAVE_RUN",
     refused_by: REFUSED_BY.exec(text)?.[1],
   };
+}
+
+/** Returns whether an older node has refused the `traceparent` of a WebSocket's call. It accepts that over HTTP. */
+export function refusesTraceparent({ reason, message }: { reason?: unknown; message: string }): boolean {
+  return reason === "NODE" && message.startsWith('not executed: "traceparent" is not allowed');
 }

@@ -5,6 +5,7 @@ import { shared } from "./shared.ts";
 export * from "./index.ts";
 export const Entity = shared.main?.Entity ?? own.Entity;
 export const Refused = shared.main?.Refused ?? own.Refused;
+export const currentCall = shared.main?.currentCall ?? own.currentCall;
 export const entriesOfVersion = shared.main?.entriesOfVersion ?? own.entriesOfVersion;
 export const log = shared.main?.log ?? own.log;
 export const table = shared.main?.table ?? own.table;

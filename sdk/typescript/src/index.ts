@@ -32,6 +32,9 @@ export { type HistoryOptions, keepHistory, type KeptHistory } from "./worker/his
 export { type Index, index, type IndexedName, type IndexOptions } from "./worker/indexes/api.ts";
 export { type Policy, policy, type PolicyOptions, type Roles, type RolesOf, type Rule } from "./worker/policy/api.ts";
 export type * from "./queries/types.ts";
+export { type CallInfo, type Middleware, middleware, type MiddlewareOptions } from "./middleware/api.ts";
+export { currentCall } from "./middleware/current.ts";
+export { type TraceApi, traceWith } from "./tracing/api.ts";
 export { onUnwatch, onWatch } from "./worker/presence.ts";
 export {
   type Outcome,

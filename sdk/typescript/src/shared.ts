@@ -12,6 +12,10 @@ import type * as Test from "./test/index.ts";
 export interface Shared {
   main?: typeof Main;
   test?: typeof Test;
+  /** The argument of `traceWith`. */
+  otel?: object;
+  /** All layers of middleware, in the order of their creation. */
+  layers?: Set<object>;
 }
 
 export const shared: Shared = ((globalThis as Record<symbol, Shared>)[Symbol.for("troupe.shared")] ??= {});

@@ -94,6 +94,8 @@ export interface CallOptions {
    * default 10 minutes. Default: a generated ID.
    */
   key?: string;
+  /** The W3C trace context of the call. An invalid one is ignored. Default: the active OpenTelemetry span. */
+  traceparent?: string | null | undefined;
   /** Stops further attempts when aborted. */
   signal?: AbortSignal;
 }

@@ -29,6 +29,8 @@ from .errors import (
 from .history import KeptHistory, keep_history
 from .indexes.api import Index
 from .indexes.query import Page, QueryOptions, Row
+from .observing.api import CallInfo, Middleware, middleware
+from .observing.current import current_call
 from .policy.api import Policy, RolesOf
 from .tasks.context import BlockingTask, Task, TaskContext
 from .tasks.definition import task
@@ -43,6 +45,7 @@ __all__ = [
     "AlreadyExists",
     "AsyncClient",
     "BlockingTask",
+    "CallInfo",
     "Caller",
     "Cancelled",
     "Client",
@@ -55,6 +58,7 @@ __all__ = [
     "InvalidArgument",
     "KeptHistory",
     "Log",
+    "Middleware",
     "News",
     "NotFound",
     "OutOfRange",
@@ -76,10 +80,12 @@ __all__ = [
     "Unavailable",
     "Unimplemented",
     "Unknown",
+    "current_call",
     "durable",
     "entries_of_version",
     "http_status",
     "keep_history",
+    "middleware",
     "read",
     "soon",
     "task",

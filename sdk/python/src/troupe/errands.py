@@ -16,6 +16,7 @@ from .errors import Refused
 from .faults import Mistake
 from .frames import UNREADABLE, Errand, ErrandCall
 from .kinds import Kind
+from .observing.current import async_call
 from .policy.turn import GuardedEntriesTurn, GuardedTurn
 from .room import Room
 from .turn import PREPARES, SURELY_FITS, Ask, Host, Turn
@@ -104,7 +105,7 @@ class Errands:
             kind, errand, self.host
         )
         call = errand.calls[0]
-        if turn.has_several or call.type != "call":
+        if turn.has_several or call.type != "call" or self.host.observes:
             results = self._run_calls(turn, errand.calls)
         else:  # most errands
             try:
@@ -130,6 +131,8 @@ class Errands:
         size = 0
         room = Room(turn.errand.room) if turn.errand.room else None
         small = min(room.small, SURELY_FITS) if room else SURELY_FITS
+        if self.host.observes:
+            small = 0  # each call has to be concluded
         batches = Batches(turn, calls, room) if has_batches(calls) else None
         for call in calls:
             if results and call.origin is not turn.call.origin:
@@ -149,6 +152,8 @@ class Errands:
                     result = batches.run(len(results))
             except self.faults as why:
                 result = self._error(turn, why)
+            if turn.observation is not None:
+                turn.conclude()
             size += len(result + turn.notes.get(len(results), "")) if turn.notes else len(result)
             if size > SURELY_FITS:
                 _add_last(turn, results, result, room)
@@ -179,6 +184,7 @@ class Errands:
         self.turn = turn
         for call in errand.calls:
             try:
+                async_call.set((turn, call))
                 if call.type in PREPARES:
                     result = turn.run(call)
                 else:
@@ -192,6 +198,8 @@ class Errands:
                 if isinstance(why, GeneratorExit) and self.turn is not turn:
                     raise  # the coroutine is being closed between two steps
                 result = self._error(turn, why)
+            if turn.observation is not None:
+                turn.conclude()
             size += len(result + turn.notes.get(len(results), "")) if turn.notes else len(result)
             if size > SURELY_FITS:
                 _add_last(turn, results, result, room)

@@ -154,6 +154,22 @@ class ErrandCall:
         """The caller's ``traceparent``."""
         return (self.extra or _NOTHING).get("trace")
 
+    @property
+    def link(self) -> str | None:
+        """The ``traceparent`` of the cause, if the call starts a new trace."""
+        return (self.extra or _NOTHING).get("link")
+
+    @property
+    def via(self) -> str:
+        """The way in which the call was made."""
+        via: str = (self.extra or _NOTHING).get("via", self.type)
+        return "done" if self.is_outcome else via
+
+    @property
+    def sender(self) -> str | None:
+        """The entity that has made the call."""
+        return (self.extra or _NOTHING).get("sender")
+
     def retyped(self, type: str) -> ErrandCall:
         """Return a copy with another type, and without a caller."""
         c = ErrandCall()
@@ -327,6 +343,7 @@ class Run(NamedTuple):
     checkpoint: Any
     origin: _Object | None
     is_readable: bool = True
+    trace: str | None = None
 
     @property
     def caller(self) -> Caller:
@@ -347,6 +364,7 @@ def _run_of(elements: list[Any]) -> Run:
         has_checkpoint="resumed" in task,
         checkpoint=task.get("resumed"),
         origin=origin,
+        trace=task.get("trace"),
     )
 
 
@@ -420,6 +438,12 @@ class Cancel(NamedTuple):
     numbers: list[int]
 
 
+class Overdue(NamedTuple):
+    """Attempts that the node is about to abort for their timeout."""
+
+    numbers: list[int]
+
+
 class Exit(NamedTuple):
     """Aborted attempts that have not stopped, so the process has to end."""
 
@@ -479,6 +503,7 @@ Message: TypeAlias = (
     | Runs
     | Saved
     | Cancel
+    | Overdue
     | Exit
     | Check
     | Spare
@@ -495,6 +520,7 @@ _DECODERS: dict[str, Callable[[Any], Message]] = {
     "run": lambda body: Runs(list(map(_run_of, body))),
     "saved": Saved,
     "cancel": Cancel,
+    "overdue": Overdue,
     "exit": Exit,
     "check": lambda body: Check(*body[:3]),
     "spare": lambda body: Spare(body[0]),

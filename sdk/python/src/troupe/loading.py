@@ -14,16 +14,18 @@ from .entity import Entity, kind_of
 from .faults import Mistake, authors_line, short
 from .features import need
 from .kinds import Kind
+from .observing.api import Layer, Middleware, created, layers_of
 from .policy.rules import parent_warnings
 from .tasks.definition import TaskFunction, defined
 
 
 @dataclass(frozen=True)
 class Application:
-    """The kinds and tasks of a worker, by name."""
+    """The kinds and tasks of a worker, by name, and its middleware."""
 
     kinds: dict[str, Kind]
     tasks: dict[str, TaskFunction[..., Any]]
+    layers: tuple[Layer, ...] = ()
 
     @property
     def files(self) -> list[str]:
@@ -36,6 +38,8 @@ class Application:
         """The mistakes that do not prevent serving."""
         found = [w for kind in self.kinds.values() for w in kind.warnings]
         found += parent_warnings(self.kinds)
+        unused = "this middleware does not run: make it a global of one of the worker's files"
+        found += [Mistake(unused, layer.where) for layer in created if layer not in self.layers]
         return found + [w for task in self.tasks.values() for w in task.method.warnings]
 
 
@@ -66,7 +70,10 @@ def load(names: list[str], *, strict: bool = False) -> Application:
         task.check()
         task.strict = strict
         need("tasks", f"the task {task.name}")
-    return Application(kinds, tasks)
+    if not kinds and not tasks:
+        raise Mistake("found only middleware: add a file with kinds or tasks", " ".join(names))
+    values = [value for name in names for value in vars(_module(name)).values()]
+    return Application(kinds, tasks, layers_of(values))
 
 
 def _is_twin(task: TaskFunction[..., Any], other: TaskFunction[..., Any]) -> bool:
@@ -81,7 +88,7 @@ def _kinds(names: list[str], strict: bool) -> dict[str, Kind]:
         module = _module(name)
         has_tasks = len(defined) > known or TaskFunction in map(type, vars(module).values())
         found = [cls for cls in vars(module).values() if _is_kind(cls)]
-        if not found and not has_tasks:
+        if not found and not has_tasks and Middleware not in map(type, vars(module).values()):
             raise Mistake(
                 "no Entity subclass found; expected, for example, `class Counter(Entity):` or a @task",
                 name,

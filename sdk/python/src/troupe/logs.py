@@ -6,38 +6,52 @@ import logging
 import os
 import sys
 import threading
-from collections.abc import Callable, Generator
+from collections.abc import Container, Generator
 from contextlib import contextmanager
-from contextvars import ContextVar
-from functools import partial
 from types import TracebackType
-from typing import Any, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from .connection import Connection
-from .errands import Errands
 from .faults import whole
 from .forks import exit_child
-from .values.jsontext import write_line
+from .observing.api import CallInfo
+from .observing.current import current_attempt, current_turn
+from .values.jsontext import write, write_line
 
 _Trace: TypeAlias = (
     "tuple[type[BaseException], BaseException, TracebackType | None] | tuple[None, None, None]"
 )
-_Say: TypeAlias = Callable[[str, str], bool]  # gets the level and the text; see `send`
-
-attempt_log: ContextVar[_Say | None] = ContextVar("attempt_log", default=None)
 
 
-def send(node: Connection, number: int, level: str, text: str) -> bool:
-    """Log for an errand or an attempt. Returns whether that was possible."""
-    try:
-        node.send(f'{{"log":[[{number},"{level}",{write_line(text)}]]}}')
-    except OSError:  # the node has gone; the next answer finds that out
-        return False
-    return True
+class Speaker(NamedTuple):
+    """Logs for one call or attempt."""
+
+    node: Connection
+    number: int  # of the errand or attempt
+    context: str  # the last element of its lines
+
+    def say(self, level: str, text: str) -> bool:
+        """Send a line. Returns whether that was possible."""
+        try:
+            self.node.send(
+                f'{{"log":[[{self.number},"{level}",{write_line(text)}{self.context}]]}}'
+            )
+        except OSError:  # the node has gone; the next answer finds that out
+            return False
+        return True
+
+
+def write_context(info: CallInfo, features: Container[str]) -> str:
+    """Return the context of a line as a further element, or "" for an older node."""
+    if "traces" not in features:
+        return ""
+    ids = {"trace_id": info.trace_id, "span_id": info.span_id} if info.trace else {}
+    return "," + write({"entity": info.entity, "method": info.method, **ids})
 
 
 class _Unfinished(threading.local):
     line = ""
+    speaker: Speaker | None = None
 
 
 class _Format(logging.Formatter):
@@ -49,22 +63,21 @@ class _Format(logging.Formatter):
 class NodeLog(logging.Handler):
     """Sends what entities log to the node, at once. The rest goes to stderr, which the node reads."""
 
-    def __init__(self, connection: Connection, errands: Errands | None) -> None:
+    def __init__(self, connection: Connection) -> None:
         """Name the entity that the present thread is at."""
         super().__init__()
         self.setFormatter(_Format())
-        self._errands = errands
         self._connection = connection
-        self._thread = threading.get_ident()
 
-    def speaker(self) -> _Say | None:
-        """Return a function that logs for the current entity or attempt, if there is one."""
+    def speaker(self) -> Speaker | None:
+        """Return the speaker for the current entity or attempt, if there is one."""
         if os.getpid() != self._connection.pid:
             return None
-        turn = self._errands.turn if self._errands else None
-        if turn and threading.get_ident() == self._thread:
-            return partial(send, self._connection, turn.errand.number)
-        return attempt_log.get()
+        if turn := current_turn():
+            context = write_context(turn.info, turn.host.features)
+            return Speaker(self._connection, turn.errand.number, context)
+        attempt = current_attempt.get()
+        return attempt.speaker() if attempt else None
 
     def emit(self, record: logging.LogRecord) -> None:
         """Write a line, or some."""
@@ -72,32 +85,34 @@ class NodeLog(logging.Handler):
         level = "debug" if record.levelno < logging.INFO else "info"
         if record.levelno >= logging.WARNING:
             level = "warn" if record.levelno < logging.ERROR else "error"
-        if not (say := self.speaker()) or not say(level, text):
+        if not (speaker := self.speaker()) or not speaker.say(level, text):
             print(f"{record.levelname.lower()}: {text}", file=sys.stderr)
 
 
 @contextmanager
-def to_node(connection: Connection, errands: Errands | None = None) -> Generator[None]:
+def to_node(connection: Connection) -> Generator[None]:
     """Have the node's log get what is printed, and logged, unless the author has set up ``logging``."""
-    log = NodeLog(connection, errands)
+    log = NodeLog(connection)
     root = logging.getLogger()
     if not root.handlers:
         root.addHandler(log)
         root.setLevel(logging.INFO)
 
-    def end_child(record: logging.LogRecord) -> bool:
-        """End a forked child whose exception, such as SystemExit, has left its method."""
+    def on_fault(record: logging.LogRecord) -> bool:
+        """Send an exception to the node, even if the author's handlers replace ours."""
         if record.exc_info and os.getpid() != connection.pid:
-            exit_child()
+            exit_child()  # a forked child's exception, such as SystemExit, has left its method
+        if record.exc_info and log not in root.handlers and log.speaker():
+            log.emit(record)
         return True
 
-    logging.getLogger("troupe").addFilter(end_child)
+    logging.getLogger("troupe").addFilter(on_fault)
     try:
         with _printed(log):
             yield
     finally:
         root.removeHandler(log)
-        logging.getLogger("troupe").removeFilter(end_child)
+        logging.getLogger("troupe").removeFilter(on_fault)
 
 
 @contextmanager
@@ -112,11 +127,15 @@ def _printed(log: NodeLog) -> Generator[None]:
     def say(text: str) -> int:
         if (speaker := log.speaker()) is None:
             return int(to_file(text))
+        if rest.line and rest.speaker and rest.speaker != speaker:
+            if not rest.speaker.say("info", rest.line):
+                to_file(f"{rest.line}\n")
+            rest.line = ""
         *lines, last = (rest.line + text).split("\n")
         for line in lines:
-            if not speaker("info", line):
+            if not speaker.say("info", line):
                 to_file(f"{line}\n")
-        rest.line = last
+        rest.line, rest.speaker = last, speaker
         return len(text)
 
     stdout.write = say

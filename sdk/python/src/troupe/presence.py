@@ -69,7 +69,7 @@ def _changes(
 def _update(entity: Any, users: list[str], partial: bool, table: Any) -> Any:
     changes = _changes(entity._turn, users, partial, table)
     for hook, user in changes or ():
-        with entity._turn.isolated(hook, user):
+        with entity._turn.isolated(hook, user), entity._turn.observe(hook, user):
             getattr(entity, hook)(user)
     return UNCHANGED if changes is None else None
 
@@ -77,7 +77,7 @@ def _update(entity: Any, users: list[str], partial: bool, table: Any) -> Any:
 async def _update_async(entity: Any, users: list[str], partial: bool, table: Any) -> Any:
     changes = _changes(entity._turn, users, partial, table)
     for hook, user in changes or ():
-        with entity._turn.isolated(hook, user):
+        with entity._turn.isolated(hook, user), entity._turn.observe(hook, user):
             if inspect.isawaitable(result := getattr(entity, hook)(user)):
                 await result
     return UNCHANGED if changes is None else None

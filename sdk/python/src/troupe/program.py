@@ -15,6 +15,7 @@ from typing import NamedTuple
 from .connection import Connection, connect
 from .features import NodeTooOld
 from .loading import Application
+from .observing.tracing import flush_spans
 from .session import Session, TurnedAway
 from .sources import Sources
 from .succession import Succession
@@ -111,6 +112,7 @@ class Program:
             if self._has_task_process:
                 self._start_task_process()
             is_well = self._work_on(address) if reconnect else self._work(address)
+        flush_spans()
         if self._has_task_process:
             unwatch()  # the attempts may take hours, which is no hang
         self._children.leave()
@@ -215,6 +217,7 @@ class Program:
         """Open a connection for tasks beside the kinds. It offers no spares, which would fail too."""
         about = {name: self._about[name] for name in ("program", "code")}
         runner = Runner(about, self._app.tasks, connect(address))
+        runner.layers = self._app.layers
         runner.on_welcome = partial(self._succession.report, None)
         return runner
 
@@ -230,6 +233,7 @@ class Program:
             return False
         try:
             worker = self._session(address, node)
+            worker.layers = self._app.layers
             worker.on_welcome = partial(self._welcomed, worker)
             worker.on_reload = partial(self._reload, worker)
             worker.greet()

@@ -16,6 +16,7 @@ from .features import adopt
 from .frames import Answer, Answers, Leave, Message, Ping, Reload, Unwelcome, Welcome, decode
 from .indexes.query import Query
 from .methods import Method
+from .observing.api import Layer
 from .turn import SURELY_FITS
 from .values.jsontext import write
 
@@ -48,6 +49,7 @@ class Session(ABC):
         """Prepare a session that begins with this ``hello``."""
         self.node = node
         self.features = frozenset[str]()  # of the node, known from its welcome
+        self.layers: tuple[Layer, ...] = ()  # the application's middleware
         self.on_welcome: Callable[[], None] = lambda: None
         self.on_reload: Callable[[float], None] = lambda _: None  # gets the timeout in seconds
         self.is_dismissed = False  # the node has sent `leave`

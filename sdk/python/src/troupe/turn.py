@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Awaitable, Callable, Container, Generator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from copy import copy
 from dataclasses import dataclass
 from marshal import dumps, loads
@@ -38,6 +38,8 @@ from .kinds import Kind
 from .limits import VIEW_BYTES_MAX, check_size
 from .methods import UNCHANGED, Method
 from .notes import write_error, write_note
+from .observing.api import CallInfo, Layer
+from .observing.observation import Observation
 from .reading import Before, before, changed
 from .refusals import write_refusal
 from .values.conversions import storage
@@ -56,6 +58,13 @@ _KEEP = {"timer": "soon", "event": "soon"}
 OFFERS = frozenset(("judge", "taken", "reread"))  # types of calls about a state from outside
 _LOADS = frozenset(("start", "upgrade", "index"))  # call types that succeed even if an index fails
 PREPARES = OFFERS | _LOADS | {"view", UNREADABLE}  # call types without a method
+_HOOKS = {  # by call type
+    "start": "on_start",
+    "taken": "on_taken",
+    "reread": "on_reread",
+    "event": "on_event",
+    "sent": "on_given_up",
+}
 LATER = '["later"]'
 _USED: Any = object()  # in place of a state that an entity has taken over
 _REFUSED: Any = object()  # in place of a state from outside that the class does not take
@@ -100,6 +109,8 @@ class Host:
 
     ask: Ask
     features: Container[str] = ()
+    layers: tuple[Layer, ...] = ()
+    observes: bool = False  # there is middleware or a tracer provider
 
 
 class Turn:
@@ -126,6 +137,7 @@ class Turn:
         "made",
         "method",
         "notes",
+        "observation",
         "participants",
         "questions",
     )
@@ -140,6 +152,7 @@ class Turn:
         self.call = _NO_CALL
         self.method = kind.start
         self.notes: dict[int, str] | None = None  # of results, by their index
+        self.observation: Observation | None = None  # of the call, or of its presence hook
         self.ends = False  # the entity is to be deleted
         self.participants: tuple[str, ...] = ()  # the entities that the call has added by `also`
         self.questions: int  # so many the call has asked other entities; only async methods do
@@ -212,7 +225,61 @@ class Turn:
         self.method = method
         if method.reads:
             self._before: Before = before(method, entity.__dict__, self.kind.strict)
+        if self.host.observes:
+            return self.surround(method, request)
         return method.call(entity, request)
+
+    def surround(self, method: Method, request: Any) -> Any:
+        """Run a method inside the middleware, unless it is one of this package."""
+        call = self.call
+        if not self.host.observes or call.type in ("check", "watchers") or call.name == WATCHERS:
+            return method.call(self.entity, request)
+        if method.waits:
+            return self.surround_async(method, request)
+        with self.observe():
+            return method.call(self.entity, request)
+
+    async def surround_async(self, method: Method, request: Any) -> Any:
+        """Run an async method inside the middleware."""
+        with self.observe():
+            return await method.call(self.entity, request)
+
+    @property
+    def info(self) -> CallInfo:
+        """The current call, as logs and middleware see it."""
+        if (observation := self.observation) is not None:
+            return observation.info
+        c = self.call
+        name = _HOOKS.get(c.type) or c.name.partition(" ")[0] or c.type
+        again = self.errand.again or c.again
+        return CallInfo(
+            self.kind.name, self.id, name, c.via, c.request, c.caller, c.sender, c.trace, again
+        )
+
+    def observe(self, hook: str = "", user: str = "") -> Observation:
+        """Begin to observe the current call, or its presence hook for a user."""
+        self.conclude()
+        info = self.info
+        if hook:
+            info.method, info.request = hook, user
+        self.observation = Observation(info, self.host.layers, self.call.link)
+        return self.observation
+
+    def _observe_hook(self, name: str) -> AbstractContextManager[None]:
+        """Return the middleware for a hook, if the class defines that."""
+        return self.observe() if self.host.observes and name in self.kind.hooks else nullcontext()
+
+    def blame(self, why: BaseException) -> None:
+        """Tell the middleware and the span of a failure, also of one outside the method."""
+        if self.host.observes and self.call.type != "check":
+            (self.observation or self.observe()).fail(why)
+
+    def conclude(self) -> None:
+        """End the observation of a call that has its result."""
+        if self.observation is not None:
+            self.observation.end()
+            self._annotate()
+            self.observation = None
 
     def preload(self, call: ErrandCall) -> None:
         """Load the entity before ``begin``, so that the method can be timed alone."""
@@ -453,7 +520,8 @@ class Turn:
         try:
             yield
             self._write_state()
-        except Exception:
+        except Exception as why:
+            self.blame(why)
             place = {"troupe_hook": (f"{self.kind.name}/{self.id}", hook)}
             _logger.exception("%s.%s failed", self.kind.cls.__name__, hook, extra=place)
             self.entity.__dict__ = self.kind.fields.load(read(state))[0].__dict__
@@ -471,7 +539,8 @@ class Turn:
         self.method = self.kind.start
         entity = self._load()
         before = write(entity.__dict__)
-        entity.on_start()
+        with self._observe_hook("on_start"):
+            entity.on_start()
         after = None if _quickly(write, entity.__dict__) == before else self._write_state()
         if self.kind.view:
             self.effects.append(self._view())
@@ -495,7 +564,8 @@ class Turn:
         self.effects = []
         self.method = self.kind.hooks["view"]
         self._load()
-        effect = self._view()
+        with self._observe_hook("view"):
+            effect = self._view()
         self.entity = None
         return f'["read",null,null,[{effect}]]'
 
@@ -511,7 +581,8 @@ class Turn:
     def _upgrade(self, state: Any) -> tuple[Any, list[str]]:
         """Run the class's ``upgrade``, and return the new state and the effects."""
         hidden = take_hidden(state)
-        state = self.kind.cls.upgrade(state, self.errand.state_version)
+        with self._observe_hook("upgrade"):
+            state = self.kind.cls.upgrade(state, self.errand.state_version)
         return {**state, **hidden} if hidden else state, []
 
     # ---- states from outside ----
@@ -533,11 +604,13 @@ class Turn:
         self.method = self.kind.hooks[f"on_{call.type}"]
         entity = self._load()
         if call.type == "taken":
-            entity.on_taken()
+            with self._observe_hook("on_taken"):
+                entity.on_taken()
         else:
             before = self.kind.fields.load(call.request)[0]
             before._turn = self
-            entity.on_reread(before)
+            with self._observe_hook("on_reread"):
+                entity.on_reread(before)
         if self.kind.view:
             self.effects.append(self._view())
         return self._keep_in_memory(self._write_state())
@@ -562,13 +635,17 @@ class Turn:
             return self.failed(why)
         self.entity, self.participants = None, ()
         if isinstance(why, Misfit) and self.call.type == "call" and "unfit" in self.host.features:
-            return f'["unfit",{write_line(why.text)}]'
-        try:
-            return self._refusal(why)
-        except TypeError as error:
-            error.__traceback__ = why.__traceback__  # leads to the author's line
-            _logger.error("%s failed", self.method.title, exc_info=error)
-            return self.failed(error)
+            result = f'["unfit",{write_line(why.text)}]'
+        else:
+            try:
+                result = self._refusal(why)
+            except TypeError as error:
+                error.__traceback__ = why.__traceback__  # leads to the author's line
+                _logger.error("%s failed", self.method.title, exc_info=error)
+                return self.failed(error)
+        if self.observation is not None:
+            self.observation.end(why.status)
+        return result
 
     def _refusal(self, why: Refused) -> str:
         return f'["refused",{write_refusal(why, self.host.features, self.method.title)}]'
@@ -578,7 +655,8 @@ class Turn:
         self.entity, self.participants = None, ()
         self._drops_offer()
         method = self.method
-        self.annotate(write_error(why, method.where))
+        self.blame(why)
+        self._annotate(write_error(why, method.where))
         if isinstance(why, TookTooLong) and self.call.type == "call":
             limit = seconds(method.terms.timeout)
             return self.refused(
@@ -586,11 +664,13 @@ class Turn:
             )
         return f'["failed",{write_line(one_line(why, method.where))}]'
 
-    def annotate(self, error: str = "") -> None:
-        """Set the note of the current call's result."""
-        if "traces" in self.host.features and (note := write_note(None, error)):
-            self.notes = self.notes or {}
-            self.notes[self.errand.calls.index(self.call)] = note
+    def _annotate(self, error: str = "") -> None:
+        """Set the note of the current call's result. Only an error replaces an earlier note."""
+        span = self.observation.span if self.observation else None
+        if "traces" in self.host.features and (note := write_note(span, error)):
+            self.notes, index = self.notes or {}, self.errand.calls.index(self.call)
+            if error or index not in self.notes:
+                self.notes[index] = note
 
     # ---- what the entity asks ----
 
@@ -599,8 +679,8 @@ class Turn:
         return self.current().caller
 
     def place(self) -> int | None:
-        """Return which of the errand's calls is under way, if that has a caller."""
-        if self.call.origin is None:
+        """Return which of the errand's calls is under way, if that has a caller or a trace."""
+        if self.call.origin is None and self.call.trace is None:
             return None
         return self.errand.calls.index(self.call)
 

@@ -69,6 +69,8 @@ async def in_time(turn: Turn, work: Awaitable[Any]) -> Any:
             timer = loop.call_later(left, end)
             return
         late = True
+        if turn.observation is not None:
+            turn.observation.is_late = True
         task.cancel()
 
     timer = loop.call_later(timeout, end)
@@ -77,10 +79,10 @@ async def in_time(turn: Turn, work: Awaitable[Any]) -> Any:
     except asyncio.CancelledError as cancelled:
         if not late:
             raise
-        if sys.version_info >= (3, 11):
-            task.uncancel()
         raise TookTooLong from cancelled
     finally:
+        if sys.version_info >= (3, 11) and late:
+            task.uncancel()
         if os.getpid() != pid:
             exit_child()
         timer.cancel()

@@ -35,10 +35,21 @@ from .durations import seconds
 from .errands import Errands
 from .faults import TookTooLong, is_ours
 from .forks import keep_private
+from .observing.observation import Observation
 from .turn import Turn
 from .waiting import in_time
 
-_CALLS_AUTHORS = frozenset(f.__code__ for f in (Turn.begin, Turn.start, in_time))
+_CALLS_AUTHORS = frozenset(
+    f.__code__
+    for f in (
+        Turn.begin,
+        Turn.start,
+        Turn.surround,
+        Turn.surround_async,
+        Observation.__enter__,
+        in_time,
+    )
+)
 _PAUSE = 0.1  # s, between two looks
 _PROMPTS = frozenset(
     {("pdb.py", "interaction"), ("debugging.py", "_open_pdb"), ("pydevd.py", "do_wait_suspend")}

@@ -22,6 +22,8 @@ from .frames import Cancel, Do, Errand, Message, Page, Ping, Welcome, page_of
 from .kinds import Kind
 from .logs import to_node
 from .methods import Method
+from .observing.current import serving
+from .observing.tracing import is_tracing
 from .session import Session, messages_of
 from .turn import Turn
 from .values.jsontext import write
@@ -57,7 +59,7 @@ class Worker(Session):
         """Work until the node wants no more. Raises TurnedAway, NodeTooOld or OSError."""
         with (
             watched(self.node, self.errands, self._send),
-            to_node(self.node, self.errands),
+            to_node(self.node),
             suppress(Closed),
         ):
             if self._may_wait:
@@ -95,6 +97,9 @@ class Worker(Session):
                 _logger.warning("%s", mistake)
 
     def _do(self, errands: list[Errand]) -> None:
+        serving.errands, host = self.errands, self.errands.host
+        if self.layers or is_tracing():
+            host.layers, host.observes = self.layers, True
         may_wait, run, answered = self._may_wait, self.errands.run, self._answers.append
         for errand in errands:
             if may_wait and self.errands.waits(errand):
@@ -155,7 +160,11 @@ class Worker(Session):
         key = f"{turn.call.random}.{turn.questions}"  # the same if this handler runs again
         members, future = self.question(turn.errand.number, key, to, method, request, timeout_ms)
         place = turn.place()
-        self._calls.append(f"[{members}]" if place is None else f"[{members},{place}]")
+        if turn.observation and turn.observation.span and "traces" in turn.host.features:
+            members += f',{write(place)},"{turn.observation.span}"'
+        elif place is not None:
+            members += f",{place}"
+        self._calls.append(f"[{members}]")
         self._flush_soon()
         return future
 

@@ -10,6 +10,8 @@ import { Pages } from "../queries/pages.ts";
 import { otherOptions, pathOfQuery, queryOf, topicOf } from "../queries/query.ts";
 import type { IndexName, Page, PageOf, PagesOf, QueryArguments, QueryOptions, QueryWatch } from "../queries/types.ts";
 import type { TokenFunction } from "../renewal.ts";
+import { givenApi } from "../tracing/api.ts";
+import { type CallName, tracedCall } from "../tracing/span.ts";
 import { partsOfTransaction } from "../transaction.ts";
 import type {
   AnyKinds,
@@ -31,7 +33,7 @@ import { withRequest } from "./socket.ts";
 import { Token } from "./token.ts";
 import { PageWatch, type PageWatchOptions } from "./watch.ts";
 import { Watching } from "./watching.ts";
-import { type Call, Ways } from "./ways.ts";
+import { type Call, type TransactionCalls, Ways } from "./ways.ts";
 
 /** For what no node keeps at any other level, so that `onAck` is not told one. */
 const FROM_MEMORY = { ack: "memory", durable: false } as const;
@@ -153,8 +155,7 @@ export class Client<Kinds = AnyKinds> extends Opaque {
       body: request === undefined ? "" : write(request, "the request"),
       ack: ackOf(options),
     };
-    const attempt = this.#ways.attemptsOf(call, options.key === undefined);
-    return (await this.#insist(attempt, options)) as Reply;
+    return (await this.#send([entity, call.method], call, options)) as Reply;
   }
 
   /**
@@ -177,29 +178,28 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     build: (t: Transaction<Kinds>) => List,
     options: PageCallOptions = {},
   ): Promise<TransactionResults<List>> {
-    const calls = partsOfTransaction(build).map(({ entity, method, body }) =>
-      withRequest({ ...partsOf(entity), method }, body),
-    );
+    const parts = partsOfTransaction(build);
+    const calls = parts.map(({ entity, method, body }) => withRequest({ ...partsOf(entity), method }, body));
     const transaction = { calls: `[${calls.join()}]` };
-    const attempt = this.#ways.attemptsOf(transaction, options.key === undefined);
-    return ((await this.#insist(attempt, options)) as { results: TransactionResults<List> }).results;
+    const reply = await this.#send([parts[0].entity, "$transaction"], transaction, options);
+    return (reply as { results: TransactionResults<List> }).results;
   }
 
   /** Returns an entity's state once it has reached the `ack` level. Rejects with `NOT_FOUND` if there is no state. */
   async state<State = any>(entity: string, options?: PageCallOptions): Promise<State> {
     const ack = ackOf(options ?? {});
     const path = ack === "memory" ? `/v1/state/${pathOf(entity)}` : `/v1/call/${pathOf(entity)}/$get?ack=${ack}`;
-    return await this.#read(path, options);
+    return await this.#read([entity, "$get"], path, options);
   }
 
   /** Returns an entity's view without running a method. The ack level is always `memory`. */
   view<View = any>(entity: string, options?: PageCallOptions): Promise<View> {
-    return this.#read(`/v1/view/${pathOf(entity)}`, { ...options, ...FROM_MEMORY });
+    return this.#read([entity, "$view"], `/v1/view/${pathOf(entity)}`, { ...options, ...FROM_MEMORY });
   }
 
   /** Returns the caller's identity. Rejects with `UNAUTHENTICATED` if the caller is unknown. */
   whoami(options?: PageCallOptions): Promise<Caller> {
-    return this.#read("/v1/whoami", { ...options, ...FROM_MEMORY });
+    return this.#read(["$node", "whoami"], "/v1/whoami", { ...options, ...FROM_MEMORY });
   }
 
   /**
@@ -231,16 +231,17 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   query<Kind extends keyof Kinds & string, Name extends IndexName<Kinds[Kind]>>(
     kind: Kind,
     index: Name,
-    ...options: QueryArguments<Kinds[Kind], Name, Pick<CallOptions, "timeout" | "signal">>
+    ...options: QueryArguments<Kinds[Kind], Name, Pick<CallOptions, "timeout" | "signal" | "traceparent">>
   ): PageOf<Kinds[Kind], Name>;
   /** Queries by class, in a program that has the kinds' code. */
   query<Kind extends KindClass, Name extends IndexName<Kind>>(
     kind: Kind,
     index: Name,
-    ...options: QueryArguments<Kind, Name, Pick<CallOptions, "timeout" | "signal">>
+    ...options: QueryArguments<Kind, Name, Pick<CallOptions, "timeout" | "signal" | "traceparent">>
   ): PageOf<Kind, Name>;
   async query(kind: KindClass | string, index: string, options: QueryOptions = {}): Promise<Page> {
-    return await this.#read(`/v1/query/${pathOfQuery(queryOf(QUERY, kind, index, options))}`, otherOptions(options));
+    const query = queryOf(QUERY, kind, index, options);
+    return await this.#read([query.kind, "$query"], `/v1/query/${pathOfQuery(query)}`, otherOptions(options));
   }
 
   /**
@@ -274,10 +275,17 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     this.#ways.close();
   }
 
-  async #read<Reply>(path: string, options: PageCallOptions = {}): Promise<Reply> {
-    const attempt = (_: string, ms: number | undefined, signal: AbortSignal) =>
-      ask(this.#nodes, { path: ms ? `${path}${path.includes("?") ? "&" : "?"}timeout_ms=${ms}` : path }, signal);
-    return (await this.#insist(attempt, options)) as Reply;
+  #send(name: CallName, call: Call | TransactionCalls, options: PageCallOptions): Promise<unknown> {
+    return tracedCall(givenApi(), name, options.traceparent, (traceparent) =>
+      this.#insist(this.#ways.attemptsOf({ ...call, traceparent }, options.key === undefined), options),
+    );
+  }
+
+  async #read<Reply>(name: CallName, path: string, options: PageCallOptions = {}): Promise<Reply> {
+    const pathWith = (ms?: number) => (ms ? `${path}${path.includes("?") ? "&" : "?"}timeout_ms=${ms}` : path);
+    return (await tracedCall(givenApi(), name, options.traceparent, (traceparent) =>
+      this.#insist((_, ms, signal) => ask(this.#nodes, { path: pathWith(ms), traceparent }, signal), options),
+    )) as Reply;
   }
 
   #insist(attempt: Attempt, options: PageCallOptions): Promise<unknown> {

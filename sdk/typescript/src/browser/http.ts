@@ -12,13 +12,22 @@ export interface Question {
   /** Sent as JSON; undefined: it is a GET. */
   body?: string;
   key?: string;
+  traceparent?: string | undefined;
 }
 
 /** Asks a node once. */
-export async function ask(nodes: Nodes, { path, body, key }: Question, signal: AbortSignal): Promise<Answer> {
+export async function ask(
+  nodes: Nodes,
+  { path, body, key, traceparent }: Question,
+  signal: AbortSignal,
+): Promise<Answer> {
   const { address } = nodes;
   const post = body !== undefined && { method: "POST", body };
-  const headers = { ...(post && { "Content-Type": "application/json" }), ...(key && { "Idempotency-Key": key }) };
+  const headers = {
+    ...(post && { "Content-Type": "application/json" }),
+    ...(key && { "Idempotency-Key": key }),
+    ...(traceparent && { traceparent }),
+  };
   try {
     const response = await nodes.fetch(path, { ...post, headers, signal });
     learnTime(response.headers);

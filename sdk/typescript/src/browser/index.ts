@@ -3,6 +3,7 @@ export { Refused, Unanswered, type Status } from "../errors.ts";
 export type { ConnectionStatus, News, TaskOutput, Watch, WatchOptions } from "../news.ts";
 export type * from "../queries/types.ts";
 export type { TokenFunction } from "../renewal.ts";
+export { type TraceApi, traceWith } from "../tracing/api.ts";
 export type {
   Ack,
   AnyKinds,

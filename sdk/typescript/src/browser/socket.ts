@@ -142,7 +142,7 @@ export class Socket {
 }
 
 function textOf(n: number, call: Call | TransactionCalls, key: string, terms: Terms): string {
-  const options = { key, ...terms };
+  const options = { key, ...terms, traceparent: call.traceparent };
   if ("calls" in call) return `{"n":${n},"call":{"transaction":${call.calls},${JSON.stringify(options).slice(1)}}`;
   const { kind, id, method, body, ack } = call;
   return `{"n":${n},"call":${withRequest({ kind, id, method, ...options, ...(ack !== "memory" && { ack }) }, body)}}`;

@@ -1,4 +1,5 @@
 /** The way that a call takes. */
+import { refusesTraceparent } from "../causes.ts";
 import { causeOf } from "../errors.ts";
 import type { Ack } from "../types.ts";
 import type { Answer } from "./answer.ts";
@@ -15,12 +16,14 @@ export interface Call {
   /** The request as JSON; empty: there is none. */
   body: string;
   ack: Ack;
+  traceparent?: string | undefined;
 }
 
 /** The calls of a transaction, which travel as one. */
 export interface TransactionCalls {
   /** A JSON array. */
   calls: string;
+  traceparent?: string | undefined;
 }
 
 /** The parameters of one attempt, under their names in a query and in a WebSocket's message. */
@@ -66,10 +69,10 @@ export class Ways {
 
   async #ask(call: Call | TransactionCalls, key: string, terms: Terms, signal: AbortSignal): Promise<Answer> {
     const answer = this.#takesSocket(call) && (await this.#socket.ask(call, key, terms, signal));
-    if (answer) return answer;
+    if (answer && !(answer.refused && refusesTraceparent(answer.refused))) return answer;
     this.#requests++;
     try {
-      return await ask(this.#nodes, { ...questionOf(call, terms), key }, signal);
+      return await ask(this.#nodes, { ...questionOf(call, terms), key, traceparent: call.traceparent }, signal);
     } finally {
       this.#requests--;
     }

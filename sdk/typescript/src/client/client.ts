@@ -1,6 +1,6 @@
 /** The client for Node.js. */
 import { ackOf } from "../acks.ts";
-import { Unanswered } from "../errors.ts";
+import { Refused, Unanswered } from "../errors.ts";
 import { isMethodName, newHandle } from "../handle.ts";
 import { kindName, snake } from "../names.ts";
 import type { Watch, WatchOptions } from "../news.ts";
@@ -10,6 +10,8 @@ import { CALL, QUERY, WATCH, WATCH_QUERY } from "../options/clients.ts";
 import { Pages } from "../queries/pages.ts";
 import { idOf, otherOptions, queryOf, topicOf } from "../queries/query.ts";
 import type { IndexName, Page, PageOf, PagesOf, QueryArguments, QueryOptions, QueryWatch } from "../queries/types.ts";
+import { installedApi } from "../tracing/installed.ts";
+import { tracedCall } from "../tracing/span.ts";
 import { type Part, partsOfTransaction } from "../transaction.ts";
 import type {
   AnyKinds,
@@ -27,6 +29,7 @@ import { answerOf, bodyOf, Call } from "./call.ts";
 import { Core } from "./core.ts";
 import { idOfKey } from "./idempotency.ts";
 import type { ClientCallOptions, ClientOptions, WatchQueryOptions } from "./options.ts";
+import { withTrace } from "./rpc.ts";
 import { checkTimeout, defaultTimeout, settingsOf, type Settings } from "./settings.ts";
 import { checkName, checkUser, targetOf } from "./target.ts";
 import { encodeTransaction, repliesOf } from "./transaction.ts";
@@ -120,6 +123,12 @@ export class Client<Kinds = AnyKinds> extends Opaque {
     checkOptions(CALL, options);
     const target = targetOf(entity, snake(method));
     const body = bodyOf(target, request === undefined ? "" : write(request, "the request"), ackOf(options));
+    const api = installedApi();
+    if (api !== undefined || options.traceparent !== undefined) {
+      return (await tracedCall(api, [entity, target.method], options.traceparent, async (trace) =>
+        answerOf(await this.#make(target, withTrace(body, trace), options), options),
+      )) as Reply;
+    }
     const call = await this.#make(target, body, options);
     try {
       return answerOf(call, options) as Reply;
@@ -158,11 +167,13 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   ): Promise<unknown> {
     checkOptions(CALL, options);
     const parts = partsOfTransaction(build);
-    const call = await this.#make(...encodeTransaction(parts), options, parts);
+    const [target, body] = encodeTransaction(parts);
     try {
-      return repliesOf(call, parts.length, options);
+      return await tracedCall(installedApi(), [parts[0].entity, target.method], options.traceparent, async (trace) =>
+        repliesOf(await this.#make(target, withTrace(body, trace), options, parts), parts.length, options),
+      );
     } catch (error) {
-      Error.captureStackTrace(error as Error, this.#transaction); // the author's lines
+      if (error instanceof Refused || error instanceof Unanswered) Error.captureStackTrace(error, this.#transaction); // the author's lines
       throw error;
     }
   }
@@ -204,13 +215,13 @@ export class Client<Kinds = AnyKinds> extends Opaque {
   query<Kind extends KindClass, Name extends IndexName<Kind>>(
     kind: Kind,
     index: Name,
-    ...options: QueryArguments<Kind, Name, Pick<CallOptions, "timeout" | "signal">>
+    ...options: QueryArguments<Kind, Name, Pick<CallOptions, "timeout" | "signal" | "traceparent">>
   ): PageOf<Kind, Name>;
   /** Queries by kind name: `await troupe.query("gig", "byCity", { eq: "berlin" })`. */
   query<Kind extends keyof Kinds & string, Name extends IndexName<Kinds[Kind]>>(
     kind: Kind,
     index: Name,
-    ...options: QueryArguments<Kinds[Kind], Name, Pick<CallOptions, "timeout" | "signal">>
+    ...options: QueryArguments<Kinds[Kind], Name, Pick<CallOptions, "timeout" | "signal" | "traceparent">>
   ): PageOf<Kinds[Kind], Name>;
   async query(kind: KindClass | string, index: string, options: QueryOptions = {}): Promise<Page> {
     const query = queryOf(QUERY, kind, index, options);

@@ -61,6 +61,11 @@ export function callBody(head: Buffer, payload: Buffer, { json = false, ack = 0 
     .finish();
 }
 
+/** Adds a traceparent to a call, if there is one. */
+export function withTrace(body: Buffer, trace: string | undefined): Buffer {
+  return trace === undefined ? body : new Writer(body.length + 64).raw(body).text(18, trace).finish();
+}
+
 /** The fields of a request beside its calls. */
 export interface RequestHead {
   timeoutMs: number;

@@ -48,6 +48,7 @@ export const CALL: OptionRules<CallOptions> = {
     durable: "",
     timeout: TIMEOUT_NAMES,
     key: "idempotencykey idempotency dedupekey deduplicationid",
+    traceparent: "",
     signal: SIGNAL_NAMES,
   },
   misplaced: [FOR_CLIENT, ["after delay", "a client cannot delay a call; use a reminder"]],
@@ -113,7 +114,7 @@ export function selectionWith(more: Record<string, string>): OptionRules {
   return { ...SELECTION, known: { ...SELECTION.known, ...more } };
 }
 
-export const QUERY = selectionWith({ timeout: TIMEOUT_NAMES, signal: SIGNAL_NAMES });
+export const QUERY = selectionWith({ timeout: TIMEOUT_NAMES, signal: SIGNAL_NAMES, traceparent: "" });
 export const WATCH_QUERY = selectionWith({ signal: SIGNAL_NAMES, onWaiting: "connected" });
 export const PAGE_WATCH_QUERY = selectionWith({ signal: SIGNAL_NAMES, connected: PAGE_WATCH.known.connected });
 

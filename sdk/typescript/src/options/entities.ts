@@ -1,4 +1,5 @@
 /** The options that kinds, tasks and their tests use. `check.ts` explains the rules. */
+import type { MiddlewareOptions } from "../middleware/api.ts";
 import type { StartOptions, TaskOptions } from "../tasks/task.ts";
 import type { CallTerms, WorldOptions } from "../test/world.ts";
 import type { Terms } from "../types.ts";
@@ -124,7 +125,7 @@ export const WRITE: OptionRules = {
 
 export const WORLD: OptionRules<WorldOptions> = {
   title: "World",
-  known: { seed: "", now: "time date start", tasks: "task" },
+  known: { seed: "", now: "time date start", tasks: "task", middleware: "" },
   misplaced: [["caller timeout", "pass it to `world.get`"]],
 };
 
@@ -156,6 +157,12 @@ export const INDEX: OptionRules<IndexOptions> = {
 export const HISTORY: OptionRules<HistoryOptions> = {
   title: "keepHistory",
   known: { changes: "limit max records", days: "retention ttl maxage", redact: "hide mask omit", afterDelete: "" },
+  isClosed: true,
+};
+
+export const MIDDLEWARE: OptionRules<MiddlewareOptions> = {
+  title: "middleware",
+  known: { around: "wrap before after", failed: "onerror error catch" },
   isClosed: true,
 };
 

@@ -2,16 +2,19 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { format } from "node:util";
 import { Refused } from "../errors.ts";
+import type { Layers } from "../middleware/api.ts";
+import { Observation } from "../middleware/observation.ts";
 import { TASK_QUERY } from "../options/entities.ts";
 import { idOf, queryOf } from "../queries/query.ts";
 import type { QueryOptions } from "../queries/types.ts";
+import { installedApi } from "../tracing/installed.ts";
 import type { KindClass } from "../types.ts";
 import { hasInfinity, write } from "../values.ts";
 import { callerOf } from "../worker/caller.ts";
 import { ASK_TIMEOUT, askStandIn } from "../worker/calls.ts";
-import { oneLine } from "../worker/faults.ts";
+import { oneLine, TookTooLong } from "../worker/faults.ts";
 import { whyMissing } from "../worker/features.ts";
-import { isTooLarge, wholeMs, writeLine } from "../worker/frames.ts";
+import { isTooLarge, wholeMs } from "../worker/frames.ts";
 import type { Level } from "../worker/logs.ts";
 import { writeError, writeNote } from "../worker/notes.ts";
 import type { Run } from "../worker/protocol/messages.ts";
@@ -22,6 +25,8 @@ import type { Task, TaskDefinition } from "./task.ts";
 export interface Runner {
   /** The node's features. */
   readonly features: ReadonlySet<string>;
+  /** The application's middleware. */
+  readonly layers: Layers;
   /** Queues an element of a message. Elements are sent in order. */
   send(message: string, element: string): void;
   /** Calls an entity. `call` is the JSON of the kind, ID, method and request. */
@@ -52,6 +57,7 @@ export class Attempt {
   readonly number: number;
   readonly name: string;
   readonly entity: string;
+  readonly observation: Observation;
   readonly #order: Run;
   readonly #run: TaskDefinition["run"];
   readonly #runner: Runner;
@@ -68,6 +74,23 @@ export class Attempt {
     this.#order = order;
     this.#run = run;
     this.#runner = runner;
+    const { entity, name: method, input, caller, trace, attempt } = order;
+    const slash = entity.indexOf("/");
+    this.observation = new Observation(
+      {
+        kind: entity.slice(0, slash),
+        id: entity.slice(slash + 1),
+        method,
+        via: "task",
+        request: input ?? undefined,
+        caller,
+        sender: undefined,
+        trace,
+        link: undefined,
+        again: attempt > 1,
+      },
+      runner.layers,
+    );
   }
 
   get isRunning(): boolean {
@@ -80,31 +103,42 @@ export class Attempt {
     let outcome: string;
     try {
       if (hasInfinity(input)) throw new Refused("INVALID_ARGUMENT", "a number is too large for JavaScript");
-      const result: unknown = await current.run(this, this.#run, input ?? undefined, this.#context());
+      const run = () => this.#run.call(undefined, input ?? undefined, this.#context());
+      const result = await current.run(this, () => this.observation.surround(installedApi(), run));
       outcome = this.isRunning ? `"OK",${this.#writeResult(result)}` : ABORTED;
     } catch (thrown) {
       outcome = this.isRunning ? this.blame(thrown) : ABORTED;
     }
+    this.observation.end();
     this.#runner.finished(this, this.isRunning ? this.#withNote(outcome) : outcome);
     this.end("the attempt has ended");
   }
 
   /** Logs an error of this attempt. Returns its status and message, for the node. */
   blame(thrown: unknown): string {
-    if (isRefusal(thrown) && thrown.status !== "OK") return writeRefusal(thrown, this.#runner.features);
+    if (isRefusal(thrown) && thrown.status !== "OK") {
+      this.observation.end(thrown.status);
+      return writeRefusal(thrown, this.#runner.features);
+    }
     this.#fail(thrown);
     return writeRefusal(new Fault("INTERNAL", oneLine(thrown, this.#run)), this.#runner.features);
   }
 
   #fail(thrown: unknown): void {
     this.#runner.failed(this, thrown);
+    this.observation.fail(thrown);
     this.#error = writeError(thrown, this.#run);
   }
 
   #withNote(outcome: string): string {
-    const note = writeNote(undefined, this.#error);
+    const note = writeNote(this.observation.span, this.#error);
     if (note === "" || !this.#runner.features.has("traces")) return outcome;
     return `${outcome}${outcome.startsWith('"OK"') ? ",null" : ""},${note}`;
+  }
+
+  /** Reports that the node is about to abort the attempt for its timeout. */
+  timedOut(): void {
+    this.observation.fail(new TookTooLong(`the task ${this.name} timed out`));
   }
 
   /** Confirms the oldest checkpoint. */
@@ -116,13 +150,14 @@ export class Attempt {
   end(why: string): void {
     if (!this.isRunning) return;
     this.#endedBecause = why;
+    this.observation.end("CANCELLED");
     this.#runner.ended(this, () => this.#reason());
     for (const { reject } of this.#checkpoints.splice(0)) reject(this.#reason());
     current.run(this, () => this.#aborter?.abort(this.#reason())); // a listener can throw
   }
 
   log(level: Level, text: string): void {
-    if (this.isRunning) this.#send("log", `"${level}",${writeLine(text)}`);
+    if (this.isRunning) this.#send("log", this.observation.writeLog(level, text, this.#runner.features));
     else process.stderr.write(`task ${this.name} of ${this.entity}: ${text}\n`);
   }
 

@@ -1,5 +1,6 @@
 /** Serves the connection for tasks. The node enforces timeouts and decides on retries. */
 import { Refused } from "../errors.ts";
+import { exitAfterFlush } from "../tracing/installed.ts";
 import { whole } from "../worker/faults.ts";
 import { framesOf } from "../worker/frames.ts";
 import { takeConsole } from "../worker/logs.ts";
@@ -79,6 +80,9 @@ export class TaskWorker extends Session implements Runner {
       case "saved":
         for (const n of message.numbers) this.attempts.get(n)?.saved();
         break;
+      case "overdue":
+        for (const n of message.numbers) this.attempts.get(n)?.timedOut();
+        break;
       case "cancel":
         for (const n of message.numbers) this.attempts.get(n)?.end("the attempt was cancelled, timed out or was lost");
         break;
@@ -103,7 +107,7 @@ export class TaskWorker extends Session implements Runner {
     process.stderr.write(
       `troupe: exiting, because an aborted task does not stop: ${[...names].join(", ")}; use t.signal\n`,
     );
-    process.exit(1);
+    exitAfterFlush(1);
   }
 
   protected start(order: Run, run: TaskDefinition["run"]): void {
@@ -128,8 +132,9 @@ export class TaskWorker extends Session implements Runner {
     this.flushSoon();
   }
 
-  ask({ number }: Attempt, call: string, timeout: number): Promise<unknown> {
-    return this.questions.add(number, (n) => this.send("call", `[${n},${number},"${n}",${call},${timeout}]`));
+  ask({ number, observation: { span } }: Attempt, call: string, timeout: number): Promise<unknown> {
+    const context = span !== undefined && this.features.has("traces") ? `,null,"${span}"` : "";
+    return this.questions.add(number, (n) => this.send("call", `[${n},${number},"${n}",${call},${timeout}${context}]`));
   }
 
   failed(attempt: Attempt, thrown: unknown): void {

@@ -4,6 +4,7 @@ import type { Refused } from "../errors.ts";
 import type { Connection } from "../worker/protocol/connection.ts";
 import { oneLine } from "../worker/faults.ts";
 import type { Kind } from "../worker/kind.ts";
+import { running } from "../worker/logs.ts";
 import type { Message } from "../worker/protocol/messages.ts";
 import type { Turn } from "../worker/turn.ts";
 import { Worker } from "../worker/worker.ts";
@@ -36,7 +37,7 @@ export class Hand extends Worker {
 
   /** Whether who asks this is a handler. */
   get isAtWork(): boolean {
-    return this.errands.turn !== undefined || this.#clock.isHere;
+    return running.turn !== undefined || this.#clock.isHere;
   }
 
   protected override hear(message: Message): void {
@@ -100,7 +101,7 @@ export class Hand extends Worker {
   // ---- what turns need, in the world's time ----
 
   override within<T>(turn: Turn, run: () => T): T {
-    return this.#clock.within(turn.errand, run);
+    return this.#clock.within(turn.errand, () => super.within(turn, run));
   }
 
   override after(ms: number, run: () => void): () => void {

@@ -1,5 +1,6 @@
 /** The world of a test, and what it tells of its entities. */
 import { Refused } from "../errors.ts";
+import { isMiddleware, layersOf, type Middleware } from "../middleware/api.ts";
 import { allowProxies, Opaque, unwrap } from "../opaque.ts";
 import { checkOptions, checkOptionsIfObject } from "../options/check.ts";
 import { WHICH_TASK, WORLD, WORLD_CALL, WORLD_CALLER, WORLD_PUT, WORLD_QUERY } from "../options/entities.ts";
@@ -37,6 +38,8 @@ export interface WorldOptions {
   now?: number | Date;
   /** The tasks under their exported names: `{ reply }`, or a whole module from `import * as app`. */
   tasks?: object;
+  /** The middleware. Default: what the module in `tasks` exports. */
+  middleware?: Middleware;
 }
 
 /** Options for calls in a test. */
@@ -183,16 +186,19 @@ export class World extends Opaque {
   constructor(options: WorldOptions, ...kinds: EntityClass[]);
   constructor(first: WorldOptions | EntityClass, ...rest: EntityClass[]) {
     checkOptionsIfObject(WORLD, first);
-    const [{ seed = 1, now, tasks = {} }, kinds] =
+    const [{ seed = 1, now, tasks = {}, middleware }, kinds] =
       typeof first === "function" ? [{} as WorldOptions, [first, ...rest]] : [first, rest];
     super(`World(${kinds.map((cls) => kindOf(cls).name).join(",")})`);
     this.#kinds = new Map(kinds.map((cls) => [kindOf(cls).name, strict(kindOf(cls))]));
     for (const { warnings } of this.#kinds.values()) for (const { message } of warnings) process.emitWarning(message);
     for (const { message } of parentWarnings(this.#kinds)) process.emitWarning(message);
     const named = nameTasks(Object.entries(tasks));
+    if (middleware !== undefined && !isMiddleware(middleware))
+      throw new TypeError("the World option `middleware` expects the result of middleware(…)");
     this.#program = new Program(["--seed", String(seed), ...(now === undefined ? [] : ["--now", String(Number(now))])]);
     this.#last = this.#answer(); // the world's answer to hello
     this.#hand = new Hand(this.#kinds, this.#program.connection, this.#faults, (message) => this.#hear(message));
+    this.#hand.layers = this.#hand.tasks.layers = layersOf(middleware ? [middleware] : Object.values(tasks));
     for (const [name, task] of named) this.#declare(name, task);
   }
 

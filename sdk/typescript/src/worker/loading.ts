@@ -3,9 +3,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import * as main from "../index.ts";
+import { isMiddleware, type Layers, layersOf } from "../middleware/api.ts";
 import { shared } from "../shared.ts";
 import { nameTasks, type Tasks } from "../tasks/naming.ts";
 import { isTask } from "../tasks/task.ts";
+import { registeredProvider } from "../tracing/api.ts";
+import { importers, installedApi } from "../tracing/installed.ts";
 import { commentsOf } from "./comments.ts";
 import { exportsOf, settleName } from "./exports.ts";
 import { Mistake, whole } from "./faults.ts";
@@ -15,10 +18,11 @@ import type { Kind } from "./kind.ts";
 import { FOREIGN, isForeign, isKind, kindOf } from "./kinds.ts";
 import { learnTypeScript } from "./typescript.ts";
 
-/** The kinds and tasks of a program, by name. */
+/** The kinds and tasks of a program, by name, and its middleware. */
 export interface Application {
   kinds: Map<string, Kind>;
   tasks: Tasks;
+  layers: Layers;
 }
 
 /** Returns what the files export. Throws a Mistake. */
@@ -26,6 +30,7 @@ export async function load(files: readonly string[]): Promise<Application> {
   const kinds = new Map<string, Kind>();
   const all: [string, unknown][] = [];
   shared.main = main;
+  importers.push(...files.map((file) => resolve(file)));
   for (const file of files) {
     const exported = exportsOf(await importFile(file), file);
     all.push(...exported);
@@ -34,7 +39,7 @@ export async function load(files: readonly string[]): Promise<Application> {
     const source = readFileSync(file, "utf8");
     if (found.length === 0) {
       if (values.some(isForeign)) throw new Mistake(`${file}: ${FOREIGN}`);
-      if (values.some(isTask)) continue;
+      if (values.some(isTask) || values.some(isMiddleware)) continue;
       throw new Mistake(
         `${file}: no Entity subclass is exported; expected, for example, \`export class Counter extends Entity\``,
       );
@@ -54,9 +59,19 @@ export async function load(files: readonly string[]): Promise<Application> {
       if (comments.size > 0) kind.comments = comments; // else another file defines it
     }
   }
-  const application = { kinds, tasks: nameTasks(all) };
+  const application = { kinds, tasks: nameTasks(all), layers: layersOf(all.map(([, value]) => value)) };
+  if (kinds.size + application.tasks.size === 0)
+    throw new Mistake(`${files.join(" ")}: only middleware is exported; add a file with kinds or tasks`);
   needFeatures(application);
   return application;
+}
+
+/** Returns warnings about middleware and tracing that the application has set up in vain. */
+export function* setupWarnings(layers: Layers): Iterable<string> {
+  if (layers.length < (shared.layers?.size ?? 0))
+    yield "some middleware does not run, because none of the worker's files exports it";
+  if (registeredProvider() !== undefined && installedApi() === undefined)
+    yield "calls get no spans, because @opentelemetry/api cannot be imported; pass it to `traceWith`";
 }
 
 /** Makes the worker exit on a node that would ignore part of the application. */

@@ -1,6 +1,7 @@
 /** Sends what handlers print to the node, whose log names the entity that was at work. */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { format } from "node:util";
+import type { Observation } from "../middleware/observation.ts";
 import type { Turn } from "./turn.ts";
 
 const LEVELS = { debug: "debug", log: "info", info: "info", warn: "warn", error: "error" } as const;
@@ -8,16 +9,26 @@ const LEVELS = { debug: "debug", log: "info", info: "info", warn: "warn", error:
 /** A level of the node's log. */
 export type Level = (typeof LEVELS)[keyof typeof LEVELS];
 
-const later = new AsyncLocalStorage<Turn>();
+/** A running handler. Its turn may have gone on to another call. */
+export interface Handler {
+  readonly turn: Turn;
+  readonly observation: Observation;
+}
+
+const later = new AsyncLocalStorage<Handler>();
+
+/** Has the turn whose calls are on the stack. */
+export const running: { turn: Turn | undefined } = { turn: undefined };
 
 /** Runs an `async` handler in such a way that what it prints later is known to be its own. */
 export function within<T>(turn: Turn, run: () => T): T {
-  return later.run(turn, run);
+  return later.run({ turn, observation: turn.observation }, run);
 }
 
-/** Returns the turn of the `async` handler that runs now, if one does. */
-export function currentTurn(): Turn | undefined {
-  return later.getStore();
+/** Returns the handler that runs now, if one does. */
+export function currentHandler(): Handler | undefined {
+  const { turn } = running;
+  return turn === undefined ? later.getStore() : { turn, observation: turn.observation };
 }
 
 /** Each returns whether it has logged the values. A process can have several connections, which end in any order. */

@@ -4,9 +4,10 @@ import { parseArgs } from "node:util";
 import { refuseStoredSubclasses } from "../difference.ts";
 import { Parent } from "../tasks/parent.ts";
 import { TaskProcesses } from "../tasks/processes.ts";
+import { exitAfterFlush } from "../tracing/installed.ts";
 import { Mistake, UsedTooLate, whole } from "./faults.ts";
 import { InspectedTaskWorker, InspectedWorker, openInspector } from "./inspecting.ts";
-import { load } from "./loading.ts";
+import { load, setupWarnings } from "./loading.ts";
 import { otherWorker } from "./package.ts";
 import { parentWarnings } from "./policy/parents.ts";
 import { Program, say } from "./program.ts";
@@ -38,7 +39,9 @@ function giveUp(error: unknown): void {
   if (process.listenerCount("uncaughtException") > 1) return; // an author sees to it
   process.stderr.write(`${whole(error)}\n`);
   if (error instanceof UsedTooLate && !error.isFatal) return;
-  if (!program?.resign()) process.exit(1);
+  if (program?.resign()) return;
+  program?.halt();
+  exitAfterFlush(1);
 }
 
 /** Returns the value of --task-load-timeout in ms. */
@@ -81,7 +84,7 @@ async function main(): Promise<number> {
     values.inspect === undefined ? readLoadTimeout(values["task-load-timeout"]) : Infinity,
   );
   const sources = new Sources(files, succession.directory);
-  const { kinds, tasks } = await load(files);
+  const { kinds, tasks, layers } = await load(files);
   if (role === "tasks") kinds.clear();
   if (role === "kinds" && kinds.size === 0)
     throw new Mistake(
@@ -93,6 +96,7 @@ async function main(): Promise<number> {
   }
   for (const kind of kinds.values()) for (const { message } of kind.warnings) say(`warning: ${message}`);
   for (const { message } of parentWarnings(kinds)) say(`warning: ${message}`);
+  for (const text of setupWarnings(layers)) say(`warning: ${text}`);
   const address = process.env[ADDRESS];
   if (!address) {
     const names = [...kinds.keys(), ...tasks.keys()].join(", ");
@@ -104,7 +108,7 @@ async function main(): Promise<number> {
     return 2;
   }
   process.on("uncaughtException", giveUp);
-  program = new Program(files, { kinds, tasks }, sources, { succession, parent, children });
+  program = new Program(files, { kinds, tasks, layers }, sources, { succession, parent, children });
   if (role === "kinds") program.runsTasks = false;
   if (values.inspect !== undefined) program.classes = { Worker: InspectedWorker, TaskWorker: InspectedTaskWorker };
   return program.run(address, parent === undefined ? values.reconnect === true : !parent.isSpare);

@@ -14,7 +14,7 @@ export function writeError(thrown: unknown, about: Function): string {
 }
 
 /** Returns the name of an error's class, also if the class does not set `name`. */
-export function errorClass(thrown: unknown): string {
+function errorClass(thrown: unknown): string {
   if (!(thrown instanceof Error)) return typeof thrown;
   return typeof thrown.name === "string" && thrown.name !== "Error" ? thrown.name : thrown.constructor.name || "Error";
 }

@@ -5,6 +5,7 @@ import { Companion } from "../tasks/companion.ts";
 import type { Parent } from "../tasks/parent.ts";
 import type { TaskProcesses } from "../tasks/processes.ts";
 import { TaskWorker } from "../tasks/worker.ts";
+import { exitAfterFlush, flushSpans } from "../tracing/installed.ts";
 import { connect, type Connection } from "./protocol/connection.ts";
 import { Mistake, whole } from "./faults.ts";
 import { writeLine } from "./frames.ts";
@@ -77,7 +78,7 @@ export class Program {
   /** Serves until the process has to end. Returns its exit code, or throws a Mistake. */
   async run(address: string, reconnect: boolean): Promise<number> {
     const stop = () => {
-      if (this.#worker === undefined && !this.#children.areRunning && !this.#companion?.worker) process.exit(0);
+      if (this.#worker === undefined && !this.#children.areRunning && !this.#companion?.worker) exitAfterFlush(0);
       void this.#leave();
     };
     this.#succession.onStop(stop);
@@ -91,6 +92,7 @@ export class Program {
     await this.#children.leave();
     await this.#children.ended();
     await this.#companion?.ended();
+    await flushSpans();
     if (this.#hasResigned) return 1;
     return this.#isReplaced ? this.#succession.finish() : code;
   }
@@ -119,6 +121,12 @@ export class Program {
     return true;
   }
 
+  /** After a fatal error, keeps the process from serving while it exports its last spans. */
+  halt(): void {
+    this.#worker?.halt();
+    this.#companion?.worker?.halt();
+  }
+
   /** Loads the tasks before the kinds connect, so that new methods do not start the tasks of a predecessor. */
   async #startTaskProcess(): Promise<void> {
     this.#children.onConnect = (why) => this.#succession.report(why);
@@ -126,6 +134,7 @@ export class Program {
       const { program, code } = this.#about; // without spares, which would fail too
       this.#companion = new Companion((node) => {
         const worker = new this.classes.TaskWorker({ program, code }, this.#application.tasks, node);
+        worker.layers = this.#application.layers;
         worker.onWelcome = () => this.#succession.report();
         return worker;
       });
@@ -218,6 +227,7 @@ export class Program {
       kinds.size === 0
         ? this.#serveTasks(node)
         : new this.classes.Worker({ ...this.#about, has_tasks: tasks.size > 0 || undefined }, kinds, node));
+    worker.layers = this.#application.layers;
     worker.onReload = (timeout) => void this.#reload(node, timeout);
     worker.onWelcome = (timeout) => {
       if (this.#parent === undefined && worker.features.has("stale")) void this.#watch(worker, node);

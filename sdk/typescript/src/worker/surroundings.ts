@@ -1,10 +1,13 @@
 /** The program around turns: a worker, or the world of a test. */
+import type { Layers } from "../middleware/api.ts";
 import type { Turn } from "./turn.ts";
 
 /** The program that runs turns, as these see it. */
 export interface Surroundings {
   /** The node's features. */
   readonly features: ReadonlySet<string>;
+  /** The application's middleware. */
+  readonly layers: Layers;
   /** Calls another entity: who asks, its kind and id as JSON, the method, the request, after how many ms to give up. */
   ask(turn: Turn, to: string, method: string, request: string, timeout: number): Promise<unknown>;
   /** Reads entries of the turn's entity. `query` is the JSON of a `read` request from the name on. */
@@ -22,6 +25,7 @@ export interface Surroundings {
 /** Has nothing to offer, for entities that are made by hand. */
 export const NOBODY: Surroundings = {
   features: new Set(),
+  layers: [],
   ask: () => Promise.reject(new Error("`ask` is not available in an entity created with `new`; use a World")),
   read: () => Promise.resolve({ entries: [] }),
   within: (_, run) => run(),

@@ -5,10 +5,10 @@
 import type { Connection } from "./protocol/connection.ts";
 import { Errands } from "./errands.ts";
 import { whole } from "./faults.ts";
-import { framesOf, writeLine } from "./frames.ts";
+import { framesOf } from "./frames.ts";
 import { describe } from "./hello.ts";
 import type { Kind } from "./kind.ts";
-import { currentTurn, type Level, takeConsole, within } from "./logs.ts";
+import { currentHandler, type Level, takeConsole, within } from "./logs.ts";
 import type { Message } from "./protocol/messages.ts";
 import { Questions } from "./protocol/questions.ts";
 import { Session } from "./protocol/session.ts";
@@ -45,9 +45,8 @@ export class Worker extends Session implements Surroundings {
   }
 
   override async run(): Promise<string | undefined> {
-    const giveBack = takeConsole(
-      () => this.current,
-      (turn, level, text) => this.log(turn, level, text),
+    const giveBack = takeConsole(currentHandler, ({ turn, observation }, level, text) =>
+      this.log(turn, level, text, observation),
     );
     const watchNoMore = this.startWatchdog();
     try {
@@ -154,7 +153,7 @@ export class Worker extends Session implements Surroundings {
   // ---- what the watchdog needs ----
 
   get current(): Turn | undefined {
-    return this.errands.turn ?? currentTurn();
+    return currentHandler()?.turn;
   }
 
   attend(): void {
@@ -180,10 +179,11 @@ export class Worker extends Session implements Surroundings {
   ask(turn: Turn, to: string, method: string, request: string, timeout: number): Promise<unknown> {
     const key = `${turn.call.random}.${turn.questions}`; // the same if this handler runs again
     const place = turn.place();
-    const behalf = place === undefined ? "" : `,${place}`;
+    const span = this.features.has("traces") ? turn.observation.span : undefined;
+    const context = span !== undefined ? `,${place ?? null},"${span}"` : place === undefined ? "" : `,${place}`;
     this.flushSoon();
     return this.questions.add(turn.errand, (n) =>
-      this.#calls.set(n, `[${n},${turn.errand},"${key}",${to},"${method}",${request},${timeout}${behalf}]`),
+      this.#calls.set(n, `[${n},${turn.errand},"${key}",${to},"${method}",${request},${timeout}${context}]`),
     );
   }
 
@@ -209,7 +209,7 @@ export class Worker extends Session implements Surroundings {
     this.log(turn, "error", `${turn.title} failed\n${whole(thrown)}`);
   }
 
-  log(turn: Turn, level: Level, text: string): void {
-    this.node.send(`{"log":[[${turn.errand},"${level}",${writeLine(text)}]]}`);
+  log(turn: Turn, level: Level, text: string, observation = turn.observation): void {
+    this.node.send(`{"log":[[${turn.errand},${observation.writeLog(level, text, this.features)}]]}`);
   }
 }

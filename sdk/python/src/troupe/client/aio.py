@@ -12,6 +12,7 @@ from ..entity import Entity, kind_of
 from ..errors import Refused
 from ..indexes.query import Page, Query, QueryOptions
 from ..methods import Method
+from ..observing.tracing import is_tracing
 from ..values.jsontext import write
 from .call import (
     Ack,
@@ -28,6 +29,7 @@ from .core import Core
 from .idempotency import KeyedId, id_of_key
 from .options import Options, Uncopied
 from .pages import AsyncQueryWatch, OnWaiting
+from .spans import traced
 from .transactions import AsyncTransaction, Part, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher, Watching
 
@@ -61,6 +63,7 @@ class AsyncClient(Options):
         on_warning: OnWarning | None = None,
         durable: bool = False,
         key: str | None = None,
+        traceparent: str | None = None,
     ) -> type[E]:
         """Return an entity proxy: ``await troupe(Venue, "opera").book(seat=7)``.
 
@@ -73,7 +76,9 @@ class AsyncClient(Options):
             body = body_of(f"{about.name}/{id}", method.name, request, level)
             time = explicit or self._default_time(method.terms)
             keyed = id_of_key(key, method.name, self._user)
-            return method.read_reply(await self._call(body, time, on_ack, on_warning, keyed))
+            return method.read_reply(
+                await self._call(body, time, on_ack, on_warning, keyed, traceparent)
+            )
 
         return cast("type[E]", Calls(about, id, call))
 
@@ -89,23 +94,44 @@ class AsyncClient(Options):
         on_warning: OnWarning | None = None,
         durable: bool = False,
         key: str | None = None,
+        traceparent: str | None = None,
     ) -> Any:
         """Call a method by name: ``await troupe.call("venue/opera", "book", {"seat": 7})``."""
         request = "" if arguments is None else write(arguments)
         body = body_of(entity, method, request, level_of(ack, durable=durable))
         keyed = id_of_key(key, method, self._user)
-        return await self._call(body, self._time(timeout), on_ack, on_warning, keyed)
+        return await self._call(body, self._time(timeout), on_ack, on_warning, keyed, traceparent)
 
     @overload
-    async def get(self, kind: type[E], id: str, /, *, timeout: Duration | None = None) -> E: ...
-    @overload
-    async def get(self, entity: str, /, *, timeout: Duration | None = None) -> Any: ...
     async def get(
-        self, kind: type[E] | str, id: str | None = None, /, *, timeout: Duration | None = None
+        self,
+        kind: type[E],
+        id: str,
+        /,
+        *,
+        timeout: Duration | None = None,
+        traceparent: str | None = None,
+    ) -> E: ...
+    @overload
+    async def get(
+        self, entity: str, /, *, timeout: Duration | None = None, traceparent: str | None = None
+    ) -> Any: ...
+    async def get(
+        self,
+        kind: type[E] | str,
+        id: str | None = None,
+        /,
+        *,
+        timeout: Duration | None = None,
+        traceparent: str | None = None,
     ) -> Any:
         """Return an entity's state, like ``Client.get``: ``await troupe.get(Venue, "opera")``."""
         entity, read = state_reader(kind, id)
-        return read(await self._call(body_of(entity, "$get", ""), self._time(timeout)))
+        return read(
+            await self._call(
+                body_of(entity, "$get", ""), self._time(timeout), traceparent=traceparent
+            )
+        )
 
     def transaction(
         self,
@@ -113,6 +139,7 @@ class AsyncClient(Options):
         timeout: Duration | None = None,
         on_warning: OnWarning | None = None,
         key: str | None = None,
+        traceparent: str | None = None,
     ) -> AsyncTransaction:
         """Collect calls that take effect together or not at all, like ``Client.transaction``.
 
@@ -127,8 +154,9 @@ class AsyncClient(Options):
 
         async def run(parts: list[Part]) -> list[Any]:
             keyed = id_of_key(key, "$transaction", self._user, parts)
-            call = await self._send(transaction_body(parts), time, keyed)
-            return replies_of(call, len(parts), on_warning)
+            with traced(transaction_body(parts), traceparent) as body:
+                call = await self._send(body, time, keyed)
+                return replies_of(call, len(parts), on_warning)
 
         return AsyncTransaction(run)
 
@@ -139,8 +167,12 @@ class AsyncClient(Options):
         on_ack: OnAck | None = None,
         on_warning: OnWarning | None = None,
         keyed: KeyedId | None = None,
+        traceparent: str | None = None,
     ) -> Any:
-        return answer_of(await self._send(body, timeout, keyed), on_ack, on_warning)
+        if traceparent is None and not is_tracing():
+            return answer_of(await self._send(body, timeout, keyed), on_ack, on_warning)
+        with traced(body, traceparent) as sent:
+            return answer_of(await self._send(sent, timeout, keyed), on_ack, on_warning)
 
     async def _send(self, body: bytes, timeout: float, keyed: KeyedId | None) -> Call:
         core = self._open()
@@ -190,12 +222,15 @@ class AsyncClient(Options):
         index: str,
         *,
         timeout: Duration | None = None,
+        traceparent: str | None = None,
         **options: Unpack[QueryOptions],
     ) -> Page:
         """Return a page of an index, like ``Client.query``."""
         query = Query(kind, index, options)
         body = body_of(query.entity, query.name, query.request)
-        return query.read_reply(await self._call(body, self._time(timeout)))
+        return query.read_reply(
+            await self._call(body, self._time(timeout), traceparent=traceparent)
+        )
 
     def watch_query(
         self,

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator
 from enum import IntEnum
+from itertools import islice
 from typing import Any, NamedTuple
 
 from ..causes import EXECUTIONS, NOT_STARTED, REASONS, Cause
@@ -165,6 +166,17 @@ def call_body(head: bytes, payload: bytes, *, json: bool, ack: int = 0) -> bytes
     """Write a call without its request id, which is drawn when it leaves."""
     end = (bytes((0x30, ack)) if ack else b"") + (b"\x38\x01" if json else b"")
     return b"".join((head, put_bytes(4, payload) if payload else b"", end))
+
+
+def read_call_head(body: bytes) -> tuple[str, str, str]:
+    """Return the kind, id and method of a call that ``call_body`` has written."""
+    kind, id, method = (_text(value) for _, value in islice(read_fields(body), 3))
+    return kind, id, method
+
+
+def with_trace(body: bytes, trace: str | None) -> bytes:
+    """Add a traceparent to a call, if there is one."""
+    return body if trace is None else body + put_bytes(18, trace.encode())
 
 
 def request(

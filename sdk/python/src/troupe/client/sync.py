@@ -15,6 +15,7 @@ from ..entity import Entity, kind_of
 from ..errors import Refused
 from ..indexes.query import Page, Query, QueryOptions
 from ..methods import Method
+from ..observing.tracing import is_tracing
 from ..values.jsontext import write
 from .call import (
     Ack,
@@ -31,6 +32,7 @@ from .green import is_green
 from .idempotency import KeyedId, id_of_key
 from .options import Options, Uncopied
 from .pages import OnWaiting, QueryWatch
+from .spans import traced
 from .thread import CoreThread
 from .transactions import Part, Transaction, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher
@@ -70,6 +72,7 @@ class Client(Options):
         on_warning: OnWarning | None = None,
         durable: bool = False,
         key: str | None = None,
+        traceparent: str | None = None,
     ) -> E:
         """Return a proxy for calling an entity: ``troupe(Venue, "opera").book(seat=7)``.
 
@@ -85,6 +88,8 @@ class Client(Options):
         :param key: an idempotency key of 1 to 255 bytes. Calls of one method of one entity with the
             same key take effect once, even from different processes or over HTTP, as long as the
             entity remembers the reply. Create a new proxy for each key
+        :param traceparent: the W3C trace context of the calls. An invalid one is ignored. The
+            default is the current OpenTelemetry span
         """
         about, explicit = kind_of(kind), self._explicit_time(timeout)
         level = level_of(ack, durable=durable)
@@ -93,7 +98,7 @@ class Client(Options):
             body = body_of(f"{about.name}/{id}", method.name, request, level)
             time = explicit or self._default_time(method.terms)
             keyed = id_of_key(key, method.name, self._user)
-            return method.read_reply(self._call(body, time, on_ack, on_warning, keyed))
+            return method.read_reply(self._call(body, time, on_ack, on_warning, keyed, traceparent))
 
         return cast("E", Calls(about, id, call))
 
@@ -109,19 +114,36 @@ class Client(Options):
         on_warning: OnWarning | None = None,
         durable: bool = False,
         key: str | None = None,
+        traceparent: str | None = None,
     ) -> Any:
         """Call a method by name: ``troupe.call("venue/opera", "book", {"seat": 7})``."""
         request = "" if arguments is None else write(arguments)
         body = body_of(entity, method, request, level_of(ack, durable=durable))
         keyed = id_of_key(key, method, self._user)
-        return self._call(body, self._time(timeout), on_ack, on_warning, keyed)
+        return self._call(body, self._time(timeout), on_ack, on_warning, keyed, traceparent)
 
     @overload
-    def get(self, kind: type[E], id: str, /, *, timeout: Duration | None = None) -> E: ...
-    @overload
-    def get(self, entity: str, /, *, timeout: Duration | None = None) -> Any: ...
     def get(
-        self, kind: type[E] | str, id: str | None = None, /, *, timeout: Duration | None = None
+        self,
+        kind: type[E],
+        id: str,
+        /,
+        *,
+        timeout: Duration | None = None,
+        traceparent: str | None = None,
+    ) -> E: ...
+    @overload
+    def get(
+        self, entity: str, /, *, timeout: Duration | None = None, traceparent: str | None = None
+    ) -> Any: ...
+    def get(
+        self,
+        kind: type[E] | str,
+        id: str | None = None,
+        /,
+        *,
+        timeout: Duration | None = None,
+        traceparent: str | None = None,
     ) -> Any:
         """Return an entity's state: ``troupe.get(Venue, "opera").booked``.
 
@@ -129,7 +151,9 @@ class Client(Options):
         method runs. Raises ``NotFound`` if the entity has never had a state.
         """
         entity, read = state_reader(kind, id)
-        return read(self._call(body_of(entity, "$get", ""), self._time(timeout)))
+        return read(
+            self._call(body_of(entity, "$get", ""), self._time(timeout), traceparent=traceparent)
+        )
 
     def transaction(
         self,
@@ -137,6 +161,7 @@ class Client(Options):
         timeout: Duration | None = None,
         on_warning: OnWarning | None = None,
         key: str | None = None,
+        traceparent: str | None = None,
     ) -> Transaction:
         """Collect calls to up to 16 entities, which take effect together or not at all.
 
@@ -154,8 +179,9 @@ class Client(Options):
 
         def run(parts: list[Part]) -> list[Any]:
             keyed = id_of_key(key, "$transaction", self._user, parts)
-            call = self._open().call(transaction_body(parts), time, self._user, keyed)
-            return replies_of(call, len(parts), on_warning)
+            with traced(transaction_body(parts), traceparent) as body:
+                call = self._open().call(body, time, self._user, keyed)
+                return replies_of(call, len(parts), on_warning)
 
         return Transaction(run)
 
@@ -166,8 +192,16 @@ class Client(Options):
         on_ack: OnAck | None = None,
         on_warning: OnWarning | None = None,
         keyed: KeyedId | None = None,
+        traceparent: str | None = None,
     ) -> Any:
-        return answer_of(self._open().call(body, timeout, self._user, keyed), on_ack, on_warning)
+        if traceparent is None and not is_tracing():
+            return answer_of(
+                self._open().call(body, timeout, self._user, keyed), on_ack, on_warning
+            )
+        with traced(body, traceparent) as sent:
+            return answer_of(
+                self._open().call(sent, timeout, self._user, keyed), on_ack, on_warning
+            )
 
     def watch(
         self,
@@ -198,6 +232,7 @@ class Client(Options):
         index: str,
         *,
         timeout: Duration | None = None,
+        traceparent: str | None = None,
         **options: Unpack[QueryOptions],
     ) -> Page:
         """Return a page of an index: ``troupe.query(Gig, "by_city", eq="berlin", limit=20)``.
@@ -207,7 +242,7 @@ class Client(Options):
         """
         query = Query(kind, index, options)
         body = body_of(query.entity, query.name, query.request)
-        return query.read_reply(self._call(body, self._time(timeout)))
+        return query.read_reply(self._call(body, self._time(timeout), traceparent=traceparent))
 
     def watch_query(
         self,

@@ -60,6 +60,8 @@ class GuardedTurn(Turn):
             self._admit(rules, roles)
         if method.reads:
             self._before = before(method, entity.__dict__, kind.strict)
+        if self.host.observes:
+            return self.surround(method, request)
         return method.call(entity, request)
 
     async def _begin_async(self, rules: Rules, method: Method, request: Any) -> Any:
@@ -69,7 +71,7 @@ class GuardedTurn(Turn):
         self.method = method
         if method.reads:
             self._before = before(method, self.entity.__dict__, self.kind.strict)
-        reply = method.call(self.entity, request)
+        reply = self.surround(method, request)
         return await reply if method.waits else reply
 
     # ---- computing roles ----
@@ -146,6 +148,7 @@ class GuardedTurn(Turn):
         return TypeError(f"{rules.method.title} gives roles and cannot change {', '.join(names)}")
 
     def _log(self, rules: Rules, why: Exception) -> None:
+        self.blame(why)
         place = {"troupe_hook": (f"{self.kind.name}/{self.id}", rules.method.name)}
         _logger.error("%s failed", rules.method.title, exc_info=why, extra=place)
 

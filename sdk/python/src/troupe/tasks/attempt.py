@@ -11,7 +11,7 @@ import logging
 import os
 from collections import deque
 from collections.abc import Callable, Coroutine
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from contextvars import copy_context
 from functools import cached_property, partial
 from threading import Event
@@ -20,12 +20,16 @@ from typing import TYPE_CHECKING, Any
 from .. import logs
 from ..callers import Caller
 from ..errors import Internal, InvalidArgument, Refused, fault
-from ..faults import one_line
+from ..faults import TookTooLong, one_line
 from ..forks import exit_child
 from ..frames import WHY, Run
 from ..indexes.query import Query
 from ..methods import Method
 from ..notes import write_error, write_note
+from ..observing.api import CallInfo
+from ..observing.current import current_attempt
+from ..observing.observation import Observation
+from ..observing.tracing import is_tracing
 from ..refusals import write_refusal
 from ..values.conversions import UNFIT, Use, prepare, storage
 from ..values.jsontext import code, write, write_public
@@ -77,6 +81,9 @@ class Attempt:
         self._questions = self._emitted = 0
         self._has_thread = False
         self._error = ""  # for the note
+        observes = runner.layers or is_tracing()
+        self._observation = Observation(self.info, runner.layers) if observes else None
+        self._span = self._observation.span if self._observation else None
         self.work = self._loop.create_task(self._run())
 
     @cached_property
@@ -85,27 +92,42 @@ class Attempt:
         return self.about.caller
 
     @cached_property
+    def info(self) -> CallInfo:
+        """The attempt, as logs and middleware see it."""
+        run = self.about
+        kind, _, id = run.entity.partition("/")
+        again = run.attempt > 1
+        return CallInfo(kind, id, run.name, "task", run.input, self.caller, None, run.trace, again)
+
+    @cached_property
     def signal(self) -> Event:
         """The event that ``abort`` sets. Threads that race to create it get the same one."""
         event: Event = self.__dict__.setdefault("signal", self._runner.signal_for(self))
         return event
 
+    def time_out(self) -> None:
+        """Report that the node is about to abort the attempt for its timeout."""
+        if self._observation:
+            self._observation.fail(TookTooLong(f"the task {self.task.name} timed out"))
+
     def abort(self) -> None:
         """Interrupt the function as far as possible, and discard its result."""
         if self.is_over:
             return
-        self._end()
+        self._end("CANCELLED")
         self.signal.set()
         if not self._has_thread:
             self.work.cancel()
 
-    def _end(self) -> None:
+    def _end(self, status: str | None = None) -> None:
+        if self._observation:
+            self._observation.end(status)
         self.is_over = True
         for waiting in self._waits:
             waiting.cancel()
 
     async def _run(self) -> None:
-        logs.attempt_log.set(self._log)
+        current_attempt.set(self)
         offloaded.track()
         try:
             ending = f'"OK",{await self._result()}'
@@ -123,7 +145,7 @@ class Attempt:
             self.finish(self._with_note(ending))
 
     def _with_note(self, ending: str) -> str:
-        note = write_note(None, self._error)
+        note = write_note(self._span, self._error)
         if not note or "traces" not in self._runner.features:
             return ending
         return f"{ending},null,{note}" if ending.startswith('"OK"') else f"{ending},{note}"
@@ -145,7 +167,11 @@ class Attempt:
             raise TypeError(f"the input or checkpoint does not match {task.name}: {why}") from None
         call = partial(task.function, t, **arguments)
         try:
-            result = await (call() if task.is_async else self._in_thread(call))
+            if task.is_async:
+                with self._observation or nullcontext():
+                    result = await call()
+            else:
+                result = await self._in_thread(call)
         finally:
             self._end_forked_child()
         self._check()
@@ -157,9 +183,12 @@ class Attempt:
     def _write_error(self, why: BaseException) -> str:
         error = why if isinstance(why, Refused) else fault(Internal(self._blame(why)))
         try:
-            return write_refusal(error, self._runner.features, self.task.name)
+            ending = write_refusal(error, self._runner.features, self.task.name)
         except TypeError as failure:
             return self._write_error(failure.with_traceback(why.__traceback__))
+        if self._observation:
+            self._observation.end(error.status)
+        return ending
 
     def _blame(self, why: BaseException) -> str:
         """Log an exception, and return its text for the node."""
@@ -169,14 +198,18 @@ class Attempt:
                 "the task %s failed", place[1], exc_info=why, extra={"troupe_task": place}
             )
             self._error = write_error(why, self.task.where)
+            if self._observation:
+                self._observation.fail(why)
         return one_line(why, self.task.where)
 
     def _end_forked_child(self) -> None:
         if os.getpid() != self._runner.node.pid:
             exit_child()
 
-    def _log(self, level: str, text: str) -> bool:
-        return not self.is_over and logs.send(self._runner.node, self.number, level, text)
+    def speaker(self) -> logs.Speaker | None:
+        """Return the speaker for the attempt's log lines, unless the node would ignore them."""
+        context = logs.write_context(self.info, self._runner.features)
+        return None if self.is_over else logs.Speaker(self._runner.node, self.number, context)
 
     # ---- requests of the function ----
 
@@ -221,6 +254,8 @@ class Attempt:
         self._questions += 1
         key = str(self._questions)  # the node adds the attempt's token
         members, answer = self._runner.question(self.number, key, to, method, request, timeout_ms)
+        if self._span and "traces" in self._runner.features:
+            members += f',null,"{self._span}"'
         self._runner.post("call", f"[{members}]")
         return await self._track(answer)
 
@@ -232,7 +267,9 @@ class Attempt:
 
         def job() -> None:
             try:
-                result.set_result(call())
+                with self._observation or nullcontext():
+                    value = call()
+                result.set_result(value)
             except BaseException as why:  # noqa: BLE001
                 self._end_forked_child()
                 result.set_exception(why)

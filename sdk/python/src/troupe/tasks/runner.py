@@ -16,8 +16,9 @@ from typing import Any
 
 from ..checking import check_task
 from ..connection import Closed, Connection
-from ..frames import Cancel, Check, Exit, Message, Run, Runs, Saved, Spare
+from ..frames import Cancel, Check, Exit, Message, Overdue, Run, Runs, Saved, Spare
 from ..logs import to_node
+from ..observing.tracing import flush_spans
 from ..session import Session, messages_of
 from ..watchdog import watched
 from . import offloaded
@@ -118,6 +119,9 @@ class Runner(Session):
         elif isinstance(message, (Saved, Cancel)):
             for attempt in filter(None, map(self.attempts.get, message.numbers)):
                 (attempt.confirm if isinstance(message, Saved) else attempt.abort)()
+        elif isinstance(message, Overdue):
+            for attempt in filter(None, map(self.attempts.get, message.numbers)):
+                attempt.time_out()
         elif isinstance(message, Exit):
             self._exit(message.numbers)
         elif isinstance(message, Check):
@@ -136,6 +140,7 @@ class Runner(Session):
         names = ", ".join({self.attempts[n].task.name for n in numbers if n in self.attempts})
         text = f"troupe: exiting, because an aborted task does not stop: {names}"
         print(f"{text}; give its blocking calls a timeout", file=sys.stderr, flush=True)
+        flush_spans()
         os._exit(1)
 
     def _start(self, run: Run) -> None:

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import math
+import sys
 import warnings
 from asyncio import CancelledError
-from collections.abc import Callable, Coroutine, Generator
+from collections.abc import Callable, Coroutine, Generator, Iterable
 from contextlib import nullcontext
 from dataclasses import dataclass, field, fields
 from datetime import datetime, timedelta
@@ -38,6 +39,7 @@ from ..indexes.query import Page, Query, QueryOptions
 from ..kinds import Kind
 from ..limits import ENTRIES_READ_MAX
 from ..methods import Method
+from ..observing.api import Layer, Middleware, layers_of
 from ..policy.rules import parent_warnings
 from ..tasks.definition import TaskFunction
 from ..values.jsontext import read, write, write_public
@@ -183,6 +185,15 @@ def _terms(timeout: Duration, caller: Caller | str | None, trusted: bool = False
     return [str(milliseconds(timeout)), *map(write, words)]
 
 
+def _layers(middleware: Middleware | None, kinds: Iterable[Kind]) -> tuple[Layer, ...]:
+    if middleware is None:
+        modules = filter(None, (sys.modules.get(kind.cls.__module__) for kind in kinds))
+        return layers_of(value for module in modules for value in vars(module).values())
+    if type(middleware) is not Middleware:
+        raise TypeError("World's `middleware` expects the result of middleware(…)")
+    return layers_of([middleware])
+
+
 def _terms_of(entity: Entity) -> list[str]:
     return cast(_Entity, entity).__troupe_terms__
 
@@ -204,10 +215,12 @@ class World:
         *kinds: type[Entity] | TaskFunction[..., Any],
         seed: int = 1,
         now: datetime | float | None = None,
+        middleware: Middleware | None = None,
     ) -> None:
         """Create an empty world. Time starts at ``now``, or at an arbitrary date.
 
-        Listing tasks after the kinds is optional.
+        Listing tasks after the kinds is optional. ``middleware`` defaults to that of the modules
+        that define the kinds.
         """
         self._mistakes: list[Mistake] = []
         classes = (kind for kind in kinds if not isinstance(kind, TaskFunction))
@@ -218,6 +231,7 @@ class World:
                 warnings.warn(str(warning), stacklevel=2)
         for warning in parent_warnings(self._kinds):
             warnings.warn(str(warning), stacklevel=2)
+        layers = _layers(middleware, self._kinds.values())
         self._faults = Faults(self._kinds)
         self._answers: list[tuple[str, Any]] = []  # of the world to the test
         self._works = False  # so it cannot be used
@@ -234,6 +248,7 @@ class World:
         self._loop: WorldLoop | None = None
         self._start_loop()
         self._hand = _Hand(self._kinds, self._line, self._hear)
+        self._hand.layers = self._runner.layers = layers
         faults = (Exception, CancelledError, GeneratorExit, SystemExit, TookTooLong)
         self._hand.errands.faults = self._runner.faults = faults
         self._closed = False

@@ -140,7 +140,10 @@ export class RolesCheck {
       throw error.status === "UNAVAILABLE" ? error : new Refused("UNAVAILABLE", "the caller's roles cannot be read");
     const misuse = this.#misuse();
     if (misuse !== undefined) this.#fail(new TypeError(misuse));
-    if (this.#failure !== undefined) this.#around.failed(turn, this.#failure.thrown);
+    if (this.#failure !== undefined) {
+      this.#around.failed(turn, this.#failure.thrown);
+      turn.observation.report(this.#failure.thrown);
+    }
     if (this.#entries?.needsReset) this.#entries.rejectReads();
     turn.isInRoles = false;
     return misuse === undefined;

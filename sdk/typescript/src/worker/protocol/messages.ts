@@ -20,7 +20,7 @@ export type Message =
   | { type: "do"; errands: Errand[] }
   | { type: "run"; runs: Run[] }
   | { type: "answer"; answers: Answer[] }
-  | { type: "cancel" | "saved" | "exit"; numbers: number[] }
+  | { type: "cancel" | "overdue" | "saved" | "exit"; numbers: number[] }
   | { type: "wake"; now: number }
   | { type: "task"; messages: Message[] }
   | { type: "result"; value: unknown }
@@ -84,6 +84,10 @@ export interface Extra {
   /** The call is a durable message. */
   readonly message?: boolean;
   readonly trace?: string;
+  /** Replaces `trace` if the call starts a new trace. */
+  readonly link?: string;
+  readonly via?: string;
+  readonly sender?: string;
   readonly left_ms?: number;
   readonly due_ms?: number;
   readonly missed?: number | null;
@@ -118,6 +122,7 @@ export interface Run {
   readonly entity: string;
   readonly input: unknown;
   readonly resumed: any;
+  readonly trace?: string | undefined;
   readonly caller: Identity | undefined;
 }
 
@@ -210,6 +215,7 @@ function decodeMessage(type: string, body: any, mayOverflow: boolean): Message |
     case "run":
       return { type, runs: (body as RunFrame[]).map(decodeRun) };
     case "cancel":
+    case "overdue":
     case "saved":
     case "exit":
       return { type, numbers: body };
@@ -269,8 +275,19 @@ function decodeCall(frame: CallFrame, _: number, calls: readonly CallFrame[]): E
   };
 }
 
-function decodeRun([number, { name, label, key, attempt, kind, id, input, resumed }, caller]: RunFrame): Run {
-  return { number, name, label, key, attempt, entity: `${kind}/${id}`, input, resumed, caller: caller ?? undefined };
+function decodeRun([number, { name, label, key, attempt, kind, id, input, resumed, trace }, caller]: RunFrame): Run {
+  return {
+    number,
+    name,
+    label,
+    key,
+    attempt,
+    entity: `${kind}/${id}`,
+    input,
+    resumed,
+    caller: caller ?? undefined,
+    ...defined({ trace }),
+  };
 }
 
 function decodeAnswer([number, status, reply, cause]: AnswerFrame, mayOverflow: boolean): Answer {
@@ -299,7 +316,8 @@ export function decodeEnding([status, reply, cause]: [string, any, Cause?]) {
 export function decodeGivenUp({ name, request: sent, extra }: ErrandCall): GivenUp {
   const { request, cause } = (sent ?? {}) as { request?: unknown; cause?: Cause };
   const { code, data } = cause?.application ?? {};
-  return { ...extra, method: name, ...defined({ request: request ?? undefined, code, data }) } as GivenUp;
+  const { kind, id, status, text } = extra;
+  return { kind, id, status, text, method: name, ...defined({ request: request ?? undefined, code, data }) } as GivenUp;
 }
 
 /** Converts a task's outcome, in place, to the argument of its `done` method. */

@@ -1,6 +1,7 @@
 /** The handshake and control messages, which the connections for kinds and for tasks have in common. */
 import type { Cause } from "../../causes.ts";
 import { receivedRefusal, type Refused } from "../../errors.ts";
+import type { Layers } from "../../middleware/api.ts";
 import type { Connection } from "./connection.ts";
 import { Mistake } from "../faults.ts";
 import { whyTooOld } from "../features.ts";
@@ -17,6 +18,8 @@ export function writeHello(members: object): string {
 export abstract class Session {
   /** The node's features, known before any work arrives. */
   features: ReadonlySet<string> = new Set();
+  /** The application's middleware. */
+  layers: Layers = [];
   /** Whether the node has sent `leave`. */
   isDismissed = false;
   /** Gets the time for which the node lets a worker be silent, in ms. Nodes before 0.5 do not tell it. */
@@ -45,6 +48,11 @@ export abstract class Session {
   /** Sends `hello`. */
   greet(): void {
     this.node.send(writeHello(this.#hello));
+  }
+
+  /** Ignores all further messages from the node. */
+  halt(): void {
+    this.node.hear(() => {});
   }
 
   /** Asks for no more work, and closes the connection when the current work is done. */

@@ -1,0 +1,1 @@
+"""Middleware, traces, and the context of log lines."""

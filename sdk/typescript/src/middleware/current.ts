@@ -1,0 +1,15 @@
+/** Tells the application's own loggers which call runs. */
+import { currentAttempt } from "../tasks/attempt.ts";
+import { currentHandler } from "../worker/logs.ts";
+import type { CallInfo } from "./api.ts";
+
+/**
+ * Returns the method, hook or task attempt that is running, or `undefined` outside of one.
+ *
+ * ```ts
+ * const log = pino({ mixin: () => ({ entity: currentCall()?.entity, trace_id: currentCall()?.traceId }) });
+ * ```
+ */
+export function currentCall(): CallInfo | undefined {
+  return (currentHandler() ?? currentAttempt())?.observation.info;
+}
