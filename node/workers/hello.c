@@ -510,6 +510,7 @@ static int read_tasks(struct reader *r, const json_t *from, struct worker_hello 
         return fail_memory(r);
     hello->tasks = tasks;
     hello->finishes = json_is_true(json_object_get(from, "finishes"));
+    hello->overdue = json_is_true(json_object_get(from, "overdue"));
     hello->starts_spares = json_is_true(json_object_get(from, "spares"));
     hello->is_spare = json_is_true(json_object_get(from, "spare"));
     for (; hello->tasks_n < n && r->rc == 0; hello->tasks_n++) {

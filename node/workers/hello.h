@@ -87,6 +87,7 @@ struct worker_hello {
     bool wants_causes, wants_room;
     bool has_tasks;     /* with kinds: the program also has tasks, for another connection */
     bool finishes;      /* the worker sends `finish` for cancelled attempts too, and obeys `exit` */
+    bool overdue;       /* the worker wants to know which attempts have timed out */
     bool starts_spares; /* the worker obeys `spare` */
     bool is_spare;      /* another worker has started this one in response to `spare` */
     const struct worker_task *tasks;

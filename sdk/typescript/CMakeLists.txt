@@ -13,7 +13,7 @@ install(DIRECTORY ${package} DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONE
 # Those of pages are in tests/unit/sdk/typescript. tools/dev/check-typescript has the compiler's and ESLint's checks.
 file(GLOB tests CONFIGURE_DEPENDS tests/*.test.ts tests/collections/*.test.ts tests/deploys/*.test.ts
   tests/errors/*.test.ts tests/indexes/*.test.ts tests/policy/*.test.ts tests/tasks/*.test.ts
-  tests/transactions/*.test.ts tests/values/*.test.ts)
+  tests/observing/*.test.ts tests/transactions/*.test.ts tests/values/*.test.ts)
 foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)
   add_test(NAME typescript_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tests/run ${test})

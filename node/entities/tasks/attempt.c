@@ -153,6 +153,8 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 static void time_out(struct attempt *a)
 {
     suspects__timed_out(a);
+    if (a->worker->hello.overdue)
+        protocol__notify(a, "overdue");
     attempt__abort(a, END(FINISHED), TROUPE_DEADLINE_EXCEEDED, "the attempt timed out");
 }
 

@@ -20,6 +20,8 @@ from troupe import (
     Refused,
     Task,
     durable,
+    keep_history,
+    middleware,
     read,
     task,
     transaction,
@@ -172,3 +174,17 @@ async def queries(troupe: Client, aio: AsyncClient, t: Task) -> None:
     troupe.watch_query(Venue, "all", cursor="a")  # type: ignore[call-arg]
     async for page in aio.watch_query(Venue, "all"):
         assert_type(page.rows[0].id, str)
+
+
+class OwnNames(Entity, history=keep_history(redact=["card"])):
+    history: list[int]
+
+    @read
+    def middleware(self) -> list[int]:
+        return self.history
+
+
+def observing(troupe: Client) -> None:
+    assert_type(troupe(OwnNames, "1", traceparent=None).middleware(), list[int])
+    middleware(failed=lambda _, call: assert_type(call.sender, str | None))
+    keep_history(days="7")  # type: ignore[arg-type]

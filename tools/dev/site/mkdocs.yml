@@ -50,6 +50,7 @@ nav:
       - guides/authentication.md
       - guides/multi-tenant.md
       - guides/testing.md
+      - guides/observability.md
       - guides/recipes.md
       - guides/c-plugins.md
       - guides/sql-tables.md

@@ -39,8 +39,8 @@ def keep_history(
 
     :param changes: how many records each entity keeps
     :param days: for how many days a record is kept
-    :param redact: names of members, at any depth of requests and states, or of collections with
-        secret keys; their values are not recorded
+    :param redact: names of members, at any depth of requests and states, of methods, or of
+        collections with secret keys; their values are not recorded
     :param after_delete: whether the history outlives the entity's deletion
     """
     for name, value, most in (("changes", changes, _CHANGES_MAX), ("days", days, _DAYS_MAX)):

@@ -168,7 +168,7 @@ export const MIDDLEWARE: OptionRules<MiddlewareOptions> = {
 
 export const WORLD_CALL: OptionRules<CallTerms> = {
   title: "world.get",
-  known: { timeout: TIMEOUT_NAMES, caller: "user as asuser", trusted: "bypass" },
+  known: { timeout: TIMEOUT_NAMES, caller: "user as asuser", trusted: "bypass", traceparent: "" },
   misplaced: [["claims proof onbehalf", "pass it inside `caller`"]],
 };
 

@@ -26,7 +26,7 @@ export class TaskWorker extends Session implements Runner {
 
   /** `about` describes the program in `hello`. */
   constructor(about: object, tasks: Tasks, node: Channel) {
-    super({ ...about, finishes: true, tasks: describeTasks(tasks) }, node);
+    super({ ...about, finishes: true, overdue: true, tasks: describeTasks(tasks) }, node);
     this.#tasks = tasks;
   }
 

@@ -27,7 +27,7 @@ export class WorldTasks extends TaskWorker {
 
   /** Declares a task, or replaces its function for later attempts. */
   declare(name: string, task: TaskDefinition): void {
-    const hello = { finishes: true, tasks: describeTasks(new Map([[name, task]])) };
+    const hello = { finishes: true, overdue: true, tasks: describeTasks(new Map([[name, task]])) };
     if (!this.#functions.has(name)) this.node.send(writeHello(hello));
     this.#functions.set(name, task.run);
   }

@@ -53,6 +53,8 @@ export interface CallTerms {
   caller?: string | Partial<Caller>;
   /** If `true`, policies do not apply, as for a client with `$bypass`. Use it to set up a state. */
   trusted?: boolean;
+  /** The W3C trace context of the calls. */
+  traceparent?: string;
 }
 
 /** An event that an entity has published. */
@@ -118,11 +120,12 @@ export interface PendingTask {
 /** Returns how long a call may take, and who makes it, as JSON. */
 function wordsOf(terms: CallTerms): string[] {
   checkOptions(WORLD_CALL, terms);
-  const { timeout = 5000, caller = {}, trusted } = terms;
+  const { timeout = 5000, caller = {}, trusted, traceparent } = terms;
   checkOptionsIfObject(WORLD_CALLER, caller);
   const { name, proof, claims, through, onBehalf } =
     typeof caller === "string" ? ({ name: caller } as Partial<Caller>) : caller;
-  return [timeout, name, proof, claims, through, onBehalf, trusted].map((word) => write(word ?? null, "a caller"));
+  const words = [timeout, name, proof, claims, through, onBehalf, trusted, ...(traceparent ? [traceparent] : [])];
+  return words.map((word) => write(word ?? null, "a caller"));
 }
 
 function behalfOf(caller: string): { onBehalfOf?: string } {

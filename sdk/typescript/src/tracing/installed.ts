@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { shared } from "../shared.ts";
 import { givenApi, registeredProvider, type TraceApi } from "./api.ts";
 
-const FLUSH_MS = 2000;
+const FLUSH_MS = 4000; // a node kills a worker 5 s after its connection has ended
 
 /** A worker's files. They can find the API where a linked or global copy of this package cannot. */
 export const importers: string[] = [];

@@ -16,7 +16,7 @@ export interface HistoryOptions {
   readonly changes?: number;
   /** For how many days a record is kept. Default: 30. */
   readonly days?: number;
-  /** Names of members, at any depth of requests and states, or of collections with secret keys. Their values are not recorded. */
+  /** Names of members, at any depth of requests and states, of methods, or of collections with secret keys. Their values are not recorded. */
   readonly redact?: readonly string[];
   /** Whether the history outlives the entity's deletion. Default: `false`. */
   readonly afterDelete?: boolean;

@@ -161,3 +161,17 @@ test("a socket marks a first attempt, unless the node is too old for that", asyn
   await assert.rejects(call, { code: "sold_out", data: [1] });
   await free();
 });
+
+test("a call whose traceparent an older node refuses goes over HTTP", async (t) => {
+  const { node, troupe, free } = await busy(t);
+  const traceparent = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`;
+  const call = troupe.call("venue/4", "free", undefined, { traceparent });
+  await until(() => MockSocket.all[0]?.said.length, "the call");
+  const socket = MockSocket.all[0]!;
+  assert.equal(Reflect.get(socket.said[0]!.call, "traceparent"), traceparent);
+  await free();
+  const detail = 'not executed: "traceparent" is not allowed inside "call"';
+  socket.answer(socket.said[0]!, { problem: { title: "INVALID_ARGUMENT", detail } });
+  assert.equal(await call, "by HTTP");
+  assert.equal(node.asked[3]!.response.req.headers["traceparent"], traceparent);
+});

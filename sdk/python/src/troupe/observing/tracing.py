@@ -16,7 +16,7 @@ API = "opentelemetry.trace"
 _TRACEPARENT = re.compile(
     r"(?!ff)[0-9a-f]{2}-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}"
 )
-_FLUSH_S = 2
+_FLUSH_S = 4  # a node kills a worker 5 s after its connection has ended
 
 _tracer: Any = None  # a process cannot replace its provider
 

@@ -47,7 +47,7 @@ class Runner(Session):
     ) -> None:
         """Serve these tasks. ``about`` is what ``hello`` says of the program."""
         declarations = [task.declaration for task in tasks.values()]
-        super().__init__({**about, "finishes": True, "tasks": declarations}, node)
+        super().__init__({**about, "finishes": True, "overdue": True, "tasks": declarations}, node)
         self.on_spare: Callable[[], None] = lambda: None
         self.on_first_attempt: Callable[[], None] = lambda: None
         self._has_worked = False

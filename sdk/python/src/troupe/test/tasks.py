@@ -106,6 +106,7 @@ class WorldRunner(Runner):
                     "protocol": 1,
                     "causes": True,
                     "finishes": True,
+                    "overdue": True,
                     "tasks": [task.declaration],
                 }
                 self.node.send(write({"hello": hello}))

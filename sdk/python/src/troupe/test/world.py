@@ -178,11 +178,13 @@ def _name(entity: Entity | None) -> str:
     raise TypeError(f'expected an entity of a world, such as world(Venue, "opera"), not {entity!r}')
 
 
-def _terms(timeout: Duration, caller: Caller | str | None, trusted: bool = False) -> list[str]:
+def _terms(
+    timeout: Duration, caller: Caller | str | None, trusted: bool = False, trace: str | None = None
+) -> list[str]:
     """Return how long a call may take, and who makes it, as JSON."""
     who = caller if isinstance(caller, Caller) else Caller(caller or "")
     words = (who.name, who.proof, dict(who.claims), who.through, who.on_behalf, trusted)
-    return [str(milliseconds(timeout)), *map(write, words)]
+    return [str(milliseconds(timeout)), *map(write, (*words, trace) if trace else words)]
 
 
 def _layers(middleware: Middleware | None, kinds: Iterable[Kind]) -> tuple[Layer, ...]:
@@ -408,6 +410,7 @@ class World:
         timeout: Duration = 5,
         caller: Caller | str | None = None,
         trusted: bool = False,
+        traceparent: str | None = None,
     ) -> E:
         """Return a proxy for calling an entity: ``world(Venue, "opera").free()``.
 
@@ -418,7 +421,7 @@ class World:
 
         Policies apply, but no ACL. Use ``trusted=True`` to bypass them and set up a state.
         """
-        terms = _terms(timeout, caller, trusted)
+        terms = _terms(timeout, caller, trusted, traceparent)
 
         def leave(name: str, method: Method, request: str) -> Any:
             answer = self._tell("call", name, write(method.name), request, *terms)
@@ -434,6 +437,7 @@ class World:
         timeout: Duration = 5,
         caller: Caller | str | None = None,
         trusted: bool = False,
+        traceparent: str | None = None,
     ) -> type[E]:
         """Return an entity proxy whose calls do not wait for the reply.
 
@@ -443,7 +447,7 @@ class World:
 
         Use :meth:`wait` to get the reply.
         """
-        terms = _terms(timeout, caller, trusted)
+        terms = _terms(timeout, caller, trusted, traceparent)
 
         def leave(name: str, method: Method, request: str) -> Begun[Any]:
             call = (read(name), method.name)

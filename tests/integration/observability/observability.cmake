@@ -1,0 +1,12 @@
+# The examples of docs/guides/observability.md, with the official OpenTelemetry and Sentry packages.
+add_library(relay_plugin MODULE ${CMAKE_CURRENT_LIST_DIR}/relay_plugin.c)
+target_include_directories(relay_plugin PRIVATE ${PROJECT_SOURCE_DIR}/include)
+foreach(script one_trace sentry_example)
+  foreach(language typescript python)
+    set(name ${script}_${language})
+    troupe_script_test(${name} TIMEOUT 600 SCRIPT ${script}.py ${CMAKE_BINARY_DIR} ${language} $<TARGET_FILE:relay_plugin>)
+    set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
+    add_custom_target(${name})
+    add_dependencies(${name} product relay_plugin)
+  endforeach()
+endforeach()
