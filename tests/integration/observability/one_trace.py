@@ -14,7 +14,17 @@ from pathlib import Path
 from children import DEADLINE_S, wait
 from node_launcher import Node
 from ports import free_address
-from project import CLI, EXTENSION, IS_PYTHON, NODE, PLUGIN, PROGRAM, WORKER, esbuild, project
+from project import (
+    CLI,
+    EXTENSION,
+    IS_PYTHON,
+    NODE,
+    PLUGIN,
+    PROGRAM,
+    WORKER,
+    esbuild,
+    project,
+)
 from receiver import Span, received_spans, receiver
 
 ROUTE = ["ask", "cast", "send", "also", "relay", "reminder", "task", "pause"]
@@ -48,15 +58,12 @@ def alternating_route(address: str) -> list[list[str]]:
     """Return the route, with an entity on the other node for each step."""
     ids = map(str, itertools.count())
 
-    def id_on(node: str) -> str:
-        return wait(
-            node,
-            lambda: (
-                id if node in troupe(address, "call", f"hop/{(id := next(ids))}", "where") else ""
-            ),
-        )
+    def next_id_if_on(node: str) -> str:
+        id = next(ids)
+        return id if node in troupe(address, "call", f"hop/{id}", "where") else ""
 
-    return [[way, id_on(f"n{i % 2 + 1}")] for i, way in enumerate(ROUTE)]
+    steps = zip(ROUTE, itertools.cycle(("n1", "n2")))
+    return [[way, wait(node, partial(next_id_if_on, node))] for way, node in steps]
 
 
 def logged(text: str) -> list[dict[str, str]]:

@@ -679,7 +679,7 @@ class Turn:
         return self.current().caller
 
     def place(self) -> int | None:
-        """Return which of the errand's calls is under way, if that has a caller or a trace."""
+        """Return which of the errand's calls is running, if that has a caller or a trace."""
         if self.call.origin is None and self.call.trace is None:
             return None
         return self.errand.calls.index(self.call)

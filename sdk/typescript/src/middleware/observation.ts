@@ -68,7 +68,7 @@ export class Observation {
     this.#info = undefined;
     this.#span = new Span(api, {
       name: `${kind}.${method}`,
-      kind: AWAITED.includes(via) || (via === "task" && sender !== undefined) ? "server" : "consumer",
+      kind: AWAITED.includes(via) || (via === "task" && sender !== undefined) ? "SERVER" : "CONSUMER",
       attributes: { "troupe.id": id, "troupe.via": via },
       parent: trace,
       link,

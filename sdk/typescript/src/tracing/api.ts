@@ -6,6 +6,8 @@ import { shared } from "../shared.ts";
 export interface TraceApi {
   readonly trace: object;
   readonly context: object;
+  readonly SpanKind: object;
+  readonly SpanStatusCode: object;
 }
 
 // Every 1.x copy of the API registers the provider here.
@@ -20,8 +22,8 @@ const REGISTRY = Symbol.for("opentelemetry.js.api.1");
  * ```
  */
 export function traceWith(api: TraceApi): void {
-  const { trace, context } = Object(api) as Partial<typeof Otel>;
-  if (typeof trace?.getTracer !== "function" || typeof context?.with !== "function")
+  const { trace, context, SpanKind, SpanStatusCode } = Object(api) as Partial<typeof Otel>;
+  if (!trace || !context || !SpanKind || !SpanStatusCode)
     throw new TypeError('traceWith expects the whole module: `import * as api from "@opentelemetry/api"`');
   shared.otel = api;
 }

@@ -1,4 +1,4 @@
-/** Tracing in Node.js, which can import the API by itself, and has to flush before it exits. */
+/** Tracing in Node.js, which can import the API automatically, and has to flush before it exits. */
 import type * as Otel from "@opentelemetry/api";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";

@@ -4,14 +4,11 @@ import { Refused } from "../errors.ts";
 import type { TraceApi } from "./api.ts";
 
 const TRACEPARENT = /^(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}$/;
-// The values of SpanKind and SpanStatusCode.
-const KINDS = { server: 1, client: 2, consumer: 4 };
-const ERROR = 2;
 
-/** What a span starts with. Without `parent`, a client's span is a child of the active span, and a worker's is a root. */
+/** The options of a new span. Without `parent`, a client's span is a child of the active span, and a worker's is a root. */
 interface Start {
   readonly name: string;
-  readonly kind: keyof typeof KINDS;
+  readonly kind: "SERVER" | "CLIENT" | "CONSUMER";
   readonly attributes: Record<string, string | undefined>;
   readonly parent: string | undefined;
   readonly link?: string | undefined;
@@ -37,12 +34,12 @@ export class Span {
   readonly #context: Otel.Context;
 
   constructor(api: TraceApi, { name, kind, attributes, parent, link }: Start) {
-    const { trace, context } = (this.#api = api as typeof Otel);
+    const { trace, context, SpanKind } = (this.#api = api as typeof Otel);
     let outer = context.active();
     if (parent !== undefined) outer = trace.setSpanContext(outer, parseTrace(parent));
-    else if (kind !== "client") outer = trace.deleteSpan(outer);
+    else if (kind !== "CLIENT") outer = trace.deleteSpan(outer);
     const links = link === undefined ? [] : [{ context: parseTrace(link) }];
-    this.#span = trace.getTracer("troupe").startSpan(name, { kind: KINDS[kind], attributes, links }, outer);
+    this.#span = trace.getTracer("troupe").startSpan(name, { kind: SpanKind[kind], attributes, links }, outer);
     this.#context = trace.setSpan(outer, this.#span);
     const { traceId, spanId, traceFlags } = this.#span.spanContext();
     this.traceparent = validTrace(`00-${traceId}-${spanId}-0${traceFlags & 3}`);
@@ -62,7 +59,7 @@ export class Span {
   fail(thrown: unknown): void {
     const error = thrown instanceof Error ? thrown : new Error(`a ${typeof thrown} was thrown`);
     this.#span.recordException(error);
-    this.#span.setStatus({ code: ERROR, message: error.message });
+    this.#span.setStatus({ code: this.#api.SpanStatusCode.ERROR, message: error.message });
   }
 
   end(): void {
@@ -83,7 +80,7 @@ export async function tracedCall<T>(
   if (api === undefined) return await send(parent);
   const kind = entity.split("/", 1)[0]!;
   const attributes = { "troupe.id": method === "$query" ? undefined : entity.slice(kind.length + 1) };
-  const span = new Span(api, { name: `${kind}.${method}`, kind: "client", attributes, parent });
+  const span = new Span(api, { name: `${kind}.${method}`, kind: "CLIENT", attributes, parent });
   try {
     return await send(span.traceparent ?? parent);
   } catch (error) {

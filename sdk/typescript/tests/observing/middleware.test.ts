@@ -87,7 +87,11 @@ function open(t: TestContext, ...layers: MiddlewareOptions[]) {
 }
 
 const recording = (seen: CallInfo[]): MiddlewareOptions => ({ around: (call, next) => (seen.push(call), next()) });
-const awaiting: MiddlewareOptions = { around: async (_, next) => void (await next()) };
+const awaiting: MiddlewareOptions = {
+  around: async (_, next) => {
+    await next();
+  },
+};
 
 test("every way of calling is surrounded, and the context passes through", async (t) => {
   const seen: CallInfo[] = [];
