@@ -100,6 +100,15 @@ static bool is_decided_by_policy(struct troupe_bytes method)
     return method.len > 0 && (method.data[0] != '$' || built_in_named(method) == METHOD_VIEW);
 }
 
+/* No pattern allows these methods, because a file with `$node *` may deny `log` or `list` to hide
+ * the same data. */
+static bool is_private_node_method(struct troupe_bytes kind, struct troupe_bytes method)
+{
+    return troupe_bytes_equal(kind, troupe_bytes_of("$node")) &&
+           (troupe_bytes_equal(method, troupe_bytes_of("failures")) ||
+            troupe_bytes_equal(method, troupe_bytes_of("saved_entities")));
+}
+
 bool acl__is_for(const struct acl_rule *r, struct troupe_bytes kind, struct troupe_bytes method)
 {
     method = ruling_method(method);
@@ -113,6 +122,9 @@ bool acl__is_for(const struct acl_rule *r, struct troupe_bytes kind, struct trou
         strcmp(r->method, ACL_BYPASS) != 0)
         return false;
     if (acl__is_wildcard_grant(r) && must_be_named(r, method))
+        return false;
+    if (!r->denies && is_private_node_method(kind, method) &&
+        !troupe_bytes_equal(method, troupe_bytes_of(r->method)))
         return false;
     return acl__glob_kind(r->kind, kind) && (r->reads || acl__glob(r->method, NULL, method));
 }

@@ -80,6 +80,7 @@ struct outside {
                   const struct outside_line **lines, uint64_t *next);
     /* As --print-config writes them, without secrets. NULL: both functions below are NULL, too. */
     const char *settings;
+    const char *trace_url; /* the setting, or NULL */
     struct outside_log_level (*log_level)(void);
     /* Takes "" for the configured level, and for_ms 0 for no end. False: there is no such level. */
     bool (*set_log_level)(const char *level, uint32_t for_ms);

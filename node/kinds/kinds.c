@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "common/base/section.h"
+#include "node/kinds/failures.h"
 #include "node/kinds/index_registry.h"
 #include "node/kinds/kinds_impl.h"
 #include "node/kinds/policy.h"
@@ -188,8 +189,10 @@ int kinds_init(struct kinds *kinds, const struct runtime_config *config, char *e
     kinds->max = config->programs_n > 0 ? KINDS_MAX : config->kinds_n;
     kinds->all = arena_calloc(kinds->self->arena, kinds->max + 1, sizeof *kinds->all);
     kinds->registry = arena_calloc(kinds->self->arena, 1, sizeof *kinds->registry);
-    if (kinds->all == NULL || kinds->registry == NULL || catalog == NULL)
+    kinds->failures = arena_calloc(kinds->self->arena, 1, sizeof *kinds->failures);
+    if (kinds->all == NULL || kinds->registry == NULL || kinds->failures == NULL || catalog == NULL)
         return TROUPE_ENOMEM;
+    kinds->failures->arena = kinds->self->arena;
     atomic_init(&kinds->own_catalog.current, catalog);
     kinds->catalog = config->catalog != NULL ? config->catalog : &kinds->own_catalog;
     for (size_t i = 0; i < config->kinds_n; i++) {

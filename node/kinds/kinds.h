@@ -317,10 +317,11 @@ struct kinds {
     struct catalog_slot *catalog;
     struct mixed mixed;
     struct index_registry *registry;
-    uint32_t maps_n;         /* in use in the cluster, also of kinds that this node lacks */
-    uint32_t maps_changes_n; /* how often they were found changed */
-    bool has_had_policy;     /* any kind, also one that this node lacks */
-    bool has_late_policy;    /* see protection.c */
+    struct failures *failures; /* see failures.h */
+    uint32_t maps_n;           /* in use in the cluster, also of kinds that this node lacks */
+    uint32_t maps_changes_n;   /* how often they were found changed */
+    bool has_had_policy;       /* any kind, also one that this node lacks */
+    bool has_late_policy;      /* see protection.c */
 
     /* Of this part. */
     const struct self *self;

@@ -1,6 +1,7 @@
 /* It is on the way of every call, so it does no more than one addition for each. */
 #include "node/kinds/tally.h"
 
+#include "common/base/utf8.h"
 #include "node/kinds/kinds_impl.h"
 
 size_t tally_methods(const struct kind *kind)
@@ -91,15 +92,51 @@ void tally_replies(struct kinds *kinds, const struct runtime_request *replies)
     }
 }
 
+struct tally_background *tally_run(struct kinds *kinds, const struct kind *kind, const char *name,
+                                   enum troupe_status status)
+{
+    struct tally *t = kind->tally;
+    struct tally_background *row = t->background;
+    size_t len = utf8_cut(troupe_bytes_of(name), sizeof row->name - 1);
+    while (row != NULL && (row->name[len] != '\0' || memcmp(row->name, name, len) != 0))
+        row = row->next;
+    if (row == NULL && t->background_n > TALLY_NAMES_MAX)
+        row = t->background;
+    if (row == NULL) {
+        row = arena_calloc(kinds->self->arena, 1, sizeof *row);
+        if (row == NULL)
+            return NULL;
+        if (t->background_n++ < TALLY_NAMES_MAX)
+            memcpy(row->name, name, len);
+        else
+            memcpy(row->name, "(other)", sizeof "(other)");
+        row->next = t->background;
+        t->background = row;
+    }
+    row->runs[status % TALLY_STATUSES]++;
+    return row;
+}
+
+static void add_row(struct tally_sum *sum, const uint64_t row[TALLY_STATUSES])
+{
+    for (size_t status = 0; status < TALLY_STATUSES; status++) {
+        sum->calls += row[status];
+        sum->errors += status == TROUPE_OK ? 0 : row[status];
+    }
+}
+
 struct tally_sum tally_sum(const struct kind *kind)
 {
     struct tally_sum sum = {0};
-    for (size_t i = 0; i < tally_methods(kind); i++) {
-        for (size_t status = 0; status < TALLY_STATUSES; status++) {
-            uint64_t n = kind->tally->calls[i][status];
-            sum.calls += n;
-            sum.errors += status == TROUPE_OK ? 0 : n;
-        }
-    }
+    for (size_t i = 0; i < tally_methods(kind); i++)
+        add_row(&sum, kind->tally->calls[i]);
+    return sum;
+}
+
+struct tally_sum tally_sum_with_background(const struct kind *kind)
+{
+    struct tally_sum sum = tally_sum(kind);
+    for (const struct tally_background *row = kind->tally->background; row != NULL; row = row->next)
+        add_row(&sum, row->runs);
     return sum;
 }

@@ -26,7 +26,7 @@ static uint32_t since(uint64_t *before, uint64_t now)
 static void end_minute(struct history_kind *h, const struct kind *k, struct history_heat *out)
 {
     uint64_t latency[METRICS_ENDS + 1];
-    struct tally_sum sum = tally_sum(k);
+    struct tally_sum sum = tally_sum_with_background(k);
     histogram_merge(&k->tally->latency, metrics_ends_us, METRICS_ENDS, latency);
     for (size_t i = 0; i <= METRICS_ENDS; i++)
         out->latency[i] = since(&h->latency[i], latency[i]);
@@ -116,17 +116,17 @@ void ops__heat(struct ops *ops, struct message *m)
 
 /* ---- $node rates ---- */
 
-static bool fill_method(const struct kind *k, size_t row, struct arena *arena,
+static bool fill_method(const char *name, const uint64_t row[TALLY_STATUSES], struct arena *arena,
                         Troupe__Rpc__MethodRates *out)
 {
     Troupe__Rpc__StatusCount *all = arena_calloc(arena, TALLY_STATUSES, sizeof *all);
     troupe__rpc__method_rates__init(out);
-    out->method = pack_text(tally_method(k, row));
+    out->method = pack_text(name);
     out->statuses = arena_calloc(arena, TALLY_STATUSES, sizeof(Troupe__Rpc__StatusCount *));
     if (all == NULL || out->statuses == NULL)
         return false;
     for (int status = 0; status < TALLY_STATUSES; status++) {
-        uint64_t n = k->tally->calls[row][status];
+        uint64_t n = row[status];
         if (n == 0)
             continue;
         troupe__rpc__status_count__init(&all[status]);
@@ -145,10 +145,24 @@ static bool fill_methods(const struct kind *k, struct arena *arena, Troupe__Rpc_
     if (all == NULL || out->methods == NULL)
         return false;
     for (size_t i = 0; i < n; i++) {
-        if (!fill_method(k, i, arena, &all[i]))
+        if (!fill_method(tally_method(k, i), k->tally->calls[i], arena, &all[i]))
             return false;
         if (all[i].n_statuses > 0)
             out->methods[out->n_methods++] = &all[i];
+    }
+    return true;
+}
+
+static bool fill_background(const struct tally *t, struct arena *arena, Troupe__Rpc__KindRates *out)
+{
+    Troupe__Rpc__MethodRates *next = arena_calloc(arena, t->background_n + 1, sizeof *next);
+    out->background = arena_calloc(arena, t->background_n + 1, sizeof(Troupe__Rpc__MethodRates *));
+    if (next == NULL || out->background == NULL)
+        return false;
+    for (const struct tally_background *row = t->background; row != NULL; row = row->next) {
+        if (!fill_method(row->name, row->runs, arena, next))
+            return false;
+        out->background[out->n_background++] = next++;
     }
     return true;
 }
@@ -178,7 +192,7 @@ static bool fill_kind(const struct kind *k, struct arena *arena, Troupe__Rpc__Ki
     histogram_merge(&k->tally->latency, metrics_ends_us, METRICS_ENDS, latency);
     for (size_t i = 0; i <= METRICS_ENDS; i++)
         out->latency[out->n_latency++] = (double)latency[i];
-    return fill_methods(k, arena, out);
+    return fill_methods(k, arena, out) && fill_background(k->tally, arena, out);
 }
 
 struct troupe_bytes ops__rates(struct ops *ops, struct arena *arena)

@@ -88,6 +88,12 @@ static const struct method {
     {"indexes", NULL, &troupe__rpc__indexes__descriptor, NULL, &ops__indexes, NULL, false},
     {"drop_index", &troupe__rpc__drop_index__descriptor, &troupe__rpc__drop_index__descriptor, NULL,
      NULL, ops__drop_index, true},
+    {"failures", &troupe__rpc__failures_request__descriptor, &troupe__rpc__failures__descriptor,
+     NULL, NULL, ops__failures, false},
+    {"failure_counts", &troupe__rpc__failures_request__descriptor,
+     &troupe__rpc__failures__descriptor, NULL, NULL, ops__failure_counts, false},
+    {"saved_entities", &troupe__rpc__list_request__descriptor, &troupe__rpc__list__descriptor, NULL,
+     &ops__saved_entities, NULL, false},
 };
 
 enum { METHODS_N = sizeof methods / sizeof methods[0] };

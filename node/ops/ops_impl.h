@@ -26,7 +26,7 @@ struct node_answer {
 
 extern const struct node_answer ops__history, ops__owners, ops__drain, ops__undrain,
     ops__forget_kind, ops__evict, ops__quarantine, ops__release, ops__planned, ops__forget,
-    ops__list, ops__export, ops__maps, ops__sweep;
+    ops__list, ops__saved_entities, ops__export, ops__maps, ops__sweep;
 
 /* ---- ops.c ---- */
 
@@ -64,6 +64,11 @@ Troupe__Rpc__NodeCopies *ops__copies(const struct ops *ops, const struct runtime
 /* Adds all that is wrong, by the figures of the status. */
 void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
                    struct troubles *list);
+
+/* ---- failures.c: each answers the call ---- */
+
+void ops__failures(struct ops *ops, struct message *m);
+void ops__failure_counts(struct ops *ops, struct message *m);
 
 /* ---- kinds.c ---- */
 

@@ -33,6 +33,8 @@ void ops__settings(struct ops *ops, struct message *m)
     out.node = pack_text(ops->self->config.name);
     out.text = pack_text(outside->settings);
     out.log_level = &level;
+    if (outside->trace_url != NULL)
+        out.trace_url = pack_text(outside->trace_url);
     request_finish_packed(ops->calls, m, pack_message(m->request->arena, &out.base));
 }
 

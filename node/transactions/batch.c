@@ -261,6 +261,7 @@ void batch__refuse(struct transactions *ts, struct transaction_batch *b,
     struct transaction *t = transaction_at(b->members.next);
     ending__note_refusal(t, find_part(t, key), row_error(status, why));
     batch__roll_back(ts, b, VERDICT_ABORTED);
+    ending__note_failure(t, t->error);
     ending__answer(t);
     batch__free(b);
 }

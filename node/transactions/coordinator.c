@@ -50,6 +50,7 @@ struct participant *coordinator__begin_reminder(void *data, const struct due_rem
     const uint64_t key[] = {name_hash(entity->kind, entity->id), reminder->plan,
                             reminder->is_outcome ? 0 : due_ms};
     t->plan = reminder->plan;
+    t->method = (const char *)arena_copy(&t->arena, reminder->method).data;
     t->restarts_n = reminder->restarts_n;
     t->identity = t->rank = name_text_hash(troupe_bytes(key, sizeof key));
     t->again = true; /* an earlier attempt leaves no trace */

@@ -3,6 +3,9 @@
 #include <stdio.h>
 
 #include "common/base/utf8.h"
+#include "node/entities/run/provenance.h"
+#include "node/kinds/failures.h"
+#include "node/kinds/tally.h"
 #include "node/transactions/transactions_impl.h"
 
 void ending__note_refusal(struct transaction *t, const struct part *part, struct rpc_error error)
@@ -19,6 +22,31 @@ void ending__note_refusal(struct transaction *t, const struct part *part, struct
     error.text = troupe_bytes(room, utf8_cut(troupe_bytes_of(room), sizeof room - 2));
     error.cause = cause_encode(&t->arena, &cause, error.text);
     t->error = error_copy(&t->arena, error);
+}
+
+void ending__note_failure(const struct transaction *t, struct rpc_error error)
+{
+    struct kinds *kinds = t->ts->entities->kinds;
+    const struct kind *k = t->parts_n == 0 ? NULL : kinds_named(kinds, t->parts[0]->call.kind);
+    if (k == NULL || t->origin == FROM_PEER)
+        return;
+    const char *method = t->method != NULL ? t->method : "$transaction";
+    const char *via = t->origin == FROM_REMINDER ? "reminder" : "call";
+    if (t->m != NULL) {
+        method = kind_method_name(k, t->m->method);
+        via = provenance__via_name(message_via(t->m));
+    }
+    const struct failure f = {.kind = k->name,
+                              .id = t->parts[0]->call.id,
+                              .method = troupe_bytes_of(method),
+                              .error_class = troupe_bytes_of("Failed transaction"),
+                              .status = error.status,
+                              .via = via,
+                              .traceparent = t->trace,
+                              .text = error.text};
+    failures_add(kinds->failures, &f, t->ts->fx->now.wall_ms);
+    if (t->origin == FROM_REMINDER || t->has_letter)
+        tally_run(kinds, k, method, error.status);
 }
 
 /* In reverse, so that the first entity's next call finds the others free. */
@@ -76,6 +104,8 @@ void ending__answer(struct transaction *t)
             locks_answer(ts->entities, m, t->reply, t->parts[0]->p.version,
                          t->wrote || t->is_saved || m->ack != TROUPE_ACK_MEMORY);
     } else {
+        if (t->origin == FROM_REMINDER && t->refuser != NULL && t->refuser != t->parts[0])
+            ending__note_failure(t, t->error);
         struct message *m = take_message(t);
         ts->figures.refused++;
         if (m != NULL && t->parts[0]->p.is_reader) /* which must not remember the refusal */
@@ -120,6 +150,7 @@ void ending__abort(struct transaction *t, enum troupe_status status, struct trou
     va_start(args, format);
     struct rpc_error error = error_vformat(text, status, cause, format, args);
     va_end(args);
+    ending__note_failure(t, error);
     ending__release(t);
     struct message *m = take_message(t);
     ts->figures.aborted++;

@@ -85,10 +85,11 @@ struct transaction {
     struct list link; /* in transactions.running, transactions.waiting or batch.members */
     struct transactions *ts;
     struct arena arena;
-    uint8_t origin;    /* enum transaction_origin */
-    struct message *m; /* gets the answer; NULL: a reminder, or the caller has given up */
-    bool has_letter;   /* `m` is a letter, which the transaction owns */
-    uint64_t plan;     /* identifies the reminder */
+    uint8_t origin;     /* enum transaction_origin */
+    struct message *m;  /* gets the answer; NULL: a reminder, or the caller has given up */
+    bool has_letter;    /* `m` is a letter, which the transaction owns */
+    uint64_t plan;      /* identifies the reminder */
+    const char *method; /* of the reminder; or NULL */
     const char *coordinator;
     struct troupe_bytes trace;
 
@@ -318,6 +319,8 @@ void ending__abort(struct transaction *t, enum troupe_status status, struct trou
                    const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* Sets t->error to the part's refusal. Does not free the transaction. */
 void ending__note_refusal(struct transaction *t, const struct part *part, struct rpc_error error);
+/* Adds to the node's failures a transaction whose first handler has seen no error. */
+void ending__note_failure(const struct transaction *t, struct rpc_error error);
 
 /* ---- conflicts.c ---- */
 

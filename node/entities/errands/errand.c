@@ -104,6 +104,7 @@ static enum troupe_outcome run(struct troupe_ctx *ctx, struct worker_entity *a)
     a->result = NULL;
     if (result->span.len > 0) /* the caller of the callback restores the trace */
         trace_begin(ctx->es->fx, result->span);
+    ctx->result = result;
     return errands__apply(ctx, a, result);
 }
 

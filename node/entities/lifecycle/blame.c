@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "node/entities/entities_impl.h"
+#include "node/entities/run/results.h"
 
 enum {
     LOOK_MS = 1000, /* as old may be what is known of a release */
@@ -84,6 +85,7 @@ void blame__refuse(struct entities *es, const struct entity *e, struct message *
     const struct blame *b = e->extra->blame;
     uint64_t since_ms = (es->fx->now.mono_ns - b->loaded_ns) / NS_PER_MS;
     uint64_t age_s = (b->age_ms + since_ms) / 1000;
+    results__note_crash(es, e, "", b->why); /* the process that crashed could not keep this */
     /* A durable send has to come again, so its answer must not be final. */
     enum troupe_status status = m->sent ? TROUPE_UNAVAILABLE : TROUPE_FAILED_PRECONDITION;
     if (b->left_ms == BLAME_FOR_EVER) {

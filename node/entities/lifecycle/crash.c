@@ -4,6 +4,7 @@
 
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/indexes/indexing.h"
+#include "node/entities/run/results.h"
 #include "node/entities/tables/tables_in.h"
 
 /* How many of the remembered crashes lie within the window. */
@@ -83,6 +84,7 @@ void entity__quarantine(struct entities *es, struct entity *e, const char *why)
 
 void entity__damaged(struct entities *es, struct entity *e, const char *why)
 {
+    results__note_crash(es, e, "load", why);
     if (!note(es, e, why, true))
         e->extra->damaged = true;
     save__abort_gate(es, e, copies__offered(e), TROUPE_DATA_LOSS, MAY_HAVE_RUN(NODE),
@@ -103,6 +105,7 @@ void entity__outgrown(struct entities *es, struct entity *e)
 
 void entity__unread(struct entities *es, struct entity *e, const char *why)
 {
+    results__note_crash(es, e, "load", why);
     struct entity_extra *x = entity__extra(e);
     log_add(es->fx, RUNTIME_ERROR, "an entity cannot be loaded: the database cannot read its row",
             "entity", entity__name(es, e), "why", why, NULL);

@@ -7,6 +7,7 @@
 #include "node/entities/persist/deletion.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/run/results.h"
 #include "node/rescue/window.h"
 
 enum { NEWER_TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */
@@ -200,6 +201,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
     struct entity_extra *x = entity__extra(e);
     if (x != NULL)
         x->damaged = !is_new;
+    results__note_crash(es, e, "start", why);
     entity__crash(es, e, why);
 }
 

@@ -120,6 +120,7 @@ struct due_reminder {
     struct store_key entity;
     const char *entity_name;
     uint64_t plan; /* identifies the reminder in its entity */
+    struct troupe_bytes method;
     uint64_t due_ms;
     uint8_t restarts_n;
     bool is_outcome; /* of a task; its due time differs after the entity was loaded again */

@@ -7,6 +7,7 @@
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/run/results.h"
 
 #define OUT_OF_MEMORY "the node is out of memory: retry later"
 
@@ -109,6 +110,7 @@ static void conclude(struct troupe_ctx *ctx, int outcome)
     if (succeeded && ctx->kind->is_indexed)
         outcome = indexing__complete(ctx, outcome);
     if (!outcome_is_valid(outcome)) {
+        results__note_any(ctx, outcome);
         crash(ctx, outcome);
         return;
     }
@@ -123,6 +125,7 @@ static void conclude(struct troupe_ctx *ctx, int outcome)
         locks__spoil(ctx, TROUPE_PERMISSION_DENIED,
                      "the method publishes, sends or writes, and the ACL allows the caller only to "
                      "read in a transaction");
+    results__note_any(ctx, outcome);
     if (ctx->status != TROUPE_OK || p->state == PARTICIPANT_REFUSED)
         refuse(ctx);
     else
@@ -237,6 +240,8 @@ bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
         .entity = {.pid = entity__pid(es, e), .kind = k->name, .id = {e->id, e->id_len}},
         .entity_name = entity__name(es, e),
         .plan = plan,
+        .method = k->worker == NULL ? troupe_bytes_of("reminder")
+                                    : troupe_bytes(info->name, strcspn(info->name, ":")),
         .due_ms = info->due_ms,
         .restarts_n = planning__take_restarts(e, plan),
         .is_outcome = info->type == TROUPE_INFO_TASK || info->method[0] != '\0',

@@ -24,6 +24,7 @@
 #include "node/entities/indexes/backfill.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/run/results.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_out.h"
 #include "node/rescue/window.h"
@@ -429,6 +430,7 @@ static void row_rejected(struct entities *es, struct save_batch *b)
     struct entity *e = b->rows[b->done_n].data;
     char why[160];
     snprintf(why, sizeof why, "the store rejected its state: %.120s", b->request.errmsg);
+    results__note_crash(es, e, "save", why);
     b->moved_ns = es->fx->now.mono_ns;
     copies__refused(es, e, e->saving);
     e->saving = 0;

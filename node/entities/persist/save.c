@@ -15,6 +15,7 @@
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/run/results.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/map_fit.h"
 #include "node/entities/tables/tables_out.h"
@@ -165,6 +166,7 @@ static void save_fill(struct entities *es, struct save_batch *b)
             break;
         }
         if (rc != 0) {
+            results__note_crash(es, e, "save", why);
             if (rc == TROUPE_ELIMIT)
                 entity__outgrown(es, e);
             else

@@ -7,6 +7,8 @@
 
 #include "node/entities/errands/errand.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/run/provenance.h"
+#include "node/kinds/failures.h"
 
 static void give_up(struct entities *es, struct entity *e, const struct plan_send *s)
 {
@@ -21,11 +23,31 @@ static void give_up(struct entities *es, struct entity *e, const struct plan_sen
     plans_hold_sends(entity__plans(e), s, e->version + 1);
 }
 
+static void note_failure(struct entities *es, const struct entity *e, const struct plan_send *s)
+{
+    char trace[TRACE_BYTES];
+    uint8_t sender[SENDER_BYTES_MAX];
+    const struct failure f = {
+        .kind = s->kind,
+        .id = s->id,
+        .method = s->method,
+        .error_class = troupe_bytes_of("Parked message"),
+        .status = (enum troupe_status)s->status,
+        .via = "send",
+        .sender =
+            provenance__name(es->kinds->all[e->kind].name, troupe_bytes(e->id, e->id_len), sender),
+        .traceparent = trace_format(&s->trace, trace),
+        .text = troupe_bytes_of(plans_error(s)),
+    };
+    failures_add(es->kinds->failures, &f, es->fx->now.wall_ms);
+}
+
 void parking__keep(struct entities *es, struct entity *e, const struct plan_send *s)
 {
     INVARIANT(s->parked);
     es->sends_parked_n++;
     es->parked_changes_n++;
+    note_failure(es, e, s);
     give_up(es, e, s);
 }
 

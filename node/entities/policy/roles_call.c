@@ -1,6 +1,7 @@
 /* The built-in method $roles (proto/roles.proto). Its reply passes the gate like any other, so it
  * never shows a change that may be undone. */
 #include "node/entities/policy/guard.h"
+#include "node/entities/run/results.h"
 #include "proto/unpack.h"
 #include "roles.pb-c.h"
 
@@ -172,5 +173,8 @@ void roles__run(struct troupe_ctx *ctx)
     if (a != NULL)
         a->result = NULL;
     breaker__not_tried(ctx->es, ctx->e);
-    handler__conclude(ctx, answer(ctx, a, result));
+    ctx->result = result;
+    int outcome = answer(ctx, a, result);
+    results__note_any(ctx, outcome);
+    handler__conclude(ctx, outcome);
 }

@@ -82,6 +82,7 @@ struct troupe_ctx {
     struct index_update *index_update;   /* the rows of the changed state; NULL: not known */
     struct noted_change *change;         /* for the history; NULL: there is nothing to record */
     struct letter *view;                 /* the view that this callback has set; NULL: none */
+    const struct errand_result *result;  /* a worker's, once it has been applied; or NULL */
     enum troupe_status status;
     struct troupe_bytes payload;
     const char *text;

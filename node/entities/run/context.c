@@ -22,6 +22,7 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
     ctx->index_update = NULL;
     ctx->change = NULL;
     ctx->view = NULL;
+    ctx->result = NULL;
     ctx->status = TROUPE_OK;
     ctx->payload = troupe_bytes(NULL, 0);
     ctx->text = NULL;

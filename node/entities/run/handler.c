@@ -18,6 +18,7 @@
 #include "node/entities/plans/planning.h"
 #include "node/entities/policy/guard.h"
 #include "node/entities/run/dangling.h"
+#include "node/entities/run/results.h"
 #include "node/entities/tables/tables_in.h"
 #include "node/entities/tasks/tasks_impl.h"
 
@@ -446,6 +447,7 @@ void handler__run(struct entities *es, struct entity *e, struct message *m, enum
                   : !read && limit__is_near(es, e, payload.len)
                       ? limit__run(&ctx, m, payload, run_callback)
                       : run_callback(&ctx, m, payload);
+    results__note(&ctx, outcome);
     if (ctx.kind->breaker.tripped && outcome_is_valid(outcome))
         breaker__worked(es, e);
     if (has_id && has_rejected(&ctx, outcome))
@@ -502,6 +504,7 @@ bool handler__info(struct entities *es, struct entity *e, struct troupe_info *in
     int outcome = TROUPE_UNCHANGED;
     if (ctx.kind->def->info != NULL) {
         outcome = keep_deleted(&ctx, info->type, handler__call_info(&ctx, info));
+        results__note_any(&ctx, outcome);
     } else if (es->watch != NULL) {
         es->watch->unheard(es->watch->data, entity__name(es, e), info->type);
     }

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 
 #include "node/entities/errands/errand.h"
+#include "node/entities/plans/planning.h"
+#include "node/entities/run/results.h"
 
 void attempt__set_worker(struct attempt *a, struct task_worker *tw)
 {
@@ -98,9 +100,35 @@ static void leave_worker(struct attempt *a, enum attempt_phase next)
     es->tasks->has_work = true;
 }
 
+static void note_result(const struct attempt *a, struct rpc_error outcome,
+                        const struct errand_result *note)
+{
+    struct entities *es = a->queue->es;
+    char trace[TRACE_BYTES];
+    tally_run(es->kinds, kinds_named(es->kinds, a->kind), a->queue->name, outcome.status);
+    if (outcome.status == TROUPE_OK)
+        return;
+    struct failure f = results__describe(outcome, note);
+    f.is_refusal &= sending__is_final(outcome.status);
+    f.kind = a->kind;
+    f.id = a->id;
+    f.method = troupe_bytes_of(a->queue->name);
+    f.via = "task";
+    f.traceparent = trace_format(&a->trace, trace);
+    failures_add(es->kinds->failures, &f, es->fx->now.wall_ms);
+}
+
 void attempt__end(struct attempt *a, Troupe__Plans__TaskReport__End end, struct rpc_error outcome)
 {
+    attempt__end_with(a, end, outcome, NULL);
+}
+
+void attempt__end_with(struct attempt *a, Troupe__Plans__TaskReport__End end,
+                       struct rpc_error outcome, const struct errand_result *note)
+{
     INVARIANT(a->phase < ATTEMPT_ENDED);
+    if (a->phase == ATTEMPT_RUNNING)
+        note_result(a, outcome, note);
     if (outcome.status != TROUPE_OK)
         outcome.text.len = utf8_cut(outcome.text, TASK_ERROR_BYTES_MAX);
     bool kept =

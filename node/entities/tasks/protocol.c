@@ -194,7 +194,7 @@ static bool read_failure(const struct element *el, enum troupe_status status, bo
         error.text = text;
     if (still_runs)
         aborted__add(el->attempt);
-    attempt__end(el->attempt, END(FINISHED), error);
+    attempt__end_with(el->attempt, END(FINISHED), error, &end);
     return true;
 }
 

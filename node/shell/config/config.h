@@ -77,6 +77,7 @@ struct config {
     uint64_t user_calls_max, user_connections_max;
     char user_unlimited[CONFIG_TEXT_BYTES];
     uint64_t slow_call_ms, slow_commit_ms;
+    char trace_url[CONFIG_TEXT_BYTES];
     const char *revision; /* no setting: of the program, see common/os/revision.h; NULL: not told */
     /* Not a setting: the name that `name` was derived from (nodes.h), or empty. */
     char machine[CONFIG_TEXT_BYTES];

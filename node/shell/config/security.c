@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/acl/acl.h"
+#include "common/base/utf8.h"
 #include "common/tls/networks.h"
 #include "node/shell/config/config_impl.h"
 #include "troupe/error.h"
@@ -88,6 +89,18 @@ static int check_signed_tokens(const struct config *c, char errmsg[CONFIG_ERRMSG
     return 0;
 }
 
+/* The dashboard makes links of this address, so another scheme could run a script there. */
+static int check_trace_url(const char *url, char errmsg[CONFIG_ERRMSG_BYTES])
+{
+    size_t scheme = strncmp(url, "https://", 8) == 0 ? 8 : strncmp(url, "http://", 7) == 0 ? 7 : 0;
+    size_t host = strcspn(url + scheme, "/?#@{\\ ");
+    if (url[0] == '\0' || (scheme > 0 && host > 0 && url[scheme + host] == '/' &&
+                           utf8_is_valid(troupe_bytes_of(url))))
+        return 0;
+    return config__fail(errmsg, "trace-url: expected an http or https URL with a path and without "
+                                "a password, such as https://jaeger.example.com/trace/{trace_id}");
+}
+
 int config__check_security(struct config *config, char errmsg[CONFIG_ERRMSG_BYTES])
 {
     if (config->jwt_keys[0] != '\0' && config->acl[0] == '\0')
@@ -96,7 +109,7 @@ int config__check_security(struct config *config, char errmsg[CONFIG_ERRMSG_BYTE
         snprintf(config->secret_role, sizeof config->secret_role, "%s",
                  strcmp(config->acl, ACL_DEFAULT) == 0 ? "operate" : "none");
     if (config__check_origins(config, errmsg) != 0 || check_signed_tokens(config, errmsg) != 0 ||
-        check_proxy(config, errmsg) != 0)
+        check_proxy(config, errmsg) != 0 || check_trace_url(config->trace_url, errmsg) != 0)
         return TROUPE_EINVAL;
     bool proof = config->tls_cert[0] != '\0' || config->secret_file[0] != '\0';
     const char *open = config_open_address(config);

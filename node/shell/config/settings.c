@@ -29,6 +29,7 @@ void settings_offer(const struct config *config, struct outside *outside)
         fclose(file);
     }
     outside->settings = text;
+    outside->trace_url = config->trace_url;
     outside->machine = config->machine;
     outside->machine_nodes = (uint32_t)config->nodes;
     outside->log_level = log_level_now;

@@ -289,6 +289,9 @@ const struct config_option CONFIG_OPTIONS[] = {
     {"slow-commit", CONFIG_DURATION, AT(slow_commit_ms), "50ms", 0, MS_MAX, NULL,
      "average commit time over 10 s above which `troupe status` reports DEGRADED; raise it for a "
      "distant database (0: off)"},
+    {"trace-url", CONFIG_TEXT, AT(trace_url), "", 0, 1000, NULL,
+     "http or https address of a trace in your tracing system, for the dashboard's links. The "
+     "trace id replaces {trace_id}, or else is appended"},
     {"log-level", CONFIG_CHOICE, AT(log_level), "info", 0, 0, "debug|info|warn|error",
      "minimum level to log; change it at run time with `troupe log-level`"},
     {"log-format", CONFIG_CHOICE, AT(log_format), "auto", 0, 0, "auto|logfmt|json",

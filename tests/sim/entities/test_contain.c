@@ -158,6 +158,25 @@ static void crash_many(int from, int to)
     pass_ms(50);
 }
 
+static void crashes_are_listed_as_failures(void **state)
+{
+    (void)state;
+    crash_many(0, 3);
+    blame("1", "");
+    tried("1");
+    struct ask *a = send_off(prepare("$node", "self", "failures", 0));
+    pass_ms(50);
+    assert_status(a, TROUPE_OK);
+    Troupe__Rpc__Failures *all =
+        troupe__rpc__failures__unpack(NULL, result(a)->payload.len, result(a)->payload.data);
+    assert_true(all->n_failures == 2 && all->n_refusals == 0);
+    assert_string_equal(all->failures[0]->method, "crash");
+    assert_string_equal(all->failures[0]->error_class, "Crash");
+    assert_int_equal((int)all->failures[0]->count, 3);
+    assert_non_null(strstr(all->failures[1]->examples[0]->text, "abort() in the method add"));
+    troupe__rpc__failures__free_unpacked(all, NULL);
+}
+
 static void a_kind_that_crashes_in_numbers_is_held_back(void **state)
 {
     (void)state;
@@ -432,6 +451,7 @@ int main(void)
         STORY(a_release_takes_effect_within_a_second),
         STORY(operators_see_and_lift_it),
         STORY_OPENED(another_version_lifts_it),
+        STORY(crashes_are_listed_as_failures),
         STORY(a_kind_that_crashes_in_numbers_is_held_back),
         STORY(only_a_call_that_runs_tells_of_the_kind),
         STORY(a_kind_opens_though_no_call_comes),

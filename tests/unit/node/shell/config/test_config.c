@@ -513,6 +513,18 @@ static void origins_are_as_browsers_send_them(void **state)
     assert_non_null(strstr(config.http_origins, ", chrome"));
 }
 
+static void a_trace_url_is_a_web_address(void **state)
+{
+    (void)state;
+    refuse("--trace-url javascript:alert(1)//{trace_id}", "expected an http or https URL");
+    refuse("--trace-url https:///{trace_id}", "expected an http or https URL");
+    refuse("--trace-url https://ann:secret@t.example/", "without a password");
+    refuse("--trace-url https://t.example", "with a path");
+    take("--trace-url http://[::1]:16686/trace/", "");
+    take("--trace-url https://t.example/?id={trace_id}", "");
+    assert_string_equal(config.trace_url, "https://t.example/?id={trace_id}");
+}
+
 static void what_is_printed_can_be_read(void **state)
 {
     char flags[256], text[8192];
@@ -741,6 +753,7 @@ int main(void)
         cmocka_unit_test(numbers_in_doubt_are_refused_with_the_cause),
         cmocka_unit_test(a_file_that_is_there_may_have_any_name),
         cmocka_unit_test(origins_are_as_browsers_send_them),
+        cmocka_unit_test(a_trace_url_is_a_web_address),
         cmocka_unit_test(what_is_printed_can_be_read),
         cmocka_unit_test(handlers_end_before_the_lease),
         cmocka_unit_test(draining_ends_before_stopping),
