@@ -86,7 +86,7 @@ struct outcall {
     uint8_t id[];
 };
 
-/* What an `info` callback inherits from the callback that has caused it. */
+/* The caller and trace that an `info` callback inherits from its cause. */
 struct info_origin {
     struct troupe_bytes behalf; /* see proto/behalf.h */
     struct trace_context trace;

@@ -395,8 +395,8 @@ void log_fields(enum log_level level, const char *message, const struct log_fiel
 }
 
 /* Writes as many lines as the field `text` needs. `fields` has room for one more than n. */
-static void write_parts(enum log_level level, const char *message, struct log_field *fields,
-                        size_t n, struct log_field *text)
+static void write_long_line(enum log_level level, const char *message, struct log_field *fields,
+                            size_t n, struct log_field *text)
 {
     char part[LOG_LINE_BYTES_MAX], time_text[LOG_TIME_BYTES], number[16] = "99999";
     const char *rest = text->value;
@@ -436,7 +436,7 @@ void log_foreign(enum log_level level, const char *message, const struct log_fie
         tell_lost();
         logger.spares_reserve = true;
         if (text != NULL && bytes > LOG_LINE_BYTES_MAX / ESCAPE_BYTES)
-            write_parts(level, message, own, own_n, text);
+            write_long_line(level, message, own, own_n, text);
         else
             write_line(level, message, fields, n);
         logger.spares_reserve = false;

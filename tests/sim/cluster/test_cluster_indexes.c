@@ -30,7 +30,7 @@ static const struct planted {
     {MUTANT_TAG_DURING_READ, 1, 0, "has an outdated page"},
     {MUTANT_BACKFILL_STORED_ONLY, 101, WORKERS, "counts as built"},
     {MUTANT_NO_PLACEHOLDER, 2, WORKERS, "its set does not match"},
-    {MUTANT_FIRST_TRACE, 1, WORKERS, "its trace is \"00-"},
+    {MUTANT_FIRST_TRACE, 3, WORKERS, "its trace is \"00-"},
     {MUTANT_TRACE_NOT_LOADED, 1, WORKERS, "its trace is \"\""},
 };
 

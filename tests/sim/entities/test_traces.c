@@ -16,11 +16,13 @@ enum { CAST_ON, CALL_ON, SCATTER };
 
 static struct {
     uint32_t begun, traced; /* callbacks, and those of them that belonged to the trace */
+    uint32_t untraced;
 } seen;
 
 static void look(const struct troupe_ctx *ctx)
 {
     seen.begun++;
+    seen.untraced += trace_current(ctx->es->fx).len == 0;
     seen.traced += strcmp(ctx->es->fx->trace, trace) == 0;
 }
 
@@ -130,6 +132,7 @@ static void many_traces_do_not_keep_casts_from_going(void **state)
     assert_int_equal(a.status, TROUPE_OK);
     testcluster_run(&t, 1000);
     assert_int_equal(seen.begun, 1 + CASTS);
+    assert_int_equal(seen.untraced, 1);
 }
 
 static void what_is_no_trace_is_ignored(void **state)

@@ -7,3 +7,4 @@ troupe_test(test_workers_programs LABELS sim SOURCES test_workers_programs.c LIB
 troupe_test_options(test_workers_random LABELS expensive)
 troupe_test(test_worker_room LABELS sim SOURCES test_worker_room.c LIBS sim_fake_worker)
 target_compile_definitions(test_worker_room PRIVATE TEST_EFFECTS="${CMAKE_CURRENT_LIST_DIR}/effects.txt")
+troupe_test(test_worker_traces LABELS sim SOURCES test_worker_traces.c LIBS sim_fake_worker)

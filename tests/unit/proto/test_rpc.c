@@ -446,6 +446,9 @@ static struct rpc_request random_request(struct dice *dice)
                                              .first = random_number(dice) % 2 == 1,
                                              .random = random_number(dice),
                                              .behalf = random_bytes(dice, 20),
+                                             .trace = random_bytes(dice, 60),
+                                             .via = (uint8_t)dice_below(dice, 6),
+                                             .sender_name = random_bytes(dice, 20),
                                              .ack = (uint8_t)dice_below(dice, 4),
                                              .format = (uint8_t)dice_throw(dice)};
     return request;

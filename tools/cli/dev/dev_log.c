@@ -48,21 +48,13 @@ static void show_other(json_t *line)
     putchar('\n');
 }
 
-/* Indents the further lines of the text, so that none looks like another entity's or the node's. */
+/* Prints the text as the code has written it. A late line of an older SDK has no entity. */
 static void show_entity(const json_t *line)
 {
     char entity[DEV_TEXT_BYTES];
     snprintf(entity, sizeof entity, "%s", text_at(line, "entity"));
     terminal_clean(entity);
-    printf("%s: ", entity[0] == '\0' ? "worker" : entity);
-    for (const char *text = text_at(line, "text");;) {
-        size_t len = strcspn(text, "\n");
-        printf("%.*s\n", (int)len, text);
-        if (text[len] == '\0' || text[len + 1] == '\0')
-            return;
-        text += len + 1;
-        fputs("  ", stdout);
-    }
+    printf("%s: %s\n", entity[0] == '\0' ? "worker" : entity, text_at(line, "text"));
 }
 
 static enum dev_news read_message(json_t *line, bool quiet, char text[DEV_TEXT_BYTES])

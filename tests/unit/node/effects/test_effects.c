@@ -224,6 +224,32 @@ static void lines_that_do_not_fit_are_counted(void **state)
     node_parts_close(&p);
 }
 
+static void the_application_has_its_own_buffer(void **state)
+{
+    enum { LINES = 500 };
+    static const char nuls[LOG_TEXT_BYTES_MAX + 1];
+    (void)state;
+    struct node_parts p;
+    struct application_line line = {.level = RUNTIME_INFO, .text = troupe_bytes(nuls, sizeof nuls)};
+    size_t n;
+    node_parts_open_lower(&p);
+    log_add(&p.fx, RUNTIME_INFO, "first", NULL);
+    for (int i = 0; i < LINES; i++)
+        log_application(&p.fx, &line);
+    uint64_t lost_n = p.fx.log.lost_n;
+    assert_in_range(lost_n, 100, 120);
+    line.level = RUNTIME_ERROR;
+    log_application(&p.fx, &line);
+    for (int i = 1; i < LOGS_MAX; i++)
+        log_add(&p.fx, RUNTIME_INFO, "own", NULL);
+    const struct runtime_log *lines = log_take(&p.fx, &n);
+    assert_int_equal(n, LINES - lost_n + 1 + LOGS_MAX);
+    assert_string_equal(lines[0].message, "first");
+    assert_true(lines[1].is_foreign && !lines[n - 1].is_foreign);
+    assert_string_equal(lines[1].fields[0].value + LOG_TEXT_BYTES_MAX - 1, "?…");
+    node_parts_close(&p);
+}
+
 static void lines_name_the_trace_that_they_belong_to(void **state)
 {
     (void)state;
@@ -256,6 +282,7 @@ int main(void)
         cmocka_unit_test(a_line_has_its_fields),
         cmocka_unit_test(lines_that_do_not_fit_are_counted),
         cmocka_unit_test(lines_name_the_trace_that_they_belong_to),
+        cmocka_unit_test(the_application_has_its_own_buffer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -95,6 +95,34 @@ static void calls_of_a_socket_have_its_cookie(void **state)
     assert_string_equal(fixture_text(said.call.rpc.token), "abc");
 }
 
+static void each_call_of_a_socket_has_its_own_trace(void **state)
+{
+#define HANDSHAKE "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"
+#define OWN       "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-00"
+#define BUY       "\"kind\":\"shop\",\"id\":\"1\",\"method\":\"buy\""
+    static const struct {
+        const char *call, *trace;
+    } all[] = {
+        {BUY, HANDSHAKE},
+        {BUY ",\"traceparent\":\"" OWN "\"", OWN},
+        {BUY ",\"traceparent\":\"\"", ""},
+        {BUY ",\"traceparent\":\"nonsense\"", ""},
+        {"\"transaction\":[{" BUY "}],\"traceparent\":\"" OWN "\"", OWN},
+    };
+    (void)state;
+    struct gateway_request request = fixture_request("GET", "/v1/socket");
+    request.traceparent = troupe_bytes_of(HANDSHAKE);
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
+        struct gateway_socket_message said;
+        const char *text = arena_printf(&fixture_arena, "{\"call\":{%s},\"n\":1}", all[i].call);
+        gateway_socket_read(&fixture, &fixture_arena, &request,
+                            fixture_route(&request, GATEWAY_SOCKET)->state, troupe_bytes_of(text),
+                            &said);
+        assert_int_equal(said.what, GATEWAY_MESSAGE_CALL);
+        assert_true(troupe_bytes_equal(said.call.rpc.traceparent, troupe_bytes_of(all[i].trace)));
+    }
+}
+
 static void a_call_belongs_to_its_trace(void **state)
 {
     (void)state;
@@ -134,6 +162,7 @@ int main(void)
         TEST(a_key_that_tells_its_time_is_an_id_of_that_time),
         TEST(calls_of_a_socket_have_its_cookie),
         TEST(a_call_belongs_to_its_trace),
+        TEST(each_call_of_a_socket_has_its_own_trace),
         TEST(an_encoded_body_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

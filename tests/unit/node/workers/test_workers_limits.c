@@ -62,10 +62,9 @@ static void failed(void *owner, struct errand *r, enum errand_failure why)
     t.blamed = r;
 }
 
-static void says(void *owner, struct errand *r, enum runtime_log_level level,
-                 struct troupe_bytes line)
+static void says(void *owner, struct errand *r, struct application_line *line)
 {
-    (void)owner, (void)level, (void)line;
+    (void)owner, (void)line;
     t.said_n += r == &t.errands[0];
 }
 
