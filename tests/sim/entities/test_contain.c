@@ -164,7 +164,9 @@ static void crashes_are_listed_as_failures(void **state)
     crash_many(0, 3);
     blame("1", "");
     tried("1");
-    struct ask *a = send_off(prepare("$node", "self", "failures", 0));
+    struct ask *a = prepare("$node", "self", "failures", 0);
+    a->call.payload.len = 0;
+    send_off(a);
     pass_ms(50);
     assert_status(a, TROUPE_OK);
     Troupe__Rpc__Failures *all =

@@ -456,7 +456,10 @@ static void observe_has_exactly_the_node_methods_that_read(void **state)
             fail_msg("node/gateway/cluster.c has no row for %s", ops_method_name(i));
         struct ask observer = as_bob, operator_ask = as_alice;
         observer.call = operator_ask.call = call_of("$node", row->name);
-        assert_int_equal(look(&observer), row->reads ? TROUPE_OK : TROUPE_PERMISSION_DENIED);
+        bool is_private =
+            strcmp(row->name, "failures") == 0 || strcmp(row->name, "saved_entities") == 0;
+        assert_int_equal(look(&observer),
+                         row->reads && !is_private ? TROUPE_OK : TROUPE_PERMISSION_DENIED);
         assert_int_equal(look(&operator_ask), TROUPE_OK);
     }
 }
