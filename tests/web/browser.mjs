@@ -72,3 +72,21 @@ export async function picture(page, name, { accessible = true, fullPage = true }
   await page.emulateMedia({ colorScheme: null, reducedMotion: null });
   await page.setViewportSize(before);
 }
+
+// A folder: the manual's pictures are made anew.
+export const docs = process.env.TROUPE_DOCS_PICTURES;
+
+// A small picture for people who read about the dashboard.
+export async function forDocs(page, name, height = 800) {
+  if (!docs) return;
+  const devtools = await page.context().newCDPSession(page);
+  const clip = { x: 0, y: 0, width: 1280, height, scale: 0.75 };
+  const { data } = await devtools.send("Page.captureScreenshot", {
+    format: "webp",
+    quality: 80,
+    clip,
+    captureBeyondViewport: true,
+  });
+  fs.mkdirSync(docs, { recursive: true });
+  fs.writeFileSync(path.join(docs, `${name}.webp`), Buffer.from(data, "base64"));
+}

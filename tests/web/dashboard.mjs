@@ -5,11 +5,9 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
-import { open, picture } from "./browser.mjs";
+import { docs, forDocs, open, picture } from "./browser.mjs";
 import { call, startCluster } from "./cluster.mjs";
 import { cleanup, run, test, until } from "./harness.mjs";
-
-const docs = process.env.TROUPE_DOCS_PICTURES; // a folder: the pictures of docs/operations/monitoring.md are made anew
 
 const nodes = await startCluster({ nodes: 3, plugins: ["gigbook", "mistake"] });
 const [first, second, third] = nodes;
@@ -63,24 +61,9 @@ if (docs) await new Promise((resolve) => setTimeout(resolve, 6 * 60000));
 
 const look = (hash, use) => () => see(`${first.url}/${hash}`, use);
 
-// A small picture for people who read about the dashboard.
-async function forDocs(page, name, height = 800) {
-  if (!docs) return;
-  const devtools = await page.context().newCDPSession(page);
-  const clip = { x: 0, y: 0, width: 1280, height, scale: 0.75 };
-  const { data } = await devtools.send("Page.captureScreenshot", {
-    format: "webp",
-    quality: 80,
-    clip,
-    captureBeyondViewport: true,
-  });
-  fs.mkdirSync(docs, { recursive: true });
-  fs.writeFileSync(path.join(docs, `${name}.webp`), Buffer.from(data, "base64"));
-}
-
 test(
-  "overview_shows_nodes_and_who_owns_what",
-  look("", async (page) => {
+  "cluster_shows_nodes_and_who_owns_what",
+  look("#/cluster", async (page) => {
     for (const node of nodes) await page.getByRole("row", { name: node.name }).getByText("active").waitFor();
     const ring = page.getByRole("img", { name: /Partition owners/ });
     const owned = (await ring.getAttribute("aria-label"))
@@ -90,15 +73,14 @@ test(
       owned.reduce((sum, part) => sum + part, 0),
       4096,
     );
-    await picture(page, "dashboard-overview");
-    await forDocs(page, "overview", 812);
+    await picture(page, "dashboard-cluster");
   }),
   PATIENCE,
 );
 
 test(
   "partitions_are_seen_as_they_move",
-  look("", async (page) => {
+  look("#/cluster", async (page) => {
     await page.getByRole("img", { name: /Partition owners/ }).waitFor();
     const ask = (method) => fetch(`${third.url}/v1/cluster/${method}`, { method: "POST" });
     assert.equal((await ask("drain")).status, 200);
@@ -135,7 +117,7 @@ test(
       await answering;
       await route.fulfill({ json: { name: "any", diagnoses: true, troubles: [away] } }).catch(() => {}); // the page may have given up
     });
-    await page.goto(first.url);
+    await page.goto(`${first.url}/#/cluster`);
     await page.getByText("health unknown").waitFor();
     assert.equal(await page.getByRole("term").first().textContent(), "Failed calls");
     answer();
@@ -163,7 +145,7 @@ for (const [name, [hash, text]] of Object.entries(pages))
       await page.getByRole("main").getByText(text).first().waitFor();
       await until(async () => (await page.getByText("Loading…").count()) === 0, `all of ${name} is there`);
       await picture(page, `dashboard-${name}`);
-      if (name === "kind") await forDocs(page, name, 760);
+      if (name === "kind") await forDocs(page, name, 1500);
       assert.equal(await page.getByRole("alert").count(), 0, `${name} shows an error`);
     }),
     PATIENCE,
@@ -206,7 +188,6 @@ test(
     await page.keyboard.press("Enter");
     await page.getByText('"Café 7/8"').waitFor();
     await picture(page, "dashboard-entity");
-    await forDocs(page, "entity");
     await page.getByRole("button", { name: "Stop" }).focus();
     await page.keyboard.press("Enter");
     await page.getByRole("heading", { name: "Stop venue/café 7/8?" }).waitFor();

@@ -62,9 +62,9 @@ test("long_names_stay_within_gigbook", () =>
 test("long_names_stay_within_the_dashboard", async () => {
   const visitor = setInterval(() => call(node, `venue/${venue}`, "get").catch(() => {}), 200); // for the page "Hot"
   await checkLayout([
-    ["overview", "#/", "td .node"],
+    ["cluster", "#/cluster", "td .node"],
     ["node", `#/?node=${node.name}`, ".figures"],
-    ["kind", "#/kind/venue", "table"],
+    ["kind", "#/kind/venue", `td :text("${venue}")`],
     ["hot", "#/hot", `td :text("${venue}")`],
     ["entity", `#/entity/venue/${venue}`, `.json :text("${name}")`],
     ["topics", "#/topics", "td .node"],

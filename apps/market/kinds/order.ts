@@ -5,6 +5,7 @@ import {
   failedPrecondition,
   type GivenUp,
   index,
+  keepHistory,
   notFound,
   type Outcome,
   policy,
@@ -51,6 +52,9 @@ export class Order extends Entity {
     view: ["buyer", "member"],
     queries: { mine: "@self", sales: { of: "org", roles: "member" } },
   });
+
+  // An order is about money and changes rarely. A gig has no history, because it would slow down a busy on-sale.
+  static history = keepHistory({ changes: 100, days: 30, redact: ["buyer", "payUrl", "url", "signature"] });
 
   static override version = 1;
   static override upgrade(state: { saved?: Ticket | null }) {

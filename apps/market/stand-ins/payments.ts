@@ -75,6 +75,7 @@ export function payments({ url, market, key, webhookSecret, delayMs }: Options):
       requireKey(request, key);
       const payment = find(request.fields.payment);
       if (payment.status !== "paid") throw new HttpError(409, "This payment was not charged.");
+      if (Number(request.fields.cents) > payment.cents) throw new HttpError(409, "The refund exceeds the charge.");
       once(request, () => Object.assign(payment, { refunds: payment.refunds + 1 }));
       await sleep(delayMs);
       return json(payment);

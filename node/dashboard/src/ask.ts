@@ -26,6 +26,9 @@ async function heard<T>(answer: Promise<T>): Promise<T> {
   }
 }
 
+export const hasStatus = (error: unknown, status: string): boolean =>
+  error instanceof Refused && error.status === status;
+
 /** A method of `$node`; node "" is the one that serves the page. */
 export function askNode<T>(node: string, method: string, request: object = {}): Promise<T> {
   return callEntity("$node", node || "self", method, request);

@@ -11,24 +11,27 @@ import { Away, Empty, Trouble } from "./parts/bits";
 import { Login, NotAllowed } from "./parts/login";
 import { usePoll } from "./poll";
 import { go, href, useRoute, type Route } from "./route";
+import { ApplicationPage } from "./pages/application";
+import { ClusterPage } from "./pages/cluster";
 import { EntityPage, EntitySearch } from "./pages/entity";
+import { FailurePage } from "./pages/failure";
 import { HotPage } from "./pages/hot";
 import { KindPage, KindsPage } from "./pages/kinds";
 import { LogPage } from "./pages/log";
 import { NodePage } from "./pages/node";
-import { Overview } from "./pages/overview";
 import { StorePage } from "./pages/store";
 import { TasksPage } from "./pages/tasks";
 import { TopicsPage } from "./pages/topics";
 import type { Members } from "./types";
 
 const PAGES = [
-  ["", "Overview"],
+  ["application", "Application"],
   ["kinds", "Kinds"],
   ["hot", "Hot"],
   ["entity", "Entity"],
   ["tasks", "Tasks"],
   ["topics", "Topics"],
+  ["cluster", "Cluster"],
   ["store", "Store"],
   ["log", "Log"],
 ] as const;
@@ -36,8 +39,12 @@ const PAGES = [
 function Page({ route }: { route: Route }) {
   const [first = "", second] = route.args;
   switch (route.page) {
-    case "":
-      return route.node ? <NodePage key={route.node} name={route.node} /> : <Overview />;
+    case "application":
+      return <ApplicationPage />;
+    case "failure":
+      return <FailurePage key={first} group={first} />;
+    case "cluster":
+      return route.node ? <NodePage key={route.node} name={route.node} /> : <ClusterPage />;
     case "kinds":
       return <KindsPage />;
     case "kind":
@@ -48,7 +55,7 @@ function Page({ route }: { route: Route }) {
       return second === undefined ? (
         <EntitySearch />
       ) : (
-        <EntityPage key={`${first}/${second}`} kind={first} id={second} />
+        <EntityPage key={`${first}/${second}`} kind={first} id={second} params={route.params} />
       );
     case "tasks":
       return <TasksPage />;
@@ -63,7 +70,7 @@ function Page({ route }: { route: Route }) {
         <>
           <h1>There is no page “{route.page}”</h1>
           <Empty>
-            <a href={href("")}>Go to the overview.</a>
+            <a href={href("")}>Go to the first page.</a>
           </Empty>
         </>
       );
@@ -71,7 +78,7 @@ function Page({ route }: { route: Route }) {
 }
 
 function Bar({ route, cluster }: { route: Route; cluster: Cluster }) {
-  const current = route.page === "kind" ? "kinds" : route.page;
+  const current = route.page === "kind" ? "kinds" : route.page === "failure" ? "application" : route.page;
   const choose = (node: string) => go(route.page, route.args, node);
   return (
     <header class="bar">
@@ -109,7 +116,11 @@ function App() {
   const route = useRoute();
   const members = usePoll("members", 2000, () => askNode<Members>("", "members"));
   const cluster = clusterOf(members.data ?? {}, route.node, members.error !== undefined);
-  const name = PAGES.find(([page]) => page === route.page)?.[1] ?? route.args.join("/");
+  const subject = route.page === "failure" ? "Failure" : route.args.join("/");
+  const name = PAGES.find(([page]) => page === route.page)?.[1] ?? subject;
+  useEffect(() => {
+    scrollTo(0, 0);
+  }, [route.page, subject]);
   useEffect(() => {
     document.title = `${route.node || name} · Troupe`;
   }, [route.node, name]);

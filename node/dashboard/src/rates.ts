@@ -48,11 +48,23 @@ export function quantile(bounds: number[], counts: number[], part: number): numb
 
 const failed = (status: string) => status !== "OK";
 
-function addMethods(into: Map<string, MethodFlow>, now: KindRates, before: KindRates | undefined, seconds: number) {
-  for (const { method, statuses = [] } of now.methods ?? []) {
+/** Counts a kind's background runs as calls. */
+function withBackground(kind: KindRates): KindRates {
+  let { calls = 0, errors = 0 } = kind;
+  for (const { status, calls: runs = 0 } of (kind.background ?? []).flatMap((row) => row.statuses ?? [])) {
+    calls += runs;
+    if (failed(status)) errors += runs;
+  }
+  return { ...kind, calls, errors };
+}
+
+type Rows = KindRates["methods"];
+
+function addMethods(into: Map<string, MethodFlow>, now: Rows, before: Rows, seconds: number) {
+  for (const { method, statuses = [] } of now ?? []) {
     const flow = into.get(method) ?? { method, calls: 0, errors: 0, perSecond: before ? 0 : NaN, worst: "" };
     into.set(method, flow);
-    const old = before?.methods?.find((one) => one.method === method)?.statuses ?? [];
+    const old = before?.find((one) => one.method === method)?.statuses ?? [];
     let most = 0;
     for (const { status, calls = 0 } of statuses) {
       flow.calls += calls;
@@ -74,7 +86,7 @@ export function flowsOf({ now, before }: Sample): KindFlow[] {
   for (const [node, rates] of now) {
     const old = before?.get(node);
     const seconds = old ? (rates.at_ms - old.at_ms) / 1000 : 0;
-    for (const kind of rates.kinds ?? []) {
+    for (const kind of (rates.kinds ?? []).map(withBackground)) {
       const flow = flows.get(kind.kind) ?? {
         kind: kind.kind,
         callsPerS: before ? 0 : NaN,
@@ -94,7 +106,7 @@ export function flowsOf({ now, before }: Sample): KindFlow[] {
       flows.set(kind.kind, flow);
       const was = old?.kinds?.find((one) => one.kind === kind.kind);
       const rate = (value = 0, past = 0) => (seconds > 0 ? Math.max(0, value - past) / seconds : 0);
-      flow.callsPerS += rate(kind.calls, was?.calls);
+      flow.callsPerS += rate(kind.calls, was && withBackground(was).calls);
       flow.calls += kind.calls ?? 0;
       flow.errors += kind.errors ?? 0;
       flow.crashes += kind.crashes ?? 0;
@@ -103,7 +115,8 @@ export function flowsOf({ now, before }: Sample): KindFlow[] {
       (kind.latency ?? []).forEach((calls, at) => {
         flow.counts[at] = (flow.counts[at] ?? 0) + calls;
       });
-      addMethods(flow.byMethod, kind, was, seconds);
+      for (const rows of ["methods", "background"] as const)
+        addMethods(flow.byMethod, kind[rows], was && (was[rows] ?? []), seconds);
     }
   }
   return [...flows.values()].map(({ counts, bounds, byMethod, ...flow }) => ({

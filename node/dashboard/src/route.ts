@@ -3,11 +3,12 @@
 import { useEffect, useState } from "preact/hooks";
 
 export interface Route {
-  /** "", "kind", "entity" and so on, and what follows it. */
+  /** "application", "kind", "entity" and so on, and what follows it. */
   page: string;
   args: string[];
   /** Of which node; "": of all. */
   node: string;
+  params: URLSearchParams;
 }
 
 function read(): Route {
@@ -19,12 +20,15 @@ function read(): Route {
       return part;
     }
   });
-  return { page: parts[0] ?? "", args: parts.slice(1), node: new URLSearchParams(query).get("node") ?? "" };
+  const params = new URLSearchParams(query);
+  const node = params.get("node") ?? "";
+  return { page: parts[0] || (node ? "cluster" : "application"), args: parts.slice(1), node, params };
 }
 
-export function href(page: string, args: string[] = [], node = ""): string {
+export function href(page: string, args: string[] = [], node = "", params: Record<string, string> = {}): string {
   const path = [page, ...args].map(encodeURIComponent).join("/");
-  return `#/${path}${node ? `?node=${encodeURIComponent(node)}` : ""}`;
+  const query = new URLSearchParams(Object.entries({ node, ...params }).filter(([, value]) => value)).toString();
+  return `#/${path}${query && `?${query}`}`;
 }
 
 export function go(page: string, args: string[] = [], node = ""): void {

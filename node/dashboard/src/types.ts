@@ -246,6 +246,7 @@ export interface KindRates {
   entities?: number;
   held?: string;
   methods?: { method: string; statuses?: { status: string; calls?: number }[] }[];
+  background?: KindRates["methods"];
 }
 export interface Rates {
   node?: string;
@@ -401,4 +402,51 @@ export interface PlannedEntity {
 export interface Planned {
   entities?: PlannedEntity[];
   more?: boolean;
+}
+
+export interface FailureExample {
+  id: string;
+  at_ms: number;
+  via?: string;
+  status?: string;
+  text?: string;
+  sender?: string;
+  trace_id?: string;
+}
+export interface FailureGroup {
+  key: string;
+  kind: string;
+  method?: string;
+  error_class: string;
+  frame?: string;
+  count: number;
+  first_ms: number;
+  last_ms: number;
+  examples?: FailureExample[];
+  stack?: string;
+}
+export interface Failures {
+  failures?: FailureGroup[];
+  refusals?: FailureGroup[];
+  replaced?: number;
+}
+
+export interface ParkedEntity {
+  entity: string;
+  kind: string;
+  id: string;
+  parked: number;
+}
+
+export interface SavedEntity {
+  id: string;
+  version?: Big;
+  saved_ms?: Big;
+  state_bytes?: number;
+}
+export interface SavedEntities {
+  entities?: SavedEntity[];
+  more?: boolean;
+  next_after?: string;
+  next_partition?: number;
 }

@@ -1,6 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { mergeGroups, traceHref } from "../src/failures";
 import { bytes, count, fromBase64, list, time, toBase64 } from "../src/format";
+import { readEntities, readHistory } from "../src/paging";
 import { arcsOf, changesOf, partitionAt, TRACKS } from "../src/parts/ring_layout";
 import { troublesOf } from "../src/parts/troubles";
 import { flowsOf, quantile } from "../src/rates";
@@ -158,4 +160,43 @@ test("the store adds only tasks that can be out of memory", () => {
   assert.deepEqual(mergeTasks([], [task("unloaded", "queued")]), [task("unloaded", "queued")]);
   const merged = mergeTasks([{ node: "n1", tasks: [task("retried", "running")] }], saved);
   assert.deepEqual(merged, [task("retried", "running"), task("old", "parked"), waiting]);
+});
+
+test("background runs count as calls", () => {
+  const rows = (status: string, calls: number) => [{ method: "ring", statuses: [{ status, calls }] }];
+  const sample = (at_ms: number, failed: number) =>
+    new Map([
+      ["a", { at_ms, kinds: [{ kind: "k", calls: 1, methods: rows("OK", 1), background: rows("INTERNAL", failed) }] }],
+    ]);
+  const { calls, errors, callsPerS, methods } = flowsOf({ before: sample(0, 1), now: sample(1000, 3) })[0]!;
+  assert.deepEqual([calls, errors, callsPerS], [4, 3, 2]);
+  assert.deepEqual(methods, [{ method: "ring", calls: 4, errors: 3, perSecond: 2, worst: "INTERNAL" }]);
+});
+
+test("a group spans the times of all nodes, and has the latest stack", () => {
+  const reply = (first_ms: number, last_ms: number) => ({
+    failures: [{ key: "1", kind: "k", error_class: "E", count: 2, first_ms, last_ms, stack: `at ${last_ms}` }],
+  });
+  const [group] = mergeGroups(new Map(Object.entries({ a: reply(3, 4), b: reply(5, 9), c: reply(1, 2) })), "failures");
+  assert.deepEqual([group?.count, group?.first_ms, group?.last_ms, group?.stack], [6, 1, 9, "at 9"]);
+});
+
+test("a trace link needs a web address and a trace id", () => {
+  const id = "ab".repeat(16);
+  assert.equal(traceHref("https://t.example/trace/", id), `https://t.example/trace/${id}`);
+  assert.equal(traceHref("javascript:{trace_id}", id), undefined);
+  assert.equal(traceHref("https://t.example/", "../x"), undefined);
+});
+
+test("a page skips a limited number of empty replies", async () => {
+  const ask = ({ before = 301 }: { before?: number }) => {
+    const changes = Array.from({ length: 100 }, (_, i) => before - 1 - i);
+    const records = changes.map((change) => ({ change, at: new Date(change).toISOString() }));
+    return Promise.resolve({ records, next: changes.at(-1) });
+  };
+  const { records, next } = await readHistory(ask, { field: "", trace: "", until: "105" }, undefined);
+  assert.deepEqual([records[0]?.change, records.length, next], [105, 20, 86]);
+  const empty = ({ partition = 0 }: { partition?: number }) =>
+    Promise.resolve({ more: true, next_partition: partition + 1 });
+  assert.deepEqual(await readEntities(empty), { rows: [], next: { after: "", partition: 20 } });
 });

@@ -52,6 +52,7 @@ nav:
       - guides/testing.md
       - guides/observability.md
       - guides/recipes.md
+      - guides/debugging.md
       - guides/c-plugins.md
       - guides/sql-tables.md
       - guides/migrating.md

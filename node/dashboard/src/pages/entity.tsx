@@ -5,9 +5,10 @@ import { askNode, askState } from "../ask";
 import { bytes, count, num, plural, time, toBase64 } from "../format";
 import { Act, SAID_MS, Empty, Loaded, NodeName, Tag, type Tone } from "../parts/bits";
 import { Collections } from "../parts/entries";
-import { Changes } from "../parts/history";
-import { Json } from "../parts/json";
+import { History, useHistory } from "../parts/history";
+import { Json, type Fields } from "../parts/json";
 import { useMayOperate } from "../parts/login";
+import { Changes } from "../parts/owners";
 import { EntityPlans } from "../parts/plans";
 import { usePoll } from "../poll";
 import { go } from "../route";
@@ -47,7 +48,7 @@ export function EntitySearch() {
     <>
       <h1>Entity</h1>
       <FindEntity />
-      <Empty>Enter a kind and an id, or pick a busy entity on the Hot page.</Empty>
+      <Empty>Enter a kind and an id, or pick an entity on its kind's page.</Empty>
     </>
   );
 }
@@ -106,20 +107,29 @@ function Facts({ told }: { told: Inspect }) {
   );
 }
 
+interface Reading {
+  kind: string;
+  id: string;
+  told: Inspect;
+  held: Held | undefined;
+  wanted: boolean;
+  want: () => void;
+  fields: Fields | undefined;
+}
+
 /** Reading starts an entity, and one that crashes must not do so because somebody looks: only what runs is read unasked. */
-function State({ kind, id, told, held }: { kind: string; id: string; told: Inspect; held: Held | undefined }) {
-  const [wanted, setWanted] = useState(false);
+function State({ kind, id, told, held, wanted, want, fields }: Reading) {
   const runs = told.phase === "active";
   const state = usePoll(runs || wanted ? `${kind}/${id}` : undefined, 0, () => askState(kind, id));
   useEffect(() => {
     if (runs && (state.data !== undefined || state.error)) state.again();
   }, [told.version, runs]);
-  const read = () => (wanted ? state.again() : setWanted(true));
+  const read = () => (wanted ? state.again() : want());
   return (
     <section class="card stack">
       <h2>State</h2>
-      {(runs || wanted) && <Loaded from={state}>{(value) => <Json value={value} />}</Loaded>}
-      {!runs && state.data === undefined && (
+      {(runs || wanted) && <Loaded from={state}>{(value) => <Json value={value} fields={fields} />}</Loaded>}
+      {!runs && state.data === undefined && (!wanted || state.error) && (
         <div class="empty stack">
           <p>
             {held
@@ -218,13 +228,22 @@ function Actions({ kind, id, told, held, done }: Acting) {
   );
 }
 
-export function EntityPage({ kind, id }: { kind: string; id: string }) {
+export function EntityPage({ kind, id, params }: { kind: string; id: string; params: URLSearchParams }) {
   const operate = useMayOperate();
   const polled = usePoll(`inspect ${kind}/${id}`, 2000, () => inspect(kind, id));
   const told = polled.data;
   const all = usePoll("quarantine", 5000, () => askNode<{ entities?: Quarantined[] }>("", "quarantine"));
   const held = heldOf(told, all.data?.entities);
   const [released, setReleased] = useState(false);
+  const [asked, setAsked] = useState(false);
+  const mayLoad = told !== undefined && (all.data ?? all.error) !== undefined && !held;
+  const wanted = asked || (params.has("read") && mayLoad);
+  const history = useHistory(kind, id, params, wanted || told?.phase === "active");
+  const select = (field: string) => {
+    history.select({ field });
+    document.querySelector("#history form")?.scrollIntoView({ block: "center" });
+  };
+  const fields = history.exists ? { selected: history.filter.field, select } : undefined;
   const done = (method: string) => {
     setReleased(method === "release");
     polled.again();
@@ -249,7 +268,15 @@ export function EntityPage({ kind, id }: { kind: string; id: string }) {
             <HeldBack held={held} released={released} />
             <div class="entity">
               <div class="stack">
-                <State kind={kind} id={id} told={inspected} held={held} />
+                <State
+                  kind={kind}
+                  id={id}
+                  told={inspected}
+                  held={held}
+                  wanted={wanted}
+                  want={() => setAsked(true)}
+                  fields={fields}
+                />
                 {operate && (
                   <Collections
                     kind={kind}
@@ -258,34 +285,35 @@ export function EntityPage({ kind, id }: { kind: string; id: string }) {
                   />
                 )}
               </div>
-              <div class="stack">
-                <section class="card stack">
-                  <h2>In memory</h2>
-                  <Facts told={inspected} />
-                </section>
-                <section class="card stack">
-                  <h2>Placement</h2>
-                  <dl class="facts">
-                    <dt>Owner</dt>
-                    <dd>
-                      <NodeName name={inspected.owner} />
-                    </dd>
-                    <dt>Partition</dt>
-                    <dd>
-                      {inspected.partition ?? 0}, epoch {count(inspected.epoch)}
-                    </dd>
-                    <dt>Next owner</dt>
-                    <dd>
-                      <NodeName name={inspected.backup} />
-                    </dd>
-                    <dt>Backup</dt>
-                    <dd>{inspected.paired ? <NodeName name={inspected.paired} /> : "none"}</dd>
-                  </dl>
-                  <Changes partition={inspected.partition ?? 0} />
-                </section>
-              </div>
+              <History history={history} />
             </div>
             <EntityPlans kind={kind} id={id} told={inspected} />
+            <div class="columns halves">
+              <section class="card stack">
+                <h2>In memory</h2>
+                <Facts told={inspected} />
+              </section>
+              <section class="card stack">
+                <h2>Placement</h2>
+                <dl class="facts">
+                  <dt>Owner</dt>
+                  <dd>
+                    <NodeName name={inspected.owner} />
+                  </dd>
+                  <dt>Partition</dt>
+                  <dd>
+                    {inspected.partition ?? 0}, epoch {count(inspected.epoch)}
+                  </dd>
+                  <dt>Next owner</dt>
+                  <dd>
+                    <NodeName name={inspected.backup} />
+                  </dd>
+                  <dt>Backup</dt>
+                  <dd>{inspected.paired ? <NodeName name={inspected.paired} /> : "none"}</dd>
+                </dl>
+                <Changes partition={inspected.partition ?? 0} />
+              </section>
+            </div>
           </>
         )}
       </Loaded>

@@ -1,8 +1,9 @@
 // All kinds, and one of them: how its calls fare, on one node or on all together.
 import { askNode } from "../ask";
 import { useCluster } from "../cluster";
-import { count, plural, time } from "../format";
+import { count, digits, plural, time } from "../format";
 import { Empty, Figure, Loaded, Tag } from "../parts/bits";
+import { Entities } from "../parts/entities";
 import { addHeats, HeatMap } from "../parts/heat";
 import { MinuteChart } from "../parts/minutes";
 import { Table, type Column } from "../parts/table";
@@ -21,14 +22,14 @@ function useFlows() {
 
 const latency = (ms: number) => (Number.isNaN(ms) ? "–" : time(ms));
 const percent = (errors: number, calls: number) =>
-  errors === 0 || calls === 0 ? "0 %" : `${((100 * errors) / calls).toPrecision(2)} %`;
+  errors === 0 || calls === 0 ? "0 %" : `${digits((100 * errors) / calls)} %`;
 
 function state(flow: KindFlow | undefined, open: boolean) {
   if (flow?.held.length) return <Tag tone="bad">refused</Tag>;
   return open ? <Tag tone="ok">open</Tag> : <Tag tone="warn">not open yet</Tag>;
 }
 
-export function KindsPage() {
+export function KindTable() {
   const { node } = useCluster();
   const flows = useFlows();
   const kinds = usePoll(`kinds ${node}`, 10_000, () => askNode<Kinds>(node, "kinds"));
@@ -44,6 +45,13 @@ export function KindsPage() {
       by: (flow) => (flow.held.length ? "refused" : ""),
       cell: (flow) => state(flow, isOpen(flow.kind)),
     },
+    {
+      name: "Failed",
+      number: true,
+      by: (flow) => flow.errors / (flow.calls || 1),
+      cell: (flow) => percent(flow.errors, flow.calls),
+      title: "Calls, messages, reminders, timers, hooks and task attempts that failed or were refused",
+    },
     { name: "Calls /s", number: true, by: (flow) => flow.callsPerS || 0, cell: (flow) => count(flow.callsPerS) },
     { name: "Median", number: true, by: (flow) => flow.p50 || 0, cell: (flow) => latency(flow.p50) },
     {
@@ -53,37 +61,37 @@ export function KindsPage() {
       cell: (flow) => latency(flow.p99),
       title: "99th percentile of call latency",
     },
-    {
-      name: "Failed",
-      number: true,
-      by: (flow) => flow.errors / (flow.calls || 1),
-      cell: (flow) => percent(flow.errors, flow.calls),
-    },
     { name: "Crashes", number: true, by: (flow) => flow.crashes, cell: (flow) => count(flow.crashes) },
     { name: "In memory", number: true, by: (flow) => flow.entities, cell: (flow) => count(flow.entities) },
   ];
   return (
+    <Loaded from={flows}>
+      {(sample) => (
+        <Table
+          label="Kinds"
+          rows={flowsOf(sample)}
+          rowKey={(flow) => flow.kind}
+          columns={columns}
+          sort="-Calls /s"
+          filter="Find a kind"
+          empty={
+            <>
+              No kinds are loaded. Start the nodes with a worker or a plugin, for example:{" "}
+              <code>troupe-node --kinds gigbook.so</code>
+            </>
+          }
+        />
+      )}
+    </Loaded>
+  );
+}
+
+export function KindsPage() {
+  return (
     <>
       <h1>Kinds</h1>
       <section class="card">
-        <Loaded from={flows}>
-          {(sample) => (
-            <Table
-              label="Kinds"
-              rows={flowsOf(sample)}
-              rowKey={(flow) => flow.kind}
-              columns={columns}
-              sort="-Calls /s"
-              filter="Find a kind"
-              empty={
-                <>
-                  No kinds are loaded. Start the nodes with a worker or a plugin, for example:{" "}
-                  <code>troupe-node --kinds gigbook.so</code>
-                </>
-              }
-            />
-          )}
-        </Loaded>
+        <KindTable />
       </section>
     </>
   );
@@ -92,14 +100,23 @@ export function KindsPage() {
 function Methods({ kind, flows }: { kind: string; flows: MethodFlow[] }) {
   const { node } = useCluster();
   const known = usePoll(`methods ${node} ${kind}`, 0, () => askNode<{ methods?: Method[] }>(node, "methods", { kind }));
-  const all = (known.data?.methods ?? []).map((method) => ({
+  const declared = known.data?.methods ?? [];
+  const others: Method[] = flows
+    .filter((flow) => !declared.some(({ name }) => name === flow.method))
+    .map((flow) => ({ name: flow.method }));
+  const modeOf = (method: Method) => {
+    if (others.includes(method)) return method.name.startsWith("$") ? "built in" : "internal";
+    return method.read ? "reads" : method.durable ? "writes, then saves" : "writes";
+  };
+  const all = [...declared, ...others].map((method) => ({
     ...method,
+    mode: modeOf(method),
     flow: flows.find((flow) => flow.method === method.name),
   }));
   type Row = (typeof all)[number];
   const columns: Column<Row>[] = [
     { name: "Method", by: (row) => row.name, cell: (row) => <span class="mono">{row.name}</span> },
-    { name: "Mode", by: (row) => (row.read ? "reads" : row.durable ? "writes, then saves" : "writes") },
+    { name: "Mode", by: (row) => row.mode },
     {
       name: "Calls /s",
       number: true,
@@ -192,6 +209,8 @@ export function KindPage({ kind }: { kind: string }) {
           )
         }
       </Loaded>
+      <Methods kind={kind} flows={flow?.methods ?? []} />
+      <Entities kind={kind} />
       <Loaded from={heats}>
         {(all) => {
           const heat = addHeats([...all.values()]);
@@ -205,7 +224,6 @@ export function KindPage({ kind }: { kind: string }) {
           );
         }}
       </Loaded>
-      <Methods kind={kind} flows={flow?.methods ?? []} />
     </>
   );
 }

@@ -4,8 +4,40 @@ import { count } from "../format";
 
 const ITEMS_MAX = 200;
 
+/** Makes fields selectable. A path is a JSON Pointer. */
+export interface Fields {
+  selected: string;
+  select: (path: string) => void;
+}
+
+interface Place {
+  path: string;
+  depth: number;
+  fields: Fields | undefined;
+}
+
+export const jsonText = (value: unknown): string =>
+  JSON.stringify(value, (_, part: unknown) => (typeof part === "bigint" ? String(part) : part));
+
+const isBranch = (value: unknown): value is object =>
+  value !== null && typeof value === "object" && Object.keys(value).length > 0;
+
+function FieldButton({ path, fields, text }: { path: string; fields: Fields; text: string }) {
+  const isSelected = fields.selected === path;
+  return (
+    <button
+      class="inline"
+      title={`Show the history of ${path}`}
+      aria-pressed={isSelected}
+      onClick={() => fields.select(isSelected ? "" : path)}
+    >
+      {text}
+    </button>
+  );
+}
+
 function Leaf({ value }: { value: unknown }) {
-  const text = JSON.stringify(value);
+  const text = jsonText(value);
   const first = useRef(text);
   const changed = first.current !== text;
   return (
@@ -22,8 +54,10 @@ const sizeOf = (value: object) => {
     : `${count(size)} ${size === 1 ? "field" : "fields"}`;
 };
 
-function Branch({ name, value, open }: { name: string; value: object; open: boolean }) {
-  const [shown, setShown] = useState(open);
+function Branch({ name, value, place }: { name: string; value: object; place: Place }) {
+  const [toggled, setShown] = useState<boolean>();
+  const [isSmall] = useState(Object.keys(value).length <= 12);
+  const shown = toggled ?? (isSmall && place.depth <= (place.fields ? 2 : 1));
   const entries = shown ? Object.entries(value) : [];
   return (
     <details
@@ -36,24 +70,32 @@ function Branch({ name, value, open }: { name: string; value: object; open: bool
       <summary>
         <span class="json-name">{name}</span> <span class="soft">{sizeOf(value)}</span>
       </summary>
-      <Entries entries={entries} depth={2} />
+      <Entries entries={entries} place={place} />
     </details>
   );
 }
 
-function Entries({ entries, depth }: { entries: [string, unknown][]; depth: number }) {
+function Entry({ name, value, parent }: { name: string; value: unknown; parent: Place }) {
+  const { fields } = parent;
+  const path = `${parent.path}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`;
+  return isBranch(value) ? (
+    <li>
+      {fields && <FieldButton path={path} fields={fields} text="history" />}
+      <Branch name={name} value={value} place={{ path, depth: parent.depth + 1, fields }} />
+    </li>
+  ) : (
+    <li>
+      <span class="json-name">{fields ? <FieldButton path={path} fields={fields} text={name} /> : name}</span>{" "}
+      <Leaf value={value} />
+    </li>
+  );
+}
+
+function Entries({ entries, place }: { entries: [string, unknown][]; place: Place }) {
   return (
     <ul class="json">
       {entries.slice(0, ITEMS_MAX).map(([name, value]) => (
-        <li key={name}>
-          {value !== null && typeof value === "object" && Object.keys(value).length > 0 ? (
-            <Branch name={name} value={value} open={depth < 2 && Object.keys(value).length <= 12} />
-          ) : (
-            <>
-              <span class="json-name">{name}</span> <Leaf value={value} />
-            </>
-          )}
-        </li>
+        <Entry key={name} name={name} value={value} parent={place} />
       ))}
       {entries.length > ITEMS_MAX && (
         <li class="soft">
@@ -64,9 +106,9 @@ function Entries({ entries, depth }: { entries: [string, unknown][]; depth: numb
   );
 }
 
-export function Json({ value }: { value: unknown }) {
-  return value !== null && typeof value === "object" && Object.keys(value).length > 0 ? (
-    <Entries entries={Object.entries(value)} depth={1} />
+export function Json({ value, fields }: { value: unknown; fields?: Fields | undefined }) {
+  return isBranch(value) ? (
+    <Entries entries={Object.entries(value)} place={{ path: "", depth: 0, fields }} />
   ) : (
     <Leaf value={value} />
   );

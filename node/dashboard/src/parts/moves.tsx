@@ -6,7 +6,7 @@ import { bytes, clock, num, plural, time } from "../format";
 import { fromAll, usePoll, type Polled } from "../poll";
 import type { Ring, TransferBatch, Transfers } from "../types";
 import { Loaded, NodeName, Tag } from "./bits";
-import { PartitionHistory } from "./history";
+import { PartitionHistory } from "./owners";
 import { RingPicture } from "./ring";
 import { changesOf, type Moved } from "./ring_layout";
 import { Table, type Column } from "./table";

@@ -8,6 +8,7 @@ import { Moves, RingCard, useRing } from "../parts/moves";
 import { Table, type Column } from "../parts/table";
 import { toneOf, Troubles, troublesOf, type Box } from "../parts/troubles";
 import { fromAll, usePoll } from "../poll";
+import { href } from "../route";
 import { last, useSeries, type Lines } from "../series";
 import type { Member, NodeStatus } from "../types";
 
@@ -81,6 +82,25 @@ function Verdict({ boxes, some }: { boxes: Box[] | undefined; some: boolean }) {
   return some ? <Tag>the nodes shown are healthy</Tag> : <Tag tone="ok">cluster healthy</Tag>;
 }
 
+function useHealth() {
+  const { members, nodes, shown, stale } = useCluster();
+  const statuses = usePoll(`statuses ${shown.join(" ")}`, 2000, () =>
+    fromAll(shown, (node) => askNode<NodeStatus>(node, "status")),
+  );
+  const troubles = statuses.data && troublesOf(members, statuses.data, shown);
+  const verdict = <Verdict boxes={stale || statuses.error ? undefined : troubles} some={nodes.length > shown.length} />;
+  return { statuses, troubles, verdict };
+}
+
+/** The cluster's health, for other pages. */
+export function HealthLink() {
+  return (
+    <span class="end">
+      {useHealth().verdict} <a href={href("cluster")}>Show the cluster</a>
+    </span>
+  );
+}
+
 /** Returns the failed calls of all nodes in a second, as the mean of the last ten; NaN: it is not known. */
 function failedOf(all: Lines[]): number {
   const means = all
@@ -90,12 +110,10 @@ function failedOf(all: Lines[]): number {
   return means.length > 0 ? means.reduce((sum, mean) => sum + mean) : NaN;
 }
 
-export function Overview() {
-  const { members, nodes, shown, stale } = useCluster();
+export function ClusterPage() {
+  const { members, nodes, shown } = useCluster();
   const { span, picker } = useSpan();
-  const statuses = usePoll(`statuses ${shown.join(" ")}`, 2000, () =>
-    fromAll(shown, (node) => askNode<NodeStatus>(node, "status")),
-  );
+  const { statuses, troubles, verdict } = useHealth();
   const ring = useRing(`${members.owners_hash} ${members.ring_hash}`);
   const minute = useSeries(shown, "minute", ["errors", "latency_p99", "loss_window"]);
   const all = statuses.data ?? new Map<string, NodeStatus>();
@@ -105,7 +123,6 @@ export function Overview() {
     Math.max(...[...(minute.data?.values() ?? [])].map((lines) => last(lines, name)).filter((value) => value >= 0));
   const known = (value: number, text: (value: number) => string) => (Number.isFinite(value) ? text(value) : "–");
   const gone = (members.members ?? []).filter((member) => !isLive(member) && member.state === "dead");
-  const troubles = statuses.data && troublesOf(members, all, shown);
   const failed = failedOf([...(minute.data?.values() ?? [])]);
   const first = [...all.values()][0];
 
@@ -113,7 +130,7 @@ export function Overview() {
     <>
       <header class="row">
         <h1>{first?.cluster || "The cluster"}</h1>
-        <Verdict boxes={stale || statuses.error ? undefined : troubles} some={nodes.length > shown.length} />
+        {verdict}
         <div class="end">{picker}</div>
       </header>
       <Trouble error={statuses.error} at={statuses.at} />
