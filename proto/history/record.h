@@ -6,6 +6,8 @@
 #include "proto/json/scan.h"
 #include "proto/json/text.h"
 
+#define HISTORY_COLLECTION "\1history" /* the system collection of the records */
+
 enum {
     HISTORY_REQUEST_BYTES_MAX = 16 << 10,
     HISTORY_CHANGES_BYTES_MAX = 64 << 10,

@@ -1,6 +1,7 @@
 /* One story: the nodes come up, for some minutes anything may go wrong, then nothing does any more,
  * and all must be well within 30 s. */
 #include "tools/sim/combined/combined.h"
+#include "tools/sim/combined/history.h"
 #include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/copies.h"
 #include "tools/sim/faults/ending.h"
@@ -194,5 +195,6 @@ bool story_tell(struct world *w, const struct world_options *options)
     combined_test_leases(w);
     combined_test_indexes(w);
     combined_test_revocation(w);
+    combined_test_history(w);
     return !w->failed;
 }

@@ -9,8 +9,6 @@
 #include "node/entities/plans/planning.h"
 #include "proto/history/record.h"
 
-#define HISTORY_COLLECTION "\1history"
-
 static inline struct collection *history__log(const struct entity *e)
 {
     return collections_find(entity__collections(e), troupe_bytes_of(HISTORY_COLLECTION), true);

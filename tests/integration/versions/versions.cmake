@@ -33,3 +33,7 @@ troupe_test_options(policy_versions GROUP versions NEEDS old_releases)
 troupe_script_test(index_versions
   SCRIPT old_indexes.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.4)
 troupe_test_options(index_versions GROUP versions NEEDS old_releases)
+
+troupe_script_test(history_versions
+  SCRIPT old_history.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.4)
+troupe_test_options(history_versions GROUP versions NEEDS old_releases)

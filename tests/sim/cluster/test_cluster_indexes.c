@@ -1,5 +1,5 @@
-/* Each mutant of indexes and traces fails the check that is meant for it. test_cluster_sim.c has
- * the runs without mutants. */
+/* Each mutant of indexes, traces and history fails the check that is meant for it.
+ * test_cluster_sim.c has the runs without mutants. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -32,6 +32,11 @@ static const struct planted {
     {MUTANT_NO_PLACEHOLDER, 2, WORKERS, "its set does not match"},
     {MUTANT_FIRST_TRACE, 3, WORKERS, "its trace is \"00-"},
     {MUTANT_TRACE_NOT_LOADED, 1, WORKERS, "its trace is \"\""},
+    {MUTANT_ROLLBACK_KEEPS_RECORD, 1, WORKERS, "not that of a stored step"},
+    {MUTANT_DUPLICATE_RECORDED, 1, WORKERS, "without effect has a record"},
+    {MUTANT_UPGRADE_UNRECORDED, 1, WORKERS, "did not have"},
+    {MUTANT_BEFORE_UNREDACTED, 1, WORKERS, "has a secret"},
+    {MUTANT_IDLE_UNEXPIRED, 1, WORKERS, "expired records remain"},
 };
 
 static struct world w;

@@ -118,6 +118,9 @@ void combined_print(const struct world *w)
     printf("           indexes: %" PRIu64 " pages, %" PRIu64 " live, %" PRIu64
            " found current; %" PRIu64 " backfills, %" PRIu64 " placeholders\n",
            s->pages, s->live_pages, s->current_pages, s->backfills, s->placeholders);
+    printf("           history: %" PRIu64 " records checked, %" PRIu64 " volatile; %" PRIu64
+           " expiries\n",
+           s->history_records, s->history_volatile, s->history_expiries);
 }
 
 void combined_configure(struct world *w, uint32_t node, struct runtime_config *config)
@@ -146,6 +149,8 @@ void combined_open(struct world *w)
     all->next_id = 1000 + (uint32_t)dice_below(&w->dice, 8000); /* varies the partitions */
     for (uint32_t slot = 0; slot < MEMBERS_ACTIVE; slot++)
         combined__add_member(w, slot);
+    if (group_is_on(w, GROUP_WORKERS) && all->next_id % 3 != 0)
+        all->history_changes = 4 + all->next_id % 16;
     combined__start_clients(w);
     combined__start_watchers(w);
     combined__open_indexes(w);

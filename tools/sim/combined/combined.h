@@ -54,7 +54,7 @@ const char *combined_probe_cut(struct world *w);
 void combined_settle(struct world *w);
 /* Starts long tasks, injects one more fault, and checks their leases. */
 void combined_test_leases(struct world *w);
-/* Grants and revokes an inherited role while the members are otherwise idle. Call it last. */
+/* Grants and revokes an inherited role while the members are otherwise idle. */
 void combined_test_revocation(struct world *w);
 
 /* ---- the code of a task process ---- */

@@ -62,9 +62,11 @@ struct member {
     const struct run *reporter;
     uint64_t lost_version, lost_timeline;
     struct member_parts *parts; /* see indexes/model.h; NULL until its row is checked */
-    bool has_parked_relay;      /* in the stored outbox */
-    bool is_deleted;            /* the store has the deletion */
-    bool is_opaque;             /* a failover left no state, which looks the same as the deletion */
+    /* The stored history: see history.c. */
+    uint64_t history_number, oldest_change, records_n, first_unexpired;
+    bool has_parked_relay; /* in the stored outbox */
+    bool is_deleted;       /* the store has the deletion */
+    bool is_opaque;        /* a failover left no state, which looks the same as the deletion */
 };
 
 /* A logical call. Its effects and the orders that they cause are drawn in advance. */
@@ -182,6 +184,8 @@ struct combined {
     bool has_old_follower; /* see old_follower.c */
     bool has_slow_roles;   /* answers of $roles are late during the faults */
     bool delays_fetches;   /* all answers with roles are as late as they can be */
+    uint32_t history_changes, member_version; /* see struct release */
+    bool is_past_retention;
     uint32_t think_ms;
     bool has_relays;             /* the run has relays, and a small `backlog-max` */
     uint64_t served_ns;          /* when a client last got OK */

@@ -105,6 +105,15 @@ static enum script_outcome run(struct script_call *c, struct member_request requ
     return outcome != SCRIPT_READ ? outcome : finish(c, step);
 }
 
+/* Writes the same state again, with new values for the fields of history.h. */
+static enum script_outcome rewrite(struct script_call *c)
+{
+    if (c->release->history_changes == 0 || c->state.len == 0)
+        return SCRIPT_READ;
+    c->state = arena_copy(c->arena, c->state);
+    return SCRIPT_VOLATILE;
+}
+
 enum script_outcome member_script(struct script_call *c)
 {
     if (c->asks_rows)
@@ -112,8 +121,10 @@ enum script_outcome member_script(struct script_call *c)
     if (c->type == WORKER_START) {
         if (member_listens(c->w, c->id))
             script_effect(c, "[\"subscribe\",\"" MEMBER_TOPIC "\"]");
-        return SCRIPT_READ;
+        return rewrite(c);
     }
+    if (c->type == WORKER_UPGRADE)
+        return rewrite(c);
     if (c->type == WORKER_SENT) { /* a refused send is dropped, not parked */
         struct json_scan s = json_scan(sim_json_member(c->json, "cause"));
         struct troupe_cause cause;

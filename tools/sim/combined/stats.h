@@ -44,12 +44,14 @@ struct combined_stats {
     uint64_t healthy_tasks, dead_tasks;  /* attempts that leases.c has followed to their end */
     uint64_t own_roles, inherited_roles; /* calls of guests that have run with such a role */
     uint64_t denied_calls, denied_watches;
-    uint64_t deliveries;        /* of views and events to guests */
-    uint64_t revocations;       /* completed checks of revocation.c */
-    uint64_t pages, live_pages; /* of queries */
-    uint64_t current_pages;     /* checks that a live page is current */
-    uint64_t backfills;         /* an index with rows has become ready */
-    uint64_t placeholders;      /* in checked rows */
+    uint64_t deliveries;                        /* of views and events to guests */
+    uint64_t revocations;                       /* completed checks of revocation.c */
+    uint64_t pages, live_pages;                 /* of queries */
+    uint64_t current_pages;                     /* checks that a live page is current */
+    uint64_t backfills;                         /* an index with rows has become ready */
+    uint64_t placeholders;                      /* in checked rows */
+    uint64_t history_records, history_volatile; /* checks of records */
+    uint64_t history_expiries;                  /* runs in which all records have expired */
 };
 
 /* Returns the name of an effect. */

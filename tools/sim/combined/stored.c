@@ -3,6 +3,7 @@
  * store ever has. */
 #include <string.h>
 
+#include "tools/sim/combined/history.h"
 #include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/combined/model.h"
 #include "tools/sim/faults/disk.h"
@@ -101,6 +102,7 @@ static void read_row(struct world *w, struct member *m, bool failed_over)
         take_head(w, m, head, failed_over);
     combined__note_head(w, m, failed_over);
     combined__check_stored_plans(w, m, &row);
+    combined__check_history(w, m, &row);
 }
 
 /* ---- one order ---- */

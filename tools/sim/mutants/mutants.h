@@ -164,18 +164,23 @@ enum mutant {
     MUTANT_COPY_UNCHECKED,   /* a copied view skips the policy */
     MUTANT_OLD_FOLLOWER,     /* a node that enforces no policies gets protected events */
     /* Mutants of indexes. */
-    MUTANT_SKIPPED_SET,          /* a row that is not written applies its index set */
-    MUTANT_RESCUE_UNLOGGED,      /* a rescue logs no index changes */
-    MUTANT_PURGE_UNLOGGED,       /* a purge logs no index changes */
-    MUTANT_OLD_GROUP_UNLOGGED,   /* the group that a row leaves is not logged */
-    MUTANT_ROLLBACK_KEEPS_SET,   /* a rollback keeps the new index set */
-    MUTANT_SET_NOT_RESENT,       /* a failover leaves index_changed unset */
-    MUTANT_CURSOR_SKIPS_OPEN,    /* the change cursor passes open transactions */
-    MUTANT_TAG_DURING_READ,      /* a change that arrives during a read is dropped */
-    MUTANT_BACKFILL_STORED_ONLY, /* a backfill ignores unsaved entities */
-    MUTANT_NO_PLACEHOLDER,       /* code without an index keeps its old rows */
-    MUTANT_FIRST_TRACE,          /* all effects of an errand get its first call's trace */
-    MUTANT_TRACE_NOT_LOADED,     /* a send loses its trace when it is loaded */
+    MUTANT_SKIPPED_SET,           /* a row that is not written applies its index set */
+    MUTANT_RESCUE_UNLOGGED,       /* a rescue logs no index changes */
+    MUTANT_PURGE_UNLOGGED,        /* a purge logs no index changes */
+    MUTANT_OLD_GROUP_UNLOGGED,    /* the group that a row leaves is not logged */
+    MUTANT_ROLLBACK_KEEPS_SET,    /* a rollback keeps the new index set */
+    MUTANT_SET_NOT_RESENT,        /* a failover leaves index_changed unset */
+    MUTANT_CURSOR_SKIPS_OPEN,     /* the change cursor passes open transactions */
+    MUTANT_TAG_DURING_READ,       /* a change that arrives during a read is dropped */
+    MUTANT_BACKFILL_STORED_ONLY,  /* a backfill ignores unsaved entities */
+    MUTANT_NO_PLACEHOLDER,        /* code without an index keeps its old rows */
+    MUTANT_FIRST_TRACE,           /* all effects of an errand get its first call's trace */
+    MUTANT_TRACE_NOT_LOADED,      /* a send loses its trace when it is loaded */
+    MUTANT_ROLLBACK_KEEPS_RECORD, /* a rollback leaves the history record */
+    MUTANT_DUPLICATE_RECORDED,    /* a duplicate call gets a record */
+    MUTANT_UPGRADE_UNRECORDED,    /* an upgrade has no record, and no hash is checked */
+    MUTANT_BEFORE_UNREDACTED,     /* only `after` is redacted */
+    MUTANT_IDLE_UNEXPIRED,        /* an idle entity does not wake for expiry */
     /* Mutants of the scripted worker, which then sees what a broken node would send. */
     MUTANT_ERRAND_KEPT,   /* an errand that was not answered has taken effect */
     MUTANT_ASK_NO_KEY,    /* a question that is asked again counts as a new one */

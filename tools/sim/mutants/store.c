@@ -13,6 +13,7 @@
 #include "tools/sim/mutants/copies.h"
 #include "tools/sim/mutants/entries.h"
 #include "tools/sim/mutants/groups.h"
+#include "tools/sim/mutants/history.h"
 #include "tools/sim/mutants/indexes.h"
 #include "tools/sim/mutants/keeper.h"
 #include "tools/sim/mutants/pairs.h"
@@ -60,6 +61,7 @@ void mutant_open(struct world *w)
     mutant_combined_open(w->mutant);
     mutant_access_open(w->mutant);
     mutant_indexes_open(w->mutant);
+    mutant_history_open(w->mutant);
     mutant_traces_open(w->mutant);
     mutant_backlogs_open(w->mutant);
     if (w->mutant == MUTANT_NONE)

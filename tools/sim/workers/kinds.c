@@ -481,6 +481,7 @@ const struct script_kind script_kinds[SCRIPT_KINDS] = {
          1U << WORKER_EVENT,
      false, wallet_script, 0},
     {&member_kind,
-     1U << WORKER_START | 1U << WORKER_REMINDER | 1U << WORKER_SENT | 1U << WORKER_EVENT, false,
-     member_script, 1U << MEMBER_ASK},
+     1U << WORKER_START | 1U << WORKER_REMINDER | 1U << WORKER_SENT | 1U << WORKER_EVENT |
+         1U << WORKER_UPGRADE,
+     false, member_script, 1U << MEMBER_ASK},
 };

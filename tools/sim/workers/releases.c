@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/invariant.h"
+#include "tools/sim/combined/history.h"
 #include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/workers/processes.h"
 #include "tools/sim/workloads/meters.h"
@@ -116,8 +117,10 @@ void releases_begin(struct world *w)
 static void deploy_everywhere(struct world *w, bool gives_no_roles)
 {
     struct releases *rs = w->releases;
-    set_current(
-        w, (struct release){++rs->made_n, rs->current.version, ALL_FEATURES, gives_no_roles, 0});
+    set_current(w, (struct release){.number = ++rs->made_n,
+                                    .version = rs->current.version,
+                                    .features = ALL_FEATURES,
+                                    .gives_no_roles = gives_no_roles});
     while (rs->next_node < w->nodes_n)
         deploy_to_next_node(w);
 }
@@ -141,6 +144,10 @@ struct release releases_on_disk(const struct world *w, uint32_t node)
 {
     struct release r = w->releases == NULL ? (struct release){0} : w->releases->disks[node];
     r.edition = member_edition(w, node);
+    if (w->combined != NULL) {
+        r.history_changes = w->combined->history_changes;
+        r.member_version = w->combined->member_version;
+    }
     return r;
 }
 

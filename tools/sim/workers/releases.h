@@ -22,9 +22,11 @@ enum feature {
 struct release {
     uint32_t number; /* 0: the run has no releases */
     uint32_t version;
-    unsigned features;   /* bits of enum feature */
-    bool gives_no_roles; /* the members' policy gives nobody a role */
-    uint32_t edition;    /* of the members' indexes, which have their own deploys */
+    unsigned features;        /* bits of enum feature */
+    bool gives_no_roles;      /* the members' policy gives nobody a role */
+    uint32_t edition;         /* of the members' indexes, which have their own deploys */
+    uint32_t history_changes; /* that a member keeps; 0: it has no history */
+    uint32_t member_version;
 };
 
 static inline bool release_has(const struct release *r, enum feature feature)

@@ -7,6 +7,7 @@
 
 #include "common/base/invariant.h"
 #include "proto/json/scan.h"
+#include "tools/sim/combined/history.h"
 #include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/json.h"
 #include "tools/sim/workers/policy.h"
@@ -66,7 +67,7 @@ struct troupe_bytes script_encode_state(struct arena *arena, struct troupe_bytes
 struct troupe_bytes script_decode(struct arena *arena, struct troupe_bytes json)
 {
     if (begins_with(json, STATE))
-        json = troupe_bytes(json.data + strlen(STATE), json.len - strlen(STATE) - 1);
+        json = sim_json_member(json, "bytes");
     if (!begins_with(json, "\""))
         return troupe_bytes(NULL, 0);
     size_t len = json.len / 2 - 1;
@@ -204,8 +205,10 @@ static void put_kind(struct json_text *t, const struct script_kind *k,
     json_text_put_literal(t, "]");
     if (def->policy != NULL)
         script_declare_policy(t, def);
-    if (def == &member_kind)
+    if (def == &member_kind) {
         member_declare_indexes(t, release->edition);
+        member_declare_history(t, release);
+    }
     json_text_put_literal(t, "}");
 }
 
@@ -223,8 +226,8 @@ void script_hello(struct json_text *t, const struct release *release, unsigned o
     }
     if (release->number != 0)
         meter_declare(t, release);
-    json_text_put_literal(
-        t, arena_printf(t->arena, "],\"code\":\"%u.%u\"}", release->number, release->edition));
+    json_text_put_literal(t, arena_printf(t->arena, "],\"code\":\"%u.%u.%u\"}", release->number,
+                                          release->edition, release->member_version));
 }
 
 /* ---- reading an errand ---- */
@@ -357,7 +360,7 @@ static void put_bytes(struct json_text *t, struct troupe_bytes bytes)
     json_text_put(t, (const char *)bytes.data, bytes.len);
 }
 
-static void put_state(struct errand_run *r)
+static void put_state(struct errand_run *r, const struct script_call *c)
 {
     struct json_text *t = &r->results;
     if (r->complaint != NULL) {
@@ -367,6 +370,8 @@ static void put_state(struct errand_run *r)
     } else {
         json_text_put_literal(t, STATE);
         put_bytes(t, script_encode(t->arena, r->state));
+        if (r->kind->def == &member_kind)
+            member_put_fields(t, c);
         json_text_put_literal(t, "}");
     }
 }
@@ -467,7 +472,7 @@ static void put_result(struct errand_run *r, struct script_call *c, enum script_
         c->w->stats.worker_batches += was_in_batch;
         json_text_put_literal(t, changed || was_in_batch ? "," : ",null");
         if (changed || was_in_batch)
-            put_state(r);
+            put_state(r, c);
     }
     json_text_put_literal(t, ",[");
     put_bytes(t, troupe_bytes(c->effects.data, c->effects.len));

@@ -52,7 +52,7 @@ static bool is_built(const struct world *w)
         built &= !x->current[i]->incomplete && !x->current[i]->stale;
     for (const struct member *m = w->combined->members; m != NULL; m = m->next)
         built &= m->parts == NULL || !m->parts->exists ||
-                 m->parts->of[RANKED].revision == editions__revision(w, EDITION_REVISED, RANKED);
+                 editions__is_revised(w, RANKED, m->parts->of[RANKED].revision);
     return built;
 }
 

@@ -89,12 +89,14 @@ uint64_t editions__number(enum member_index index)
     return index_number(&member_kind, &declared[EDITION_BOTH][index]);
 }
 
-uint32_t editions__revision(const struct world *w, enum edition edition, enum member_index index)
+bool editions__is_revised(const struct world *w, enum member_index index, uint32_t revision)
 {
-    struct troupe_index seen = declared[edition][index];
+    struct troupe_index seen = declared[EDITION_REVISED][index];
+    struct troupe_kind upgraded = {.state_version = w->combined->member_version};
     if (group_is_on(w, GROUP_WORKERS))
         seen.version = index_worker_version(seen.version, NULL, NULL);
-    return index_revision(&member_kind, &seen);
+    return revision == index_revision(&member_kind, &seen) ||
+           revision == index_revision(&upgraded, &seen);
 }
 
 /* ---- in a worker ---- */

@@ -79,7 +79,7 @@ struct member_indexes {
 struct troupe_kind editions__kind(enum edition edition);
 const char *editions__index_name(enum member_index index);
 uint64_t editions__number(enum member_index index);
-uint32_t editions__revision(const struct world *w, enum edition edition, enum member_index index);
+bool editions__is_revised(const struct world *w, enum member_index index, uint32_t revision);
 struct member_rows editions__rows(enum edition edition, enum member_index index,
                                   const struct member_state *s);
 const char *editions__group(enum member_index index, uint32_t group);

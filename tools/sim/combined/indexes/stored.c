@@ -31,7 +31,7 @@ static bool is_row(struct index_row row, enum member_index index, uint32_t group
 static bool read_part(const struct world *w, struct index_part part, enum member_index index,
                       const struct member_state *state, struct member_part *out)
 {
-    bool is_revised = part.revision == editions__revision(w, EDITION_REVISED, index);
+    bool is_revised = editions__is_revised(w, index, part.revision);
     bool has_row = index_part_next(&part);
     out->is_present = true;
     out->revision = part.revision;

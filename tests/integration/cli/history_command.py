@@ -1,0 +1,168 @@
+"""`troupe history`, and the history in other commands: history_command.py BUILD postgres|sqlite"""
+
+import json
+import os
+import signal
+import sys
+from pathlib import Path
+
+from children import wait
+from tables_fixture import tables, write
+
+CODE = """
+from troupe import Entity, Table, durable, keep_history, soon
+
+class Booking(Entity, history=keep_history(changes=1200, redact=["card"])):
+    cents: int = 0
+    card: str = ""
+    note: str = ""
+    seats: Table[int]
+
+    @durable
+    def set_price(self, cents: int, card: str = "") -> None:
+        self.cents, self.card = cents, card or self.card
+
+    @soon
+    def add(self) -> None:
+        self.cents += 1
+
+    @durable
+    def annotate(self, text: str, times: int = 1) -> None:
+        self.note = text * times
+
+    @durable
+    def refund(self) -> None:
+        raise ValueError("too much")
+
+class Gig(Entity, history=keep_history()):
+    owner: str = ""
+
+    @durable
+    def change(self, owner: str) -> None:
+        self.owner = owner
+        self.also(Booking, "7").set_price(cents=4000)
+
+    @durable
+    def forget_user(self, kind: str, id: str) -> None:
+        self.owner = ""
+
+class User(Entity):
+    name: str = ""
+"""
+MAP = """-- kind: gig
+-- rows: gig r: r.id
+-- refers: user gig.owner
+-- forget: forget_user
+-- in
+SELECT id, owner FROM gig;
+-- out
+UPDATE gig SET owner = s.state->>'owner' FROM state s WHERE gig.id = s.id;
+"""
+BIG = 2**70 + 1
+CALLS = 1300
+
+
+def start(t, *options):
+    t.node("n1", "--partitions", "256", "--worker", f"'{sys.executable}' -m troupe app.py", *options, kinds=None)
+
+
+def call(t, entity, method, **request):
+    t.troupe("call", entity, method, json.dumps(request), "--timeout", "60s")
+
+
+def records(t, entity, *options):
+    lines = t.troupe("history", entity, "--json", "--timeout", "60s", *options).splitlines()
+    return [json.loads(line) for line in lines if line.startswith("{")]
+
+
+def stored(t):
+    value = "encode(value, 'escape')" if t.postgres else "CAST(value AS text)"
+    return t.sql(f"SELECT {value} FROM {t.own}entry")
+
+
+def listing_and_going_back(t):
+    call(t, "booking/7", "set_price", cents=BIG, card="visa-4111")
+    call(t, "gig/0", "change", owner="zoe")
+    call(t, "booking/7", "annotate", text="\x1b[31m\n")
+    t.troupe("call", "booking/7", "refund", codes=(1,))
+    table = t.troupe("history", "booking/7")
+    for part in "also from gig/0", f"/cents {BIG} → 4000", "too much", "[redacted]":
+        assert part in table, table
+    assert "\x1b" not in table
+    assert "set_price" in stored(t)
+    assert "visa" not in stored(t)
+    assert [r["change"] for r in records(t, "booking/7", "--field", "Cents", "--method", "setPrice")] == [2, 1]
+    assert records(t, "booking/7", "--trace", "ABCD") == []
+    assert records(t, "booking/7", "--at", "1") == [{"cents": BIG, "card": "[redacted]", "note": ""}]
+    assert "Only fields" in t.troupe("history", "booking/7", "--at", "1")
+    assert "newest change is 4" in t.troupe("history", "booking/7", "--at", "5", codes=(1,))
+    assert "change number" in t.troupe("history", "booking/7", "--at", "2027-01-01", codes=(2,))
+    assert "keep_history" in t.troupe("history", "user/ann")
+    call(t, "booking/7", "annotate", text="x", times=70000)
+    assert "change 5 was too large" in t.troupe("history", "booking/7", "--at", "4", codes=(1,))
+
+
+def a_long_history_survives_a_kill(t):
+    line = json.dumps({"entity": "booking/8", "method": "add"})
+    t.troupe("load", write("calls.jsonl", f"{line}\n" * CALLS))
+    call(t, "booking/8", "set_price", cents=0)
+    t.stop("n1", signal.SIGKILL)
+    start(t)
+    assert len(records(t, "booking/8")) == 100
+    assert [r["change"] for r in records(t, "booking/8", "--limit", "0")] == list(range(CALLS + 1, 101, -1))
+    assert records(t, "booking/8", "--at", "102")[0]["cents"] == 102
+    assert "no longer kept" in t.troupe("history", "booking/8", "--at", "101", codes=(1,))
+
+
+def imports_exports_and_purges(t):
+    t.troupe("import", "booking", write("in.jsonl", '{"id": "8", "state": {"cents": 5}}'), "--replace")
+    assert records(t, "booking/8", "--limit", "1")[0]["via"] == "import"
+    assert records(t, "booking/8", "--at", str(CALLS))[0]["cents"] == CALLS
+    assert "set_price" not in t.troupe("export", "booking")
+    assert len(json.loads(t.troupe("data", "booking/7", "--json"))["history"]) == 5
+    t.troupe("purge", "booking/8", "--yes")
+    assert '"add"' not in stored(t)
+
+
+def mapped_entities(t):
+    t.troupe("purge", "gig/0", "--yes")
+    t.sql("CREATE TABLE gig (id text PRIMARY KEY, owner text NOT NULL)")
+    t.sql("INSERT INTO gig VALUES ('1', 'bob'), ('2', 'bob')")
+    t.troupe("map", "use", write("gig.sql", MAP))
+    t.troupe("take", "gig", "--all", "--yes")
+    call(t, "gig/1", "change", owner="annabel")
+    call(t, "gig/2", "change", owner="carlos")
+    assert records(t, "gig/2")[0]["changes"] == [{"path": "/owner", "before": "bob", "after": "carlos"}]
+    assert "until their records expire" in t.troupe("purge", "user/annabel", "--everywhere", "--yes")
+    assert records(t, "gig/1") == []
+    t.troupe("give-back", "gig", "--all", "--yes")
+    assert records(t, "gig/2") == []
+    wait("the records leave the database", lambda: "annabel" not in stored(t) and "carlos" not in stored(t))
+
+
+def access(t):
+    t.stop("n1")
+    rules = "bind app @anybody\nallow app * *\nallow app booking 7 $history\nallow app booking 9 $purge\n"
+    start(t, "--acl", write("acl", rules))
+    assert len(records(t, "booking/7")) == 5
+    assert "$history" in t.troupe("history", "booking/9", codes=(1,))
+    t.troupe("history", "booking/7", "--clear", "--yes", codes=(1,))
+    call(t, "booking/9", "add")
+    assert json.loads(t.troupe("history", "booking/9", "--clear", "--yes")) == {"removed": 1}
+    wait("the calls are audited", lambda: any(
+        "$clear_history" in line and "booking/9" in line for line in Path("n1.log").read_text().splitlines()))
+
+
+def main():
+    os.environ["PYTHONPATH"] = str(Path(__file__).absolute().parents[3] / "sdk/python/src")
+    with tables(sys.argv[1], sys.argv[2]) as t:
+        write("app.py", CODE)
+        start(t)
+        listing_and_going_back(t)
+        a_long_history_survives_a_kill(t)
+        imports_exports_and_purges(t)
+        mapped_entities(t)
+        access(t)
+
+
+main()

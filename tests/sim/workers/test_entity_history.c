@@ -1,0 +1,327 @@
+/* Which callbacks get a history record, and how long records stay. */
+#include <time.h>
+
+#include "node/entities/history/history_impl.h"
+#include "node/runtime/runtime_impl.h"
+#include "tests/sim/workers/manual_worker.h"
+
+#define HELLO(members)                                                                             \
+    "{'protocol':1,'code':'b','kinds':[{'name':'till'," members                                    \
+    "'collections':[{'name':'pins','type':'table'},{'name':'notes','type':'log'}],"                \
+    "'methods':[{'name':'pay'},{'name':'get','keep':'read'},{'name':'move','transaction':true},"   \
+    "{'name':'tip','repeatable':true,'batch_bytes':1}]}]}"
+#define KEEP(options) HELLO("'history':{" options "},")
+#define SET(n)        "['durable',7,{'n':" #n "},[]]"
+#define STOP          "['durable',7,null,[['stop']]]"
+#define THROW         "['failed','boom']"
+
+enum { HOUR_MS = 3600000 };
+
+static void reload(const char *hello)
+{
+    start_worker(0, hello);
+    testcluster_run(&t, 100);
+}
+
+static int set_up(void **state)
+{
+    open_cluster(NULL);
+    reload(KEEP(""));
+    return 0;
+}
+
+static void run(const char *method, const char *result, enum troupe_status status)
+{
+    struct testcluster_peer *p = begin(0, method, 0, LONG_MS);
+    finish(next_invocation(), result);
+    expect(p, status, "");
+}
+
+static void pay(const char *result)
+{
+    run("pay", result, TROUPE_OK);
+}
+
+static struct testcluster_peer *begin_with(const char *method, const char *request)
+{
+    static char text[2 * HISTORY_REQUEST_BYTES_MAX];
+    struct rpc_call call = till_call("a", method, 0);
+    snprintf(text, sizeof text, "%s", request);
+    call.payload = requote(text);
+    return testcluster_begin(&t, 0, &call, 1, LONG_MS);
+}
+
+static const char *expect_reply(const char *request, const char *part)
+{
+    char text[TEXT_BYTES];
+    snprintf(text, sizeof text, "%s", part);
+    requote(text);
+    return expect(begin_with("$history", request), TROUPE_OK, text);
+}
+
+/* Returns "CHANGE:VIA" of each record, newest first, and `!` for an error. */
+static const char *records(void)
+{
+    static char text[TEXT_BYTES];
+    json_t *reply = json_loads(expect_reply("{}", ""), 0, NULL), *r;
+    size_t i, len = 0;
+    assert_non_null(reply);
+    text[0] = '\0';
+    json_array_foreach(json_object_get(reply, "records"), i, r)
+    {
+        len += (size_t)snprintf(text + len, sizeof text - len, "%s%lld:%s%s", i == 0 ? "" : " ",
+                                json_integer_value(json_object_get(r, "change")),
+                                json_string_value(json_object_get(r, "via")),
+                                json_object_get(r, "error") != NULL ? "!" : "");
+    }
+    json_decref(reply);
+    return text;
+}
+
+#define assert_records(expected) assert_string_equal(records(), expected)
+
+static void pass_hours(int64_t hours)
+{
+    t.nodes[0].wall_offset_ms += hours * HOUR_MS;
+    testcluster_run(&t, 3000);
+}
+
+static void a_record_names_the_call_and_hides_secrets(void **state)
+{
+    reload(KEEP("'redact':['card','pins','tip']"));
+    t.traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
+    t.caller = &(struct troupe_caller){
+        .name = "ann", .proof = TROUPE_PROOF_JWT, .claims = "{}", .through = ""};
+    struct testcluster_peer *p = begin_with("pay", "{'card': 41,\n'n': 1}");
+    finish(next_invocation(),
+           "['durable',7,{'card':41},[['put','pins','41',41],['put','notes',1,41],"
+           "['view',41],['send','till','b','pay',41,9e9]]]");
+    expect(p, TROUPE_OK, "7");
+    expect_reply(
+        "{}", "'method':'pay','via':'call','request':{'card':'[redacted]','n':1},'user':'ann',"
+              "'trace_id':'4bf92f3577b34da6a3ce929d0e0e4736','changes':[{'path':'/card','after':"
+              "'[redacted]'}],'entries':[{'collection':'pins','action':'put','key':'[redacted]'},"
+              "{'collection':'notes','action':'put','key':1}],'effects':[{'type':'send','to':"
+              "'till/b','method':'pay'}],'version':0,'hash':");
+    expect_reply("{'state':true}", "'state':{'card':'[redacted]'}");
+    p = begin_with("tip", "41");
+    finish(next_invocation(), SET(1));
+    expect(p, TROUPE_OK, "7");
+    expect_reply("{}", "'request':'[redacted]'");
+    t.caller = NULL;
+}
+
+static void a_large_request_is_omitted(void **state)
+{
+    char request[HISTORY_REQUEST_BYTES_MAX + 2];
+    snprintf(request, sizeof request, "'%*s'", HISTORY_REQUEST_BYTES_MAX - 1, "");
+    struct testcluster_peer *p = begin_with("pay", request);
+    finish(next_invocation(), SET(1));
+    expect(p, TROUPE_OK, "7");
+    expect_reply("{}", "'via':'call','request_omitted':true,'changes'");
+}
+
+static void reads_refusals_and_duplicates_leave_no_record(void **state)
+{
+    uint64_t sequence = t.now.wall_ms << 20;
+    struct testcluster_peer *p = begin(0, "pay", sequence, LONG_MS);
+    finish(next_invocation(), SET(1));
+    expect(p, TROUPE_OK, "7");
+    expect(begin(0, "pay", sequence, LONG_MS), TROUPE_OK, "7");
+    pay(SET(1));
+    run("get", "['read',1,null,[]]", TROUPE_OK);
+    run("get", THROW, TROUPE_INTERNAL);
+    run("pay", "['refused','NOT_FOUND','no',{}]", TROUPE_NOT_FOUND);
+    assert_records("1:call");
+}
+
+static void a_method_has_one_error_between_two_changes(void **state)
+{
+    run("pay", THROW, TROUPE_INTERNAL);
+    expect(begin(0, "$get", 0, LONG_MS), TROUPE_NOT_FOUND, "");
+    pay(SET(1));
+    run("pay", THROW, TROUPE_INTERNAL);
+    pay(STOP);
+    run("pay", THROW, TROUPE_INTERNAL);
+    run("tip", "['durable',7,{'n':5},[['nonsense']]]", TROUPE_INTERNAL);
+    pay(SET(2));
+    run("pay", THROW, TROUPE_INTERNAL);
+    assert_records("5:call! 4:call 3:call! 2:call! 1:call");
+}
+
+static void calls_are_not_batched_and_keep_their_order(void **state)
+{
+    struct rpc_call calls[] = {till_call("a", "tip", 0), till_call("a", "tip", 0)};
+    pay(SET(1));
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
+    struct invocation i = next_invocation();
+    assert_int_equal(i.joins, 0);
+    finish(i, THROW "," SET(2));
+    expect(p, TROUPE_OK, "7");
+    assert_records("3:call 2:call! 1:call");
+}
+
+static void a_rollback_removes_records_but_keeps_the_error(void **state)
+{
+    pay(SET(1));
+    struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
+    finish(next_invocation(), "['delete',7,null,[['also','till','b','pay',null]]]");
+    finish(next_invocation(), THROW);
+    expect(p, TROUPE_INTERNAL, "boom");
+    assert_records("1:call");
+    pass_hours(25);
+    run("move", THROW, TROUPE_INTERNAL);
+    assert_records("2:call! 1:call");
+    pass_hours(30 * INT64_C(24));
+    assert_records("2:call!");
+}
+
+static void volatile_changes_share_a_record(void **state)
+{
+    pay(SET(1));
+    pay("['volatile',7,{'n':2},[]]");
+    pay("['volatile',7,{'n':3},[]]");
+    expect_reply("{'state':true}", "'state':{'n':1}");
+    pay("['soon',7,{'n':4},[]]");
+    expect_reply("{}", "'via':'volatile','changes':[{'path':'/n','before':1,'after':3}]");
+    pay("['volatile',7,{'n':5},[['stop']]]");
+    assert_records("4:volatile 3:call 2:volatile 1:call");
+    pay("['volatile',7,{'n':6},[['stop']]]");
+    expect_reply("{'state':true}",
+                 "'newest':4,'recording':'on','has_collections':true,'state':{'n':5}");
+}
+
+static void an_upgrade_has_its_own_record(void **state)
+{
+    pay(SET(1));
+    reload(HELLO("'history':{},'state_version':1,'handles':['upgrade'],"));
+    pay("['volatile',null,{'n':10},[]]," SET(11));
+    assert_records("3:call 2:upgrade 1:call");
+}
+
+static void the_log_is_trimmed_and_paged(void **state)
+{
+    reload(KEEP("'changes':3"));
+    pay(SET(1));
+    run("tip", SET(2), TROUPE_OK);
+    pay(SET(3));
+    pay("['durable',7,{'n':4},[['stop']]]");
+    assert_records("4:call 3:call 2:call");
+    expect_reply("{'limit':2}", "'next':3");
+    expect_reply("{'limit':1,'before':3}", "'next':null");
+    expect_reply("{'limit':1,'method':'tip','field':'n'}", "[{'change':2");
+    expect_reply("{'limit':1,'method':'pay'}", "'next':4");
+    expect_reply("{'before':0}", "[],'next':null");
+    expect(begin_with("$history", "{'limit':1001}"), TROUPE_INVALID_ARGUMENT, "not executed");
+    expect(begin_with("$history", "{'clear':true}"), TROUPE_INVALID_ARGUMENT, "not executed");
+}
+
+static void an_idle_entity_expires_without_its_code(void **state)
+{
+    reload(KEEP("'days':2"));
+    pay(SET(1));
+    pass_hours(23);
+    pay(SET(2));
+    pass_hours(2);
+    pay("['durable',7,{'n':3},[['stop']]]");
+    pass_hours(46);
+    assert_records("3:call 2:call 1:call");
+    reload(HELLO("'handles':['start'],"));
+    uint64_t saved_n = t.nodes[0].rt->entities.rows_saved_n;
+    t.nodes[0].wall_offset_ms += HOUR_MS - 30000;
+    testcluster_run(&t, 40000);
+    assert_int_equal(t.nodes[0].rt->entities.rows_saved_n, saved_n + 1);
+    assert_int_equal(t.nodes[0].rt->entities.entities_n, 0);
+    expect_no_invocation();
+    reload(HELLO(""));
+    assert_records("3:call");
+    pass_hours(26);
+    expect_reply("{'state':true}", "[],'next':null,'newest':0,'recording':'off'}");
+}
+
+static void a_shorter_retention_applies_and_numbers_continue(void **state)
+{
+    pay(SET(1));
+    pass_hours(49);
+    reload(KEEP("'days':1"));
+    assert_records("");
+    pay(SET(2));
+    assert_records("2:call");
+}
+
+static void deletion_purge_and_clearing_remove_records(void **state)
+{
+    pay(SET(1));
+    pay("['delete',7,null,[]]");
+    assert_records("");
+    reload(KEEP("'after_delete':true"));
+    pay(SET(1));
+    pay("['delete',7,null,[]]");
+    expect_reply("{}", "'changes':[{'path':'/n','before':1}],'deleted':true");
+    expect(begin(0, "$clear_history", 0, LONG_MS), TROUPE_OK, ":2");
+    assert_records("");
+    expect(begin(0, "$get", 0, LONG_MS), TROUPE_NOT_FOUND, "");
+    pay(SET(1));
+    expect(begin(0, "$purge", 0, LONG_MS), TROUPE_OK, "");
+    assert_records("");
+}
+
+static void clearing_is_durable_and_covers_volatile_changes(void **state)
+{
+    pay(SET(1));
+    pay("['volatile',7,{'n':2},[]]");
+    expect(begin(0, "$clear_history", 0, LONG_MS), TROUPE_OK, ":1");
+    assert_int_equal(t.nodes[0].rt->entities.dirty_n, 0);
+    assert_records("");
+}
+
+static void lost_records_do_not_take_the_state_with_them(void **state)
+{
+    pay(SET(1));
+    assert_true(store_memory_keep(t.store));
+    pay(SET(2));
+    testcluster_run(&t, 70000);
+    pay(SET(3));
+    store_memory_fail_over(t.store);
+    testcluster_run(&t, 5000);
+    pay(STOP);
+    assert_records("3:call 1:call");
+    expect(begin(0, "$get", 0, LONG_MS), TROUPE_OK, "3");
+}
+
+static void times_are_those_of_the_c_library(void **state)
+{
+    for (time_t s = 0; s < INT64_C(5000000000); s += 80021) {
+        struct arena arena;
+        struct json_text text = {.arena = &arena};
+        char expected[64];
+        struct tm parts;
+        arena_init(&arena, 0, 0);
+        history__put_time(&text, (uint64_t)s * 1000 + 70);
+        strftime(expected, sizeof expected, ",\"at\":\"%FT%T.070Z\"", gmtime_r(&s, &parts));
+        assert_memory_equal(text.data, expected, strlen(expected));
+        arena_close(&arena);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_record_names_the_call_and_hides_secrets),
+        TEST(a_large_request_is_omitted),
+        TEST(reads_refusals_and_duplicates_leave_no_record),
+        TEST(a_method_has_one_error_between_two_changes),
+        TEST(calls_are_not_batched_and_keep_their_order),
+        TEST(a_rollback_removes_records_but_keeps_the_error),
+        TEST(volatile_changes_share_a_record),
+        TEST(an_upgrade_has_its_own_record),
+        TEST(the_log_is_trimmed_and_paged),
+        TEST(an_idle_entity_expires_without_its_code),
+        TEST(a_shorter_retention_applies_and_numbers_continue),
+        TEST(deletion_purge_and_clearing_remove_records),
+        TEST(clearing_is_durable_and_covers_volatile_changes),
+        TEST(lost_records_do_not_take_the_state_with_them),
+        TEST(times_are_those_of_the_c_library),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
