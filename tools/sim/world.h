@@ -403,7 +403,8 @@ struct world {
 
     /* clients */
     bool clients_rest;
-    bool ledgers_rest; /* at the end: only those go on who have something to settle */
+    bool has_skipped_days; /* at the end, the clocks of all nodes have jumped ahead */
+    bool ledgers_rest;     /* at the end: only those go on who have something to settle */
     struct client clients[CLIENTS_N];
     struct key *keys[KEYS_N];
     uint32_t keys_made, references;

@@ -77,7 +77,7 @@ def records(t, entity, *options):
 
 def stored(t):
     value = "encode(value, 'escape')" if t.postgres else "CAST(value AS text)"
-    return t.sql(f"SELECT {value} FROM {t.own}entry")
+    return t.sql(f"SELECT {value} FROM {t.own or 'troupe_'}entry")
 
 
 def listing_and_going_back(t):
@@ -129,13 +129,13 @@ def mapped_entities(t):
     t.sql("CREATE TABLE gig (id text PRIMARY KEY, owner text NOT NULL)")
     t.sql("INSERT INTO gig VALUES ('1', 'bob'), ('2', 'bob')")
     t.troupe("map", "use", write("gig.sql", MAP))
-    t.troupe("take", "gig", "--all", "--yes")
+    t.troupe("take", "gig")
     call(t, "gig/1", "change", owner="annabel")
     call(t, "gig/2", "change", owner="carlos")
     assert records(t, "gig/2")[0]["changes"] == [{"path": "/owner", "before": "bob", "after": "carlos"}]
     assert "until their records expire" in t.troupe("purge", "user/annabel", "--everywhere", "--yes")
     assert records(t, "gig/1") == []
-    t.troupe("give-back", "gig", "--all", "--yes")
+    t.troupe("give-back", "gig")
     assert records(t, "gig/2") == []
     wait("the records leave the database", lambda: "annabel" not in stored(t) and "carlos" not in stored(t))
 
@@ -145,7 +145,7 @@ def access(t):
     rules = "bind app @anybody\nallow app * *\nallow app booking 7 $history\nallow app booking 9 $purge\n"
     start(t, "--acl", write("acl", rules))
     assert len(records(t, "booking/7")) == 5
-    assert "$history" in t.troupe("history", "booking/9", codes=(1,))
+    assert "UNAUTHENTICATED" in t.troupe("history", "booking/9", codes=(1,))
     t.troupe("history", "booking/7", "--clear", "--yes", codes=(1,))
     call(t, "booking/9", "add")
     assert json.loads(t.troupe("history", "booking/9", "--clear", "--yes")) == {"removed": 1}

@@ -6,6 +6,7 @@ old_history.py BUILD OLD_SOURCE
 from __future__ import annotations
 
 import contextlib
+import json
 import os
 import subprocess
 import sys
@@ -74,7 +75,8 @@ def check_forwarded_calls(url):
 def check_rollback(url):
     with serving(url, NEW, "plain.py") as new:
         for doc in DOCS:
-            assert '"removed": 2' in troupe(new, "history", doc, "--clear", "--yes")
+            reply = troupe(new, "history", doc, "--clear", "--yes")
+            assert json.loads(reply) == {"removed": 2}, reply
     with serving(url, OLD, "plain.py") as old:
         troupe(old, "kinds", "forget", "$history", "--yes")
         add_to_all(old, 4)

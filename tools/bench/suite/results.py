@@ -57,7 +57,9 @@ def cells(row: list[Sample]) -> list[str]:
     ratios = [s.value / s.baseline_value for s in row if s.baseline_value > 0]
     required = ""
     if ratios and first.required is not None:
-        verdict = "met" if median(ratios) >= first.required else "**missed**"
+        ratio, is_time = median(ratios), first.unit == MS
+        is_met = ratio <= first.required if is_time else ratio >= first.required
+        verdict = "met" if is_met else "**missed**"
         required = f"{first.required:g}, {verdict}"
     return [
         first.title,

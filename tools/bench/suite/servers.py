@@ -19,13 +19,14 @@ SQLITE = "sqlite:troupe.db"
 
 
 def link_packages(box: Sandbox) -> None:
-    """Let scripts in the sandbox import the build's SDK and pg."""
+    """Let scripts in the sandbox import the build's SDK and the apps' packages."""
     box.record_version("Node.js", "node")
     modules = box.folder / "node_modules"
     if not modules.exists():
         modules.mkdir()
         (modules / "troupe").symlink_to(box.build / install.SDK)
-        (modules / "pg").symlink_to(install.npm_packages(install.APPS) / "pg")
+        for name in "pg", "@opentelemetry":
+            (modules / name).symlink_to(install.npm_packages(install.APPS) / name)
 
 
 def compile_app(box: Sandbox, source: str | Path) -> str:
@@ -34,7 +35,8 @@ def compile_app(box: Sandbox, source: str | Path) -> str:
     path = install.APPS / source
     esbuild = install.npm_packages(install.APPS) / ".bin/esbuild"
     flags = ["--bundle", "--platform=node", "--format=esm", "--target=es2022"]
-    flags += [f"--external:{name}" for name in ("troupe", "pg", "cloudflare:workers")]
+    external = "troupe", "pg", "@opentelemetry/*", "cloudflare:workers"
+    flags += [f"--external:{name}" for name in external]
     box.run(esbuild, path, *flags, f"--outfile={path.stem}.mjs")
     return f"{path.stem}.mjs"
 

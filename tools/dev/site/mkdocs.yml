@@ -51,6 +51,7 @@ nav:
       - guides/multi-tenant.md
       - guides/testing.md
       - guides/observability.md
+      - guides/history.md
       - guides/recipes.md
       - guides/debugging.md
       - guides/c-plugins.md

@@ -171,7 +171,7 @@ void combined__check_history(struct world *w, struct member *m, const struct sto
     uint64_t all_n = row->deleted ? 0 : log.next - 1;
     m->records_n = log.next - log.low;
     m->history_number = log.number != 0 ? log.number : m->history_number;
-    if (m->records_n != (all_n < changes ? all_n : changes) && !w->combined->is_past_retention)
+    if (m->records_n != (all_n < changes ? all_n : changes) && !w->has_skipped_days)
         world_fail(w, "member/%s keeps %" PRIu64 " of %" PRIu64 " records", m->id, m->records_n,
                    all_n);
     redact_put(&state, &(struct redaction){secrets, 1}, REDACT_PLAIN,
@@ -194,9 +194,11 @@ static void pass(struct world *w, uint64_t ms)
 static void check_purged(struct world *w)
 {
     struct store_row row;
-    for (const struct member *m = w->combined->members; m != NULL; m = m->next) {
-        if (m->history_number != 0 && !disk_load(w, &m->key, &w->combined->scratch, &row) &&
-            read_newest(w, m, m->history_number).entries_n > 0)
+    for (struct member *m = w->combined->members; m != NULL; m = m->next) {
+        if (m->history_number == 0 || disk_load(w, &m->key, &w->combined->scratch, &row))
+            continue;
+        m->records_n = read_newest(w, m, m->history_number).entries_n;
+        if (m->records_n > 0)
             world_fail(w, "member/%s has no row, but its records remain", m->id);
     }
 }
@@ -222,7 +224,7 @@ static void expire(struct world *w)
 {
     for (struct member *m = w->combined->members; m != NULL; m = m->next)
         m->first_unexpired = m->oldest_change + m->records_n;
-    w->combined->is_past_retention = true;
+    w->has_skipped_days = true;
     for (struct node *n = w->nodes; n < w->nodes + w->nodes_n; n++)
         n->wall_offset_ms += INT64_C(2) * MEMBER_HISTORY_DAYS * DAY_MS;
     uint64_t end_ns = w->now_ns + EXPIRY_S * WORLD_S;

@@ -185,7 +185,6 @@ struct combined {
     bool has_slow_roles;   /* answers of $roles are late during the faults */
     bool delays_fetches;   /* all answers with roles are as late as they can be */
     uint32_t history_changes, member_version; /* see struct release */
-    bool is_past_retention;
     uint32_t think_ms;
     bool has_relays;             /* the run has relays, and a small `backlog-max` */
     uint64_t served_ns;          /* when a client last got OK */

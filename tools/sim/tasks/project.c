@@ -101,10 +101,12 @@ static enum script_outcome run_done(struct handler *h, struct troupe_bytes key, 
     return publish_done(h, key) ? SCRIPT_SOON : SCRIPT_FAILED;
 }
 
-static enum script_outcome run_ring(struct handler *h, uint64_t due_ms)
+static enum script_outcome run_ring(struct handler *h, uint64_t due_ms, uint64_t missed)
 {
     uint64_t last_ms = h->state.rung_ms;
-    if (due_ms % MINUTE_MS != 0 || (last_ms != 0 && due_ms != last_ms + MINUTE_MS))
+    /* A schedule skips turns only if it is days behind. */
+    uint64_t turns = 1 + (h->project->w->has_skipped_days ? missed : 0);
+    if (due_ms % MINUTE_MS != 0 || (last_ms != 0 && due_ms != last_ms + turns * MINUTE_MS))
         world_fail(h->project->w, "project/%s: the schedule fires for %" PRIu64 " after %" PRIu64,
                    h->project->id.text, due_ms, last_ms);
     h->state.rung_ms = due_ms;
@@ -137,7 +139,7 @@ static enum script_outcome dispatch_script(struct handler *h, const struct scrip
         return run_watchers(h, users);
     }
     if (strcmp(c->name, "ring") == 0)
-        return run_ring(h, sim_json_number(sim_json_member(c->extra, "due_ms")));
+        return run_ring(h, sim_json_number(sim_json_member(c->extra, "due_ms")), c->missed);
     return run_done(h, sim_json_string(c->json, "key"),
                     (uint32_t)sim_json_number(sim_json_string(c->json, "label")),
                     (const char *)arena_copy(c->arena, sim_json_string(c->json, "status")).data,
@@ -195,7 +197,7 @@ static enum troupe_outcome project_call(struct troupe_ctx *ctx, void *state, siz
 static enum script_outcome dispatch_info(struct handler *h, const struct troupe_info *info)
 {
     if (info->type == TROUPE_INFO_REMINDER)
-        return run_ring(h, info->due_ms);
+        return run_ring(h, info->due_ms, info->missed);
     if (info->type == TROUPE_INFO_WATCHERS) {
         unsigned users = 0;
         for (size_t i = 0; i < info->watchers_n; i++)

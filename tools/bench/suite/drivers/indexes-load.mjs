@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import pg from "pg";
 import { Client } from "troupe";
-import { inParallel, now, quantile, serve, until } from "./support.mjs";
+import { inParallel, now, perSecond, quantile, serve, until } from "./support.mjs";
 
 const IN_FLIGHT = 256;
 const PAGE = 20;
@@ -11,15 +11,6 @@ const PAGE_SQL = `SELECT id, title, free FROM gigs WHERE city = $1 ORDER BY star
 
 const pool = new pg.Pool({ connectionString: process.argv[3], max: 16, idleTimeoutMillis: 0 });
 const random = (n) => Math.floor(Math.random() * n);
-
-async function perSecond(callers, seconds, call) {
-  const began = now();
-  let calls = 0;
-  await inParallel(callers, async () => {
-    for (; now() < began + 1000 * seconds; calls++) await call();
-  });
-  return (1000 * calls) / (now() - began);
-}
 
 // Each entity is in `rows` of the groups.
 async function fill(client, { kind, entities, groups, rows = 1 }) {

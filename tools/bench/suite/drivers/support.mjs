@@ -6,6 +6,15 @@ export const now = () => Number(process.hrtime.bigint()) / 1e6;
 export const quantile = (values, q) => [...values].sort((a, b) => a - b)[Math.round(q * (values.length - 1))];
 export const inParallel = (count, body) => Promise.all(Array.from({ length: count }, (_, i) => body(i)));
 
+export async function perSecond(callers, seconds, call) {
+  const began = now();
+  let calls = 0;
+  await inParallel(callers, async () => {
+    for (; now() < began + 1000 * seconds; calls++) await call();
+  });
+  return (1000 * calls) / (now() - began);
+}
+
 export async function until(what, condition) {
   const deadline = now() + 180_000;
   while (!(await condition())) {
