@@ -51,7 +51,8 @@ def cluster(env: dict[str, str]) -> Iterator[tuple[str, str]]:
 
 
 def troupe(address: str, *words: str) -> str:
-    return subprocess.check_output([CLI, "--node", address, *words], text=True, timeout=DEADLINE_S)
+    command = [CLI, "--node", address, "--timeout=50s", *words]
+    return subprocess.check_output(command, text=True, timeout=DEADLINE_S)
 
 
 def alternating_route(address: str) -> list[list[str]]:
@@ -127,13 +128,14 @@ def main() -> None:
             ]
             subprocess.run([PROGRAM, f"clients.{EXTENSION}", *arguments], env=env, check=True)
             last = wait("the route pauses", lambda: logged("route paused"))[0]["span_id"]
-            troupe(address, "reload")
+            for ready in Path().glob("n?.ready"):
+                troupe(ready.read_text().strip(), "reload")
             wait(
                 "the old workers flush", lambda: len(path_to(last, received_spans(url))) > len(VIAS)
             )
         with cluster({**env, "RESTARTED": "1"}):
             for text in ("resumed by send", "resumed by done", "rang again"):
-                wait(text, partial(logged, text))
+                wait(text, partial(logged, text), 3 * DEADLINE_S)  # the retries back off
         spans = received_spans(url)
         check_route(spans)
         check_clients(spans)

@@ -1,6 +1,6 @@
 /** Tracing in Node.js, which can import the API automatically, and has to flush before it exits. */
 import type * as Otel from "@opentelemetry/api";
-import { createRequire } from "node:module";
+import nodeModule from "node:module"; // many bundles have a banner that already declares `createRequire`
 import { resolve } from "node:path";
 import { shared } from "../shared.ts";
 import { givenApi, registeredProvider, type TraceApi } from "./api.ts";
@@ -24,7 +24,7 @@ function importApi(): void {
   for (const file of [...importers, import.meta.url, resolve(process.argv[1] ?? "eval")]) {
     if (shared.otel !== undefined) return;
     try {
-      const api = createRequire(file)("@opentelemetry/api") as typeof Otel;
+      const api = nodeModule.createRequire(file)("@opentelemetry/api") as typeof Otel;
       if (api.trace.getTracerProvider() === registeredProvider()) shared.otel = api; // a newer copy ignores the provider
     } catch {
       // The package is optional.

@@ -6,13 +6,13 @@ import { build } from "esbuild";
 
 /** The exports that Deno and Bun also have. Run the test `typescript_deno_bun` before you add a name. */
 const PORTABLE: Record<string, string[]> = {
-  "node:async_hooks": ["AsyncLocalStorage"],
+  "node:async_hooks": ["AsyncLocalStorage", "AsyncResource"],
   "node:crypto": ["X509Certificate", "createHash", "createHmac", "createPrivateKey", "randomBytes"],
   "node:fs": ["readFileSync", "statSync"],
   "node:inspector": ["Session"],
   "node:module": ["findSourceMap"],
   "node:net": ["connect", "isIPv6"],
-  "node:path": ["relative"],
+  "node:path": ["relative", "resolve"],
   "node:tls": ["TLSSocket", "connect", "createSecureContext"],
   "node:url": ["fileURLToPath"],
   "node:util": ["format", "inspect"],
