@@ -145,7 +145,7 @@ for (const [name, [hash, text]] of Object.entries(pages))
       await page.getByRole("main").getByText(text).first().waitFor();
       await until(async () => (await page.getByText("Loading…").count()) === 0, `all of ${name} is there`);
       await picture(page, `dashboard-${name}`);
-      if (name === "kind") await forDocs(page, name, 1500);
+      if (name === "kind") await forDocs(page, name, 1640);
       assert.equal(await page.getByRole("alert").count(), 0, `${name} shows an error`);
     }),
     PATIENCE,

@@ -80,7 +80,7 @@ test("every_sort_of_failure_is_reported", async () => {
     .finally(() => assert.deepEqual(missing(), [], found.map(line).join("\n")));
   const { frame, examples: [example] } = found.find(({ method }) => method === "receive");
   assert.match(frame, /failing_app.py:\d+$/);
-  assert.deepEqual([atob(example.id), example.sender, example.trace_id], ["inbox", "clock/1", TRACE]);
+  assert.deepEqual([Buffer.from(example.id, "base64").toString(), example.sender, example.trace_id], ["inbox", "clock/1", TRACE]);
   assert.deepEqual((await groups("refusals")).map(line), ["note.decline send FAILED_PRECONDITION"]);
 });
 

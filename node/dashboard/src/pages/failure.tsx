@@ -58,7 +58,7 @@ function Details({ group }: { group: Group }) {
         <Figure name="First" value={moment(group.first_ms)} />
         <Figure name="Last" value={moment(group.last_ms)} />
         <Figure name="Kind" value={<a href={href("kind", [group.kind], node)}>{group.kind}</a>} />
-        {group.frame && <Figure name="Thrown at" value={group.frame} />}
+        {group.frame && <Figure name="Thrown at" value={<span class="small">{group.frame}</span>} />}
       </dl>
       {group.examples.length > 0 && <Examples key={node} group={group} />}
       {group.stack && (
