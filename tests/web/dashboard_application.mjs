@@ -129,6 +129,7 @@ test("a_failure_leads_to_history_and_text_stays_text", look("", "operate", async
   assert.doesNotMatch(await page.content(), /4242-4242/);
   await region("History").getByRole("button", { name: "Older" }).click();
   await shows(5);
+  await region("History").locator("summary").first().click();
   await check("history", region("History"));
   await page.getByRole("button", { name: "text", exact: true }).click();
   await shows(1);
