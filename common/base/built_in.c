@@ -38,7 +38,8 @@ const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST] = {
     ROW(METHOD_ROLES) = {.name = "$roles", .flags = BUILT_IN_NODES_ONLY | BUILT_IN_IDEMPOTENT},
     ROW(METHOD_QUERY) = {.name = "$query", .flags = BUILT_IN_READS | BUILT_IN_IDEMPOTENT},
     ROW(METHOD_HISTORY) = {.name = "$history",
-                           .flags = BUILT_IN_OPERATES | BUILT_IN_IDEMPOTENT | BUILT_IN_VISITS,
+                           .flags = BUILT_IN_OPERATES | BUILT_IN_IDEMPOTENT | BUILT_IN_VISITS |
+                                    BUILT_IN_BEFORE_START,
                            .operators_do = "read the history of"},
     ROW(METHOD_CLEAR_HISTORY) = {.name = "$clear_history",
                                  .flags = BUILT_IN_OPERATES | BUILT_IN_IDEMPOTENT |

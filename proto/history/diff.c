@@ -8,7 +8,12 @@
 #include "proto/history/record.h"
 #include "proto/json/scan.h"
 
-enum { FEW_ELEMENTS = 8 };
+enum {
+    FEW_ELEMENTS = 8,
+    /* Each level reads its values again, so large values are compared only to a limited depth. */
+    SCANS_MAX = 8,
+    FREE_SCAN_BYTES = 1 << 20,
+};
 
 /* Each level is tried if the output of the one before is too long. */
 enum detail { DETAIL_VALUES, DETAIL_PATHS, DETAIL_FIELDS };
@@ -16,6 +21,7 @@ enum detail { DETAIL_VALUES, DETAIL_PATHS, DETAIL_FIELDS };
 struct differ {
     const struct redaction *redaction;
     enum detail detail;
+    size_t scanned_bytes, scanned_bytes_max;
     struct json_text out, path;
 };
 
@@ -229,8 +235,9 @@ static void compare(struct differ *d, enum redact_place place, struct troupe_byt
         return;
     struct json_scan old = json_scan(before), new = json_scan(after);
     char bracket = before.len > 0 && before.data[0] == '[' ? '[' : '{';
-    bool is_whole = place == REDACT_SECRET || place == REDACT_PAIR ||
-                    (d->detail == DETAIL_FIELDS && d->path.len > 0);
+    d->scanned_bytes += before.len + after.len;
+    bool is_whole = d->scanned_bytes > d->scanned_bytes_max || place == REDACT_SECRET ||
+                    place == REDACT_PAIR || (d->detail == DETAIL_FIELDS && d->path.len > 0);
     if (is_whole || !json_scan_enter(&old, bracket) || !json_scan_enter(&new, bracket)) {
         begin_change(d);
         put_side(d, "before", place, before);
@@ -247,8 +254,12 @@ struct history_diff history_diff(struct troupe_bytes before, struct troupe_bytes
                                  const struct redaction *redaction, struct arena *arena)
 {
     for (enum detail detail = DETAIL_VALUES; detail <= DETAIL_FIELDS; detail++) {
-        struct differ d = {
-            .redaction = redaction, .detail = detail, .out.arena = arena, .path.arena = arena};
+        struct differ d = {.redaction = redaction,
+                           .detail = detail,
+                           .scanned_bytes_max =
+                               SCANS_MAX * (before.len + after.len) + FREE_SCAN_BYTES,
+                           .out.arena = arena,
+                           .path.arena = arena};
         json_text_put_literal(&d.out, "[");
         compare(&d, REDACT_PLAIN, before, after);
         json_text_put_literal(&d.out, "]");

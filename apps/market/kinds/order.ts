@@ -54,7 +54,7 @@ export class Order extends Entity {
   });
 
   // An order is about money and changes rarely. A gig has no history, because it would slow down a busy on-sale.
-  static history = keepHistory({ changes: 100, days: 30, redact: ["buyer", "payUrl", "url", "signature"] });
+  static history = keepHistory({ changes: 100, days: 30, redact: ["payUrl", "url", "signature"] });
 
   static override version = 1;
   static override upgrade(state: { saved?: Ticket | null }) {

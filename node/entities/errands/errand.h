@@ -81,9 +81,10 @@ struct worker_entity {
     bool in_batch;        /* a batch is being applied; each of its calls has changed the state */
     struct letter *batch_view; /* for the first callback of the batch being applied; or NULL */
 
-    /* What the history has yet to record (history/recording.c); heap-allocated, or NULL. */
+    /* Changes and errors without a record (history/recording.c); heap-allocated, or NULL. */
     struct recorded_state *recorded;
     struct noted_error *errors;
+    bool shows_history; /* the entity was loaded for $history, so `todo` waits for other input */
 
     /* The running callback. */
     const struct errand_result *result; /* the worker's result; NULL: not known yet */

@@ -83,6 +83,9 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
             a->found = true;
         return true;
     }
+    if (a->shows_history && !e->due && list_is_empty(&e->mailbox))
+        return false;
+    a->shows_history = false;
     bool has_todo = a->todo != 0 && !guard__delays_start(a);
     if (has_todo && !next_goes_before_start(e)) {
         a->found = true;

@@ -131,6 +131,10 @@ void history__run_read(struct troupe_ctx *ctx)
     INVARIANT(ctx->m->type == MESSAGE_REQUEST); /* node/routing has refused letters */
     struct request r;
     uint8_t key[ENTRY_SEQ_BYTES];
+    struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    bool has_crashed = ctx->e->extra != NULL && ctx->e->extra->quarantines > 0;
+    if (a != NULL && a->todo != 0) /* the history may explain why `start` fails */
+        a->shows_history = ctx->e->stop_idle || has_crashed;
     if (read_request(ctx, &r)) {
         bool filters = r.filter.field.len + r.filter.method.len + r.filter.trace.len > 0;
         const struct entry_query q = {
@@ -155,6 +159,6 @@ void history__run_clear(struct troupe_ctx *ctx)
     json_text_put_literal(&t, "}");
     troupe_reply(ctx, troupe_bytes(t.data, t.len));
     if (history__clear(ctx->es, ctx->e))
-        save__changed(ctx->es, ctx->e, true);
+        history__save(ctx->es, ctx->e, true);
     held_call__conclude(ctx);
 }

@@ -52,7 +52,7 @@ static struct troupe_bytes request_of(const struct troupe_ctx *ctx)
     return troupe_bytes(NULL, 0);
 }
 
-static void put_request(struct json_text *t, struct troupe_bytes request, const char *method,
+static void put_request(struct json_text *t, struct troupe_bytes request, bool is_secret,
                         const struct redaction *r)
 {
     if (request.len == 0 || troupe_bytes_equal(request, troupe_bytes_of("null")))
@@ -63,7 +63,7 @@ static void put_request(struct json_text *t, struct troupe_bytes request, const 
         return;
     }
     json_text_put_key(t, "request");
-    redact_put(t, r, redact_member(r, troupe_bytes_of(method)), request);
+    redact_put(t, r, is_secret ? REDACT_SECRET : REDACT_PLAIN, request);
 }
 
 void history__put_cause(struct json_text *t, struct troupe_ctx *ctx, const struct redaction *r)
@@ -76,7 +76,10 @@ void history__put_cause(struct json_text *t, struct troupe_ctx *ctx, const struc
     history__put_time(t, ctx->es->fx->now.wall_ms);
     put_text(t, "method", troupe_bytes_of(p.method));
     put_text(t, "via", troupe_bytes_of(p.via));
-    put_request(t, request_of(ctx), p.method, r);
+    const char *task = ctx->info == NULL ? "" : ctx->info->method;
+    put_request(t, request_of(ctx),
+                redact_has(r, troupe_bytes_of(p.method)) || redact_has(r, troupe_bytes_of(task)),
+                r);
     put_text(t, "user", troupe_bytes_of(behalf_read(context__behalf(ctx)).name));
     put_text(t, "sender", p.sender);
     if (p.trace.len > 0)

@@ -33,6 +33,8 @@ static inline uint64_t history__next_change(const struct entity *e)
 
 /* ---- log.c ---- */
 
+/* Makes a new version in which only the history differs. */
+void history__save(struct entities *es, struct entity *e, bool durable);
 /* Appends the record of history__next_change, and trims the log. An empty record only uses up the
  * number. Returns the summary, or NULL if out of memory. */
 struct history_summary *history__append(struct entities *es, struct entity *e,

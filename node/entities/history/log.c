@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "node/entities/history/history_impl.h"
+#include "node/entities/tables/tables_out.h"
 
 /* Calls wait for a commit long before this. Timers do not, so their records can be left out. */
 enum { UNSAVED_BYTES_MAX = 32 << 20 };
@@ -15,6 +16,12 @@ bool history__is_kept(const struct entities *es, const struct entity *e)
 {
     const struct worker_entity *a = errands__worker_entity(es, e);
     return history__exists(e) || (a != NULL && a->declared->history != NULL);
+}
+
+void history__save(struct entities *es, struct entity *e, bool durable)
+{
+    tables_out__spare(es, e);
+    save__changed(es, e, durable);
 }
 
 /* ---- appending ---- */
@@ -111,7 +118,7 @@ void history__expire(struct entities *es, struct entity *e)
     INVARIANT(!e->in_transaction && !e->partial);
     summary->days = days;
     remove_expired(es, e, summary, options != NULL && !e->absent);
-    save__changed(es, e, false);
+    history__save(es, e, false);
     save__want_soon(es, e);
     planning__rest(es, e);
     timers__rearm(es, e);

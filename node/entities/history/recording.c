@@ -9,7 +9,7 @@
 
 enum { ERROR_BYTES_MAX = 2048 };
 
-/* What the running callback has done. In the scratch arena. */
+/* The change of the running callback, in the scratch arena. */
 struct noted_change {
     struct troupe_bytes before, effects;
     uint32_t version; /* of `before` */
@@ -202,7 +202,7 @@ void history__save_errors(struct entities *es, struct worker_entity *a)
     }
     history__record_volatile(es, a->e);
     record_errors(a, or_empty(a->state), a->version);
-    save__changed(es, a->e, false);
+    history__save(es, a->e, false);
 }
 
 /* ---- changes ---- */

@@ -1,4 +1,4 @@
-/* What an entity's row says about its history, so that retention reads no record. The summary is
+/* Describes an entity's history in its row, so that retention reads no record. The summary is
  * saved with the plans (plans/plans.h), whose wake time includes its expiry.
  *
  * Records are grouped into *periods* of one day, or of a thirtieth of a longer retention. A period

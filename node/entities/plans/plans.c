@@ -88,7 +88,7 @@ size_t plans_memory(const struct plans *p)
            p->recipients_n * sizeof(struct plan_recipient) +
            p->counts[PLANS_TASKS] * sizeof(struct plan_task) +
            p->counts[PLANS_SCHEDULES] * sizeof(struct plan_schedule) +
-           p->removals_cap * sizeof *p->removals;
+           p->removals_cap * sizeof *p->removals + (p->history == NULL ? 0 : sizeof *p->history);
 }
 
 bool plans_fit_old_row(const struct plans *p)

@@ -11,16 +11,22 @@
 #include "proto/json/zone_names.h"
 
 /* Returns the hash of what the row means for the tables, never 0. */
+static uint64_t hash_at_version(const struct entities *es, const struct entity *e,
+                                const struct store_row *row, uint32_t version)
+{
+    uint64_t parts[] = {name_text_hash(row->state), row->deleted, version,
+                        es->kinds->all[e->kind].map, es->kinds->maps_changes_n};
+    uint64_t hash = name_text_hash(troupe_bytes(parts, sizeof parts)) >> (64 - GIVEN_BITS);
+    return hash + (hash == 0);
+}
+
 static uint64_t hash_of(const struct entities *es, const struct entity *e,
                         const struct store_row *row)
 {
     uint32_t version = 0;
     struct troupe_bytes window;
     state_version__unseal(row->dedup, &version, &window);
-    uint64_t parts[] = {name_text_hash(row->state), row->deleted, version,
-                        es->kinds->all[e->kind].map, es->kinds->maps_changes_n};
-    uint64_t hash = name_text_hash(troupe_bytes(parts, sizeof parts)) >> (64 - GIVEN_BITS);
-    return hash + (hash == 0);
+    return hash_at_version(es, e, row, version);
 }
 
 static int drop_zone_names(const struct kind *k, struct arena *arena, struct store_row *row,
@@ -124,6 +130,16 @@ bool tables_out__was_early(const struct entities *es, const struct save_batch *b
             return true;
     }
     return false;
+}
+
+void tables_out__spare(struct entities *es, struct entity *e)
+{
+    const struct kind *k = &es->kinds->all[e->kind];
+    struct store_row row = {.deleted = e->absent};
+    if (k->map != 0 && k->worker != NULL && entity__is_clean(e) && !e->transient &&
+        (row.deleted || k->format->peek(e, &row.state)))
+        e->given = hash_at_version(es, e, &row, row.deleted ? 0 : format_version_of(es, e)) &
+                   ((UINT64_C(1) << GIVEN_BITS) - 1);
 }
 
 void tables_out__given(struct entities *es, struct entity *e, const struct store_row *row)

@@ -19,6 +19,8 @@ void tables_out__fill(struct entities *es, struct save_batch *b, bool again);
 /* Returns whether the maps have changed since the batch was sent, and a row of a kind with a map
  * was sent without JSON. The rows must then be sent again. */
 bool tables_out__was_early(const struct entities *es, const struct save_batch *b);
+/* Keeps the next save of a clean entity from running `out`, unless its state changes first. */
+void tables_out__spare(struct entities *es, struct entity *e);
 /* Sets e->given after a live entity's row has been committed with its JSON. Also applies the keys
  * of new entries (entry_keys.h), which can change or crash the entity. */
 void tables_out__given(struct entities *es, struct entity *e, const struct store_row *row);

@@ -43,8 +43,13 @@ class Gig(Entity, history=keep_history()):
         self.also(Booking, "7").set_price(cents=4000)
 
     @durable
+    def assign(self, owner: str) -> None:
+        self.owner = owner
+
+    @durable
     def forget_user(self, kind: str, id: str) -> None:
-        self.owner = ""
+        if self.owner == id:
+            self.owner = ""
 
 class User(Entity):
     name: str = ""
@@ -56,7 +61,7 @@ MAP = """-- kind: gig
 -- in
 SELECT id, owner FROM gig;
 -- out
-UPDATE gig SET owner = s.state->>'owner' FROM state s WHERE gig.id = s.id;
+UPDATE gig SET owner = s.state->>'owner', writes = writes + 1 FROM state s WHERE gig.id = s.id;
 """
 BIG = 2**70 + 1
 CALLS = 1300
@@ -126,15 +131,23 @@ def imports_exports_and_purges(t):
 
 def mapped_entities(t):
     t.troupe("purge", "gig/0", "--yes")
-    t.sql("CREATE TABLE gig (id text PRIMARY KEY, owner text NOT NULL)")
-    t.sql("INSERT INTO gig VALUES ('1', 'bob'), ('2', 'bob')")
+    t.sql("CREATE TABLE gig (id text PRIMARY KEY, owner text NOT NULL CHECK (owner <> 'bad'), writes int)")
+    t.sql("INSERT INTO gig VALUES ('1', 'bob', 0), ('2', 'bob', 0), ('3', 'bob', 0)")
     t.troupe("map", "use", write("gig.sql", MAP))
-    t.troupe("take", "gig")
+    t.troupe("take", "gig", "--discard")
     call(t, "gig/1", "change", owner="annabel")
     call(t, "gig/2", "change", owner="carlos")
     assert records(t, "gig/2")[0]["changes"] == [{"path": "/owner", "before": "bob", "after": "carlos"}]
+    call(t, "gig/3", "change", owner="dora")
+    t.stop("n1")
+    start(t)
+    t.troupe("history", "gig/3", "--clear", "--yes")
+    assert t.sql("SELECT writes FROM gig WHERE id = '3'") == "1"
+    call(t, "gig/3", "assign", owner="bad")  # its rows are behind, so the purge calls it too
     assert "until their records expire" in t.troupe("purge", "user/annabel", "--everywhere", "--yes")
     assert records(t, "gig/1") == []
+    assert len(records(t, "gig/3")) == 1
+    call(t, "gig/3", "assign", owner="dora")
     t.troupe("give-back", "gig")
     assert records(t, "gig/2") == []
     wait("the records leave the database", lambda: "annabel" not in stored(t) and "carlos" not in stored(t))
@@ -143,14 +156,14 @@ def mapped_entities(t):
 def access(t):
     t.stop("n1")
     rules = "bind app @anybody\nallow app * *\nallow app booking 7 $history\nallow app booking 9 $purge\n"
-    start(t, "--acl", write("acl", rules))
+    start(t, "--acl", write("acl", rules), "--audit-file", "audit")
     assert len(records(t, "booking/7")) == 5
     assert "UNAUTHENTICATED" in t.troupe("history", "booking/9", codes=(1,))
     t.troupe("history", "booking/7", "--clear", "--yes", codes=(1,))
     call(t, "booking/9", "add")
     assert json.loads(t.troupe("history", "booking/9", "--clear", "--yes")) == {"removed": 1}
     wait("the calls are audited", lambda: any(
-        "$clear_history" in line and "booking/9" in line for line in Path("n1.log").read_text().splitlines()))
+        "$clear_history" in line and "booking/9" in line for line in Path("audit").read_text().splitlines()))
 
 
 def main():

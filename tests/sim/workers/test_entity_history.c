@@ -199,6 +199,19 @@ static void an_upgrade_has_its_own_record(void **state)
     assert_records("3:call 2:upgrade 1:call");
 }
 
+static void reading_does_not_start_the_entity(void **state)
+{
+    pay("['durable',7,{'n':1},[['stop']]]");
+    reload(HELLO("'history':{},'handles':['start'],"));
+    assert_records("1:call");
+    expect_no_invocation();
+    assert_int_equal(t.nodes[0].rt->entities.entities_n, 0);
+    struct rpc_call calls[] = {till_call("a", "$history", 0), till_call("a", "pay", 0)};
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
+    finish(next_invocation(), "['read',null,null,[]]," SET(2));
+    expect(p, TROUPE_OK, "7");
+}
+
 static void the_log_is_trimmed_and_paged(void **state)
 {
     reload(KEEP("'changes':3"));
@@ -315,6 +328,7 @@ int main(void)
         TEST(a_rollback_removes_records_but_keeps_the_error),
         TEST(volatile_changes_share_a_record),
         TEST(an_upgrade_has_its_own_record),
+        TEST(reading_does_not_start_the_entity),
         TEST(the_log_is_trimmed_and_paged),
         TEST(an_idle_entity_expires_without_its_code),
         TEST(a_shorter_retention_applies_and_numbers_continue),

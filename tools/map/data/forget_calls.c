@@ -4,6 +4,7 @@
 
 #include "keeper.pb-c.h"
 #include "proto/pack.h"
+#include "tools/cli/cluster/history_pages.h"
 #include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
 #include "tools/map/data/forget.h"
@@ -82,10 +83,38 @@ static int add_clearing(struct troupe_batch *batch, const struct refers_map *m, 
                             TROUPE_ACK_DURABLE, 0);
 }
 
+static bool is_referrer(struct forget *f, const struct forget_subject *s,
+                        const struct refers_map *m, const char *id)
+{
+    return json_object_get(s->referrers, name_of(f, m->map.kind, id)) != NULL;
+}
+
+/* An entity that was called only because its rows are behind may have had nothing to forget. */
+static bool may_have_record(struct forget *f, const struct refers_map *m, const char *id)
+{
+    struct history_pages h = {.connection = f->connection,
+                              .kind = troupe_bytes_of(m->map.kind),
+                              .id = troupe_bytes_of(id),
+                              .filter.method = troupe_bytes_of(m->map.forget),
+                              .limit = 1};
+    bool has_record = history_pages_open(&h) && history_pages_next(&h);
+    history_pages_close(&h);
+    f->unreached |= h.error.status != TROUPE_OK && !h.error.answered;
+    return has_record || h.error.status != TROUPE_OK;
+}
+
 /* The record of the forget method has the erased data. */
 static bool clear_histories(struct forget *f, struct forget_subject *s, const struct refers_map *m,
-                            const char *const *ids, size_t n)
+                            const char *const *called, size_t called_n)
 {
+    const char *ids[BATCH_CALLS];
+    size_t n = 0;
+    for (size_t i = 0; i < called_n; i++) {
+        if (is_referrer(f, s, m, called[i]) || f->unreached || may_have_record(f, m, called[i]))
+            ids[n++] = called[i];
+    }
+    if (n == 0)
+        return true;
     struct troupe_batch *batch = db__must(troupe_batch_new(f->connection->client));
     int rc = 0;
     for (size_t i = 0; i < n && rc == 0; i++)
@@ -122,7 +151,7 @@ static bool call_some(struct forget *f, struct forget_subject *s, const struct r
                               troupe_bytes_of(m->map.forget), troupe_bytes_of(payload),
                               TROUPE_ACK_DURABLE, TROUPE_CALL_JSON);
     for (size_t i = 0; f->has_history && i < n && rc == 0; i++)
-        rc = add_clearing(batch, m, ids[i]);
+        rc = is_referrer(f, s, m, ids[i]) ? add_clearing(batch, m, ids[i]) : 0;
     if (rc == 0)
         rc = troupe_batch_send_wait(batch, f->order.common.timeout_ms);
     bool ok = rc == 0 || db_fail(&f->session.db, "%s of %s cannot be called: %s", m->map.forget,

@@ -255,7 +255,8 @@ static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n
         "Not searched: unmapped fields of states, and entries of collections that have neither the "
         "name nor the id as a string or JSON number.\n");
     if (f->has_history)
-        printf("The histories of other entities can name it until their records expire.\n");
+        printf("Entities that have forgotten it have lost their histories. Other histories can "
+               "name it until their records expire.\n");
     if (f->order.again != NULL)
         printf("%s of %s done.\n", output_number(f->n - open_n, done), output_number(f->n, all));
     if (open_n > 0)

@@ -25,7 +25,7 @@ struct release {
     unsigned features;        /* bits of enum feature */
     bool gives_no_roles;      /* the members' policy gives nobody a role */
     uint32_t edition;         /* of the members' indexes, which have their own deploys */
-    uint32_t history_changes; /* that a member keeps; 0: it has no history */
+    uint32_t history_changes; /* records per member; 0: no history */
     uint32_t member_version;
 };
 

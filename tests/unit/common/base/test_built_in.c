@@ -33,7 +33,7 @@ static void each_property_has_its_methods(void **state)
     expect_methods(BUILT_IN_IDEMPOTENT,
                    "$later $keeper $task $entries $roles $query $index $history $clear_history");
     expect_methods(BUILT_IN_CONTINUES, "$later");
-    expect_methods(BUILT_IN_BEFORE_START, "$import $task $index $clear_history");
+    expect_methods(BUILT_IN_BEFORE_START, "$import $task $index $history $clear_history");
     expect_methods(BUILT_IN_NO_STATE, "$purge");
     expect_methods(BUILT_IN_FROM_COPY, "$view");
     expect_methods(BUILT_IN_MUST_EXIST, "$get");

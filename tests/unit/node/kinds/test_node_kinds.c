@@ -195,13 +195,13 @@ static void a_node_tells_its_kinds_until_a_renewal_took_them(void **state)
     struct node_parts p;
     open_venue(&p);
     assert_string_equal(kinds_to_tell(&p.kinds),
-                        "1;+maps+tasks+entries+transactions+grants+backlog,venue:2");
+                        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2");
     renewed(&p, "venue:2", NULL, 0);
     assert_null(kinds_to_tell(&p.kinds));
     p.self.generation = 2;
     kinds_registered(&p.kinds);
     assert_string_equal(kinds_to_tell(&p.kinds),
-                        "2;+maps+tasks+entries+transactions+grants+backlog,venue:2");
+                        "2;+maps+tasks+entries+transactions+grants+backlog+history,venue:2");
     node_parts_close(&p);
 }
 
@@ -213,13 +213,13 @@ static void a_node_repeats_its_kinds_after_a_failed_renewal(void **state)
     open_venue(&p);
     for (int attempt = 0; attempt < 2; attempt++) /* the first fails */
         assert_string_equal(kinds_to_tell(&p.kinds),
-                            "1;+maps+tasks+entries+transactions+grants+backlog,venue:2");
+                            "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2");
     renewed(&p, "venue:2", NULL, 0);
     kinds_serve(&p.kinds, &p.kinds.all[0], false);
     for (int renewal = 0; renewal < 3; renewal++) {
         const char *list = kinds_to_tell(&p.kinds);
         assert_non_null(list);
-        assert_string_equal(list, "1;+maps+tasks+entries+transactions+grants+backlog");
+        assert_string_equal(list, "1;+maps+tasks+entries+transactions+grants+backlog+history");
         renewed(&p, "venue:2", NULL, 0);
     }
     p.self.generation = 2; /* the store refuses renewals of an earlier generation */
@@ -507,15 +507,16 @@ static void maps_are_learned_and_confirmed(void **state)
     assert_false(kinds_lacks(&p.kinds));
     assert_false(kinds_have_opened(&p.kinds, troupe_bytes_of("$map.venue")));
     assert_true(lease_renewal_is_due(&p.lease, p.fx.now.mono_ns));
-    assert_string_equal(
-        kinds_to_tell(&p.kinds),
-        "1;+maps+tasks+entries+transactions+grants+backlog,venue:2,$map.user:7,$map.venue:3");
+    assert_string_equal(kinds_to_tell(&p.kinds),
+                        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2,$map."
+                        "user:7,$map.venue:3");
     renewed(&p, "$map.user:7,$map.venue:3,venue:2", NULL, 1);
     assert_null(kinds_to_tell(&p.kinds));
     renewed(&p, "$map.user:7,venue:2", NULL, 1);
     assert_int_equal(p.kinds.all[0].map, 0);
-    assert_string_equal(kinds_to_tell(&p.kinds),
-                        "1;+maps+tasks+entries+transactions+grants+backlog,venue:2,$map.user:7");
+    assert_string_equal(
+        kinds_to_tell(&p.kinds),
+        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2,$map.user:7");
     node_parts_close(&p);
 }
 
@@ -575,23 +576,25 @@ static void a_kind_may_cease_to_be_served(void **state)
     struct node_parts p;
     open_venue(&p);
     const char *telling = kinds_to_tell(&p.kinds);
-    assert_string_equal(telling, "1;+maps+tasks+entries+transactions+grants+backlog,venue:2");
+    assert_string_equal(telling,
+                        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2");
     kinds_serve(&p.kinds, &p.kinds.all[0], false);
     assert_string_equal(
-        telling, "1;+maps+tasks+entries+transactions+grants+backlog,venue:2"); /* the store may
-                                                                                  still read it */
+        telling,
+        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2"); /* the store may
+                                                                         still read it */
     renewed(&p, "venue:2", "5;+,venue:2", 1);
     assert_true(kinds_lacks(&p.kinds) && !p.kinds.all[0].open);
     assert_string_equal(kinds_why(&p.kinds), "it does not have kind venue");
     assert_string_equal(kinds_to_tell(&p.kinds),
-                        "1;+maps+tasks+entries+transactions+grants+backlog");
+                        "1;+maps+tasks+entries+transactions+grants+backlog+history");
     renewed(&p, "venue:2", "5;+,venue:2", 2);
     assert_null(kinds_to_tell(&p.kinds));
     kinds_serve(&p.kinds, &p.kinds.all[0], true);
     assert_true(!kinds_lacks(&p.kinds) && p.kinds.all[0].open);
     assert_true(lease_renewal_is_due(&p.lease, p.fx.now.mono_ns));
     assert_string_equal(kinds_to_tell(&p.kinds),
-                        "1;+maps+tasks+entries+transactions+grants+backlog,venue:2");
+                        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2");
     node_parts_close(&p);
 }
 
