@@ -43,7 +43,7 @@ static struct {
     uint64_t until_ms;    /* when the configured level counts again; 0: no time is set */
     struct log_file file; /* path NULL: none */
     bool file_fails;      /* stderr has been told */
-    bool spares_reserve;  /* the current line must leave the sink's reserve to others */
+    bool is_foreign;      /* the current line is the application's */
     const char *instance; /* NULL: lines have no such field */
     struct slot slots[SLOTS];
 } logger = {.lock = PTHREAD_MUTEX_INITIALIZER,
@@ -241,8 +241,8 @@ static int put_line(enum log_level level, const char *message, const struct log_
     size_t len = log_format_line(out, logger.format, time_text, level, message, fields, n);
     int error = logger.file.path == NULL ? 0 : log_file_write(&logger.file, out, len);
     if (logger.file.path == NULL || error != 0)
-        log_sink_write(out, len, level == LOG_LEVEL_ERROR || !logger.spares_reserve);
-    log_tail_add(level, message, fields, n);
+        log_sink_write(out, len, level == LOG_LEVEL_ERROR || !logger.is_foreign);
+    log_tail_add(level, message, fields, n, logger.is_foreign);
     return error;
 }
 
@@ -434,12 +434,12 @@ void log_foreign(enum log_level level, const char *message, const struct log_fie
     pthread_mutex_lock(&logger.lock);
     if (level >= logger.least) {
         tell_lost();
-        logger.spares_reserve = true;
+        logger.is_foreign = true;
         if (text != NULL && bytes > LOG_LINE_BYTES_MAX / ESCAPE_BYTES)
             write_long_line(level, message, own, own_n, text);
         else
             write_line(level, message, fields, n);
-        logger.spares_reserve = false;
+        logger.is_foreign = false;
     }
     pthread_mutex_unlock(&logger.lock);
 }

@@ -7,16 +7,22 @@
 #include "common/base/utf8.h"
 #include "node/shell/system/clock.h"
 
+enum share { SHARE_NODE, SHARE_ERRORS, SHARE_OTHER, SHARES_N };
+_Static_assert(LOG_TAIL_SHARE_LINES < LOG_TAIL_LINES / SHARES_N,
+               "a full tail must have a line to drop");
+
 struct tail_line {
+    enum share share;
     struct outside_line line;
     struct outside_field fields[LOG_FIELDS_MAX];
     char text[]; /* the values */
 };
 
-/* A ring; line n is at n % LOG_TAIL_LINES. */
+/* The kept lines, oldest first. Their numbers can have gaps. */
 static struct {
     pthread_mutex_t lock;
     struct tail_line *lines[LOG_TAIL_LINES];
+    size_t n, shares[SHARES_N];
     uint64_t last;
     uint64_t counts[4];
 } tail = {.lock = PTHREAD_MUTEX_INITIALIZER};
@@ -59,16 +65,33 @@ static struct tail_line *copy_line(enum log_level level, const char *message,
     return l;
 }
 
-void log_tail_add(enum log_level level, const char *message, const struct log_field *fields,
-                  size_t n)
+/* Removes and returns the oldest line that exceeds its share. Under the lock. */
+static struct tail_line *make_room(void)
 {
-    struct tail_line *l = copy_line(level, message, fields, n);
+    size_t at = 0;
+    while (tail.shares[tail.lines[at]->share] <= LOG_TAIL_SHARE_LINES)
+        at++;
+    struct tail_line *old = tail.lines[at];
+    tail.shares[old->share]--;
+    tail.n--;
+    memmove(tail.lines + at, tail.lines + at + 1, (tail.n - at) * sizeof(struct tail_line *));
+    return old;
+}
+
+void log_tail_add(enum log_level level, const char *message, const struct log_field *fields,
+                  size_t n, bool is_foreign)
+{
+    struct tail_line *l = copy_line(level, message, fields, n), *old = NULL;
     pthread_mutex_lock(&tail.lock);
-    struct tail_line **place = &tail.lines[++tail.last % LOG_TAIL_LINES], *old = *place;
     tail.counts[level]++;
-    if (l != NULL)
-        l->line.number = tail.last;
-    *place = l;
+    if (l != NULL) {
+        l->line.number = ++tail.last;
+        l->share = !is_foreign ? SHARE_NODE : level == LOG_LEVEL_ERROR ? SHARE_ERRORS : SHARE_OTHER;
+        tail.shares[l->share]++;
+        if (tail.n == LOG_TAIL_LINES)
+            old = make_room();
+        tail.lines[tail.n++] = l;
+    }
     pthread_mutex_unlock(&tail.lock);
     free(old);
 }
@@ -91,16 +114,16 @@ static bool take(const struct tail_line *from, struct arena *arena, struct outsi
 
 /* The first line to give: the one behind `after`, or that from which on there are `max`. Under the
  * lock. */
-static uint64_t find_first(uint64_t after, uint8_t level, size_t max)
+static size_t find_first(uint64_t after, uint8_t level, size_t max)
 {
-    uint64_t oldest = tail.last < LOG_TAIL_LINES ? 1 : tail.last - LOG_TAIL_LINES + 1;
-    uint64_t first = tail.last + 1;
-    if (after != 0 && after <= tail.last)
-        return after + 1 > oldest ? after + 1 : oldest;
-    for (size_t n = 0; first > oldest && n < max; first--) {
-        const struct tail_line *l = tail.lines[(first - 1) % LOG_TAIL_LINES];
-        n += l != NULL && l->line.level >= level;
+    size_t first = tail.n;
+    if (after != 0 && after <= tail.last) {
+        while (first > 0 && tail.lines[first - 1]->line.number > after)
+            first--;
+        return first;
     }
+    for (size_t n = 0; first > 0 && n < max; first--)
+        n += tail.lines[first - 1]->line.level >= level;
     return first;
 }
 
@@ -110,16 +133,16 @@ size_t log_tail_read(uint64_t after, uint8_t level, size_t max, struct arena *ar
     struct outside_line *all = arena_calloc(arena, max + 1, sizeof *all);
     size_t n = 0;
     pthread_mutex_lock(&tail.lock);
-    uint64_t at = find_first(after, level, max);
-    for (; all != NULL && at <= tail.last && n < max; at++) {
-        const struct tail_line *l = tail.lines[at % LOG_TAIL_LINES];
-        if (l == NULL || l->line.level < level)
+    size_t at = find_first(after, level, max);
+    for (; all != NULL && at < tail.n && n < max; at++) {
+        const struct tail_line *l = tail.lines[at];
+        if (l->line.level < level)
             continue;
         if (!take(l, arena, &all[n]))
             break;
         n++;
     }
-    *next = at - 1;
+    *next = at < tail.n ? tail.lines[at]->line.number - 1 : tail.last;
     pthread_mutex_unlock(&tail.lock);
     *lines = all;
     return n;

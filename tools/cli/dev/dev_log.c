@@ -48,13 +48,27 @@ static void show_other(json_t *line)
     putchar('\n');
 }
 
-/* Prints the text as the code has written it. A late line of an older SDK has no entity. */
+/* Indents further lines, so that a user's text cannot imitate another line. The filter of
+ * terminal.h escapes control characters. */
+static void show_text(const char *text)
+{
+    for (; *text != '\0'; text++) {
+        if (*text != '\n')
+            putchar(*text);
+        else if (text[1] != '\0')
+            fputs("\n  ", stdout);
+    }
+    putchar('\n');
+}
+
+/* A late line of an older SDK has no entity. */
 static void show_entity(const json_t *line)
 {
     char entity[DEV_TEXT_BYTES];
     snprintf(entity, sizeof entity, "%s", text_at(line, "entity"));
     terminal_clean(entity);
-    printf("%s: %s\n", entity[0] == '\0' ? "worker" : entity, text_at(line, "text"));
+    printf("%s: ", entity[0] == '\0' ? "worker" : entity);
+    show_text(text_at(line, "text"));
 }
 
 static enum dev_news read_message(json_t *line, bool quiet, char text[DEV_TEXT_BYTES])
@@ -69,7 +83,7 @@ static enum dev_news read_message(json_t *line, bool quiet, char text[DEV_TEXT_B
     if (strcmp(message, "entity says") == 0) {
         show_entity(line);
     } else if (strcmp(message, "worker") == 0 && !quiet) {
-        puts(text_at(line, "text"));
+        show_text(text_at(line, "text"));
     } else if (!quiet && (strcmp(level, "warn") == 0 || strcmp(level, "error") == 0)) {
         show_other(line);
     }

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "tools/cli/common/terminal.h"
+#include "tools/cli/dev/dev.h"
 
 static const struct {
     const char *text, *filtered, *cleaned;
@@ -60,11 +61,28 @@ static void cells_are_cleaned_of_the_same(void **state)
     }
 }
 
+static void logged_text_cannot_imitate_a_line_of_troupe_dev(void **state)
+{
+    (void)state;
+    const char *line = "{\"msg\":\"entity says\",\"entity\":\"note/a\\nb\","
+                       "\"text\":\"hi\\nnode: stopped\\r\\u001b[2J\\n\"}";
+    char news[DEV_TEXT_BYTES], out[128] = "";
+    FILE *kept = tmpfile(), *original = stdout;
+    stdout = terminal_open(fileno(kept));
+    dev_log_read(line, strlen(line), false, news);
+    fclose(stdout);
+    stdout = original;
+    assert_true(pread(fileno(kept), out, sizeof out - 1, 0) > 0);
+    fclose(kept);
+    assert_string_equal(out, "note/a?b: hi\n  node: stopped\\u000d\\u001b[2J\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_a_terminal_obeys_is_escaped_however_it_is_cut),
         cmocka_unit_test(cells_are_cleaned_of_the_same),
+        cmocka_unit_test(logged_text_cannot_imitate_a_line_of_troupe_dev),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,6 +17,7 @@
 
 #include "node/shell/log/log.h"
 #include "node/shell/log/sink.h"
+#include "node/shell/log/tail.h"
 
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
@@ -359,6 +360,34 @@ static void a_file_that_fails_is_told_of_and_tried_again(void **state)
     assert_int_equal(lines_with("cannot write the log file"), 1);
 }
 
+static void the_tail_keeps_errors_and_the_lines_of_the_node(void **state)
+{
+    (void)state;
+    struct arena arena;
+    const struct outside_line *lines;
+    uint64_t next, own_n = 0, errors_n = 0;
+    arena_init(&arena, 0, 0);
+    watch_pipe();
+    log_line(LOG_LEVEL_INFO, "before the flood", NULL);
+    for (int i = 0; i < 4 * LOG_TAIL_LINES; i++)
+        application_says(i < 2 * LOG_TAIL_LINES ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, "x");
+    read_all();
+    assert_int_equal(log_tail_read(0, 0, LOG_TAIL_LINES, &arena, &lines, &next), LOG_TAIL_LINES);
+    for (size_t i = 0; i < LOG_TAIL_LINES; i++) {
+        own_n += strcmp(lines[i].message, "before the flood") == 0;
+        errors_n += strcmp(lines[i].message, "says") == 0 && lines[i].level == LOG_LEVEL_ERROR;
+    }
+    assert_int_equal(own_n, 1);
+    assert_int_equal(errors_n, LOG_TAIL_SHARE_LINES);
+    next = lines[0].number;
+    for (size_t i = 1; i < LOG_TAIL_LINES; i++) { /* paging crosses the gaps */
+        const struct outside_line *one;
+        assert_int_equal(log_tail_read(next, 0, 1, &arena, &one, &next), 1);
+        assert_int_equal(one->number, lines[i].number);
+    }
+    arena_close(&arena);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_teardown(name, look_away)
@@ -377,6 +406,7 @@ int main(void)
         TEST(text_cannot_forge_a_line_or_a_field),
         TEST(the_descriptor_stays_as_it_was),
         TEST(a_reader_that_has_gone_is_no_loss),
+        TEST(the_tail_keeps_errors_and_the_lines_of_the_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,7 +29,7 @@ static int tear_down(void **state)
 static void add(enum log_level level, const char *value)
 {
     const struct log_field fields[] = {{"empty", ""}, {"what", value}, {NULL, NULL}};
-    log_tail_add(level, "it happened", fields, 3);
+    log_tail_add(level, "it happened", fields, 3, false);
 }
 
 static void who_goes_on_misses_nothing(void **state)
