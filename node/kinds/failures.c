@@ -4,7 +4,7 @@
 #include "common/base/utf8.h"
 #include "proto/rpc.h"
 
-enum { REFUSAL_EXAMPLE_MS = 1000 };
+enum { REFUSAL_EXAMPLE_MS = 1000, MINUTE_MS = 60000 };
 
 /* A plugin's text can have any bytes, and one invalid text would spoil the whole JSON reply. */
 static void copy_text(char *to, size_t size, struct troupe_bytes text)
@@ -105,4 +105,57 @@ void failures_add(struct failures *all, const struct failure *f, uint64_t now_ms
     if (!f->is_refusal || g->count <= FAILURE_EXAMPLES_MAX ||
         now_ms - g->examples[0].at_ms >= REFUSAL_EXAMPLE_MS)
         add_example(g, f, now_ms);
+}
+
+/* ---- erasing ---- */
+
+/* Numbers the groups of both tables. Returns NULL after the last. */
+static struct failure_group *group_at(const struct failures *all, uint32_t i)
+{
+    if (i < all->failed.n)
+        return all->failed.groups[i];
+    return i - all->failed.n < all->refused.n ? all->refused.groups[i - all->failed.n] : NULL;
+}
+
+static void erase_example(struct failure_group *g, uint32_t at)
+{
+    struct failure_example *x = g->examples;
+    g->examples_n--;
+    memmove(x + at, x + at + 1, (g->examples_n - at) * sizeof *x);
+    memset(x + g->examples_n, 0, sizeof *x);
+    if (at == 0)
+        memset(g->stack, 0, sizeof g->stack);
+}
+
+void failures_forget(struct failures *all, struct troupe_bytes kind, struct troupe_bytes id)
+{
+    struct failure_group *g;
+    char sender[sizeof g->examples[0].sender];
+    copy_text(sender, NAME_KIND_BYTES_MAX + 1, kind);
+    size_t len = strlen(sender);
+    sender[len++] = '/';
+    copy_text(sender + len, sizeof sender - len, id);
+    for (uint32_t i = 0; (g = group_at(all, i)) != NULL; i++) {
+        bool has_kind = troupe_bytes_equal(kind, troupe_bytes_of(g->kind));
+        for (uint32_t at = g->examples_n; at > 0; at--) {
+            const struct failure_example *x = &g->examples[at - 1];
+            if (strcmp(x->sender, sender) == 0 ||
+                (has_kind && troupe_bytes_equal(id, troupe_bytes(x->id, x->id_len))))
+                erase_example(g, at - 1);
+        }
+    }
+}
+
+void failures_expire(struct failures *all, uint64_t now_ms)
+{
+    struct failure_group *g;
+    if (all->expired_minute == now_ms / MINUTE_MS)
+        return;
+    all->expired_minute = now_ms / MINUTE_MS;
+    for (uint32_t i = 0; (g = group_at(all, i)) != NULL; i++) {
+        for (uint32_t at = g->examples_n; at > 0; at--) {
+            if (g->examples[at - 1].at_ms + FAILURE_EXAMPLE_AGE_MS_MAX <= now_ms)
+                erase_example(g, at - 1);
+        }
+    }
 }

@@ -14,6 +14,7 @@
 enum {
     FAILURE_GROUPS_MAX = 256, /* in each table */
     FAILURE_EXAMPLES_MAX = 5,
+    FAILURE_EXAMPLE_AGE_MS_MAX = 7 * 24 * 3600 * 1000,
     /* Longer texts are cut. The sizes include the NUL. */
     FAILURE_NAME_BYTES = 128,
     FAILURE_FRAME_BYTES = 256,
@@ -45,7 +46,7 @@ struct failure_group {
     uint64_t serial; /* of the latest occurrence in the table */
     char kind[NAME_KIND_BYTES_MAX + 1], method[FAILURE_NAME_BYTES];
     char error_class[FAILURE_NAME_BYTES], frame[FAILURE_FRAME_BYTES];
-    char stack[FAILURE_STACK_BYTES]; /* of the first example */
+    char stack[FAILURE_STACK_BYTES]; /* of the first example, or empty */
     uint32_t examples_n;
     struct failure_example examples[FAILURE_EXAMPLES_MAX]; /* newest first, one per entity */
 };
@@ -61,9 +62,16 @@ struct failure_table {
 struct failures {
     struct arena *arena;
     struct failure_table failed, refused;
+    uint64_t expired_minute; /* when failures_expire last looked */
 };
 
 /* Counts the occurrence, and copies what it keeps. Does nothing if a new group finds no memory. */
 void failures_add(struct failures *all, const struct failure *f, uint64_t now_ms);
+
+/* Erases the examples that have this entity as their subject or sender. The counts stay. */
+void failures_forget(struct failures *all, struct troupe_bytes kind, struct troupe_bytes id);
+
+/* Erases old examples, since a purge reaches only the entity's owner. Works once per minute. */
+void failures_expire(struct failures *all, uint64_t now_ms);
 
 #endif

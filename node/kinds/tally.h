@@ -23,6 +23,7 @@ struct tally_example {
 enum { TALLY_EXAMPLES = HISTOGRAM_BUCKETS / HISTOGRAM_DECADE + 1 };
 
 enum { TALLY_NAMES_MAX = 128 }; /* per kind; further names share the row "(other)" */
+enum { TALLY_INFO_TYPES = TROUPE_INFO_ENTRIES + 1 };
 
 struct tally_background {
     struct tally_background *next;
@@ -38,7 +39,8 @@ struct tally {
     struct tally_example examples[TALLY_EXAMPLES]; /* the last one of each power of ten */
     struct tally_background *background;
     size_t background_n;
-    struct tally_background *by_method[METHODS_MAX]; /* saves messages the search by name */
+    struct tally_background *by_method[METHODS_MAX];    /* saves messages the search by name */
+    struct tally_background *by_info[TALLY_INFO_TYPES]; /* the same for `info` in C */
 };
 
 /* Counts requests whose replies leave now, linked by next. */

@@ -34,8 +34,11 @@ static bool read_strings(struct json_scan *s, struct arena *arena,
 bool worker_note_read(struct json_scan *s, struct arena *arena, struct errand_result *r)
 {
     const struct string_member note[] = {{"span", &r->span}, {0}};
-    const struct string_member error[] = {
-        {"class", &r->error_class}, {"frame", &r->error_frame}, {"stack", &r->error_stack}, {0}};
+    const struct string_member error[] = {{"class", &r->error_class},
+                                          {"frame", &r->error_frame},
+                                          {"stack", &r->error_stack},
+                                          {"message", &r->error_message},
+                                          {0}};
     struct troupe_bytes name;
     if (json_scan_null(s))
         return true;

@@ -26,7 +26,7 @@ struct errand_result {
 
     /* From the result's note. Each can be empty. */
     struct troupe_bytes span; /* a valid traceparent */
-    struct troupe_bytes error_class, error_frame, error_stack;
+    struct troupe_bytes error_class, error_frame, error_stack, error_message;
 };
 
 /* The results of one errand. */

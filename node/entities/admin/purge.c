@@ -7,6 +7,7 @@
 #include "node/entities/collections/entries.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/locks/locks.h"
+#include "node/kinds/failures.h"
 #include "node/kinds/policy_record.h"
 #include "proto/unpack.h"
 
@@ -228,6 +229,8 @@ static void purged(struct entities *es, struct purge *p)
 {
     struct store_slot *slot = &p->slot;
     p->gone = slot->request.u.purge;
+    failures_forget(es->kinds->failures, es->kinds->all[p->e->kind].name,
+                    troupe_bytes(p->e->id, p->e->id_len));
     let_go(es, p->e);
     p->e = NULL;
     if (slot->request.error == TROUPE_EOUTCOME) {

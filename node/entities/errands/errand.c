@@ -7,6 +7,7 @@
 #include "common/base/utf8.h"
 #include "node/entities/errands/entries.h"
 #include "node/entities/history/history.h"
+#include "node/entities/run/results.h"
 
 /* A request and a state of so many bytes fit into a frame, beside other errands. */
 enum { CALL_BYTES_MAX = WORKER_FRAME_BYTES_MAX - (1 << 20) };
@@ -105,6 +106,7 @@ static enum troupe_outcome run(struct troupe_ctx *ctx, struct worker_entity *a)
     if (result->span.len > 0) /* the caller of the callback restores the trace */
         trace_begin(ctx->es->fx, result->span);
     ctx->result = result;
+    results__note_caught(ctx, result);
     return errands__apply(ctx, a, result);
 }
 

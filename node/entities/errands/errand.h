@@ -107,6 +107,12 @@ static inline bool errands__is_in_errand(const struct worker_entity *a, const st
     return m->errand != 0 && m->errand / ERRAND_CALLS_MAX == a->asked;
 }
 
+/* The SDKs name a reminder or timer "method label". The label can be a user's data. */
+static inline struct troupe_bytes errands__timed_method(const struct troupe_info *i)
+{
+    return troupe_bytes(i->name, strcspn(i->name, " "));
+}
+
 /* Returns whether the callback is a timer or reminder, which waits outside the mailbox. */
 static inline bool errands__is_timed(const struct troupe_info *i)
 {

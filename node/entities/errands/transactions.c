@@ -34,7 +34,7 @@ bool errands__names_transaction(const struct kind *k, const struct troupe_info *
 {
     if (i->type != TROUPE_INFO_REMINDER)
         return false;
-    struct troupe_bytes name = troupe_bytes(i->name, strcspn(i->name, " "));
+    struct troupe_bytes name = errands__timed_method(i);
     int method = name.len == 0 ? -1 : kind_method(k, name);
     return method >= 0 && !method_is_built_in(method) &&
            (k->def->methods[method].flags & TROUPE_METHOD_TRANSACTION) != 0;
@@ -85,7 +85,7 @@ void errands__hold(struct worker_entity *a, const struct errand_result *r)
     INVARIANT(a->held == NULL);
     a->held = malloc(sizeof *r + r->reply.len + r->state.len + r->effects.len + r->text.len +
                      r->cause.len + r->index_rows.len + r->span.len + r->error_class.len +
-                     r->error_frame.len + r->error_stack.len);
+                     r->error_frame.len + r->error_stack.len + r->error_message.len);
     if (a->held == NULL) /* the call goes to the worker again */
         return;
     uint8_t *to = (uint8_t *)(a->held + 1);
@@ -100,6 +100,7 @@ void errands__hold(struct worker_entity *a, const struct errand_result *r)
     a->held->error_class = append(&to, r->error_class);
     a->held->error_frame = append(&to, r->error_frame);
     a->held->error_stack = append(&to, r->error_stack);
+    a->held->error_message = append(&to, r->error_message);
 }
 
 void errands__drop_held(struct worker_entity *a)

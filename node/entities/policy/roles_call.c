@@ -174,6 +174,8 @@ void roles__run(struct troupe_ctx *ctx)
         a->result = NULL;
     breaker__not_tried(ctx->es, ctx->e);
     ctx->result = result;
+    if (result != NULL)
+        results__note_caught(ctx, result);
     int outcome = answer(ctx, a, result);
     results__note_any(ctx, outcome);
     handler__conclude(ctx, outcome);

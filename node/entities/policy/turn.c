@@ -8,6 +8,7 @@
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/policy/guard.h"
+#include "node/entities/run/results.h"
 
 /* ---- the cache ---- */
 
@@ -116,6 +117,7 @@ static enum guard_step check_denied(struct troupe_ctx *ctx, struct worker_entity
     const char *why;
     m->starts_n -= m->starts_n > 0; /* the handler has not run */
     m->errand = 0;
+    results__note_caught(ctx, a->result);
     if (name_check_id(a->result->text, &why) != 0)
         return GUARD_DENY;
     enum rule_verdict by_name = guard__screen(ctx->es, ctx->e, m);

@@ -504,7 +504,7 @@ bool handler__info(struct entities *es, struct entity *e, struct troupe_info *in
     int outcome = TROUPE_UNCHANGED;
     if (ctx.kind->def->info != NULL) {
         outcome = keep_deleted(&ctx, info->type, handler__call_info(&ctx, info));
-        results__note_any(&ctx, outcome);
+        results__note_info(&ctx, info->type, outcome);
     } else if (es->watch != NULL) {
         es->watch->unheard(es->watch->data, entity__name(es, e), info->type);
     }

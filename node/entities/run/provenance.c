@@ -44,14 +44,13 @@ static const char *via_of_info(const struct troupe_info *info)
     return "reply";
 }
 
-/* The SDKs name a reminder or timer "method label". Other callbacks are named after their type. */
+/* A callback without a method is named after their type. */
 static const char *method_of_info(struct troupe_ctx *ctx)
 {
     const struct troupe_info *info = ctx->info;
     if (ctx->kind->worker == NULL || !errands__is_timed(info) || info->name[0] == '\0')
         return via_of_info(info);
-    struct troupe_bytes method =
-        arena_copy(&ctx->es->scratch, troupe_bytes(info->name, strcspn(info->name, " ")));
+    struct troupe_bytes method = arena_copy(&ctx->es->scratch, errands__timed_method(info));
     return method.data == NULL ? "" : (const char *)method.data;
 }
 

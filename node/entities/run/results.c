@@ -3,7 +3,6 @@
 
 #include "node/entities/locks/locks.h"
 #include "node/entities/plans/planning.h"
-#include "node/entities/run/provenance.h"
 #include "node/workers/results.h"
 
 /* Returns whether a handler has chosen the error, or a check of the request or its caller. */
@@ -56,6 +55,18 @@ static struct failure describe_callback(const struct troupe_ctx *ctx, int outcom
     return f;
 }
 
+static void add_failure(const struct troupe_ctx *ctx, const struct provenance *from,
+                        struct failure f)
+{
+    f.kind = ctx->kind->name;
+    f.id = troupe_bytes(ctx->e->id, ctx->e->id_len);
+    f.method = troupe_bytes_of(from->method);
+    f.via = from->via;
+    f.sender = from->sender;
+    f.traceparent = from->trace;
+    failures_add(ctx->es->kinds->failures, &f, ctx->es->fx->now.wall_ms);
+}
+
 void results__note_any(struct troupe_ctx *ctx, int outcome)
 {
     struct kinds *kinds = ctx->es->kinds;
@@ -70,15 +81,24 @@ void results__note_any(struct troupe_ctx *ctx, int outcome)
     const struct provenance from = provenance__of(ctx);
     if (ctx->m == NULL || ctx->m->type != MESSAGE_REQUEST)
         tally_run(kinds, ctx->kind, from.method, f.status);
-    if (f.status == TROUPE_OK)
+    if (f.status != TROUPE_OK)
+        add_failure(ctx, &from, f);
+}
+
+void results__note_caught(struct troupe_ctx *ctx, const struct errand_result *r)
+{
+    if (r->error_class.len + r->error_frame.len + r->error_stack.len + r->error_message.len == 0 ||
+        (r->what != ERRAND_WORKED && !r->denied))
         return;
-    f.kind = ctx->kind->name;
-    f.id = troupe_bytes(ctx->e->id, ctx->e->id_len);
-    f.method = troupe_bytes_of(from.method);
-    f.via = from.via;
-    f.sender = from.sender;
-    f.traceparent = from.trace;
-    failures_add(kinds->failures, &f, ctx->es->fx->now.wall_ms);
+    struct provenance from = provenance__of(ctx);
+    if (r->span.len > 0)
+        from.trace = r->span;
+    add_failure(ctx, &from,
+                (struct failure){.error_class = r->error_class,
+                                 .frame = r->error_frame,
+                                 .status = TROUPE_INTERNAL,
+                                 .text = r->error_message,
+                                 .stack = r->error_stack});
 }
 
 void results__note_crash(struct entities *es, const struct entity *e, const char *step,

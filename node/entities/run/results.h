@@ -4,6 +4,7 @@
 #define TROUPE_NODE_ENTITIES_RUN_RESULTS_H
 
 #include "node/entities/entities_impl.h"
+#include "node/entities/run/provenance.h"
 #include "node/kinds/failures.h"
 #include "node/kinds/tally.h"
 
@@ -19,6 +20,24 @@ static inline void results__note(struct troupe_ctx *ctx, int outcome)
     else if (m->type != MESSAGE_REQUEST)
         tally_message(ctx->es->kinds, ctx->kind, m->method, TROUPE_OK);
 }
+
+/* The same for `info`. In C, its type determines its name. */
+static inline void results__note_info(struct troupe_ctx *ctx, enum troupe_info_type type,
+                                      int outcome)
+{
+    const struct kind *k = ctx->kind;
+    if (k->worker != NULL || ctx->status != TROUPE_OK || !outcome_is_valid(outcome) ||
+        (unsigned)type >= TALLY_INFO_TYPES)
+        results__note_any(ctx, outcome);
+    else if (k->tally->by_info[type] != NULL)
+        k->tally->by_info[type]->runs[TROUPE_OK]++;
+    else
+        k->tally->by_info[type] =
+            tally_run(ctx->es->kinds, k, provenance__of(ctx).method, TROUPE_OK);
+}
+
+/* Notes the exception, if any, that a worker reports beside a successful or denied result. */
+void results__note_caught(struct troupe_ctx *ctx, const struct errand_result *r);
 
 /* Notes an entity that has failed outside a handler. `step` takes the place of the method. */
 void results__note_crash(struct entities *es, const struct entity *e, const char *step,

@@ -127,6 +127,28 @@ static void further_names_of_runs_share_a_row(void **state)
     assert_int_equal(tally_run(&kinds, &kind, "1", TROUPE_INTERNAL)->runs[TROUPE_INTERNAL], 2);
 }
 
+static void forgetting_erases_only_the_examples_and_stack_of_the_entity(void **state)
+{
+    (void)state;
+    const struct troupe_bytes order = troupe_bytes_of("order"), user = troupe_bytes_of("user");
+    const struct troupe_bytes a = troupe_bytes_of("a"), b = troupe_bytes_of("b");
+    const struct failure cases[] = {
+        {.kind = user, .id = a, .stack = a},
+        {.kind = user, .id = b, .stack = b},
+        {.kind = order, .id = a, .sender = troupe_bytes_of("user/ab")},
+        {.kind = order, .id = b, .sender = troupe_bytes_of("user/a"), .stack = a},
+        {.kind = user, .id = a, .is_refusal = true}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        failures_add(&all, &cases[i], 1);
+    failures_forget(&all, user, a);
+    const struct failure_group *users = all.failed.groups[0], *orders = all.failed.groups[1];
+    assert_true(users->count == 2 && users->examples_n == 1 && users->examples[0].id[0] == 'b');
+    assert_string_equal(users->stack, "b");
+    assert_true(orders->examples_n == 1 && orders->examples[0].id[0] == 'a');
+    assert_string_equal(orders->stack, "");
+    assert_int_equal(all.refused.groups[0]->examples_n, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -138,6 +160,8 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(texts_become_valid_utf8, set_up, tear_down),
         cmocka_unit_test_setup_teardown(further_names_of_runs_share_a_row, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(forgetting_erases_only_the_examples_and_stack_of_the_entity,
+                                        set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
