@@ -9,7 +9,7 @@ from typing import Any
 
 from children import wait
 from node_launcher import Node
-from project import CLI, EXTENSION, NODE, WORKER, project
+from project import CLI, EXTENSION, IS_PYTHON, NODE, WORKER, project
 
 events: list[dict[str, Any]] = []
 
@@ -29,6 +29,15 @@ class StandIn(BaseHTTPRequestHandler):
         self.end_headers()
 
 
+def check_uncaught(node: Node, address: str, how: str) -> None:
+    """An error in a timer is logged and ends the worker, as it does without Sentry."""
+    call = [CLI, "--node", address, "--timeout=60s", "call", f"box/{how}"]
+    before = subprocess.check_output([*call, "pid"])
+    subprocess.run([*call, "stray"], check=True)
+    wait("the error is logged", lambda: f"Error: stray {how}" in node.read_log())
+    assert subprocess.check_output([*call, "pid"]) != before
+
+
 def main() -> None:
     with project() as env, ThreadingHTTPServer(("127.0.0.1", 0), StandIn) as server:
         Thread(target=server.serve_forever, daemon=True).start()
@@ -42,6 +51,9 @@ def main() -> None:
                 )
                 assert (done.returncode == 0) == (method == "work"), method
             wait("three events arrive", lambda: len(events) >= 3)
+            if not IS_PYTHON:
+                check_uncaught(node, address, "exception")
+                check_uncaught(node, address, "rejection")
         server.shutdown()
     found = [(event["exception"]["values"][-1]["type"], event.get("tags")) for event in events]
     assert len(found) == 3, found

@@ -45,7 +45,8 @@ class Application:
 
 def load(names: list[str], *, strict: bool = False) -> Application:
     """Return what files and modules define or import. Raises Mistake."""
-    kinds = _kinds(names, strict)
+    values = [value for name in names for value in _globals(name)]
+    kinds = _kinds(values, strict)
     for kind in kinds.values():
         if kind.policy is not None:
             need("access", f"the policy of {kind.cls.__name__}")
@@ -72,7 +73,6 @@ def load(names: list[str], *, strict: bool = False) -> Application:
         need("tasks", f"the task {task.name}")
     if not kinds and not tasks:
         raise Mistake("found only middleware: add a file with kinds or tasks", " ".join(names))
-    values = [value for name in names for value in vars(_module(name)).values()]
     return Application(kinds, tasks, layers_of(values))
 
 
@@ -81,28 +81,33 @@ def _is_twin(task: TaskFunction[..., Any], other: TaskFunction[..., Any]) -> boo
     return task is not other and task.function.__module__ == other.function.__module__
 
 
-def _kinds(names: list[str], strict: bool) -> dict[str, Kind]:
+def _globals(name: str) -> list[Any]:
+    """Import a file or a module, and return its values. Raises Mistake if a worker can use none."""
+    known = len(defined)
+    values = list(vars(_module(name)).values())
+    is_useful = any(
+        _is_kind(value) or type(value) in (TaskFunction, Middleware) for value in values
+    )
+    if not is_useful and len(defined) == known:
+        raise Mistake(
+            "no Entity subclass found; expected, for example, `class Counter(Entity):` or a @task",
+            name,
+        )
+    return values
+
+
+def _kinds(values: list[Any], strict: bool) -> dict[str, Kind]:
     kinds: dict[str, Kind] = {}
-    for name in names:
-        known = len(defined)
-        module = _module(name)
-        has_tasks = len(defined) > known or TaskFunction in map(type, vars(module).values())
-        found = [cls for cls in vars(module).values() if _is_kind(cls)]
-        if not found and not has_tasks and Middleware not in map(type, vars(module).values()):
-            raise Mistake(
-                "no Entity subclass found; expected, for example, `class Counter(Entity):` or a @task",
-                name,
+    for cls in filter(_is_kind, values):
+        kind = kind_of(cls)
+        if strict:
+            kind.make_strict()
+        other = kinds.setdefault(kind.name, kind)
+        if other is not kind:
+            raise kind.mistake(
+                f'has the same kind name, {kind.name}, as {other.cls.__name__} in {other.where}; set `kind="…"` '
+                "in one of them"
             )
-        for cls in found:
-            kind = kind_of(cls)
-            if strict:
-                kind.make_strict()
-            other = kinds.setdefault(kind.name, kind)
-            if other is not kind:
-                raise kind.mistake(
-                    f'has the same kind name, {kind.name}, as {other.cls.__name__} in {other.where}; set `kind="…"` '
-                    "in one of them"
-                )
     return kinds
 
 

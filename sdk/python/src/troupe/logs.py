@@ -81,7 +81,11 @@ class NodeLog(logging.Handler):
 
     def emit(self, record: logging.LogRecord) -> None:
         """Write a line, or some."""
-        text = self.format(record)
+        try:
+            text = self.format(record)
+        except Exception:  # noqa: BLE001
+            self.handleError(record)  # as with other handlers, a bad format does not fail the call
+            return
         level = "debug" if record.levelno < logging.INFO else "info"
         if record.levelno >= logging.WARNING:
             level = "warn" if record.levelno < logging.ERROR else "error"

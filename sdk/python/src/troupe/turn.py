@@ -274,6 +274,11 @@ class Turn:
         if self.host.observes and self.call.type != "check":
             (self.observation or self.observe()).fail(why)
 
+    def blame_caught(self, why: BaseException, where: str) -> None:
+        """Report an exception that the call's result does not show, also to the node."""
+        self.blame(why)
+        self._annotate(write_error(why, where, one_line(why, where)))
+
     def conclude(self) -> None:
         """End the observation of a call that has its result."""
         if self.observation is not None:
@@ -521,7 +526,7 @@ class Turn:
             yield
             self._write_state()
         except Exception as why:
-            self.blame(why)
+            self.blame_caught(why, self.method.where)
             place = {"troupe_hook": (f"{self.kind.name}/{self.id}", hook)}
             _logger.exception("%s.%s failed", self.kind.cls.__name__, hook, extra=place)
             self.entity.__dict__ = self.kind.fields.load(read(state))[0].__dict__

@@ -1,6 +1,6 @@
 /** Tells the application's own loggers which call runs. */
-import { currentAttempt } from "../tasks/attempt.ts";
-import { currentHandler } from "../worker/logs.ts";
+import { runningAttempt } from "../tasks/attempt.ts";
+import { currentTurn } from "../worker/logs.ts";
 import type { CallInfo } from "./api.ts";
 
 /**
@@ -11,5 +11,5 @@ import type { CallInfo } from "./api.ts";
  * ```
  */
 export function currentCall(): CallInfo | undefined {
-  return (currentHandler() ?? currentAttempt())?.observation.info;
+  return (currentTurn() ?? runningAttempt())?.observation.info;
 }

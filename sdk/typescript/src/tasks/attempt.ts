@@ -53,6 +53,12 @@ export function currentAttempt(): Attempt | undefined {
   return current.getStore();
 }
 
+/** Returns the current attempt, unless it has ended. */
+export function runningAttempt(): Attempt | undefined {
+  const attempt = current.getStore();
+  return attempt?.isRunning ? attempt : undefined;
+}
+
 export class Attempt {
   readonly number: number;
   readonly name: string;

@@ -33,6 +33,12 @@ export class Companion {
     this.worker?.leave();
   }
 
+  /** Closes all connections at once. */
+  halt(): void {
+    this.#kinds = undefined;
+    for (const worker of this.#workers) worker.halt();
+  }
+
   /** Waits until all connections have ended. */
   async ended(): Promise<void> {
     await Promise.all(this.#running);

@@ -31,7 +31,10 @@ export class TaskWorker extends Session implements Runner {
   }
 
   override async run(): Promise<string | undefined> {
-    const giveBack = takeConsole(currentAttempt, (attempt, level, text) => attempt.log(level, text));
+    const giveBack = takeConsole(currentAttempt, (attempt, level, text) => {
+      if (attempt.isRunning) attempt.log(level, text);
+      else process.stderr.write(`${text}\n`); // a shared socket or an interval may now work for other attempts
+    });
     try {
       return await super.run();
     } finally {

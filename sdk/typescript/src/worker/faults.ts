@@ -84,6 +84,8 @@ function withCauses(thrown: unknown, causesMax: number): string {
   const lines = textOf(thrown.stack ?? thrown.message)
     .split("\n")
     .filter((line) => !FRAME.test(line) || isAuthors(line));
+  if (thrown instanceof AggregateError && Array.isArray(thrown.errors) && causesMax > 0)
+    for (const part of thrown.errors.slice(0, 10)) lines.push(`including ${withCauses(part, causesMax >> 3)}`);
   const hasCause = thrown.cause !== undefined && causesMax > 0; // there may be a circle of them
   return lines.join("\n") + (hasCause ? `\ncaused by ${withCauses(thrown.cause, causesMax - 1)}` : "");
 }

@@ -1,7 +1,6 @@
 /** Sends what handlers print to the node, whose log names the entity that was at work. */
 import { AsyncLocalStorage } from "node:async_hooks";
-import { format } from "node:util";
-import type { Observation } from "../middleware/observation.ts";
+import { format, inspect } from "node:util";
 import type { Turn } from "./turn.ts";
 
 const LEVELS = { debug: "debug", log: "info", info: "info", warn: "warn", error: "error" } as const;
@@ -9,26 +8,26 @@ const LEVELS = { debug: "debug", log: "info", info: "info", warn: "warn", error:
 /** A level of the node's log. */
 export type Level = (typeof LEVELS)[keyof typeof LEVELS];
 
-/** A running handler. Its turn may have gone on to another call. */
-export interface Handler {
-  readonly turn: Turn;
-  readonly observation: Observation;
-}
-
-const later = new AsyncLocalStorage<Handler>();
+const later = new AsyncLocalStorage<{ turn: Turn; epoch: number }>();
 
 /** Has the turn whose calls are on the stack. */
 export const running: { turn: Turn | undefined } = { turn: undefined };
 
 /** Runs an `async` handler in such a way that what it prints later is known to be its own. */
 export function within<T>(turn: Turn, run: () => T): T {
-  return later.run({ turn, observation: turn.observation }, run);
+  return later.run({ turn, epoch: turn.epoch }, run);
 }
 
-/** Returns the handler that runs now, if one does. */
-export function currentHandler(): Handler | undefined {
-  const { turn } = running;
-  return turn === undefined ? later.getStore() : { turn, observation: turn.observation };
+/** Returns the turn that has started the running code. Its call may have ended, as for an interval or a shared socket. */
+export function originTurn(): Turn | undefined {
+  return running.turn ?? later.getStore()?.turn;
+}
+
+/** Returns the turn whose current call the running code belongs to, if any. */
+export function currentTurn(): Turn | undefined {
+  if (running.turn !== undefined) return running.turn;
+  const origin = later.getStore();
+  return origin !== undefined && origin.epoch === origin.turn.epoch ? origin.turn : undefined;
 }
 
 /** Each returns whether it has logged the values. A process can have several connections, which end in any order. */
@@ -61,4 +60,6 @@ function redirectConsole(): void {
       if (![...sinks].some((sink) => sink(level, values))) before[name](...values);
     };
   }
+  // The other methods of `console` print through those above.
+  console.dir = (value: unknown, options?: object) => console.log(inspect(value, { customInspect: false, ...options }));
 }

@@ -36,12 +36,18 @@ Reads the node's address from ${ADDRESS}: a Unix socket path or HOST:PORT.
 /** Ends the program for what nobody has caught, as Node.js does; but the error is the last thing said, which the node tells. */
 function giveUp(error: unknown): void {
   if (program?.survives(error)) return;
-  if (process.listenerCount("uncaughtException") > 1) return; // an author sees to it
   process.stderr.write(`${whole(error)}\n`);
+  if (process.listenerCount("uncaughtException") > 1) return; // an author sees to it
   if (error instanceof UsedTooLate && !error.isFatal) return;
   if (program?.resign()) return;
   program?.halt();
   exitAfterFlush(1);
+}
+
+/** Logs a rejection that the application's own listener keeps from reaching `giveUp`. */
+function logRejection(error: unknown): void {
+  if (process.listenerCount("unhandledRejection") === 1) giveUp(error);
+  else process.stderr.write(`${whole(error)}\n`);
 }
 
 /** Returns the value of --task-load-timeout in ms. */
@@ -108,6 +114,7 @@ async function main(): Promise<number> {
     return 2;
   }
   process.on("uncaughtException", giveUp);
+  if (process.listenerCount("unhandledRejection") > 0) process.prependListener("unhandledRejection", logRejection);
   program = new Program(files, { kinds, tasks, layers }, sources, { succession, parent, children });
   if (role === "kinds") program.runsTasks = false;
   if (values.inspect !== undefined) program.classes = { Worker: InspectedWorker, TaskWorker: InspectedTaskWorker };

@@ -5,12 +5,14 @@ import { placeOf } from "./places.ts";
 
 const STACK_MAX = 4096; // characters; the log has the whole stack
 const NAME_MAX = 255;
+const MESSAGE_MAX = 1024;
 
-/** Returns the `error` member of a note. `about` is the function that has failed. */
-export function writeError(thrown: unknown, about: Function): string {
+/** Returns the `error` member of a note. `about` is the function that has failed. `message` is for a result without a text. */
+export function writeError(thrown: unknown, about: Function, message = ""): string {
   const frame = (thrown instanceof Error && authorsLine(thrown)) || placeOf(about);
   const name = writeLine(errorClass(thrown).slice(0, NAME_MAX));
-  return `"error":{"class":${name},"frame":${writeLine(frame)},"stack":${writeLine(whole(thrown, STACK_MAX))}}`;
+  const text = message && `,"message":${writeLine(message.slice(0, MESSAGE_MAX))}`;
+  return `"error":{"class":${name}${text},"frame":${writeLine(frame)},"stack":${writeLine(whole(thrown, STACK_MAX))}}`;
 }
 
 /** Returns the name of an error's class, also if the class does not set `name`. */

@@ -123,8 +123,10 @@ export class Program {
 
   /** After a fatal error, keeps the process from serving while it exports its last spans. */
   halt(): void {
+    this.#hasResigned = true;
+    this.#leaving.abort();
     this.#worker?.halt();
-    this.#companion?.worker?.halt();
+    this.#companion?.halt();
   }
 
   /** Loads the tasks before the kinds connect, so that new methods do not start the tasks of a predecessor. */

@@ -5,10 +5,10 @@
 import type { Connection } from "./protocol/connection.ts";
 import { Errands } from "./errands.ts";
 import { whole } from "./faults.ts";
-import { framesOf } from "./frames.ts";
+import { framesOf, writeLine } from "./frames.ts";
 import { describe } from "./hello.ts";
 import type { Kind } from "./kind.ts";
-import { currentHandler, type Level, takeConsole, within } from "./logs.ts";
+import { currentTurn, type Level, originTurn, takeConsole, within } from "./logs.ts";
 import type { Message } from "./protocol/messages.ts";
 import { Questions } from "./protocol/questions.ts";
 import { Session } from "./protocol/session.ts";
@@ -45,9 +45,10 @@ export class Worker extends Session implements Surroundings {
   }
 
   override async run(): Promise<string | undefined> {
-    const giveBack = takeConsole(currentHandler, ({ turn, observation }, level, text) =>
-      this.log(turn, level, text, observation),
-    );
+    const giveBack = takeConsole(originTurn, (turn, level, text) => {
+      if (turn === currentTurn() || !this.features.has("traces")) this.log(turn, level, text);
+      else this.node.send(`{"log":[[0,"${level}",${writeLine(text)}]]}`);
+    });
     const watchNoMore = this.startWatchdog();
     try {
       return await super.run();
@@ -153,7 +154,7 @@ export class Worker extends Session implements Surroundings {
   // ---- what the watchdog needs ----
 
   get current(): Turn | undefined {
-    return currentHandler()?.turn;
+    return originTurn();
   }
 
   attend(): void {
@@ -209,7 +210,7 @@ export class Worker extends Session implements Surroundings {
     this.log(turn, "error", `${turn.title} failed\n${whole(thrown)}`);
   }
 
-  log(turn: Turn, level: Level, text: string, observation = turn.observation): void {
-    this.node.send(`{"log":[[${turn.errand},${observation.writeLog(level, text, this.features)}]]}`);
+  log(turn: Turn, level: Level, text: string): void {
+    this.node.send(`{"log":[[${turn.errand},${turn.observation.writeLog(level, text, this.features)}]]}`);
   }
 }

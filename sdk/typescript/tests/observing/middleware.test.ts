@@ -19,6 +19,7 @@ import { Errands } from "../../src/worker/errands.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
 import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
+import { Turn } from "../../src/worker/turn.ts";
 
 const TRACE = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`;
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -132,6 +133,15 @@ test("hooks are surrounded, also by an async layer", async (t) => {
 test("currentCall needs no middleware", async (t) => {
   const { box } = open(t);
   assert.deepEqual([await box.add("trace"), await box.wait("trace"), currentCall()], [TRACE, TRACE, undefined]);
+});
+
+test("an async call creates its observation only on demand", async (t) => {
+  const { mock } = t.mock.getter(Turn.prototype, "observation");
+  const { box } = open(t);
+  await box.wait();
+  assert.equal(mock.callCount(), 0);
+  await box.wait("trace");
+  assert.equal(mock.callCount(), 1);
 });
 
 test("layers nest in order, stay synchronous, and follow the policy", async (t) => {

@@ -13,6 +13,8 @@ export class Box extends Entity {
     bug: "durable",
     hang: { keep: "durable", timeout: 200 },
     work: "durable",
+    stray: "durable",
+    pid: "read",
   } as const;
   decline(): void {
     setTag("in_decline", "yes");
@@ -25,6 +27,17 @@ export class Box extends Entity {
   async hang(): Promise<void> {
     setTag("in_hang", "yes");
     await new Promise(() => {});
+  }
+  stray(): void {
+    const { id } = this;
+    const error = new Error(`stray ${id}`);
+    setTimeout(() => {
+      if (id === "exception") throw error;
+      void Promise.reject(error);
+    });
+  }
+  pid(): number {
+    return process.pid;
   }
   work(): void {
     this.startTask(job);

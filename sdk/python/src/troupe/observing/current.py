@@ -36,5 +36,7 @@ def current_turn() -> Turn | None:
 
 def current_call() -> CallInfo | None:
     """Return the method, hook or task attempt that is running, or None outside of one."""
-    source = current_turn() or current_attempt.get()
-    return None if source is None else source.info
+    if turn := current_turn():
+        return turn.info
+    attempt = current_attempt.get()
+    return None if attempt is None or attempt.is_over else attempt.info

@@ -148,7 +148,7 @@ class GuardedTurn(Turn):
         return TypeError(f"{rules.method.title} gives roles and cannot change {', '.join(names)}")
 
     def _log(self, rules: Rules, why: Exception) -> None:
-        self.blame(why)
+        self.blame_caught(why, rules.method.where)
         place = {"troupe_hook": (f"{self.kind.name}/{self.id}", rules.method.name)}
         _logger.error("%s failed", rules.method.title, exc_info=why, extra=place)
 

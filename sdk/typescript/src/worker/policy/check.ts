@@ -143,6 +143,7 @@ export class RolesCheck {
     if (this.#failure !== undefined) {
       this.#around.failed(turn, this.#failure.thrown);
       turn.observation.report(this.#failure.thrown);
+      turn.noteCaught(this.#failure.thrown);
     }
     if (this.#entries?.needsReset) this.#entries.rejectReads();
     turn.isInRoles = false;

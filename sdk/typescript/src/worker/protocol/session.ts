@@ -50,9 +50,10 @@ export abstract class Session {
     this.node.send(writeHello(this.#hello));
   }
 
-  /** Ignores all further messages from the node. */
+  /** Closes the connection without finishing the current work, which the node then repeats. */
   halt(): void {
     this.node.hear(() => {});
+    this.node.end();
   }
 
   /** Asks for no more work, and closes the connection when the current work is done. */

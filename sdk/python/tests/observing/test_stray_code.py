@@ -1,0 +1,83 @@
+"""Errors and callbacks that no call's result shows, in a real worker process."""
+
+import os
+import tempfile
+import unittest
+from pathlib import Path
+from unittest.mock import patch
+
+from children import wait
+from node import Node, Refused
+
+APP = """
+import asyncio, contextlib, contextvars, logging, os
+from troupe import *
+contexts = []
+def use():
+    contexts.append(contextvars.copy_context())
+    return getattr(contexts[0].run(current_call), "method", "none")
+@task
+async def job(t) -> str: return use()
+class Box(Entity):
+    @durable
+    async def use(self) -> str:
+        return await asyncio.to_thread(use)
+    def on_watch(self, user: str) -> None:
+        if user == "ann": raise ValueError("bug")
+class Guarded(Box, access=Policy(roles="roles", calls={"use": "member"})):
+    def roles(self, caller: Caller) -> str: raise ValueError("bug")
+"""
+
+
+class InWorker(unittest.TestCase):
+    def start(self, setup: str = "", role: str = "kinds") -> Node:
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.addCleanup(os.chdir, os.getcwd())
+        os.chdir(folder.name)
+        Path("app.py").write_text(APP + setup)
+        with patch.dict(os.environ, TROUPE_WORKER_ROLE=role):
+            node = Node("app.py", welcome=False)
+        self.addCleanup(node.close)
+        node.accept(welcome=False)
+        node.send({"welcome": {"features": ["traces", "tasks", "watchers", "access"]}})
+        return node
+
+    def test_a_file_can_change_the_directory_on_import(self) -> None:
+        node = self.start("os.mkdir('data'); os.chdir('data')")
+        self.assertEqual("use", node.call("box/1", "use"))
+
+    def test_a_callback_that_outlives_its_call_has_no_context(self) -> None:
+        node = self.start()
+        self.assertEqual(["use", "none"], [node.call(f"box/{i}", "use") for i in (1, 2)])
+
+    def test_a_callback_that_outlives_its_attempt_has_no_context(self) -> None:
+        node = self.start(role="tasks")
+        about = {"name": "job", "input": None, "label": "", "key": "k", "attempt": 1}
+        for n, result in ((1, "job"), (2, "none")):
+            node.send({"run": [[n, {**about, "kind": "box", "id": "1"}]]})
+            self.assertEqual([[n, "OK", result]], node.receive("finish"))
+
+    def test_a_bad_log_format_does_not_fail_the_call(self) -> None:
+        node = self.start("def use(): logging.info('%d', 'x'); return 'done'")
+        self.assertEqual("done", node.call("box/1", "use"))
+        wait("the mistake is reported", lambda: "Logging error" in node.printed)
+
+    def test_an_unfit_request_is_refused_inside_around(self) -> None:
+        node = self.start(
+            "m = middleware(around=lambda c: contextlib.nullcontext(print(c.request)))"
+        )
+        self.assertRaisesRegex(Refused, "INVALID_ARGUMENT", node.call, "box/1", "use", n=1)
+        self.assertEqual("{'n': 1}", node.logs[0][2])
+
+    def test_exceptions_in_roles_and_presence_hooks_have_a_note(self) -> None:
+        node, caller = self.start(), {"name": "ann", "proof": "jwt"}
+        for expected, call in (
+            ("durable", node.request("", "watchers", users=["ann", "bob"], partial=False)),
+            ("denied", [*node.request("use", _extra={"access": True}), caller]),
+            ("read", ["roles", "", [caller], 0, 1, {}]),
+        ):
+            node.send({"do": [node.errand(1, "guarded/1", call)]})
+            ((_, (result,), ((index, note),)),) = node.receive("done")
+            self.assertEqual((expected, 0), (result[0], index))
+            self.assertRegex(note["error"]["message"], r"^ValueError: bug \(app\.py:\d+\)$")
