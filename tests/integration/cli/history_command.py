@@ -143,7 +143,7 @@ def mapped_entities(t):
     start(t)
     t.troupe("history", "gig/3", "--clear", "--yes")
     assert t.sql("SELECT writes FROM gig WHERE id = '3'") == "1"
-    call(t, "gig/3", "assign", owner="bad")  # its rows are behind, so the purge calls it too
+    call(t, "gig/3", "assign", owner="bad")  # a purge also calls entities whose rows are behind
     assert "until their records expire" in t.troupe("purge", "user/annabel", "--everywhere", "--yes")
     assert records(t, "gig/1") == []
     assert len(records(t, "gig/3")) == 1

@@ -34,6 +34,7 @@ function Examples({ group }: { group: Group }) {
                     from={sender}
                     to={`${group.kind}/${fromBase64(id)}`}
                     method={group.method}
+                    via={via}
                     atMs={at_ms}
                     trace={trace_id}
                   />

@@ -20,14 +20,17 @@ interface Message {
   from: string;
   to: string;
   method: string | undefined;
+  via: string | undefined;
   atMs: number;
   trace: string | undefined;
 }
 
 /** Opens a sender's history at the time and trace of its message, and marks the records that sent such a message. */
-export const SenderLink = ({ from, to, method = "", atMs, trace = "" }: Message) => (
-  <EntityLink name={from} params={{ until: String(atMs + CLOCK_SKEW_MS), trace, sent: `${method} ${to}` }} />
-);
+export function SenderLink({ from, to, method = "", via, atMs, trace = "" }: Message) {
+  // An entity that asks gets its record only when its own method ends, which can be much later.
+  const until = trace || via === "ask" ? "" : String(atMs + CLOCK_SKEW_MS);
+  return <EntityLink name={from} params={{ until, trace, sent: `${method} ${to}` }} />;
+}
 
 export function useTraceUrl(): string {
   return usePoll("trace-url", 0, () => askNode<{ trace_url?: string }>("", "settings")).data?.trace_url ?? "";

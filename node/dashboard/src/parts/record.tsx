@@ -100,7 +100,15 @@ export function RecordItem({ record, entity, sent, traceUrl, select }: Props) {
         )}
         {sender && (
           <span>
-            from <SenderLink from={sender} to={entity} method={record.method} atMs={Date.parse(at)} trace={trace} />
+            from{" "}
+            <SenderLink
+              from={sender}
+              to={entity}
+              method={record.method}
+              via={record.via}
+              atMs={Date.parse(at)}
+              trace={trace}
+            />
           </span>
         )}
         {trace && <TraceLink url={traceUrl} id={trace} />}
