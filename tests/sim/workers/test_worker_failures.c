@@ -115,6 +115,17 @@ static void timers_in_c_are_counted_in_a_cached_row(void **state)
     expect_group(1, "timer", "Crash");
 }
 
+static void a_refusal_is_a_failure_if_internal_or_without_a_caller(void **state)
+{
+    call_with_note("tip", "['refused','NOT_FOUND','no',{}]", TROUPE_NOT_FOUND);
+    call_with_note("tip", "['refused','INTERNAL','no',{}]", TROUPE_INTERNAL);
+    expect_group(1, "tip", "TypeError");
+    cause("['timer','pay',100,null]");
+    finish(next_invocation(), "['refused','NOT_FOUND','no',{}]");
+    expect_group(2, "pay", "NOT_FOUND");
+    assert_int_equal(t.nodes[0].rt->kinds.failures->refused.n, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -123,6 +134,7 @@ int main(void)
         TEST(a_purge_erases_examples),
         TEST(examples_expire),
         TEST(timers_in_c_are_counted_in_a_cached_row),
+        TEST(a_refusal_is_a_failure_if_internal_or_without_a_caller),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -168,6 +168,15 @@ static void strange_notes_are_ignored(void **state)
     }
 }
 
+static void the_outcome_of_a_task_passes_its_trace_to_a_timer(void **state)
+{
+    (void)state;
+    start_task();
+    say(0, 2, "{'finish':[[%lld,'OK',null]]}", manual.attempt);
+    finish(expect_extra("trace=" CLIENT), "['durable',7,{},[['timer','pay',1000,null]]]");
+    expect_extra("trace=" CLIENT);
+}
+
 /* ---- log lines ---- */
 
 static void a_line_names_its_call_even_after_the_end(void **state)
@@ -208,6 +217,13 @@ static void troupe_log_names_the_running_callback(void **state)
                 ";span_id=" CLIENT_SPAN_ID ";");
 }
 
+static void a_line_loses_an_invalid_trace_id(void **state)
+{
+    (void)state;
+    say(0, 1, "{'log':[[0,'info','hi',{'trace_id':'x'}]]}");
+    expect_line("text=hi;");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +237,8 @@ int main(void)
         TEST(a_line_names_its_call_even_after_the_end),
         TEST(a_line_names_its_task_even_after_the_end),
         TEST(troupe_log_names_the_running_callback),
+        TEST(the_outcome_of_a_task_passes_its_trace_to_a_timer),
+        TEST(a_line_loses_an_invalid_trace_id),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

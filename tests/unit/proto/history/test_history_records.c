@@ -42,6 +42,7 @@ static void changes_are_small_and_redacted(void **state)
          "[{'path':'/$map/0','before':['pin','[redacted]'],'after':['x',{'pin':'[redacted]'}]}]"},
         {"{'$map':[]}", "{'$map':[['pin',1]]}",
          "[{'path':'/$map/0','splice':true,'before':[],'after':[['pin','[redacted]']]}]"},
+        {"{}", "{'Card-Number':1}", "[{'path':'/Card-Number','after':'[redacted]'}]"},
         {"{}", "{'pins':['pin',1]}", "[{'path':'/pins','after':['pin',1]}]"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
