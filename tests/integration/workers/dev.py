@@ -41,8 +41,8 @@ def check_code(dev, app, env):
     if not re.fullmatch(r"INTERNAL: ZeroDivisionError: division by zero \(\S*app.py:\d+\); this entity is unchanged", said := call(write, env)):
         fail(f"the caller is told {said}")
     dev.wait_for("^shop/1: Shop.write failed")
-    dev.wait_for(r'^  File ".*app.py", line \d+, in write')
-    dev.wait_for("^ZeroDivisionError: division by zero$")
+    dev.wait_for(r'^    File ".*app.py", line \d+, in write')
+    dev.wait_for("^  ZeroDivisionError: division by zero$")
 
     change(app, "len(text) / 0", "100", "        return self.text", "        self.text += '!'\n        return self.text")
     dev.wait_for("the new code has taken over")
