@@ -317,6 +317,30 @@ static void times_are_those_of_the_c_library(void **state)
     }
 }
 
+static void the_hash_does_not_reveal_a_secret(void **state)
+{
+    char hash[HISTORY_HASH_BYTES];
+    reload(KEEP("'redact':['n']"));
+    pay(SET(1));
+    expect_reply("{}", history_hash(troupe_bytes_of("{\"n\":\"[redacted]\"}"), hash));
+}
+
+static void creating_an_empty_entity_has_a_record(void **state)
+{
+    pay("['durable',7,{},[]]");
+    assert_records("1:call");
+}
+
+static void effects_beyond_the_limit_are_only_counted(void **state)
+{
+    char result[TEXT_BYTES] = "['durable',7,{},[";
+    for (int i = 1; i <= HISTORY_ITEMS_MAX + 1; i++)
+        snprintf(result + strlen(result), sizeof result - strlen(result), "['forget','%d']%s", i,
+                 i <= HISTORY_ITEMS_MAX ? "," : "]]");
+    pay(result);
+    expect_reply("{}", "'name':'100'}],'effects_omitted':1,");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +360,9 @@ int main(void)
         TEST(clearing_is_durable_and_covers_volatile_changes),
         TEST(lost_records_do_not_take_the_state_with_them),
         TEST(times_are_those_of_the_c_library),
+        TEST(the_hash_does_not_reveal_a_secret),
+        TEST(creating_an_empty_entity_has_a_record),
+        TEST(effects_beyond_the_limit_are_only_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
