@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "common/base/name.h"
+#include "common/base/text.h"
 #include "proto/index/declared.h"
 #include "proto/json/scan.h"
 #include "troupe/error.h"
@@ -319,21 +320,41 @@ static int read_indexes(struct reader *r, const json_t *from, struct troupe_kind
     return r->rc;
 }
 
+/* Returns the last name of a path such as "profile.iban", "/card/pin" or "card.*", without blanks.
+ * Hiding that name at every depth hides at least what the author meant. */
+static const char *last_name(struct reader *r, const char *path)
+{
+    char *copy = arena_printf(r->arena, "%s", path), *rest;
+    const char *last = path;
+    if (copy == NULL)
+        return NULL;
+    for (char *step; (step = strtok_r(copy, "./[]*\"'\r\n", &rest)) != NULL; copy = NULL) {
+        step = text_trim(step);
+        last = step[strspn(step, "0123456789")] == '\0' ? last : step;
+    }
+    return last;
+}
+
 static struct redaction read_redaction(struct reader *r, const json_t *all)
 {
     enum { NAMES_MAX = 64, NAME_BYTES_MAX = 255 };
-    size_t n = json_array_size(all);
-    const char **names = arena_calloc(r->arena, n + 1, sizeof *names);
-    bool is_valid = all == NULL || (json_is_array(all) && n <= NAMES_MAX),
-         has_memory = names != NULL;
-    for (size_t i = 0; is_valid && has_memory && i < n; i++) {
-        const json_t *name = json_array_get(all, i);
-        is_valid = json_string_length(name) > 0 && json_string_length(name) <= NAME_BYTES_MAX;
-        names[i] = is_valid ? arena_printf(r->arena, "%s", json_string_value(name)) : "";
-        has_memory = names[i] != NULL;
+    const char **names = arena_calloc(r->arena, 2 * json_array_size(all) + 1, sizeof *names);
+    bool is_valid = all == NULL || (json_is_array(all) && json_array_size(all) <= NAMES_MAX);
+    bool has_memory = names != NULL;
+    size_t n = 0;
+    for (size_t i = 0; is_valid && has_memory && i < json_array_size(all); i++) {
+        const char *given = json_string_value(json_array_get(all, i));
+        is_valid = given != NULL && given[0] != '\0' && strlen(given) <= NAME_BYTES_MAX &&
+                   strchr(given, ',') == NULL;
+        const char *name = is_valid ? arena_printf(r->arena, "%s", given) : "";
+        const char *last = name == NULL ? NULL : last_name(r, name);
+        has_memory = last != NULL;
+        names[n++] = name;
+        if (has_memory && strcmp(name, last) != 0)
+            names[n++] = last;
     }
     if (!is_valid)
-        fail(r, "redact", "expected a list of at most 64 names of 1 to 255 bytes");
+        fail(r, "redact", "expected a list of at most 64 names of 1 to 255 bytes, without commas");
     if (!has_memory)
         fail_memory(r);
     return (struct redaction){names, n};

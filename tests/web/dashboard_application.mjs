@@ -96,6 +96,11 @@ test("examples_and_lists_need_a_rule_that_names_them", async () => {
     await assert.rejects(ask("saved_entities", request), /INVALID_ARGUMENT/);
 });
 
+test("a_set_shows_its_elements", async () => {
+  await act("note/n0", "tag", { tags: { $set: ["urgent"] } });
+  await look("#/entity/note/n0?read=1", "operate", (_, region) => region("History").getByText(/urgent/).waitFor({ state: "attached" }))();
+});
+
 test("a_failure_leads_to_history_and_text_stays_text", look("", "operate", async (page, region) => {
   for (const id of ids) {
     await act(`note/${id}`, "write", { text: id });

@@ -17,6 +17,10 @@ class Note(Entity, history=keep_history(redact=["card"])):
         self.edits += 1
 
     @durable
+    def tag(self, tags: dict[str, list[str]]) -> None:
+        self.edits += len(tags)
+
+    @durable
     def fail(self, text: str) -> None:
         raise ValueError(text)
 

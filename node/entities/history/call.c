@@ -36,6 +36,26 @@ static bool read_member(struct json_scan *s, struct troupe_bytes name, struct ar
     return text != NULL && json_scan_string(s, arena, text) && text->len <= FILTER_BYTES_MAX;
 }
 
+/* Turns "profile.note" or "profile/note" into a JSON Pointer. */
+static void put_pointer(struct json_text *path, struct troupe_bytes field)
+{
+    for (size_t start = 0, i = 0; i <= field.len; i++) {
+        if (i < field.len && field.data[i] != '.' && field.data[i] != '/')
+            continue;
+        history_put_step(path, troupe_bytes(field.data + start, i - start));
+        start = i + 1;
+    }
+}
+
+static bool begins_trace_id(struct troupe_bytes text)
+{
+    size_t n = 0;
+    while (n < text.len && text.data[n] != 0 &&
+           strchr("0123456789abcdefABCDEF", text.data[n]) != NULL)
+        n++;
+    return n == text.len && n < TRACE_ID_BYTES;
+}
+
 /* Returns false after failing the call. */
 static bool read_request(struct troupe_ctx *ctx, struct request *r)
 {
@@ -49,14 +69,15 @@ static bool read_request(struct troupe_ctx *ctx, struct request *r)
             ok = read_member(&s, name, path.arena, r);
     }
     if (r->filter.field.len > 0 && r->filter.field.data[0] != '/') {
-        history_put_step(&path, r->filter.field);
+        put_pointer(&path, r->filter.field);
         r->filter.field = troupe_bytes(path.data, path.len);
     }
-    if (ok && json_scan_is_done(&s) && !path.is_full)
+    if (ok && json_scan_is_done(&s) && !path.is_full && begins_trace_id(r->filter.trace))
         return true;
-    context__decline(ctx, TROUPE_INVALID_ARGUMENT,
-                     "expected an object with any of `limit` (at most 1,000), `before` (a change "
-                     "number), `field`, `method`, `trace` (strings) and `state` (a boolean)");
+    context__decline(
+        ctx, TROUPE_INVALID_ARGUMENT,
+        "expected an object with any of `limit` (at most 1,000), `before` (a change "
+        "number), `field`, `method`, `trace` (up to 32 hex digits) and `state` (a boolean)");
     return false;
 }
 

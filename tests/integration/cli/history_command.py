@@ -96,8 +96,8 @@ def listing_and_going_back(t):
     assert "\x1b" not in table
     assert "set_price" in stored(t)
     assert "visa" not in stored(t)
-    assert [r["change"] for r in records(t, "booking/7", "--field", "Cents", "--method", "setPrice")] == [2, 1]
-    assert records(t, "booking/7", "--trace", "ABCD") == []
+    assert [r["change"] for r in records(t, "booking/7", "--field", "\ufeffCents\r", "--method", " setPrice")] == [2, 1]
+    assert records(t, "booking/7", "--trace", " 0xAB-CD\r") == []
     assert records(t, "booking/7", "--at", "1") == [{"cents": BIG, "card": "[redacted]", "note": ""}]
     assert "Only fields" in t.troupe("history", "booking/7", "--at", "1")
     assert "newest change is 4" in t.troupe("history", "booking/7", "--at", "5", codes=(1,))

@@ -111,6 +111,16 @@ static void a_record_names_the_call_and_hides_secrets(void **state)
     t.caller = NULL;
 }
 
+static void paths_and_padded_names_are_redacted(void **state)
+{
+    reload(KEEP("'redact':['x.a','/x/b/0','c\\r',' d','\\ufeffe','f.*']"));
+    pay("['durable',7,{'x':{'a':1,'b':[1],'c':1,'d':1,'e':1,'f':{'z':1},'g':1}},[]]");
+    expect_reply("{'field':'x.a'}",
+                 "{'a':'[redacted]','b':'[redacted]','c':'[redacted]','d':'[redacted]',"
+                 "'e':'[redacted]','f':'[redacted]','g':1}");
+    expect(begin_with("$history", "{'trace':'zz'}"), TROUPE_INVALID_ARGUMENT, "not executed");
+}
+
 static void a_large_request_is_omitted(void **state)
 {
     char request[HISTORY_REQUEST_BYTES_MAX + 2];
@@ -345,6 +355,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_record_names_the_call_and_hides_secrets),
+        TEST(paths_and_padded_names_are_redacted),
         TEST(a_large_request_is_omitted),
         TEST(reads_refusals_and_duplicates_leave_no_record),
         TEST(a_method_has_one_error_between_two_changes),

@@ -1,6 +1,9 @@
 /* troupe history KIND/ID: lists an entity's records, shows an earlier state, or clears them. */
+#include <ctype.h>
 #include <inttypes.h>
 
+#include "common/base/invariant.h"
+#include "common/base/text.h"
 #include "common/base/utf8.h"
 #include "proto/history/undo.h"
 #include "tools/cli/cluster/history_pages.h"
@@ -30,6 +33,7 @@ static const char epilogue[] =
 
 struct order {
     struct history_pages pages;
+    struct arena arena;
     const char *field, *method, *trace, *at;
     uint32_t limit;
     uint64_t change; /* of --at */
@@ -48,7 +52,7 @@ static void show_notes(const struct history_pages *h)
 {
     fflush(stdout);
     if (h->records_n == 0)
-        fputs("no records\n", stderr);
+        fputs(h->newest == 0 ? "the entity has no records\n" : "no record matches\n", stderr);
     else if (h->before != 0)
         fputs("There are older records: use --limit 0 for all\n", stderr);
     if (h->is_off)
@@ -90,13 +94,12 @@ static int refuse(struct history_pages *h, enum troupe_status status, const char
 
 static int show_state(const struct history_pages *h, struct troupe_bytes state)
 {
+    if (h->has_collections)
+        fputs("Only fields are shown: a history has no values of tables and logs\n", stderr);
     if (h->connection->common->json)
         printf("%.*s\n", (int)state.len, (const char *)state.data);
     else
         output_indented(stdout, state);
-    fflush(stdout);
-    if (h->has_collections)
-        fputs("Only fields are shown: a history has no values of tables and logs\n", stderr);
     return EXIT_OK;
 }
 
@@ -159,31 +162,47 @@ static int run(struct connection *connection, void *data)
     return rc;
 }
 
-static int clear(const struct usage *usage, const struct order *o)
+static int clear(const struct usage *usage, const struct order *o, const char *name)
 {
+    char question[400];
+    snprintf(question, sizeof question, "Delete the whole history of %.320s?", name);
     struct call_args args = {.kind = o->pages.kind,
                              .id = o->pages.id,
                              .method = troupe_bytes_of("$clear_history"),
                              .flags = TROUPE_CALL_JSON};
-    int rc = o->yes ? OPTIONS_GO_ON : ask_back("history", "Delete all records of this entity?");
+    int rc = o->yes ? OPTIONS_GO_ON : ask_back("history", question);
     return rc == OPTIONS_GO_ON ? command_connect(usage, connection_show, &args) : rc;
 }
 
-/* Accepts the start of a trace id, or a whole traceparent. Returns nothing for another text. */
-static struct troupe_bytes read_trace(const char *text)
+/* Returns a copy without the blanks and line ends that come with pasted text. */
+static char *trimmed(struct order *o, const char *text)
+{
+    text = text == NULL ? "" : text;
+    char *copy = arena_printf(&o->arena, "%.*s", (int)strcspn(text, "\r\n"), text);
+    INVARIANT(copy != NULL);
+    return text_trim(copy);
+}
+
+/* Accepts the start of a trace id, also with dashes or "0x", or a whole traceparent. Returns
+ * nothing for another text. */
+static struct troupe_bytes read_trace(char *text)
 {
     bool is_traceparent = strncmp(text, "00-", 3) == 0;
-    const char *id = is_traceparent ? text + 3 : text;
-    size_t n = strspn(id, "0123456789abcdefABCDEF");
-    bool ends = is_traceparent ? n == TRACE_ID_DIGITS : id[n] == '\0' || strcmp(id + n, "…") == 0;
-    return troupe_bytes(id, ends && n <= TRACE_ID_DIGITS ? n : 0);
+    const char *at = text + (is_traceparent ? 3 : strncmp(text, "0x", 2) == 0 ? 2 : 0);
+    size_t n = 0;
+    for (; n < TRACE_ID_DIGITS && (isxdigit((unsigned char)*at) || *at == '-'); at++) {
+        if (*at != '-')
+            text[n++] = *at;
+    }
+    bool ends = is_traceparent ? *at == '-' : *at == '\0' || strcmp(at, "…") == 0;
+    return troupe_bytes(text, ends ? n : 0);
 }
 
 /* Fills in o->pages and o->change. Returns what is wrong, or NULL. */
 static const char *read_order(struct order *o)
 {
     struct history_pages *h = &o->pages;
-    struct json_scan at = json_scan(troupe_bytes_of(o->at));
+    struct json_scan at = json_scan(troupe_bytes_of(trimmed(o, o->at)));
     bool lists =
         o->field != NULL || o->method != NULL || o->trace != NULL || o->limit != NO_LIMIT_GIVEN;
     if (lists + o->clears + (o->at != NULL) > 1)
@@ -191,10 +210,10 @@ static const char *read_order(struct order *o)
     if (o->at != NULL &&
         !(json_scan_uint(&at, &o->change) && json_scan_is_done(&at) && o->change > 0))
         return "--at: expected a change number from the first column, such as 41";
-    if (o->trace != NULL && (h->filter.trace = read_trace(o->trace)).len == 0)
+    if (o->trace != NULL && (h->filter.trace = read_trace(trimmed(o, o->trace))).len == 0)
         return "--trace: expected a trace id, its first digits, or a traceparent";
-    h->filter.field = troupe_bytes_of(o->field);
-    h->filter.method = troupe_bytes_of(o->method);
+    h->filter.field = troupe_bytes_of(trimmed(o, o->field));
+    h->filter.method = troupe_bytes_of(trimmed(o, o->method));
     h->wants_state = o->at != NULL;
     h->limit = h->wants_state ? 0 : o->limit == NO_LIMIT_GIVEN ? DEFAULT_LIMIT : o->limit;
     return utf8_is_valid(h->filter.field) && utf8_is_valid(h->filter.method)
@@ -225,8 +244,11 @@ int command_history(int argc, char **argv)
         return rc;
     if (!parse_entity("history", name, &o.pages.kind, &o.pages.id))
         return EXIT_USAGE;
+    arena_init(&o.arena, 0, 0);
     const char *why = read_order(&o);
-    if (why != NULL)
-        return usage_error("history", "%s", why);
-    return o.clears ? clear(&usage, &o) : command_connect(&usage, run, &o);
+    rc = why != NULL ? usage_error("history", "%s", why)
+         : o.clears  ? clear(&usage, &o, name)
+                     : command_connect(&usage, run, &o);
+    arena_close(&o.arena);
+    return rc;
 }

@@ -16,8 +16,16 @@ interface Place {
   fields: Fields | undefined;
 }
 
+/** Returns the stored form of a value that the client has decoded, since a history's paths refer to that form. */
+function stored(value: unknown): unknown {
+  if (value instanceof Map) return { $map: [...value] };
+  if (value instanceof Set) return { $set: [...value] };
+  if (!(value instanceof Uint8Array)) return value;
+  return { $uint8array: btoa(Array.from(value, (byte) => String.fromCharCode(byte)).join("")) };
+}
+
 export const jsonText = (value: unknown): string =>
-  JSON.stringify(value, (_, part: unknown) => (typeof part === "bigint" ? String(part) : part));
+  JSON.stringify(value, (_, part: unknown) => (typeof part === "bigint" ? String(part) : stored(part)));
 
 const isBranch = (value: unknown): value is object =>
   value !== null && typeof value === "object" && Object.keys(value).length > 0;
@@ -95,7 +103,7 @@ function Entries({ entries, place }: { entries: [string, unknown][]; place: Plac
   return (
     <ul class="json">
       {entries.slice(0, ITEMS_MAX).map(([name, value]) => (
-        <Entry key={name} name={name} value={value} parent={place} />
+        <Entry key={name} name={name} value={stored(value)} parent={place} />
       ))}
       {entries.length > ITEMS_MAX && (
         <li class="soft">
@@ -106,7 +114,8 @@ function Entries({ entries, place }: { entries: [string, unknown][]; place: Plac
   );
 }
 
-export function Json({ value, fields }: { value: unknown; fields?: Fields | undefined }) {
+export function Json({ value: decoded, fields }: { value: unknown; fields?: Fields | undefined }) {
+  const value = stored(decoded);
   return isBranch(value) ? (
     <Entries entries={Object.entries(value)} place={{ path: "", depth: 0, fields }} />
   ) : (
