@@ -1,15 +1,19 @@
 // The same kind without a history, with the default one, and with a long one.
 import { Entity, keepHistory } from "troupe";
-import "./sampling.mjs";
+import { exported } from "./sampling.mjs";
 
 export class Plain extends Entity {
-  static calls = { sell: "durable" };
+  static calls = { sell: "durable", spans: "read" };
   sold = 0;
   card = "4111";
   text = "x".repeat(250);
 
   sell({ seats }) {
     return (this.sold += seats);
+  }
+
+  spans() {
+    return exported.spans;
   }
 }
 

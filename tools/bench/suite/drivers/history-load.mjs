@@ -1,6 +1,6 @@
 // Calls one entity of apps/history.mjs. Argument: the node's address.
 import { Client } from "troupe";
-import { exported } from "../apps/sampling.mjs";
+import "../apps/sampling.mjs";
 import { inParallel, now, perSecond, quantile, serve, until } from "./support.mjs";
 
 const IN_FLIGHT = 1000;
@@ -31,6 +31,6 @@ async function unrecorded(client, { kind }) {
   return sold - (await client.call(`${kind}/1`, "$history", { limit: 0 })).newest;
 }
 
-const sampled = () => until("a span is exported", () => exported.spans > 0);
+const sampled = (client) => until("the worker has exported a span", () => client.call("plain/1", "spans"));
 
 await serve(new Client(process.argv[2], { timeout: 60_000 }), { rate, latency, fill, unrecorded, sampled });
