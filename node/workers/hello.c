@@ -324,11 +324,12 @@ static int read_indexes(struct reader *r, const json_t *from, struct troupe_kind
  * Hiding that name at every depth hides at least what the author meant. */
 static const char *last_name(struct reader *r, const char *path)
 {
-    char *copy = arena_printf(r->arena, "%s", path), *rest;
-    const char *last = path;
-    if (copy == NULL)
-        return NULL;
-    for (char *step; (step = strtok_r(copy, "./[]*\"'\r\n", &rest)) != NULL; copy = NULL) {
+    char *rest = arena_printf(r->arena, "%s.", path);
+    const char *last = rest == NULL ? NULL : path;
+    while (rest != NULL && *rest != '\0') {
+        char *step = rest;
+        rest += strcspn(rest, "./[]*\"'\r\n");
+        *rest++ = '\0';
         step = text_trim(step);
         last = step[strspn(step, "0123456789")] == '\0' ? last : step;
     }
