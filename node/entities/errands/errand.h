@@ -40,8 +40,9 @@ struct worker_entity {
     struct start_effects *start_effects; /* held ones (start_effects.h); heap-allocated, or NULL */
 
     /* The next item to process. */
-    bool found;                       /* the item needs the worker */
-    uint64_t found_ms;                /* wall-clock time at which `info` became the next item */
+    bool found;         /* the item needs the worker */
+    bool shows_history; /* the entity was loaded for $history, so `todo` waits for other input */
+    uint64_t found_ms;  /* wall-clock time at which `info` became the next item */
     struct troupe_info *info;         /* heap copy of the pending info callback; NULL for a call */
     const struct info_origin *origin; /* with `info`, and in the same allocation */
     struct reread *reread;            /* pending reread, runs before all messages; or NULL */
@@ -84,7 +85,6 @@ struct worker_entity {
     /* Changes and errors without a record (history/recording.c); heap-allocated, or NULL. */
     struct recorded_state *recorded;
     struct noted_error *errors;
-    bool shows_history; /* the entity was loaded for $history, so `todo` waits for other input */
 
     /* The running callback. */
     const struct errand_result *result; /* the worker's result; NULL: not known yet */
