@@ -53,7 +53,7 @@ def topic_of(entity: str) -> str:
 def common_rows(c: Client, doc: str, uuid: str) -> Iterator[Row]:
     for method in "show", "edit", "$view", "$output":
         yield Row(method, Open.MEMBERS, partial(c.call, doc, method))
-    for method in "$get", "$plans", "$import", "$purge", "$keeper", "$entries":
+    for method in "$get", "$plans", "$import", "$purge", "$keeper", "$entries", "$history", "$clear_history":
         yield Row(method, Open.NOBODY, partial(c.call, doc, method))
     for method in "$later", "$task", "$roles", "$index":
         yield Row(method, Open.INVALID, partial(c.call, doc, method))
