@@ -132,11 +132,26 @@ static size_t escape(const char *text, bool is_valid, char out[ESCAPE_BYTES])
     return len;
 }
 
+/* Returns how many bytes at the start are ASCII that needs no escape. */
+static size_t count_literal(const char *text)
+{
+    const unsigned char *p = (const unsigned char *)text;
+    while (*p >= 0x20 && *p < 0x7F && *p != '"' && *p != '\\')
+        p++;
+    return (size_t)(p - (const unsigned char *)text);
+}
+
 /* Writes a quoted string, which is the same in JSON and logfmt. */
 static void put_quoted(struct line *l, const char *text)
 {
-    bool is_valid = utf8_is_valid(troupe_bytes_of(text));
+    size_t literal_len = count_literal(text);
+    bool is_valid = utf8_is_valid(troupe_bytes_of(text + literal_len));
     put(l, "\"");
+    if (has_room(l, literal_len + 4)) { /* most values are all literal */
+        memcpy(l->out + l->len, text, literal_len);
+        l->len += literal_len;
+        text += literal_len;
+    }
     while (*text != '\0') {
         char escaped[ESCAPE_BYTES];
         text += escape(text, is_valid, escaped);

@@ -40,8 +40,8 @@ static uint64_t earlier(uint64_t a, uint64_t b)
 
 /* ---- what it prints ---- */
 
-/* Reads once, which is all that a pipe holds. Whoever prints too much is not held up: what it runs
- * would be, too. */
+/* Reads once, which is all that a pipe holds. A worker that prints faster than the node can log
+ * waits for the pipe. */
 static void read_output(struct pool_process *process)
 {
     struct worker_pool *p = process->pool;

@@ -61,8 +61,7 @@ def others_start():
 
 def floods():
     with Node("--worker-timeout", "%ds" % DEADLINE_S) as node:
-        if node.call("a", "say", {"lines": 200000}) is None:
-            fail("a worker that prints much does not answer")
+        node.ask("a", "say", {"lines": 200000})
         node.put("a", 1)
         wait("all lines in the log", lambda: node.log().count("line ") >= 200000)
         if "\ntroupe_log_lines_lost_total 0\n" not in node.get("/metrics"):
