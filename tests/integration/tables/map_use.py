@@ -117,6 +117,7 @@ def a_writer_holds_the_keeper():
 
 
 def rebuild_tells_what_is_refused():
+    wait("the node has rewritten the rows after `map use`", lambda: t.sql("SELECT count(*) FROM troupe.behind") == "0")
     t.sql("SET troupe.writes = '*'; UPDATE app.venues SET name = 'Lost' WHERE id = 100; ALTER TABLE app.venues ADD CONSTRAINT shy CHECK (name <> 'Ours')")
     has(ann("rebuild", "venue", codes=(1,)), "0 of 1", "venue/100: app.venues: ", "shy")
     shown = json.loads(ann("--json", codes=(1,)))["maps"][1]
