@@ -81,6 +81,8 @@ class Cluster:
                 "--jwt-keys=jwks.json", "--jwt-issuer=troupe", "--jwt-audience=troupe", f"--audit-file={name}.audit",
                 "--guardian=off", "--store=sqlite:store.db", "--partitions=256", "--lease-ttl=60s", "--worker-timeout=60s",
                 f"--worker={sys.executable} -m troupe {APP}",
+                # The Unix socket is one address, so its denied connections are paused, and count until the pause ends.
+                "--user-connections-max=1000",
             ]
             options += ["--acl=rules"] * IS_PERMISSIVE + [f"--http-listen={web}"] * (name == "a")
             self.nodes[name] = stack.enter_context(Node(BIN / "troupe-node", *options, name=name))
