@@ -112,6 +112,8 @@ bool worker_is_task_name(struct troupe_bytes name);
 const struct worker_task *worker_hello_task(const struct worker_hello *hello, const char *name);
 /* Returns the kind with this name, or NULL. */
 const struct worker_kind *worker_hello_kind(const struct worker_hello *hello, const char *name);
+/* Returns the kind's part of worker_hello.shape. */
+uint64_t worker_kind_shape(const struct worker_kind *k);
 /* Returns a hash of an earlier hash and more bytes. */
 uint64_t worker_hash(uint64_t hash, struct troupe_bytes more);
 
