@@ -3,7 +3,7 @@
 #include "proto/rpc_frame.h"
 #include "troupe/error.h"
 
-enum { CALL_FIELDS = 20, REQUEST_FIELDS = 19 };
+enum { CALL_FIELDS = 20, REQUEST_FIELDS = 21 };
 
 /* ---- decode ---- */
 

@@ -536,6 +536,29 @@ static void replies_are_as_protobuf_c_has_them(void **state)
     }
 }
 
+static struct troupe_bytes inside_field(unsigned number, struct troupe_bytes message)
+{
+    uint8_t *out = arena_alloc(&arena, wire_bytes_size(message));
+    assert_non_null(out);
+    return troupe_bytes(out, (size_t)(wire_put_bytes(out, number, message) - out));
+}
+
+/* Fails if a decoder's count of known fields lags behind rpc.proto. */
+static void a_field_of_the_wrong_type_is_refused(void **state)
+{
+    (void)state;
+    for (unsigned number = 1; number < 100; number++) {
+        uint8_t bytes[16] = {0};
+        uint8_t *value = wire_put_varint(bytes, WIRE_TAG(number, WIRE_FIXED32));
+        struct troupe_bytes field = troupe_bytes(bytes, (size_t)(value - bytes) + 4);
+        assert_agree(rpc_oracle_request(field));
+        assert_agree(rpc_oracle_request(inside_field(3, field))); /* a call */
+        assert_agree(rpc_oracle_reply(field));
+        assert_agree(rpc_oracle_reply(inside_field(1, field)));                  /* a result */
+        assert_agree(rpc_oracle_reply(inside_field(1, inside_field(6, field)))); /* its owner */
+    }
+}
+
 /* A handler may use any status: only what nobody has looked at says nothing of an earlier attempt.
  */
 static void a_refusal_is_no_answer_of_a_handler(void **state)
@@ -572,6 +595,7 @@ int main(void)
         TEST(the_last_of_a_field_counts),
         TEST(requests_are_as_protobuf_c_has_them),
         TEST(replies_are_as_protobuf_c_has_them),
+        TEST(a_field_of_the_wrong_type_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
