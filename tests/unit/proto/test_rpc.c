@@ -555,7 +555,7 @@ static void a_field_of_the_wrong_type_is_refused(void **state)
         assert_agree(rpc_oracle_request(inside_field(3, field))); /* a call */
         assert_agree(rpc_oracle_reply(field));
         assert_agree(rpc_oracle_reply(inside_field(1, field)));                  /* a result */
-        assert_agree(rpc_oracle_reply(inside_field(1, inside_field(6, field)))); /* its owner */
+        assert_agree(rpc_oracle_reply(inside_field(1, inside_field(6, field)))); /* an owner */
     }
 }
 
