@@ -51,6 +51,11 @@ def keep_history(
         raise ValueError(
             f"keep_history: `redact` must list up to {_NAMES_MAX} names of 1 to {_NAME_BYTES_MAX} bytes"
         )
+    for name in redact:
+        if "," in name:
+            raise ValueError(
+                f"keep_history: {name!r} in `redact` cannot contain a comma; list each name separately"
+            )
     if type(after_delete) is not bool:
         raise ValueError("keep_history: `after_delete` must be True or False")
     return KeptHistory(changes, days, tuple(redact), after_delete)

@@ -56,6 +56,7 @@ class Declarations(unittest.TestCase):
         for name, values in invalid.items():
             for value in values:
                 self.assertRaisesRegex(ValueError, name, keep_history, **{name: value})
+        self.assertRaisesRegex(ValueError, "'a,b'.* comma", keep_history, redact=["a,b"])
         self.assertRaisesRegex(
             Mistake, "invalid history", declared, type("A", (Entity,), {}, history=True)
         )
