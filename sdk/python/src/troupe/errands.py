@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from asyncio import CancelledError
 from collections.abc import Awaitable, Callable, Mapping
 from sys import getrefcount
@@ -13,7 +12,7 @@ from .ended import seal
 from .entries.prefetch import ReadEntries, Reader
 from .entries.turn import EntriesTurn
 from .errors import Refused
-from .faults import Mistake
+from .faults import Mistake, log_fault
 from .frames import UNREADABLE, Errand, ErrandCall
 from .kinds import Kind
 from .observing.current import async_call
@@ -25,7 +24,6 @@ from .values.jsontext import write
 # Waits for what an async method returns.
 Wait: TypeAlias = Callable[[Turn, Awaitable[Any]], Awaitable[Any]]
 
-_logger = logging.getLogger("troupe")
 _OMITTED = '["omitted"]'  # instead of a result that does not fit; the node sends the call again
 _ERRORS = ('["refused"', '["failed"', '["unfit"', '["denied"')
 
@@ -171,7 +169,7 @@ class Errands:
         """Return the result of a call that has raised."""
         if isinstance(why, Refused):
             return turn.refused(why)
-        _logger.error("%s failed", turn.method.title, exc_info=why)
+        log_fault(why, "%s failed", turn.method.title)
         return turn.failed(why)
 
     async def run_side_by_side(self, errand: Errand) -> str:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+import logging
 import os
 import sysconfig
 import traceback
@@ -19,6 +20,8 @@ _OTHERS = tuple(
 
 _CAUSES_MAX = 16  # there may be a circle of them
 CALLER = "<call>"  # the file of code that this package makes, and that calls authors' methods
+
+_logger = logging.getLogger("troupe")
 
 
 class Mistake(Exception):
@@ -37,6 +40,21 @@ class Mistake(Exception):
 
 class TookTooLong(BaseException):
     """A handler has run for longer than its ``timeout``. ``except Exception`` does not stop it."""
+
+
+def log_fault(error: BaseException, text: str, *values: object, **extra: object) -> None:
+    """Log an exception of the author's code.
+
+    The logger's filters pass it to the node or to ``World``, so they run even if the application
+    has disabled the logger, as ``dictConfig`` does by default.
+    """
+    if _logger.isEnabledFor(logging.ERROR):
+        _logger.error(text, *values, exc_info=error, extra=extra, stacklevel=2)
+        return
+    raised = type(error), error, error.__traceback__
+    _logger.filter(
+        _logger.makeRecord(_logger.name, logging.ERROR, "", 0, text, values, raised, extra=extra)
+    )
 
 
 def caller() -> tuple[str, int]:

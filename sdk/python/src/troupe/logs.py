@@ -97,26 +97,28 @@ class NodeLog(logging.Handler):
 def to_node(connection: Connection) -> Generator[None]:
     """Have the node's log get what is printed, and logged, unless the author has set up ``logging``."""
     log = NodeLog(connection)
-    root = logging.getLogger()
+    root, ours = logging.getLogger(), logging.getLogger("troupe")
     if not root.handlers:
         root.addHandler(log)
         root.setLevel(logging.INFO)
 
     def on_fault(record: logging.LogRecord) -> bool:
-        """Send an exception to the node, even if the author's handlers replace ours."""
+        """Send an exception to the node, however the author has configured ``logging``."""
         if record.exc_info and os.getpid() != connection.pid:
             exit_child()  # a forked child's exception, such as SystemExit, has left its method
-        if record.exc_info and log not in root.handlers and log.speaker():
+        is_enabled = ours.isEnabledFor(record.levelno)
+        reaches_log = is_enabled and ours.propagate and log in root.handlers
+        if record.exc_info and not reaches_log and (log.speaker() or not is_enabled):
             log.emit(record)
         return True
 
-    logging.getLogger("troupe").addFilter(on_fault)
+    ours.addFilter(on_fault)
     try:
         with _printed(log):
             yield
     finally:
         root.removeHandler(log)
-        logging.getLogger("troupe").removeFilter(on_fault)
+        ours.removeFilter(on_fault)
 
 
 @contextmanager

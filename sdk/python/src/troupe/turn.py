@@ -30,7 +30,7 @@ from .errors import (
     Unimplemented,
     fault,
 )
-from .faults import TookTooLong, one_line
+from .faults import TookTooLong, log_fault, one_line
 from .fields import WATCHERS, take_hidden
 from .frames import UNREADABLE, WHY, Errand, ErrandCall, local_errand
 from .indexes.rows import write_rows
@@ -525,10 +525,10 @@ class Turn:
         try:
             yield
             self._write_state()
-        except Exception as why:
+        except Exception as why:  # noqa: BLE001
             self.blame_caught(why, self.method.where)
-            place = {"troupe_hook": (f"{self.kind.name}/{self.id}", hook)}
-            _logger.exception("%s.%s failed", self.kind.cls.__name__, hook, extra=place)
+            place = f"{self.kind.name}/{self.id}", hook
+            log_fault(why, "%s.%s failed", self.kind.cls.__name__, hook, troupe_hook=place)
             self.entity.__dict__ = self.kind.fields.load(read(state))[0].__dict__
             del self.effects[effects:]
             self.ends = ends
@@ -632,10 +632,8 @@ class Turn:
     def refused(self, why: Refused) -> str:
         """Return the result of a call that is refused. Where nobody has called, that is a fault."""
         if self.call.type != "call" and not self._drops_offer():
-            _logger.error(
-                "%s raised Refused, but there is no caller to receive it",
-                self.method.title,
-                exc_info=why,
+            log_fault(
+                why, "%s raised Refused, but there is no caller to receive it", self.method.title
             )
             return self.failed(why)
         self.entity, self.participants = None, ()
@@ -646,7 +644,7 @@ class Turn:
                 result = self._refusal(why)
             except TypeError as error:
                 error.__traceback__ = why.__traceback__  # leads to the author's line
-                _logger.error("%s failed", self.method.title, exc_info=error)
+                log_fault(error, "%s failed", self.method.title)
                 return self.failed(error)
         if self.observation is not None:
             self.observation.end(why.status)

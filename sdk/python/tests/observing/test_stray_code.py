@@ -27,6 +27,8 @@ class Box(Entity):
 class Guarded(Box, access=Policy(roles="roles", calls={"use": "member"})):
     def roles(self, caller: Caller) -> str: raise ValueError("bug")
 """
+ATTEMPT = {"name": "job", "input": None, "label": "", "key": "k", "attempt": 1}
+RUN = {"run": [[1, {**ATTEMPT, "kind": "box", "id": "1"}]]}
 
 
 class InWorker(unittest.TestCase):
@@ -53,9 +55,8 @@ class InWorker(unittest.TestCase):
 
     def test_a_callback_that_outlives_its_attempt_has_no_context(self) -> None:
         node = self.start(role="tasks")
-        about = {"name": "job", "input": None, "label": "", "key": "k", "attempt": 1}
         for n, result in ((1, "job"), (2, "none")):
-            node.send({"run": [[n, {**about, "kind": "box", "id": "1"}]]})
+            node.send({"run": [[n, {**ATTEMPT, "kind": "box", "id": "1"}]]})
             self.assertEqual([[n, "OK", result]], node.receive("finish"))
 
     def test_a_bad_log_format_does_not_fail_the_call(self) -> None:
@@ -81,3 +82,22 @@ class InWorker(unittest.TestCase):
             ((_, (result,), ((index, note),)),) = node.receive("done")
             self.assertEqual((expected, 0), (result[0], index))
             self.assertRegex(note["error"]["message"], r"^ValueError: bug \(app\.py:\d+\)$")
+
+    def test_exceptions_reach_the_node_however_logging_is_configured(self) -> None:
+        setup = "import logging.config\ndef use(): exec(changes.pop(0)); raise KeyError('bug')\n"
+        changes = [
+            "logging.getLogger('troupe').propagate = False",
+            "logging.getLogger('troupe').propagate = True",
+            "logging.root.setLevel('CRITICAL')",
+            "logging.root.setLevel('INFO'); logging.disable()",
+            "logging.disable(0); logging.config.dictConfig({'version': 1})",
+        ]
+        node = self.start(f"{setup}changes = {changes}")
+        for change in changes:
+            self.assertRaises(Refused, node.call, "box/1", "use")
+            self.assertEqual([1], [line[2].count("Traceback") for line in node.logs], change)
+            node.logs.clear()
+        node = self.start(f"{setup}changes = ['']; {changes[-1]}", role="tasks")
+        node.send(RUN)
+        node.receive("finish")
+        self.assertIn("KeyError: 'bug'", node.logs[0][2])

@@ -6,20 +6,17 @@ can fail too.
 
 from __future__ import annotations
 
-import logging
 from asyncio import CancelledError
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
 from contextvars import Context, copy_context
 
 from ..errors import Refused
-from ..faults import TookTooLong
+from ..faults import TookTooLong, log_fault
 from .api import CallInfo, Layer
 from .tracing import Span, is_tracing
 
 _AWAITED = ("call", "ask", "also")
-
-_logger = logging.getLogger("troupe")
 
 
 class Observation:
@@ -101,9 +98,8 @@ class Observation:
             try:
                 if layer.failed is not None:
                     (self._context or copy_context()).run(layer.failed, error, self.info)
-            except Exception:
-                place = {"troupe_hook": (self.info.entity, "middleware")}
-                _logger.exception("middleware failed", extra=place)
+            except Exception as why:  # noqa: BLE001
+                log_fault(why, "middleware failed", troupe_hook=(self.info.entity, "middleware"))
 
     def fail(self, error: BaseException) -> None:
         """End a run that has failed or timed out."""

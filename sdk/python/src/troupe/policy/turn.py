@@ -6,13 +6,13 @@ the method will run, so the state is not copied. Changes are noticed as for ``@r
 
 from __future__ import annotations
 
-import logging
 from asyncio import gather
 from typing import Any, TypeAlias
 
 from ..callers import Caller
 from ..entries.turn import EntriesTurn
 from ..errors import PermissionDenied, Refused
+from ..faults import log_fault
 from ..frames import ErrandCall
 from ..methods import Method
 from ..reading import Before, before, changed
@@ -25,8 +25,6 @@ from .roles import checked_roles, usable_roles
 from .rules import Rules
 
 _Own: TypeAlias = "list[str] | Exception"  # a caller's own roles, or why the method has failed
-
-_logger = logging.getLogger("troupe")
 
 
 class _Denied(PermissionDenied):
@@ -149,8 +147,8 @@ class GuardedTurn(Turn):
 
     def _log(self, rules: Rules, why: Exception) -> None:
         self.blame_caught(why, rules.method.where)
-        place = {"troupe_hook": (f"{self.kind.name}/{self.id}", rules.method.name)}
-        _logger.error("%s failed", rules.method.title, exc_info=why, extra=place)
+        place = f"{self.kind.name}/{self.id}", rules.method.name
+        log_fault(why, "%s failed", rules.method.title, troupe_hook=place)
 
     # ---- results ----
 

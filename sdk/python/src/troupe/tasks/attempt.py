@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
-import logging
 import os
 from collections import deque
 from collections.abc import Callable, Coroutine
@@ -20,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 from .. import logs
 from ..callers import Caller
 from ..errors import Internal, InvalidArgument, Refused, fault
-from ..faults import TookTooLong, one_line
+from ..faults import TookTooLong, log_fault, one_line
 from ..forks import exit_child
 from ..frames import WHY, Run
 from ..indexes.query import Query
@@ -45,8 +44,6 @@ if TYPE_CHECKING:
 # The node enforces the real limits, which are lower. This one bounds frames and memory.
 _CHARACTERS_MAX = 2 << 20
 _LIMITS = "results and checkpoints are limited to 256 KiB, items to 60 KiB, and output to 1 MiB"
-
-_logger = logging.getLogger("troupe")
 
 
 def _encode(hint: Hint | None, value: Any, use: Use, what: str) -> str:
@@ -194,9 +191,7 @@ class Attempt:
         """Log an exception, and return its text for the node."""
         if not self.is_over or isinstance(why, Exception):
             place = self.about.entity, self.task.name
-            _logger.error(
-                "the task %s failed", place[1], exc_info=why, extra={"troupe_task": place}
-            )
+            log_fault(why, "the task %s failed", self.task.name, troupe_task=place)
             self._error = write_error(why, self.task.where)
             if self._observation:
                 self._observation.fail(why)
