@@ -9,7 +9,7 @@ import threading
 from collections.abc import Container, Generator
 from contextlib import contextmanager
 from types import TracebackType
-from typing import Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from .connection import Connection
 from .faults import whole
@@ -18,9 +18,23 @@ from .observing.api import CallInfo
 from .observing.current import current_attempt, current_turn
 from .values.jsontext import write, write_line
 
+if TYPE_CHECKING:
+    from .frames import ErrandCall
+    from .tasks.attempt import Attempt
+    from .turn import Turn
+
 _Trace: TypeAlias = (
     "tuple[type[BaseException], BaseException, TracebackType | None] | tuple[None, None, None]"
 )
+
+
+class _Call(NamedTuple):
+    turn: Turn
+    call: ErrandCall
+
+    @property
+    def is_over(self) -> bool:
+        return self.turn.call is not self.call or self.turn.made is None
 
 
 class Speaker(NamedTuple):
@@ -29,6 +43,7 @@ class Speaker(NamedTuple):
     node: Connection
     number: int  # of the errand or attempt
     context: str  # the last element of its lines
+    run: _Call | Attempt
 
     def say(self, level: str, text: str) -> bool:
         """Send a line. Returns whether that was possible."""
@@ -49,9 +64,17 @@ def write_context(info: CallInfo, features: Container[str]) -> str:
     return "," + write({"entity": info.entity, "method": info.method, **ids})
 
 
-class _Unfinished(threading.local):
-    line = ""
-    speaker: Speaker | None = None
+# Printed text that still lacks its newline, by speaker and thread. The node takes whole lines.
+unfinished: dict[tuple[Speaker, int], str] = {}
+
+
+def send_unfinished() -> None:
+    """Send the unfinished lines of calls and attempts that have ended. Any thread may call this."""
+    for key in unfinished.copy():
+        speaker = key[0]
+        line = unfinished.pop(key, "") if speaker.run.is_over else ""
+        if line and not speaker.say("info", line):
+            print(line, file=sys.stderr)
 
 
 class _Format(logging.Formatter):
@@ -75,7 +98,7 @@ class NodeLog(logging.Handler):
             return None
         if turn := current_turn():
             context = write_context(turn.info, turn.host.features)
-            return Speaker(self._connection, turn.errand.number, context)
+            return Speaker(self._connection, turn.errand.number, context, _Call(turn, turn.call))
         attempt = current_attempt.get()
         return attempt.speaker() if attempt else None
 
@@ -128,20 +151,19 @@ def _printed(log: NodeLog) -> Generator[None]:
     Only ``write`` is replaced: in all else stdout stays the file that it is.
     """
     stdout: Any = sys.stdout
-    to_file, rest = stdout.write, _Unfinished()
+    to_file = stdout.write
 
     def say(text: str) -> int:
         if (speaker := log.speaker()) is None:
             return int(to_file(text))
-        if rest.line and rest.speaker and rest.speaker != speaker:
-            if not rest.speaker.say("info", rest.line):
-                to_file(f"{rest.line}\n")
-            rest.line = ""
-        *lines, last = (rest.line + text).split("\n")
+        key = speaker, threading.get_ident()
+        *lines, last = (unfinished.pop(key, "") + text).split("\n")
+        send_unfinished()  # earlier calls' lines come first
         for line in lines:
             if not speaker.say("info", line):
                 to_file(f"{line}\n")
-        rest.line, rest.speaker = last, speaker
+        if last:
+            unfinished[key] = last
         return len(text)
 
     stdout.write = say
@@ -149,4 +171,5 @@ def _printed(log: NodeLog) -> Generator[None]:
         yield
     finally:
         del stdout.write
-        to_file(rest.line)
+        while unfinished:
+            to_file(f"{unfinished.popitem()[1]}\n")

@@ -20,7 +20,7 @@ from .connection import Closed, Connection
 from .errands import Errands
 from .frames import Cancel, Do, Errand, Message, Page, Ping, Welcome, page_of
 from .kinds import Kind
-from .logs import to_node
+from .logs import send_unfinished, to_node, unfinished
 from .methods import Method
 from .observing.current import serving
 from .observing.tracing import is_tracing
@@ -125,6 +125,8 @@ class Worker(Session):
         with self._gathers:
             calls, answers = self._calls[:], self._answers[:]
             del self._calls[: len(calls)], self._answers[: len(answers)]
+        if unfinished:
+            send_unfinished()
         messages = messages_of("done", answers)
         if calls:
             messages[:0] = messages_of("call", calls)
@@ -151,6 +153,8 @@ class Worker(Session):
         if self._tasks.pop(errand, None) is not None:
             self._answers.append(task.result())
             self._flush_soon()
+        else:
+            send_unfinished()
 
     def _ask(
         self, turn: Turn, to: str, method: Method, request: str, timeout_ms: int

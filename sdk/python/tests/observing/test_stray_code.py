@@ -24,6 +24,19 @@ class Box(Entity):
         return await asyncio.to_thread(use)
     def on_watch(self, user: str) -> None:
         if user == "ann": raise ValueError("bug")
+    @durable
+    def tail(self) -> None: print("tail", end="")
+    @durable
+    async def steps(self) -> None:
+        for step in "ab":
+            print(self.id + step, end="")
+            await asyncio.sleep(0)
+@task
+def blocking(t) -> None: print("tail", end="")
+@task
+async def endless(t) -> None:
+    print("tail", end="")
+    await t.checkpoint(1)
 class Guarded(Box, access=Policy(roles="roles", calls={"use": "member"})):
     def roles(self, caller: Caller) -> str: raise ValueError("bug")
 """
@@ -101,3 +114,26 @@ class InWorker(unittest.TestCase):
         node.send(RUN)
         node.receive("finish")
         self.assertIn("KeyError: 'bug'", node.logs[0][2])
+
+    def test_an_unfinished_line_is_sent_when_its_call_ends(self) -> None:
+        node = self.start()
+        node.run("box/1", node.request("tail"), node.request("tail"))
+        self.assertEqual(
+            [[1, "info", "tail", {"entity": "box/1", "method": "tail"}]] * 2, node.logs
+        )
+        node.send({"do": [node.errand(n, f"box/{n}", node.request("steps")) for n in (2, 3)]})
+        node.gather("done", 2)
+        lines = [(line[3]["entity"], line[2]) for line in node.logs[2:]]
+        self.assertEqual([("box/2", "2a2b"), ("box/3", "3a3b")], lines)
+
+    def test_an_unfinished_line_is_sent_when_its_attempt_ends(self) -> None:
+        node = self.start(role="tasks")
+        node.send({"run": [[1, {**ATTEMPT, "name": "blocking", "kind": "box", "id": "1"}]]})
+        node.receive("finish")
+        self.assertEqual(
+            [[1, "info", "tail", {"entity": "box/1", "method": "blocking"}]], node.logs
+        )
+        node.send({"run": [[2, {**ATTEMPT, "name": "endless", "kind": "box", "id": "1"}]]})
+        node.receive("checkpoint")
+        node.send({"cancel": [2]})
+        self.assertEqual([2, "info", "tail"], node.receive("log")[0][:3])

@@ -120,6 +120,8 @@ class Attempt:
         if self._observation:
             self._observation.end(status)
         self.is_over = True
+        if logs.unfinished:
+            logs.send_unfinished()
         for waiting in self._waits:
             waiting.cancel()
 
@@ -203,8 +205,8 @@ class Attempt:
 
     def speaker(self) -> logs.Speaker | None:
         """Return the speaker for the attempt's log lines, unless the node would ignore them."""
-        context = logs.write_context(self.info, self._runner.features)
-        return None if self.is_over else logs.Speaker(self._runner.node, self.number, context)
+        node, context = self._runner.node, logs.write_context(self.info, self._runner.features)
+        return None if self.is_over else logs.Speaker(node, self.number, context, self)
 
     # ---- requests of the function ----
 
