@@ -190,7 +190,7 @@ class Errands:
                     reply = turn.begin(call, *kind.find(call))
                     result = turn.end(await self._wait(turn, reply) if turn.method.waits else reply)
             except CancelledError as why:  # by the node, which drops the answer, or by the method
-                results.append(turn.failed(why))
+                results.append(turn.failed(why) if turn.is_cancelled() else self._error(turn, why))
                 break
             except self.faults as why:
                 if isinstance(why, GeneratorExit) and self.turn is not turn:

@@ -8,10 +8,11 @@ the next call starts from that text, and calls that end well cost no copy.
 from __future__ import annotations
 
 import logging
+from asyncio import CancelledError
 from collections.abc import Awaitable, Callable, Container, Generator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from copy import copy
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from marshal import dumps, loads
 from typing import Any, TypeAlias
 
@@ -111,6 +112,7 @@ class Host:
     features: Container[str] = ()
     layers: tuple[Layer, ...] = ()
     observes: bool = False  # there is middleware or a tracer provider
+    cancelled: set[int] = field(default_factory=set[int])  # errands that are still unwinding
 
 
 class Turn:
@@ -187,6 +189,10 @@ class Turn:
         """Whether `close` has ended the turn."""
         return self.call.type == _OVER
 
+    def is_cancelled(self) -> bool:
+        """Tell whether the node, or the end of the connection, has cancelled the errand."""
+        return self.errand.number in self.host.cancelled
+
     def current(self) -> ErrandCall:
         """Return the current call. Raises RuntimeError if the turn has ended."""
         if self.call.type == _OVER:
@@ -262,7 +268,7 @@ class Turn:
         info = self.info
         if hook:
             info.method, info.request = hook, user
-        self.observation = Observation(info, self.host.layers, self.call.link)
+        self.observation = Observation(info, self.host.layers, self.is_cancelled, self.call.link)
         return self.observation
 
     def _observe_hook(self, name: str) -> AbstractContextManager[None]:
@@ -525,7 +531,9 @@ class Turn:
         try:
             yield
             self._write_state()
-        except Exception as why:  # noqa: BLE001
+        except (Exception, CancelledError) as why:  # a timeout arrives as TookTooLong
+            if isinstance(why, CancelledError) and self.is_cancelled():
+                raise
             self.blame_caught(why, self.method.where)
             place = f"{self.kind.name}/{self.id}", hook
             log_fault(why, "%s.%s failed", self.kind.cls.__name__, hook, troupe_hook=place)

@@ -85,6 +85,7 @@ class Worker(Session):
         elif isinstance(message, Cancel):
             for errand in message.numbers:
                 if errand in self._tasks:
+                    self.errands.host.cancelled.add(errand)
                     self._tasks.pop(errand).cancel()
         if self.is_dismissed:
             self._flush()
@@ -140,7 +141,12 @@ class Worker(Session):
         try:
             await self.listen()
         finally:
-            self._tasks.clear()  # nobody hears their answers
+            self.abandon()
+
+    def abandon(self) -> None:
+        """Give up the errands that are left, before the end of the loop cancels them."""
+        self.errands.host.cancelled.update(self._tasks)
+        self._tasks.clear()  # nobody hears their answers
 
     def _flush_soon(self) -> None:
         """Send with what else gathers in this round of asyncio's loop."""
@@ -154,6 +160,7 @@ class Worker(Session):
             self._answers.append(task.result())
             self._flush_soon()
         else:
+            self.errands.host.cancelled.discard(errand)
             send_unfinished()
 
     def _ask(

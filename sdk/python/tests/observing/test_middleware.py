@@ -98,6 +98,10 @@ class Box(Entity):
         time.sleep(60)
 
     @durable
+    def linger(self) -> None:
+        self.cast(Box, "b").wait("hang")
+
+    @durable
     def say(self) -> None:
         print(failures)
 
@@ -257,6 +261,13 @@ class InWorld(unittest.TestCase):
             ],
             failures,
         )
+
+    def test_closing_the_world_fails_no_method(self) -> None:
+        world, box = self.open()
+        box.linger()
+        with self.assertNoLogs("troupe"):
+            world.close()
+        self.assertEqual(("wait", []), (seen[-1].method, failures))
 
     def test_invalid_middleware_is_refused(self) -> None:
         self.assertRaisesRegex(TypeError, "by keyword", middleware, record)

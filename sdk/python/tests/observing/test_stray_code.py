@@ -37,8 +37,30 @@ def blocking(t) -> None: print("tail", end="")
 async def endless(t) -> None:
     print("tail", end="")
     await t.checkpoint(1)
+async def cancelled():
+    future = asyncio.Future()
+    future.cancel()
+    await future
+@task
+async def stale(t) -> None: await cancelled()
+class Stale(Entity):
+    @durable
+    async def use(self) -> None: await cancelled()
+    @durable
+    async def hang(self) -> None: await self.ask(Box, "1").use()
+    async def on_watch(self, user: str) -> None: await cancelled()
 class Guarded(Box, access=Policy(roles="roles", calls={"use": "member"})):
     def roles(self, caller: Caller) -> str: raise ValueError("bug")
+"""
+# Replaces the spans of OpenTelemetry, and prints how each run ends.
+OBSERVED = """
+from troupe.observing import observation
+class Span(contextlib.nullcontext):
+    traceparent = f"00-{'a' * 32}-{'b' * 16}-01"
+    def __init__(self, *_): super().__init__()
+    def end(self, status, error): os.write(1, f"span {status} {type(error).__name__}\\n".encode())
+observation.Span, observation.is_tracing = Span, lambda: True
+m = middleware(failed=lambda error, call: print("failed", type(error).__name__))
 """
 ATTEMPT = {"name": "job", "input": None, "label": "", "key": "k", "attempt": 1}
 RUN = {"run": [[1, {**ATTEMPT, "kind": "box", "id": "1"}]]}
@@ -137,3 +159,26 @@ class InWorker(unittest.TestCase):
         node.receive("checkpoint")
         node.send({"cancel": [2]})
         self.assertEqual([2, "info", "tail"], node.receive("log")[0][:3])
+
+    def test_a_cancellation_from_elsewhere_is_a_failure(self) -> None:
+        kinds, tasks = self.start(OBSERVED), self.start(OBSERVED, role="tasks")
+        self.assertRaisesRegex(Refused, "CancelledError", kinds.call, "stale/1", "use")
+        tasks.send({"run": [[1, {**ATTEMPT, "name": "stale", "kind": "box", "id": "1"}]]})
+        tasks.receive("finish")
+        for node in kinds, tasks:
+            self.assertEqual(["info", "error"], [line[1] for line in node.logs])
+            self.assertEqual("failed CancelledError", node.logs[0][2])
+        wait("the spans fail", lambda: (kinds.printed + tasks.printed).count("None Cancelled") == 2)
+        watchers = kinds.request("", "watchers", users=["ann"], partial=False)
+        self.assertEqual("durable", kinds.run("stale/1", watchers)[0][0])
+
+    def test_a_cancellation_by_the_node_is_no_failure(self) -> None:
+        node = self.start(OBSERVED)
+        node.send({"do": [node.errand(n, f"stale/{n}", node.request("hang")) for n in (1, 2)]})
+        node.gather("call", 2)
+        node.send({"cancel": [1]})
+        wait("the span ends", lambda: "span CANCELLED" in node.printed)
+        node.call("box/1", "use")
+        self.assertEqual([], node.logs)
+        node.close()
+        wait("the end cancels the other", lambda: node.printed.count("span CANCELLED") == 2)

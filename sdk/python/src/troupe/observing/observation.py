@@ -7,7 +7,7 @@ can fail too.
 from __future__ import annotations
 
 from asyncio import CancelledError
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from contextvars import Context, copy_context
 
@@ -22,12 +22,23 @@ _AWAITED = ("call", "ask", "also")
 class Observation:
     """A context manager for the author's function. Call ``end`` or ``fail`` after it."""
 
-    def __init__(self, info: CallInfo, layers: Sequence[Layer], link: str | None = None) -> None:
-        """Start the span, if there is a provider. ``link`` is the cause of a new trace."""
+    def __init__(
+        self,
+        info: CallInfo,
+        layers: Sequence[Layer],
+        is_cancelled: Callable[[], bool],
+        link: str | None = None,
+    ) -> None:
+        """Start the span, if there is a provider. ``link`` is the cause of a new trace.
+
+        ``is_cancelled`` tells whether the worker has cancelled the run. If not, a CancelledError is
+        a failure like any other.
+        """
         self.info = info
         self.span: str | None = None  # the traceparent for effects, unless the incoming one serves
         self.is_late = False  # the coroutine is cancelled for its timeout
         self._layers = layers
+        self._is_cancelled = is_cancelled
         self._entered: list[AbstractContextManager[object]] = []
         self._context: Context | None = None  # inside the layers
         self._has_reported = self._is_over = False
@@ -85,12 +96,17 @@ class Observation:
         if error is not None and error is not raised:
             raise error
 
+    def _is_cancellation(self, error: BaseException) -> bool:
+        """Tell whether an exception only results from the worker's cancelling the run."""
+        return isinstance(error, CancelledError) and self._is_cancelled()
+
     def report(self, error: BaseException) -> None:
         """Pass the run's first exception to the ``failed`` functions, the innermost first."""
         if (
             self._has_reported
             or self._is_over
-            or isinstance(error, (Refused, CancelledError, GeneratorExit))
+            or isinstance(error, (Refused, GeneratorExit))
+            or self._is_cancellation(error)
         ):
             return
         self._has_reported = True
@@ -104,7 +120,7 @@ class Observation:
     def fail(self, error: BaseException) -> None:
         """End a run that has failed or timed out."""
         self.report(error)
-        if isinstance(error, CancelledError):
+        if self._is_cancellation(error):
             self.end("CANCELLED")
         else:
             self.end(None, error)

@@ -78,8 +78,9 @@ class Attempt:
         self._questions = self._emitted = 0
         self._has_thread = False
         self._error = ""  # for the note
-        observes = runner.layers or is_tracing()
-        self._observation = Observation(self.info, runner.layers) if observes else None
+        self._observation: Observation | None = None
+        if runner.layers or is_tracing():  # `abort` ends the observation before it cancels
+            self._observation = Observation(self.info, runner.layers, lambda: runner.is_loop_ending)
         self._span = self._observation.span if self._observation else None
         self.work = self._loop.create_task(self._run())
 

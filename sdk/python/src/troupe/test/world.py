@@ -818,6 +818,7 @@ class World:
         self._closed = True
         self._line.close()
         if self._loop is not None:
+            self._hand.abandon()
             self._loop.end(self._runner.close)
 
     def __enter__(self) -> Self:
