@@ -9,6 +9,7 @@ import sysconfig
 import traceback
 from contextlib import suppress
 from types import CodeType
+from typing import Any, cast
 
 _HERE = os.path.dirname(os.path.abspath(__file__)) + os.sep
 _OTHERS = tuple(
@@ -85,21 +86,30 @@ def short(file: str) -> str:
     return file if relative.startswith("..") else relative
 
 
+def first_leaf(error: BaseException) -> BaseException:
+    """Return the first exception inside of nested groups, as from a TaskGroup, or the error itself."""
+    # Python 3.10 has the class only as a package, which anyio uses.
+    while any(cls.__name__ == "BaseExceptionGroup" for cls in type(error).__mro__):
+        error = cast(Any, error).exceptions[0]
+    return error
+
+
 def authors_line(error: BaseException) -> str:
     """Return the file and line of the author's code that an exception comes from, or ""."""
-    for frame in reversed(traceback.extract_tb(error.__traceback__)):
-        if is_authors(frame.filename):
-            return f"{short(frame.filename)}:{frame.lineno}"
+    for why in first_leaf(error), error:
+        for frame in reversed(traceback.extract_tb(why.__traceback__)):
+            if is_authors(frame.filename):
+                return f"{short(frame.filename)}:{frame.lineno}"
     return ""
 
 
 def one_line(error: BaseException, where: str) -> str:
     """Return an exception's type and text, and the author's line: ``where`` if there is none."""
-    text = ""
+    text, leaf = "", first_leaf(error)
     with suppress(Exception):  # the author's __str__ may fail
-        text = " ".join(str(error).split())
+        text = " ".join(str(leaf).split())
     where = authors_line(error) or where
-    return f"{type(error).__name__}{': ' if text else ''}{text} ({where})"
+    return f"{type(leaf).__name__}{': ' if text else ''}{text} ({where})"
 
 
 def begin_with_author(error: BaseException) -> BaseException:

@@ -1,6 +1,7 @@
 """Errors and callbacks that no call's result shows, in a real worker process."""
 
 import os
+import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -182,3 +183,20 @@ class InWorker(unittest.TestCase):
         self.assertEqual([], node.logs)
         node.close()
         wait("the end cancels the other", lambda: node.printed.count("span CANCELLED") == 2)
+
+    @unittest.skipIf(sys.version_info < (3, 11), "TaskGroup needs Python 3.11")
+    def test_an_exception_group_is_named_after_its_first_leaf(self) -> None:
+        node = self.start(
+            "async def leaf(): raise NotFound('no item')\n"
+            "async def group(work):\n"
+            "    async with asyncio.TaskGroup() as tasks: tasks.create_task(work)\n"
+            "class Nested(Entity):\n"
+            "    @durable\n"
+            "    async def use(self) -> None: await group(group(leaf()))"
+        )
+        node.send({"do": [node.errand(1, "nested/1", node.request("use"))]})
+        ((_, (result,), ((_, note),)),) = node.receive("done")
+        frame, error = f"app.py:{len(APP.splitlines()) + 1}", note["error"]
+        self.assertEqual(["failed", f"NotFound: no item ({frame})"], result)
+        self.assertEqual(("NotFound", frame), (error["class"], error["frame"]))
+        self.assertRegex(error["stack"], r"(?s)in use.*ExceptionGroup.*in leaf")

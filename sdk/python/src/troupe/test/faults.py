@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from ..errors import Internal
-from ..faults import begin_with_author, one_line
+from ..faults import begin_with_author, first_leaf, one_line
 from ..frames import Answers, Do, Done, Errand, ErrandCall, Message, Result
 from ..turn import OFFERS
 
@@ -72,7 +72,8 @@ class Faults(logging.Filter):
     def _take_error(self, text: str) -> BaseException | None:
         """Return the exception that has become this text."""
         for error in self._errors:
-            if text.startswith(type(error).__name__) and " ".join(str(error).split()) in text:
+            leaf = first_leaf(error)
+            if text.startswith(type(leaf).__name__) and " ".join(str(leaf).split()) in text:
                 self._errors.remove(error)
                 return error
         return None
