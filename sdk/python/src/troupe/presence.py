@@ -68,16 +68,18 @@ def _changes(
 
 def _update(entity: Any, users: list[str], partial: bool, table: Any) -> Any:
     changes = _changes(entity._turn, users, partial, table)
+    is_alone = len(changes or ()) == 1
     for hook, user in changes or ():
-        with entity._turn.isolated(hook, user), entity._turn.observe(hook, user):
+        with entity._turn.isolated(hook, user), entity._turn.observe(hook, user, is_alone=is_alone):
             getattr(entity, hook)(user)
     return UNCHANGED if changes is None else None
 
 
 async def _update_async(entity: Any, users: list[str], partial: bool, table: Any) -> Any:
     changes = _changes(entity._turn, users, partial, table)
+    is_alone = len(changes or ()) == 1
     for hook, user in changes or ():
-        with entity._turn.isolated(hook, user), entity._turn.observe(hook, user):
+        with entity._turn.isolated(hook, user), entity._turn.observe(hook, user, is_alone=is_alone):
             if inspect.isawaitable(result := getattr(entity, hook)(user)):
                 await result
     return UNCHANGED if changes is None else None

@@ -262,13 +262,14 @@ class Turn:
             self.kind.name, self.id, name, c.via, c.request, c.caller, c.sender, c.trace, again
         )
 
-    def observe(self, hook: str = "", user: str = "") -> Observation:
+    def observe(self, hook: str = "", user: str = "", *, is_alone: bool = True) -> Observation:
         """Begin to observe the current call, or its presence hook for a user."""
         self.conclude()
         info = self.info
         if hook:
             info.method, info.request = hook, user
         self.observation = Observation(info, self.host.layers, self.is_cancelled, self.call.link)
+        self.observation.is_alone = is_alone
         return self.observation
 
     def _observe_hook(self, name: str) -> AbstractContextManager[None]:
@@ -677,7 +678,9 @@ class Turn:
 
     def _annotate(self, error: str = "") -> None:
         """Set the note of the current call's result. Only an error replaces an earlier note."""
-        span = self.observation.span if self.observation else None
+        span = self.observation.span if self.observation and self.observation.is_alone else None
+        if error and self.call.type == "watchers":
+            span = None  # the failed hook has caused none of the result's effects
         if "traces" in self.host.features and (note := write_note(span, error)):
             self.notes, index = self.notes or {}, self.errand.calls.index(self.call)
             if error or index not in self.notes:

@@ -200,3 +200,16 @@ class InWorker(unittest.TestCase):
         self.assertEqual(["failed", f"NotFound: no item ({frame})"], result)
         self.assertEqual(("NotFound", frame), (error["class"], error["frame"]))
         self.assertRegex(error["stack"], r"(?s)in use.*ExceptionGroup.*in leaf")
+
+    def test_a_presence_note_has_a_span_only_for_one_successful_hook(self) -> None:
+        node = self.start(OBSERVED)
+        for users, expected in (
+            (["bob"], ["span"]),
+            (["bob", "eve"], []),
+            (["ann"], ["error"]),
+            (["ann", "bob"], ["error"]),
+        ):
+            call = node.request("", "watchers", users=users, partial=False)
+            node.send({"do": [node.errand(1, "box/1", call)]})
+            ((_, _, *notes),) = node.receive("done")
+            self.assertEqual(expected, list(notes[0][0][1]) if notes else [], users)

@@ -36,6 +36,7 @@ class Observation:
         """
         self.info = info
         self.span: str | None = None  # the traceparent for effects, unless the incoming one serves
+        self.is_alone = True  # no other run contributes to the call's result
         self.is_late = False  # the coroutine is cancelled for its timeout
         self._layers = layers
         self._is_cancelled = is_cancelled
