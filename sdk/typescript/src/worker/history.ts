@@ -44,7 +44,9 @@ export function keepHistory(options: HistoryOptions = {}): KeptHistory {
   checkCount("changes", changes, CHANGES_MAX);
   checkCount("days", days, DAYS_MAX);
   if (redact !== undefined && !(Array.isArray(redact) && redact.length <= NAMES_MAX && redact.every(isName)))
-    throw new TypeError(`keepHistory: \`redact\` must list up to ${NAMES_MAX} names of 1 to ${NAME_BYTES_MAX} bytes`);
+    throw new TypeError(
+      `keepHistory: \`redact\` must list up to ${NAMES_MAX} names of 1 to ${NAME_BYTES_MAX} bytes, without commas`,
+    );
   if (afterDelete !== undefined && typeof afterDelete !== "boolean")
     throw new TypeError("keepHistory: `afterDelete` must be true or false");
   return Object.defineProperty({}, DECLARATION, { value: { changes, days, redact, afterDelete } }) as KeptHistory;
@@ -56,7 +58,7 @@ function checkCount(name: string, value: number | undefined, max: number): void 
 }
 
 function isName(name: unknown): boolean {
-  return typeof name === "string" && name !== "" && new TextEncoder().encode(name).length <= NAME_BYTES_MAX;
+  return typeof name === "string" && /^[^,]+$/.test(name) && new TextEncoder().encode(name).length <= NAME_BYTES_MAX;
 }
 
 function isHistory(value: unknown): value is KeptHistory {

@@ -61,6 +61,7 @@ test("invalid declarations are refused", () => {
     7,
   ])
     assert.throws(() => keepHistory(options as object), /keepHistory/);
+  assert.throws(() => keepHistory({ redact: ["a,b"] }), /without commas/);
   class Field extends Entity {
     history = keepHistory();
   }
