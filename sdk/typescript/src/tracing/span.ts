@@ -1,6 +1,7 @@
 /** The spans of clients and workers, and their W3C `traceparent`. */
 import type * as Otel from "@opentelemetry/api";
 import { Refused } from "../errors.ts";
+import { describeThrown } from "../thrown.ts";
 import type { TraceApi } from "./api.ts";
 
 const TRACEPARENT = /^(?!ff)[\da-f]{2}-(?!0{32})[\da-f]{32}-(?!0{16})[\da-f]{16}-[\da-f]{2}$/;
@@ -57,9 +58,11 @@ export class Span {
 
   /** Marks the span as failed. */
   fail(thrown: unknown): void {
-    const error = thrown instanceof Error ? thrown : new Error(`a ${typeof thrown} was thrown`);
-    this.#span.recordException(error);
-    this.#span.setStatus({ code: this.#api.SpanStatusCode.ERROR, message: error.message });
+    const stack = describeThrown(thrown);
+    const { name, message, code }: { name: string; message: string; code?: string } =
+      thrown instanceof Error ? thrown : { name: typeof thrown, message: `${stack} was thrown` };
+    this.#span.recordException({ name, message, stack, ...(code && { code }) });
+    this.#span.setStatus({ code: this.#api.SpanStatusCode.ERROR, message });
   }
 
   end(): void {

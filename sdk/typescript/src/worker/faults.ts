@@ -1,5 +1,6 @@
 /** Faults of authors' code: one line for the caller, and the stack for the log, without this package's own frames. */
 import { fileURLToPath } from "node:url";
+import { describeThrown, shown, textOf } from "../thrown.ts";
 import { placeOf, short } from "./places.ts";
 
 /** The author's code says something that cannot be. The text begins with its file and line. */
@@ -60,32 +61,7 @@ export function oneLine(thrown: unknown, about: Function): string {
   return `${thrown.name}${text === "" ? "" : ": "}${text}${where === "" ? "" : ` (${where})`}`;
 }
 
-/** Returns a member of an error as text. Programs can assign anything to it. */
-function textOf(member: unknown): string {
-  return typeof member === "string" ? member : "";
-}
-
-function shown(thrown: unknown): string {
-  try {
-    return JSON.stringify(thrown) ?? typeof thrown;
-  } catch {
-    return Object.prototype.toString.call(thrown);
-  }
-}
-
-/** Returns an error with its stack and its causes, for the log. A long text loses its middle, so that frames remain. */
-export function whole(thrown: unknown, max = 60_000): string {
-  const text = withCauses(thrown, 16);
-  return text.length <= max ? text : `${text.slice(0, max / 2 - 3)}...${text.slice(-max / 2)}`;
-}
-
-function withCauses(thrown: unknown, causesMax: number): string {
-  if (!(thrown instanceof Error)) return shown(thrown);
-  const lines = textOf(thrown.stack ?? thrown.message)
-    .split("\n")
-    .filter((line) => !FRAME.test(line) || isAuthors(line));
-  if (thrown instanceof AggregateError && Array.isArray(thrown.errors) && causesMax > 0)
-    for (const part of thrown.errors.slice(0, 10)) lines.push(`including ${withCauses(part, causesMax >> 3)}`);
-  const hasCause = thrown.cause !== undefined && causesMax > 0; // there may be a circle of them
-  return lines.join("\n") + (hasCause ? `\ncaused by ${withCauses(thrown.cause, causesMax - 1)}` : "");
+/** Returns an error with its causes and the author's frames, for the log. */
+export function whole(thrown: unknown, max?: number): string {
+  return describeThrown(thrown, (line) => !FRAME.test(line) || isAuthors(line), max);
 }
