@@ -7,6 +7,7 @@ import { AsyncResource } from "node:async_hooks";
 import type { TraceApi } from "../tracing/api.ts";
 import { parseTrace, Span } from "../tracing/span.ts";
 import { callerOf } from "../worker/caller.ts";
+import { awaitAtExit } from "../worker/exit.ts";
 import { whole } from "../worker/faults.ts";
 import { writeLine } from "../worker/frames.ts";
 import type { Identity } from "../worker/protocol/messages.ts";
@@ -78,7 +79,7 @@ export class Observation {
 
   #enter(depth: number, run: () => unknown, mayWait: boolean): unknown {
     if (this.#isOver) throw cancelled();
-    this.#scope = new AsyncResource("troupe", { requireManualDestroy: true });
+    this.#scope = new AsyncResource("troupe");
     const layer = this.#layers[depth];
     if (layer === undefined) return this.#runInnermost(run);
     const inner = () => this.#enter(depth + 1, run, mayWait);
@@ -109,7 +110,8 @@ export class Observation {
     if (this.#hasReported || this.#isOver || isRefusal(thrown)) return;
     this.#hasReported = true;
     for (const layer of [...this.#layers].reverse()) {
-      const tell = () => void new Promise((resolve) => resolve(layer.failed?.(thrown, this.info))).catch(logOwnError);
+      const tell = () =>
+        awaitAtExit(new Promise((resolve) => resolve(layer.failed?.(thrown, this.info))).catch(logOwnError));
       if (this.#scope === undefined) tell();
       else this.#scope.runInAsyncScope(tell);
     }

@@ -1,6 +1,6 @@
 /** Serves the connection for tasks. The node enforces timeouts and decides on retries. */
 import { Refused } from "../errors.ts";
-import { exitAfterFlush } from "../tracing/installed.ts";
+import { exitAfterFlush } from "../worker/exit.ts";
 import { whole } from "../worker/faults.ts";
 import { framesOf } from "../worker/frames.ts";
 import { takeConsole } from "../worker/logs.ts";

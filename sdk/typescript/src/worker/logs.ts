@@ -47,13 +47,15 @@ export function takeConsole<T>(
     if (source !== undefined) say(source, level, format(...values));
     return source !== undefined;
   };
-  if (!isTaken) redirectConsole();
-  isTaken = true;
+  redirectConsole();
   sinks.add(sink);
   return () => void sinks.delete(sink);
 }
 
-function redirectConsole(): void {
+/** Wraps `console`, once. Call this before the application loads, or the sinks bypass its wrappers, such as Sentry's. */
+export function redirectConsole(): void {
+  if (isTaken) return;
+  isTaken = true;
   const before = { ...console };
   for (const [name, level] of Object.entries(LEVELS) as [keyof typeof LEVELS, Level][]) {
     console[name] = (...values: unknown[]): void => {

@@ -4,10 +4,11 @@ import { parseArgs } from "node:util";
 import { refuseStoredSubclasses } from "../difference.ts";
 import { Parent } from "../tasks/parent.ts";
 import { TaskProcesses } from "../tasks/processes.ts";
-import { exitAfterFlush } from "../tracing/installed.ts";
+import { exitAfterFlush } from "./exit.ts";
 import { Mistake, UsedTooLate, whole } from "./faults.ts";
 import { InspectedTaskWorker, InspectedWorker, openInspector } from "./inspecting.ts";
 import { load, setupWarnings } from "./loading.ts";
+import { redirectConsole } from "./logs.ts";
 import { otherWorker } from "./package.ts";
 import { parentWarnings } from "./policy/parents.ts";
 import { Program, say } from "./program.ts";
@@ -90,6 +91,7 @@ async function main(): Promise<number> {
     values.inspect === undefined ? readLoadTimeout(values["task-load-timeout"]) : Infinity,
   );
   const sources = new Sources(files, succession.directory);
+  redirectConsole();
   const { kinds, tasks, layers } = await load(files);
   if (role === "tasks") kinds.clear();
   if (role === "kinds" && kinds.size === 0)

@@ -5,8 +5,8 @@ import { Companion } from "../tasks/companion.ts";
 import type { Parent } from "../tasks/parent.ts";
 import type { TaskProcesses } from "../tasks/processes.ts";
 import { TaskWorker } from "../tasks/worker.ts";
-import { exitAfterFlush, flushSpans } from "../tracing/installed.ts";
 import { connect, type Connection } from "./protocol/connection.ts";
+import { exitAfterFlush, flushReports } from "./exit.ts";
 import { Mistake, whole } from "./faults.ts";
 import { writeLine } from "./frames.ts";
 import type { Application } from "./loading.ts";
@@ -92,7 +92,7 @@ export class Program {
     await this.#children.leave();
     await this.#children.ended();
     await this.#companion?.ended();
-    await flushSpans();
+    await flushReports();
     if (this.#hasResigned) return 1;
     return this.#isReplaced ? this.#succession.finish() : code;
   }

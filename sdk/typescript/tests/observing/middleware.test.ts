@@ -1,7 +1,9 @@
 /** Middleware and `currentCall`, without a tracer provider. tests/integration/observability has the spans. */
 import assert from "node:assert/strict";
-import { AsyncLocalStorage } from "node:async_hooks";
+import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { test, type TestContext } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import {
   type CallInfo,
   type Calls,
@@ -20,6 +22,7 @@ import { kindOf } from "../../src/worker/kinds.ts";
 import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 import { Turn } from "../../src/worker/turn.ts";
+import { until } from "../children.ts";
 
 const TRACE = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`;
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
@@ -244,6 +247,21 @@ test("an error in failed is only logged", async (t) => {
   const logged = t.mock.method(console, "error", () => {});
   await assert.rejects(open(t, { failed: () => assert.fail("reporter") }).box.add("throw"), /bug/);
   assert.match(logged.mock.calls[0]!.arguments[0], /middleware failed\n.*reporter/);
+});
+
+test("the async resources of a call are destroyed", async (t) => {
+  const alive = new Set<number>();
+  const hook = createHook({
+    init: (id, type) => void (type === "troupe" && alive.add(id)),
+    destroy: (id) => void alive.delete(id),
+  }).enable();
+  t.after(() => hook.disable());
+  const around = { ...NOBODY, layers: [recording([])] };
+  const errand = decodeErrand([1, "box", "1", null, 0, false, [["call", "add", "", 0, 1, {}]]]);
+  new Errands(new Map([["box", kindOf(Box)]]), around).run(errand, () => {});
+  assert.notEqual(alive.size, 0);
+  setFlagsFromString("--expose-gc");
+  await until(() => (runInNewContext("gc()"), alive.size === 0), "the destroy hooks");
 });
 
 test("batches remain, and only a node with the feature gets notes", () => {

@@ -52,6 +52,31 @@ test("after a fatal error, no result is sent while the spans are exported", asyn
   assert.deepEqual(node.printed.match(/connecting|exported/g), ["connecting", "exported"]);
 });
 
+test("a worker waits for failed before it exits", async (t) => {
+  const setup = `Box.prototype.use = () => { throw new Error("bug"); };
+  const report = () => process.stderr.write("reported");
+  export const slow = middleware({ failed: () => new Promise((resolve) => setTimeout(resolve, 500)).then(report) });`;
+  for (const code of [0, 1]) {
+    const node = await start(t, setup);
+    await node.call("box/1", "use");
+    if (code === 0) node.process.kill("SIGTERM");
+    else await assert.rejects(node.call("box/1", "crash", "throw"));
+    assert.equal(await node.exit(), code);
+    assert.match(node.printed, /reported/);
+  }
+});
+
+test("a failed that hangs holds up neither the spans nor the exit", async (t) => {
+  const setup = `Box.prototype.use = () => { throw new Error("bug"); };
+  globalThis[Symbol.for("opentelemetry.js.api.1")] = { trace: { forceFlush: () => process.stderr.write("exported") } };
+  export const stuck = middleware({ failed: () => new Promise(() => {}) });`;
+  const node = await start(t, setup);
+  await node.call("box/1", "use");
+  await assert.rejects(node.call("box/1", "crash", "throw"));
+  assert.equal(await node.exit(), 1);
+  assert.match(node.printed, /exported/);
+});
+
 test("errors are logged although the application listens for them", async (t) => {
   const node = await start(t, `process.on("uncaughtException", () => {}).on("unhandledRejection", () => {});`);
   for (const how of ["throw", "reject"]) {
@@ -83,6 +108,21 @@ test("the log has console.dir and the parts of an AggregateError", async (t) => 
   await node.call("box/1", "use");
   assert.equal(node.logs[0]![2], "{ a: 1 }");
   assert.match(node.logs[1]![2], /including Error: part/);
+});
+
+test("the application's patches of console apply in methods too", async (t) => {
+  const setup = `const { log } = console;
+  console.log = (...values) => log("patched", ...values);
+  console.debug = () => {};
+  console.log("import");
+  Box.prototype.use = () => { console.log("method"); console.debug("muted"); log("saved"); };`;
+  const node = await start(t, setup);
+  await node.call("box/1", "use");
+  assert.deepEqual(
+    node.logs.map(([, , text]) => text),
+    ["patched method", "saved"],
+  );
+  await until(() => node.printed === "patched import\n", "the output of the import");
 });
 
 test("an unfit request does not reach around", async (t) => {
