@@ -4,12 +4,13 @@ import gzip
 import json
 import subprocess
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from threading import Thread
 from typing import Any
 
 from children import wait
 from node_launcher import Node
-from project import CLI, EXTENSION, IS_PYTHON, NODE, WORKER, project
+from project import CLI, EXTENSION, HERE, IS_PYTHON, NODE, WORKER, install, project
 
 events: list[dict[str, Any]] = []
 
@@ -38,8 +39,21 @@ def check_uncaught(node: Node, address: str, how: str) -> None:
     assert subprocess.check_output([*call, "pid"]) != before
 
 
-def main() -> None:
+def check_reload(node: Node, address: str) -> None:
+    """A replaced process reports its last task's failure, with the task's output as a breadcrumb."""
+    subprocess.run([CLI, "--node", address, "--timeout=60s", "call", "box/2", "linger"], check=True)
+    wait("the task starts", lambda: "task waits" in node.read_log())
+    subprocess.run([CLI, "--node", address, "--timeout=60s", "reload"], check=True)
+    Path("reloaded").touch()
+    wait("the task's event arrives", lambda: len(events) > 3)
+    assert "task waits" in [crumb.get("message") for crumb in events.pop()["breadcrumbs"]]
+
+
+def check_example(other_packages: str = "") -> None:
+    events.clear()
     with project() as env, ThreadingHTTPServer(("127.0.0.1", 0), StandIn) as server:
+        if other_packages:
+            env["PYTHONPATH"] = f"{other_packages}:{env['PYTHONPATH']}"
         Thread(target=server.serve_forever, daemon=True).start()
         env["SENTRY_DSN"] = f"http://key@127.0.0.1:{server.server_port}/1"
         worker = f"--worker={WORKER} reporting.{EXTENSION} failing.{EXTENSION}"
@@ -52,6 +66,7 @@ def main() -> None:
                 assert (done.returncode == 0) == (method == "work"), method
             wait("three events arrive", lambda: len(events) >= 3)
             if not IS_PYTHON:
+                check_reload(node, address)
                 check_uncaught(node, address, "exception")
                 check_uncaught(node, address, "rejection")
         server.shutdown()
@@ -62,4 +77,6 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    check_example()
+    if IS_PYTHON:
+        check_example(install("python-packages", HERE / "sentry2.txt"))

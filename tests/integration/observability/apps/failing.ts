@@ -1,4 +1,6 @@
 /** Methods and a task that tag their Sentry scope, and then fail. */
+import { existsSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { setTag } from "@sentry/node";
 import { Entity, notFound, task } from "troupe";
 
@@ -7,12 +9,19 @@ export const job = task({ attempts: 1 }, async () => {
   throw new RangeError("job");
 });
 
+export const late = task({ attempts: 1 }, async () => {
+  console.log("task waits");
+  while (!existsSync("reloaded")) await sleep(20);
+  throw new RangeError("late");
+});
+
 export class Box extends Entity {
   static override calls = {
     decline: "durable",
     bug: "durable",
     hang: { keep: "durable", timeout: 200 },
     work: "durable",
+    linger: "durable",
     stray: "durable",
     pid: "read",
   } as const;
@@ -41,5 +50,8 @@ export class Box extends Entity {
   }
   work(): void {
     this.startTask(job);
+  }
+  linger(): void {
+    this.startTask(late);
   }
 }
