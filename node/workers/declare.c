@@ -8,12 +8,10 @@
  * until the node ends. A return to earlier code reuses its declaration. */
 #include "common/base/utf8.h"
 #include "node/workers/workers_impl.h"
+#include "proto/worker_features.h"
 
-/* A feature that an SDK can require must also be in tools/cli/precheck/worker.c. */
 #define FEATURES                                                                                   \
-    "[\"redeclare\",\"unfit\",\"view\",\"stale\",\"reload\",\"tasks\",\"internal\",\"schedules\"," \
-    "\"watchers\",\"entries\",\"transactions\",\"causes\",\"finishes\",\"room\",\"access\","       \
-    "\"indexes\",\"traces\",\"history\"]"
+    "[" WORKER_CODE_FEATURES ",\"stale\",\"reload\",\"causes\",\"finishes\",\"room\",\"traces\"]"
 
 enum { FALL_BACK_MS = 2000 }; /* longer than the restart of a crashed worker usually takes */
 

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "common/os/worker_environment.h"
+#include "proto/worker_features.h"
 #include "tools/cli/common/now.h"
 
 enum { FRAME_BYTES_MAX = 16 << 20, POLL_MS = 50, CANNOT_RUN = 127, TMPDIR_BYTES_MAX = 70 };
@@ -197,7 +198,7 @@ static json_t *receive(struct precheck_worker *w, const char *name, uint64_t unt
 
 /* ---- the conversation ---- */
 
-/* Reads the hello. The welcome must list each node feature that an SDK can require. */
+/* Reads the hello, and sends the welcome. */
 static bool greet(struct precheck_worker *w, uint64_t until_ms)
 {
     w->hello = receive(w, "hello", until_ms);
@@ -207,11 +208,10 @@ static bool greet(struct precheck_worker *w, uint64_t until_ms)
         (!w->runs_tasks && json_array_size(json_object_get(w->hello, "kinds")) == 0))
         return fail(w, "the worker's hello must have protocol 1 and at least one kind");
     return send_frame(w,
-                      json_pack("{s:{s:s, s:s, s:i, s:i, s:[sssssssssss]}}", "welcome", "node",
-                                "check", "cluster", "check", "ping_ms", (int)w->timeout_ms,
-                                "state_max", FRAME_BYTES_MAX, "features", "redeclare", "unfit",
-                                "view", "tasks", "internal", "schedules", "watchers", "entries",
-                                "transactions", "access", "indexes"),
+                      json_pack("{s:{s:s, s:s, s:i, s:i, s:o}}", "welcome", "node", "check",
+                                "cluster", "check", "ping_ms", (int)w->timeout_ms, "state_max",
+                                FRAME_BYTES_MAX, "features",
+                                json_loads("[" WORKER_CODE_FEATURES "]", 0, NULL)),
                       until_ms);
 }
 
