@@ -175,7 +175,9 @@ static bool tell(struct troupe_ctx *ctx, const struct offer *o)
         (interfaces != NULL && interfaces[ctx->e->kind] < FIRST_INTERFACE))
         return true;
     ctx->barred = replace__bars(o);
-    return (handler__call_info(ctx, &info) >= 0 && ctx->status == TROUPE_OK) ||
+    int outcome = handler__call_info(ctx, &info);
+    ctx->info = NULL; /* an import makes further offers with this context */
+    return (outcome >= 0 && ctx->status == TROUPE_OK) ||
            refuse(ctx, TROUPE_INVALID_ARGUMENT, "info");
 }
 

@@ -3,13 +3,21 @@
 #include "troupe/error.h"
 
 /* Values with a meaning to the kind. */
-enum { START_REFUSES = 13, INFO_REFUSES = 14, INFO_CRASHES = 15, SHOWS_NOTHING = 16 };
+enum {
+    START_REFUSES = 13,
+    INFO_REFUSES = 14,
+    INFO_CRASHES = 15,
+    SHOWS_NOTHING = 16,
+    START_LOGS = 17
+};
 
 static int told_n, refusals_n;
 
 static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
 {
     const Counter__State *s = *state;
+    if (s->value == START_LOGS)
+        troupe_log(ctx, TROUPE_LOG_INFO, "starts");
     if (troupe_timer_set(ctx, s->value, 600000) == TROUPE_ENOMEM)
         return TROUPE_ENOMEM;
     if (s->value == START_REFUSES)
@@ -114,6 +122,17 @@ static void a_state_replaces_all_that_the_one_before_had_planned(void **state)
     world_close(w);
 }
 
+/* An import makes several offers with one context, and each offer's info dies with it. */
+static void a_start_does_not_run_in_the_info_of_an_earlier_offer(void **state)
+{
+    struct world *w = world_open(WORLD_KINDS(&jar_kind));
+    assert_int_equal(import(w, "jar/1", 1), TROUPE_OK);
+    assert_int_equal(import(w, "jar/1", START_LOGS), TROUPE_OK);
+    assert_true(world_logged(w, "text=starts"));
+    assert_false(world_logged(w, "text=starts method="));
+    world_close(w);
+}
+
 static void a_refused_state_leaves_nothing_behind(void **state)
 {
     struct world *w = world_open(WORLD_KINDS(&jar_kind));
@@ -197,6 +216,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_state_replaces_all_that_the_one_before_had_planned),
+        cmocka_unit_test(a_start_does_not_run_in_the_info_of_an_earlier_offer),
         cmocka_unit_test(a_refused_state_leaves_nothing_behind),
         cmocka_unit_test(late_retries_run_neither_before_nor_after_an_import),
         cmocka_unit_test(a_reread_publishes_and_plans_nothing),
