@@ -84,6 +84,10 @@ static bool read_member(struct json_scan *s, struct troupe_bytes name, struct ar
     }
     if (is(name, "change"))
         return json_scan_uint(s, &r->change);
+    if (is(name, "entries_omitted"))
+        return json_scan_uint(s, &r->entries_omitted);
+    if (is(name, "effects_omitted"))
+        return json_scan_uint(s, &r->effects_omitted);
     if (is(name, "gap") || is(name, "deleted"))
         return json_scan_bool(s, is(name, "gap") ? &r->is_gap : &r->is_deleted);
     return json_scan_value(s, &other);

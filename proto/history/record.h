@@ -20,6 +20,7 @@ struct history_record {
     uint64_t change;
     struct troupe_bytes at, method, via, user, sender, trace_id, hash, error; /* plain text */
     struct troupe_bytes changes, entries, effects;                            /* JSON arrays */
+    uint64_t entries_omitted, effects_omitted;
     bool is_gap, is_deleted;
 };
 

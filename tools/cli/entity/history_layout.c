@@ -58,7 +58,7 @@ static void add_changes(struct lines *l, const struct history_record *r)
 }
 
 /* Adds a line with the values of each object in the list, in the order of `names`. */
-static void add_items(struct lines *l, struct troupe_bytes list)
+static void add_items(struct lines *l, struct troupe_bytes list, uint64_t omitted)
 {
     static const char *const names[] = {"action", "type",   "collection", "key",
                                         "to",     "method", "name"};
@@ -73,6 +73,8 @@ static void add_items(struct lines *l, struct troupe_bytes list)
         }
         table_cell(next_line(l), "%s", shorten(l, troupe_bytes(t.data, t.len), TEXT_BYTES, ""));
     }
+    if (omitted > 0)
+        table_cell(next_line(l), "and %llu more", (unsigned long long)omitted);
 }
 
 void history_layout_add(struct table *table, const struct history_record *r, struct arena *arena)
@@ -91,8 +93,8 @@ void history_layout_add(struct table *table, const struct history_record *r, str
     if (r->is_deleted)
         table_cell(next_line(&l), "deleted");
     add_changes(&l, r);
-    add_items(&l, r->entries);
-    add_items(&l, r->effects);
+    add_items(&l, r->entries, r->entries_omitted);
+    add_items(&l, r->effects, r->effects_omitted);
     if (l.n == 0)
         table_cell(table, "no field changed");
 }
