@@ -4,7 +4,8 @@
 
 #include "proto/json/text.h"
 
-#define REDACTED "\"[redacted]\""
+#define REDACTED_TEXT "[redacted]"
+#define REDACTED      "\"" REDACTED_TEXT "\""
 
 struct redaction {
     const char *const *names;

@@ -31,6 +31,11 @@ class Booking(Entity, history=keep_history(changes=1200, redact=["card"])):
         self.note = text * times
 
     @durable
+    def fill(self, count: int) -> None:
+        for seat in range(count):
+            self.seats.set(str(seat), 1)
+
+    @durable
     def refund(self) -> None:
         raise ValueError("too much")
 
@@ -53,6 +58,10 @@ class Gig(Entity, history=keep_history()):
 
 class User(Entity):
     name: str = ""
+
+    @durable
+    def visit(self, gig: str) -> None:
+        self.also(Gig, gig).assign(owner="erin")
 """
 MAP = """-- kind: gig
 -- rows: gig r: r.id
@@ -105,6 +114,9 @@ def listing_and_going_back(t):
     assert "keep_history" in t.troupe("history", "user/ann")
     call(t, "booking/7", "annotate", text="x", times=70000)
     assert "change 5 was too large" in t.troupe("history", "booking/7", "--at", "4", codes=(1,))
+    call(t, "booking/6", "fill", count=130)
+    assert "and 30 more" in t.troupe("history", "booking/6")
+    assert "0 errors" in t.troupe("reload", "--check")
 
 
 def a_long_history_survives_a_kill(t):
@@ -129,6 +141,21 @@ def imports_exports_and_purges(t):
     assert '"add"' not in stored(t)
 
 
+def purges_clear_only_the_histories_of_forget_calls(t):
+    # The records of gig/3 have user/1 as a sender, and 1 as a number.
+    call(t, "user/1", "visit", gig="3")
+    kept = records(t, "gig/3")
+    report = json.loads(t.troupe("purge", "user/1", "--everywhere", "--yes", "--json"))
+    assert [found["collection"] for found in report["entries"]] == ["seats"]
+    assert records(t, "gig/3") == kept
+    # An interrupted purge has called the method, and has not cleared the history.
+    call(t, "gig/3", "forget_user", kind="user", id="erin")
+    t.troupe("purge", "user/frank", "--everywhere", "--yes")
+    assert len(records(t, "gig/3")) == len(kept) + 1
+    t.troupe("purge", "user/erin", "--everywhere", "--yes")
+    assert records(t, "gig/3") == []
+
+
 def mapped_entities(t):
     t.troupe("purge", "gig/0", "--yes")
     t.sql("CREATE TABLE gig (id text PRIMARY KEY, owner text NOT NULL CHECK (owner <> 'bad'), writes int)")
@@ -148,6 +175,7 @@ def mapped_entities(t):
     assert records(t, "gig/1") == []
     assert len(records(t, "gig/3")) == 1
     call(t, "gig/3", "assign", owner="dora")
+    purges_clear_only_the_histories_of_forget_calls(t)
     t.troupe("give-back", "gig")
     assert records(t, "gig/2") == []
     wait("the records leave the database", lambda: "annabel" not in stored(t) and "carlos" not in stored(t))

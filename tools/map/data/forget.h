@@ -51,11 +51,16 @@ struct forget_entry {
 
 typedef void (*forget_entry_cb)(void *data, const struct forget_entry *entry);
 
-/* Calls `found` for each saved entry whose key or value mentions the subject. `kind` selects the
- * entries' owners; NULL means all. Each search has the whole timeout. A failure sets
- * s->unsearched, so that the subject is not done. */
+/* Calls `found` for each saved entry whose key or value mentions the subject, except in system
+ * collections. `kind` selects the entries' owners; NULL means all. Each search has the whole
+ * timeout. A failure sets s->unsearched, so that the subject is not done. */
 void forget__search_entries(struct forget *f, struct forget_subject *s, const char *kind,
                             forget_entry_cb found, void *data);
+/* Searches the histories of the map's kind for the records of forgetting the subject. */
+void forget__search_records(struct forget *f, struct forget_subject *s, const struct sqlmap *map,
+                            forget_entry_cb found, void *data);
+/* Returns whether the kind's map refers to the subject's kind, and names a forget method. */
+bool forget__is_forgotten_by(const struct forget_subject *s, const char *kind);
 /* Fills in s->entries. */
 void forget__count_entries(struct forget *f, struct forget_subject *s);
 

@@ -4,7 +4,6 @@
 
 #include "keeper.pb-c.h"
 #include "proto/pack.h"
-#include "tools/cli/cluster/history_pages.h"
 #include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
 #include "tools/map/data/forget.h"
@@ -89,32 +88,9 @@ static bool is_referrer(struct forget *f, const struct forget_subject *s,
     return json_object_get(s->referrers, name_of(f, m->map.kind, id)) != NULL;
 }
 
-/* An entity that was called only because its rows are behind may have had nothing to forget. */
-static bool may_have_record(struct forget *f, const struct refers_map *m, const char *id)
+static bool clear_some(struct forget *f, struct forget_subject *s, const struct refers_map *m,
+                       const char *const *ids, size_t n)
 {
-    struct history_pages h = {.connection = f->connection,
-                              .kind = troupe_bytes_of(m->map.kind),
-                              .id = troupe_bytes_of(id),
-                              .filter.method = troupe_bytes_of(m->map.forget),
-                              .limit = 1};
-    bool has_record = history_pages_open(&h) && history_pages_next(&h);
-    history_pages_close(&h);
-    f->unreached |= h.error.status != TROUPE_OK && !h.error.answered;
-    return has_record || h.error.status != TROUPE_OK;
-}
-
-/* The record of the forget method has the erased data. */
-static bool clear_histories(struct forget *f, struct forget_subject *s, const struct refers_map *m,
-                            const char *const *called, size_t called_n)
-{
-    const char *ids[BATCH_CALLS];
-    size_t n = 0;
-    for (size_t i = 0; i < called_n; i++) {
-        if (is_referrer(f, s, m, called[i]) || f->unreached || may_have_record(f, m, called[i]))
-            ids[n++] = called[i];
-    }
-    if (n == 0)
-        return true;
     struct troupe_batch *batch = db__must(troupe_batch_new(f->connection->client));
     int rc = 0;
     for (size_t i = 0; i < n && rc == 0; i++)
@@ -124,11 +100,12 @@ static bool clear_histories(struct forget *f, struct forget_subject *s, const st
     for (size_t i = 0; rc == 0 && i < n; i++) {
         const struct troupe_call_result *r = troupe_batch_result(batch, i);
         const char *name = name_of(f, m->map.kind, ids[i]);
+        f->unreached |= r->status != TROUPE_OK && !r->answered;
         if (r->status != TROUPE_OK && json_object_get(s->pending, name) == NULL)
             forget__add_pending(s, name, r->status,
                                 db_printf(&f->session.db,
-                                          "its history may still have the data, and another purge "
-                                          "will not find it. Use `troupe history --clear`: %.*s",
+                                          "its history may still have the data; use "
+                                          "`troupe history --clear`: %.*s",
                                           (int)r->message.len, (const char *)r->message.data),
                                 false);
     }
@@ -137,8 +114,8 @@ static bool clear_histories(struct forget *f, struct forget_subject *s, const st
                               troupe_error_text(rc));
 }
 
-/* The same request clears the histories, in case this command is interrupted. The client can retry
- * a forget call after that, so they are cleared once more. */
+/* The same request clears the referrers' histories, in case this command is interrupted: a kind
+ * that no longer keeps a history has old records, but none by which the next purge finds them. */
 static bool call_some(struct forget *f, struct forget_subject *s, const struct refers_map *m,
                       const char *const *ids, size_t n)
 {
@@ -161,11 +138,14 @@ static bool call_some(struct forget *f, struct forget_subject *s, const struct r
     troupe_batch_free(batch);
     free(payload);
     json_decref(request);
-    return ok && (!f->has_history || clear_histories(f, s, m, ids, n));
+    return ok;
 }
 
-static bool call_all(struct forget *f, struct forget_subject *s, const struct refers_map *m,
-                     json_t *set)
+typedef bool batch_fn(struct forget *f, struct forget_subject *s, const struct refers_map *m,
+                      const char *const *ids, size_t n);
+
+static bool in_batches(struct forget *f, struct forget_subject *s, const struct refers_map *m,
+                       json_t *set, batch_fn *send)
 {
     const char *ids[BATCH_CALLS];
     bool ok = true;
@@ -173,7 +153,7 @@ static bool call_all(struct forget *f, struct forget_subject *s, const struct re
         size_t n = 0;
         for (; at != NULL && n < BATCH_CALLS; at = json_object_iter_next(set, at))
             ids[n++] = json_object_iter_key(at);
-        ok = call_some(f, s, m, ids, n);
+        ok = send(f, s, m, ids, n);
     }
     return ok;
 }
@@ -211,23 +191,18 @@ static void gather_owner(void *data, const struct forget_entry *entry)
                                 json_true());
 }
 
-/* An entity whose rows are behind may refer to the subject though no row says so. Entries count
- * only if the map refers to the subject's kind: the method may assume that kind. */
+/* An entity whose rows are behind may refer to the subject though no row says so. */
 static bool find_in_kind(struct forget *f, struct forget_subject *s, const struct refers_map *m,
                          json_t *set)
 {
     struct db_rows rows;
-    bool may_refer = false;
     for (const struct refers_place *p = s->places; p != NULL; p = p->next) {
         if (p->map != m || !forget__is_referring(p))
             continue;
-        may_refer = true;
         if (!refers_owners(&f->refers, p, s->entry->id, &rows))
             return false;
         gather(f, s, m, &rows, set, true);
     }
-    if (!may_refer)
-        return true;
     forget__search_entries(f, s, m->map.kind, gather_owner, &(struct gathering){f, s, set});
     if (!refers_behind(&f->refers, m->map.kind, &rows))
         return false;
@@ -235,14 +210,34 @@ static bool find_in_kind(struct forget *f, struct forget_subject *s, const struc
     return true;
 }
 
+/* The record of a forget call has the erased data. Searching for those records spares the entities
+ * that had nothing to forget, and finds the ones that an interrupted purge has left. */
+static bool clear_histories(struct forget *f, struct forget_subject *s, const struct refers_map *m,
+                            json_t *called)
+{
+    json_t *set = db__must(json_object()), *unused;
+    const char *id;
+    json_object_foreach(called, id, unused)
+    {
+        if (is_referrer(f, s, m, id))
+            json_object_set_new_nocheck(set, id, json_true());
+    }
+    forget__search_records(f, s, &m->map, gather_owner, &(struct gathering){f, s, set});
+    bool ok = in_batches(f, s, m, set, clear_some);
+    json_decref(set);
+    return ok;
+}
+
+/* Only a map that refers to the subject's kind counts: its method may assume that kind. */
 bool forget__call_referrers(struct forget *f, struct forget_subject *s)
 {
     bool ok = true;
     for (const struct refers_map *m = f->refers.maps; ok && m != NULL; m = m->next) {
-        if (m->map.forget == NULL)
+        if (!forget__is_forgotten_by(s, m->map.kind))
             continue;
         json_t *set = db__must(json_object());
-        ok = find_in_kind(f, s, m, set) && call_all(f, s, m, set);
+        ok = find_in_kind(f, s, m, set) && in_batches(f, s, m, set, call_some) &&
+             (!f->has_history || clear_histories(f, s, m, set));
         json_decref(set);
     }
     return ok;

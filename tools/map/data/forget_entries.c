@@ -1,4 +1,4 @@
-/* Searches the collections of other entities for a subject: see forget.h.
+/* Searches the collections and histories of other entities for a subject: see forget.h.
  *
  * Entries have no index by content, so the database reads all of them and returns those that
  * contain certain bytes. This file then decodes these candidates. Each query covers a slice of the
@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/history/record.h"
+#include "proto/history/redact.h"
 #include "proto/json/scan.h"
 #include "tools/cli/common/now.h"
 #include "tools/map/data/forget.h"
@@ -16,7 +18,8 @@ enum { PID, NUMBER, KEY, VALUE, IS_LOG, KIND, ID, NAME };
 
 struct search {
     struct forget *f;
-    struct troupe_bytes id, name; /* of the subject */
+    struct troupe_bytes kind, id, name; /* of the subject */
+    const char *method;                 /* searches for its records; NULL: searches for entries */
     const char *sql;
     uint64_t until_ms;
     struct arena scratch;
@@ -109,6 +112,30 @@ static enum forget_match match_entry(struct search *s, struct troupe_bytes key,
     return match == FORGET_MATCH_NONE && has_word(key, s->id, false) ? FORGET_MATCH_ID : match;
 }
 
+static bool is_redacted(struct troupe_bytes text)
+{
+    return troupe_bytes_equal(text, troupe_bytes_of(REDACTED_TEXT));
+}
+
+static bool may_be(struct troupe_bytes text, struct troupe_bytes expected)
+{
+    return troupe_bytes_equal(text, expected) || is_redacted(text);
+}
+
+/* Matches the record of a forget call. A redacted request may have named the subject. */
+static enum forget_match match_record(struct search *s, struct troupe_bytes json)
+{
+    struct history_record r;
+    if (!history_read_record(json, &s->scratch, &r) || r.error.len > 0 ||
+        !troupe_bytes_equal(r.method, troupe_bytes_of(s->method)))
+        return FORGET_MATCH_NONE;
+    struct troupe_bytes request = history_member(json, "request", &s->scratch);
+    return is_redacted(request) || (may_be(history_member(request, "kind", &s->scratch), s->kind) &&
+                                    may_be(history_member(request, "id", &s->scratch), s->id))
+               ? FORGET_MATCH_NAME
+               : FORGET_MATCH_NONE;
+}
+
 /* Returns the bytes of a cell, followed by a NUL. */
 static struct troupe_bytes from_hex(struct search *s, const char *hex)
 {
@@ -123,8 +150,10 @@ static void take_row(struct search *s, const struct db_rows *rows, size_t i)
 {
     arena_rewind(&s->scratch);
     const char *key = db_number(rows, i, IS_LOG) != 0 ? "" : db_cell(rows, i, KEY);
+    struct troupe_bytes value = from_hex(s, db_cell(rows, i, VALUE));
     struct forget_entry entry = {
-        .match = match_entry(s, from_hex(s, key), from_hex(s, db_cell(rows, i, VALUE))),
+        .match =
+            s->method != NULL ? match_record(s, value) : match_entry(s, from_hex(s, key), value),
         .kind = db_cell(rows, i, KIND),
         .id = (const char *)from_hex(s, db_cell(rows, i, ID)).data,
         .collection = (const char *)from_hex(s, db_cell(rows, i, NAME)).data};
@@ -142,11 +171,22 @@ static const char *blob_of(struct db *db, const char *text)
     return db_printf(db, db->dialect == SQL_SQLITE ? "x'%s'" : "decode('%s', 'hex')", hex);
 }
 
-static const char *contains(struct db *db, const char *column, const char *text)
+static const char *position_of(struct db *db, const char *column, const char *text)
 {
     return db->dialect == SQL_SQLITE
-               ? db_printf(db, "instr(%s, %s) > 0", column, blob_of(db, text))
-               : db_printf(db, "position(%s IN %s) > 0", blob_of(db, text), column);
+               ? db_printf(db, "instr(%s, %s)", column, blob_of(db, text))
+               : db_printf(db, "position(%s IN %s)", blob_of(db, text), column);
+}
+
+static const char *contains(struct db *db, const char *column, const char *text)
+{
+    return db_printf(db, "%s > 0", position_of(db, column, text));
+}
+
+/* Returns a condition that holds for the system collections whose names begin with the text. */
+static const char *is_system(struct db *db, const char *text)
+{
+    return db_printf(db, "(c.hidden AND %s = 1)", position_of(db, "c.name", text));
 }
 
 static bool may_be_escaped(const char *id)
@@ -173,7 +213,7 @@ static const char *is_candidate(struct db *db, const char *id)
 }
 
 /* $2 and $3 are the slice's partitions. $4 to $6 are the last row of the previous page. */
-static const char *make_query(struct db *db, const char *id, const char *kind)
+static const char *make_query(struct db *db, const char *kind, const char *condition)
 {
 #define QUERY(prefix, HEX, trimmed, after)                                                         \
     "SELECT e.pid, e.number, " HEX("e.key") ", " HEX("e.value") ", sign(c.low), c.kind, " HEX(     \
@@ -194,8 +234,8 @@ static const char *make_query(struct db *db, const char *id, const char *kind)
                     "(e.pid, e.number, hex(e.key)) > (CAST($4 AS int), CAST($5 AS int), $6)")
             : QUERY("troupe.", POSTGRES_HEX, "e.key >= int8send(c.low)",
                     "(e.pid, e.number, e.key) > ($4, $5, decode($6, 'hex'))"),
-        kind == NULL ? "IS NOT NULL" : db_printf(db, "= %s", db_literal(db, kind)),
-        is_candidate(db, id), PAGE_ROWS);
+        kind == NULL ? "IS NOT NULL" : db_printf(db, "= %s", db_literal(db, kind)), condition,
+        PAGE_ROWS);
 }
 
 static bool search_slice(struct search *s, uint32_t from, uint32_t to)
@@ -241,27 +281,49 @@ static bool search_all(struct search *s)
     return true;
 }
 
+static void search(struct search *s, struct forget_subject *subject)
+{
+    struct db *db = &s->f->session.db;
+    const struct purge_entry *entry = subject->entry;
+    s->kind = troupe_bytes_of(entry->kind);
+    s->id = troupe_bytes_of(entry->id);
+    s->name = troupe_bytes_of(db_printf(db, "%s/%s", entry->kind, entry->id));
+    s->until_ms = now_ms() + s->f->order.common.timeout_ms;
+    arena_init(&s->scratch, 0, 0);
+    if (!search_all(s))
+        subject->unsearched = db_printf(db, "%s", db->error);
+    arena_close(&s->scratch);
+}
+
 void forget__search_entries(struct forget *f, struct forget_subject *subject, const char *kind,
                             forget_entry_cb found, void *data)
 {
     struct db *db = &f->session.db;
-    const struct purge_entry *entry = subject->entry;
+    const char *condition =
+        db_printf(db, "NOT %s AND (%s)", is_system(db, "\1"), is_candidate(db, subject->entry->id));
+    struct search s = {
+        .f = f, .sql = make_query(db, kind, condition), .found = found, .data = data};
+    search(&s, subject);
+}
+
+void forget__search_records(struct forget *f, struct forget_subject *subject,
+                            const struct sqlmap *map, forget_entry_cb found, void *data)
+{
+    struct db *db = &f->session.db;
+    const char *condition =
+        db_printf(db, "%s AND %s", is_system(db, HISTORY_COLLECTION),
+                  contains(db, "e.value", db_printf(db, "\"%s\"", map->forget)));
     struct search s = {.f = f,
-                       .id = troupe_bytes_of(entry->id),
-                       .name = troupe_bytes_of(db_printf(db, "%s/%s", entry->kind, entry->id)),
-                       .sql = make_query(db, entry->id, kind),
-                       .until_ms = now_ms() + f->order.common.timeout_ms,
+                       .method = map->forget,
+                       .sql = make_query(db, map->kind, condition),
                        .found = found,
                        .data = data};
-    arena_init(&s.scratch, 0, 0);
-    if (!search_all(&s))
-        subject->unsearched = db_printf(db, "%s", db->error);
-    arena_close(&s.scratch);
+    search(&s, subject);
 }
 
 /* ---- entries that stay ---- */
 
-static bool is_forgotten_by(const struct forget_subject *s, const char *kind)
+bool forget__is_forgotten_by(const struct forget_subject *s, const char *kind)
 {
     for (const struct refers_place *p = s->places; p != NULL; p = p->next)
         if (forget__is_referring(p) && p->map->map.forget != NULL &&
@@ -287,7 +349,7 @@ static json_t *find_group(struct forget_subject *s, const struct forget_entry *e
     json_t *group =
         db__must(json_pack("{s:s, s:o, s:s, s:i, s:[], s:b}", "kind", entry->kind, "collection",
                            view_text_json(entry->collection), "match", match, "entries", 0,
-                           "examples", "cared_for", is_forgotten_by(s, entry->kind)));
+                           "examples", "cared_for", forget__is_forgotten_by(s, entry->kind)));
     json_array_append_new(s->entries, group);
     return group;
 }
