@@ -159,6 +159,14 @@ test("a_kind_lists_its_entities_in_pages", look("#/kind/note", "operate", async 
   await page.getByText("This kind keeps no history").waitFor();
 }));
 
+test("a_sender_is_marked_even_if_its_record_omits_the_message", look("", "operate", async (page, region) => {
+  await act("note/author", "announce", { count: 101 });
+  for (const [to, mark] of [["reader0", "sent hear"], ["reader100", "may have sent hear"]]) {
+    await page.goto(`${nodes[0].url}/#/entity/note/author?read=1&sent=${encodeURIComponent(`hear note/${to}`)}`);
+    await region("History").getByText(mark, { exact: true }).waitFor();
+  }
+}));
+
 test("an_older_node_is_named", look("", "operate", async (page) => {
   const json = { title: "UNIMPLEMENTED", detail: "no such method" };
   await page.route(/web-2\/failures|\/note\/n1\/.*history/, (route) => route.fulfill({ status: 501, contentType: "application/problem+json", json }));
@@ -174,6 +182,9 @@ test("an_observer_sees_counts_only", look("", "observe", async (page) => {
   await page.getByText("Listing entities needs the role operate").waitFor();
   await page.goto(`${nodes[0].url}/#/entity/note/n1?read=1`);
   await page.getByText("Reading history needs the role operate").waitFor();
+  await act("clock/1", "$get");
+  await page.goto(`${nodes[0].url}/#/entity/clock/1`);
+  await page.locator("section", { hasText: "Outbox" }).getByText("$plans").waitFor();
 }));
 
 test("a_flood_of_refusals_keeps_the_failures", async () => {

@@ -21,6 +21,15 @@ class Note(Entity, history=keep_history(redact=["card"])):
         self.edits += len(tags)
 
     @durable
+    def announce(self, count: int) -> None:
+        for number in range(count):
+            self.cast(Note, f"reader{number}").hear()
+
+    @durable
+    def hear(self) -> None:
+        pass
+
+    @durable
     def fail(self, text: str) -> None:
         raise ValueError(text)
 

@@ -100,7 +100,7 @@ export function EntityPlans({ kind, id, told }: { kind: string; id: string; told
             rowKey={(row) => row.name ?? ""}
             columns={reminders}
             sort="Due"
-            empty={unknown || "No reminders."}
+            empty={unknown || (plans.error?.message ?? "No reminders.")}
           />
           <Rest shown={plans.data?.reminders?.length} total={plans.data?.reminders_total} command="reminders --json" />
         </section>
@@ -112,7 +112,7 @@ export function EntityPlans({ kind, id, told }: { kind: string; id: string; told
             rowKey={(row) => JSON.stringify(row)}
             columns={messages}
             sort="To"
-            empty={unknown || "No pending durable messages."}
+            empty={unknown || (plans.error?.message ?? "No pending durable messages.")}
           />
           <Rest shown={plans.data?.messages?.length} total={plans.data?.messages_total} command="outbox --json" />
         </section>

@@ -76,16 +76,24 @@ interface Props {
   select: (filter: Partial<HistoryFilter>) => void;
 }
 
+/** A record lists only its first effects, so a message like those may be among the omitted ones. */
+function sentMark({ effects = [], effects_omitted: omitted }: HistoryRecord, sent: string | null): string | undefined {
+  const listed = effects.find(({ method, to }) => `${method} ${to}` === sent);
+  if (listed) return `sent ${listed.method}`;
+  const alike = effects.find(({ method, to }) => sent?.startsWith(`${method} ${to?.split("/")[0]}/`));
+  return omitted && alike ? `may have sent ${alike.method}` : undefined;
+}
+
 export function RecordItem({ record, entity, sent, traceUrl, select }: Props) {
   const { at, user, sender, trace_id: trace } = record;
-  const marked = record.effects?.find(({ method, to }) => `${method} ${to}` === sent);
+  const mark = sentMark(record, sent);
   const fieldOf = ({ path, splice }: Change) => (splice ? path.slice(0, path.lastIndexOf("/")) : path);
   return (
     <li>
       <div class="row">
         <h3 class="mono">{record.method || record.via || "change"}</h3>
         {record.via && <Tag>{record.via}</Tag>}
-        {marked && <Tag tone="accent">sent {marked.method}</Tag>}
+        {mark && <Tag tone="accent">{mark}</Tag>}
         {record.deleted && <Tag tone="warn">deleted</Tag>}
         {record.gap && <Tag tone="warn">incomplete</Tag>}
         <span class="end soft">
