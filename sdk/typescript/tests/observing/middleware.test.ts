@@ -252,7 +252,7 @@ test("an error in failed is only logged", async (t) => {
 test("the async resources of a call are destroyed", async (t) => {
   const alive = new Set<number>();
   const hook = createHook({
-    init: (id, type) => void (type === "troupe" && alive.add(id)),
+    init: (id, type) => type === "troupe" && alive.add(id),
     destroy: (id) => void alive.delete(id),
   }).enable();
   t.after(() => hook.disable());
