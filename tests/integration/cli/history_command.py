@@ -56,6 +56,17 @@ class Gig(Entity, history=keep_history()):
         if self.owner == id:
             self.owner = ""
 
+class Coupon(Entity, history=keep_history(after_delete=True)):
+    cents: int = 0
+
+    @durable
+    def issue(self, cents: int) -> None:
+        self.cents = cents
+
+    @durable
+    def redeem(self) -> None:
+        self.delete()
+
 class User(Entity):
     name: str = ""
 
@@ -119,6 +130,14 @@ def listing_and_going_back(t):
     assert "0 errors" in t.troupe("reload", "--check")
 
 
+def going_back_over_a_deletion(t):
+    call(t, "coupon/1", "issue", cents=5)
+    call(t, "coupon/1", "redeem")
+    call(t, "coupon/1", "issue", cents=9)
+    assert records(t, "coupon/1", "--at", "1") == [{"cents": 5}]
+    assert "change 2 deleted the entity" in t.troupe("history", "coupon/1", "--at", "2", codes=(1,))
+
+
 def a_long_history_survives_a_kill(t):
     line = json.dumps({"entity": "booking/8", "method": "add"})
     t.troupe("load", write("calls.jsonl", f"{line}\n" * CALLS))
@@ -133,7 +152,8 @@ def a_long_history_survives_a_kill(t):
 
 def imports_exports_and_purges(t):
     t.troupe("import", "booking", write("in.jsonl", '{"id": "8", "state": {"cents": 5}}'), "--replace")
-    assert records(t, "booking/8", "--limit", "1")[0]["via"] == "import"
+    (imported,) = records(t, "booking/8", "--limit", "1")
+    assert imported["via"] == "import" and not {"request", "request_omitted"} & set(imported), imported
     assert records(t, "booking/8", "--at", str(CALLS))[0]["cents"] == CALLS
     assert "set_price" not in t.troupe("export", "booking")
     assert len(json.loads(t.troupe("data", "booking/7", "--json"))["history"]) == 5
@@ -200,6 +220,7 @@ def main():
         write("app.py", CODE)
         start(t)
         listing_and_going_back(t)
+        going_back_over_a_deletion(t)
         a_long_history_survives_a_kill(t)
         imports_exports_and_purges(t)
         mapped_entities(t)

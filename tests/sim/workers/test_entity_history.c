@@ -121,6 +121,27 @@ static void paths_and_padded_names_are_redacted(void **state)
     expect(begin_with("$history", "{'trace':'zz'}"), TROUPE_INVALID_ARGUMENT, "not executed");
 }
 
+static void the_request_of_a_failed_call_is_redacted(void **state)
+{
+    reload(KEEP("'redact':['card']"));
+    pay(SET(1));
+    struct testcluster_peer *p = begin_with("pay", "{'card':41}");
+    finish(next_invocation(), THROW);
+    expect(p, TROUPE_INTERNAL, "boom");
+    expect_reply("{}", "'request':{'card':'[redacted]'},'error':'boom'");
+}
+
+static void the_name_of_a_task_hides_its_outcome(void **state)
+{
+    reload(HELLO("'history':{'redact':['job']},'handles':['reminder'],"));
+    start_worker(0, "{'protocol':1,'tasks':[{'name':'job'}]}");
+    cause("['task','job','',41,'pay']");
+    testcluster_run(&t, 100);
+    say(0, manual.workers_n, "{'finish':[[%lld,'OK',41]]}", manual.attempt);
+    finish(next_invocation(), SET(1));
+    expect_reply("{}", "'method':'pay','via':'done','request':'[redacted]'");
+}
+
 static void a_large_request_is_omitted(void **state)
 {
     char request[HISTORY_REQUEST_BYTES_MAX + 2];
@@ -201,6 +222,16 @@ static void volatile_changes_share_a_record(void **state)
                  "'newest':4,'recording':'on','has_collections':true,'state':{'n':5}");
 }
 
+static void volatile_changes_are_redacted_as_their_own_code_says(void **state)
+{
+    reload(KEEP("'redact':['card']"));
+    pay(SET(1));
+    pay("['volatile',7,{'n':1,'card':41},[]]");
+    reload(KEEP(""));
+    pay("['durable',7,{'n':2,'card':41},[]]");
+    expect_reply("{}", "'via':'volatile','changes':[{'path':'/card','after':'[redacted]'}]");
+}
+
 static void an_upgrade_has_its_own_record(void **state)
 {
     pay(SET(1));
@@ -260,6 +291,33 @@ static void an_idle_entity_expires_without_its_code(void **state)
     assert_records("3:call");
     pass_hours(26);
     expect_reply("{'state':true}", "[],'next':null,'newest':0,'recording':'off'}");
+}
+
+static void the_rest_of_a_trimmed_day_expires_on_time(void **state)
+{
+    reload(KEEP("'changes':3,'days':2"));
+    pay(SET(1));
+    pay(SET(2));
+    pass_hours(25);
+    pay(SET(3));
+    pay(SET(4));
+    assert_records("4:call 3:call 2:call");
+    pass_hours(48);
+    assert_records("4:call 3:call");
+}
+
+static void a_long_retention_is_exceeded_by_a_thirtieth(void **state)
+{
+    reload(KEEP("'days':60"));
+    pay(SET(1));
+    pass_hours(47);
+    pay(SET(2));
+    pass_hours(2);
+    pay(SET(3));
+    pass_hours(60 * INT64_C(24) - 2);
+    assert_records("3:call 2:call 1:call");
+    pass_hours(2);
+    assert_records("3:call");
 }
 
 static void a_shorter_retention_applies_and_numbers_continue(void **state)
@@ -356,16 +414,21 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_record_names_the_call_and_hides_secrets),
         TEST(paths_and_padded_names_are_redacted),
+        TEST(the_request_of_a_failed_call_is_redacted),
+        TEST(the_name_of_a_task_hides_its_outcome),
         TEST(a_large_request_is_omitted),
         TEST(reads_refusals_and_duplicates_leave_no_record),
         TEST(a_method_has_one_error_between_two_changes),
         TEST(calls_are_not_batched_and_keep_their_order),
         TEST(a_rollback_removes_records_but_keeps_the_error),
         TEST(volatile_changes_share_a_record),
+        TEST(volatile_changes_are_redacted_as_their_own_code_says),
         TEST(an_upgrade_has_its_own_record),
         TEST(reading_does_not_start_the_entity),
         TEST(the_log_is_trimmed_and_paged),
         TEST(an_idle_entity_expires_without_its_code),
+        TEST(the_rest_of_a_trimmed_day_expires_on_time),
+        TEST(a_long_retention_is_exceeded_by_a_thirtieth),
         TEST(a_shorter_retention_applies_and_numbers_continue),
         TEST(deletion_purge_and_clearing_remove_records),
         TEST(clearing_is_durable_and_covers_volatile_changes),
