@@ -167,6 +167,30 @@ static void a_rule_that_names_the_method_grants_it(void **state)
     }
 }
 
+static void a_pattern_denies_private_node_methods_but_does_not_grant_them(void **state)
+{
+    (void)state;
+    static const char *const methods[] = {"failures", "saved_entities"};
+    static const struct {
+        const char *rules;
+        enum acl_verdict verdict;
+    } cases[] = {
+        {"bind operate ann", ACL_ALLOWED},
+        {"bind operate ann\ndeny * $node *", ACL_DENIED},
+        {"bind r ann\nallow r $node *", ACL_DENIED},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct acl *acl = open_acl("", cases[i].rules);
+        const struct acl_standing has = {.roles = acl_roles(acl, "ann")};
+        for (size_t k = 0; k < sizeof methods / sizeof methods[0]; k++) {
+            const struct acl_call call = {troupe_bytes_of("$node"), troupe_bytes_of("self"),
+                                          troupe_bytes_of(methods[k])};
+            assert_int_equal(acl_decide(acl, "ann", &has, &call), cases[i].verdict);
+        }
+        acl_close(acl);
+    }
+}
+
 static void a_query_rule_matches_only_its_groups(void **state)
 {
     (void)state;
@@ -336,6 +360,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_built_in_method_has_its_callers),
         cmocka_unit_test(a_rule_that_names_the_method_grants_it),
+        cmocka_unit_test(a_pattern_denies_private_node_methods_but_does_not_grant_them),
         cmocka_unit_test(a_query_rule_matches_only_its_groups),
         cmocka_unit_test(a_built_in_role_cannot_list_hidden_entities),
         cmocka_unit_test(the_denial_of_a_withheld_role_prevents_listing),

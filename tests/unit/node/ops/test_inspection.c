@@ -383,6 +383,19 @@ static void lines_of_the_log_come_from_the_driver(void **state)
     assert_int_equal(log->n_lines, 0);
 }
 
+static void lines_that_never_reach_the_driver_count_as_lost(void **state)
+{
+    (void)state;
+    Troupe__Rpc__MetricsRequest in = TROUPE__RPC__METRICS_REQUEST__INIT;
+    size_t n;
+    log_take(&parts->fx, &n);
+    for (int i = 0; i < LOGS_MAX + 3; i++)
+        log_add(&parts->fx, RUNTIME_INFO, "line", NULL);
+    const Troupe__Rpc__Metrics *metrics =
+        ask("metrics", &in.base, &troupe__rpc__metrics__descriptor);
+    assert_non_null(strstr(metrics->text, "\ntroupe_log_lines_lost_total 3\n"));
+}
+
 static void a_kind_has_a_column_for_each_minute(void **state)
 {
     (void)state;
@@ -526,6 +539,7 @@ int main(void)
         STORY(costs_are_counted_while_somebody_asks),
         STORY(an_entity_is_looked_at_saved_and_stopped),
         STORY(lines_of_the_log_come_from_the_driver),
+        STORY(lines_that_never_reach_the_driver_count_as_lost),
         STORY(a_kind_has_a_column_for_each_minute),
         STORY(a_store_that_fails_is_one_cause),
         STORY(troubles_name_their_kind_or_node),
