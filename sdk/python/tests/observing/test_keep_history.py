@@ -46,6 +46,13 @@ class Declarations(unittest.TestCase):
         self.assertEqual(expected, declared(Heir))
         self.assertEqual(2, declared(Other)["days"])
 
+    def test_a_renamed_field_is_redacted_in_any_spelling(self) -> None:
+        class Wallet(Entity, renamed={"saved_cards": "pans"}):
+            kept = keep_history(redact=["savedCards"])
+            saved_cards: list[str]
+
+        self.assertIn("pans", declared(Wallet)["redact"])
+
     def test_invalid_declarations_are_refused(self) -> None:
         invalid: dict[str, Any] = {
             "changes": [0, True],

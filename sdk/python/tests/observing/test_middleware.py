@@ -9,7 +9,7 @@ import unittest
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from typing import Any
+from typing import Any, NoReturn
 from unittest.mock import patch
 
 from node import Node
@@ -238,6 +238,33 @@ class InWorld(unittest.TestCase):
             self.assertRaisesRegex(Refused, text, box.add, how)
             self.assertRaisesRegex(Refused, text, box.wait, how)
         self.assertFalse(world.exists(box))
+
+    def test_outer_layers_see_an_early_refusal(self) -> None:
+        refusals: list[str] = []
+
+        @contextmanager
+        def outer(_: CallInfo) -> Iterator[None]:
+            try:
+                yield
+            except NotFound as why:
+                refusals.append(why.status)
+
+        def inner(_: CallInfo) -> NoReturn:
+            raise NotFound("early")
+
+        _, box = self.open(middleware(middleware(around=outer), middleware(around=inner)))
+        self.assertRaisesRegex(NotFound, "early", box.add)
+        self.assertEqual(["NOT_FOUND"], refusals)
+
+    def test_an_error_in_failed_is_only_logged(self) -> None:
+        def broken(error: BaseException, call: CallInfo) -> None:
+            raise OSError("reporter")
+
+        _, box = self.open(middleware(any_name, middleware(failed=broken)))
+        with patch.object(logging.getLogger("troupe"), "exception") as logged:
+            self.assertRaisesRegex(Refused, "bug", box.add, "throw")
+        self.assertEqual([("middleware failed",)], [call.args for call in logged.call_args_list])
+        self.assertEqual(["add KeyError"], failures)
 
     def test_failed_gets_exceptions_and_timeouts_once_inside_around(self) -> None:
         world, box = self.open()

@@ -1,7 +1,7 @@
 /** The declaration of a history. The compiler also checks that the new names are free for authors. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Calls, Entity, keepHistory } from "../../src/index.ts";
+import { type Calls, Entity, keepHistory, table } from "../../src/index.ts";
 import { World } from "../../src/test/index.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
 import { describe } from "../../src/worker/hello.ts";
@@ -47,6 +47,15 @@ test("a renamed field is also redacted under its stored name", () => {
     card = "";
   }
   assert.deepEqual(declared(Renamed).redact, ["card", "pan"]);
+});
+
+test("a renamed collection is also redacted under its stored name, in any spelling", () => {
+  class Wallet extends Entity {
+    static override renamed = { savedCards: "pans" };
+    static history = keepHistory({ redact: ["saved_cards"] });
+    savedCards = table<number>();
+  }
+  assert.deepEqual(declared(Wallet).redact, ["saved_cards", "pans"]);
 });
 
 test("invalid declarations are refused", () => {

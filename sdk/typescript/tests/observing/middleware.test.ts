@@ -264,6 +264,18 @@ test("the async resources of a call are destroyed", async (t) => {
   await until(() => (runInNewContext("gc()"), alive.size === 0), "the destroy hooks");
 });
 
+test("an async around's late error in a synchronous hook is logged", async (t) => {
+  const logged = t.mock.method(console, "error", () => {});
+  const { world } = open(t, {
+    async around(call, next) {
+      await next();
+      if (call.method === "on_start") throw new Error("late");
+    },
+  });
+  assert.equal(await world.get(Hooked, "1").add(), 1);
+  assert.match(logged.mock.calls[0]?.arguments[0] ?? "", /middleware failed\n.*late/);
+});
+
 test("batches remain, and only a node with the feature gets notes", () => {
   const calls = ["", "", "", "throw"].map((how, i): CallFrame => ["call", "add", how, 0, 1, { joins: i === 2 }]);
   const seen: CallInfo[] = [];
