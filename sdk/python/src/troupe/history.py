@@ -85,7 +85,7 @@ def find_history(kind: Kind) -> dict[str, Any] | None:
 def _with_stored_names(kind: Kind, names: tuple[str, ...]) -> list[str]:
     """Add the old names of renamed fields, as the node knows only those."""
     folded = set(map(_fold, names))
-    collections = {of.field: key for key, of in kind.fields.collection_keys.items()}
+    collections = {field: of.name for field, of in kind.fields.collections.items()}
     stored = {**kind.fields.renamed, **collections}
     return sorted({*names, *(old for name, old in stored.items() if _fold(name) in folded)})
 

@@ -3,7 +3,7 @@
 import unittest
 from typing import Any
 
-from troupe import Entity, durable, keep_history
+from troupe import Entity, Table, durable, keep_history
 from troupe.entity import kind_of
 from troupe.faults import Mistake
 from troupe.test import World
@@ -52,6 +52,12 @@ class Declarations(unittest.TestCase):
             saved_cards: list[str]
 
         self.assertIn("pans", declared(Wallet)["redact"])
+
+    def test_a_renamed_collection_is_redacted_under_its_stored_name(self) -> None:
+        class Wallet(Entity, renamed={"cards": "pans"}, history=keep_history(redact=["cards"])):
+            cards: Table[int]
+
+        self.assertEqual(["cards", "pans"], declared(Wallet)["redact"])
 
     def test_invalid_declarations_are_refused(self) -> None:
         invalid: dict[str, Any] = {
