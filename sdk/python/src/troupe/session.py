@@ -38,6 +38,10 @@ def messages_of(name: str, elements: list[str]) -> list[str]:
     return [f'{{"{name}":[{",".join(some)}]}}' for some in frames]
 
 
+async def _wait_for(future: asyncio.Future[None]) -> None:
+    await future
+
+
 class TurnedAway(Exception):
     """The node does not want this worker."""
 
@@ -56,6 +60,12 @@ class Session(ABC):
         self._hello = hello
         self._asked: dict[int, tuple[asyncio.Future[Any], Callable[[Any], Any]]] = {}
         self._questions = itertools.count(1)
+        self._forever: asyncio.Future[None] | None = None
+
+    @property
+    def is_loop_ending(self) -> bool:
+        """Whether ``listen`` is over, or ``asyncio.run`` is cancelling all coroutines in any order."""
+        return self._forever is not None and self._forever.cancelled()
 
     @abstractmethod
     def run(self) -> None:
@@ -101,8 +111,13 @@ class Session(ABC):
                 over.set_exception(why)
 
         loop.add_reader(link, receive)
-        while not over.done():
-            await asyncio.wait([over], timeout=WAKE_S)
+        self._forever = loop.create_future()
+        sentinel = loop.create_task(_wait_for(self._forever))
+        try:
+            while not over.done():
+                await asyncio.wait([over], timeout=WAKE_S)
+        finally:
+            sentinel.cancel()
         over.result()
 
     def handle(self, message: Message) -> None:

@@ -113,6 +113,7 @@ class Host:
     layers: tuple[Layer, ...] = ()
     observes: bool = False  # there is middleware or a tracer provider
     cancelled: set[int] = field(default_factory=set[int])  # errands that are still unwinding
+    is_ending: Callable[[], bool] = lambda: False  # the end of the loop has cancelled all errands
 
 
 class Turn:
@@ -190,8 +191,8 @@ class Turn:
         return self.call.type == _OVER
 
     def is_cancelled(self) -> bool:
-        """Tell whether the node, or the end of the connection, has cancelled the errand."""
-        return self.errand.number in self.host.cancelled
+        """Tell whether the node, or the end of the connection or loop, has cancelled the errand."""
+        return self.errand.number in self.host.cancelled or self.host.is_ending()
 
     def current(self) -> ErrandCall:
         """Return the current call. Raises RuntimeError if the turn has ended."""

@@ -45,6 +45,7 @@ class Worker(Session):
         described = [kind.describe() for kind in kinds.values()]
         super().__init__({**about, "room": True, "kinds": described}, node)
         self.errands = Errands(kinds, self._ask, in_time, self._read)
+        self.errands.host.is_ending = lambda: self.is_loop_ending
         self._tasks: dict[int, asyncio.Task[str]] = {}  # errands that wait for something
         self._calls: list[str] = []  # to other entities; they leave with the next flush
         self._answers: list[str] = []  # so do these, to errands

@@ -261,9 +261,10 @@ class InWorld(unittest.TestCase):
             raise OSError("reporter")
 
         _, box = self.open(middleware(any_name, middleware(failed=broken)))
-        with patch.object(logging.getLogger("troupe"), "exception") as logged:
+        with patch.object(logging.getLogger("troupe"), "error") as logged:
             self.assertRaisesRegex(Refused, "bug", box.add, "throw")
-        self.assertEqual([("middleware failed",)], [call.args for call in logged.call_args_list])
+        texts = [call.args[0] for call in logged.call_args_list]
+        self.assertEqual(["middleware failed", "%s failed"], texts)
         self.assertEqual(["add KeyError"], failures)
 
     def test_failed_gets_exceptions_and_timeouts_once_inside_around(self) -> None:

@@ -184,6 +184,19 @@ class InWorker(unittest.TestCase):
         node.close()
         wait("the end cancels the other", lambda: node.printed.count("span CANCELLED") == 2)
 
+    def test_the_end_of_the_loop_is_no_failure(self) -> None:
+        node = self.start(
+            f"{OBSERVED}import sys\n"
+            "class Exit(Entity):\n"
+            "    @durable\n"
+            "    async def use(self) -> None: asyncio.get_running_loop().call_soon(sys.exit)"
+        )
+        node.send({"do": [node.errand(n, f"stale/{n}", node.request("hang")) for n in range(1, 9)]})
+        node.gather("call", 8)
+        node.send({"do": [node.errand(9, "exit/1", node.request("use"))]})
+        wait("all spans end", lambda: node.printed.count("span ") == 9)
+        self.assertEqual(8, node.printed.count("span CANCELLED"))
+
     @unittest.skipIf(sys.version_info < (3, 11), "TaskGroup needs Python 3.11")
     def test_an_exception_group_is_named_after_its_first_leaf(self) -> None:
         node = self.start(

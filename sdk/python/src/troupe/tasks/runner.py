@@ -29,10 +29,6 @@ from .threads import Threads
 _CLEANUP_S = 2.0  # for aborted attempts, before the process exits
 
 
-async def _wait_for(future: asyncio.Future[None]) -> None:
-    await future
-
-
 class Runner(Session):
     """Starts and aborts attempts, and sends their messages in order."""
 
@@ -60,12 +56,6 @@ class Runner(Session):
         self._flushes = False
         self._asking, self._has_asked = threading.Lock(), False
         self._cleanup: asyncio.TimerHandle | None = None
-        self._forever: asyncio.Future[None] | None = None
-
-    @property
-    def is_loop_ending(self) -> bool:
-        """Whether ``asyncio.run`` is cancelling all coroutines, in no particular order."""
-        return self._forever is not None and self._forever.cancelled()
 
     def run(self) -> None:
         """Serve as the process's only connection."""
@@ -76,14 +66,11 @@ class Runner(Session):
         """Serve until the connection ends, and abort the attempts that are left."""
         loop = asyncio.get_running_loop()
         loop.set_default_executor(offloaded.Executor(thread_name_prefix="asyncio"))
-        self._forever = loop.create_future()
-        sentinel = loop.create_task(_wait_for(self._forever))
         try:
             with suppress(Closed):
                 await self.listen()
         finally:
             self.close()
-            sentinel.cancel()
             if self.attempts and self._cleanup is None:
                 await asyncio.wait([a.work for a in self.attempts.values()], timeout=_CLEANUP_S)
             self.ended.set()
