@@ -172,7 +172,7 @@ def purges_clear_only_the_histories_of_forget_calls(t):
     call(t, "gig/3", "forget_user", kind="user", id="erin")
     t.troupe("purge", "user/frank", "--everywhere", "--yes")
     assert len(records(t, "gig/3")) == len(kept) + 1
-    t.troupe("purge", "user/erin", "--everywhere", "--yes")
+    assert "forgotten by" not in t.troupe("purge", "user/erin", "--everywhere", "--yes")
     assert records(t, "gig/3") == []
 
 

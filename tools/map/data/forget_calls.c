@@ -210,6 +210,11 @@ static bool find_in_kind(struct forget *f, struct forget_subject *s, const struc
     return true;
 }
 
+static void gather_id(void *set, const struct forget_entry *entry)
+{
+    json_object_set_new_nocheck(set, entry->id, json_true());
+}
+
 /* The record of a forget call has the erased data. Searching for those records spares the entities
  * that had nothing to forget, and finds the ones that an interrupted purge has left. */
 static bool clear_histories(struct forget *f, struct forget_subject *s, const struct refers_map *m,
@@ -222,7 +227,7 @@ static bool clear_histories(struct forget *f, struct forget_subject *s, const st
         if (is_referrer(f, s, m, id))
             json_object_set_new_nocheck(set, id, json_true());
     }
-    forget__search_records(f, s, &m->map, gather_owner, &(struct gathering){f, s, set});
+    forget__search_records(f, s, &m->map, gather_id, set);
     bool ok = in_batches(f, s, m, set, clear_some);
     json_decref(set);
     return ok;
