@@ -1,4 +1,4 @@
-/** What spans record, with a stand-in for the provider. tests/integration/observability has a real one. */
+/** Tests what spans record, with a stand-in for the provider. tests/integration/observability has a real one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as api from "@opentelemetry/api";
