@@ -56,6 +56,14 @@ class Gig(Entity, history=keep_history()):
         if self.owner == id:
             self.owner = ""
 
+class Stage(Entity, history=keep_history(redact=["id"])):
+    owner: str = ""
+
+    @durable
+    def forget_user(self, kind: str, id: str) -> None:
+        if self.owner == id:
+            self.owner = ""
+
 class Coupon(Entity, history=keep_history(after_delete=True)):
     cents: int = 0
 
@@ -176,6 +184,22 @@ def purges_clear_only_the_histories_of_forget_calls(t):
     assert records(t, "gig/3") == []
 
 
+def purges_only_list_redacted_forget_calls(t):
+    t.sql("CREATE TABLE stage (id text PRIMARY KEY, owner text NOT NULL, writes int)")
+    t.sql("INSERT INTO stage VALUES ('1', 'gina', 0), ('2', 'hugo', 0)")
+    t.troupe("map", "use", write("stage.sql", MAP.replace("gig", "stage")))
+    t.troupe("take", "stage", "--discard")
+    call(t, "stage/1", "forget_user", kind="user", id="gina")
+    kept = records(t, "stage/1")
+    assert kept[0]["request"] == {"kind": "user", "id": "[redacted]"}
+    report = json.loads(t.troupe("purge", "user/hugo", "--everywhere", "--yes", "--json"))
+    assert (report["forgotten_by"], report["histories_to_check"]) == (1, ["stage/1"])
+    assert (records(t, "stage/1"), records(t, "stage/2")) == (kept, [])
+    assert "the history of stage/1 has a redacted" in t.troupe("purge", "user/gina", "--everywhere", "--yes")
+    t.troupe("history", "stage/1", "--clear", "--yes")
+    assert "histories_to_check" not in t.troupe("purge", "user/gina", "--everywhere", "--yes", "--json")
+
+
 def mapped_entities(t):
     t.troupe("purge", "gig/0", "--yes")
     t.sql("CREATE TABLE gig (id text PRIMARY KEY, owner text NOT NULL CHECK (owner <> 'bad'), writes int)")
@@ -196,6 +220,7 @@ def mapped_entities(t):
     assert len(records(t, "gig/3")) == 1
     call(t, "gig/3", "assign", owner="dora")
     purges_clear_only_the_histories_of_forget_calls(t)
+    purges_only_list_redacted_forget_calls(t)
     t.troupe("give-back", "gig")
     assert records(t, "gig/2") == []
     wait("the records leave the database", lambda: "annabel" not in stored(t) and "carlos" not in stored(t))

@@ -158,13 +158,15 @@ static int run(struct forget *f, const struct purge_entry *entries, size_t n, co
                                                  .referrers = db__must(json_object()),
                                                  .pending = db__must(json_object()),
                                                  .left = db__must(json_array()),
-                                                 .entries = db__must(json_array())};
+                                                 .entries = db__must(json_array()),
+                                                 .histories = db__must(json_object())};
     rc = purge_connect(&f->order, run_with_client, f);
     for (size_t i = 0; i < n; i++) {
         json_decref(f->subjects[i].referrers);
         json_decref(f->subjects[i].pending);
         json_decref(f->subjects[i].left);
         json_decref(f->subjects[i].entries);
+        json_decref(f->subjects[i].histories);
     }
     free(f->subjects);
     return rc;

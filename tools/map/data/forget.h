@@ -14,6 +14,7 @@ struct forget_subject {
     json_t *left;      /* rows that stay: [{table, column, rows, why, cared_for}] */
     /* Entries that stay: [{kind, collection, match, entries, examples, cared_for}] */
     json_t *entries;
+    json_t *histories;      /* keys: the entities that keep a redacted record of a forget call */
     const char *unsearched; /* why some entries were not searched, or NULL */
     bool purged;
     bool was_there; /* the cluster had something of it */
@@ -40,8 +41,9 @@ static inline bool forget__is_referring(const struct refers_place *p)
 
 enum forget_match {
     FORGET_MATCH_NONE,
-    FORGET_MATCH_ID,   /* the id alone, which may mean something else */
-    FORGET_MATCH_NAME, /* KIND/ID */
+    FORGET_MATCH_ID,       /* the id alone, which may mean something else */
+    FORGET_MATCH_NAME,     /* KIND/ID */
+    FORGET_MATCH_REDACTED, /* the record of a forget call, which may be for another entity */
 };
 
 struct forget_entry {

@@ -210,9 +210,15 @@ static bool find_in_kind(struct forget *f, struct forget_subject *s, const struc
     return true;
 }
 
-static void gather_id(void *set, const struct forget_entry *entry)
+/* A redacted record may belong to another subject's call, so its history is only reported. */
+static void gather_history(void *data, const struct forget_entry *entry)
 {
-    json_object_set_new_nocheck(set, entry->id, json_true());
+    struct gathering *g = data;
+    if (entry->match == FORGET_MATCH_REDACTED)
+        json_object_set_new_nocheck(g->s->histories, name_of(g->f, entry->kind, entry->id),
+                                    json_true());
+    else
+        json_object_set_new_nocheck(g->set, entry->id, json_true());
 }
 
 /* The record of a forget call has the erased data. Searching for those records spares the entities
@@ -227,7 +233,8 @@ static bool clear_histories(struct forget *f, struct forget_subject *s, const st
         if (is_referrer(f, s, m, id))
             json_object_set_new_nocheck(set, id, json_true());
     }
-    forget__search_records(f, s, &m->map, gather_id, set);
+    forget__search_records(f, s, &m->map, gather_history, &(struct gathering){f, s, set});
+    json_object_foreach(set, id, unused) json_object_del(s->histories, name_of(f, m->map.kind, id));
     bool ok = in_batches(f, s, m, set, clear_some);
     json_decref(set);
     return ok;

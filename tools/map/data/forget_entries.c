@@ -122,7 +122,7 @@ static bool may_be(struct troupe_bytes text, struct troupe_bytes expected)
     return troupe_bytes_equal(text, expected) || is_redacted(text);
 }
 
-/* Matches the record of a forget call. A redacted request may have named the subject. */
+/* Matches the record of a forget call. */
 static enum forget_match match_record(struct search *s, struct troupe_bytes json)
 {
     struct history_record r;
@@ -130,10 +130,13 @@ static enum forget_match match_record(struct search *s, struct troupe_bytes json
         !troupe_bytes_equal(r.method, troupe_bytes_of(s->method)))
         return FORGET_MATCH_NONE;
     struct troupe_bytes request = history_member(json, "request", &s->scratch);
-    return is_redacted(request) || (may_be(history_member(request, "kind", &s->scratch), s->kind) &&
-                                    may_be(history_member(request, "id", &s->scratch), s->id))
-               ? FORGET_MATCH_NAME
-               : FORGET_MATCH_NONE;
+    struct troupe_bytes kind = history_member(request, "kind", &s->scratch);
+    struct troupe_bytes id = history_member(request, "id", &s->scratch);
+    if (is_redacted(request))
+        return FORGET_MATCH_REDACTED;
+    if (!may_be(kind, s->kind) || !may_be(id, s->id))
+        return FORGET_MATCH_NONE;
+    return is_redacted(kind) || is_redacted(id) ? FORGET_MATCH_REDACTED : FORGET_MATCH_NAME;
 }
 
 /* Returns the bytes of a cell, followed by a NUL. */

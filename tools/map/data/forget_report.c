@@ -153,6 +153,19 @@ static void show_entries(json_t *entries)
                                  : "check whether the id means this entity");
 }
 
+static void show_histories(const struct forget_subject *s)
+{
+    const char *name;
+    json_t *unused;
+    size_t n = 0;
+    json_object_foreach(s->histories, name, unused) if (n++ < FAILURES_SHOWN)
+        printf("  may refer       the history of %s has a redacted forget call: if it was for this "
+               "entity, use `troupe history --clear`\n",
+               name);
+    if (n > FAILURES_SHOWN)
+        printf("  may refer       %zu more histories; --json lists all\n", n - FAILURES_SHOWN);
+}
+
 static size_t count_done(const struct forget_subject *s)
 {
     const char *name;
@@ -194,6 +207,7 @@ static void show(struct forget *f, const struct forget_subject *s)
         show_left(json_array_get(s->left, i));
     for (size_t i = 0; i < json_array_size(s->entries); i++)
         show_entries(json_array_get(s->entries, i));
+    show_histories(s);
     if (s->unsearched != NULL)
         printf("  not searched    some or all entries of collections: %s\n", s->unsearched);
 }
@@ -231,17 +245,28 @@ static json_t *find_unseen(const struct forget *f, const Troupe__Rpc__Kinds *kin
     return all;
 }
 
+/* Returns the names of the histories that were only reported, or NULL if there are none. */
+static json_t *list_histories(const struct forget_subject *s)
+{
+    const char *name;
+    json_t *unused, *names = json_object_size(s->histories) > 0 ? db__must(json_array()) : NULL;
+    json_object_foreach(s->histories, name, unused)
+        json_array_append_new(names, view_text_json(name));
+    return names;
+}
+
 static void show_json(struct forget *f, const struct forget_subject *s, json_t *unseen)
 {
     const char *name = db_printf(&f->session.db, "%s/%s", s->entry->kind, s->entry->id);
     view_print_json(stdout,
-                    json_pack("{s:s, s:b, s:b, s:I, s:O, s:O, s:O, s:O, s:o, s:o*}", "entity", name,
-                              "purged", s->purged, "done", is_done(f, s), "forgotten_by",
+                    json_pack("{s:s, s:b, s:b, s:I, s:O, s:O, s:O, s:O, s:o, s:o*, s:o*}", "entity",
+                              name, "purged", s->purged, "done", is_done(f, s), "forgotten_by",
                               (json_int_t)(f->unreached ? 0 : count_done(s)), "pending", s->pending,
                               "left", s->left, "kinds_not_looked_at", unseen, "entries", s->entries,
                               "entries_not_looked_at",
                               s->unsearched == NULL ? json_null() : view_text_json(s->unsearched),
-                              "histories_not_looked_at", f->has_history ? json_true() : NULL));
+                              "histories_not_looked_at", f->has_history ? json_true() : NULL,
+                              "histories_to_check", list_histories(s)));
 }
 
 static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n)
@@ -273,7 +298,8 @@ int forget__report(struct forget *f, const Troupe__Rpc__Kinds *kinds)
         left_over |= has_left_over(s);
         if (f->order.common.json)
             show_json(f, s, unseen);
-        else if (f->order.again == NULL || !is_done(f, s) || has_left_over(s))
+        else if (f->order.again == NULL || !is_done(f, s) || has_left_over(s) ||
+                 json_object_size(s->histories) > 0)
             show(f, s);
     }
     if (!f->order.common.json)
