@@ -66,7 +66,7 @@ test("a worker waits for failed before it exits", async (t) => {
   }
 });
 
-test("a failed that hangs holds up neither the spans nor the exit", async (t) => {
+test("a failure handler that hangs delays neither the spans nor the exit", async (t) => {
   const setup = `Box.prototype.use = () => { throw new Error("bug"); };
   globalThis[Symbol.for("opentelemetry.js.api.1")] = { trace: { forceFlush: () => process.stderr.write("exported") } };
   export const stuck = middleware({ failed: () => new Promise(() => {}) });`;
