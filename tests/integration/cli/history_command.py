@@ -41,6 +41,11 @@ class Booking(Entity, history=keep_history(changes=1200, redact=["card"])):
 
 class Gig(Entity, history=keep_history()):
     owner: str = ""
+    notes: Table[str]
+
+    @durable
+    def note(self, key: str, text: str) -> None:
+        self.notes.set(key, text)
 
     @durable
     def change(self, owner: str) -> None:
@@ -52,9 +57,11 @@ class Gig(Entity, history=keep_history()):
         self.owner = owner
 
     @durable
-    def forget_user(self, kind: str, id: str) -> None:
+    async def forget_user(self, kind: str, id: str) -> None:
         if self.owner == id:
             self.owner = ""
+        if await self.notes.get("buyer") == id:
+            self.notes.delete("buyer")
 
 class Stage(Entity, history=keep_history(redact=["id"])):
     owner: str = ""
@@ -184,6 +191,24 @@ def purges_clear_only_the_histories_of_forget_calls(t):
     assert records(t, "gig/3") == []
 
 
+def purges_spare_histories_without_a_reference(t):
+    t.sql("INSERT INTO gig SELECT column1, 'bob', 0 FROM (VALUES ('4'), ('5'), ('6')) v")
+    t.troupe("take", "gig", "--discard")
+    call(t, "gig/4", "note", key="row", text="77")
+    call(t, "gig/5", "note", key="buyer", text="77")
+    call(t, "gig/6", "note", key="a", text="77")
+    call(t, "gig/6", "note", key="b", text="user/77")
+    call(t, "gig/6", "note", key="c", text="77")
+    kept = records(t, "gig/4")
+    t.troupe("purge", "user/77", "--everywhere", "--yes")
+    assert [records(t, f"gig/{n}") for n in (4, 5, 6)] == [kept, [], []] and kept
+    t.troupe("map", "use", write("gig.sql", MAP.replace("-- in", "-- changes: take\n-- in")))
+    line = json.dumps({"entity": "gig/4\0x", "method": "note", "ack": "durable", "payload": {"key": "a", "text": "user/78"}})
+    t.troupe("load", write("calls.jsonl", line))
+    assert "gig/4?x" in t.troupe("purge", "user/78", "--everywhere", "--yes", codes=(4,))
+    assert records(t, "gig/4") == kept
+
+
 def purges_only_list_redacted_forget_calls(t):
     t.sql("CREATE TABLE stage (id text PRIMARY KEY, owner text NOT NULL, writes int)")
     t.sql("INSERT INTO stage VALUES ('1', 'gina', 0), ('2', 'hugo', 0)")
@@ -249,6 +274,7 @@ def main():
         a_long_history_survives_a_kill(t)
         imports_exports_and_purges(t)
         mapped_entities(t)
+        purges_spare_histories_without_a_reference(t)
         access(t)
 
 

@@ -9,9 +9,10 @@
 struct forget_subject {
     const struct purge_entry *entry;
     const struct refers_place *places;
-    json_t *referrers; /* keys: the names of those whose rows refer to it, and who were called */
-    json_t *pending;   /* by name, who has not done his part: {status, message, kept_by_tables} */
-    json_t *left;      /* rows that stay: [{table, column, rows, why, cared_for}] */
+    /* By name, the entities that were called for a reference: false if they only have its id. */
+    json_t *referrers;
+    json_t *pending; /* by name, who has not done his part: {status, message, kept_by_tables} */
+    json_t *left;    /* rows that stay: [{table, column, rows, why, cared_for}] */
     /* Entries that stay: [{kind, collection, match, entries, examples, cared_for}] */
     json_t *entries;
     json_t *histories;      /* keys: the entities that keep a redacted record of a forget call */
@@ -49,6 +50,7 @@ enum forget_match {
 struct forget_entry {
     const char *kind, *id, *collection;
     enum forget_match match;
+    bool is_callable; /* false if the id has a NUL byte, which `id` shows as ? */
 };
 
 typedef void (*forget_entry_cb)(void *data, const struct forget_entry *entry);

@@ -85,7 +85,7 @@ static int add_clearing(struct troupe_batch *batch, const struct refers_map *m, 
 static bool is_referrer(struct forget *f, const struct forget_subject *s,
                         const struct refers_map *m, const char *id)
 {
-    return json_object_get(s->referrers, name_of(f, m->map.kind, id)) != NULL;
+    return json_is_true(json_object_get(s->referrers, name_of(f, m->map.kind, id)));
 }
 
 static bool clear_some(struct forget *f, struct forget_subject *s, const struct refers_map *m,
@@ -180,15 +180,19 @@ struct gathering {
     json_t *set;
 };
 
+/* The id alone may mean something else: that is a reason to call, but not to clear a history. */
 static void gather_owner(void *data, const struct forget_entry *entry)
 {
     struct gathering *g = data;
-    if (json_object_get(g->set, entry->id) != NULL ||
+    bool is_named = entry->match == FORGET_MATCH_NAME;
+    if (!entry->is_callable ||
         (strcmp(entry->kind, g->s->entry->kind) == 0 && strcmp(entry->id, g->s->entry->id) == 0))
         return;
+    char name[INVENTORY_KIND_BYTES + INVENTORY_ID_BYTES];
+    snprintf(name, sizeof name, "%s/%s", entry->kind, entry->id);
     json_object_set_new_nocheck(g->set, entry->id, json_true());
-    json_object_set_new_nocheck(g->s->referrers, name_of(g->f, entry->kind, entry->id),
-                                json_true());
+    if (is_named || json_object_get(g->s->referrers, name) == NULL)
+        json_object_set_new_nocheck(g->s->referrers, name, json_boolean(is_named));
 }
 
 /* An entity whose rows are behind may refer to the subject though no row says so. */
@@ -214,6 +218,8 @@ static bool find_in_kind(struct forget *f, struct forget_subject *s, const struc
 static void gather_history(void *data, const struct forget_entry *entry)
 {
     struct gathering *g = data;
+    if (!entry->is_callable)
+        return;
     if (entry->match == FORGET_MATCH_REDACTED)
         json_object_set_new_nocheck(g->s->histories, name_of(g->f, entry->kind, entry->id),
                                     json_true());
@@ -244,6 +250,7 @@ static bool clear_histories(struct forget *f, struct forget_subject *s, const st
 bool forget__call_referrers(struct forget *f, struct forget_subject *s)
 {
     bool ok = true;
+    json_object_clear(s->histories);
     for (const struct refers_map *m = f->refers.maps; ok && m != NULL; m = m->next) {
         if (!forget__is_forgotten_by(s, m->map.kind))
             continue;

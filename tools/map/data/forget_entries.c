@@ -149,16 +149,26 @@ static struct troupe_bytes from_hex(struct search *s, const char *hex)
     return troupe_bytes(bytes, len);
 }
 
+static const char *printable(struct search *s, struct troupe_bytes id)
+{
+    char *text = db__must(arena_calloc(&s->scratch, id.len + 1, 1));
+    for (size_t i = 0; i < id.len; i++)
+        text[i] = (char)(id.data[i] == 0 ? '?' : id.data[i]);
+    return text;
+}
+
 static void take_row(struct search *s, const struct db_rows *rows, size_t i)
 {
     arena_rewind(&s->scratch);
     const char *key = db_number(rows, i, IS_LOG) != 0 ? "" : db_cell(rows, i, KEY);
     struct troupe_bytes value = from_hex(s, db_cell(rows, i, VALUE));
+    struct troupe_bytes id = from_hex(s, db_cell(rows, i, ID));
     struct forget_entry entry = {
         .match =
             s->method != NULL ? match_record(s, value) : match_entry(s, from_hex(s, key), value),
         .kind = db_cell(rows, i, KIND),
-        .id = (const char *)from_hex(s, db_cell(rows, i, ID)).data,
+        .id = printable(s, id),
+        .is_callable = memchr(id.data, 0, id.len) == NULL,
         .collection = (const char *)from_hex(s, db_cell(rows, i, NAME)).data};
     if (entry.match != FORGET_MATCH_NONE)
         s->found(s->data, &entry);
@@ -343,16 +353,17 @@ static bool has_text(const json_t *object, const char *key, const char *text)
 static json_t *find_group(struct forget_subject *s, const struct forget_entry *entry)
 {
     const char *match = entry->match == FORGET_MATCH_NAME ? "name" : "id";
+    bool cared_for = entry->is_callable && forget__is_forgotten_by(s, entry->kind);
     for (size_t i = 0; i < json_array_size(s->entries); i++) {
         json_t *group = json_array_get(s->entries, i);
         if (has_text(group, "kind", entry->kind) && has_text(group, "match", match) &&
-            has_text(group, "collection", entry->collection))
+            has_text(group, "collection", entry->collection) &&
+            json_is_true(json_object_get(group, "cared_for")) == cared_for)
             return group;
     }
-    json_t *group =
-        db__must(json_pack("{s:s, s:o, s:s, s:i, s:[], s:b}", "kind", entry->kind, "collection",
-                           view_text_json(entry->collection), "match", match, "entries", 0,
-                           "examples", "cared_for", forget__is_forgotten_by(s, entry->kind)));
+    json_t *group = db__must(json_pack("{s:s, s:o, s:s, s:i, s:[], s:b}", "kind", entry->kind,
+                                       "collection", view_text_json(entry->collection), "match",
+                                       match, "entries", 0, "examples", "cared_for", cared_for));
     json_array_append_new(s->entries, group);
     return group;
 }

@@ -209,7 +209,8 @@ static void show(struct forget *f, const struct forget_subject *s)
         show_entries(json_array_get(s->entries, i));
     show_histories(s);
     if (s->unsearched != NULL)
-        printf("  not searched    some or all entries of collections: %s\n", s->unsearched);
+        printf("  not searched    some or all entries of collections or histories: %s\n",
+               s->unsearched);
 }
 
 /* ---- all subjects ---- */
@@ -280,8 +281,9 @@ static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n
         "Not searched: unmapped fields of states, and entries of collections that have neither the "
         "name nor the id as a string or JSON number.\n");
     if (f->has_history)
-        printf("Entities that have forgotten it have lost their histories. Other histories can "
-               "name it until their records expire.\n");
+        printf(
+            "The histories of entities that have forgotten it are cleared, unless they are listed "
+            "above. Other histories can name it until their records expire.\n");
     if (f->order.again != NULL)
         printf("%s of %s done.\n", output_number(f->n - open_n, done), output_number(f->n, all));
     if (open_n > 0)
