@@ -11,7 +11,7 @@ struct forget_subject {
     const struct refers_place *places;
     /* By name, the entities that were called for a reference: false if they only have its id. */
     json_t *referrers;
-    json_t *pending; /* by name, who has not done his part: {status, message, kept_by_tables} */
+    json_t *pending; /* by name, the unfinished entities: {status, message, kept_by_tables} */
     json_t *left;    /* rows that stay: [{table, column, rows, why, cared_for}] */
     /* Entries that stay: [{kind, collection, match, entries, examples, cared_for}] */
     json_t *entries;
