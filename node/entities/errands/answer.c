@@ -182,6 +182,7 @@ static void end_errand(struct entities *es, struct worker_entity *a, struct deta
     if (es->worker_entity == a) {
         if (a->asks != NULL)
             errands__forget_asks(a);
+        errands__forget_traces(a);
         a->errand.again |= a->info != NULL && (a->result != NULL || a->taken_n == 0);
         a->result = NULL;
         if (a->e->phase == ENTITY_ACTIVE)

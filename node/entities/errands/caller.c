@@ -1,5 +1,7 @@
 /* The callers of an errand's calls: what the worker is told of them, and on whose behalf a handler
  * asks another entity. The calls of one errand may be of many users. */
+#include <stdlib.h>
+
 #include "common/base/utf8.h"
 #include "node/entities/errands/errand.h"
 
@@ -77,18 +79,38 @@ bool errands__origin_of(const struct worker_entity *a, uint64_t i, uint8_t room[
     return m != NULL;
 }
 
+/* ---- traces ---- */
+
+struct call_trace {
+    struct call_trace *next;
+    uint64_t call; /* its `random` */
+    struct trace_context trace;
+};
+
+void errands__keep_trace(struct worker_entity *a, const struct message *m)
+{
+    struct troupe_bytes text = message_trace(m);
+    struct call_trace *kept = text.len == 0 ? NULL : malloc(sizeof *kept);
+    if (kept == NULL)
+        return;
+    *kept = (struct call_trace){a->traces, m->random, trace_parse(text)};
+    a->traces = kept;
+}
+
+void errands__forget_traces(struct worker_entity *a)
+{
+    for (struct call_trace *kept; (kept = a->traces) != NULL; free(kept))
+        a->traces = kept->next;
+}
+
 struct trace_context errands__trace_of(const struct worker_entity *a, uint64_t call)
 {
-    const struct list *mailbox = &a->e->mailbox;
     bool is_alone = a->errand.calls_n == 1 && a->todo == 0;
     if (a->info != NULL && is_alone)
         return a->origin->trace;
-    for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
-        const struct message *m = LIST_ENTRY(l, struct message, link);
-        if (!errands__is_in_errand(a, m))
-            break;
-        if (is_alone || m->random == call)
-            return trace_parse(message_trace(m));
+    for (const struct call_trace *kept = a->traces; kept != NULL; kept = kept->next) {
+        if (is_alone || kept->call == call)
+            return kept->trace;
     }
     return (struct trace_context){0};
 }

@@ -77,6 +77,7 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
         ctx->es->worker_entity = NULL;
     errands__forget_questions(ctx->es, a);
     errands__forget_asks(a);
+    errands__forget_traces(a);
     errands__free_detached(ctx->es, NULL, a->detached);
     list_remove(&a->wants);
     free((void *)(uintptr_t)a->state.data);

@@ -58,6 +58,7 @@ struct worker_entity {
     uint64_t asks_ns;      /* when the latest of them began */
     uint64_t asks_hash;    /* of the entity that got the latest, until it answers; or 0 */
     struct ask_made *asks; /* all such calls that have left (failure.c); or NULL */
+    struct call_trace *traces;      /* of the calls that have one (caller.c); or NULL */
     struct detached_call *detached; /* copies of the expired calls (detach.c); or NULL */
 
     /* Transactions (transactions.c). */
@@ -341,6 +342,10 @@ bool errands__same_caller(const struct message *a, const struct message *b);
  * `room`. Returns false if the errand has no such call. */
 bool errands__origin_of(const struct worker_entity *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
                         struct info_origin *origin);
+/* Keeps the trace of a call that is being written, unless memory is short. A call can leave the
+ * mailbox while its handler runs, for example when its transaction ends. */
+void errands__keep_trace(struct worker_entity *a, const struct message *m);
+void errands__forget_traces(struct worker_entity *a);
 /* Returns the trace of the errand's call with this `random`, or else of its only call, or none. */
 struct trace_context errands__trace_of(const struct worker_entity *a, uint64_t call);
 

@@ -317,6 +317,7 @@ static void mark(const struct writer *w, struct message *m)
 {
     errands__draw(w->es, m);
     m->errand = errands__mark(w->a, w->n);
+    errands__keep_trace(w->a, m);
 }
 
 /* Writes the caller of the call just begun, or the place of an earlier call that has the same. */
@@ -604,6 +605,7 @@ bool errands__write(void *entities, struct errand *r, struct json_text *t, uint6
                        .t = t,
                        .max = r->single_n > 0 ? 1 : a->offer_n};
     errands__forget_detached(a);
+    errands__forget_traces(a);
     if (a->asks != NULL) /* a repeated handler asks again */
         errands__forget_asks(a);
     if (a->revision != w.k->revision || w.k->paused ||

@@ -138,6 +138,35 @@ static void a_detached_call_keeps_its_own_trace(void **state)
     expect_extra("trace=" SPAN " via=cast sender=till/a");
 }
 
+static void a_participant_keeps_its_trace_after_its_transaction(void **state)
+{
+    (void)state;
+    struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
+    finish(next_invocation(), "['durable',7,{},[['also','till','b','pay',null]]]");
+    struct invocation i = expect_extra("trace=" CLIENT " via=also sender=till/a");
+    expect(p, TROUPE_ABORTED, "till/b did not agree");
+    logged[0] = '\0';
+    say(0, 1, "{'log':[[%lld,'info','hi']]}", i.number);
+    expect_line("entity=till/b;text=hi;trace_id=" TRACE_ID ";span_id=" CLIENT_SPAN_ID ";");
+    say(0, 1, "{'call':[[1,%lld,'%lld.1','till','c','get',null,9000]]}", i.number, i.random);
+    expect_extra("trace=" CLIENT " via=ask sender=till/b");
+}
+
+static void each_call_of_an_invocation_asks_with_its_own_trace(void **state)
+{
+    (void)state;
+    struct rpc_call calls[] = {till_call("a", "pay", 0), till_call("a", "pay", 0)};
+    cause("%s", "");
+    calls[0].trace = troupe_bytes_of(SPAN);
+    struct testcluster_peer *p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
+    struct invocation i = expect_extra("trace=" SPAN);
+    assert_int_equal(i.calls_n, 2);
+    say(0, 1, "{'call':[[1,%lld,'%lld.1','till','c','get',null,9000]]}", i.number, i.random);
+    finish(expect_extra("trace=" SPAN " via=ask sender=till/a"), "['read',0,null,[]]");
+    finish(i, PAID "," PAID);
+    expect(p, TROUPE_OK, "7");
+}
+
 static void a_retried_parked_message_keeps_its_trace(void **state)
 {
     (void)state;
@@ -232,6 +261,8 @@ int main(void)
         TEST(a_timer_keeps_its_trace_in_a_handoff_and_links_the_next),
         TEST(a_task_asks_on_another_node_with_its_trace),
         TEST(a_detached_call_keeps_its_own_trace),
+        TEST(a_participant_keeps_its_trace_after_its_transaction),
+        TEST(each_call_of_an_invocation_asks_with_its_own_trace),
         TEST(a_retried_parked_message_keeps_its_trace),
         TEST(strange_notes_are_ignored),
         TEST(a_line_names_its_call_even_after_the_end),
