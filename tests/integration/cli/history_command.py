@@ -71,6 +71,26 @@ class Stage(Entity, history=keep_history(redact=["id"])):
         if self.owner == id:
             self.owner = ""
 
+class Club(Entity, history=keep_history()):
+    owner: str = ""
+    cleanups: int = 88
+    guests: dict[str, bool]
+    members: Table[str]
+
+    @durable
+    def note(self, key: str, text: str) -> None:
+        self.members.set(key, text)
+
+    @durable
+    def invite(self, guest: str) -> None:
+        self.guests[guest] = True
+
+    @durable
+    def forget_user(self, kind: str, id: str) -> None:
+        self.cleanups += 1
+        self.guests.pop(id, None)
+        self.members.delete(id)
+
 class Coupon(Entity, history=keep_history(after_delete=True)):
     cents: int = 0
 
@@ -220,9 +240,26 @@ def purges_only_list_redacted_forget_calls(t):
     report = json.loads(t.troupe("purge", "user/hugo", "--everywhere", "--yes", "--json"))
     assert (report["forgotten_by"], report["histories_to_check"]) == (1, ["stage/1"])
     assert (records(t, "stage/1"), records(t, "stage/2")) == (kept, [])
-    assert "the history of stage/1 has a redacted" in t.troupe("purge", "user/gina", "--everywhere", "--yes")
+    assert "the history of stage/1 has a forget call" in t.troupe("purge", "user/gina", "--everywhere", "--yes")
     t.troupe("history", "stage/1", "--clear", "--yes")
     assert "histories_to_check" not in t.troupe("purge", "user/gina", "--everywhere", "--yes", "--json")
+
+
+def purges_spare_histories_whose_method_always_writes(t):
+    t.sql("CREATE TABLE club (id text PRIMARY KEY, owner text NOT NULL, writes int)")
+    t.sql("INSERT INTO club SELECT column1, 'bob', 0 FROM (VALUES ('1'), ('2'), ('3'), ('4')) v")
+    t.troupe("map", "use", write("club.sql", MAP.replace("gig", "club")))
+    t.troupe("take", "club", "--discard")
+    call(t, "club/1", "note", key="row", text="88")
+    call(t, "club/2", "note", key="88", text="Ida")
+    call(t, "club/3", "note", key="88", text="Ida")
+    call(t, "club/3", "note", key="row", text="88")
+    call(t, "club/4", "invite", guest="88")
+    call(t, "club/4", "forget_user", kind="user", id="88")  # as in an interrupted purge
+    (first,) = records(t, "club/1")
+    report = json.loads(t.troupe("purge", "user/88", "--everywhere", "--yes", "--json"))
+    assert report["histories_to_check"] == ["club/1"] and first in records(t, "club/1")
+    assert [records(t, f"club/{n}") for n in (2, 3, 4)] == [[], [], []]
 
 
 def mapped_entities(t):
@@ -275,6 +312,7 @@ def main():
         imports_exports_and_purges(t)
         mapped_entities(t)
         purges_spare_histories_without_a_reference(t)
+        purges_spare_histories_whose_method_always_writes(t)
         access(t)
 
 

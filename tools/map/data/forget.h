@@ -15,7 +15,7 @@ struct forget_subject {
     json_t *left;    /* rows that stay: [{table, column, rows, why, cared_for}] */
     /* Entries that stay: [{kind, collection, match, entries, examples, cared_for}] */
     json_t *entries;
-    json_t *histories;      /* keys: the entities that keep a redacted record of a forget call */
+    json_t *histories;      /* keys: the entities whose records are FORGET_MATCH_UNSURE */
     const char *unsearched; /* why some entries were not searched, or NULL */
     bool purged;
     bool was_there; /* the cluster had something of it */
@@ -42,9 +42,9 @@ static inline bool forget__is_referring(const struct refers_place *p)
 
 enum forget_match {
     FORGET_MATCH_NONE,
-    FORGET_MATCH_ID,       /* the id alone, which may mean something else */
-    FORGET_MATCH_NAME,     /* KIND/ID */
-    FORGET_MATCH_REDACTED, /* the record of a forget call, which may be for another entity */
+    FORGET_MATCH_ID,     /* the id alone, which may mean something else */
+    FORGET_MATCH_NAME,   /* KIND/ID */
+    FORGET_MATCH_UNSURE, /* the record of a forget call, which may have erased nothing of it */
 };
 
 struct forget_entry {
@@ -60,7 +60,8 @@ typedef void (*forget_entry_cb)(void *data, const struct forget_entry *entry);
  * timeout. A failure sets s->unsearched, so that the subject is not done. */
 void forget__search_entries(struct forget *f, struct forget_subject *s, const char *kind,
                             forget_entry_cb found, void *data);
-/* Searches the histories of the map's kind for the records of forgetting the subject. */
+/* Searches the histories of the map's kind for the records of forgetting the subject. A record is
+ * FORGET_MATCH_NAME if it shows that the subject was removed from the state. */
 void forget__search_records(struct forget *f, struct forget_subject *s, const struct sqlmap *map,
                             forget_entry_cb found, void *data);
 /* Returns whether the kind's map refers to the subject's kind, and names a forget method. */

@@ -122,7 +122,37 @@ static bool may_be(struct troupe_bytes text, struct troupe_bytes expected)
     return troupe_bytes_equal(text, expected) || is_redacted(text);
 }
 
-/* Matches the record of a forget call. */
+static bool is_positive(struct troupe_bytes json)
+{
+    return json.len > 0 && json.data[0] >= '1' && json.data[0] <= '9';
+}
+
+static bool change_removes_subject(struct search *s, struct history_change c)
+{
+    bool may_be_counter = is_positive(c.before) && is_positive(c.after);
+    if (c.before.len == 0 || may_be_counter)
+        return false;
+    while (c.after.len == 0 && c.path.len > 0) {
+        struct troupe_bytes key = history_take_step(&c.path, &s->scratch);
+        if (has_word(key, s->name, true) || has_word(key, s->id, false))
+            return true;
+    }
+    return match_json(s, c.before) != FORGET_MATCH_NONE;
+}
+
+static bool removes_subject(struct search *s, const struct history_record *r)
+{
+    struct history_change c;
+    struct json_scan at = history_enter_list(r->changes);
+    while (history_next_change(&at, &s->scratch, &c)) {
+        if (change_removes_subject(s, c))
+            return true;
+    }
+    return false;
+}
+
+/* Matches the record of a forget call. A method can leave one although it had nothing to forget,
+ * for example by deleting a missing key. */
 static enum forget_match match_record(struct search *s, struct troupe_bytes json)
 {
     struct history_record r;
@@ -133,10 +163,11 @@ static enum forget_match match_record(struct search *s, struct troupe_bytes json
     struct troupe_bytes kind = history_member(request, "kind", &s->scratch);
     struct troupe_bytes id = history_member(request, "id", &s->scratch);
     if (is_redacted(request))
-        return FORGET_MATCH_REDACTED;
+        return FORGET_MATCH_UNSURE;
     if (!may_be(kind, s->kind) || !may_be(id, s->id))
         return FORGET_MATCH_NONE;
-    return is_redacted(kind) || is_redacted(id) ? FORGET_MATCH_REDACTED : FORGET_MATCH_NAME;
+    bool is_sure = !is_redacted(kind) && !is_redacted(id) && removes_subject(s, &r);
+    return is_sure ? FORGET_MATCH_NAME : FORGET_MATCH_UNSURE;
 }
 
 /* Returns the bytes of a cell, followed by a NUL. */

@@ -159,7 +159,7 @@ static void show_histories(const struct forget_subject *s)
     json_t *unused;
     size_t n = 0;
     json_object_foreach(s->histories, name, unused) if (n++ < FAILURES_SHOWN)
-        printf("  may refer       the history of %s has a redacted forget call: if it was for this "
+        printf("  may refer       the history of %s has a forget call: if that erased data of this "
                "entity, use `troupe history --clear`\n",
                name);
     if (n > FAILURES_SHOWN)
@@ -281,9 +281,8 @@ static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n
         "Not searched: unmapped fields of states, and entries of collections that have neither the "
         "name nor the id as a string or JSON number.\n");
     if (f->has_history)
-        printf(
-            "The histories of entities that have forgotten it are cleared, unless they are listed "
-            "above. Other histories can name it until their records expire.\n");
+        printf("A history is cleared only if its entity is known to have referred to it. Other "
+               "histories can name it until their records expire.\n");
     if (f->order.again != NULL)
         printf("%s of %s done.\n", output_number(f->n - open_n, done), output_number(f->n, all));
     if (open_n > 0)
