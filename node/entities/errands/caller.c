@@ -83,7 +83,7 @@ bool errands__origin_of(const struct worker_entity *a, uint64_t i, uint8_t room[
 
 struct call_trace {
     struct call_trace *next;
-    uint64_t call; /* its `random` */
+    uint64_t call; /* the call's `random` number */
     struct trace_context trace;
 };
 

@@ -74,7 +74,10 @@ class Stage(Entity, history=keep_history(redact=["id"])):
 class Club(Entity, history=keep_history()):
     owner: str = ""
     cleanups: int = 88
-    guests: dict[str, bool]
+    mood: str = "old"
+    tags: list[str]
+    asked: dict[str, str]
+    guests: dict[str, str]
     members: Table[str]
 
     @durable
@@ -82,14 +85,22 @@ class Club(Entity, history=keep_history()):
         self.members.set(key, text)
 
     @durable
-    def invite(self, guest: str) -> None:
-        self.guests[guest] = True
+    def invite(self, guest: str, name: str) -> None:
+        self.guests[guest] = name
+
+    @durable
+    def tag(self, tags: list[str]) -> None:
+        self.tags = tags
 
     @durable
     def forget_user(self, kind: str, id: str) -> None:
         self.cleanups += 1
-        self.guests.pop(id, None)
+        self.mood = "new"
+        self.tags = [tag for tag in self.tags if tag != "temporary"]
+        self.asked[id] = str(self.cleanups)
+        self.guests = {guest: name for guest, name in self.guests.items() if id not in (guest.split("/")[-1], name)}
         self.members.delete(id)
+        self.members.set("last", "nobody")
 
 class Coupon(Entity, history=keep_history(after_delete=True)):
     cents: int = 0
@@ -247,19 +258,23 @@ def purges_only_list_redacted_forget_calls(t):
 
 def purges_spare_histories_whose_method_always_writes(t):
     t.sql("CREATE TABLE club (id text PRIMARY KEY, owner text NOT NULL, writes int)")
-    t.sql("INSERT INTO club SELECT column1, 'bob', 0 FROM (VALUES ('1'), ('2'), ('3'), ('4')) v")
+    t.sql("INSERT INTO club SELECT column1, 'bob', 0 FROM (VALUES ('1'), ('2'), ('3'), ('4'), ('5'), ('6')) v")
     t.troupe("map", "use", write("club.sql", MAP.replace("gig", "club")))
     t.troupe("take", "club", "--discard")
     call(t, "club/1", "note", key="row", text="88")
+    call(t, "club/1", "note", key="last", text="88")
+    call(t, "club/1", "tag", tags=["temporary", "88", "temporary"])
     call(t, "club/2", "note", key="88", text="Ida")
     call(t, "club/3", "note", key="88", text="Ida")
     call(t, "club/3", "note", key="row", text="88")
-    call(t, "club/4", "invite", guest="88")
-    call(t, "club/4", "forget_user", kind="user", id="88")  # as in an interrupted purge
-    (first,) = records(t, "club/1")
+    for club, guest, name in (("club/4", "88", "Ida"), ("club/5", "user/88", "Ida"), ("club/6", "chair", "88")):
+        call(t, club, "invite", guest=guest, name=name)
+        call(t, club, "forget_user", kind="user", id="88")  # as in an interrupted purge
+    kept = records(t, "club/1")
     report = json.loads(t.troupe("purge", "user/88", "--everywhere", "--yes", "--json"))
-    assert report["histories_to_check"] == ["club/1"] and first in records(t, "club/1")
-    assert [records(t, f"club/{n}") for n in (2, 3, 4)] == [[], [], []]
+    assert report["histories_to_check"] == ["club/1"]
+    assert len(kept) == 3 and all(record in records(t, "club/1") for record in kept)
+    assert [records(t, f"club/{n}") for n in range(2, 7)] == [[]] * 5
 
 
 def mapped_entities(t):

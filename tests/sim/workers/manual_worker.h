@@ -29,6 +29,7 @@ struct invocation {
     uint32_t node;
     uint64_t worker;
     long long number, random; /* `random` is that of the first call */
+    long long last_random;
     size_t calls_n;
     uint64_t joins;     /* bit i: call i has `joins` */
     uint64_t on_behalf; /* bit i: the caller of call i has `on_behalf` */
@@ -91,6 +92,8 @@ static inline void on_worker(struct testcluster *tc, uint32_t n, struct worker_f
         };
         for (size_t i = 0; i < manual.last.calls_n; i++) {
             json_t *extra = json_array_get(json_array_get(calls, i), 5);
+            manual.last.last_random =
+                json_integer_value(json_array_get(json_array_get(calls, i), 4));
             manual.last.joins |= (uint64_t)json_is_true(json_object_get(extra, "joins")) << i;
             json_t *caller = json_array_get(json_array_get(calls, i), 6);
             if (json_is_integer(caller))

@@ -163,7 +163,26 @@ static void each_call_of_an_invocation_asks_with_its_own_trace(void **state)
     assert_int_equal(i.calls_n, 2);
     say(0, 1, "{'call':[[1,%lld,'%lld.1','till','c','get',null,9000]]}", i.number, i.random);
     finish(expect_extra("trace=" SPAN " via=ask sender=till/a"), "['read',0,null,[]]");
+    say(0, 1, "{'call':[[2,%lld,'%lld.1','till','c','get',null,9000]]}", i.number, i.last_random);
+    finish(expect_extra("trace=" CLIENT " via=ask sender=till/a"), "['read',0,null,[]]");
     finish(i, PAID "," PAID);
+    expect(p, TROUPE_OK, "7");
+}
+
+static void a_cancelled_invocation_leaves_no_trace_behind(void **state)
+{
+    (void)state;
+    cause("%s", "");
+    struct testcluster_peer *p = begin(0, "get", 0, 100);
+    expect_extra("trace=" CLIENT);
+    expect(p, TROUPE_DEADLINE_EXCEEDED, "did not finish");
+    t.traceparent = NULL;
+    p = begin(0, "pay", 0, LONG_MS);
+    struct invocation i = expect_extra("");
+    logged[0] = '\0';
+    say(0, 1, "{'log':[[%lld,'info','hi']]}", i.number);
+    expect_line("entity=till/a;text=hi;");
+    finish(i, PAID);
     expect(p, TROUPE_OK, "7");
 }
 
@@ -263,6 +282,7 @@ int main(void)
         TEST(a_detached_call_keeps_its_own_trace),
         TEST(a_participant_keeps_its_trace_after_its_transaction),
         TEST(each_call_of_an_invocation_asks_with_its_own_trace),
+        TEST(a_cancelled_invocation_leaves_no_trace_behind),
         TEST(a_retried_parked_message_keeps_its_trace),
         TEST(strange_notes_are_ignored),
         TEST(a_line_names_its_call_even_after_the_end),

@@ -159,7 +159,8 @@ static int run(struct forget *f, const struct purge_entry *entries, size_t n, co
                                                  .pending = db__must(json_object()),
                                                  .left = db__must(json_array()),
                                                  .entries = db__must(json_array()),
-                                                 .histories = db__must(json_object())};
+                                                 .histories = db__must(json_object()),
+                                                 .matched = db__must(json_object())};
     rc = purge_connect(&f->order, run_with_client, f);
     for (size_t i = 0; i < n; i++) {
         json_decref(f->subjects[i].referrers);
@@ -167,6 +168,7 @@ static int run(struct forget *f, const struct purge_entry *entries, size_t n, co
         json_decref(f->subjects[i].left);
         json_decref(f->subjects[i].entries);
         json_decref(f->subjects[i].histories);
+        json_decref(f->subjects[i].matched);
     }
     free(f->subjects);
     return rc;

@@ -178,21 +178,7 @@ struct gathering {
     struct forget *f;
     struct forget_subject *s;
     json_t *set;
-    json_t *counts; /* by id, the number of an owner's entries that match */
 };
-
-static json_int_t count_of(const json_t *counts, const char *id)
-{
-    return json_integer_value(json_object_get(counts, id));
-}
-
-static void count_for_owner(void *data, const struct forget_entry *entry)
-{
-    struct gathering *g = data;
-    if (entry->is_callable)
-        json_object_set_new_nocheck(g->counts, entry->id,
-                                    json_integer(count_of(g->counts, entry->id) + 1));
-}
 
 /* The id alone may mean something else: that is a reason to call, but not to clear a history. */
 static void gather_owner(void *data, const struct forget_entry *entry)
@@ -205,14 +191,13 @@ static void gather_owner(void *data, const struct forget_entry *entry)
     char name[INVENTORY_KIND_BYTES + INVENTORY_ID_BYTES];
     snprintf(name, sizeof name, "%s/%s", entry->kind, entry->id);
     json_object_set_new_nocheck(g->set, entry->id, json_true());
-    count_for_owner(g, entry);
     if (is_named || json_object_get(g->s->referrers, name) == NULL)
         json_object_set_new_nocheck(g->s->referrers, name, json_boolean(is_named));
 }
 
 /* An entity whose rows are behind may refer to the subject though no row says so. */
 static bool find_in_kind(struct forget *f, struct forget_subject *s, const struct refers_map *m,
-                         json_t *set, json_t *counts)
+                         json_t *set)
 {
     struct db_rows rows;
     for (const struct refers_place *p = s->places; p != NULL; p = p->next) {
@@ -222,35 +207,14 @@ static bool find_in_kind(struct forget *f, struct forget_subject *s, const struc
             return false;
         gather(f, s, m, &rows, set, true);
     }
-    forget__search_entries(f, s, m->map.kind, gather_owner, &(struct gathering){f, s, set, counts});
+    forget__search_entries(f, s, m->map.kind, gather_owner, &(struct gathering){f, s, set});
     if (!refers_behind(&f->refers, m->map.kind, &rows))
         return false;
     gather(f, s, m, &rows, set, false);
     return true;
 }
 
-/* An owner of entries with the id did refer to the subject if its forget method has removed one. */
-static void confirm_referrers(struct forget *f, struct forget_subject *s,
-                              const struct refers_map *m, json_t *before)
-{
-    const char *id;
-    json_t *unused;
-    bool is_in_doubt = false;
-    json_object_foreach(before, id, unused) is_in_doubt |= !is_referrer(f, s, m, id);
-    if (!is_in_doubt)
-        return;
-    json_t *after = db__must(json_object());
-    forget__search_entries(f, s, m->map.kind, count_for_owner,
-                           &(struct gathering){f, s, NULL, after});
-    json_object_foreach(before, id, unused)
-    {
-        if (s->unsearched == NULL && count_of(after, id) < count_of(before, id))
-            json_object_set_new_nocheck(s->referrers, name_of(f, m->map.kind, id), json_true());
-    }
-    json_decref(after);
-}
-
-/* A history is only reported if its record does not prove a reference. */
+/* A history is listed, not cleared, if its record does not prove a reference. */
 static void gather_history(void *data, const struct forget_entry *entry)
 {
     struct gathering *g = data;
@@ -266,17 +230,16 @@ static void gather_history(void *data, const struct forget_entry *entry)
 /* The record of a forget call has the erased data. Searching for those records spares the entities
  * that had nothing to forget, and finds the ones that an interrupted purge has left. */
 static bool clear_histories(struct forget *f, struct forget_subject *s, const struct refers_map *m,
-                            json_t *called, json_t *counts)
+                            json_t *called)
 {
     json_t *set = db__must(json_object()), *unused;
     const char *id;
-    confirm_referrers(f, s, m, counts);
     json_object_foreach(called, id, unused)
     {
         if (is_referrer(f, s, m, id))
             json_object_set_new_nocheck(set, id, json_true());
     }
-    forget__search_records(f, s, &m->map, gather_history, &(struct gathering){f, s, set, NULL});
+    forget__search_records(f, s, &m->map, gather_history, &(struct gathering){f, s, set});
     json_object_foreach(set, id, unused) json_object_del(s->histories, name_of(f, m->map.kind, id));
     bool ok = in_batches(f, s, m, set, clear_some);
     json_decref(set);
@@ -291,10 +254,9 @@ bool forget__call_referrers(struct forget *f, struct forget_subject *s)
     for (const struct refers_map *m = f->refers.maps; ok && m != NULL; m = m->next) {
         if (!forget__is_forgotten_by(s, m->map.kind))
             continue;
-        json_t *set = db__must(json_object()), *counts = db__must(json_object());
-        ok = find_in_kind(f, s, m, set, counts) && in_batches(f, s, m, set, call_some) &&
-             (!f->has_history || clear_histories(f, s, m, set, counts));
-        json_decref(counts);
+        json_t *set = db__must(json_object());
+        ok = find_in_kind(f, s, m, set) && in_batches(f, s, m, set, call_some) &&
+             (!f->has_history || clear_histories(f, s, m, set));
         json_decref(set);
     }
     return ok;

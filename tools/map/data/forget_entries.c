@@ -21,6 +21,8 @@ struct search {
     struct troupe_bytes kind, id, name; /* of the subject */
     const char *method;                 /* searches for its records; NULL: searches for entries */
     const char *sql;
+    const char *owner; /* identifies the entity of the current row */
+    json_t *matched;   /* forget_subject.matched */
     uint64_t until_ms;
     struct arena scratch;
     forget_entry_cb found;
@@ -112,6 +114,21 @@ static enum forget_match match_entry(struct search *s, struct troupe_bytes key,
     return match == FORGET_MATCH_NONE && has_word(key, s->id, false) ? FORGET_MATCH_ID : match;
 }
 
+/* Returns the key in forget_subject.matched for an entry of the current row's entity. */
+static struct troupe_bytes entry_name(struct search *s, struct troupe_bytes collection,
+                                      struct troupe_bytes key)
+{
+    const char *head = db__must(arena_printf(&s->scratch, "%s %.*s ", s->owner, (int)collection.len,
+                                             (const char *)collection.data));
+    size_t len = strlen(head);
+    uint8_t *name = db__must(arena_alloc(&s->scratch, len + key.len + 1));
+    memcpy(name, head, len + 1);
+    memcpy(name + len, key.data, key.len);
+    return troupe_bytes(name, len + key.len);
+}
+
+/* ---- the record of a forget call ---- */
+
 static bool is_redacted(struct troupe_bytes text)
 {
     return troupe_bytes_equal(text, troupe_bytes_of(REDACTED_TEXT));
@@ -122,37 +139,64 @@ static bool may_be(struct troupe_bytes text, struct troupe_bytes expected)
     return troupe_bytes_equal(text, expected) || is_redacted(text);
 }
 
-static bool is_positive(struct troupe_bytes json)
+static bool is_subject(const struct search *s, struct troupe_bytes text)
 {
-    return json.len > 0 && json.data[0] >= '1' && json.data[0] <= '9';
+    return troupe_bytes_equal(text, s->id) || has_word(text, s->name, true);
 }
 
-static bool change_removes_subject(struct search *s, struct history_change c)
+/* Counts only strings, because a number that changes may be a counter or a position. */
+static size_t count_mentions(struct search *s, struct troupe_bytes json)
 {
-    bool may_be_counter = is_positive(c.before) && is_positive(c.after);
-    if (c.before.len == 0 || may_be_counter)
-        return false;
-    while (c.after.len == 0 && c.path.len > 0) {
-        struct troupe_bytes key = history_take_step(&c.path, &s->scratch);
-        if (has_word(key, s->name, true) || has_word(key, s->id, false))
-            return true;
+    size_t n = 0;
+    struct troupe_bytes text;
+    for (struct json_scan at = json_scan(json); at.at < at.end;) {
+        if (*at.at != '"')
+            at.at++;
+        else if (json_scan_string(&at, &s->scratch, &text))
+            n += is_subject(s, text);
+        else
+            break;
     }
-    return match_json(s, c.before) != FORGET_MATCH_NONE;
+    return n;
+}
+
+static bool removes_mention(struct search *s, struct history_change c)
+{
+    if (c.before.len == 0)
+        return false;
+    if (c.after.len > 0)
+        return count_mentions(s, c.after) < count_mentions(s, c.before);
+    struct troupe_bytes member = troupe_bytes_of("");
+    while (c.path.len > 0)
+        member = history_take_step(&c.path, &s->scratch);
+    return is_subject(s, member) || count_mentions(s, c.before) > 0;
+}
+
+static bool removes_matched_entry(struct search *s, struct troupe_bytes entry)
+{
+    struct troupe_bytes name = entry_name(s, history_member(entry, "collection", &s->scratch),
+                                          history_member(entry, "key", &s->scratch));
+    return troupe_bytes_equal(history_member(entry, "action", &s->scratch),
+                              troupe_bytes_of("remove")) &&
+           json_object_getn(s->matched, (const char *)name.data, name.len) != NULL;
 }
 
 static bool removes_subject(struct search *s, const struct history_record *r)
 {
     struct history_change c;
-    struct json_scan at = history_enter_list(r->changes);
-    while (history_next_change(&at, &s->scratch, &c)) {
-        if (change_removes_subject(s, c))
-            return true;
-    }
-    return false;
+    struct troupe_bytes entry;
+    struct json_scan changes = history_enter_list(r->changes);
+    struct json_scan entries = history_enter_list(r->entries);
+    bool found = false;
+    while (!found && history_next_change(&changes, &s->scratch, &c))
+        found = removes_mention(s, c);
+    while (!found && json_scan_next(&entries, ']') && json_scan_value(&entries, &entry))
+        found = removes_matched_entry(s, entry);
+    return found;
 }
 
-/* Matches the record of a forget call. A method can leave one although it had nothing to forget,
- * for example by deleting a missing key. */
+/* A method can leave a record although it had nothing to forget, such as by deleting a missing key.
+ */
 static enum forget_match match_record(struct search *s, struct troupe_bytes json)
 {
     struct history_record r;
@@ -169,6 +213,8 @@ static enum forget_match match_record(struct search *s, struct troupe_bytes json
     bool is_sure = !is_redacted(kind) && !is_redacted(id) && removes_subject(s, &r);
     return is_sure ? FORGET_MATCH_NAME : FORGET_MATCH_UNSURE;
 }
+
+/* ---- one row ---- */
 
 /* Returns the bytes of a cell, followed by a NUL. */
 static struct troupe_bytes from_hex(struct search *s, const char *hex)
@@ -191,16 +237,23 @@ static const char *printable(struct search *s, struct troupe_bytes id)
 static void take_row(struct search *s, const struct db_rows *rows, size_t i)
 {
     arena_rewind(&s->scratch);
-    const char *key = db_number(rows, i, IS_LOG) != 0 ? "" : db_cell(rows, i, KEY);
+    s->owner =
+        db__must(arena_printf(&s->scratch, "%s %s", db_cell(rows, i, KIND), db_cell(rows, i, ID)));
+    struct troupe_bytes key =
+        from_hex(s, db_number(rows, i, IS_LOG) != 0 ? "" : db_cell(rows, i, KEY));
     struct troupe_bytes value = from_hex(s, db_cell(rows, i, VALUE));
     struct troupe_bytes id = from_hex(s, db_cell(rows, i, ID));
-    struct forget_entry entry = {
-        .match =
-            s->method != NULL ? match_record(s, value) : match_entry(s, from_hex(s, key), value),
-        .kind = db_cell(rows, i, KIND),
-        .id = printable(s, id),
-        .is_callable = memchr(id.data, 0, id.len) == NULL,
-        .collection = (const char *)from_hex(s, db_cell(rows, i, NAME)).data};
+    struct troupe_bytes collection = from_hex(s, db_cell(rows, i, NAME));
+    struct forget_entry entry = {.match = s->method != NULL ? match_record(s, value)
+                                                            : match_entry(s, key, value),
+                                 .kind = db_cell(rows, i, KIND),
+                                 .id = printable(s, id),
+                                 .is_callable = memchr(id.data, 0, id.len) == NULL,
+                                 .collection = (const char *)collection.data};
+    if (entry.match == FORGET_MATCH_ID && s->f->has_history) {
+        struct troupe_bytes name = entry_name(s, collection, key);
+        json_object_setn_new_nocheck(s->matched, (const char *)name.data, name.len, json_true());
+    }
     if (entry.match != FORGET_MATCH_NONE)
         s->found(s->data, &entry);
 }
@@ -332,6 +385,7 @@ static void search(struct search *s, struct forget_subject *subject)
     s->kind = troupe_bytes_of(entry->kind);
     s->id = troupe_bytes_of(entry->id);
     s->name = troupe_bytes_of(db_printf(db, "%s/%s", entry->kind, entry->id));
+    s->matched = subject->matched;
     s->until_ms = now_ms() + s->f->order.common.timeout_ms;
     arena_init(&s->scratch, 0, 0);
     if (!search_all(s))

@@ -159,9 +159,9 @@ static void show_histories(const struct forget_subject *s)
     json_t *unused;
     size_t n = 0;
     json_object_foreach(s->histories, name, unused) if (n++ < FAILURES_SHOWN)
-        printf("  may refer       the history of %s has a forget call: if that erased data of this "
-               "entity, use `troupe history --clear`\n",
-               name);
+        printf("  may refer       the history of %s has a forget call: if it erased data of %s/%s, "
+               "use `troupe history --clear`\n",
+               name, s->entry->kind, s->entry->id);
     if (n > FAILURES_SHOWN)
         printf("  may refer       %zu more histories; --json lists all\n", n - FAILURES_SHOWN);
 }
