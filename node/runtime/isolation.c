@@ -161,12 +161,14 @@ void isolation__check(struct runtime *rt)
         check(rt);
 }
 
-/* Returns whether this file drives the lease, instead of life.c. A stop waits for the store's
- * answer to a leave. */
+/* Returns whether this file drives the lease, instead of life.c. A stop waits for one attempt to
+ * end the lease, because the other nodes would have to wait until it expires. */
 static bool is_withdrawn(const struct runtime *rt)
 {
-    return rt->isolation.leave.out || (rt->isolation.phase > ISOLATION_SAVING &&
-                                       rt->self.phase == RUNTIME_STARTING && !rt->self.draining);
+    const struct isolation *is = &rt->isolation;
+    bool must_leave = is->phase == ISOLATION_LEAVING && is->leave.failures == 0;
+    return is->leave.out || (is->phase > ISOLATION_SAVING && rt->self.phase == RUNTIME_STARTING &&
+                             (must_leave || !stop__is_due(rt)));
 }
 
 void isolation__tick_life(struct runtime *rt)

@@ -54,9 +54,12 @@ static bool is_drained(const struct runtime *rt)
             !incoming_has_whole(&rt->handoffs));
 }
 
+/* The tasks of an isolated node cannot reach their entities, and other isolated nodes may be
+ * waiting for this one to serve. */
 static bool awaits_tasks(const struct runtime *rt)
 {
-    return rt->fx.now.mono_ns < rt->tasks_until_ns && tasks_attempts(&rt->entities) > 0;
+    return rt->fx.now.mono_ns < rt->tasks_until_ns && tasks_attempts(&rt->entities) > 0 &&
+           rt->isolation.phase != ISOLATION_WAITING;
 }
 
 void stop__give_up(struct runtime *rt, int code, const char *why)

@@ -237,6 +237,18 @@ static void a_stopping_node_hands_off_around_a_cut(void **state)
     assert_serves(1, 1);
 }
 
+static void a_stopping_node_that_is_cut_off_ends_its_lease(void **state)
+{
+    for (uint32_t nodes = 2; nodes <= 3; nodes++) {
+        start(nodes);
+        t.nodes[0].cut = true;
+        testcluster_stop(&t, 0);
+        testcluster_run(&t, RECOVER_MS);
+        assert_true(is_balanced(&t, nodes - 1));
+        assert_serves(1, 1);
+    }
+}
+
 static void a_flapping_node_stays_isolated_and_can_stop(void **state)
 {
     start(3);
@@ -562,6 +574,7 @@ int main(void)
         STORY(one_node_serves_when_all_links_are_cut),
         STORY(nodes_without_a_kind_survive_a_cut),
         STORY(a_stopping_node_hands_off_around_a_cut),
+        STORY(a_stopping_node_that_is_cut_off_ends_its_lease),
         STORY(a_flapping_node_stays_isolated_and_can_stop),
         STORY(unsaved_changes_keep_the_partitions),
         STORY(a_failed_isolation_does_not_delay_the_next_one),

@@ -170,6 +170,34 @@ static void a_draining_node_finishes_its_attempts(void **state)
     assert_int_equal(runs_n, 1);
 }
 
+static void stop_while_cut_off(uint32_t nodes)
+{
+    call("a", "start", "work");
+    add_node();
+    for (uint32_t n = 2; n < nodes; n++) {
+        start_node(n);
+        connect_worker(n, 256);
+    }
+    assert_true(testcluster_until(&t, is_balanced, nodes, 20000));
+    t.nodes[0].cut = true;
+    testcluster_stop(&t, 0);
+    testcluster_run(&t, 4500);
+    assert_true(is_balanced(&t, nodes - 1));
+    await_run(1, 15000);
+    say(1, "finish", "\"OK\",1");
+    assert_outcomes("a", "OK(1)[];");
+}
+
+static void an_isolated_node_stops_without_waiting_for_tasks(void **state)
+{
+    stop_while_cut_off(3);
+}
+
+static void a_stopping_node_with_tasks_does_not_win_an_even_split(void **state)
+{
+    stop_while_cut_off(2);
+}
+
 static void the_end_of_the_grace_period_moves_the_task_at_once(void **state)
 {
     call("a", "start", "work");
@@ -265,6 +293,8 @@ int main(void)
         JOB_TEST(a_successor_retries_after_the_lease),
         JOB_TEST(a_runner_that_is_cut_off_aborts_before_the_retry),
         JOB_TEST(a_draining_node_finishes_its_attempts),
+        JOB_TEST(an_isolated_node_stops_without_waiting_for_tasks),
+        JOB_TEST(a_stopping_node_with_tasks_does_not_win_an_even_split),
         JOB_TEST(the_end_of_the_grace_period_moves_the_task_at_once),
         JOB_TEST(a_lone_node_serves_while_it_waits_but_starts_nothing),
         JOB_TEST(a_task_of_the_deleting_call_runs_without_reviving_the_entity),
