@@ -10,7 +10,7 @@ from children import wait
 from tables_fixture import tables, write
 
 CODE = """
-from troupe import Entity, Table, durable, keep_history, soon
+from troupe import Entity, Log, Table, durable, keep_history, soon
 
 class Booking(Entity, history=keep_history(changes=1200, redact=["card"])):
     cents: int = 0
@@ -74,11 +74,14 @@ class Stage(Entity, history=keep_history(redact=["id"])):
 class Club(Entity, history=keep_history()):
     owner: str = ""
     cleanups: int = 88
+    fees: str = "88"
     mood: str = "old"
     tags: list[str]
     asked: dict[str, str]
     guests: dict[str, str]
+    ranks: list[str]
     members: Table[str]
+    messages: Log[str]
 
     @durable
     def note(self, key: str, text: str) -> None:
@@ -91,15 +94,26 @@ class Club(Entity, history=keep_history()):
     @durable
     def tag(self, tags: list[str]) -> None:
         self.tags = tags
+        self.ranks = tags[:2]
+
+    @durable
+    def say(self, text: str) -> None:
+        self.messages.push(text)
 
     @durable
     def forget_user(self, kind: str, id: str) -> None:
         self.cleanups += 1
         self.mood = "new"
         self.tags = [tag for tag in self.tags if tag != "temporary"]
-        self.asked[id] = str(self.cleanups)
+        self.fees = "89.5"
+        self.ranks.sort()
+        if self.guests.get("chair") == "large":
+            self.asked[id] = "x" * 70_000
+        if self.guests.get(id) == "moves":
+            self.asked[id] = "moved"
         self.guests = {guest: name for guest, name in self.guests.items() if id not in (guest.split("/")[-1], name)}
         self.members.delete(id)
+        self.messages.delete(11)
         self.members.set("last", "nobody")
 
 class Coupon(Entity, history=keep_history(after_delete=True)):
@@ -258,7 +272,7 @@ def purges_only_list_redacted_forget_calls(t):
 
 def purges_spare_histories_whose_method_always_writes(t):
     t.sql("CREATE TABLE club (id text PRIMARY KEY, owner text NOT NULL, writes int)")
-    t.sql("INSERT INTO club SELECT column1, 'bob', 0 FROM (VALUES ('1'), ('2'), ('3'), ('4'), ('5'), ('6')) v")
+    t.sql("INSERT INTO club SELECT column1, 'bob', 0 FROM (VALUES ('1'), ('2'), ('3'), ('4'), ('5'), ('6'), ('7'), ('8'), ('9')) v")
     t.troupe("map", "use", write("club.sql", MAP.replace("gig", "club")))
     t.troupe("take", "club", "--discard")
     call(t, "club/1", "note", key="row", text="88")
@@ -267,14 +281,17 @@ def purges_spare_histories_whose_method_always_writes(t):
     call(t, "club/2", "note", key="88", text="Ida")
     call(t, "club/3", "note", key="88", text="Ida")
     call(t, "club/3", "note", key="row", text="88")
-    for club, guest, name in (("club/4", "88", "Ida"), ("club/5", "user/88", "Ida"), ("club/6", "chair", "88")):
+    for text in ["hello"] * 10 + ["88"]:
+        call(t, "club/7", "say", text=text)
+    for club, guest, name in (("club/4", "88", "Ida"), ("club/5", "user/88", "Ida"), ("club/6", "chair", "88"),
+                              ("club/8", "88", "moves"), ("club/9", "chair", "large")):
         call(t, club, "invite", guest=guest, name=name)
         call(t, club, "forget_user", kind="user", id="88")  # as in an interrupted purge
     kept = records(t, "club/1")
     report = json.loads(t.troupe("purge", "user/88", "--everywhere", "--yes", "--json"))
-    assert report["histories_to_check"] == ["club/1"]
+    assert sorted(report["histories_to_check"]) == ["club/1", "club/8", "club/9"]
     assert len(kept) == 3 and all(record in records(t, "club/1") for record in kept)
-    assert [records(t, f"club/{n}") for n in range(2, 7)] == [[]] * 5
+    assert [records(t, f"club/{n}") for n in range(2, 8)] == [[]] * 6
 
 
 def mapped_entities(t):

@@ -145,9 +145,9 @@ static bool is_subject(const struct search *s, struct troupe_bytes text)
 }
 
 /* Counts only strings, because a number that changes may be a counter or a position. */
-static size_t count_mentions(struct search *s, struct troupe_bytes json)
+static int64_t count_mentions(struct search *s, struct troupe_bytes json)
 {
-    size_t n = 0;
+    int64_t n = 0;
     struct troupe_bytes text;
     for (struct json_scan at = json_scan(json); at.at < at.end;) {
         if (*at.at != '"')
@@ -160,16 +160,29 @@ static size_t count_mentions(struct search *s, struct troupe_bytes json)
     return n;
 }
 
-static bool removes_mention(struct search *s, struct history_change c)
+/* The SDKs store decimals and big integers as strings. */
+static bool is_number_string(struct troupe_bytes json)
 {
-    if (c.before.len == 0)
+    if (json.len < 3 || json.data[0] != '"')
         return false;
-    if (c.after.len > 0)
-        return count_mentions(s, c.after) < count_mentions(s, c.before);
+    size_t first = json.data[1] == '-' ? 2 : 1, i = first;
+    while (i < json.len && (isdigit(json.data[i]) || json.data[i] == '.'))
+        i++;
+    return isdigit(json.data[first]) && i + 1 == json.len;
+}
+
+/* Returns the number of mentions that the change removes, less those that it adds. */
+static int64_t count_removed(struct search *s, struct history_change c)
+{
+    int64_t n = count_mentions(s, c.before) - count_mentions(s, c.after);
+    if (c.before.len > 0 && c.after.len > 0)
+        return n > 0 && is_number_string(c.before) && is_number_string(c.after) ? 0 : n;
     struct troupe_bytes member = troupe_bytes_of("");
     while (c.path.len > 0)
         member = history_take_step(&c.path, &s->scratch);
-    return is_subject(s, member) || count_mentions(s, c.before) > 0;
+    if (is_subject(s, member))
+        n += c.after.len == 0 ? 1 : -1;
+    return n;
 }
 
 static bool removes_matched_entry(struct search *s, struct troupe_bytes entry)
@@ -187,9 +200,10 @@ static bool removes_subject(struct search *s, const struct history_record *r)
     struct troupe_bytes entry;
     struct json_scan changes = history_enter_list(r->changes);
     struct json_scan entries = history_enter_list(r->entries);
-    bool found = false;
-    while (!found && history_next_change(&changes, &s->scratch, &c))
-        found = removes_mention(s, c);
+    int64_t removed = 0;
+    while (!r->is_gap && history_next_change(&changes, &s->scratch, &c)) /* a gap has only paths */
+        removed += count_removed(s, c);
+    bool found = removed > 0;
     while (!found && json_scan_next(&entries, ']') && json_scan_value(&entries, &entry))
         found = removes_matched_entry(s, entry);
     return found;
@@ -234,13 +248,19 @@ static const char *printable(struct search *s, struct troupe_bytes id)
     return text;
 }
 
+/* Returns the key of a log entry as a history record has it. */
+static struct troupe_bytes sequence_number(struct search *s, const char *hex)
+{
+    return troupe_bytes_of(db__must(arena_printf(&s->scratch, "%llu", strtoull(hex, NULL, 16))));
+}
+
 static void take_row(struct search *s, const struct db_rows *rows, size_t i)
 {
     arena_rewind(&s->scratch);
     s->owner =
         db__must(arena_printf(&s->scratch, "%s %s", db_cell(rows, i, KIND), db_cell(rows, i, ID)));
-    struct troupe_bytes key =
-        from_hex(s, db_number(rows, i, IS_LOG) != 0 ? "" : db_cell(rows, i, KEY));
+    bool is_log = db_number(rows, i, IS_LOG) != 0;
+    struct troupe_bytes key = from_hex(s, is_log ? "" : db_cell(rows, i, KEY));
     struct troupe_bytes value = from_hex(s, db_cell(rows, i, VALUE));
     struct troupe_bytes id = from_hex(s, db_cell(rows, i, ID));
     struct troupe_bytes collection = from_hex(s, db_cell(rows, i, NAME));
@@ -251,7 +271,8 @@ static void take_row(struct search *s, const struct db_rows *rows, size_t i)
                                  .is_callable = memchr(id.data, 0, id.len) == NULL,
                                  .collection = (const char *)collection.data};
     if (entry.match == FORGET_MATCH_ID && s->f->has_history) {
-        struct troupe_bytes name = entry_name(s, collection, key);
+        struct troupe_bytes name =
+            entry_name(s, collection, is_log ? sequence_number(s, db_cell(rows, i, KEY)) : key);
         json_object_setn_new_nocheck(s->matched, (const char *)name.data, name.len, json_true());
     }
     if (entry.match != FORGET_MATCH_NONE)
