@@ -22,6 +22,7 @@ const struct excuse_info excuse_infos[EXCUSES] = {
     [EXCUSE_DEAD_HOLD] = {"wait for a dead guardian", "the wait for a dead guardian"},
     [EXCUSE_STORE_CLOCK] = {"database clock", "or its clock steps"},
     [EXCUSE_UNREADABLE] = {"rows unreadable", "rows cannot be read"},
+    [EXCUSE_OWNER_CLOCK] = {"owner's clock ahead", "the previous owner's clock"},
 };
 
 bool excuse_if(struct world *w, enum excuse excuse, bool applies)

@@ -189,6 +189,7 @@ static void change_owner(struct world *w, const struct store_claimed *c, struct 
     owner->given_by = anew ? 0 : owner->run_number;
     owner->giver = owner->node;
     owner->since_ns = w->now_ns;
+    owner->since_wall_ms = node_time(run->node).wall_ms;
     owner->epoch = epoch;
     owner->node = run->node->index;
     owner->run_number = run->number;

@@ -186,7 +186,7 @@ struct flight;
 struct owner {
     uint32_t node; /* by its place */
     uint32_t giver;
-    uint64_t since_ns;
+    uint64_t since_ns, since_wall_ms; /* the latter by the owner's clock */
     uint64_t given_by; /* by the giver's run; 0: it was claimed, or its owner has heard of it */
     uint64_t run_number, generation, epoch; /* run_number 0: nobody's */
     struct {

@@ -95,6 +95,7 @@ struct order {
     struct member_attempt *attempts; /* of the task that causes the order; the latest first */
     bool acknowledged;
     bool was_denied;
+    bool ran_ahead;    /* a reminder's previous owner ran it by a clock that was too far ahead */
     bool is_listed;    /* the first call of a client's transaction */
     bool not_executed; /* the only attempt was answered so */
     bool is_stored, was_stored;
@@ -115,12 +116,13 @@ struct step {
     /* The steps of an order with the same delivery are repetitions of one call. An order has
      * several deliveries only if its parent has run again after a loss. */
     uint64_t delivery;
-    struct step *first; /* of the same delivery */
-    uint32_t root;      /* the number of the ancestor that ran on an empty state */
-    uint64_t key;       /* in a worker */
-    uint64_t errand;    /* in a worker: identifies the errand in the whole cluster */
-    bool again;         /* in a worker */
-    bool is_final;      /* in a worker: only a fault can make the call run in another errand */
+    struct step *first;       /* of the same delivery */
+    uint32_t root;            /* the number of the ancestor that ran on an empty state */
+    uint64_t key;             /* in a worker */
+    uint64_t errand;          /* in a worker: identifies the errand in the whole cluster */
+    uint64_t ran_ns, wall_ms; /* in a worker; the latter by the node's clock */
+    bool again;               /* in a worker */
+    bool is_final; /* in a worker: only a fault can make the call run in another errand */
     struct step *next_in_bucket;
     uint64_t replaced_ns; /* when the store got a later step; 0: the state may still be current */
     struct member_state state; /* after the step */
@@ -351,7 +353,7 @@ const struct step *combined__find_refusal(struct world *w, struct troupe_bytes m
                                           const struct troupe_cause *cause);
 /* Checks that at most one errand runs an `ask` as its first attempt. That errand need not be the
  * earliest, because a retry can overtake the first attempt. */
-void combined__check_again(struct world *w, struct step *step, uint64_t errand, bool again);
+void combined__check_again(struct world *w, struct step *step, const struct script_call *c);
 /* Checks that a client's call has no earlier result that a neighbour's refusal has voided. */
 void combined__check_once(struct world *w, struct step *step, const struct script_call *c);
 

@@ -100,7 +100,7 @@ static enum script_outcome run(struct script_call *c, struct member_request requ
     s.subscriptions += c->type == WORKER_EVENT && c->missed == TROUPE_MISSED_SOME;
     struct step *step = combined__run(c->w, c->id, s, request);
     combined__check_key(c->w, step, c->random);
-    combined__check_again(c->w, step, c->errand ^ c->now_ms << 20, c->again);
+    combined__check_again(c->w, step, c);
     outcome = apply_effects(c, step);
     return outcome != SCRIPT_READ ? outcome : finish(c, step);
 }

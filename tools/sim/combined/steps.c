@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/entities/plans/plan.h"
 #include "tools/sim/combined/model.h"
 #include "tools/sim/json.h"
 
@@ -164,16 +165,37 @@ void combined__check_entry(struct world *w, const char *id, uint32_t expected,
                    read, expected);
 }
 
-void combined__check_again(struct world *w, struct step *step, uint64_t errand, bool again)
+static void note_clocks(const struct world *w, const struct step *step)
+{
+    struct order *o = step->order;
+    const struct owner *owner = &w->owners[o->member->key.pid];
+    if (o->parent == NULL || o->via != EFFECT_REMINDER)
+        return;
+    for (const struct step *s = step->earlier; s != NULL; s = s->earlier)
+        o->ran_ahead |=
+            s->ran_ns <= owner->since_ns && s->wall_ms > owner->since_wall_ms + PLAN_CLOCK_STEP_MS;
+}
+
+static bool excuses_clock(struct world *w, const struct order *o)
+{
+    while (o->parent != NULL && (o->via == EFFECT_ASK || o->via == EFFECT_ALSO))
+        o = o->parent;
+    return excuse_if(w, EXCUSE_OWNER_CLOCK, o->ran_ahead);
+}
+
+void combined__check_again(struct world *w, struct step *step, const struct script_call *c)
 {
     const struct order *o = step->order;
-    step->errand = errand;
-    step->again = again;
-    if (again || o->parent == NULL || o->via != EFFECT_ASK)
+    step->errand = c->errand ^ c->now_ms << 20;
+    step->ran_ns = w->now_ns;
+    step->wall_ms = c->now_ms;
+    step->again = c->again;
+    note_clocks(w, step);
+    if (c->again || o->parent == NULL || o->via != EFFECT_ASK)
         return;
     for (const struct step *s = step->earlier; s != NULL; s = s->earlier) {
-        if (s->key == step->key && s->errand != errand && !s->again &&
-            !combined__excuses(w, o, EXCUSE_COMMITS))
+        if (s->key == step->key && s->errand != step->errand && !s->again &&
+            !combined__excuses(w, o, EXCUSE_COMMITS) && !excuses_clock(w, o))
             combined__fail(w, o, "step %u repeats step %u without `again`", step->number,
                            s->number);
     }

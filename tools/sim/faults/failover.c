@@ -264,6 +264,7 @@ static void owner_goes_back(struct world *w, uint32_t pid)
     o->node = kept->node;
     o->giver = kept->giver;
     o->since_ns = kept->since_ns;
+    o->since_wall_ms = kept->since_wall_ms;
     o->given_by = kept->given_by;
     o->run_number = kept->run_number;
     o->generation = kept->generation;
