@@ -1,6 +1,6 @@
 /* A value that is used once: the name of an entity is unique, so the value is the name, and the
  * state is its owner. Whoever wants a value claims it, writes it down, and confirms it. If he dies
- * in between, the claim lapses. A free value has no entity. docs/guides/queries.md is the manual.
+ * in between, the claim lapses. A free value has no entity. See docs/guides/unique-values.md.
  */
 #include "unique.h"
 

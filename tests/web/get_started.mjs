@@ -1,4 +1,4 @@
-// The page of docs/get-started.md, in two browsers at two nodes.
+// The page of docs/get-started.md, and its plain version of docs/guides/clients.md, in two browsers at two nodes.
 import assert from "node:assert/strict";
 import fs from "node:fs";
 import os from "node:os";
@@ -21,7 +21,7 @@ function makeProject() {
   fs.symlinkSync(path.join(root, "sdk/typescript/node_modules/tsx"), path.join(folder, "node_modules/tsx"));
   fs.writeFileSync(path.join(folder, "package.json"), '{"type":"module"}');
   const guide = fs.readFileSync(path.join(root, "docs/get-started.md"), "utf8");
-  for (const [, file, text] of guide.matchAll(/^```\w+ (app\.ts|page\/\S+)\n(.*?)^```$/gms)) {
+  for (const [, file, text] of guide.matchAll(/^```\w+ (app\.ts|app\.py|page\/\S+)\n(.*?)^```$/gms)) {
     fs.writeFileSync(path.join(folder, file), text);
   }
   return folder;
@@ -33,11 +33,7 @@ async function bundle(pages) {
   fs.writeFileSync(html, fs.readFileSync(html, "utf8").replace("page.ts", "page.js"));
 }
 
-test("what_the_manual_shows_is_live", async () => {
-  const folder = makeProject();
-  const web = path.join(folder, "page");
-  await bundle(web);
-  const worker = `node ${sdk}/dist/worker/main.js ${folder}/app.ts`;
+async function bookInTwoBrowsers(web, worker) {
   const nodes = await startCluster({ plugins: [], web, settings: ["--worker", worker] });
 
   await call(nodes[0], "venue/opera", "book", { seat: 1, guest: "eve" });
@@ -48,6 +44,21 @@ test("what_the_manual_shows_is_live", async () => {
   await seven.waitFor({ state: "detached" });
   assert.equal(await ben.getByRole("button").count(), 18);
   assert.deepEqual([...ann.complaints, ...ben.complaints], []);
+}
+
+test("what_the_manual_shows_is_live", async () => {
+  const folder = makeProject();
+  const web = path.join(folder, "page");
+  await bundle(web);
+  await bookInTwoBrowsers(web, `node ${sdk}/dist/worker/main.js ${folder}/app.ts`);
+});
+
+test("the_plain_page_of_a_python_project_is_live", async () => {
+  const folder = makeProject();
+  const web = path.join(folder, "page");
+  const guide = fs.readFileSync(path.join(root, "docs/guides/clients.md"), "utf8");
+  fs.writeFileSync(path.join(web, "index.html"), /^```html plain\.html\n(.*?)^```$/ms.exec(guide)[1]);
+  await bookInTwoBrowsers(web, `env PYTHONPATH=${root}sdk/python/src python3 -B -m troupe ${folder}/app.py`);
 });
 
 await run();

@@ -1,5 +1,5 @@
 /* Deferred replies. A handler calls troupe_reply_later and gets a number; a later callback gives
- * the reply for that number (docs/guides/methods.md). Until then the entity *owes* the
+ * the reply for that number (docs/guides/deferred-replies.md). Until then the entity *owes* the
  * reply, and these calls wait here: the original call, its retries and, after a handoff, the calls
  * forwarded by the previous owner.
  *

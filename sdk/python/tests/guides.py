@@ -4,12 +4,15 @@ import asyncio
 from typing import Any
 
 from troupe import (
+    AlreadyExists,
     BlockingTask,
+    Caller,
     Client,
     Entity,
     FailedPrecondition,
     InvalidArgument,
     Outcome,
+    Policy,
     Task,
     durable,
     read,
@@ -45,6 +48,37 @@ class Hall(Entity, version=1):
 
 class Account(Entity, renamed={"funds": "cents"}):
     funds: int = 0
+
+
+access = Policy(
+    roles="roles_of",
+    calls={"create": "@user", "share": "owner", "show": ["owner", "reader"]},
+)
+
+
+class Note(Entity, access=access):
+    owner: str
+    readers: list[str]
+    text: str
+
+    def roles_of(self, caller: Caller) -> str | None:
+        if caller.name == self.owner:
+            return "owner"
+        return "reader" if caller.name in self.readers else None
+
+    @durable
+    def create(self, text: str) -> None:
+        if self.owner:
+            raise AlreadyExists("the note exists")
+        self.owner, self.text = self.caller.name, text
+
+    @durable
+    def share(self, user: str) -> None:
+        self.readers.append(user)
+
+    @read
+    def show(self) -> str:
+        return self.text
 
 
 class Wallet(Entity):
@@ -174,8 +208,8 @@ class Desk(Entity):
 
     @durable
     async def tell(self) -> int:
-        self.send(Guest, "ann").notify("your seat is ready")
         self.cast(Guest, "ann").notify("bob is typing")
+        self.send(Guest, "ann").notify("your seat is ready")
         cents = await self.ask(Wallet, "ann").balance()
         return cents
 

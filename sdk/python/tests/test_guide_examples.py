@@ -1,4 +1,4 @@
-"""Runs examples straight from the guides to transactions, collections and tasks."""
+"""Runs examples straight from the guides to transactions, collections, tasks and messages."""
 
 import contextlib
 import io
@@ -14,6 +14,7 @@ from unittest.mock import Mock
 from children import DEADLINE_S
 from client_cluster import Cluster, needs_nodes
 
+from troupe import Entity, durable
 from troupe.test import World
 
 GUIDES = Path(__file__).resolve().parents[3] / "docs/guides"
@@ -52,6 +53,16 @@ class Examples(unittest.TestCase):
                 world(guide["Catalog"], "shop").put(f"{n:03}", n)
             guide["print_prices"](world)
         self.assertEqual([f"{n:03} {n}" for n in range(101)], output.getvalue().splitlines())
+
+    def test_a_stub(self) -> None:
+        class Gig(Entity):
+            @durable
+            def hold_seat(self, seatNumber: int) -> dict[str, int]:
+                return {"freeSeats": 100 - seatNumber}
+
+        fan = execute(blocks("messages", "python stub"))["Fan"]
+        with World(fan, Gig) as world:
+            self.assertEqual(93, world(fan, "ann").hold("1"))
 
     def test_the_imports_of_tasks_are_complete(self) -> None:
         code = blocks("tasks", "python imports") + blocks("tasks", "python")

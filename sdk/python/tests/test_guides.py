@@ -11,17 +11,19 @@ from pathlib import Path
 
 from children import DEADLINE_S
 from client_cluster import Cluster, needs_nodes
-from guides import Cart, Club, Desk, Guest, Hall, Room, Wallet, check_chat, payments
+from guides import Cart, Club, Desk, Guest, Hall, Note, Room, Wallet, check_chat, payments
 from ports import free_address
 
-from troupe import FailedPrecondition, InvalidArgument
+from troupe import AlreadyExists, FailedPrecondition, InvalidArgument, PermissionDenied
 from troupe.test import World
 
 HERE = Path(__file__).resolve().parent
 DOCS = HERE.parents[2] / "docs"
 GUIDES = (
     "state",
+    "schema-changes",
     "methods",
+    "access",
     "messages",
     "reminders",
     "tasks",
@@ -29,6 +31,8 @@ GUIDES = (
     "clients",
     "testing",
     "recipes",
+    "casts-and-timers",
+    "deferred-replies",
 )
 BLOCK = re.compile(r"^```(\w+)(?: (\S+))?\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 BLOCKS = [
@@ -71,6 +75,16 @@ class Snippets(unittest.TestCase):
         self.assertEqual({"tea": 1}, self.world.state(cart).items)
         cart.discard()
         self.assertFalse(self.world.exists(cart))
+
+    def test_a_policy(self) -> None:
+        with World(Note) as world:
+            ann, bob = world(Note, "1", caller="ann"), world(Note, "1", caller="bob")
+            ann.create("hello")
+            self.assertRaises(AlreadyExists, bob.create, "mine")
+            self.assertRaises(PermissionDenied, bob.show)
+            ann.share("bob")
+            self.assertEqual("hello", bob.show())
+            self.assertRaises(PermissionDenied, bob.share, "eve")
 
     def test_tasks(self) -> None:
         check_chat()
@@ -144,7 +158,7 @@ class Programs(unittest.TestCase):
         options = ("--worker", f"{sys.executable} -m troupe main.py", "--http-listen", self.web)
         cluster = Cluster(1, *options, folder=self.folder)
         for name, text in {**NAMED, "main.py": WORKER}.items():
-            if name.endswith(".py"):
+            if name.endswith(".py") and not name.startswith("sdk/"):  # not the quoted examples
                 (self.folder / name).write_text(text.replace("127.0.0.1:7700", cluster.address))
         self.env = {**os.environ, "TROUPE_NODE": cluster.address}
         self.addCleanup(cluster.__exit__)

@@ -41,7 +41,8 @@ class Accounts(unittest.TestCase):
 
     def test_the_guide_quotes_the_example(self) -> None:
         root = Path(__file__).parents[3]
-        text = (root / "docs/guides/authentication.md").read_text()
+        pages = "docs/guides/access.md", "docs/guides/authentication.md"
+        text = "".join((root / page).read_text() for page in pages)
         quotes = re.findall(r"```(?:python|ts) (\S+)\n(.*?)```", text, re.DOTALL)
         self.assertTrue(quotes)
         for file, quote in quotes:

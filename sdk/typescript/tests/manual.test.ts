@@ -20,11 +20,25 @@ import { fileURLToPath } from "node:url";
 import { World } from "troupe/test";
 import { DEADLINE_MS } from "./children.ts";
 import { Cluster, freeAddress } from "./client_cluster.ts";
-import { Cart, Club, Desk, Guest, Hall, Limiter, payments, Room, Wallet } from "./kinds/manual.ts";
+import { Cart, Club, Desk, Guest, Hall, Limiter, Note, payments, Room, Wallet } from "./kinds/manual.ts";
 import { kindsSource, needs } from "./node.ts";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
-const guides = ["state", "methods", "messages", "reminders", "events", "clients", "testing", "recipes"];
+const guides = [
+  "state",
+  "schema-changes",
+  "methods",
+  "access",
+  "messages",
+  "reminders",
+  "events",
+  "clients",
+  "testing",
+  "recipes",
+  "durability",
+  "casts-and-timers",
+  "deferred-replies",
+];
 const blocks = ["get-started", ...guides.map((name) => `guides/${name}`)]
   .map((page) => readFileSync(join(root, `../../docs/${page}.md`), "utf8"))
   .flatMap((page) => [...page.matchAll(/^```(\w+)(?: (\S+))?\n(.*?)^```$/gms)])
@@ -72,6 +86,17 @@ describe("the pieces", needs("troupe-world"), () => {
     await assert.rejects(wallet.spend({ cents: -1 }), { status: "INVALID_ARGUMENT", message: /^cents: / });
     await assert.rejects(wallet.spend({ cents: 101 }), { status: "FAILED_PRECONDITION" });
     await assert.rejects(new World(Desk).get(Desk, "a").sell(), { code: "sold_out" });
+  });
+
+  test("a policy", async () => {
+    await using world = new World(Note);
+    const [ann, bob] = [world.get(Note, "1", { caller: "ann" }), world.get(Note, "1", { caller: "bob" })];
+    await ann.create({ text: "hello" });
+    await assert.rejects(bob.create({ text: "mine" }), { status: "ALREADY_EXISTS" });
+    await assert.rejects(bob.show(), { status: "PERMISSION_DENIED" });
+    await ann.share({ user: "bob" });
+    assert.equal(await bob.show(), "hello");
+    await assert.rejects(bob.share({ user: "eve" }), { status: "PERMISSION_DENIED" });
   });
 
   test("a repeated method has the same key", async () => {

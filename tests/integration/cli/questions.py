@@ -1,4 +1,4 @@
-"""docs/guides/queries.md: `troupe find` and the kind `unique`, with a node and an application's tables.
+"""docs/guides/reports.md and docs/guides/unique-values.md: `troupe find` and the kind `unique`, with a node and an application's tables.
 
     questions.py BUILD postgres|sqlite"""
 import json
@@ -170,7 +170,7 @@ def main() -> None:
     with tables(sys.argv[1], sys.argv[2]) as t:
         t.sample(venues=12)
         subprocess.run([os.path.join(t.build, "bin", "troupe-node"), "migrate", "--store", t.url], capture_output=True, check=True)
-        of_the_page = read(os.path.join(ROOT, "docs", "guides", "queries.md")).split("```python\n")[1].split("```")[0]
+        of_the_page = read(os.path.join(ROOT, "docs", "guides", "unique-values.md")).split("```python\n")[1].split("```")[0]
         write("members.py", "from troupe import Entity, durable, soon\n\n" + of_the_page + BAND)
         t.node("n1", "--kinds", "gigbook.so,email=unique.so, handle = unique.so", "--worker",
                f"env PYTHONPATH={ROOT}/sdk/python/src {sys.executable} -B -m troupe members.py", kinds=None)

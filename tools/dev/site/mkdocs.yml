@@ -8,7 +8,7 @@ use_directory_urls: false
 theme:
   name: material
   font: false # no requests to other hosts
-  features: [content.code.copy, content.tabs.link, navigation.footer, navigation.indexes, navigation.tabs, search.highlight]
+  features: [content.code.copy, content.tabs.link, navigation.footer, navigation.indexes, navigation.sections, navigation.tabs, search.highlight]
   palette:
     - { media: "(prefers-color-scheme: light)", scheme: default }
     - { media: "(prefers-color-scheme: dark)", scheme: slate }
@@ -27,40 +27,56 @@ validation: { omitted_files: warn, absolute_links: warn, unrecognized_links: war
 nav:
   - Start:
       - README.md
-      - get-started.md
-      - install.md
-      - concepts.md
-      - guarantees.md
-      - comparison.md
-      - performance.md
+      - Basics:
+          - get-started.md
+          - guides/state.md
+          - guides/methods.md
+          - guides/access.md
+          - guides/queries.md
+          - guides/tasks.md
+          - operations/deploy.md
+      - Background:
+          - install.md
+          - concepts.md
+          - guarantees.md
+          - comparison.md
+          - performance.md
   - Guides:
       - guides/README.md
-      - guides/state.md
-      - guides/methods.md
-      - guides/messages.md
-      - guides/transactions.md
-      - guides/reminders.md
-      - guides/collections.md
-      - guides/queries.md
-      - guides/tasks.md
-      - guides/events.md
-      - guides/clients.md
-      - guides/frameworks.md
-      - guides/development.md
-      - guides/authentication.md
-      - guides/multi-tenant.md
-      - guides/testing.md
-      - guides/observability.md
-      - guides/history.md
-      - guides/recipes.md
-      - guides/debugging.md
-      - guides/c-plugins.md
-      - guides/sql-tables.md
-      - guides/migrating.md
-      - guides/personal-data.md
+      - Entities:
+          - guides/collections.md
+          - guides/messages.md
+          - guides/transactions.md
+          - guides/reminders.md
+          - guides/events.md
+          - guides/schema-changes.md
+          - guides/unique-values.md
+          - guides/recipes.md
+      - Clients and users:
+          - guides/clients.md
+          - guides/frameworks.md
+          - guides/authentication.md
+          - guides/multi-tenant.md
+          - guides/personal-data.md
+      - Testing and debugging:
+          - guides/development.md
+          - guides/testing.md
+          - guides/observability.md
+          - guides/history.md
+          - guides/debugging.md
+      - SQL:
+          - guides/sql-tables.md
+          - guides/reports.md
+          - guides/migrating.md
+      - Advanced:
+          - guides/durability.md
+          - guides/casts-and-timers.md
+          - guides/deferred-replies.md
+          - guides/lifecycle.md
+          - guides/task-processes.md
+          - guides/c-plugins.md
   - Operations:
       - operations/README.md
-      - operations/deploy.md
       - operations/machines.md
       - operations/scaling.md
       - operations/releases.md

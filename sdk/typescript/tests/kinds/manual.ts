@@ -1,5 +1,5 @@
 /** Kinds that contain the snippets of docs/guides verbatim. manual.test.ts runs them. */
-import { type Calls, Entity, failedPrecondition, type GivenUp, notFound } from "troupe";
+import { alreadyExists, type Calls, Entity, failedPrecondition, type GivenUp, notFound, policy } from "troupe";
 import { z } from "zod";
 
 export class Cart extends Entity {
@@ -23,6 +23,31 @@ export class Account extends Entity {
 
   balance() {
     return this.funds;
+  }
+}
+
+export class Note extends Entity {
+  static override calls = { create: "durable", share: "durable", show: "read" } satisfies Calls<Note>;
+  static access = policy(this, {
+    roles: (note, caller) => (note.owner === caller.name ? "owner" : note.readers.includes(caller.name) && "reader"),
+    calls: { create: "@user", share: "owner", show: ["owner", "reader"] },
+  });
+  owner = "";
+  readers: string[] = [];
+  text = "";
+
+  create({ text }: { text: string }) {
+    if (this.owner) throw alreadyExists("the note exists");
+    this.owner = this.caller.name;
+    this.text = text;
+  }
+
+  share({ user }: { user: string }) {
+    this.readers.push(user);
+  }
+
+  show() {
+    return this.text;
   }
 }
 
@@ -125,8 +150,8 @@ export class Desk extends Entity {
   waiting: number[] = [];
 
   async tell() {
-    this.send(Guest, "ann").notify({ text: "your seat is ready" });
     this.cast(Guest, "ann").notify({ text: "bob is typing" });
+    this.send(Guest, "ann").notify({ text: "your seat is ready" });
     const cents = await this.ask(Wallet, "ann").balance();
     return cents;
   }
