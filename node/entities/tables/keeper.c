@@ -93,7 +93,7 @@ static void give_back(struct entities *es, struct entity *e, struct message *m, 
         keeper__refuse_without_out(es, m);
     else if (why != NULL)
         wait_for(es, e, m, why);
-    else
+    else if (!keeper__refuses_pending(es, e, m))
         stop(es, e, m, writes && !provisional && !entity__is_blank(e));
     entity__end_visit(es, e);
 }

@@ -13,6 +13,7 @@
  *
  * Unless a $keeper call sets `discard`, a move loses no data. A take is refused if writing the
  * unchanged state would change the rows, and a give-back if the rows do not yield the state.
+ * Unless the call sets `drop_pending`, a give-back is also refused if the entity has plans.
  *
  * In both directions, e->moving is set, and e->io is IO_KEEPER while a move refers to the entity.
  * Calls wait in the mailbox, and a handoff of the partition waits too.
@@ -91,6 +92,7 @@ struct keepers {
 /* Returns the keeper that a $keeper call asks for, or UNSPECIFIED if the call is malformed. Sets
  * *discard to the call's flag, unless `discard` is NULL. */
 Troupe__Rpc__KeeperRequest__Side keeper__side(const struct message *m, bool *discard);
+bool keeper__drops_pending(const struct message *m);
 /* Answers the call, through the entity's gate unless e is NULL. */
 void keeper__reply(struct entities *es, struct entity *e, struct message *m,
                    const Troupe__Rpc__Keeper *reply);
@@ -115,6 +117,9 @@ void keeper__take(struct entities *es, struct entity *e, struct message *m);
 /* Returns, as text for users, which unfinished call, reply or send prevents giving the entity back;
  * NULL if none does. */
 const char *keeper__under_way(const struct entity *e);
+/* Refuses the call of a give-back that would drop reminders, tasks or messages without being told
+ * to. Returns whether it has. */
+bool keeper__refuses_pending(struct entities *es, const struct entity *e, struct message *m);
 /* Queues the move of an entity that has stopped to be given back. Resumes the entity instead if the
  * move is no longer wanted or possible. */
 void keeper__give_back(struct entities *es, struct entity *e);
@@ -143,7 +148,8 @@ void keeper__refuse_lossy(struct entities *es, const struct keeper_move *mv, str
 
 /* Marks the entity's current version as provisional. Does nothing if the mark cannot be stored. */
 void keeper__loosen(struct entities *es, struct entity *e);
-/* Returns whether the entity is provisional and has no unfinished call, reply or send. */
+/* Returns whether the entity is provisional and has no unfinished call, reply or send, and no
+ * task that outlives its deletion. */
 bool keeper__is_provisional(const struct entities *es, const struct entity *e);
 /* Removes the provisional mark, which is stored as a receipt, from the plans. */
 struct plans;

@@ -22,6 +22,27 @@ const char *keeper__under_way(const struct entity *e)
     return NULL;
 }
 
+static const char *plural(uint32_t n)
+{
+    return n == 1 ? "" : "s";
+}
+
+bool keeper__refuses_pending(struct entities *es, const struct entity *e, struct message *m)
+{
+    const struct plans *p = entity__plans(e);
+    if (p == NULL || p->reminders_n + p->sends_n == 0 || keeper__is_provisional(es, e) ||
+        keeper__drops_pending(m))
+        return false;
+    uint32_t tasks_n = p->counts[PLANS_TASKS], reminders_n = p->reminders_n - tasks_n;
+    message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
+                   "not given back: it would lose %u reminder%s, %u task%s and %u delayed or "
+                   "parked message%s. See `troupe reminders`, `troupe tasks` and `troupe outbox`, "
+                   "then let them finish or use --drop-pending",
+                   reminders_n, plural(reminders_n), tasks_n, plural(tasks_n), p->sends_n,
+                   plural(p->sends_n));
+    return true;
+}
+
 void keeper__resume(struct entities *es, struct entity *e)
 {
     e->moving = false;
@@ -124,6 +145,9 @@ void keeper__give_back(struct entities *es, struct entity *e)
     INVARIANT(e->phase == ENTITY_STOPPING && e->moving && entity__is_clean(e));
     bool discard = false;
     struct message *m = keeper__under_way(e) == NULL ? take_call(es, e, &discard) : NULL;
+    /* Only this check is final: a callback may have planned something while the entity stopped. */
+    if (m != NULL && keeper__refuses_pending(es, e, m))
+        m = NULL;
     if (m != NULL || keeper__is_provisional(es, e)) {
         if (entity__plans(e) != NULL)
             sending__settle(es, e);

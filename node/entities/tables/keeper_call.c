@@ -18,6 +18,16 @@ Troupe__Rpc__KeeperRequest__Side keeper__side(const struct message *m, bool *dis
     return side;
 }
 
+bool keeper__drops_pending(const struct message *m)
+{
+    struct troupe_bytes payload = message_payload(m);
+    Troupe__Rpc__KeeperRequest *r =
+        troupe__rpc__keeper_request__unpack(NULL, payload.len, payload.data);
+    bool drops = r != NULL && r->drop_pending;
+    troupe__rpc__keeper_request__free_unpacked(r, NULL);
+    return drops;
+}
+
 void keeper__reply(struct entities *es, struct entity *e, struct message *m,
                    const Troupe__Rpc__Keeper *reply)
 {

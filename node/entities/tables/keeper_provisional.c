@@ -6,6 +6,7 @@
  * back. */
 #include "node/entities/dedup/overflow.h"
 #include "node/entities/history/history.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_in.h"
@@ -36,6 +37,8 @@ bool keeper__is_provisional(const struct entities *es, const struct entity *e)
     const struct plans *p = entity__plans(e);
     if (p == NULL || e->partial || !tables_in__applies(es, e->kind) || overflow__exists(e) ||
         history__exists(e))
+        return false;
+    if (deletion__is_deleted(e) && p->reminders_n > 0)
         return false;
     const struct plan_receipt *mark = find_mark(p);
     return mark != NULL && mark->sequence == e->version && !e->transient && !e->owes &&

@@ -159,7 +159,7 @@ def again_after_restore(t: Tables) -> None:
     restore(t)
     expect("the backup has him", t.get("user/7")["profile"]["name"] == "User 7" and not is_forgotten(t, 7))
     t.sql(f"DELETE FROM {t.app}reviews")
-    t.troupe("give-back", "user", "7")
+    t.troupe("give-back", "user", "7", "--drop-pending")
     users = [int(line["id"]) for line in map(json.loads, read(RECORD).splitlines()) if line["everywhere"]]
     write(RECORD, "\ufeff" + read(RECORD).replace("\n", "\r\n") + "\r\n")
     out = t.troupe("purge", "--again", RECORD, "--yes")

@@ -177,7 +177,8 @@ def gives_back(t):
     says(t.troupe("give-back", "venue", "2"), "1 of 1 given back")
     t.sql(f"UPDATE {t.app}venues SET capacity = 1 WHERE id = 2")
     book(t, 3, 19)  # the message takes user/19, before or after the users' turn
-    says(t.troupe("give-back", "user,venue"), ": dropped: ", "venue: 19 of 19 given back\n")
+    says(t.troupe("give-back", "user", codes=(1,)), ": refused: not given back: it would lose 1 reminder", "--drop-pending")
+    says(t.troupe("give-back", "user,venue", "--drop-pending"), ": dropped: reminder gig", "venue: 19 of 19 given back\n")
     expect("none is left", kept(t, "venue") == kept(t, "user") == (VENUES, 0))
     expect("the booking is in the tables", t.sql(f"SELECT count(*) FROM {t.app}bookings WHERE venue_id = 3 AND user_id = 19") == "1")
     says(t.troupe("give-back", "venue"), "0 of 0 given back")
@@ -214,7 +215,7 @@ def without_out(t):
     t.troupe("take", "user/1", "--one-way")
     says(t.troupe("diff", "user"), "not compared: the map has no `out`")
     says(t.troupe("give-back", "user", codes=(1,)), "--discard")
-    says(t.troupe("give-back", "user", "--discard"), "1 of 1 given back")
+    says(t.troupe("give-back", "user", "--discard", "--drop-pending"), "1 of 1 given back")
 
 
 def without_in(t):

@@ -250,7 +250,7 @@ class Story:
         self.each_offer_was_made_once()
 
     def all_the_way_back(self):
-        self.type("troupe give-back venue,user\n")
+        self.type("troupe give-back venue,user --drop-pending")
         hears("old-app", "booked")
         begin = len(told("old-app"))
         hears("old-app", "booked", times=20)

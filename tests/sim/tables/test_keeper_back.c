@@ -16,13 +16,25 @@ static void a_dropped_plan_stays_dropped_without_the_map(void **state)
     (void)state;
     begin(1, true, false);
     set("p", "plans", 1);
-    assert_true(moved("p", TO_TROUPE) == MOVED && moved("p", TO_TABLES) == MOVED);
+    assert_true(moved("p", TO_TROUPE) == MOVED && moved("p", TO_TABLES | DROP_PENDING) == MOVED);
     assert_non_null(strstr(said, "reminder r"));
     store_memory_map(t.store, "leaf", false, false);
     testcluster_run(&t, 1100);
     ask("p", "price");
     testcluster_run(&t, 1000);
     assert_int_equal(reminded, 0);
+}
+
+static void a_delayed_message_prevents_a_give_back(void **state)
+{
+    (void)state;
+    begin(1, true, true);
+    set("x", "delays", 1), set("y", "a", 10);
+    ask("x", "pass_on");
+    assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "1 delayed or parked message");
+    assert_refused(move("x", TO_TABLES | DISCARD), TROUPE_FAILED_PRECONDITION, "--drop-pending");
+    testcluster_run(&t, 61000);
+    assert_true(moved("x", TO_TABLES) == MOVED && price_in_rows("y") == 12);
 }
 
 static void a_give_back_waits_for_answers(void **state)
@@ -271,6 +283,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(a_give_back_writes_the_rows_anew),
         STORY(a_dropped_plan_stays_dropped_without_the_map),
+        STORY(a_delayed_message_prevents_a_give_back),
         STORY(a_give_back_waits_for_answers),
         STORY(the_tombstone_has_all_keys),
         STORY(keys_in_entries_from_before_the_map_expire_first),

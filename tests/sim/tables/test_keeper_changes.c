@@ -101,6 +101,19 @@ static void a_change_makes_a_name_firm_before_it_is_saved(void **state)
     testcluster_end(p);
 }
 
+static void a_task_keeps_a_deleted_entity_from_going_back(void **state)
+{
+    (void)state;
+    begin(1, false, true);
+    set("x", "farewell", 1);
+    ask("x", "drop");
+    testcluster_run(&t, 60000);
+    assert_false(tables_keep("x"));
+    assert_refused(move("x", TO_TABLES | DISCARD), TROUPE_FAILED_PRECONDITION, "1 task");
+    assert_int_equal(moved("x", TO_TABLES | DISCARD | DROP_PENDING), MOVED);
+    assert_string_equal(said, "task mail");
+}
+
 static void a_name_goes_back_after_a_crash(void **state)
 {
     (void)state;
@@ -149,6 +162,7 @@ int main(void)
         STORY(a_name_goes_back_soon_after_a_lock),
         STORY(a_name_goes_back_soon_after_a_doubt),
         STORY(a_change_makes_a_name_firm_before_it_is_saved),
+        STORY(a_task_keeps_a_deleted_entity_from_going_back),
         STORY(a_name_goes_back_after_a_crash),
         STORY(a_kind_may_have_250_methods),
     };

@@ -159,7 +159,7 @@ static void a_failed_give_back_restores_the_wake_row_that_a_failover_lost(void *
     assert_true(store_memory_keep(t.store));
     ask("x", "plan");
     meddle = fail_over_in_give_back;
-    assert_int_equal(moved("x", TO_TABLES | DISCARD), BUSY);
+    assert_int_equal(moved("x", TO_TABLES | DISCARD | DROP_PENDING), BUSY);
     assert_null(meddle);
     testcluster_run(&t, 2000);
     assert_int_equal(stored_wakes_n(&t), 1);

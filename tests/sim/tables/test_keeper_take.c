@@ -14,7 +14,8 @@ static void there_and_back(void **state)
     assert_int_equal(moved("x", TO_TROUPE), ALREADY);
     assert_int_equal(ask("x", "add"), 9);
     assert_int_equal(ask("x", "plan"), 9);
-    assert_int_equal(moved("x", TO_TABLES), MOVED);
+    assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "1 reminder, 0 tasks");
+    assert_int_equal(moved("x", TO_TABLES | DROP_PENDING), MOVED);
     assert_string_equal(said, "reminder pay, due in 2 h");
     assert_int_equal(price_in_rows("x"), 9);
     set("x", "a", 20);

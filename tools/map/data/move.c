@@ -29,7 +29,8 @@ static const char take_about[] =
 static const char give_back_about[] =
     "Returns write ownership of entities to the SQL tables. Troupe writes their rows, and\n"
     "the application can change them again. An entity is refused if its rows do not yield\n"
-    "its state. Reminders and fields without a column are dropped and listed.\n\n"
+    "its state, or if it has reminders, tasks, or delayed or parked messages. Fields\n"
+    "without a column are dropped and listed.\n\n"
     "Examples:\n"
     "  troupe give-back venue,user\n"
     "  troupe give-back venue/42\n\n"
@@ -188,7 +189,11 @@ static int move(bool to_troupe, int argc, char **argv)
         .run = {.command = command, .batch_calls = DEFAULT_BATCH, .in_flight = DEFAULT_IN_FLIGHT},
     };
     const struct option options[] = {
-        FLAG_OPTION("one-way", &m.one_way, "proceed even if the map has no `out`"), /* take only */
+        FLAG_OPTION(to_troupe ? "one-way" : "drop-pending",
+                    to_troupe ? &m.one_way : &m.drop_pending,
+                    to_troupe ? "proceed even if the map has no `out`"
+                              : "drop and list reminders, tasks, and delayed or\n"
+                                "parked messages"),
         WHERE_OPTION(&m.choice),
         FLAG_OPTION("dry-run", &m.dry_run, "only count the entities"),
         FLAG_OPTION("discard", &m.discard,
@@ -201,8 +206,7 @@ static int move(bool to_troupe, int argc, char **argv)
         MAP_OPTIONS(&m.session),
         {0},
     };
-    const struct usage usage =
-        USAGE(command, CHOICE_ARGUMENTS, 1, INT_MAX, &m.common, to_troupe ? options : options + 1);
+    const struct usage usage = USAGE(command, CHOICE_ARGUMENTS, 1, INT_MAX, &m.common, options);
     int code = choice_parse(&m.choice, &usage, argc, argv);
     if (code == OPTIONS_GO_ON)
         code = connect_and_run(&m);

@@ -24,7 +24,7 @@ enum move_end {
 };
 
 struct move {
-    bool to_troupe, dry_run, discard, one_way;
+    bool to_troupe, dry_run, discard, one_way, drop_pending;
     struct common common;
     struct map_session session;
     struct choice choice;

@@ -146,6 +146,7 @@ static int ask_kind(struct move *m, size_t place)
     request.keeper = m->to_troupe ? TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE
                                   : TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES;
     request.discard = m->discard;
+    request.drop_pending = m->drop_pending;
     uint8_t *packed = catalog_alloc(&m->session.db.arena,
                                     troupe__rpc__keeper_request__get_packed_size(&request), 1);
     struct load_line call = {

@@ -14,8 +14,7 @@
  *   - what the operator is told was so, and a read has all that Troupe had committed before.
  * At the end a token that was passed on has arrived or come back, never both; rows equal states,
  * and every shelf changes its keeper once more and is written by the new one.
- * A fault in the sender's handler parks a refused token. An operator retries it, unless a give-back
- * has dropped it.
+ * A fault in the sender's handler parks a refused token. An operator retries it.
  *
  * A failover of the store loses commits of both sides. Of a shelf that has seen one, only this is
  * asked: what the application has written since is not lost, and the end. A save may repeat a

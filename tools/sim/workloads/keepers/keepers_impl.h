@@ -34,10 +34,9 @@ struct record {
     uint64_t changed_ns; /* the keeper did */
     uint32_t floor;      /* tokens in the truth when Troupe last kept it */
     bool in_conflict;
-    bool shaken;          /* by a failover */
-    bool was_unreadable;  /* `in` has been made to fail for it */
-    struct shelf parked;  /* tokens for which the `sent` handler has been made to fail */
-    struct shelf dropped; /* `parked`, as of the last give-back */
+    bool shaken;         /* by a failover */
+    bool was_unreadable; /* `in` has been made to fail for it */
+    struct shelf parked; /* tokens for which the `sent` handler has been made to fail */
     uint32_t writes;
     uint32_t leaving; /* operators that wait for it to be given back */
     struct debt debts[SHELF_TOKENS_MAX];

@@ -144,8 +144,6 @@ void keepers__look(struct world *w, struct record *r, const char *who, bool may_
     w->stats.retaken += moves && !may_move && troupe;
     w->stats.taken += moves && troupe;
     w->stats.given_back += moves && !troupe;
-    if (moves && !troupe)
-        r->dropped = r->parked;
     r->changed_ns = moves ? w->now_ns : r->changed_ns;
     r->floor = troupe || moves ? now.n : r->floor;
     r->troupe = troupe;
@@ -168,7 +166,6 @@ static bool is_due(struct world *w, const struct record *r, const struct debt *d
                !excuse_if(w, EXCUSE_CLONE, w->lease_stolen);
     case TOKEN_PASS:
         return at_rest && !shelf_has(&debt->sender->truth, debt->token) &&
-               !shelf_has(&debt->sender->dropped, debt->token) &&
                !excuse_if(w, EXCUSE_COMMITS, debt->sender->shaken);
     default:
         return true;
