@@ -91,7 +91,8 @@ struct outside {
     uint32_t programs_n, copies;
     const char *machine; /* see NodeStatus in status.proto */
     uint32_t machine_nodes;
-    void *pool; /* of workers; NULL: the node has none */
+    bool reports_reloads; /* the driver answers the effect `reload` with RUNTIME_RELOADED */
+    void *pool;           /* of workers; NULL: the node has none */
     /* Copies the outcome of the latest reload into the arena. Returns false if memory runs out. */
     bool (*last_reload)(void *pool, struct arena *arena, struct outside_reload *reload);
 };

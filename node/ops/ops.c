@@ -104,6 +104,8 @@ void ops_init(struct ops *ops)
 {
     for (size_t i = 0; i < METHODS_N; i++)
         arena_init(&ops->cached[i].arena, 16 << 10, 0);
+    list_init(&ops->reload_wanted.calls);
+    list_init(&ops->reload_told.calls);
     ops__init_asks(ops);
     ops__init_reap(ops);
 }
@@ -168,13 +170,6 @@ static struct troupe_bytes answer_cached(struct ops *ops, const struct method *m
         c->at_ns = ops->fx->now.mono_ns;
     }
     return c->packed.data == NULL ? c->packed : arena_copy(arena, c->packed);
-}
-
-bool ops_take_reload(struct ops *ops)
-{
-    bool reloads = ops->reloads;
-    ops->reloads = false;
-    return reloads;
 }
 
 static void call(void *owner, struct message *m)

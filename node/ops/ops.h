@@ -38,6 +38,12 @@ struct node_cached {
     uint64_t at_ns;
 };
 
+/* Calls of `reload` that wait until the driver has read the files. */
+struct node_reload {
+    struct list calls;
+    uint32_t workers, number; /* see Reload in status.proto */
+};
+
 struct ops {
     struct self *self;
     struct effects *fx;
@@ -62,6 +68,7 @@ struct ops {
     struct node_cached cached[NODE_METHODS_MAX];
     uint32_t remotes_n; /* questions to other nodes without an answer */
     bool reloads;       /* an operator wants it, and the driver has not been told yet */
+    struct node_reload reload_wanted, reload_told; /* before and after the driver is told */
     struct history past;
     struct strain strain;
     struct store_slot reap; /* see reap.c */
@@ -85,6 +92,8 @@ uint64_t ops_next_ns(const struct ops *ops);
 
 /* Returns whether an operator has asked the node to reload, since the last call. */
 bool ops_take_reload(struct ops *ops);
+/* Answers the calls that asked for the last reload. `rejected`: see Reload in status.proto. */
+void ops_reloaded(struct ops *ops, const char *rejected);
 /* Returns whether a request of this part is at the store. */
 bool ops_are_asking(const struct ops *ops);
 /* Fills in the figures of all parts. */

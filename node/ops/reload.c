@@ -35,20 +35,7 @@ static bool read_last(const struct ops *ops, struct arena *arena, struct outside
     return !has_pool(ops) || outside->last_reload(outside->pool, arena, last);
 }
 
-void ops__reload(struct ops *ops, struct message *m)
-{
-    Troupe__Rpc__Reload out = TROUPE__RPC__RELOAD__INIT;
-    struct outside_reload last;
-    out.node = pack_text(ops->self->config.name);
-    out.workers = count_own_workers(ops);
-    if (has_pool(ops) && read_last(ops, m->request->arena, &last))
-        out.number = last.wanted + 1;
-    ops->reloads = true;
-    log_add(ops->fx, RUNTIME_INFO, "an operator requested a reload", NULL);
-    request_finish_packed(ops->calls, m, pack_message(m->request->arena, &out.base));
-}
-
-/* Makes a worker's output valid UTF-8, in place. */
+/* Makes a worker's output or a file's line valid UTF-8, in place. */
 static char *mend(char *text)
 {
     if (utf8_is_valid(troupe_bytes_of(text)))
@@ -58,6 +45,71 @@ static char *mend(char *text)
             *c = '?';
     }
     return text;
+}
+
+static void let_go(struct message *m)
+{
+    m->waiter = NULL;
+}
+
+static const struct waiter waiter = {.let_go = let_go, .what = KEPT_FOR_RELOAD};
+
+static void answer(struct ops *ops, struct message *m, const struct node_reload *reload,
+                   const char *rejected)
+{
+    struct arena *arena = m->request->arena;
+    Troupe__Rpc__Reload out = TROUPE__RPC__RELOAD__INIT;
+    char *why = arena_printf(arena, "%s", rejected);
+    out.node = pack_text(ops->self->config.name);
+    out.workers = reload->workers;
+    out.number = reload->number;
+    out.rejected = why == NULL ? NULL : mend(why);
+    request_finish_packed(ops->calls, m,
+                          why == NULL ? troupe_bytes(NULL, 0) : pack_message(arena, &out.base));
+}
+
+void ops__reload(struct ops *ops, struct message *m)
+{
+    const struct outside *outside = ops->self->config.outside;
+    struct node_reload *wanted = &ops->reload_wanted;
+    struct outside_reload last;
+    wanted->workers = count_own_workers(ops);
+    if (has_pool(ops) && read_last(ops, m->request->arena, &last))
+        wanted->number = last.wanted + 1;
+    ops->reloads = true;
+    log_add(ops->fx, RUNTIME_INFO, "an operator requested a reload", NULL);
+    if (outside == NULL || !outside->reports_reloads) {
+        answer(ops, m, wanted, "");
+        return;
+    }
+    m->waiter = &waiter;
+    list_push(&wanted->calls, &m->link);
+}
+
+/* One reload at a time, so that no call gets the outcome of files that were read before it came. */
+bool ops_take_reload(struct ops *ops)
+{
+    struct node_reload *wanted = &ops->reload_wanted, *told = &ops->reload_told;
+    if (!ops->reloads || !list_is_empty(&told->calls))
+        return false;
+    ops->reloads = false;
+    told->workers = wanted->workers;
+    told->number = wanted->number;
+    while (!list_is_empty(&wanted->calls)) {
+        struct list *link = wanted->calls.next;
+        list_remove(link);
+        list_push(&told->calls, link);
+    }
+    return true;
+}
+
+void ops_reloaded(struct ops *ops, const char *rejected)
+{
+    while (!list_is_empty(&ops->reload_told.calls)) {
+        struct message *m = LIST_ENTRY(ops->reload_told.calls.next, struct message, link);
+        message_unlink(ops->calls, m);
+        answer(ops, m, &ops->reload_told, rejected);
+    }
 }
 
 static struct troupe_bytes pack_last(const struct ops *ops, struct arena *arena)

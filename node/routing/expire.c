@@ -53,6 +53,7 @@ static void expire_call(struct router *router, struct message *m)
     bool asking = m->waiter != NULL && m->waiter->what == KEPT_FOR_STORE;
     bool owed = m->waiter != NULL && m->waiter->what == KEPT_FOR_ENTITY;
     bool lacks_roles = m->waiter != NULL && m->waiter->what == KEPT_FOR_ROLES;
+    bool reloading = m->waiter != NULL && m->waiter->what == KEPT_FOR_RELOAD;
     bool homeless = parked && m->mailbox_n == NULL && !ownership_is_held(router->ownership, m->pid);
     const struct kind *helpless = unserved(router, m);
     const char *coordinator = entities_lock_holder(m);
@@ -83,6 +84,9 @@ static void expire_call(struct router *router, struct message *m)
             "executed, but not answered within %u ms: the entity deferred its reply. To "
             "keep waiting, retry with the same request id",
             m->request->rpc->timeout_ms);
+    } else if (reloading) {
+        request_fail(router->calls, m, TROUPE_DEADLINE_EXCEEDED,
+                     "the node did not read its files in time; its log has the outcome");
     } else if (asking) {
         request_fail(router->calls, m, TROUPE_UNAVAILABLE, "the store timed out: %s", store);
     } else if (away || m->unsure) {

@@ -56,6 +56,7 @@ enum runtime_event_type {
     RUNTIME_PEER_DONE,  /* a request to another node is finished */
     RUNTIME_WORKER,     /* a worker has said something, or has gone */
     RUNTIME_SECURITY,   /* what status is to say of certificates and open doors; "" = nothing */
+    RUNTIME_RELOADED,   /* a reload has read the files; why some were rejected, or "" */
 };
 
 struct runtime_event {
@@ -64,7 +65,7 @@ struct runtime_event {
         struct runtime_request *request;
         struct store_request *store;
         struct troupe_bytes frame; /* the driver's, until the step returns */
-        const char *address;       /* likewise; of RUNTIME_SECURITY the text */
+        const char *address;       /* an address or a text; the driver's, like `frame` */
         struct runtime_peer_request *peer;
         const struct worker_frame *worker; /* the driver's, until the step returns */
     } u;

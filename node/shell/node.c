@@ -238,6 +238,7 @@ static void arm(struct node *n)
     n->core.catalog = &n->first_catalog;
     n->core.on_kinds = node__kinds_changed;
     n->core.on_reload = node__reload;
+    n->figures.outside.reports_reloads = true;
     uv_signal_init(&n->loop, &n->sigterm);
     uv_signal_init(&n->loop, &n->sigint);
     uv_signal_init(&n->loop, &n->sighup);

@@ -44,16 +44,22 @@ static void look_at_connections(struct node *n)
     cluster_look_again(&n->cluster);
 }
 
-void node__look_at_security(struct node *n, bool asked)
+/* Acts on the outcome of security_look. */
+static void apply_security(struct node *n, bool changed, const char *news)
 {
-    const char *news = security_look(&n->security, asked);
     atomic_store(&n->figures.certificate_ends_s, security_ends_s(&n->security));
-    if (n->security.changed && !n->closing)
+    if (changed && !n->closing)
         look_at_connections(n);
     if (news == NULL || n->closing)
         return;
     core_push_address(&n->core, RUNTIME_SECURITY, news);
     core_run(&n->core);
+}
+
+void node__look_at_security(struct node *n, bool asked)
+{
+    const char *news = security_look(&n->security, asked);
+    apply_security(n, n->security.changed, news);
 }
 
 void node__kinds_changed(void *data)
@@ -77,7 +83,13 @@ void node__look_at_tokens(struct node *n)
 void node__reload(void *data)
 {
     struct node *n = data;
-    node__look_at_security(n, true);
+    const char *news = security_look(&n->security, true);
+    bool changed = n->security.changed; /* core_run may start the next reload */
+    if (!n->closing) { /* first, because the new files may end the operator's own connection */
+        core_push_address(&n->core, RUNTIME_RELOADED, n->security.rejected);
+        core_run(&n->core);
+    }
+    apply_security(n, changed, news);
     zones_reload(&n->zones);
     worker_pool_reload(n->workers);
 }

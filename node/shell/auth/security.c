@@ -149,6 +149,15 @@ static void add(char notice[RUNTIME_SECURITY_BYTES], const char *text)
         snprintf(notice + len, RUNTIME_SECURITY_BYTES - len, "%.*s", NOTICE_BYTES_MAX, text);
 }
 
+static void reject(struct security *s, const char *what, const char *why)
+{
+    char text[NOTICE_BYTES_MAX];
+    if (why[0] == '\0')
+        return;
+    snprintf(text, sizeof text, "%s: %.250s", what, why);
+    add(s->rejected, text);
+}
+
 /* Strangers can come in. */
 static void look_at_doors(struct security *s, char notice[RUNTIME_SECURITY_BYTES])
 {
@@ -179,6 +188,7 @@ static void look_at_files(struct security *s, bool asked, char notice[RUNTIME_SE
     if (changed)
         log_line(LOG_LEVEL_INFO, "reloaded certificates and secrets", NULL);
     memcpy(s->bad, errmsg, sizeof s->bad);
+    reject(s, "certificates and secrets", errmsg);
     if (errmsg[0] != '\0')
         add(notice, errmsg);
 }
@@ -234,6 +244,7 @@ static void look_at_rules(struct security *s, bool asked, char notice[RUNTIME_SE
         log_notices(s);
     look_at_warnings(s, notice);
     memcpy(s->bad_rules, errmsg, sizeof s->bad_rules);
+    reject(s, "ACL", errmsg);
     if (errmsg[0] != '\0')
         add(notice, errmsg);
 }
@@ -304,6 +315,8 @@ static void look_at_keys(struct security *s, bool asked, char notice[RUNTIME_SEC
         log_line(LOG_LEVEL_ERROR, "the JWT keys are invalid; keeping the previous ones", "why",
                  news.bad, NULL);
     memcpy(s->bad_keys, news.bad, sizeof s->bad_keys);
+    if (!jwt_source_is_remote(s->config->jwt_keys)) /* a download ends after the reload */
+        reject(s, "JWT keys", news.bad);
     snprintf(number, sizeof number, "%zu", news.keys_n);
     if (news.changed || s->keys_changed) {
         s->changed = true;
@@ -351,15 +364,18 @@ const char *security_look(struct security *s, bool asked)
 {
     char notice[RUNTIME_SECURITY_BYTES] = "";
     s->changed = false;
+    s->rejected[0] = '\0';
     look_at_doors(s, notice);
     if (s->tls != NULL) {
         look_at_files(s, asked, notice);
         look_at_end(s);
     }
     char errmsg[AUDIT_ERRMSG_BYTES];
-    if (s->audit != NULL && asked && audit_reopen(s->audit, errmsg) != 0)
+    if (s->audit != NULL && asked && audit_reopen(s->audit, errmsg) != 0) {
         log_line(LOG_LEVEL_ERROR, "cannot reopen the audit file; keeping the previous one", "why",
                  errmsg, NULL);
+        reject(s, "audit file", errmsg);
+    }
     if (s->auth != NULL)
         look_at_rules(s, asked, notice);
     if (has_keys(s))

@@ -31,7 +31,8 @@ struct security {
     bool changed;       /* by the last look: who is connected already is to be looked at again */
     uint64_t warned_ns; /* when it was last logged that the node is open; 0 = not yet */
     int64_t days_told;  /* of those that the certificates had left when that was logged */
-    char told[RUNTIME_SECURITY_BYTES]; /* what status says */
+    char told[RUNTIME_SECURITY_BYTES];     /* the notice in `troupe status` */
+    char rejected[RUNTIME_SECURITY_BYTES]; /* why the last look kept previous files, or "" */
 };
 
 /* Writes who the other end of a connection is, as common/acl/acl.h names callers. */

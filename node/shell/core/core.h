@@ -107,8 +107,8 @@ void core_push_request(struct core *core, struct runtime_request *request);
 void core_push_stop(struct core *core);
 /* Copied; dropped, and counted, when too much waits already. speaker: as in runtime_event. */
 void core_push_frame(struct core *core, struct troupe_bytes frame, const char *speaker);
-/* type: RUNTIME_CONTACT or RUNTIME_EVIDENCE; RUNTIME_SECURITY, and a text; or RUNTIME_STOP_SOON,
- * and "". */
+/* type: RUNTIME_CONTACT or RUNTIME_EVIDENCE; RUNTIME_SECURITY or RUNTIME_RELOADED, and a text; or
+ * RUNTIME_STOP_SOON, and "". */
 void core_push_address(struct core *core, enum runtime_event_type type, const char *address);
 /* Finished, linked by next. */
 void core_push_peers(struct core *core, struct runtime_peer_request *finished);

@@ -247,6 +247,17 @@ def a_server_calls_in_a_users_name():
     expect(told, ("refused", "bob", "shop", None) in told and ("refused", "olga", None, "bob") in told)
 
 
+def a_reload_fails_if_a_file_is_rejected():
+    write("acl", "alow user counter *\n")
+    write("jwks.json", "{")
+    said = troupe(1, OLGA, "reload")
+    expect(said, "ACL: acl" in said and "JWT keys: jwks.json" in said and "reloaded" not in said)
+    publish("old")
+    expect("--all stops too", '"rejected"' in troupe(1, OLGA, "reload", "--all", "--json"))
+    write("acl", ACL)
+    troupe(0, OLGA, "reload")
+
+
 def keys_are_rotated(process):
     old, new = sign("ann"), sign("ann", "new")
     stream = watch("ann", old)
@@ -291,6 +302,7 @@ def main():
             a_pasted_token_is_not_told_again()
             a_stream_ends_with_its_token()
             a_server_calls_in_a_users_name()
+            a_reload_fails_if_a_file_is_rejected()
             keys_are_rotated(a)
         expect("no token is recorded", not any("eyJ" in read(name) for name in ("a.log", "b.log", "a.audit")))
         settings_have_to_fit()

@@ -16,8 +16,8 @@ static const char about[] =
     "  troupe reload --all";
 
 static const char epilogue[] =
-    "Exit codes: 0 success; 1 rejected, a new worker failed to start, or with --all a node is\n"
-    "unhealthy or has different code; 2 usage error; 3 no reply.";
+    "Exit codes: 0 success; 1 the request or a file was rejected, a new worker failed to start,\n"
+    "or with --all a node is unhealthy or has different code; 2 usage error; 3 no reply.";
 
 struct reload_options {
     bool all;

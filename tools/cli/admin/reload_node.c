@@ -160,6 +160,7 @@ bool reload_node(struct troupe_client *client, uint32_t timeout_ms, struct reloa
         return false;
     const Troupe__Rpc__Reload *told = (const void *)message;
     snprintf(r->node, sizeof r->node, "%s", told->node);
+    snprintf(r->rejected, sizeof r->rejected, "%s", told->rejected);
     r->workers = told->workers;
     if (told->number != 0)
         follow(&from, r, told->number);
@@ -173,15 +174,31 @@ bool reload_node(struct troupe_client *client, uint32_t timeout_ms, struct reloa
     if (r->is_known)
         read_code(&from, r->code);
     terminal_clean(r->why);
+    terminal_clean(r->rejected);
     terminal_clean(r->unsupported);
     return true;
 }
 
 /* ---- output ---- */
 
-bool reload_has_failed(const struct reload *r)
+static bool has_failed_workers(const struct reload *r)
 {
     return r->is_known ? r->taken < r->workers : !r->is_denied;
+}
+
+bool reload_has_failed(const struct reload *r)
+{
+    return r->rejected[0] != '\0' || has_failed_workers(r);
+}
+
+static void print_rejection(const struct reload *r)
+{
+    fprintf(stderr,
+            "troupe reload: %s rejected files, and still uses their previous versions: %s\n"
+            "Fix them and reload again.%s\n",
+            r->node, r->rejected,
+            r->workers > 0 && r->taken == r->workers ? " Its workers already run the new code."
+                                                     : "");
 }
 
 static void print_failure(const struct reload *r)
@@ -198,11 +215,9 @@ static void print_failure(const struct reload *r)
     fprintf(stderr, "%s%s\n", r->why[0] == '\0' ? "; see the node's log" : ": ", r->why);
 }
 
-void reload_print(const struct reload *r)
+static void print_success(const struct reload *r)
 {
-    if (reload_has_failed(r))
-        print_failure(r);
-    else if (!r->is_known)
+    if (!r->is_known)
         printf("%s reloaded its files and is starting new workers; its log shows when they take "
                "over\n",
                r->node);
@@ -216,6 +231,16 @@ void reload_print(const struct reload *r)
     else
         printf("%s reloaded its files and runs the new code: %s -> %s\n", r->node, r->previous_code,
                r->code);
+}
+
+void reload_print(const struct reload *r)
+{
+    if (has_failed_workers(r))
+        print_failure(r);
+    if (r->rejected[0] != '\0')
+        print_rejection(r);
+    if (!reload_has_failed(r))
+        print_success(r);
     if (r->unsupported[0] != '\0')
         printf(
             "%s has external workers that cannot reload; restart them to change their code: %s\n",
@@ -235,7 +260,9 @@ json_t *reload_json(const struct reload *r)
     if (r->is_known)
         json_object_set_new(told, "new", json_integer(r->taken));
     if (reload_has_failed(r))
-        json_object_set_new(told, "why", view_text_json(r->why));
+        json_object_set_new(told, "why",
+                            view_text_json(has_failed_workers(r) ? r->why : r->rejected));
+    set_text(told, "rejected", r->rejected);
     set_text(told, "previous_code", r->previous_code);
     set_text(told, "code", r->code);
     set_text(told, "unsupported", r->unsupported);

@@ -14,6 +14,7 @@ struct reload {
     bool is_known;  /* false: the node did not report the outcome */
     bool is_denied; /* the caller may reload, but may not read the outcome */
     char why[RELOAD_TEXT_BYTES];
+    char rejected[RELOAD_TEXT_BYTES];    /* why the node keeps previous files, such as the ACL */
     char unsupported[RELOAD_TEXT_BYTES]; /* names of external workers that cannot reload */
 };
 

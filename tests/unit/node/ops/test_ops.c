@@ -326,6 +326,25 @@ static void a_reload_is_passed_on(void **state)
     assert_false(ops_take_reload(&ops));
 }
 
+static void a_reload_is_answered_by_its_own_outcome(void **state)
+{
+    (void)state;
+    static const struct outside outside = {.reports_reloads = true};
+    parts->self.config.outside = &outside;
+    struct node_all_call *first = ask("reload");
+    assert_true(ops_take_reload(&ops));
+    struct node_all_call *second = ask("reload");
+    assert_false(ops_take_reload(&ops));
+    ops_reloaded(&ops, "");
+    const Troupe__Rpc__Reload *r = answer_of(first, &troupe__rpc__reload__descriptor);
+    assert_string_equal(r->rejected, "");
+    assert_null(node_all_result(&node_all, second));
+    assert_true(ops_take_reload(&ops));
+    ops_reloaded(&ops, "ACL: \xff");
+    r = answer_of(second, &troupe__rpc__reload__descriptor);
+    assert_string_equal(r->rejected, "ACL: ?");
+}
+
 static struct node_all_call *ask_to_evict(const char *node)
 {
     uint8_t packed[16];
@@ -488,6 +507,7 @@ int main(void)
         STORY(an_answer_after_the_deadline_finds_nobody),
         STORY(a_node_drains_when_the_store_has_written_it_down),
         STORY(a_reload_is_passed_on),
+        STORY(a_reload_is_answered_by_its_own_outcome),
         STORY(only_a_node_that_is_silent_everywhere_is_evicted),
         STORY(a_node_that_died_just_now_is_watched),
         STORY(methods_are_told_with_examples),
