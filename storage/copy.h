@@ -8,6 +8,9 @@
  * COPY_PARTITIONS, a number of partitions for which no node can be configured. Whoever copies again
  * removes what is there, and begins anew.
  *
+ * The old store is *retired* in the same way, before the new one is finished, so that at most one
+ * of them can be served. Its number also encodes the real one. Earlier releases refuse it too.
+ *
  * Synchronous, and in bounded memory. */
 #ifndef TROUPE_STORAGE_COPY_H
 #define TROUPE_STORAGE_COPY_H
@@ -15,6 +18,9 @@
 #include "storage/store.h"
 
 enum { COPY_COLUMNS_MAX = 16, COPY_PARTITIONS = 257 };
+
+/* Returns whether a cluster's row with this number of partitions is retired. */
+bool copy_is_retired(uint64_t partitions);
 
 enum copy_type {
     COPY_INT,
@@ -95,7 +101,7 @@ struct copy_ops {
     /* Removes the cluster's rows; with has_pid those of partitions from first to last. */
     int (*forget)(struct copy_side *side, const struct copy_table *table, int64_t cluster,
                   uint32_t first, uint32_t last);
-    /* With partitions 0: removes the cluster's own row. Else it is finished. */
+    /* With partitions 0: removes the cluster's own row. Else sets its number of partitions. */
     int (*finish)(struct copy_side *side, int64_t cluster, uint32_t partitions);
 };
 
@@ -114,15 +120,23 @@ int store_postgres_copy_open(struct copy_side **side, const char *url, bool fres
                              char errmsg[STORE_ERRMSG_BYTES]);
 
 /* Copies the cluster between two sides, which stay the caller's. Errors as above; TROUPE_EBUSY: a
- * node of it may run. */
-int copy_run(struct copy_side *from, struct copy_side *to, const char *cluster,
+ * node of it may run. Retires the cluster in `from`, unless keeps_source is set. */
+int copy_run(struct copy_side *from, struct copy_side *to, const char *cluster, bool keeps_source,
              copy_report_cb report, void *data, char errmsg[STORE_ERRMSG_BYTES]);
 
+/* Undoes the retirement of the cluster. Errors as above. */
+int copy_reopen(struct copy_side *side, const char *cluster, copy_report_cb report, void *data,
+                char errmsg[STORE_ERRMSG_BYTES]);
+
+/* The error of a registration with a retired cluster. */
+int copy_fail_retired(struct store_request *request, const char *cluster);
 /* The error of a registration with a cluster of which a copy was not finished. */
 int copy_fail_unfinished(struct store_request *request, const char *cluster);
 
-/* Opens the stores by their urls, and does that (storage/store.c). */
-int store_copy(const char *from, const char *to, const char *cluster, copy_report_cb report,
-               void *data, char errmsg[STORE_ERRMSG_BYTES]);
+/* Open the stores by their urls, and call copy_run or copy_reopen (storage/store.c). */
+int store_copy(const char *from, const char *to, const char *cluster, bool keeps_source,
+               copy_report_cb report, void *data, char errmsg[STORE_ERRMSG_BYTES]);
+int store_reopen(const char *url, const char *cluster, copy_report_cb report, void *data,
+                 char errmsg[STORE_ERRMSG_BYTES]);
 
 #endif

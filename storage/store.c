@@ -116,8 +116,8 @@ static int open_side(struct copy_side **side, const char *which, const char *url
     return rc;
 }
 
-int store_copy(const char *from, const char *to, const char *cluster, copy_report_cb report,
-               void *data, char errmsg[STORE_ERRMSG_BYTES])
+int store_copy(const char *from, const char *to, const char *cluster, bool keeps_source,
+               copy_report_cb report, void *data, char errmsg[STORE_ERRMSG_BYTES])
 {
     struct copy_side *old_store, *new_store;
     int rc = open_side(&old_store, "the old store", from, false, errmsg);
@@ -125,10 +125,22 @@ int store_copy(const char *from, const char *to, const char *cluster, copy_repor
         return rc;
     rc = open_side(&new_store, "the new store", to, true, errmsg);
     if (rc == 0) {
-        rc = copy_run(old_store, new_store, cluster, report, data, errmsg);
+        rc = copy_run(old_store, new_store, cluster, keeps_source, report, data, errmsg);
         new_store->ops->close(new_store);
     }
     old_store->ops->close(old_store);
+    return rc;
+}
+
+int store_reopen(const char *url, const char *cluster, copy_report_cb report, void *data,
+                 char errmsg[STORE_ERRMSG_BYTES])
+{
+    struct copy_side *side;
+    int rc = open_side(&side, "the old store", url, false, errmsg);
+    if (rc != 0)
+        return rc;
+    rc = copy_reopen(side, cluster, report, data, errmsg);
+    side->ops->close(side);
     return rc;
 }
 

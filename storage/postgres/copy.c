@@ -271,11 +271,13 @@ static int finish(struct copy_side *side, int64_t cluster, uint32_t partitions)
         snprintf(sql, sizeof sql,
                  PG_READ_COMMITTED "; DELETE FROM troupe.cluster_meta WHERE id = %" PRId64,
                  cluster);
-    else
+    else /* under the lock of node_register, so that no registration straddles the change */
         snprintf(sql, sizeof sql,
                  PG_READ_COMMITTED
+                 "; SELECT pg_advisory_xact_lock(hashtext('troupe.cluster'), hashtext(name))"
+                 " FROM troupe.cluster_meta WHERE id = %" PRId64
                  "; UPDATE troupe.cluster_meta SET partitions = %u WHERE id = %" PRId64,
-                 partitions, cluster);
+                 cluster, partitions, cluster);
     return run(side_of(side), sql);
 }
 

@@ -287,6 +287,9 @@ static void close_side(struct copy_side *side)
 {
     struct sqlite_side *s = side_of(side);
     sqlite3_finalize(s->insert);
+    /* An open transaction would leave the file marked as in use: see note.h. */
+    if (s->connection.db != NULL && sqlite3_get_autocommit(s->connection.db) == 0)
+        sqlite3_exec(s->connection.db, "ROLLBACK", NULL, NULL, NULL);
     sqlite__close(&s->connection);
     uv_mutex_destroy(&s->lock);
     free(s->config.path);

@@ -92,6 +92,8 @@ int pg_register_result(const struct pg_store *s, struct store_request *r, const 
     reg->cluster_uid[uid.len] = '\0';
     if (outcome == 2 && pg_get_int(result, 0, 3) == COPY_PARTITIONS)
         return copy_fail_unfinished(r, s->cluster);
+    if (outcome == 2 && copy_is_retired(pg_get_int(result, 0, 3)))
+        return copy_fail_retired(r, s->cluster);
     if (outcome == 2)
         return store__fail(r, TROUPE_EVERSION,
                            "the cluster '%s' has %d partitions, not %u, and that cannot be "

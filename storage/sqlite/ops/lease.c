@@ -135,6 +135,8 @@ static int check_constants(struct sqlite_connection *c, struct store_request *r,
         return sqlite__fail_row(c, r, "cluster_meta", c->config->cluster);
     if (partitions == COPY_PARTITIONS)
         return copy_fail_unfinished(r, c->config->cluster);
+    if (copy_is_retired(partitions))
+        return copy_fail_retired(r, c->config->cluster);
     if (partitions != c->config->partitions)
         return store__fail(r, TROUPE_EVERSION,
                            "cluster '%s' has %llu partitions and this node is configured for %u; "

@@ -191,6 +191,13 @@ static void a_cluster_moves_to_another_store_and_back(void **state)
     expect(COPY("--from", old, "--to", file), 0, "is complete in the new store");
     expect(0, 0, "entity                      400 rows");
     expect(COPY("--from", old, "--to", file), 2, "already has a cluster 'troupe'");
+    cluster_start(&c, 0);
+    assert_non_null(proc_wait_line(&c.nodes[0].proc, "copy --reopen", CLUSTER_AGREE_MS));
+    assert_int_equal(proc_wait_exit(&c.nodes[0].proc, PROC_TIMEOUT_MS), 3);
+    proc_close(&c.nodes[0].proc);
+    c.nodes[0].runs = false;
+    expect(COPY("--reopen", old), 0, "is open to nodes");
+    expect(COPY("--from", old, "--to", file, "--keep-source"), 2, "already has a cluster");
     snprintf(c.store, sizeof c.store, "%s", file);
     cluster_start_all(&c);
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);

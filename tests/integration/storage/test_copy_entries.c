@@ -17,7 +17,7 @@ static void ignore_line(void *data, const char *line)
 static void copy(const char *from, const char *to)
 {
     char errmsg[STORE_ERRMSG_BYTES];
-    if (store_copy(from, to, "c", ignore_line, NULL, errmsg) != 0)
+    if (store_copy(from, to, "c", false, ignore_line, NULL, errmsg) != 0)
         fail_msg("%s", errmsg);
 }
 

@@ -230,7 +230,7 @@ static void ignore_line(void *data, const char *line)
 static void move_cluster(const char *from, const char *to)
 {
     char errmsg[STORE_ERRMSG_BYTES];
-    if (store_copy(from, to, "copied", ignore_line, NULL, errmsg) != 0 ||
+    if (store_copy(from, to, "copied", false, ignore_line, NULL, errmsg) != 0 ||
         store_drop_cluster(from, "copied", ignore_line, NULL, errmsg) != 0)
         fail_msg("%s", errmsg);
     contract_close(&rig.store);
