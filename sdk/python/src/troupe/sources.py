@@ -30,6 +30,11 @@ def logical_directory() -> str:
     return os.getcwd()
 
 
+def is_library(file: str) -> bool:
+    """Tell whether a file belongs to Python, to this SDK or to an installed package."""
+    return file.startswith(_LIBRARIES) or any(part in file for part in _INSTALLED)
+
+
 def _digest(file: str) -> bytes:
     return blake2b(Path(file).read_bytes(), digest_size=16).digest()
 
@@ -66,8 +71,7 @@ class Sources:
 
         def get_code(loader: SourceFileLoader, fullname: str) -> CodeType | None:
             file = loader.path
-            is_library = file.startswith(_LIBRARIES) or any(part in file for part in _INSTALLED)
-            if is_library and loader.name.partition(".")[0] not in self._packages:
+            if is_library(file) and loader.name.partition(".")[0] not in self._packages:
                 return usual(loader, fullname)
             self._add(file)
             if not sys.dont_write_bytecode and not _has_checked_cache(file):

@@ -9,6 +9,7 @@ import time
 import unittest
 import warnings
 from collections.abc import Callable
+from concurrent.futures import Future
 from contextlib import suppress
 from datetime import date, datetime, timezone
 from typing import Any
@@ -224,6 +225,31 @@ class Calls(unittest.TestCase):
                 results = self.invoke(cls, None, call("ann", "edit"), roles("ann"))
             self.assertEqual([DENIED, ["read", ["", None], None, []]], results)
             self.assertIn("is_admin is async: `await` is missing", logs.output[0])
+
+    def test_a_truth_test_of_a_future_denies(self) -> None:
+        cached: list[Any] = []
+        kinds = notes("owner", lambda _: bool(cached[0]))
+        kinds += note_with_tasks(lambda _: bool(cached[0])), *notes(cached)
+        kind_of(kinds[0])
+        task = self.loop.create_task(is_admin())
+        for future in task, self.loop.create_future(), asyncio.gather(task), Future[bool]():
+            cached[:] = [future]
+            for cls in kinds:
+                with self.assertLogs("troupe"):
+                    results = self.invoke(cls, None, call("ann", "edit"), roles("ann"))
+                self.assertEqual([DENIED, ["read", ["", None], None, []]], results)
+
+    def test_a_cached_task_can_be_awaited(self) -> None:
+        cached: dict[str, asyncio.Task[str]] = {}
+
+        class Caching(Note):
+            async def roles_of(self, caller: Caller) -> str:
+                if cached.get(caller.name) is None:
+                    cached[caller.name] = asyncio.create_task(asyncio.sleep(0.001, "owner"))
+                return await asyncio.wait_for(asyncio.shield(cached[caller.name]), 60)
+
+        calls = call("ann", "edit"), call("ann", "edit")
+        self.assertEqual("durable durable", self.verdicts(Caching, None, *calls))
 
     def test_roles_are_not_blamed_for_other_code(self) -> None:
         def other() -> None:

@@ -1,6 +1,8 @@
 /** The worker's side of docs/reference/worker-protocol.md#policies. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { type Calls, Entity, policy, table, unavailable } from "../../src/index.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
 import { Errands } from "../../src/worker/errands.ts";
@@ -9,6 +11,7 @@ import { kindOf } from "../../src/worker/kinds.ts";
 import { parentWarnings } from "../../src/worker/policy/parents.ts";
 import { type CallFrame, decodeErrand, type Extra } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
+import { until } from "../children.ts";
 import { Booking, Org } from "./kinds.ts";
 
 const MEMBERS: Record<string, unknown> = { ann: "owner", bob: "staff", odd: 7, many: ["@user", "a b", "x", "x"] };
@@ -203,6 +206,25 @@ test("a dropped promise denies", async () => {
   }
 });
 
+test("a dropped promise denies again from a cache, until it is gone", async () => {
+  setFlagsFromString("--expose-gc");
+  const collectGarbage = runInNewContext("gc") as () => void;
+  for (const make of [no, (note: Note) => note.members.has("eve")]) {
+    for (const wrap of [(role: unknown) => role, async (role: unknown) => role]) {
+      let cached: unknown;
+      const cls = noteWith((note) => wrap(ownerIf((cached ??= make(note)))));
+      const verdict = async () => {
+        collectGarbage();
+        await new Promise(setImmediate);
+        return (await invoke(cls, null, call("ann", "edit"))).verdicts[0];
+      };
+      for (let i = 0; i < 3; i++) assert.equal(await verdict(), "denied", String(make));
+      cached = true;
+      await until(async () => (await verdict()) === "durable", "the end of the denial");
+    }
+  }
+});
+
 test("correct code is admitted while other entities drop promises and read the clock", async () => {
   const lookUp = async (note: Note) => note.members.get("ann");
   async function* each(note: Note) {
@@ -250,7 +272,12 @@ test("roles that are cached cannot depend on the clock", async () => {
 });
 
 test("an invalid result denies", async () => {
-  for (const result of [true, ["owner", 1], ["owner", ...Array.from({ length: 32 }, (_, i) => `r${i}`)]]) {
+  for (const result of [
+    true,
+    ["owner", 1],
+    ["owner", no()],
+    ["owner", ...Array.from({ length: 32 }, (_, i) => `r${i}`)],
+  ]) {
     const { results, faults } = await invoke(
       noteWith(() => result),
       null,

@@ -14,6 +14,7 @@ from ..limits import ID_BYTES_MAX, NAME
 from ..methods import Method
 from ..values.jsontext import code, is_whole, read, write
 from .api import Policy, RolesOf
+from .futures import watch_futures
 from .misuse import watch_coroutines
 from .roles import BUILT_IN_ROLES, ROLES_MAX, is_role_name, strings_of, usable_roles
 
@@ -85,6 +86,7 @@ class Rules:
         self.has_function = policy.roles is not None
         if self.has_function:
             watch_coroutines()
+            watch_futures(getattr(self.function, "__module__", ""))
         self.method = (  # stands for a `roles` call
             kind.adapter(policy.roles, _no_roles)
             if policy.roles

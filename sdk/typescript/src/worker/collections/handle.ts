@@ -6,7 +6,7 @@ import { checkOptionsIfObject } from "../../options/check.ts";
 import { WRITE } from "../../options/entities.ts";
 import type { StandardSchema } from "../../schemas.ts";
 import { COLLECTION } from "../../values.ts";
-import { switchRun } from "../policy/run.ts";
+import { switchRun, tieToRun } from "../policy/run.ts";
 import type { Page } from "../protocol/messages.ts";
 import { CollectionField } from "./field.ts";
 import { readKey, readRange, type Source } from "./reads.ts";
@@ -90,7 +90,7 @@ export class TableHandle {
   #read<T>(run: (source: Source) => Promise<T>): Promise<T> {
     const roles = switchRun(undefined); // a policy's `roles` is not to blame for early reads or the connection's work
     try {
-      return this.#startRead(run);
+      return tieToRun(this.#startRead(run), roles);
     } finally {
       switchRun(roles);
     }

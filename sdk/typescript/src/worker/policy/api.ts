@@ -24,7 +24,7 @@ export interface PolicyOptions<E = any, Static extends PropertyKey = string> {
    * Returns the roles of a caller who has a name. It can read the entity's fields and `id`, and await its collections.
    * The function cannot change anything or call other entities. An exception is logged and denies, and so does a
    * promise that it creates and neither awaits nor returns. `for await` over an array counts as that,
-   * so use `Promise.all`.
+   * so use `Promise.all`. After such a run, the function denies every caller until that promise is garbage collected.
    *
    * Roles must not depend on the time, as they are cached for views, watches and children. There, `Date.now()` and
    * `new Date()` deny. In tests and `troupe dev`, they always do.

@@ -52,6 +52,7 @@ export class RolesCheck {
   readonly #values: readonly unknown[];
   readonly #state: string | undefined;
   #failure: { thrown: unknown } | undefined; // the first one
+  #asyncRuns: RolesRun[] | undefined;
 
   constructor(turn: Turn, entity: Entity, entries: Access | undefined, around: Surroundings) {
     const { policy: rules, isStrict, fields } = turn.kind;
@@ -100,12 +101,15 @@ export class RolesCheck {
     const turn = this.#turn;
     const run = new RolesRun(turn.kind.isStrict || turn.call.type === "roles"); // only that call's result is cached
     try {
+      this.#rules.dropped.check();
       const reads = this.#entries?.openReads;
       const result = turn.runHandler(this.#entity, this.#rules.roles, readOnlyCallerOf(caller), run);
       switchRun(undefined);
       if (typeof result === "object" && result !== null && "then" in result) return this.#awaitRoles(result, run);
       run.isOver = true;
-      if (this.#entries?.openReads !== reads) throw new TypeError(MISSING_AWAIT);
+      const hasOpenRead = this.#entries?.openReads !== reads;
+      if (hasOpenRead || run.hasDropped(false)) this.#rules.dropped.add(run);
+      if (hasOpenRead) throw new TypeError(MISSING_AWAIT);
       run.check(false);
       return checkedRoles(result);
     } catch (thrown) {
@@ -116,9 +120,12 @@ export class RolesCheck {
   }
 
   async #awaitRoles(pending: unknown, run: RolesRun): Promise<Own> {
+    (this.#asyncRuns ??= []).push(run);
     try {
       const result = await pending;
+      if (run.hasDropped(true)) this.#rules.dropped.add(run);
       run.check(true);
+      this.#rules.dropped.check(); // an overlapping run may have cached the promise
       return checkedRoles(result);
     } catch (thrown) {
       return this.#fail(thrown);
@@ -139,6 +146,8 @@ export class RolesCheck {
     if (error !== undefined)
       throw error.status === "UNAVAILABLE" ? error : new Refused("UNAVAILABLE", "the caller's roles cannot be read");
     const misuse = this.#misuse();
+    if (misuse === MISSING_AWAIT && this.#failure === undefined)
+      for (const run of this.#asyncRuns ?? []) this.#rules.dropped.add(run);
     if (misuse !== undefined) this.#fail(new TypeError(misuse));
     if (this.#failure !== undefined) {
       this.#around.failed(turn, this.#failure.thrown);

@@ -9,7 +9,7 @@ import type { Entity } from "../entity.ts";
 import type { Kind, Method } from "../kind.ts";
 import type { PolicyOptions, RolesOf } from "./api.ts";
 import { BUILT_IN_ROLES, isRoleName, ROLES_MAX } from "./roles.ts";
-import { type RolesRun, switchRun, watchPromises } from "./run.ts";
+import { Dropped, type RolesRun, switchRun, watchPromises } from "./run.ts";
 
 const ID_BYTES_MAX = 255;
 const SHOWN_MAX = 80;
@@ -23,6 +23,8 @@ export class Rules {
   runs = 0;
   /** Whether the roles function was seen to change a state. */
   hasChangedState = false;
+  /** The runs that have dropped a promise. */
+  readonly dropped = new Dropped();
   readonly #calls = new Map<string, readonly string[]>(); // by the method's external name
   readonly #queries = new Map<string, QueryRule>(); // by the index's static field
   readonly #view: readonly string[];

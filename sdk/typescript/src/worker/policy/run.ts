@@ -3,11 +3,15 @@
  * `isAdmin(caller) && "admin"` would admit every user.
  *
  * V8's promise hooks show which promises the run creates, and when it continues. Code without promises pays nothing.
+ *
+ * No hook shows the truth test itself, so a later run could test the dropped promise again, from a cache, unnoticed.
+ * `Dropped` prevents such runs for as long as that promise exists.
  */
 import v8 from "node:v8";
 import { forbidClock } from "./clock.ts";
 
 const RUN = Symbol("troupe.rolesRun");
+const READER = Symbol("troupe.rolesReader");
 const CHAIN = Symbol("troupe.chain");
 type Owned = Promise<unknown> & { [RUN]?: RolesRun; [CHAIN]?: Chain };
 
@@ -32,15 +36,45 @@ export class RolesRun {
     this.forbidsClock = forbidsClock;
   }
 
-  /** Throws a TypeError if the result must not count. A synchronous function cannot have used any promise's value. */
+  /** Returns whether the run has left a promise unused. A synchronous function cannot have used any promise's value. */
+  hasDropped(wasAsync: boolean): boolean {
+    return this.chains !== undefined && !(wasAsync && this.chains.every((chain) => chain.isUsed));
+  }
+
+  /** Throws a TypeError if the result must not count. */
   check(wasAsync: boolean): void {
     if (this.clockError !== undefined) throw this.clockError;
-    if (this.chains !== undefined && !(wasAsync && this.chains.every((chain) => chain.isUsed)))
+    if (this.hasDropped(wasAsync))
       throw new TypeError(
         "`roles` has neither awaited nor returned a promise, which counts as true: an `await` is missing. " +
           "For several promises, use `Promise.all`",
       );
   }
+}
+
+/** The runs of one roles function that have dropped a promise. Each promise refers to its run, and so keeps it alive. */
+export class Dropped {
+  #alive = 0;
+  readonly #runs = new FinalizationRegistry<undefined>(() => this.#alive--);
+
+  add(run: RolesRun): void {
+    this.#alive++;
+    this.#runs.register(run, undefined);
+  }
+
+  /** Throws a TypeError until the promises of all those runs have been garbage collected. */
+  check(): void {
+    if (this.#alive > 0)
+      throw new TypeError(
+        "`roles` denies every caller, because an earlier run has dropped a promise that may still be cached: " +
+          "an `await` is missing",
+      );
+  }
+}
+
+/** Has a promise that was created outside of the hooks keep a run alive. Returns the promise. */
+export function tieToRun<P extends object>(promise: P, run: RolesRun | undefined): P {
+  return run === undefined ? promise : Object.assign(promise, { [READER]: run });
 }
 
 /** Attributes the code that follows to a run, or to none. Returns the previous run. */
