@@ -1,6 +1,6 @@
 // The JavaScript version of gated_app.py, without its special releases.
 import { spawn } from "node:child_process";
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { setTimeout } from "node:timers/promises";
 import { Entity, task } from "troupe";
 
@@ -34,6 +34,13 @@ if (FLAW) {
   if (FLAW === "hanging") await setTimeout(600_000);
   if (FLAW !== "once") void failLater();
 }
+
+if (existsSync("hang")) {
+  rmSync("hang"); // only once
+  await setTimeout(600_000);
+}
+
+if (process.env.EDIT) appendFileSync("app.mjs", "//\n"); // so that the next process loads other code
 
 export const gated = task({ timeout: 600_000, attempts: 2 }, async ({ name }, t) => {
   if (!t.resumed) {

@@ -49,6 +49,13 @@ if FLAW:
     if FLAW != "once":
         fail_after_loading()
 
+if Path("hang").exists():  # only once
+    Path("hang").unlink()
+    time.sleep(600)
+
+if os.environ.get("EDIT"):  # so that the next process loads other code
+    Path(__file__).write_text(f"{Path(__file__).read_text()}#\n")
+
 if RELEASE != NO_TASKS:
 
     @task(timeout=600, attempts=2)

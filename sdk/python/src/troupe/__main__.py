@@ -54,7 +54,7 @@ def _arguments() -> argparse.Namespace:
         "--task-load-timeout",
         type=float,
         metavar="SECONDS",
-        help="time for the task process of an external worker to load the files "
+        help="time for each task process of an external worker to load the files "
         "(default: 20 s, plus five times the worker's own loading time)",
     )
     arguments = parser.parse_args()
@@ -95,13 +95,14 @@ def main() -> int:
     files: list[str] = arguments.files
     succession = Succession()
     parent = Parent.find()
-    children = TaskProcesses(say, math.inf if arguments.inspect else arguments.task_load_timeout)
+    sources = Sources(files, succession.directory)
+    load_timeout = math.inf if arguments.inspect else arguments.task_load_timeout
+    children = TaskProcesses(say, sources, load_timeout)
     role = os.environ.get(_ROLE, "").strip().lower()
     if role not in ("", "kinds", "tasks"):
         say(f'{_ROLE} is "{role}": expected kinds, tasks or nothing')
         return 1
     debugging.prepare(arguments.inspect and arguments.inspect + (role == "tasks"))
-    sources = Sources(files, succession.directory)
     sources.record_imports()
     try:
         app = load(files, strict=arguments.strict)

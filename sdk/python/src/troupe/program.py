@@ -105,8 +105,17 @@ class Program:
     def run(self, address: str, *, reconnect: bool) -> int:
         """Serve until the process has to end, and return its exit code."""
         self._succession.follow_keeper(self._leave_with_keeper)
+        self._children.note_loaded()
         if self._parent:
-            self._parent.follow(self._leave_with_parent)
+            digests = self._sources.digests()
+            if other := self._parent.find_undeployed(digests):
+                say(
+                    f"{other} differs from the deployed code, so this process runs no tasks: "
+                    "run `troupe reload`, or restore the file"
+                )
+                sys.stderr.flush()
+                os._exit(1)  # the application's threads would delay an ordinary exit
+            self._parent.follow(self._leave_with_parent, digests)
         is_well = True
         with suppress(_Stopped):
             if self._has_task_process:

@@ -18,6 +18,7 @@ from types import CodeType
 
 _LIBRARIES = tuple(os.path.dirname(file) + os.sep for file in (__file__, py_compile.__file__))
 _INSTALLED = ("/site-packages/", "/dist-packages/")
+_SHORT_DIGEST = 5  # bytes, so that those of 10,000 files fit into one environment variable
 _CHECKED_HASH = b"\x03\0\0\0"  # the flags of a .pyc file that is compared with its source (PEP 552)
 
 
@@ -106,6 +107,10 @@ class Sources:
         for file in kind_files:
             self._add(file)
         return blake2b(b"".join(sorted(set(self._digests.values()))), digest_size=4).hexdigest()
+
+    def digests(self) -> dict[str, str]:
+        """Return a short hash of each file that is recorded so far, by its path."""
+        return {file: digest[:_SHORT_DIGEST].hex() for file, digest in self._digests.copy().items()}
 
     def are_stale(self) -> bool:
         """Tell whether a new worker would load other code. Reads only files that were touched."""

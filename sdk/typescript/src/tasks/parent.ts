@@ -5,6 +5,8 @@ import { Worker as Thread } from "node:worker_threads";
 export const SPARE = "TROUPE_WORKER_SPARE";
 /** The parent's process id, in a process that has to end with its parent. */
 export const PARENT = "TROUPE_WORKER_PARENT";
+/** The digests of the deployed files, separated by commas. */
+export const DEPLOYED = "TROUPE_WORKER_DEPLOYED";
 export const HEARTBEAT = 500; // ms
 
 /** To a task process. `serve` and `wait` say whether the parent is connected to the node. */
@@ -15,6 +17,7 @@ export interface Order {
 /** From a task process. `timeout` is in ms. */
 export type Report =
   | { troupe: "alive" | "working" | "leaving" }
+  | { troupe: "loaded"; digests: string[] }
   | { troupe: "welcome"; timeout: number | undefined }
   | { troupe: "failed"; why: string }
   | { troupe: "spare"; timeout: number };
@@ -45,6 +48,8 @@ function take(name: string): string | undefined {
 export class Parent {
   /** Whether this process is a spare, which serves one connection. */
   readonly isSpare: boolean;
+  /** The digests of the files that this process may run. The first task process gets none. */
+  readonly deployed = take(DEPLOYED)?.split(",");
   #order: Order["troupe"];
   #ordered = (): void => {};
   #leave = (): void => process.exit(0);
@@ -73,9 +78,10 @@ export class Parent {
     });
   }
 
-  /** Starts the heartbeats, the first of which says that the application is loaded. */
-  follow(leave: () => void): void {
+  /** Reports the loaded files, and starts the heartbeats. */
+  follow(leave: () => void, digests: string[]): void {
     this.#leave = leave;
+    this.tell({ troupe: "loaded", digests });
     const beat = () => this.tell({ troupe: "alive" });
     setInterval(beat, HEARTBEAT).unref();
     beat();

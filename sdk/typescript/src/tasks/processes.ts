@@ -5,19 +5,23 @@
  * The task process connects while its parent is connected, and outlives the connection, so that it keeps its code. The node
  * cannot kill a process whose event loop is blocked, so each sends heartbeats to its parent, which can.
  *
+ * The files on disk may have changed without a reload. So each process gets the digests of the deployed files, and exits if
+ * it has loaded others. The first task process adds its own, because an application may import more for its tasks.
+ *
  * Files that open a port, for example, cannot be loaded twice. If the task process fails before one has ever worked, the
  * worker runs the tasks itself. A failure at the start can be chance, so it gets a second try.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
-import { HEARTBEAT, type Order, PARENT, type Report, SPARE } from "./parent.ts";
+import type { Sources } from "../worker/sources.ts";
+import { DEPLOYED, HEARTBEAT, type Order, PARENT, type Report, SPARE } from "./parent.ts";
 
 const PAUSE_MIN = 100; // ms, between two starts of the task process
 const PAUSE_MAX = 10_000;
 const SILENCE_MARGIN = 1000; // ms beyond the node's timeout
 const LEAVING_MAX = 2000; // ms for a task process to confirm that it leaves
 const SETTLING = 500; // ms after loading, in which the first task process gets no attempt to lose
-const LOADING_MAX = 20_000; // ms for the first task process to load, plus five times what its parent took
+const LOADING_MAX = 20_000; // ms for a task process or spare to load, plus five times what its parent took
 const TIMER_MAX = 2 ** 31 - 1;
 const STEADY = 10_000; // ms after loading, from which a task process counts as working
 const SHARING =
@@ -39,14 +43,23 @@ class Child {
   #loadedAt: number | undefined;
   #hasHadAttempt = false;
 
-  constructor(child: ChildProcess) {
+  /** `limit` is the time for loading the files, in ms. */
+  constructor(child: ChildProcess, limit: number) {
     this.process = child;
+    const loading = setTimeout(
+      () => {
+        this.stuckAfter = limit;
+        child.kill("SIGKILL");
+      },
+      Math.min(limit, TIMER_MAX),
+    );
     let missed: number | undefined; // counted, so that a pause of this process is not held against the child
     const timer = setInterval(() => {
       if (missed !== undefined && ++missed * HEARTBEAT > this.timeout) child.kill("SIGKILL");
     }, HEARTBEAT);
     this.on("alive", () => {
       missed = 0;
+      clearTimeout(loading);
       this.#loadedAt ??= performance.now();
     });
     this.on("working", () => (this.#hasHadAttempt = true));
@@ -59,6 +72,7 @@ class Child {
       });
     }).finally(() => {
       clearInterval(timer);
+      clearTimeout(loading);
       try {
         process.kill(-child.pid!, "SIGKILL"); // the programs that its tasks have started
       } catch {
@@ -88,16 +102,8 @@ class Child {
   }
 
   /** Waits until the process has loaded the files and settled. Returns how it has ended, if it ends first. */
-  async settle(limit: number): Promise<string | undefined> {
-    const timer = setTimeout(
-      () => {
-        this.stuckAfter = limit;
-        this.process.kill("SIGKILL");
-      },
-      Math.min(limit, TIMER_MAX),
-    );
+  async settle(): Promise<string | undefined> {
     await this.expect("alive");
-    clearTimeout(timer);
     return Promise.race([this.ended, sleep(SETTLING, undefined)]);
   }
 
@@ -116,13 +122,17 @@ export class TaskProcesses {
   readonly #env = { ...process.env, TROUPE_WORKER_ROLE: "tasks" };
   readonly #beganAt = performance.now();
   readonly #say: (text: string) => void;
-  readonly #loadTimeout: number | undefined;
+  readonly #sources: Sources;
+  #loadTimeout: number | undefined;
+  #deployed: string[] | undefined; // absent until a task process has loaded the files
+  #judging: Promise<void> | undefined; // of the files that the first task process has loaded
   readonly #children = new Set<Child>();
   #regular: Child | undefined; // the newest task process
   #order: Order["troupe"] = "wait";
 
   /** Notes how this process was started. Call this before the application can change that. `loadTimeout` is in ms. */
-  constructor(say: (text: string) => void, loadTimeout?: number) {
+  constructor(say: (text: string) => void, sources: Sources, loadTimeout?: number) {
+    this.#sources = sources;
     this.#loadTimeout = loadTimeout;
     this.#say = say;
   }
@@ -131,15 +141,20 @@ export class TaskProcesses {
     return this.#children.size > 0;
   }
 
+  /** Notes that this process has loaded the application. */
+  noteLoaded(): void {
+    this.#loadTimeout ??= LOADING_MAX + 5 * (performance.now() - this.#beganAt);
+  }
+
   /** Starts the task process, and waits until it has loaded the application and settled, or is unfit. */
   async start(): Promise<void> {
-    const limit = this.#loadTimeout ?? LOADING_MAX + 5 * (performance.now() - this.#beganAt);
     const first = this.#startRegular();
-    let how = await first.settle(limit);
+    let how = await first.settle();
     if (how !== undefined && !first.stuckAfter && this.#order !== "leave") {
       this.#say(`the process for tasks ${how}; starting another`);
-      how = await this.#startRegular().settle(limit);
+      how = await this.#startRegular().settle();
     }
+    await this.#judging;
     const kept = this.#keep();
     if (how !== undefined) await Promise.race([kept, sleep(SETTLING)]);
   }
@@ -165,19 +180,24 @@ export class TaskProcesses {
 
   /** Starts a spare. If this process runs tasks itself, the spare outlives it: another task's crash must not end its attempts. */
   startSpare(timeout: number): void {
-    const spare = this.#spawn({ [SPARE]: "1", ...(this.#regular && { [PARENT]: String(process.pid) }) });
+    const variables = { [SPARE]: "1", ...(this.#regular && { [PARENT]: String(process.pid) }) };
+    const spare = this.#spawn(variables, this.#deployed ?? this.#sources.digests);
     spare.timeout = timeout;
     spare.process.on("error", (error) => this.#say(`cannot start a spare task process: ${error.message}`));
+    void spare.ended.then((how) => {
+      if (spare.stuckAfter) this.#say(`a spare task process ${how}`);
+    });
   }
 
-  #spawn(variables: NodeJS.ProcessEnv): Child {
+  #spawn(variables: NodeJS.ProcessEnv, deployed: string[] | undefined): Child {
     const child = new Child(
       spawn(process.execPath, this.#arguments, {
         cwd: this.#cwd,
-        env: { ...this.#env, ...variables },
+        env: { ...this.#env, ...variables, [DEPLOYED]: deployed?.join() },
         stdio: ["ignore", "inherit", "inherit", "ipc"],
         detached: PARENT in variables && process.platform !== "win32", // in a process group of its own
       }),
+      this.#loadTimeout!,
     );
     this.#children.add(child);
     void child.ended.then(() => this.#children.delete(child));
@@ -185,7 +205,10 @@ export class TaskProcesses {
   }
 
   #startRegular(): Child {
-    const child = (this.#regular = this.#spawn({ [PARENT]: String(process.pid) }));
+    const child = (this.#regular = this.#spawn({ [PARENT]: String(process.pid) }, this.#deployed));
+    child.on("loaded", ({ digests }) => {
+      this.#judging ??= this.#judge(child, digests);
+    });
     child.on("spare", ({ timeout }) => this.startSpare(timeout));
     child.on("failed", ({ why }) => this.onConnect(why));
     child.on("welcome", ({ timeout }) => {
@@ -194,6 +217,14 @@ export class TaskProcesses {
     });
     child.order(this.#order);
     return child;
+  }
+
+  /** Takes the files of the first task process as deployed. Kills it instead if the files have changed since this one's start. */
+  async #judge(first: Child, digests: string[]): Promise<void> {
+    const own = (this.#deployed = this.#sources.digests);
+    const all = [...new Set([...own, ...digests])];
+    if (all.length > own.length && (await this.#sources.areStale())) first.process.kill("SIGKILL");
+    else this.#deployed = all;
   }
 
   /** Replaces the task process whenever it ends. The pauses grow until one works. */

@@ -27,7 +27,7 @@ Runs the kinds and tasks exported by TypeScript or JavaScript files as a worker 
   --strict      enable the checks used in tests: read each state back, and fail calls whose changes would be lost
   --inspect     accept a debugger on this loopback port, and disable timeouts; a task process uses the next port
   --task-load-timeout
-                time for the task process of an external worker to load the files (default: 20 s, plus five times
+                time for each task process of an external worker to load the files (default: 20 s, plus five times
                 the worker's own loading time)
   --help
 
@@ -86,11 +86,12 @@ async function main(): Promise<number> {
   if (values.inspect !== undefined) await openInspector(Number(values.inspect) + (role === "tasks" ? 1 : 0));
   succession = joinSuccession();
   const parent = Parent.find();
+  const sources = new Sources(files, succession.directory);
   const children = new TaskProcesses(
     say,
+    sources,
     values.inspect === undefined ? readLoadTimeout(values["task-load-timeout"]) : Infinity,
   );
-  const sources = new Sources(files, succession.directory);
   redirectConsole();
   const { kinds, tasks, layers } = await load(files);
   if (role === "tasks") kinds.clear();

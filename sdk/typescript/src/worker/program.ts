@@ -77,6 +77,8 @@ export class Program {
 
   /** Serves until the process has to end. Returns its exit code, or throws a Mistake. */
   async run(address: string, reconnect: boolean): Promise<number> {
+    this.#refuseUndeployed();
+    this.#children.noteLoaded();
     const stop = () => {
       if (this.#worker === undefined && !this.#children.areRunning && !this.#companion?.worker) exitAfterFlush(0);
       void this.#leave();
@@ -84,7 +86,7 @@ export class Program {
     this.#succession.onStop(stop);
     // A wrapper such as npm forwards the signal that the whole process group has already got.
     if (this.runsTasks && this.#application.tasks.size > 0) process.on("SIGTERM", () => {});
-    this.#parent?.follow(stop);
+    this.#parent?.follow(stop, this.#sources.digests);
     if (this.#hasTaskProcess) await this.#startTaskProcess();
     let code = 0;
     if (reconnect) await this.#workOn(address);
@@ -127,6 +129,15 @@ export class Program {
     this.#leaving.abort();
     this.#worker?.halt();
     this.#companion?.halt();
+  }
+
+  /** Throws a Mistake if this process has loaded other files than the worker that has started it. */
+  #refuseUndeployed(): void {
+    const other = this.#parent?.deployed && this.#sources.findOther(this.#parent.deployed);
+    if (other !== undefined)
+      throw new Mistake(
+        `${other} differs from the deployed code, so this process runs no tasks: run \`troupe reload\`, or restore the file`,
+      );
   }
 
   /** Loads the tasks before the kinds connect, so that new methods do not start the tasks of a predecessor. */

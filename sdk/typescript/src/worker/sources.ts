@@ -10,6 +10,8 @@ import { createRequire } from "node:module";
 import { dirname, isAbsolute } from "node:path";
 import { fileURLToPath } from "node:url";
 
+const SHORT_DIGEST = 10; // hex digits, so that those of 10,000 files fit into one environment variable
+
 interface Source {
   /** Where a new worker would find the file. */
   path: string;
@@ -95,6 +97,17 @@ export class Sources {
       }
     }
     return digestOf([...new Set(this.#sources.map(({ digest }) => digest))].sort().join()).slice(0, 8);
+  }
+
+  /** A short hash of each recorded file. */
+  get digests(): string[] {
+    return [...new Set(this.#sources.map(({ digest }) => digest.slice(0, SHORT_DIGEST)))];
+  }
+
+  /** Returns a recorded file whose content is not among the {@link digests} of another process. */
+  findOther(digests: readonly string[]): string | undefined {
+    const known = new Set(digests);
+    return this.#sources.find(({ digest }) => !known.has(digest.slice(0, SHORT_DIGEST)))?.path;
   }
 
   /** Returns whether a new worker would load other code. Reads only files that were touched. */

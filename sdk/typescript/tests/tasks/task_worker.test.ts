@@ -127,6 +127,24 @@ for (const [feature, code] of Object.entries({
   });
 }
 
+test("a spare loads only the deployed files, and in time", async (t) => {
+  const node = new Node();
+  await node.listen();
+  const file = join(node.folder, "app.mjs");
+  writeFileSync(file, BUNDLE);
+  node.launch([file, "--task-load-timeout", "5"]);
+  t.after(() => node.close());
+  await node.accept(["tasks"]);
+  for (const [added, text] of [
+    ["// changed", "app.mjs differs from the deployed code"],
+    ["for (;;) await new Promise((resolve) => setTimeout(resolve, 1000));", "spare task process exceeded"],
+  ] as const) {
+    writeFileSync(file, BUNDLE + added);
+    node.send({ spare: [60_000] });
+    await until(() => node.printed.includes(text), text);
+  }
+});
+
 test("only a worker with kinds and tasks and without a role loads its files twice", async (t) => {
   const kinds = `
     import { writeFileSync } from "node:fs";

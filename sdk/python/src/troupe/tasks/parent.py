@@ -6,11 +6,12 @@ a name.
 
 from __future__ import annotations
 
+import faulthandler
 import json
 import os
 import signal
 import socket
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from threading import Event, Thread
 from typing import Any
@@ -22,6 +23,10 @@ SPARE = "TROUPE_WORKER_SPARE"
 """Set in a spare."""
 PARENT = "TROUPE_WORKER_PARENT"
 """The descriptor of the link, in a process that has to end with its parent."""
+DEPLOYED = "TROUPE_WORKER_DEPLOYED"
+"""The digests of the deployed files, separated by commas. The first task process gets none."""
+LOAD_TIMEOUT = "TROUPE_WORKER_LOAD_TIMEOUT"
+"""The seconds after which a spare that is still loading prints its stacks and exits."""
 _PR_SET_PDEATHSIG = 1
 
 
@@ -60,6 +65,10 @@ class Parent:
     def __init__(self, link: Link | None, *, is_spare: bool) -> None:
         """End with the parent from now on, if there is a link to it."""
         self.is_spare = is_spare
+        self._deployed = os.environ.pop(DEPLOYED, None)
+        self._load_timeout = os.environ.pop(LOAD_TIMEOUT, None)
+        if self._load_timeout:
+            faulthandler.dump_traceback_later(float(self._load_timeout), exit=True)
         self._link = link
         self._serves = Event()
         self._leave: Callable[[], None] = lambda: os._exit(0)
@@ -84,10 +93,19 @@ class Parent:
                 link.send("leaving")
         os.killpg(0, signal.SIGKILL)  # this process leads its own group
 
-    def follow(self, leave: Callable[[], None]) -> None:
-        """Report that the application is loaded. Another thread calls ``leave`` on that order."""
+    def find_undeployed(self, digests: Mapping[str, str]) -> str | None:
+        """Return a loaded file that this process must not run. ``digests`` are by path."""
+        if self._deployed is None:
+            return None
+        deployed = set(self._deployed.split(","))
+        return next((file for file, digest in digests.items() if digest not in deployed), None)
+
+    def follow(self, leave: Callable[[], None], digests: Mapping[str, str]) -> None:
+        """Report the loaded files. Another thread calls ``leave`` on that order."""
+        if self._load_timeout:
+            faulthandler.cancel_dump_traceback_later()
         self._leave = leave
-        self.tell("loaded")
+        self.tell("loaded", *digests.values())
 
     def await_turn(self) -> None:
         """Block until the node has welcomed the parent."""

@@ -5,6 +5,10 @@ The task process and the spares run this process's command with the role ``tasks
 connected, and outlives the connection, so that it keeps its code. Each one's own guard kills it if
 it hangs.
 
+The files on disk may have changed without a reload. So each process gets the digests of the deployed
+files, and exits if it has loaded others. The first task process adds its own, because an application
+may import more for its tasks.
+
 Files that open a port, for example, cannot be loaded twice. If the task process fails before one has
 ever worked, the worker runs the tasks itself. A failure at the start can be chance, so it gets a
 second try.
@@ -25,12 +29,14 @@ from threading import TIMEOUT_MAX, Event, RLock, Thread, Timer
 
 from ..connection import WAKE_S
 from ..forks import keep_private
-from .parent import PARENT, SPARE, Link
+from ..sources import Sources
+from .parent import DEPLOYED, LOAD_TIMEOUT, PARENT, SPARE, Link
 
 _PAUSE_MIN, _PAUSE_MAX = 0.1, 10.0  # s, between two starts of the task process
 _LEAVING_S = 2.0  # for a task process to confirm that it leaves
 _SETTLING_S = 0.5  # after loading, in which the first task process gets no attempt to lose
-_LOADING_S = 20.0  # for the first task process to load, plus five times what its parent took
+_LOADING_S = 20.0  # for a task process or spare to load, plus five times what its parent took
+_FOREVER_S = 1e9  # faulthandler refuses much longer times
 _STEADY_S = 10.0  # after loading, from which a task process counts as working
 _SHARING = (
     "so this worker runs its tasks in the process of its methods. A task that blocks or crashes now "
@@ -68,13 +74,18 @@ def _end_group(leader: int) -> None:
 class TaskProcesses:
     """The processes that this worker has started. A thread waits for each."""
 
-    def __init__(self, say: Callable[[str], None], load_timeout: float | None = None) -> None:
+    def __init__(
+        self, say: Callable[[str], None], sources: Sources, load_timeout: float | None = None
+    ) -> None:
         """Note how this process was started, before the application can change that."""
         self.on_connect: Callable[[str | None], None] = lambda _: None
         """Gets the result of each attempt of the task process to connect: why it has failed."""
         self.on_unfit: Callable[[], None] = lambda: None
         """Called if the tasks cannot have a process of their own."""
         self._say = say
+        self._sources = sources
+        self._deployed: set[str] = set()  # digests
+        self._is_judged = False  # a task process has loaded the files
         self._environment = {**os.environ, "TROUPE_WORKER_ROLE": "tasks"}
         self._directory = os.getcwd()
         self._lock = RLock()
@@ -85,14 +96,18 @@ class TaskProcesses:
         self._leaves, self._has_left = Event(), Event()
         self._began_at, self._loading_s = time.monotonic(), load_timeout or 0.0
         self._settled = Event()  # or given up
-        self._timer: Timer | None = None  # ends the loading or the settling of a first task process
+        self._timer: Timer | None = None  # ends the loading or the settling of a task process
         self._is_stuck = False  # the newest task process was killed while loading
         self._loaded_at: float | None = None  # of the newest task process
         self._has_worked = False  # the newest task process has been given an attempt
 
+    def note_loaded(self) -> None:
+        """Note that this process has loaded the application."""
+        self._loading_s = self._loading_s or _LOADING_S + 5 * (time.monotonic() - self._began_at)
+        self._deployed = set(self._sources.digests().values())
+
     def start(self) -> None:
         """Start the task process, and wait until it has loaded the files and settled, or is unfit."""
-        self._loading_s = self._loading_s or _LOADING_S + 5 * (time.monotonic() - self._began_at)
         self._start_thread(self._keep)
         while not self._settled.wait(WAKE_S):
             pass
@@ -137,6 +152,8 @@ class TaskProcesses:
             self._threads = [*filter(Thread.is_alive, self._threads), thread]
 
     def _spawn(self, variables: dict[str, str], *tie: int) -> subprocess.Popen[bytes]:
+        if self._is_judged or SPARE in variables:
+            variables = {**variables, DEPLOYED: ",".join(self._deployed)}
         return subprocess.Popen(
             [sys.executable, *sys.orig_argv[1:]],
             stdin=subprocess.DEVNULL,
@@ -162,21 +179,22 @@ class TaskProcesses:
         return code
 
     def _run_spare(self) -> None:
+        variables = {SPARE: "1", LOAD_TIMEOUT: str(min(self._loading_s, _FOREVER_S))}
         try:
             if self._regular:
-                self._run_tied({SPARE: "1"}, lambda _link, _pid: None)
+                self._run_tied(variables, lambda _link, _pid: None)
             else:  # this process runs tasks itself, whose crash must not end the spare's attempts
-                self._spawn({SPARE: "1"}).wait()
+                self._spawn(variables).wait()
         except OSError as error:
             self._say(f"cannot start a spare task process: {error}")
 
     def _set_timer(self, seconds: float = 0, action: Callable[[], None] | None = None) -> None:
-        """Replace the timer. There is none once the start is over."""
+        """Replace the timer."""
         if self._timer:
             self._timer.cancel()
             self._timer.join()
             self._timer = None
-        if action and not self._settled.is_set():
+        if action:
             self._timer = Timer(min(seconds, TIMEOUT_MAX), action)
             self._timer.daemon = True
             self._timer.start()
@@ -186,6 +204,16 @@ class TaskProcesses:
         with suppress(OSError):
             os.killpg(pid, signal.SIGKILL)
 
+    def _judge(self, digests: set[str], pid: int) -> bool:
+        """Take the first task process's files as deployed, or kill it if the files have changed."""
+        is_first, self._is_judged = not self._is_judged, True
+        if is_first and not digests <= self._deployed and self._sources.are_stale():
+            with suppress(OSError):
+                os.killpg(pid, signal.SIGKILL)
+            return False
+        self._deployed = self._deployed | digests
+        return True
+
     def _attend(self, link: Link, pid: int) -> None:
         """Handle the reports of a task process until it has ended."""
         with self._lock:
@@ -193,7 +221,7 @@ class TaskProcesses:
             self._give_order(self._order)
         self._set_timer(self._loading_s, lambda: self._kill_stuck(pid))
         for name, *values in link:
-            if name == "loaded":
+            if name == "loaded" and self._judge(set(values), pid):
                 self._loaded_at = time.monotonic()
                 self._set_timer(_SETTLING_S, self._settled.set)
             elif name == "working":
