@@ -4,6 +4,12 @@ import { test } from "node:test";
 import { Entity, notFound } from "../src/index.ts";
 import { World } from "../src/test/index.ts";
 import { mayOutliveCall } from "../src/worker/ended.ts";
+import { Errands } from "../src/worker/errands.ts";
+import { kindOf } from "../src/worker/kinds.ts";
+import { watchLateWrites } from "../src/worker/late.ts";
+import { type CallFrame, decodeErrand } from "../src/worker/protocol/messages.ts";
+import { NOBODY } from "../src/worker/surroundings.ts";
+import { until } from "./children.ts";
 
 const SHARED = { n: 1 };
 const kept: Cart[] = [];
@@ -61,6 +67,52 @@ test("each write after the call throws", async () => {
   assert.equal((await world.state(cart)).total, 3);
   assert.equal(++SHARED.n, 2, "a constant of the module stays writable");
   await world.close();
+});
+
+class List extends Entity {
+  static override calls = { leak: "durable", leakLater: "durable", pause: "durable" } as const;
+  items: string[] = [];
+  rows = [{ n: 1 }];
+  others: string[] = [];
+  leak() {
+    const { items } = this;
+    setImmediate(() => items.push("late"));
+  }
+  async leakLater() {
+    const [row] = this.rows;
+    await Promise.resolve();
+    setImmediate(() => row!.n++);
+  }
+  pause(isLong: boolean) {
+    this.others.push("in time");
+    return isLong ? new Promise<void>((resolve) => setImmediate(resolve)) : undefined;
+  }
+}
+
+/** Runs an invocation of a List, and returns the state of its last result. */
+async function invoke(...calls: [method: string, request?: unknown][]): Promise<any> {
+  const frames = calls.map(([method, request]): CallFrame => ["call", method, request ?? null, 0, 1]);
+  const errands = new Errands(new Map([["list", kindOf(List)]]), NOBODY);
+  const answer = await new Promise<string>((resolve) => {
+    const atOnce = errands.run(decodeErrand([1, "list", "a", null, 0, false, frames]), (_, text) => resolve(text));
+    if (atOnce !== undefined) resolve(atOnce);
+  });
+  return JSON.parse(answer)[1].at(-1)[2];
+}
+
+test("a write through a kept reference is not saved by a later call that sometimes waits", async () => {
+  await invoke(["pause", true], ["pause", false]);
+  assert.deepEqual((await invoke(["leak"], ["pause", true])).items, []);
+});
+
+test("a write through a kept reference is reported", async (t) => {
+  const warnings: string[] = [];
+  watchLateWrites((text) => warnings.push(text));
+  t.after(() => watchLateWrites(undefined));
+  for (const method of ["pause", "leak", "leak_later"]) await invoke([method]);
+  await until(() => warnings.length >= 2, "the warnings");
+  assert.match(warnings[0]!, /List.items was changed after List.leak had finished/);
+  assert.match(warnings[1]!, /List.rows was changed after List.leakLater had finished/);
 });
 
 test("only classes that can keep `this` pay for it", () => {

@@ -20,6 +20,7 @@ from .connection import Closed, Connection
 from .errands import Errands
 from .frames import Cancel, Do, Errand, Message, Page, Ping, Welcome, page_of
 from .kinds import Kind
+from .late import look_for_late_writes
 from .logs import send_unfinished, to_node, unfinished
 from .methods import Method
 from .observing.current import serving
@@ -75,6 +76,7 @@ class Worker(Session):
     def handle(self, message: Message) -> None:
         """Handle a message from the node."""
         self._heard = time.monotonic()
+        look_for_late_writes(self._heard)
         if isinstance(message, Do):
             self._do(message.errands)
             return

@@ -44,6 +44,8 @@ export interface Method {
   hasWaited: boolean;
   /** Whether its last run returned no promise and had only effects that a batch allows. */
   suitsBatches: boolean;
+  /** Whether `late.ts` has a recent sample of a call. */
+  isSampled: boolean;
   /** The members of a request, as far as the method itself says them. */
   readonly members: Members | undefined;
 }
@@ -253,6 +255,7 @@ export class Kind {
       isAsync: run.constructor.name === "AsyncFunction",
       hasWaited: false,
       suitsBatches: false,
+      isSampled: false,
       members: membersOf(run),
     };
   }

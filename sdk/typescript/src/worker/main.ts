@@ -7,6 +7,7 @@ import { TaskProcesses } from "../tasks/processes.ts";
 import { exitAfterFlush } from "./exit.ts";
 import { Mistake, UsedTooLate, whole } from "./faults.ts";
 import { InspectedTaskWorker, InspectedWorker, openInspector } from "./inspecting.ts";
+import { watchLateWrites } from "./late.ts";
 import { load, setupWarnings } from "./loading.ts";
 import { redirectConsole } from "./logs.ts";
 import { otherWorker } from "./package.ts";
@@ -117,6 +118,7 @@ async function main(): Promise<number> {
     return 2;
   }
   process.on("uncaughtException", giveUp);
+  watchLateWrites(say);
   if (process.listenerCount("unhandledRejection") > 0) process.prependListener("unhandledRejection", logRejection);
   program = new Program(files, { kinds, tasks, layers }, sources, { succession, parent, children });
   if (role === "kinds") program.runsTasks = false;
