@@ -50,11 +50,24 @@ def cents(value: int, version: int, _: str) -> int:
     return value * 100 if version < 2 else value
 
 
+def of_paid(entry: Any) -> Any:
+    """Return the hook that leaves other collections alone."""
+
+    def hook(value: Any, version: int, name: str) -> Any:
+        return entry(value, version, name) if name == "paid" else value
+
+    return hook
+
+
 class Moved(unittest.TestCase):
     def test_items_that_upgrade_leaves_alone_get_every_conversion(self) -> None:
-        self.assertEqual([1200], moved([12], cents))
-        self.assertEqual([1200], moved([12], lambda n, v, _: n * 100 if v == 3 else n, version=4))
-        self.assertEqual([1200], moved([12], lambda n, v, _: {1: n * 100}[v]))
+        self.assertEqual([1200], moved([12], of_paid(cents)))
+        self.assertEqual([1200], moved([12], cents, old=1))
+        both = moved([12], lambda n, _, name: n * 100 if name in ("paid", "prices") else n)
+        self.assertEqual([1200], both)
+        third = of_paid(lambda n, v, _: n * 100 if v == 3 else n)
+        self.assertEqual([1200], moved([12], third, version=4))
+        self.assertEqual([1200], moved([12], of_paid(lambda n, v, _: {1: n * 100}[v])))
         only_paid = moved([12], lambda n, _, name: n * 100 if name == "paid" else n, old=1)
         self.assertEqual([1200], only_paid)
         self.assertRaises(ZeroDivisionError, moved, [12], lambda n, *_: n / 0)
@@ -63,8 +76,8 @@ class Moved(unittest.TestCase):
         before = {"list": {"all": [12, 0, 7]}, "kept": [3]}
         states: Any = {"before": before, "rest": {"kept": [3], "prices": {}}}
         for old in (0, 1):
-            self.assertEqual([700, 1200], moved([7, 12], cents, old=old, **states))
-            self.assertEqual([300], moved([3], cents, old=old, **states))
+            self.assertEqual([700, 1200], moved([7, 12], of_paid(cents), old=old, **states))
+            self.assertEqual([300], moved([3], of_paid(cents), old=old, **states))
 
     def test_a_move_to_version_1_converts_nothing_and_says_so(self) -> None:
         def entry(n: int, version: int, _: str) -> int:
@@ -85,6 +98,11 @@ class Moved(unittest.TestCase):
         self.assertRaisesRegex(Misfit, "entries_of_version.* cannot tell", moved, [1200], cents)
         self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], cents, old=1, rest={})
         self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], cents, version=3, rest={})
+        # A release that the entity has slept through may have moved only `prices`.
+        self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], cents)
+        self.assertRaisesRegex(
+            Misfit, "cannot tell", moved, [12], lambda n, *_: n * 100, old=1, version=3
+        )
         by_chance = {"paid": [1], "refunds": [100]}
         self.assertRaisesRegex(Misfit, "cannot tell", moved, [100], cents, before=by_chance)
         kept = {"kept": [100, 3], "prices": {}}

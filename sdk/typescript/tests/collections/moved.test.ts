@@ -38,12 +38,21 @@ function moved({
 }
 
 const cents = (value: number, version: number) => (version < 2 ? value * 100 : value);
+const ofPaid =
+  (entry: (value: any, version: number) => unknown): Release["entry"] =>
+  (value, version, name) =>
+    name === "paid" ? entry(value, version) : value;
 const wrapped = ({ paid }: any) => ({ paid: paid.map((n: number) => ({ n })), prices: {} });
 
 test("items that `upgrade` leaves alone get every conversion", () => {
-  assert.deepEqual(moved({ entry: cents }), [1200]);
-  assert.deepEqual(moved({ version: 4, entry: (n, version) => (version === 3 ? n * 100 : n) }), [1200]);
-  assert.deepEqual(moved({ entry: (n, version) => (version === 1 ? n * 100 : assert.fail("unknown")) }), [1200]);
+  assert.deepEqual(moved({ entry: ofPaid(cents) }), [1200]);
+  assert.deepEqual(moved({ from: 1, entry: cents }), [1200]);
+  assert.deepEqual(moved({ entry: (n, _, name) => (["paid", "prices"].includes(name) ? n * 100 : n) }), [1200]);
+  assert.deepEqual(moved({ version: 4, entry: ofPaid((n, version) => (version === 3 ? n * 100 : n)) }), [1200]);
+  assert.deepEqual(
+    moved({ entry: ofPaid((n, version) => (version === 1 ? n * 100 : assert.fail("unknown"))) }),
+    [1200],
+  );
   assert.deepEqual(moved({ from: 1, entry: (n, _, name) => (name === "paid" ? n * 100 : n) }), [1200]);
   assert.throws(() => moved({ entry: () => assert.fail("a bug") }), /a bug/);
 });
@@ -53,8 +62,8 @@ test("so do items that it selects, sorts or takes from another field", () => {
   const paid = (of: (state: any) => unknown) => (state: any) => ({ kept: state.kept, paid: of(state), prices: {} });
   for (const from of [0, 1]) {
     const upgrade = paid(({ list }) => list.all.filter(Boolean).reverse());
-    assert.deepEqual(moved({ old, from, upgrade, entry: cents }), [700, 1200]);
-    assert.deepEqual(moved({ old, from, upgrade: paid(({ kept }) => kept), entry: cents }), [300]);
+    assert.deepEqual(moved({ old, from, upgrade, entry: ofPaid(cents) }), [700, 1200]);
+    assert.deepEqual(moved({ old, from, upgrade: paid(({ kept }) => kept), entry: ofPaid(cents) }), [300]);
   }
 });
 
@@ -85,6 +94,8 @@ test("two possible formats are refused until the author names one", () => {
     "may be meant for `prices`",
   );
   assert.throws(() => moved({ old: { paid: [12] }, version: 3, entry: cents }), /cannot tell/);
+  assert.throws(() => moved({ entry: cents }), /cannot tell/, "version 1 may have moved only `prices`");
+  assert.throws(() => moved({ from: 1, version: 3, entry: (n) => n * 100 }), /cannot tell/);
   const byChance = { old: { paid: [1], refunds: [100], prices: {} }, upgrade: inPlace, entry: cents };
   assert.throws(() => moved(byChance), /cannot tell/);
   const besideKept = { old: { kept: [100, 3] }, upgrade: ({ kept }: any) => ({ kept, paid: [100], prices: {} }) };

@@ -26,7 +26,8 @@ def move_entries(
         return state, effects
     rest = dict(state)
     moved = {of for name, of in fields.collection_keys.items() if name in state}
-    origin = Origin(before, state, version, list({*fields.collection_keys.values()} - moved))
+    collections = {*fields.collection_keys.values()}
+    origin = Origin(before, state, version, list(collections - moved), list(collections))
     for name, of in fields.collection_keys.items():
         member = rest.pop(name, None)
         stated = member.version if isinstance(member, VersionedItems) else None

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import Any
 
@@ -40,12 +40,13 @@ def entries_of_version(version: int, items: Iterable[Any] | Mapping[str, Any] | 
 
 @dataclass(frozen=True)
 class Origin:
-    """The state before and after ``upgrade``, and the collections that the result does not name."""
+    """The state before and after ``upgrade``, and the kind's collections."""
 
     before: Any
     after: dict[str, Any]
     version: int
-    others: list[Declared]
+    others: list[Declared]  # the collections that the result does not name
+    all: list[Declared]
 
 
 def current_values(of: Declared, given: Any, values: list[Any], origin: Origin) -> list[Any]:
@@ -70,10 +71,30 @@ def current_values(of: Declared, given: Any, values: list[Any], origin: Origin) 
         )
         if may_be_for_others and not are_saved and origin.version == of.version - 1:
             return values
-        if not may_be_for_others and (are_saved or all(map(_is_part_of, values, converted))):
+        if may_be_for_others:
+            raise _unclear(of, origin.version)
+        if all(map(_is_part_of, values, converted)):
+            return converted
+        if are_saved and not _ignores_name(of, values, converted, version, origin):
             return converted
         raise _unclear(of, origin.version)
     return values
+
+
+def _ignores_name(
+    of: Declared, values: list[Any], converted: list[Any], version: int, origin: Origin
+) -> bool:
+    """Tell whether the hook converts under any name, while it could be meant for another collection.
+
+    One that moves in the same upgrade counts if the entity has slept through a release, which may
+    have moved only that one.
+    """
+
+    def converts_as(name: str) -> bool:
+        return _attempt(replace(of, field=name), values, version) == converted
+
+    rivals = origin.all if origin.version < of.version - 1 else origin.others
+    return any(converts_as(one.field) for one in rivals if one is not of) and converts_as("")
 
 
 def upgrade_all(of: Declared, values: list[Any], version: int) -> list[Any]:

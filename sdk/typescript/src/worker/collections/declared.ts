@@ -134,7 +134,7 @@ export class Collections {
       const current =
         given instanceof VersionedItems
           ? upgradeAll(field, values, given.version)
-          : currentValues(field, data, values, { before, after: state!, version, others });
+          : currentValues(field, data, values, { before, after: state!, version, others, all: this.all });
       for (const [i, value] of current.entries()) {
         if (pairs === undefined) writes.push(field, value);
         else writes.set(field, pairs[i]![0], value);

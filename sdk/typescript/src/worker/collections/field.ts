@@ -117,11 +117,11 @@ export class CollectionField {
     return typeof hook === "function" && hook.length !== 1 && hook.length <= 3;
   }
 
-  /** Converts a value that `version` wrote to the current format. */
-  upgrade(value: unknown, version: number): unknown {
+  /** Converts a value that `version` wrote to the current format. The hook gets `shownName` as the collection's name. */
+  upgrade(value: unknown, version: number, shownName = this.name): unknown {
     if (version >= this.version || !this.hasUpgrade) return value;
     const { name, upgradeEntry: hook } = this.#owner;
-    const upgraded: unknown = (hook as Function).call(this.#owner, this.name, value, version);
+    const upgraded: unknown = (hook as Function).call(this.#owner, shownName, value, version);
     if (upgraded === undefined)
       throw new TypeError(
         `${name}.upgradeEntry returned nothing for ${this.name}: return the value, even if unchanged`,

@@ -35,6 +35,7 @@ export interface Origin {
   readonly version: number;
   /** The collections for which the result has no member. */
   readonly others: readonly CollectionField[];
+  readonly all: readonly CollectionField[];
 }
 
 /** Returns the values of `data`, which `upgrade` has returned for a collection, in the current format. */
@@ -51,15 +52,39 @@ export function currentValues(field: CollectionField, data: unknown, values: unk
     if (!fit(field, values)) return converted;
     const mayBeForOthers = origin.others.some((other) => areSame(attempt(other, values, version), converted));
     if (mayBeForOthers && !areSaved && origin.version === field.version - 1) return values;
-    if (!mayBeForOthers && (areSaved || values.every((value, i) => isPartOf(value, converted[i])))) return converted;
+    if (mayBeForOthers) throw unclear(field, origin.version);
+    if (values.every((value, i) => isPartOf(value, converted[i]))) return converted;
+    if (areSaved && !ignoresName(field, values, converted, version, origin)) return converted;
     throw unclear(field, origin.version);
   }
   return values;
 }
 
+/**
+ * Returns whether the hook converts the values under any name, while it could be meant for another collection. One that
+ * moves in the same upgrade counts if the entity has slept through a release, which may have moved only that one.
+ */
+function ignoresName(
+  field: CollectionField,
+  values: unknown[],
+  converted: unknown[],
+  version: number,
+  origin: Origin,
+): boolean {
+  const rivals = origin.version < field.version - 1 ? origin.all.filter((other) => other !== field) : origin.others;
+  const convertsAs = (name: string): boolean => {
+    try {
+      return areSame(upgradeAll(field, values, version, name), converted);
+    } catch {
+      return false;
+    }
+  };
+  return rivals.some(({ name }) => convertsAs(name)) && convertsAs("");
+}
+
 /** Returns copies of values of a version in the current format. */
-export function upgradeAll(field: CollectionField, values: unknown[], version: number): unknown[] {
-  return values.map((value) => field.upgrade(read(write(value, field.title)), version));
+export function upgradeAll(field: CollectionField, values: unknown[], version: number, name?: string): unknown[] {
+  return values.map((value) => field.upgrade(read(write(value, field.title)), version, name));
 }
 
 /** Returns whether the values are as the old version saved them. `upgrade` may have selected or sorted them. */
