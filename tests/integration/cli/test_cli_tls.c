@@ -124,6 +124,23 @@ static void mistakes_are_explained(void **state)
 
 /* ---- somebody else's client ---- */
 
+static void a_reload_fails_without_the_key(void **state)
+{
+    (void)state;
+    char at[NODE_ADDRESS_BYTES + 16], key[96], away[96];
+    snprintf(at, sizeof at, "TROUPE_NODE=%s", address);
+    snprintf(key, sizeof key, "%s/n1.key", dir);
+    snprintf(away, sizeof away, "%s/away.key", dir);
+    const char *const env[] = {at, "TROUPE_TLS_CA=ca.pem", "TROUPE_TLS_CERT=alice.pem",
+                               "TROUPE_TLS_KEY=alice.key", NULL};
+    assert_int_equal(rename(key, away), 0);
+    int code = RUN(env, "reload");
+    assert_int_equal(rename(away, key), 0);
+    assert_int_equal(code, 1);
+    expect_output("certificates and secrets: ");
+    assert_int_equal(RUN(env, "reload"), 0);
+}
+
 static void read_pem(const char *name, char pem[PEM_BYTES])
 {
     char path[96];
@@ -215,8 +232,11 @@ static void nngcat_can_call(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_command_proves_itself), cmocka_unit_test(mistakes_are_explained),
-        cmocka_unit_test(any_req_socket_can_call),   cmocka_unit_test(nngcat_can_call),
+        cmocka_unit_test(the_command_proves_itself),
+        cmocka_unit_test(mistakes_are_explained),
+        cmocka_unit_test(a_reload_fails_without_the_key),
+        cmocka_unit_test(any_req_socket_can_call),
+        cmocka_unit_test(nngcat_can_call),
         cmocka_unit_test(tls_to_a_node_without_it),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
