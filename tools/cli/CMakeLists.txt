@@ -26,6 +26,7 @@ embed(embedded_deploy deploy/project Dockerfile.in compose.yaml.in dockerignore.
 file(GLOB_RECURSE chart CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/deploy/helm/troupe ${CMAKE_SOURCE_DIR}/deploy/helm/troupe/*)
 embed(embedded_chart deploy/helm/troupe ${chart})
 embed(embedded_messages docs/reference log-messages.md)
+embed(embedded_metrics docs/reference metrics.md)
 embed(embedded_former_messages tools/cli/admin former_messages.tsv)
 
 add_executable(troupe_cli main.c)

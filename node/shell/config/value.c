@@ -186,8 +186,9 @@ static int check_typed(const struct config_option *o, const char *text, const st
     if (is_size && t->decimals[0] != '\0')
         return config__fail(errmsg, "%s: %.20s has no unit: write %.20sM, or %.20sG", o->name,
                             t->number, t->number, t->number);
+    const char *size_unit = strtoull(t->number, NULL, 10) > o->max >> 20 ? "K" : "M";
     return config__fail(errmsg, "%s: %.20s has no unit: write %.20s%s, or %.20s%s", o->name,
-                        t->number, t->number, is_size ? "M" : "s", t->number,
+                        t->number, t->number, is_size ? size_unit : "s", t->number,
                         is_size ? "B for bytes" : "ms");
 }
 

@@ -33,6 +33,25 @@ bool catalogue_next(struct catalogue_entry *entry)
     return entry->message.at != NULL && entry->todo.at != NULL;
 }
 
+struct catalogue_entry catalogue_find_cause(const char *name)
+{
+    static const char todo[] = "Run `troupe status`, which shows the details and the remedy.";
+    const char *at = strstr(embedded_metrics[0].text, "\n| Cause | Level | Label | Meaning |");
+    const char *end = at == NULL ? NULL : strstr(at, "\n\n");
+    while (end != NULL) {
+        struct catalogue_text cause = between(&at, "\n| `", "` |");
+        if (cause.at == NULL || at > end)
+            break;
+        if (cause.len != strlen(name) || memcmp(cause.at, name, cause.len) != 0)
+            continue;
+        between(&at, "|", "|"); /* the level */
+        between(&at, "|", "|"); /* the label */
+        return (struct catalogue_entry){
+            .message = cause, .means = between(&at, "| ", " |\n"), .todo = {todo, sizeof todo - 1}};
+    }
+    return (struct catalogue_entry){0};
+}
+
 /* A row of former_messages.tsv. */
 struct rewording {
     struct catalogue_text former, current;

@@ -30,6 +30,10 @@ bool catalogue_message(const char *line, char message[CATALOGUE_TEXT_BYTES], boo
  * "…" in an entry matches anything. */
 struct catalogue_entry catalogue_find(const char *message);
 
+/* Finds a cause of trouble by its name, such as store_away, in the table of
+ * docs/reference/metrics.md; zeroed if there is none. */
+struct catalogue_entry catalogue_find_cause(const char *name);
+
 /* Whether the entry's message or a former wording of it contains the words, ignoring case. */
 bool catalogue_has(const struct catalogue_entry *entry, const char *words);
 

@@ -12,9 +12,9 @@ enum { ENTRIES_MAX = 1024, WORDS_MAX = 512, LINE_WIDTH = 100 };
 
 static const char about[] =
     "Explain a warning or error from a node's log, and what to do about it. TEXT is a log line\n"
-    "or part of its message. With -, read a log (logfmt or JSON) from standard input and explain\n"
-    "each distinct warning and error. Also recognizes messages of earlier releases. Does not\n"
-    "connect to a node.\n"
+    "or part of its message, or a cause of trouble such as store_away. With -, read a log (logfmt\n"
+    "or JSON) from standard input and explain each distinct warning and error. Also recognizes\n"
+    "messages of earlier releases. Does not connect to a node.\n"
     "\n"
     "  troupe explain 'the store cannot be reached'\n"
     "  journalctl -u troupe-node | troupe explain -";
@@ -122,6 +122,8 @@ static int explain_words(const char *words)
     /* A former message as short as "gossip" must not hide the other entries with that word. */
     if (!is_line && (entry.message.at == NULL || entry.by_former) && print_containing(words))
         return EXIT_OK;
+    if (entry.message.at == NULL)
+        entry = catalogue_find_cause(words);
     if (entry.message.at == NULL)
         return unknown(is_line ? message : words);
     print(&entry, true);

@@ -74,7 +74,10 @@ static void add_member(struct table *table, const Troupe__Rpc__Member *m, uint32
     table_cell(table, "%s", m->state_age_ms == 0 ? "-" : duration_short(m->state_age_ms, age));
     share_cell(table, m->owned, partitions);
     share_cell(table, m->proposed, partitions);
-    table_number(table, m->load);
+    if (view_is_gone(m))
+        table_cell(table, "-");
+    else
+        table_number(table, m->load);
     table_cell(table, "%s", or_dash(m->zone));
     table_cell(table, "%" PRIu32, m->weight);
     table_cell(table, "%s", or_dash(m->version));

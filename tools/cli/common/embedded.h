@@ -12,6 +12,7 @@ extern const struct embedded_file embedded_python[];     /* the same in Python *
 extern const struct embedded_file embedded_typescript[]; /* the same in TypeScript */
 extern const struct embedded_file embedded_react[];      /* apps/new-kind/react */
 extern const struct embedded_file embedded_messages[];   /* docs/reference/log-messages.md alone */
+extern const struct embedded_file embedded_metrics[];    /* docs/reference/metrics.md alone */
 
 /* tools/cli/admin/former_messages.tsv alone */
 extern const struct embedded_file embedded_former_messages[];

@@ -481,6 +481,8 @@ static void explain_wraps_lines(void **state)
     assert_non_null(strstr(f->out, "\n  do: "));
     for (const char *line = f->out, *end; (end = strchr(line, '\n')) != NULL; line = end + 1)
         assert_true(output_width(line, (size_t)(end - line)) <= 100);
+    assert_int_equal(RUN(f, command_explain, "explain", "connections_low"), EXIT_OK);
+    assert_non_null(strstr(f->out, "connections_low\n  means: Only the "));
 }
 
 static void call_reads_its_payload_from_a_file(void **state)

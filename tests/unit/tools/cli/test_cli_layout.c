@@ -125,6 +125,8 @@ static void members_have_their_words(void **state)
     assert_has(text, "   node-2   suspect   active ");
     assert_has(text, "   node-3   down      dead ");
     assert_has(text, "   node-4   down      left ");
+    const char *dead = strstr(text, "node-3 ");
+    assert_null(memchr(dead, ',', strcspn(dead, "\n"))); /* as in its last count, 3,000 */
     assert_has(text, "   node-5   up        draining ");
     assert_has(text,
                "   node-6   up        joining   3m12s   8.3%    8.3%     6,000  -          1  -  ");

@@ -384,6 +384,8 @@ static void sizes_have_a_unit_or_are_large(void **state)
     take("--memory-max 0", "");
     refuse("--memory-max 65536", "65536 has no unit: write 65536M");
     refuse("--rpc-memory-max 1024", "1024 has no unit");
+    refuse("--backlog-max 1000", "write 1000K, or");
+    take("--backlog-max 1000K", "");
     take("--backlog-max 256M", "");
     assert_int_equal(config.backlog_max, 256 << 20);
     take("--backlog-max 0", "");
