@@ -89,6 +89,7 @@ struct troupe_bytes ops__kinds(struct ops *ops, struct arena *arena)
     for (size_t i = 0; i < l.out.n_kinds && !l.failed; i++) {
         Troupe__Rpc__Kind *k = l.out.kinds[i];
         const struct kind *ours = kinds_named(ops->kinds, troupe_bytes_of(k->name));
+        k->claimable = ours != NULL && policy_is_claimable(ops->kinds, ours);
         if (ours != NULL && !ours->removed) {
             k->held = pack_text(breaker_why(ours));
             k->methods = (uint32_t)kind_declared(ours)->methods_n;

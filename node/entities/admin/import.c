@@ -16,6 +16,7 @@
 #include "node/entities/persist/deletion.h"
 #include "node/entities/run/announced.h"
 #include "node/entities/tables/tables_in.h"
+#include "node/kinds/policy_record.h"
 
 struct import {
     struct troupe_ctx *ctx;
@@ -189,6 +190,14 @@ static enum offer_end create(struct import *im)
     return replace__offer(im->ctx, &im->offer);
 }
 
+/* Returns whether the request would delete entries although it mentions none: see read_entries. */
+static bool loses_entries(const struct import *im)
+{
+    const Troupe__Rpc__ImportRequest *r = im->request;
+    return r->entries == NULL && im->offer.entries != NULL && !r->drop_entries &&
+           import_entries__exist(im->ctx->e);
+}
+
 static enum offer_end meet(struct import *im)
 {
     struct troupe_ctx *ctx = im->ctx;
@@ -206,22 +215,46 @@ static enum offer_end meet(struct import *im)
         same ? TROUPE__RPC__IMPORT__OUTCOME__SAME : TROUPE__RPC__IMPORT__OUTCOME__REPLACED;
     if (same)
         return OFFER_TAKEN;
-    if (im->request->replace)
+    if (im->request->replace && !loses_entries(im))
         return create(im);
-    context__fail(ctx, TROUPE_ALREADY_EXISTS,
-                  "%s already exists with a different state; use --replace to overwrite it",
-                  entity__name(ctx->es, ctx->e));
+    if (im->request->replace)
+        context__fail(ctx, TROUPE_FAILED_PRECONDITION,
+                      "%s has collections, which a state of an older version would delete. Add its "
+                      "entries to the file, or use --drop-entries",
+                      entity__name(ctx->es, ctx->e));
+    else
+        context__fail(ctx, TROUPE_ALREADY_EXISTS,
+                      "%s already exists with a different state; use --replace to overwrite it",
+                      entity__name(ctx->es, ctx->e));
     return OFFER_REFUSED;
 }
 
 /* ---- the call ---- */
 
+/* Returns a claimable kind from which the entity may inherit roles, or NULL. */
+static const struct kind *claimable_parent(const struct troupe_ctx *ctx)
+{
+    const struct kinds *kinds = ctx->es->kinds;
+    for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
+        if (policy_may_inherit(ctx->kind, k) && policy_is_claimable(kinds, k))
+            return k;
+    }
+    return NULL;
+}
+
 /* Returns whether the entity is one that an import can change; else the call is answered. */
 static bool may_import(struct import *im)
 {
     const Troupe__Rpc__ImportRequest *r = im->request;
+    const struct kind *parent =
+        r->refuse_children && !r->reserve ? claimable_parent(im->ctx) : NULL;
     if (r->judge_only && !r->dry_run)
         context__fail(im->ctx, TROUPE_INVALID_ARGUMENT, "judge_only needs dry_run");
+    else if (parent != NULL)
+        context__fail(im->ctx, TROUPE_FAILED_PRECONDITION,
+                      "%s inherits roles from %s, and a stranger could claim a missing parent. "
+                      "Import the parents and their reserved ids first, then use --trust-parents",
+                      im->ctx->kind->def->name, parent->def->name);
     return im->ctx->status == TROUPE_OK;
 }
 

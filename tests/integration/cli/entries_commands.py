@@ -156,7 +156,9 @@ def an_upgrade_makes_entries(node: Node) -> None:
     load(node, old, refused=1, says="different entries")
     load(node, old + chat("old", range(7, 8))[1:], "--replace", replaced=1)
     expect(messages(node, "old"), {7: "m7", 8: "x", 9: "y"})
-    load(node, [old[0] | {"state": {}}], "--replace", replaced=1)
+    load(node, [old[0] | {"state": {}}], "--replace", refused=1, says="use --drop-entries")
+    expect(messages(node, "old"), {7: "m7", 8: "x", 9: "y"})
+    load(node, [old[0] | {"state": {}}], "--replace", "--drop-entries", replaced=1)
     expect(messages(node, "old"), {})
 
 

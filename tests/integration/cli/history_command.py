@@ -10,7 +10,12 @@ from children import wait
 from tables_fixture import tables, write
 
 CODE = """
-from troupe import Entity, Log, Table, durable, keep_history, soon
+import asyncio
+from troupe import Entity, Log, Table, Task, durable, keep_history, soon, task
+
+@task
+async def farewell(t: Task) -> None:
+    await asyncio.sleep(3600)
 
 class Booking(Entity, history=keep_history(changes=1200, redact=["card"])):
     cents: int = 0
@@ -133,6 +138,11 @@ class User(Entity):
     @durable
     def visit(self, gig: str) -> None:
         self.also(Gig, gig).assign(owner="erin")
+
+    @durable
+    def leave(self) -> None:
+        self.delete()
+        self.start_task(farewell)
 """
 MAP = """-- kind: gig
 -- rows: gig r: r.id
@@ -232,8 +242,17 @@ def purges_clear_only_the_histories_of_forget_calls(t):
     call(t, "gig/3", "forget_user", kind="user", id="erin")
     t.troupe("purge", "user/frank", "--everywhere", "--yes")
     assert len(records(t, "gig/3")) == len(kept) + 1
-    assert "forgotten by" not in t.troupe("purge", "user/erin", "--everywhere", "--yes")
-    assert records(t, "gig/3") == []
+    said = t.troupe("purge", "user/erin", "--everywhere", "--yes", codes=(4,))
+    assert "forgotten by" not in said and "the history of gig/3" in said, said
+    assert len(records(t, "gig/3")) == len(kept) + 1
+    t.troupe("history", "gig/3", "--clear", "--yes")
+
+
+def purges_report_unfinished_tasks(t):
+    for options in (), ("--everywhere",):
+        call(t, "user/leaving", "leave")
+        said = t.troupe("purge", "user/leaving", "--yes", *options)
+        assert "1 unfinished task or reminder" in said, said
 
 
 def purges_spare_histories_without_a_reference(t):
@@ -245,8 +264,9 @@ def purges_spare_histories_without_a_reference(t):
     call(t, "gig/6", "note", key="b", text="user/77")
     call(t, "gig/6", "note", key="c", text="77")
     kept = records(t, "gig/4")
-    t.troupe("purge", "user/77", "--everywhere", "--yes")
-    assert [records(t, f"gig/{n}") for n in (4, 5, 6)] == [kept, [], []] and kept
+    report = json.loads(t.troupe("purge", "user/77", "--everywhere", "--yes", "--json", codes=(4,)))
+    assert report["histories_to_check"] == ["gig/5"] and len(records(t, "gig/5")) == 2
+    assert [records(t, f"gig/{n}") for n in (4, 6)] == [kept, []] and kept
     t.troupe("map", "use", write("gig.sql", MAP.replace("-- in", "-- changes: take\n-- in")))
     line = json.dumps({"entity": "gig/4\0x", "method": "note", "ack": "durable", "payload": {"key": "a", "text": "user/78"}})
     t.troupe("load", write("calls.jsonl", line))
@@ -262,10 +282,10 @@ def purges_only_list_redacted_forget_calls(t):
     call(t, "stage/1", "forget_user", kind="user", id="gina")
     kept = records(t, "stage/1")
     assert kept[0]["request"] == {"kind": "user", "id": "[redacted]"}
-    report = json.loads(t.troupe("purge", "user/hugo", "--everywhere", "--yes", "--json"))
+    report = json.loads(t.troupe("purge", "user/hugo", "--everywhere", "--yes", "--json", codes=(4,)))
     assert (report["forgotten_by"], report["histories_to_check"]) == (1, ["stage/1"])
     assert (records(t, "stage/1"), records(t, "stage/2")) == (kept, [])
-    assert "the history of stage/1 has a forget call" in t.troupe("purge", "user/gina", "--everywhere", "--yes")
+    assert "the history of stage/1 has a forget call" in t.troupe("purge", "user/gina", "--everywhere", "--yes", codes=(4,))
     t.troupe("history", "stage/1", "--clear", "--yes")
     assert "histories_to_check" not in t.troupe("purge", "user/gina", "--everywhere", "--yes", "--json")
 
@@ -288,10 +308,10 @@ def purges_spare_histories_whose_method_always_writes(t):
         call(t, club, "invite", guest=guest, name=name)
         call(t, club, "forget_user", kind="user", id="88")  # as in an interrupted purge
     kept = records(t, "club/1")
-    report = json.loads(t.troupe("purge", "user/88", "--everywhere", "--yes", "--json"))
-    assert sorted(report["histories_to_check"]) == ["club/1", "club/8", "club/9"]
+    report = json.loads(t.troupe("purge", "user/88", "--everywhere", "--yes", "--json", codes=(4,)))
+    assert sorted(report["histories_to_check"]) == [f"club/{n}" for n in range(1, 10) if n != 5]
     assert len(kept) == 3 and all(record in records(t, "club/1") for record in kept)
-    assert [records(t, f"club/{n}") for n in range(2, 8)] == [[]] * 6
+    assert [n for n in range(1, 10) if not records(t, f"club/{n}")] == [5]  # only user/88 proves a reference
 
 
 def mapped_entities(t):
@@ -315,6 +335,7 @@ def mapped_entities(t):
     call(t, "gig/3", "assign", owner="dora")
     purges_clear_only_the_histories_of_forget_calls(t)
     purges_only_list_redacted_forget_calls(t)
+    purges_report_unfinished_tasks(t)
     t.troupe("give-back", "gig")
     assert records(t, "gig/2") == []
     wait("the records leave the database", lambda: "annabel" not in stored(t) and "carlos" not in stored(t))

@@ -9,6 +9,7 @@ import contextlib
 import json
 import os
 import re
+import sqlite3
 import subprocess
 import sys
 import tempfile
@@ -87,10 +88,14 @@ class Relay(Entity):
         if how == "ask":
             await reply
 """
+MAP = """-- kind: tenant
+-- out
+UPDATE tenants SET count = s.state->>'count' FROM state s WHERE tenants.id = s.id;
+"""
 
 
-def serving(store: str) -> contextlib.AbstractContextManager[str]:
-    return Node(BIN / "troupe-node", f"--store=sqlite:{store}.db", f"--worker={WORKER}", name=store).serving()
+def serving(store: str, *options: str) -> contextlib.AbstractContextManager[str]:
+    return Node(BIN / "troupe-node", f"--store=sqlite:{store}.db", f"--worker={WORKER}", *options, name=store).serving()
 
 
 def troupe(node: str, *words: str, code: int | None = 0) -> str:
@@ -154,6 +159,7 @@ def export(node: str) -> None:
     wait("the message is parked", lambda: "NOT_FOUND" in troupe(node, "outbox", "relay/never", code=None))
     summary = json.loads(troupe(node, "export", "--all", "--fresh", "all", "--json"))
     assert (summary["reserved"], summary["kinds"]["tenant"]) == ({"room": 1, "tenant": 1}, 1), summary
+    assert any("tasks" in line for line in summary["left_out"]), summary
     assert summary["entities"] == sum(summary["kinds"].values()), summary
     assert json.loads(Path("all/manifest.json").read_text())["format"] == 3
     assert "gone" not in troupe(node, "list", "tenant") + troupe(node, "export", "tenant")
@@ -174,13 +180,34 @@ def a_rollback_keeps_the_id(pattern: str, folder: str) -> None:
         said = relay(node, "ask", "tenant/gone", "make", code=1)
         assert "its ID is reserved" in said, said
         assert json.loads(troupe(node, "export", "--all", folder, "--json"))["reserved"]["tenant"] == 1
-        assert "needs its parent" in troupe(node, "import", folder, "--skip", "tenant", code=2)
+        assert "needs its parent" in troupe(node, "import", "room", folder, code=2)
+        assert "whose states do not come first" in troupe(node, "import", folder, code=2)
     Path("app.py").write_text(APP)
+
+
+def a_role_without_list_is_refused_early() -> None:
+    Path("acl").write_text("bind eraser @anybody\nallow eraser $node kinds\nallow eraser tenant $purge\n")
+    Path("acl").chmod(0o600)
+    with serving("source", "--acl=acl") as node:
+        assert "with --free-id" in troupe(node, "purge", "tenant/gone", "--yes", "--record", "record", code=1)
+    assert not Path("record").exists()
+
+
+def a_mapped_parent_needs_a_confirmation(node: str) -> None:
+    with contextlib.closing(sqlite3.connect("other.db", timeout=DEADLINE_S)) as db:
+        db.execute("CREATE TABLE tenants (id text PRIMARY KEY, count int)")
+    Path("tenant.sql").write_text(MAP)
+    troupe(node, "map", "use", "tenant.sql", "--store", "sqlite:other.db")
+    troupe(node, "export", "--all", "mapped")
+    assert "tenant, which had a map" in troupe(node, "import", "mapped", code=2)
 
 
 def parents_are_imported_first(node: str) -> None:
     for selection in ("room", "family"), ("family", "--skip", "tenant", "--skip", "branch", "--skip", "aisle"):
         assert "room needs its parent kind tenant" in troupe(node, "import", *selection, code=2)
+    assert "then use --trust-parents" in troupe(node, "import", "family/room.jsonl", code=1)
+    for options in ("family/room.jsonl",), ("room", "family"):
+        assert "1 created" in troupe(node, "import", *options, "--trust-parents", "--dry-run")
     for _ in range(2):  # gives it another state
         troupe(node, "call", "tenant/live", "make")
     assert "inherit roles from its rejected" in troupe(node, "import", "family", code=1)
@@ -228,10 +255,12 @@ def main() -> None:
             entities_can_recreate_other_kinds(node)
             a_purge_needs_a_confirmation(node)
             export(node)
+        a_role_without_list_is_refused_early()
         a_rollback_keeps_the_id("parent", "without-child-policies")
         a_rollback_keeps_the_id("", "without-policies")
         with serving("other") as node:
             parents_are_imported_first(node)
+            a_mapped_parent_needs_a_confirmation(node)
         with serving("target") as node:
             assert "room: 1 reserved id: 1 created" in troupe(node, "import", "room", "all")
             a_taken_id_stops_the_import(node)

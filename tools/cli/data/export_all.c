@@ -152,7 +152,8 @@ static int write_page(struct export *x, Troupe__Rpc__List *page)
         rc = write_kind(x, all + from, to - from);
     }
     for (size_t i = 0; rc == EXIT_OK && i < page->n_parents; i++)
-        if (!manifest_add_parent(&x->manifest, page->parents[i]->child, page->parents[i]->parent))
+        if (!manifest_add_parent(&x->manifest, page->parents[i]->child, page->parents[i]->parent,
+                                 page->parents[i]->mapped))
             rc = fail(x->manifest.folder, strerror(ENOMEM));
     return rc;
 }
@@ -220,9 +221,10 @@ static void tell(struct export *x)
     const char *left_out[] = {
         "entities owned by SQL tables (`troupe map`): dump the tables, or `troupe take` them first",
         "reminders: the kind must schedule them again on import",
+        "unfinished tasks: see `troupe tasks`",
         say_messages(x, messages, sizeof messages),
         "request ids: a call that is retried in the new cluster runs again",
-        "which entities were deleted or purged, apart from reserved ids",
+        "which entities were deleted or purged, apart from reserved ids of kinds without a map",
         x->fresh ? NULL : "unsaved changes: --fresh saves them first",
     };
     size_t left_n = sizeof left_out / sizeof left_out[0] - x->fresh;

@@ -56,7 +56,7 @@ struct import {
     struct load_run run;
     const char *kind; /* NULL: the lines name theirs */
     const char *path, *encoding, *zone;
-    bool replace, dry_run;
+    bool replace, dry_run, drop_entries, trust_parents;
     struct option_texts sets, skips;
     int marks, orders, format;
     struct csv_wishes wishes;
@@ -200,8 +200,13 @@ static int send_all(struct import *im)
     struct import_record record;
     struct csv at = im->sheet != NULL ? im->sheet->rows : im->input.text;
     int rc = 0;
-    im->sender = (struct import_sender){
-        .run = &im->run, .kind = im->kind, .replace = im->replace, .dry_run = im->dry_run};
+    im->sender =
+        (struct import_sender){.run = &im->run,
+                               .kind = im->kind,
+                               .replace = im->replace,
+                               .dry_run = im->dry_run,
+                               .drop_entries = im->drop_entries,
+                               .refuse_children = im->listed == NULL && !im->trust_parents};
     arena_init(&im->sender.arena, CHUNK_BYTES, 0);
     im->run.whole_bytes = im->input.source.size;
     while (rc == 0 && !load_run_must_stop(&im->run) && read_next(im, &at, &record, why)) {
@@ -374,11 +379,11 @@ static int run_kinds(const struct import *options, const struct manifest *manife
         }
         bool lacks_parents = rc == EXIT_ANSWERED && manifest_is_parent(manifest, im.kind);
         if (lacks_parents && !im.stopped && i + 1 < manifest->kinds_n) {
-            fprintf(
-                stderr,
-                "The kinds after %s were not imported, because they may inherit roles from its "
-                "rejected entities. Check those, then use --replace or pass each file's path.\n",
-                im.kind);
+            fprintf(stderr,
+                    "The kinds after %s were not imported, because they may inherit roles from its "
+                    "rejected entities. Check those, then use --replace or pass each file's path "
+                    "with --trust-parents.\n",
+                    im.kind);
             return worst;
         }
         if ((im.stopped || rc > EXIT_ANSWERED) && i + 1 < manifest->kinds_n) {
@@ -395,6 +400,7 @@ static int run_folder(struct import *im, const struct usage *usage)
     struct import_folder folder = {.manifest.folder = im->path,
                                    .kind = im->kind,
                                    .skips = &im->skips,
+                                   .trust_parents = im->trust_parents,
                                    .errors_path = im->run.errors_path};
     im->wishes.skips_n = 0;
     if (has_wishes(im) || im->encoding != NULL)
@@ -439,6 +445,8 @@ static int take_arguments(struct import *im, char **arguments, int n)
                            "--zone %s is unknown: use UTC, an offset such as +01:00, or a tzdata "
                            "name such as Europe/Paris",
                            im->zone);
+    if (im->drop_entries && !im->replace)
+        return usage_error("import", "--drop-entries requires --replace");
     if (im->wishes.no_header && im->wishes.header_line != 0)
         return usage_error("import", "use either --header or --no-header");
     im->wishes.format = (enum csv_format)im->format;
@@ -463,6 +471,12 @@ int command_import(int argc, char **argv)
     const struct option options[] = {
         FLAG_OPTION("dry-run", &im.dry_run, "show what would happen without changing anything"),
         FLAG_OPTION("replace", &im.replace, "overwrite entities that have a different state"),
+        FLAG_OPTION("drop-entries", &im.drop_entries,
+                    "with --replace: let an older version's state without\n"
+                    "entries delete the entity's collections"),
+        FLAG_OPTION("trust-parents", &im.trust_parents,
+                    "import children of a claimable kind unchecked; no\n"
+                    "stranger must be able to create their parents"),
         TEXT_OPTION("errors", &im.run.errors_path, "FILE",
                     "write rejected records and reasons to FILE, to fix and\n"
                     "import again (default: show the first 10 errors)"),

@@ -50,21 +50,43 @@ static bool check_options(const struct import_folder *f, char why[CSV_WHY_BYTES]
            csv_refuse(why, "--errors would overwrite a file of the export: choose another path");
 }
 
+/* Checks that no stranger can claim a parent of the children once they are imported. */
+static bool check_parent(const struct import_folder *f, const struct manifest_kind *child,
+                         const char *parent, char why[CSV_WHY_BYTES])
+{
+    const struct manifest *m = &f->manifest;
+    const struct manifest_kind *states = manifest_find(m, parent, false);
+    if (is_exported(m, parent) && !is_wanted(f, parent))
+        return csv_refuse(why,
+                          "%s needs its parent kind %s, whose ids a stranger could otherwise "
+                          "claim. Import both, or use --trust-parents if the cluster already has "
+                          "the parents",
+                          child->kind, parent);
+    if (manifest_is_mapped(m, parent))
+        return csv_refuse(why,
+                          "%s inherits roles from %s, which had a map, so the export lacks its "
+                          "reserved ids. Check that every child's parent will exist, then use "
+                          "--trust-parents",
+                          child->kind, parent);
+    if (states != NULL && states >= child)
+        return csv_refuse(why,
+                          "%s may inherit roles from %s, whose states do not come first, so a "
+                          "stranger could claim them meanwhile. Keep clients out until the import "
+                          "has succeeded, and use --trust-parents",
+                          child->kind, parent);
+    return true;
+}
+
 static bool check_parents(const struct import_folder *f, char why[CSV_WHY_BYTES])
 {
     const struct manifest *m = &f->manifest;
-    for (size_t i = 0; i < m->kinds_n; i++) {
+    for (size_t i = 0; i < m->kinds_n && !f->trust_parents; i++) {
         const char *kind = m->kinds[i].kind, *parent;
         if (m->kinds[i].is_reserved || !is_wanted(f, kind))
             continue;
         for (size_t k = 0; (parent = manifest_parent(m, kind, k)) != NULL; k++)
-            if (is_exported(m, parent) && !is_wanted(f, parent))
-                return csv_refuse(
-                    why,
-                    "%s needs its parent kind %s, whose ids a stranger could otherwise "
-                    "claim. Import both, or pass the path of %s.jsonl if the cluster "
-                    "already has the parents",
-                    kind, parent, kind);
+            if (!check_parent(f, &m->kinds[i], parent, why))
+                return false;
     }
     return true;
 }

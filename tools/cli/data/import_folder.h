@@ -9,6 +9,7 @@ struct import_folder {
     const char *kind;         /* only this one; NULL: all */
     const struct option_texts *skips;
     const char *errors_path; /* or NULL */
+    bool trust_parents;
 };
 
 /* Reads the manifest, leaves in it the kinds that are wanted, and checks that their files are

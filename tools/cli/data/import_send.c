@@ -100,6 +100,8 @@ static struct troupe_bytes next_request(struct pass *p, bool cancels)
     arena_rewind(&p->sender->arena);
     request.state_version_1 = part.state_version_1 = state->version_1;
     request.replace = p->sender->replace;
+    request.drop_entries = p->sender->drop_entries;
+    request.refuse_children = p->sender->refuse_children;
     request.dry_run = p->dry_run;
     request.reserve = state->is_reserved;
     if (request.reserve)

@@ -12,7 +12,7 @@
 struct import_sender {
     struct load_run *run;
     const char *kind; /* as for import_line_parse */
-    bool replace, dry_run;
+    bool replace, dry_run, drop_entries, refuse_children;
     struct arena arena; /* for one call */
 };
 

@@ -24,6 +24,7 @@ void manifest_close(struct manifest *m)
 {
     free(m->kinds);
     json_decref(m->parents);
+    json_decref(m->mapped);
 }
 
 struct manifest_kind *manifest_find(const struct manifest *m, const char *kind, bool is_reserved)
@@ -46,13 +47,22 @@ struct manifest_kind *manifest_add(struct manifest *m, const char *kind, bool is
     return k;
 }
 
-bool manifest_add_parent(struct manifest *m, const char *child, const char *parent)
+bool manifest_add_parent(struct manifest *m, const char *child, const char *parent, bool is_mapped)
 {
+    if (is_mapped && m->mapped == NULL)
+        m->mapped = json_object();
+    if (is_mapped && json_object_set_new(m->mapped, parent, json_true()) != 0)
+        return false;
     if (m->parents == NULL)
         m->parents = json_object();
     if (json_object_get(m->parents, child) == NULL)
         json_object_set_new(m->parents, child, json_array());
     return json_array_append_new(json_object_get(m->parents, child), json_string(parent)) == 0;
+}
+
+bool manifest_is_mapped(const struct manifest *m, const char *kind)
+{
+    return json_object_get(m->mapped, kind) != NULL;
 }
 
 const char *manifest_parent(const struct manifest *m, const char *kind, size_t index)
@@ -191,9 +201,10 @@ static char *text_of(const struct manifest *m)
                                                "entities", (json_int_t)k->entities, "entries",
                                                entries, "sha256", k->sha256));
     }
-    json_t *all = json_pack(
-        "{s:i, s:s, s:I, s:o, s:O*}", "format", format, "at", duration_date(wall_ms(), time),
-        "entities", (json_int_t)manifest_entities(m), "kinds", kinds, "parents", m->parents);
+    json_t *all =
+        json_pack("{s:i, s:s, s:I, s:o, s:O*, s:O*}", "format", format, "at",
+                  duration_date(wall_ms(), time), "entities", (json_int_t)manifest_entities(m),
+                  "kinds", kinds, "parents", m->parents, "mapped_parents", m->mapped);
     char *text = json_dumps(all, JSON_INDENT(2));
     json_decref(all);
     return text;
@@ -274,6 +285,9 @@ static bool take_all(struct manifest *m, json_t *all, char why[CSV_WHY_BYTES])
     if (format < FORMAT_STATES || !json_is_array(kinds) || !json_is_integer(entities))
         return csv_refuse(why, MANIFEST " was not written by `troupe export --all`");
     m->parents = json_incref(json_object_get(all, "parents"));
+    m->mapped = json_incref(json_object_get(all, "mapped_parents"));
+    if (m->mapped != NULL && !json_is_object(m->mapped))
+        return csv_refuse(why, MANIFEST " is damaged: \"mapped_parents\" must be an object");
     if (!are_valid_parents(m->parents))
         return csv_refuse(why, MANIFEST " is damaged: \"parents\" must have a list for each kind");
     for (size_t i = 0; i < json_array_size(kinds); i++)

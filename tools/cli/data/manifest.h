@@ -27,6 +27,7 @@ struct manifest {
     struct manifest_kind *kinds;
     size_t kinds_n;
     json_t *parents; /* the claimable parents of each kind: {"gig": ["org"]}; may be NULL */
+    json_t *mapped;  /* the parents that have a map: {"org": true}; may be NULL */
 };
 
 /* Returns what the file's `entities` counts, for messages. */
@@ -43,7 +44,11 @@ struct manifest_kind *manifest_find(const struct manifest *manifest, const char 
 struct manifest_kind *manifest_add(struct manifest *manifest, const char *kind, bool is_reserved);
 /* Records that `child` may inherit roles from the claimable kind `parent`. Returns false if out of
  * memory. */
-bool manifest_add_parent(struct manifest *manifest, const char *child, const char *parent);
+bool manifest_add_parent(struct manifest *manifest, const char *child, const char *parent,
+                         bool is_mapped);
+/* Returns whether the kind is a claimable parent whose reserved ids are missing because of a map.
+ */
+bool manifest_is_mapped(const struct manifest *manifest, const char *kind);
 /* Returns the kind's claimable parent at that index, or NULL after the last. */
 const char *manifest_parent(const struct manifest *manifest, const char *kind, size_t index);
 /* Returns whether the kind is a claimable parent. */

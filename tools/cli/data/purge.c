@@ -6,17 +6,16 @@
 #include <string.h>
 
 #include "common/base/name.h"
-#include "proto/pack.h"
 #include "tools/cli/common/output.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000, DAY_MS = 86400000, DAYS_MAX = 36500, QUESTION_BYTES = 2048 };
 
 static const char about[] =
     "Permanently removes an entity, even a deleted one: its loaded and saved state, request\n"
-    "ids, reminders and pending messages. This cannot be undone. Calls that are waiting for\n"
-    "unsaved changes fail with ABORTED. A later client call finds a new entity; messages\n"
-    "from other entities are rejected for 30 days. The command returns when the entries of\n"
-    "its tables and logs are deleted too.\n"
+    "ids, reminders, pending messages and tasks, including one that its deletion started.\n"
+    "This cannot be undone. Calls that are waiting for unsaved changes fail with ABORTED.\n"
+    "A later client call finds a new entity; messages from other entities are rejected for\n"
+    "30 days. The command returns when the entries of its tables and logs are deleted too.\n"
     "\n"
     "With --everywhere, entities whose rows refer to it are first called to remove the\n"
     "references, as defined in their maps. Collections are searched for its name and id.\n"
@@ -34,16 +33,26 @@ static const char epilogue[] =
     "not include it. Purges are recorded in the audit file.\n"
     "\n"
     "Exit codes: 0 success; 1 error reply, nothing to purge, or you declined; 2 usage\n"
-    "error; 3 no reply; 4 purged, but rows or entries remain that no map covers.";
+    "error; 3 no reply; 4 purged, but rows or entries remain that no map covers, or a listed\n"
+    "history may have its data.";
 
 int purge_ask_user(const struct purge_order *p, const char *what)
 {
     char question[QUESTION_BYTES];
-    snprintf(question, sizeof question, "Permanently remove %s? This cannot be undone.", what);
+    snprintf(question, sizeof question, "Permanently remove %s? %sThis cannot be undone.", what,
+             p->tombstones ? "" : "Unfinished tasks and pending messages are dropped. ");
     return p->yes ? OPTIONS_GO_ON : ask_back("purge", question);
 }
 
 /* ---- an entity ---- */
+
+void purge_show_dropped(const struct purge_dropped *d, int width)
+{
+    if (d->reminders + d->messages + d->parked > 0)
+        printf("  %-*s%u unfinished task%s or reminder%s, %u pending message%s, %u parked item%s\n",
+               width, "dropped", d->reminders, output_s(d->reminders), output_s(d->reminders),
+               d->messages, output_s(d->messages), d->parked, output_s(d->parked));
+}
 
 static void show(const char *entity, const Troupe__Rpc__Purge *gone)
 {
@@ -58,9 +67,8 @@ static void show(const char *entity, const Troupe__Rpc__Purge *gone)
     if (gone->ids_bytes > 0)
         printf("  request ids   %s\n", output_bytes(gone->ids_bytes, ids));
     if (gone->plans_bytes > 0)
-        printf("  scheduled     %s: %u reminder%s, %u message%s, %u of them parked\n",
-               output_bytes(gone->plans_bytes, plans), gone->reminders, output_s(gone->reminders),
-               gone->messages, output_s(gone->messages), gone->parked);
+        printf("  scheduled     %s\n", output_bytes(gone->plans_bytes, plans));
+    purge_show_dropped(&(struct purge_dropped){gone->reminders, gone->messages, gone->parked}, 14);
     if (gone->collections > 0)
         printf("  collections   %u, with all entries\n", gone->collections);
     if (gone->blamed)
@@ -96,28 +104,19 @@ static int tell(const struct purge_order *p, const char *entity, const struct tr
     return nothing ? EXIT_ANSWERED : EXIT_OK;
 }
 
-int purge_check_kind(const struct purge_order *p, struct troupe_client *client, const char *kind)
+int purge_check_kind(const struct purge_order *p, const Troupe__Rpc__Kinds *kinds, const char *kind)
 {
     char text[INVENTORY_KIND_BYTES + 160];
-    struct view view;
-    if (p->free_id)
+    bool is_claimable = false;
+    for (size_t i = 0; i < kinds->n_kinds; i++)
+        is_claimable |= kinds->kinds[i]->claimable && strcmp(kinds->kinds[i]->name, kind) == 0;
+    if (p->free_id || !is_claimable)
         return EXIT_OK;
-    Troupe__Rpc__ListRequest request = TROUPE__RPC__LIST_REQUEST__INIT;
-    request.kind = pack_text(kind);
-    request.rows = 1;
-    Troupe__Rpc__List *list = (Troupe__Rpc__List *)(void *)view_call(
-        client, "list", &request.base, &troupe__rpc__list__descriptor, p->common.timeout_ms, &view);
-    if (list == NULL) /* a role that may purge need not be allowed to list */
-        return view.code == TROUPE_PERMISSION_DENIED
-                   ? EXIT_OK
-                   : view_show_error(&view, p->common.json, stdout, stderr);
-    bool is_claimable = list->claimable;
-    troupe__rpc__list__free_unpacked(list, NULL);
     snprintf(text, sizeof text,
              "nothing was removed: a stranger could claim a purged id of %s, and get roles in any "
              "children. Delete them, then purge with --free-id",
              kind);
-    return is_claimable ? view_refuse(TROUPE_FAILED_PRECONDITION, text, p->common.json) : EXIT_OK;
+    return view_refuse(TROUPE_FAILED_PRECONDITION, text, p->common.json);
 }
 
 /* A mistyped kind would stand in the record for ever, and fail each --again. */
@@ -133,7 +132,7 @@ int purge_write_record(const struct purge_order *p, struct troupe_client *client
         rc = view_show_refusal(&view, p->common.json, stdout, stderr);
     else if (!inventory_has_kind(view.kinds, p->entry.kind))
         rc = view_refuse(TROUPE_NOT_FOUND, text, p->common.json);
-    else if ((rc = purge_check_kind(p, client, p->entry.kind)) == EXIT_OK)
+    else if ((rc = purge_check_kind(p, view.kinds, p->entry.kind)) == EXIT_OK)
         rc = purge_record_add(p->record, &p->entry);
     view_close(&view);
     return rc;

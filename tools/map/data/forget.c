@@ -91,13 +91,13 @@ static bool run_steps(struct forget *f)
     return true;
 }
 
-static int check_kinds(const struct forget *f)
+static int check_kinds(const struct forget *f, const Troupe__Rpc__Kinds *kinds)
 {
     int rc = EXIT_OK;
     for (size_t i = 0; rc == EXIT_OK && i < f->n; i++) {
         const struct forget_subject *s = &f->subjects[i];
         if (first_of_kind(f, s) == s)
-            rc = purge_check_kind(&f->order, f->connection->client, s->entry->kind);
+            rc = purge_check_kind(&f->order, kinds, s->entry->kind);
     }
     return rc;
 }
@@ -110,7 +110,7 @@ static int run_with_view(struct forget *f, const struct view *view)
         db_fail(&s->db, "nothing was removed: %s", s->db.error);
         return map_failed(s, NULL);
     }
-    int rc = f->order.record == NULL ? check_kinds(f)
+    int rc = f->order.record == NULL ? check_kinds(f, view->kinds)
                                      : purge_write_record(&f->order, f->connection->client);
     if (rc != EXIT_OK)
         return rc;
@@ -159,8 +159,7 @@ static int run(struct forget *f, const struct purge_entry *entries, size_t n, co
                                                  .pending = db__must(json_object()),
                                                  .left = db__must(json_array()),
                                                  .entries = db__must(json_array()),
-                                                 .histories = db__must(json_object()),
-                                                 .matched = db__must(json_object())};
+                                                 .histories = db__must(json_object())};
     rc = purge_connect(&f->order, run_with_client, f);
     for (size_t i = 0; i < n; i++) {
         json_decref(f->subjects[i].referrers);
@@ -168,7 +167,6 @@ static int run(struct forget *f, const struct purge_entry *entries, size_t n, co
         json_decref(f->subjects[i].left);
         json_decref(f->subjects[i].entries);
         json_decref(f->subjects[i].histories);
-        json_decref(f->subjects[i].matched);
     }
     free(f->subjects);
     return rc;

@@ -16,8 +16,8 @@ struct forget_subject {
     /* Entries that stay: [{kind, collection, match, entries, examples, cared_for}] */
     json_t *entries;
     json_t *histories;      /* keys: the entities whose records are FORGET_MATCH_UNSURE */
-    json_t *matched;        /* keys: the entries in which a search has found the id alone */
     const char *unsearched; /* why some entries were not searched, or NULL */
+    struct purge_dropped dropped;
     bool purged;
     bool was_there; /* the cluster had something of it */
 };
@@ -62,8 +62,8 @@ typedef void (*forget_entry_cb)(void *data, const struct forget_entry *entry);
 void forget__search_entries(struct forget *f, struct forget_subject *s, const char *kind,
                             forget_entry_cb found, void *data);
 /* Searches the histories of the map's kind for the records of forgetting the subject. A record is
- * FORGET_MATCH_NAME if it shows the removal of the subject from the state, or of an entry that
- * forget__search_entries has found before. */
+ * FORGET_MATCH_NAME if it shows the removal of KIND/ID from the state. The id alone proves
+ * nothing, because the method may have removed an equal string for another reason. */
 void forget__search_records(struct forget *f, struct forget_subject *s, const struct sqlmap *map,
                             forget_entry_cb found, void *data);
 /* Returns whether the kind's map refers to the subject's kind, and names a forget method. */

@@ -298,6 +298,8 @@ static void note_purged(struct forget_subject *s, const struct troupe_call_resul
     Troupe__Rpc__Purge *gone = troupe__rpc__purge__unpack(NULL, r->payload.len, r->payload.data);
     s->purged = true;
     s->was_there = gone == NULL || gone->saved || gone->in_memory || gone->blamed;
+    if (gone != NULL)
+        s->dropped = (struct purge_dropped){gone->reminders, gone->messages, gone->parked};
     troupe__rpc__purge__free_unpacked(gone, NULL);
 }
 

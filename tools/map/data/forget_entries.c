@@ -21,8 +21,6 @@ struct search {
     struct troupe_bytes kind, id, name; /* of the subject */
     const char *method;                 /* searches for its records; NULL: searches for entries */
     const char *sql;
-    const char *owner; /* identifies the entity of the current row */
-    json_t *matched;   /* forget_subject.matched */
     uint64_t until_ms;
     struct arena scratch;
     forget_entry_cb found;
@@ -114,19 +112,6 @@ static enum forget_match match_entry(struct search *s, struct troupe_bytes key,
     return match == FORGET_MATCH_NONE && has_word(key, s->id, false) ? FORGET_MATCH_ID : match;
 }
 
-/* Returns the key in forget_subject.matched for an entry of the current row's entity. */
-static struct troupe_bytes entry_name(struct search *s, struct troupe_bytes collection,
-                                      struct troupe_bytes key)
-{
-    const char *head = db__must(arena_printf(&s->scratch, "%s %.*s ", s->owner, (int)collection.len,
-                                             (const char *)collection.data));
-    size_t len = strlen(head);
-    uint8_t *name = db__must(arena_alloc(&s->scratch, len + key.len + 1));
-    memcpy(name, head, len + 1);
-    memcpy(name + len, key.data, key.len);
-    return troupe_bytes(name, len + key.len);
-}
-
 /* ---- the record of a forget call ---- */
 
 static bool is_redacted(struct troupe_bytes text)
@@ -141,10 +126,9 @@ static bool may_be(struct troupe_bytes text, struct troupe_bytes expected)
 
 static bool is_subject(const struct search *s, struct troupe_bytes text)
 {
-    return troupe_bytes_equal(text, s->id) || has_word(text, s->name, true);
+    return has_word(text, s->name, true);
 }
 
-/* Counts only strings, because a number that changes may be a counter or a position. */
 static int64_t count_mentions(struct search *s, struct troupe_bytes json)
 {
     int64_t n = 0;
@@ -160,23 +144,12 @@ static int64_t count_mentions(struct search *s, struct troupe_bytes json)
     return n;
 }
 
-/* The SDKs store decimals and big integers as strings. */
-static bool is_number_string(struct troupe_bytes json)
-{
-    if (json.len < 3 || json.data[0] != '"')
-        return false;
-    size_t first = json.data[1] == '-' ? 2 : 1, i = first;
-    while (i < json.len && (isdigit(json.data[i]) || json.data[i] == '.'))
-        i++;
-    return isdigit(json.data[first]) && i + 1 == json.len;
-}
-
 /* Returns the number of mentions that the change removes, less those that it adds. */
 static int64_t count_removed(struct search *s, struct history_change c)
 {
     int64_t n = count_mentions(s, c.before) - count_mentions(s, c.after);
     if (c.before.len > 0 && c.after.len > 0)
-        return n > 0 && is_number_string(c.before) && is_number_string(c.after) ? 0 : n;
+        return n;
     struct troupe_bytes member = troupe_bytes_of("");
     while (c.path.len > 0)
         member = history_take_step(&c.path, &s->scratch);
@@ -185,28 +158,14 @@ static int64_t count_removed(struct search *s, struct history_change c)
     return n;
 }
 
-static bool removes_matched_entry(struct search *s, struct troupe_bytes entry)
-{
-    struct troupe_bytes name = entry_name(s, history_member(entry, "collection", &s->scratch),
-                                          history_member(entry, "key", &s->scratch));
-    return troupe_bytes_equal(history_member(entry, "action", &s->scratch),
-                              troupe_bytes_of("remove")) &&
-           json_object_getn(s->matched, (const char *)name.data, name.len) != NULL;
-}
-
 static bool removes_subject(struct search *s, const struct history_record *r)
 {
     struct history_change c;
-    struct troupe_bytes entry;
     struct json_scan changes = history_enter_list(r->changes);
-    struct json_scan entries = history_enter_list(r->entries);
     int64_t removed = 0;
     while (!r->is_gap && history_next_change(&changes, &s->scratch, &c)) /* a gap has only paths */
         removed += count_removed(s, c);
-    bool found = removed > 0;
-    while (!found && json_scan_next(&entries, ']') && json_scan_value(&entries, &entry))
-        found = removes_matched_entry(s, entry);
-    return found;
+    return removed > 0;
 }
 
 /* A method can leave a record although it had nothing to forget, such as by deleting a missing key.
@@ -248,17 +207,9 @@ static const char *printable(struct search *s, struct troupe_bytes id)
     return text;
 }
 
-/* Returns the key of a log entry as a history record has it. */
-static struct troupe_bytes sequence_number(struct search *s, const char *hex)
-{
-    return troupe_bytes_of(db__must(arena_printf(&s->scratch, "%llu", strtoull(hex, NULL, 16))));
-}
-
 static void take_row(struct search *s, const struct db_rows *rows, size_t i)
 {
     arena_rewind(&s->scratch);
-    s->owner =
-        db__must(arena_printf(&s->scratch, "%s %s", db_cell(rows, i, KIND), db_cell(rows, i, ID)));
     bool is_log = db_number(rows, i, IS_LOG) != 0;
     struct troupe_bytes key = from_hex(s, is_log ? "" : db_cell(rows, i, KEY));
     struct troupe_bytes value = from_hex(s, db_cell(rows, i, VALUE));
@@ -270,11 +221,6 @@ static void take_row(struct search *s, const struct db_rows *rows, size_t i)
                                  .id = printable(s, id),
                                  .is_callable = memchr(id.data, 0, id.len) == NULL,
                                  .collection = (const char *)collection.data};
-    if (entry.match == FORGET_MATCH_ID && s->f->has_history) {
-        struct troupe_bytes name =
-            entry_name(s, collection, is_log ? sequence_number(s, db_cell(rows, i, KEY)) : key);
-        json_object_setn_new_nocheck(s->matched, (const char *)name.data, name.len, json_true());
-    }
     if (entry.match != FORGET_MATCH_NONE)
         s->found(s->data, &entry);
 }
@@ -406,7 +352,6 @@ static void search(struct search *s, struct forget_subject *subject)
     s->kind = troupe_bytes_of(entry->kind);
     s->id = troupe_bytes_of(entry->id);
     s->name = troupe_bytes_of(db_printf(db, "%s/%s", entry->kind, entry->id));
-    s->matched = subject->matched;
     s->until_ms = now_ms() + s->f->order.common.timeout_ms;
     arena_init(&s->scratch, 0, 0);
     if (!search_all(s))

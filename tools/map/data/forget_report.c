@@ -202,6 +202,7 @@ static void show(struct forget *f, const struct forget_subject *s)
     if (done > 0)
         printf("  forgotten by    %s entit%s\n", output_number(done, number),
                done == 1 ? "y" : "ies");
+    purge_show_dropped(&s->dropped, 16);
     show_pending(f, s);
     for (size_t i = 0; i < json_array_size(s->left); i++)
         show_left(json_array_get(s->left, i));
@@ -230,7 +231,12 @@ static bool has_left_over(const struct forget_subject *s)
         if (is_by_name(entries) && !json_is_true(json_object_get(entries, "cared_for")))
             return true;
     }
-    return false;
+    return json_object_size(s->histories) > 0;
+}
+
+static bool has_dropped(const struct forget_subject *s)
+{
+    return s->dropped.reminders + s->dropped.messages + s->dropped.parked > 0;
 }
 
 /* Returns the kinds whose states the tables do not show. */
@@ -259,15 +265,21 @@ static json_t *list_histories(const struct forget_subject *s)
 static void show_json(struct forget *f, const struct forget_subject *s, json_t *unseen)
 {
     const char *name = db_printf(&f->session.db, "%s/%s", s->entry->kind, s->entry->id);
+    const struct purge_dropped *d = &s->dropped;
+    json_t *dropped =
+        !has_dropped(s)
+            ? NULL
+            : json_pack("{s:I, s:I, s:I}", "reminders", (json_int_t)d->reminders, "messages",
+                        (json_int_t)d->messages, "parked", (json_int_t)d->parked);
     view_print_json(stdout,
-                    json_pack("{s:s, s:b, s:b, s:I, s:O, s:O, s:O, s:O, s:o, s:o*, s:o*}", "entity",
-                              name, "purged", s->purged, "done", is_done(f, s), "forgotten_by",
-                              (json_int_t)(f->unreached ? 0 : count_done(s)), "pending", s->pending,
-                              "left", s->left, "kinds_not_looked_at", unseen, "entries", s->entries,
-                              "entries_not_looked_at",
+                    json_pack("{s:s, s:b, s:b, s:I, s:O, s:O, s:O, s:O, s:o, s:o*, s:o*, s:o*}",
+                              "entity", name, "purged", s->purged, "done", is_done(f, s),
+                              "forgotten_by", (json_int_t)(f->unreached ? 0 : count_done(s)),
+                              "pending", s->pending, "left", s->left, "kinds_not_looked_at", unseen,
+                              "entries", s->entries, "entries_not_looked_at",
                               s->unsearched == NULL ? json_null() : view_text_json(s->unsearched),
                               "histories_not_looked_at", f->has_history ? json_true() : NULL,
-                              "histories_to_check", list_histories(s)));
+                              "histories_to_check", list_histories(s), "dropped", dropped));
 }
 
 static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n)
@@ -299,8 +311,7 @@ int forget__report(struct forget *f, const Troupe__Rpc__Kinds *kinds)
         left_over |= has_left_over(s);
         if (f->order.common.json)
             show_json(f, s, unseen);
-        else if (f->order.again == NULL || !is_done(f, s) || has_left_over(s) ||
-                 json_object_size(s->histories) > 0)
+        else if (f->order.again == NULL || !is_done(f, s) || has_left_over(s) || has_dropped(s))
             show(f, s);
     }
     if (!f->order.common.json)
