@@ -11,7 +11,8 @@
 #include "proto/worker_features.h"
 
 #define FEATURES                                                                                   \
-    "[" WORKER_CODE_FEATURES ",\"stale\",\"reload\",\"causes\",\"finishes\",\"room\",\"traces\"]"
+    "[" WORKER_CODE_FEATURES ",\"stale\",\"reload\",\"causes\",\"finishes\",\"room\",\"traces\""   \
+    ",\"decline\"]"
 
 enum { FALL_BACK_MS = 2000 }; /* longer than the restart of a crashed worker usually takes */
 

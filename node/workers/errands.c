@@ -1,9 +1,11 @@
-/* Errands on their way: who gets which, in which frames, and what becomes of them.
+/* Errands on their way: who gets which, and in which frames.
  *
  * Frames leave at the end of a turn, with whatever has gathered. A worker that has two of them, and
  * has answered none, would only queue more; so the third waits a moment, and gets larger. Handlers
- * may take long while they wait for something themselves, so it does not wait for an answer. */
-#include "node/workers/results.h"
+ * may take long while they wait for something themselves, so it does not wait for an answer.
+ *
+ * An errand cannot be taken back from a silent worker, which may have started it. So a worker that
+ * has errands, and has been silent for a moment, must answer a ping before it gets more. */
 #include "node/workers/workers_impl.h"
 
 enum {
@@ -11,6 +13,7 @@ enum {
     FRAME_BYTES = 256 << 10, /* no errand is added to one that has so many */
     BYTES_AHEAD = 4 << 20,   /* nor given to a worker that has so many to answer */
     FRAMES_WAIT_US = 1000,
+    SILENT_MS = 10,
     TRIAL_MS = 50, /* for which a suspect is alone at first: most that are deadly are so at once */
 };
 
@@ -26,18 +29,28 @@ void errand_init(struct errand *r)
     list_init(&r->link);
 }
 
-void errand_ask(struct workers *ws, struct errand *r)
+static void enqueue(struct workers *ws, struct errand *r, bool first)
 {
     INVARIANT(!errand_is_asked(r) && r->worker == NULL);
     struct worker_program *p = &ws->programs[r->program];
-    list_push(r->suspect ? &p->suspects : r->is_urgent ? p->waiting.next : &p->waiting, &r->link);
+    list_push(r->suspect ? &p->suspects : first ? p->waiting.next : &p->waiting, &r->link);
     p->waiting_n++;
+}
+
+void errand_ask(struct workers *ws, struct errand *r)
+{
+    enqueue(ws, r, r->is_urgent);
+}
+
+void errands__ask_first(struct workers *ws, struct errand *r)
+{
+    enqueue(ws, r, true);
 }
 
 void errands__forgive(struct errand *r)
 {
     r->suspect = r->again = false;
-    r->charges = r->single_n = r->moves_n = 0;
+    r->charges = r->single_n = 0;
 }
 
 struct errand *errands__find(const struct worker *w, uint64_t number)
@@ -101,6 +114,10 @@ void errand_recall(struct workers *ws, struct errand *r)
 {
     if (r->worker != NULL) {
         errands__cancel(ws, r);
+        return;
+    }
+    if (r->kept != NULL) {
+        answers__forget(r);
         return;
     }
     list_remove(&r->link);
@@ -193,11 +210,26 @@ const struct errand *errands__on_trial(const struct workers *ws, const struct wo
     return ws->fx->now.mono_ns < trial_end_ns(w) ? errand_at(w->out.prev) : NULL;
 }
 
+static bool is_silent(const struct workers *ws, const struct worker *w)
+{
+    uint64_t since_ns = w->heard_ns > w->first_ns ? w->heard_ns : w->first_ns;
+    return w->out_n > 0 && !w->debugged && ws->fx->now.mono_ns - since_ns > SILENT_MS * NS_PER_MS;
+}
+
+static void ping_silent(struct workers *ws, struct worker_program *p)
+{
+    for (struct list *l = p->workers.next; l != &p->workers; l = l->next) {
+        struct worker *w = LIST_ENTRY(l, struct worker, link);
+        if (workers__serves(w) && !w->owes_pong && is_silent(ws, w))
+            workers__ping(ws, w);
+    }
+}
+
 /* Returns how many errands the worker takes. */
 static uint32_t room(const struct workers *ws, const struct worker *w)
 {
     if (!workers__serves(w) || w->held_n > 0 || w->out_bytes >= BYTES_AHEAD ||
-        running_n(w) >= w->slots)
+        running_n(w) >= w->slots || is_silent(ws, w))
         return 0;
     if (w->suspects_n > 0)
         return ws->fx->now.mono_ns >= trial_end_ns(w) ? 1 : 0;
@@ -252,43 +284,18 @@ static void test_suspects(struct workers *ws, struct worker_program *p)
         send(ws, w, &p->suspects, 1);
 }
 
-/* ---- answers ---- */
-
-bool errands__done(struct workers *ws, struct worker *w, struct json_scan *s)
-{
-    struct errand_answer *answer;
-    if (!errand_answers_read(s, &ws->arena, &answer) || json_scan_next(s, '}') ||
-        !json_scan_is_done(s))
-        return false;
-    for (; answer != NULL; answer = answer->next) {
-        uint64_t number = answer->number;
-        struct errand *r = errands__find(w, number);
-        if (r == NULL) {
-            w->program->dropped_n++;
-            continue;
-        }
-        errands__drop(ws, r);
-        w->answered = number > w->answered ? number : w->answered;
-        r->again = false;
-        r->single_n -= r->single_n > 0;
-        if (r->single_n == 0)
-            errands__forgive(r);
-        ws->owner.answered(ws->owner.owner, r, answer->results, answer->n);
-        if (answer->malformed)
-            return false;
-    }
-    return true;
-}
-
 /* ---- the end of a turn ---- */
 
 void workers_flush(struct workers *ws)
 {
+    answers__release(ws);
     workers__look(ws);
     for (size_t i = 0; i < ws->programs_n; i++) {
         struct worker_program *p = &ws->programs[i];
         struct worker *w;
         test_suspects(ws, p);
+        if (!list_is_empty(&p->waiting))
+            ping_silent(ws, p);
         while (!list_is_empty(&p->waiting) && (w = choose(ws, p)) != NULL) {
             uint32_t n = room(ws, w);
             send(ws, w, &p->waiting, n < FRAME_ERRANDS_MAX ? n : FRAME_ERRANDS_MAX);
@@ -300,6 +307,8 @@ uint64_t workers_next_ns(const struct workers *ws)
 {
     if (ws->programs_n == 0 && list_is_empty(&ws->task_workers))
         return UINT64_MAX;
+    if (answers__are_due(ws))
+        return ws->fx->now.mono_ns;
     uint64_t next = workers__next_look_ns(ws);
     for (size_t i = 0; i < ws->programs_n; i++) {
         const struct worker_program *p = &ws->programs[i];

@@ -129,8 +129,9 @@ static bool read_notes(struct json_scan *s, struct arena *arena, struct errand_r
     return good && !s->failed;
 }
 
-static struct errand_answer *read_answer(struct json_scan *s, struct arena *arena)
+struct errand_answer *errand_answer_read(struct json_scan *s, struct arena *arena)
 {
+    const char *from = s->at;
     struct errand_result all[ERRAND_CALLS_MAX + 1];
     uint64_t number;
     uint32_t n = 0;
@@ -155,7 +156,10 @@ static struct errand_answer *read_answer(struct json_scan *s, struct arena *aren
     struct errand_answer *answer = arena_alloc(arena, sizeof *answer + n * sizeof all[0]);
     if (answer == NULL || s->failed)
         return NULL;
-    *answer = (struct errand_answer){.number = number, .malformed = malformed, .n = n};
+    *answer = (struct errand_answer){.number = number,
+                                     .text = troupe_bytes(from, (size_t)(s->at - from)),
+                                     .malformed = malformed,
+                                     .n = n};
     memcpy(answer->results, all, n * sizeof all[0]);
     return answer;
 }
@@ -166,7 +170,7 @@ bool errand_answers_read(struct json_scan *s, struct arena *arena, struct errand
     if (!json_scan_enter(s, '['))
         return false;
     while (json_scan_next(s, ']')) {
-        if ((*list = read_answer(s, arena)) == NULL)
+        if ((*list = errand_answer_read(s, arena)) == NULL)
             return false;
         list = &(*list)->next;
     }

@@ -33,12 +33,15 @@ struct errand_result {
 struct errand_answer {
     struct errand_answer *next;
     uint64_t number;
+    struct troupe_bytes text; /* the whole answer, for errand_answer_read */
     /* The last result was invalid, and stands as a failure: the worker would only repeat it. */
     bool malformed;
     uint32_t n; /* at most ERRAND_CALLS_MAX */
     struct errand_result results[];
 };
 
+/* Reads one element of `done`. Returns NULL if it is not a numbered answer, or memory is short. */
+struct errand_answer *errand_answer_read(struct json_scan *s, struct arena *arena);
 /* Reads the value of `done` into a list. Returns false if it is not a list of numbered answers. */
 bool errand_answers_read(struct json_scan *s, struct arena *arena, struct errand_answer **list);
 /* Reads a note, or null, into the last members of the result. Returns false if it is malformed. */

@@ -1,10 +1,9 @@
 /* Looks after workers: whether they are there, and whether a handler holds up all that they have.
  *
  * A handler that takes long without waiting for anything lets no other run, and nobody knows
- * whether it will ever return. Its worker tells, or is silent. It gets nothing more then. Other
- * workers take over what it has not come to, and if there is none, the driver is asked for one. The
- * handler itself goes on, and its result counts; what the worker does later with errands that
- * others have is dropped.
+ * whether it will ever return. Its worker tells, or is silent. It gets nothing more then, and keeps
+ * the errands that it does not decline (answers.c). If no other worker takes errands, the driver is
+ * asked for one.
  *
  * Time is counted in looks, since a node that has stood still itself has not looked. */
 #include "node/workers/workers_impl.h"
@@ -19,10 +18,9 @@ enum {
     QUIET_LOOKS = 4, /* as many find it silent before it counts as held up */
     SAID_LOOKS = 2,  /* as many have passed before it says so */
     HELP_LOOKS = 3,  /* another worker is wanted, if there is none */
-    MOVE_LOOKS = 6,  /* others take over */
+    WARN_LOOKS = 6,  /* the log names the handler */
 
     SAID_MAX = 20, /* looks for which its word counts, if it goes on to speak of other things */
-    MOVES_MAX = 2, /* of an errand away from silent workers: it may be what holds them up */
 };
 
 uint64_t workers__ping_ms(const struct workers *ws)
@@ -31,8 +29,9 @@ uint64_t workers__ping_ms(const struct workers *ws)
     return ms < IDLE_LOOK_MS ? IDLE_LOOK_MS : ms;
 }
 
-static void ping(struct workers *ws, struct worker *w)
+void workers__ping(struct workers *ws, struct worker *w)
 {
+    w->owes_pong = true;
     w->pinged_ns = ws->fx->now.mono_ns;
     workers__send(ws, w, WORKER_FRAME, troupe_bytes_of("{\"ping\":[]}"));
 }
@@ -54,6 +53,13 @@ bool workers__note_busy(struct worker *w, struct troupe_bytes text)
     w->holder = number;
     w->said_n = SAID_MAX;
     return true;
+}
+
+void workers__note_blocked(struct workers *ws, struct worker *w)
+{
+    if (w->held_n == 0)
+        w->held_n = SAID_LOOKS;
+    workers__ping(ws, w);
 }
 
 struct errand *workers__holder(const struct worker *w)
@@ -87,33 +93,20 @@ static void look_for_holder(struct workers *ws, struct worker *w)
     else if (w->quiet_n >= QUIET_LOOKS)
         w->held_n = w->quiet_n;
     else if (w->quiet_n == 1)
-        ping(ws, w);
+        workers__ping(ws, w);
 }
 
-/* Has others do what the worker has not come to. */
-static void move(struct workers *ws, struct worker *w)
+/* Names the blocking handler once, if it delays other errands. */
+static void warn(struct workers *ws, struct worker *w)
 {
-    struct errand *stays = workers__holder(w);
-    bool guessed = w->holder == 0;
-    uint32_t n = 0;
-    for (struct list *l = w->out.next, *next; l != &w->out; l = next) {
-        struct errand *r = LIST_ENTRY(l, struct errand, link);
-        next = l->next;
-        if (r == stays || (guessed && r->moves_n >= MOVES_MAX))
-            continue;
-        errands__cancel(ws, r);
-        r->again = true;
-        r->moves_n += guessed;
-        errand_ask(ws, r);
-        n++;
-    }
-    w->program->again_n += n;
+    struct errand *holder = workers__holder(w);
     struct application_line line = {
         .level = RUNTIME_WARN,
-        .text = troupe_bytes_of("a slow handler is blocking its worker: other workers take "
-                                "over its remaining calls")};
-    if (n > 0 && stays != NULL)
-        ws->owner.says(ws->owner.owner, stays, &line);
+        .text = troupe_bytes_of("a slow handler is blocking its worker, which delays other calls")};
+    if (w->held_n == WARN_LOOKS && holder != NULL &&
+        (w->out_n > 1 || w->has_declined || w->program->waiting_n > 0))
+        ws->owner.says(ws->owner.owner, holder, &line);
+    w->has_declined &= w->held_n > 0;
 }
 
 /* Returns whether the worker takes nothing that comes, and has not for a while. */
@@ -123,7 +116,7 @@ static bool is_shut(const struct workers *ws, const struct worker *w)
     return !workers__serves(w) || w->held_n >= HELP_LOOKS || tests;
 }
 
-/* Sees to it that errands do not wait for a worker that is held up. */
+/* Asks for another worker if errands wait, or may be declined, and no worker takes them. */
 static void relieve(struct workers *ws, struct worker_program *p)
 {
     struct worker *shut = NULL;
@@ -136,15 +129,8 @@ static void relieve(struct workers *ws, struct worker_program *p)
             is_open = true;
         waits |= w->held_n >= HELP_LOOKS && w->out_n > 1;
     }
-    if (shut == NULL || !waits)
-        return;
-    if (!is_open)
+    if (shut != NULL && waits && !is_open)
         workers__send(ws, shut, WORKER_HELP, troupe_bytes(NULL, 0));
-    for (struct list *l = p->workers.next; l != &p->workers && is_open; l = l->next) {
-        struct worker *w = LIST_ENTRY(l, struct worker, link);
-        if (w->held_n >= MOVE_LOOKS)
-            move(ws, w);
-    }
 }
 
 /* ---- looking ---- */
@@ -178,6 +164,7 @@ static void look_after(struct workers *ws, struct worker *w)
     if (r != NULL && now - w->first_ns > (r->time_ms + LATE_MS) * NS_PER_MS)
         end_late(ws, r);
     look_for_holder(ws, w);
+    warn(ws, w);
     bool silent = w->pinged_ns > w->heard_ns && now - w->heard_ns > time_ns;
     w->silent_n = silent ? w->silent_n + 1 : 0;
     if (w->tasks != NULL && w->tasks->attempts_n + w->tasks->aborted_n > 0)
@@ -190,7 +177,7 @@ static void look_after(struct workers *ws, struct worker *w)
     else if (lingers)
         workers__end(ws, w, WORKER_END, "it is idle but did not exit when asked to");
     else if (now - w->pinged_ns > workers__ping_ms(ws) * NS_PER_MS)
-        ping(ws, w);
+        workers__ping(ws, w);
 }
 
 uint64_t workers__next_look_ns(const struct workers *ws)

@@ -318,7 +318,7 @@ static bool heed(struct workers *ws, struct worker *w, const struct worker_frame
     if (!utf8_is_valid(frame) || !read_name(&s, &name))
         return false;
     if (w->tasks == NULL && troupe_bytes_equal(name, troupe_bytes_of("done")))
-        return w->program != NULL && errands__done(ws, w, &s);
+        return w->program != NULL && answers__done(ws, w, &s);
     if (!read_frame(frame, &name, &text))
         return false;
     if (w->tasks != NULL)
@@ -331,6 +331,8 @@ static bool heed(struct workers *ws, struct worker *w, const struct worker_frame
         return w->program != NULL && read_log(ws, w, text);
     if (troupe_bytes_equal(name, troupe_bytes_of("busy")))
         return workers__note_busy(w, text);
+    if (troupe_bytes_equal(name, troupe_bytes_of("decline")))
+        return w->program != NULL && answers__decline(ws, w, text);
     if (troupe_bytes_equal(name, troupe_bytes_of("stale")))
         return read_flag(text, &w->stale);
     if (troupe_bytes_equal(name, troupe_bytes_of("debug")))
@@ -364,6 +366,7 @@ void workers_step(struct workers *ws, const struct worker_frame *frame)
         return;
     w->heard_ns = ws->fx->now.mono_ns;
     w->was_heard = true;
+    w->owes_pong = false;
     if (frame->what == WORKER_FRAME && w->holder == 0) /* only silence spoke for that */
         w->held_n = 0;
     w->silent_n = 0;
@@ -383,6 +386,7 @@ int workers_init(struct workers *ws)
     const struct runtime_config *c = &ws->self->config;
     arena_init(&ws->arena, 64 << 10, 2 * JSON_TEXT_BYTES_MAX);
     list_init(&ws->strangers);
+    list_init(&ws->kept);
     list_init(&ws->task_workers);
     ws->frames_tail = &ws->frames;
     INVARIANT(c->programs_n <= WORKER_PROGRAMS_MAX);

@@ -97,13 +97,13 @@ struct errand {
     struct worker *worker; /* the worker that has the errand, or NULL */
 
     /* Private to node/workers. */
-    struct list link; /* in a queue of the program, or in the worker's `out` list */
-    uint32_t bytes;   /* size of the errand in its frame */
-    uint64_t time_ms; /* time allowed for the answer */
-    uint32_t asks_n;  /* unanswered calls from the errand's handlers to other entities */
-    bool suspect;     /* a worker died while it had the errand */
-    uint8_t charges;  /* penalty points for worker deaths; see CHARGE_ALONE */
-    uint8_t moves_n;  /* times moved away from a worker that was blocked and silent */
+    struct list link;          /* in a queue of the program, the worker's `out`, or workers.kept */
+    uint32_t bytes;            /* size of the errand in its frame */
+    uint64_t time_ms;          /* time allowed for the answer */
+    uint32_t asks_n;           /* unanswered calls from the errand's handlers to other entities */
+    bool suspect;              /* a worker died while it had the errand */
+    uint8_t charges;           /* penalty points for worker deaths; see CHARGE_ALONE */
+    struct worker_frame *kept; /* the answer, while the node is suspended; or NULL */
 };
 
 enum errand_failure {
@@ -123,6 +123,8 @@ struct errand_owner {
     bool (*write)(void *owner, struct errand *r, struct json_text *t, uint64_t *time_ms);
     /* Receives the results, and may modify them. */
     void (*answered)(void *owner, struct errand *r, struct errand_result *results, uint32_t n);
+    /* Receives notice that the worker has run none of the calls. The errand is queued again. */
+    void (*declined)(void *owner, struct errand *r);
     void (*failed)(void *owner, struct errand *r, enum errand_failure why);
     /* Receives a call from a waiting handler to another entity; `s` is positioned at the call's
      * remaining fields. The owner replies with workers_answer and `number`. Returns false if the
@@ -149,7 +151,12 @@ void errand_ask(struct workers *ws, struct errand *r);
 void errand_recall(struct workers *ws, struct errand *r);
 /* Returns whether a worker has the errand, and no other errand is known to block that worker. */
 bool errand_is_running(const struct errand *r);
-/* Returns whether the errand is queued or at a worker. */
+/* Returns whether a worker has the errand, or its answer has yet to reach the owner. */
+static inline bool errand_is_sent(const struct errand *r)
+{
+    return r->worker != NULL || r->kept != NULL;
+}
+/* Returns whether the errand is queued or sent. */
 static inline bool errand_is_asked(const struct errand *r)
 {
     return r->link.next != &r->link;
@@ -187,6 +194,7 @@ struct workers {
     size_t declarations_bytes;
     struct list strangers;    /* workers of no program: new, refused, ended, or running tasks */
     struct list task_workers; /* see task_workers.h; oldest first */
+    struct list kept;         /* errands whose answers wait for the end of a suspension */
     const struct task_workers_owner *task_owner;
     void *task_owner_data;
     uint64_t spare_due_ns; /* until then, a requested spare may still be starting */

@@ -38,9 +38,11 @@ struct worker {
      * checks that found the worker silent beyond worker-timeout, silent with running errands, and
      * blocked by a handler. */
     uint32_t silent_n, quiet_n, held_n; /* held_n 0: not blocked */
-    uint64_t holder; /* the blocking errand, as reported by `busy`; 0: no report */
-    uint32_t said_n; /* checks until the `busy` report expires */
-    bool was_heard;  /* a frame has arrived since the last check */
+    uint64_t holder;   /* the blocking errand, as reported by `busy`; 0: no report */
+    uint32_t said_n;   /* checks until the `busy` report expires */
+    bool was_heard;    /* a frame has arrived since the last check */
+    bool owes_pong;    /* no frame has arrived since the last ping */
+    bool has_declined; /* errands, since it became blocked */
     /* Flow control (errands.c). frames: the first errand number of each of the last two frames,
      * newest first. sent_ns: when the newest was sent. answered: the highest answered number. */
     uint64_t frames[2], sent_ns;
@@ -95,18 +97,23 @@ void workers__review(struct workers *ws, struct worker_program *p);
 
 /* Returns the interval between regular pings to a worker. */
 uint64_t workers__ping_ms(const struct workers *ws);
+void workers__ping(struct workers *ws, struct worker *w);
 /* Checks all workers for timeouts and blocking handlers, if a check is due. */
 void workers__look(struct workers *ws);
 uint64_t workers__next_look_ns(const struct workers *ws);
 /* Handles a `busy` message, which names the errand that blocks the worker, or none. Returns false
  * if the message is malformed. */
 bool workers__note_busy(struct worker *w, struct troupe_bytes text);
+/* Counts the worker as blocked until it answers a ping, or its `busy` report ends. */
+void workers__note_blocked(struct workers *ws, struct worker *w);
 /* Returns the errand that blocks the worker: the reported one, or else the oldest running one.
  * Returns NULL if the worker is not blocked or no longer has that errand. */
 struct errand *workers__holder(const struct worker *w);
 
 /* ---- errands.c ---- */
 
+/* Like errand_ask, but puts the errand before those that wait. */
+void errands__ask_first(struct workers *ws, struct errand *r);
 /* Returns the worker's errand with this number, or NULL. */
 struct errand *errands__find(const struct worker *w, uint64_t number);
 /* Counts a call from the errand's handler to another entity. The errand now counts as waiting. */
@@ -122,8 +129,20 @@ void errands__cancel(struct workers *ws, struct errand *r);
 const struct errand *errands__on_trial(const struct workers *ws, const struct worker *w);
 /* Clears the errand's suspect status, penalty points and retry state. */
 void errands__forgive(struct errand *r);
-/* Handles a `done` frame, with `s` at its value: passes each errand's results to the owner. Returns
- * false if the frame or a result is malformed. */
-bool errands__done(struct workers *ws, struct worker *w, struct json_scan *s);
+
+/* ---- answers.c ---- */
+
+/* Handles a `done` frame, with `s` at its value: passes each errand's results to the owner, or
+ * keeps them. Returns false if the frame or a result is malformed. */
+bool answers__done(struct workers *ws, struct worker *w, struct json_scan *s);
+/* Handles a `decline` message: requeues the errands that the worker will not start. Returns false
+ * if the message is malformed. */
+bool answers__decline(struct workers *ws, struct worker *w, struct troupe_bytes text);
+/* Returns whether answers__release has work. */
+bool answers__are_due(const struct workers *ws);
+/* Passes the kept answers to the owner, unless the node is suspended. */
+void answers__release(struct workers *ws);
+/* Discards the errand's kept answer. */
+void answers__forget(struct errand *r);
 
 #endif

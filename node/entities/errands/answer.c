@@ -205,6 +205,12 @@ void errands__answered(void *entities, struct errand *r, struct errand_result *r
     end_errand(es, a, detached);
 }
 
+void errands__declined(void *entities, struct errand *r)
+{
+    (void)entities;
+    errands__forget_skipped(worker_entity_of(r), 0);
+}
+
 /* Refuses the call; or leaves an entity alone that cannot start without ending its worker. */
 void errands__failed(void *entities, struct errand *r, enum errand_failure why)
 {

@@ -234,7 +234,7 @@ bool entities_expire_started(struct entities *es, struct message *m)
     if (started == NULL)
         return answer_finished(es, e, m);
     inherit_start(m, started);
-    if (a->errand.worker == NULL)
+    if (!errand_is_sent(&a->errand))
         return false;
     if (started == m)
         detach(a, m);

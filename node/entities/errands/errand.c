@@ -71,7 +71,7 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
     (void)reason;
     if (a->info != NULL || !entity__is_clean(a->e)) /* a reminder's run may be lost */
         ctx->es->again_until_ms[entity__pid(ctx->es, a->e)] = ctx->es->fx->now.wall_ms;
-    if (errand_is_asked(&a->errand) || a->errand.worker != NULL)
+    if (errand_is_asked(&a->errand))
         errand_recall(ctx->es->workers, &a->errand);
     if (ctx->es->worker_entity == a)
         ctx->es->worker_entity = NULL;
@@ -167,6 +167,7 @@ int errands__init(struct entities *es)
         .owner = es,
         .write = errands__write,
         .answered = errands__answered,
+        .declined = errands__declined,
         .failed = errands__failed,
         .says = errands__says,
         .asks = errands__asks,

@@ -185,6 +185,7 @@ void errands__give_up(struct entities *es, struct entity *e);
 /* ---- answer.c: see struct errand_owner ---- */
 
 void errands__answered(void *entities, struct errand *r, struct errand_result *results, uint32_t n);
+void errands__declined(void *entities, struct errand *r);
 void errands__failed(void *entities, struct errand *r, enum errand_failure why);
 /* Applies or drops a->held. Returns false if the result has to wait longer. */
 bool errands__run_held(struct entities *es, struct worker_entity *a);

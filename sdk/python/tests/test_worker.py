@@ -306,6 +306,27 @@ class Waiting(unittest.TestCase):
         file.touch()
         self.assertEqual([2], [errand for errand, _ in self.node.receive("done")])
 
+    def test_errands_behind_a_blocking_method_are_declined(self) -> None:
+        self.node.send({"welcome": {"features": ["decline"]}})
+        for first, entity, method in ((1, "plain/a", "wait_for"), (11, "slow/a", "compute")):
+            with self.subTest(method):
+                file = Path(self.node.folder.name, method)
+                waits = self.node.errand(first, "slow/w", self.request("step", seconds=0))
+                blocks = self.node.errand(first + 1, entity, self.request(method, file=str(file)))
+                behind = self.node.errand(first + 2, "slow/b", self.request("step", seconds=0))
+                self.node.send({"do": [waits, blocks, behind]})
+                self.assertEqual([first + 1], self.node.receive("decline"))
+                unread = [
+                    self.node.errand(first + 3, "plain/c", self.request("add")),
+                    self.node.errand(first + 4, "slow/d", self.request("step", seconds=0)),
+                ]
+                later = self.node.errand(first + 5, "slow/e", self.request("step", seconds=0))
+                self.node.send({"do": unread}, {"declined": []}, {"do": [later]})
+                file.touch()
+                done = sorted(errand for errand, _ in self.node.gather("done", 3))
+                self.assertEqual([first, first + 1, first + 5], done)
+                self.assertEqual(1, self.node.call(f"slow/{method}", "quick"))
+
     def test_a_worker_with_a_slow_call_shows_that_it_lives(self) -> None:
         file = Path(self.node.folder.name, "go on")
         call = self.request("wait_for", file=str(file))

@@ -206,6 +206,11 @@ class Slow(Entity):
             pass
 
     @durable
+    async def compute(self, file: str) -> None:
+        while not os.path.exists(file):
+            pass
+
+    @durable
     def quick(self) -> int:
         self.steps += 1
         return self.steps

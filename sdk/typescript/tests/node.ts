@@ -176,6 +176,11 @@ export class Node {
     }
   }
 
+  /** Returns how many messages of that name have arrived, and have not been received. */
+  count(name: string): number {
+    return this.#messages.filter((message) => name in message).length;
+  }
+
   // ---- errands ----
 
   /** Returns a call. */

@@ -533,6 +533,21 @@ describe("how workers begin and end", () => {
       assert.equal((await node.receive("done"))[0][0], 7);
     }));
 
+  test("errands behind a blocking handler are declined, and never start", () =>
+    alone(async (node) => {
+      const file = join(node.folder, "go on");
+      const add = (n: number) => node.errand(n, `plain/${n}`, node.request("add"));
+      node.send({ welcome: { features: ["decline"] } });
+      node.send({ do: [node.errand(1, "slow/a", node.request("compute", { file })), add(2)] });
+      assert.deepEqual([await node.receive("decline"), await node.receive("decline")], [[1], [1]]);
+      node.send({ do: [add(3)] }, { declined: [] }, { do: [add(4)] });
+      writeFileSync(file, "");
+      assert.deepEqual((await node.receive("done")).map(([n]: any) => n), [1]);
+      for (let n = 1 + node.count("decline"); n > 0; n--) node.send({ declined: [] });
+      node.send({ do: [add(5)] });
+      assert.deepEqual((await node.receive("done")).map(([n]: any) => n), [5]);
+    }));
+
   test("faults of compiled files are shown in their sources", async (t) => {
     const node = new Node();
     node.makeProject();

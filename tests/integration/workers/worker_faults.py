@@ -4,7 +4,9 @@ rows of the table "Failures" in docs/reference/worker-protocol.md, each with a r
 
     worker_faults.py SOURCE BUILD [NAME…]
 """
+import concurrent.futures
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -110,26 +112,28 @@ def is_halted():
         return longest(load)
 
 
-def hang_beside_others(node, entity, method, request):
-    """Make a handler hang, and check that other entities are served while its worker still lives. Returns their longest wait."""
-    with node, Load(node) as load:
+def hang_silently():
+    """Calls that the worker may have started wait for it. An extra worker serves the later ones."""
+    with Node() as node:
+        worker = workers(node.folder)[0]
+        threading.Thread(target=node.call, args=("a", "spoil", {"how": "spin", "n": 9}), daemon=True).start()
+        ids = (f"e{n}" for n in itertools.count())
+        wait("an extra worker", lambda: node.call(next(ids), "list", timeout_s=0.5) is not None and len(workers(node.folder)) == 2)
+        expect("position", node.ask(next(ids), "put", {"n": 1}), 1)
+        expect("the blocked worker lives", worker in workers(node.folder), True)
+
+
+def hang_in_the_sdk():
+    """The SDK declines the calls that it has not started, so all other entities are served."""
+    with authors_node(HANGS) as node, Load(node) as load:
         load.wait_more(5)
-        worker, load.longest_s = workers(node.folder)[0], 0
-        threading.Thread(target=node.call, args=(entity, method, request), daemon=True).start()
+        worker = workers(node.folder)[0]
+        threading.Thread(target=node.call, args=("tally/a", "spin", {}), daemon=True).start()
         node.wait_log("starting an extra worker")
         load.wait_more(2)  # few calls, because the worker lives only until worker-timeout
         running = workers(node.folder)
         expect("workers", (worker in running, len(running)), (True, 2))
         load.wait_more()
-        return load.longest_s
-
-
-def hang_silently():
-    return hang_beside_others(Node(), "a", "spoil", {"how": "spin", "n": 9})
-
-
-def hang_in_the_sdk():
-    return hang_beside_others(authors_node(HANGS), "tally/a", "spin", {})
 
 
 def holds_up_nobody():
@@ -137,6 +141,52 @@ def holds_up_nobody():
     `tools/bench/run BUILD reload` measures how long they wait."""
     hang_silently()
     hang_in_the_sdk()
+
+
+BLOCKS = """
+import asyncio, os
+from troupe import Entity, durable
+
+def note(entity):
+    with open("runs", "a") as file:
+        file.write(entity.id + "\\n")
+
+class Tally(Entity):
+    @durable(timeout=600)
+    async def wait(self) -> None:
+        note(self)
+        while not os.path.exists("open"):
+            await asyncio.sleep(0.02)
+
+    @durable(timeout=600)
+    def block(self) -> None:
+        note(self)
+        while not os.path.exists("open"):
+            pass
+
+    @durable
+    def step(self) -> None:
+        note(self)
+"""
+
+
+def blocking_repeats_nothing():
+    """Each method runs once, whether it started before a handler blocked the worker, or waited behind that handler."""
+    with authors_node(BLOCKS) as node, concurrent.futures.ThreadPoolExecutor(22) as pool:
+        runs = pathlib.Path(node.folder, "runs")
+        waiting = pool.submit(node.ask, "waiting", "wait")
+        wait("the first method has started", runs.exists)
+        blocking = pool.submit(node.ask, "blocking", "block")
+        others = [f"e{n}" for n in range(20)]
+        steps = [pool.submit(node.ask, entity, "step") for entity in others]
+        node.wait_log("a slow handler is blocking its worker")
+        for step in steps:
+            step.result()
+        node.write("open", "")
+        waiting.result()
+        blocking.result()
+        node.ask("last", "step")
+        expect("runs", sorted(runs.read_text().split()), sorted(["waiting", "blocking", "last", *others]))
 
 
 def takes_all_memory():
@@ -396,5 +446,6 @@ def authors_new_code():
 
 
 if __name__ == "__main__":
-    run_scenes([dies_in_a_batch, dies_of_a_call, never_returns, halts, is_halted, holds_up_nobody, takes_all_memory, waits_too_long, caller_gives_up, answers_twice,
+    run_scenes([dies_in_a_batch, dies_of_a_call, never_returns, halts, is_halted, holds_up_nobody, blocking_repeats_nothing,
+                takes_all_memory, waits_too_long, caller_gives_up, answers_twice,
                 state_too_large, sends_the_largest_frame, breaks_the_protocol, refused_successor, away, authors_faults, authors_mistakes, authors_new_code])

@@ -25,6 +25,7 @@ enum {
     HANDLER_US_MAX = 20000, /* in the slowest of stories */
     SLOW_MS_MAX = 600,      /* of one errand, in a slow spell */
     LATE_MS_MAX = 9000,     /* beyond the time after which the node cancels a call */
+    DECLINE_MS = 200,       /* after which a blocked worker reports */
     SPELL_MS_MAX = 8000,
     ABSENT_MS_MAX = 2 * WORKERS_AWAY_MS,
     FAULT_EVERY_MS_MIN = 2000,
@@ -42,6 +43,7 @@ struct process {
     struct task_script *tasks;
     struct member_tasks *member_tasks;
     bool gone, hangs, leaves, is_spare;
+    bool declines; /* starts no errand until it reads `declined` */
     struct {
         uint64_t number, until_ns;
     } withheld[WITHHELD_MAX]; /* the latest errands that it answers late or never */
@@ -403,8 +405,9 @@ bool processes_withhold_an_answer(const struct world *w)
     return false;
 }
 
-static void run_errand(struct process *p, struct troupe_bytes errand,
-                       const struct script_answer *answer)
+/* Returns the worker's mistake, if any. */
+static enum misdeed run_errand(struct process *p, struct troupe_bytes errand,
+                               const struct script_answer *answer)
 {
     struct world *w = p->run->node->w;
     struct json_text t = {.arena = &w->processes->event};
@@ -435,6 +438,20 @@ static void run_errand(struct process *p, struct troupe_bytes errand,
     if (misdeed == MISDEED_TWICE && !asks)
         say(p, WORKER_FRAME, troupe_bytes(t.data, t.len),
             in_ns + world_while(w, SLOW_MS_MAX * WORLD_MS));
+    return misdeed;
+}
+
+/* Runs a new errand. Every other late one blocks the worker, which declines the later errands. */
+static void start_errand(struct process *p, struct troupe_bytes errand)
+{
+    struct arena *arena = &p->run->node->w->processes->event;
+    uint64_t number = strtoull((const char *)errand.data + 1, NULL, 10);
+    if (run_errand(p, errand, NULL) != MISDEED_LATE || number % 2 == 0)
+        return;
+    p->declines = true;
+    say(p, WORKER_FRAME,
+        troupe_bytes_of(arena_printf(arena, "{\"decline\":[%" PRIu64 "]}", number)),
+        DECLINE_MS * WORLD_MS);
 }
 
 /* Takes [number, status, reply], and goes on with the errand that has asked. */
@@ -469,11 +486,13 @@ static void read_frame(struct process *p, struct troupe_bytes frame)
     if (errands || worker_frame_is(frame, "answer", &list)) {
         struct json_scan s = json_scan(list);
         for (json_scan_enter(&s, '['); json_scan_next(&s, ']') && json_scan_value(&s, &item);) {
-            if (errands)
-                run_errand(p, item, NULL);
-            else
+            if (!errands)
                 take_answer(p, item);
+            else if (!p->declines)
+                start_errand(p, item);
         }
+    } else if (worker_frame_is(frame, "declined", &list)) {
+        p->declines = false;
     } else if (worker_frame_is(frame, "cancel", &list)) {
         note_cancels(p, list);
     } else if (worker_frame_is(frame, "ping", &list)) {

@@ -486,6 +486,10 @@ class Ping:
     """The node asks for a sign of life."""
 
 
+class Declined:
+    """The node has taken back the errands that the worker has declined."""
+
+
 class Leave:
     """The node sends no more work."""
 
@@ -511,6 +515,7 @@ Message: TypeAlias = (
     | Unwelcome
     | Reload
     | Ping
+    | Declined
     | Leave
     | Other
 )
@@ -528,6 +533,7 @@ _DECODERS: dict[str, Callable[[Any], Message]] = {
     "refused": lambda body: Unwelcome(body if isinstance(body, str) else write(body)),
     "reload": lambda body: Reload(body[0]),
     "ping": lambda _: Ping(),
+    "declined": lambda _: Declined(),
     "leave": lambda _: Leave(),
 }
 

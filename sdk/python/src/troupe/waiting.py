@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import os
 import sys
-from collections.abc import Awaitable, Coroutine, Generator
+from collections.abc import Awaitable, Callable, Coroutine, Generator
 from typing import Any
 
 from .debugging import pauses
@@ -24,14 +24,21 @@ class Steps(Coroutine[Any, Any, str]):
     this errand: who writes to the log then, or hangs, is known.
     """
 
-    def __init__(self, errands: Errands, errand: Errand) -> None:
-        """Begin the errand."""
+    def __init__(self, errands: Errands, errand: Errand, admit: Callable[[int], bool]) -> None:
+        """Prepare the errand. If ``admit`` refuses its number at the first step, its answer is empty."""
+        self._admit: Callable[[int], bool] | None = admit
+        self._number = errand.number
         self._errands = errands
         self._work = errands.run_side_by_side(errand)
         self._turn: Turn | None = None
 
     def send(self, value: Any) -> Any:
         """Go on with a value."""
+        if self._admit is not None:
+            admit, self._admit = self._admit, None
+            if not admit(self._number):
+                self._work.close()
+                raise StopIteration("")
         self._errands.turn = self._turn
         try:
             return self._work.send(value)

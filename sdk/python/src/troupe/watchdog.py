@@ -2,8 +2,8 @@
 
 Nothing is noted per call: a thread looks now and then where the worker is. While it runs something, the
 thread sends the answers that are there already, as their callers need not wait for the rest. If it is
-still at the errand that it was at when the thread last looked, the node is told: it has others do what
-waits behind. It is also told that the worker lives: it ends those that are silent for its
+still at the errand that it was at when the thread last looked, the node is told, and gets back the errands
+that have not started. It is also told that the worker lives: it ends those that are silent for its
 ``worker-timeout``, which may be shorter than the method's ``timeout``.
 
 When the latter is over, the thread sends this process SIGURG, a signal that does no harm if nobody
@@ -155,9 +155,15 @@ def _interrupt(_: int, frame: FrameType | None) -> None:
 
 @contextmanager
 def watched(
-    node: Connection, errands: Errands | None = None, send: Callable[[], None] = lambda: None
+    node: Connection,
+    errands: Errands | None = None,
+    send: Callable[[], None] = lambda: None,
+    decline: Callable[[], None] = lambda: None,
 ) -> Generator[None]:
-    """Watch the calls that this thread runs. ``send`` sends the answers that are there."""
+    """Watch the calls that this thread runs.
+
+    ``send`` sends the finished answers, and ``decline`` gives back the errands that have not started.
+    """
     here = get_ident()
     over = threading.Event()
 
@@ -181,6 +187,8 @@ def watched(
                 if turn and errand == before and not late:
                     node.send('{"pong":[]}', f'{{"busy":[{errand}]}}')
                     told = True
+                    if not paused:
+                        decline()
                     for other in set(_watched) - {node}:  # the method may block the tasks' loop
                         other.send('{"pong":[]}')
                 elif told and errand != before:

@@ -17,8 +17,9 @@ from threading import Lock
 from typing import Any
 
 from .connection import Closed, Connection
+from .declining import Starts
 from .errands import Errands
-from .frames import Cancel, Do, Errand, Message, Page, Ping, Welcome, page_of
+from .frames import Cancel, Declined, Do, Errand, Message, Page, Ping, Welcome, page_of
 from .kinds import Kind
 from .late import look_for_late_writes
 from .logs import send_unfinished, to_node, unfinished
@@ -51,6 +52,7 @@ class Worker(Session):
         self._calls: list[str] = []  # to other entities; they leave with the next flush
         self._answers: list[str] = []  # so do these, to errands
         self._reads: list[str] = []  # of entries; only the main thread sends them
+        self._starts = Starts()
         self._flushes = False  # soon
         self._gathers = Lock()  # held by who takes something out of these lists
         self._may_wait = any(kind.waits for kind in kinds.values())
@@ -60,7 +62,7 @@ class Worker(Session):
     def run(self) -> None:
         """Work until the node wants no more. Raises TurnedAway, NodeTooOld or OSError."""
         with (
-            watched(self.node, self.errands, self._send),
+            watched(self.node, self.errands, self._send, self._decline),
             to_node(self.node),
             suppress(Closed),
         ):
@@ -85,6 +87,8 @@ class Worker(Session):
             self._look_at_constants()
         elif isinstance(message, Welcome):
             self.errands.host.features = self.features
+        elif isinstance(message, Declined):
+            self._starts.resume()
         elif isinstance(message, Cancel):
             for errand in message.numbers:
                 if errand in self._tasks:
@@ -105,14 +109,18 @@ class Worker(Session):
         if self.layers or is_tracing():
             host.layers, host.observes = self.layers, True
         may_wait, run, answered = self._may_wait, self.errands.run, self._answers.append
+        admit = self._starts.admit
         for errand in errands:
             if may_wait and self.errands.waits(errand):
-                task = asyncio.get_running_loop().create_task(Steps(self.errands, errand))
-                self._tasks[errand.number] = task
-                task.add_done_callback(partial(self._done, errand.number))
-            else:
+                self._start_task(errand)
+            elif admit(errand.number):
                 answered(run(errand))
         self._flush()
+
+    def _decline(self) -> None:
+        """Give the errands that have not started back to the node. For the watchdog's thread."""
+        if "decline" in self.features and (last := self._starts.decline()) is not None:
+            self.tell("decline", last)
 
     def _flush(self) -> None:
         """Send what has gathered, and end if nothing more is to come."""
@@ -157,10 +165,19 @@ class Worker(Session):
             self._flushes = True
             asyncio.get_running_loop().call_soon(self._flush)
 
+    def _start_task(self, errand: Errand) -> None:
+        """Run an errand in a task. Its first step comes before the next read from the node."""
+        if self._starts.is_declined(errand.number):
+            return
+        steps = Steps(self.errands, errand, self._starts.admit)
+        task = self._tasks[errand.number] = asyncio.get_running_loop().create_task(steps)
+        task.add_done_callback(partial(self._done, errand.number))
+
     def _done(self, errand: int, task: asyncio.Task[str]) -> None:
-        """Answer an errand that had to wait, unless the node has cancelled it."""
+        """Answer an errand that had to wait, unless it is cancelled or declined."""
         if self._tasks.pop(errand, None) is not None:
-            self._answers.append(task.result())
+            if answer := task.result():
+                self._answers.append(answer)
             self._flush_soon()
         else:
             self.errands.host.cancelled.discard(errand)

@@ -4,9 +4,9 @@ import { type Debugger, Session } from "node:inspector";
 import { parentPort, workerData } from "node:worker_threads";
 import { ATTEND, type Frame, killProcess, type Shared } from "./watchdog.ts";
 
-const PERIOD = 500; // ms, between two questions
-const PATIENCE = 1000; // ms without an answer, after which, and each of which, the main thread is halted
-const SLACK = PATIENCE + 2 * PERIOD; // ms beyond the limit, as progress shows only at the next halt
+const PERIOD = 250; // ms, between two questions
+const PATIENCE = 500; // ms without an answer, after which, and each of which, the main thread is halted
+const SLACK = 2000; // ms beyond the limit, as progress shows only at the next halt
 
 const shared = workerData as Shared;
 let limit = 0; // shared.limit at the last check

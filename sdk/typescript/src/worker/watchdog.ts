@@ -2,10 +2,11 @@
  * Ends the process when a handler blocks the main thread for longer than its `timeout`. The node then retries the unanswered
  * calls on a new worker. Retried calls run under `runInTime`, so a handler that loops again fails only its own call.
  *
- * A second thread (`lookout.ts`) checks twice a second that the main thread responds. If not, there are two cases:
+ * A second thread (`lookout.ts`) checks four times a second that the main thread responds. If not, there are two cases:
  *
- * - The main thread runs JavaScript. The lookout pauses it through the inspector once a second, to send finished answers and
- *   to tell the node which errand is blocking. After the timeout, the stack goes to the node's log and the process ends.
+ * - The main thread runs JavaScript. The lookout pauses it through the inspector twice a second, to send finished answers, to
+ *   tell the node which errand is blocking, and to decline the later ones. After the timeout, the stack goes to the node's log
+ *   and the process ends.
  * - The main thread is in native code, where it cannot be paused. The lookout ends the process itself, after a time limit that
  *   the main thread keeps in shared memory.
  */
@@ -46,7 +47,7 @@ export interface Frame {
 interface Patient {
   /** The entity at work, if there is one. */
   readonly current: Turn | undefined;
-  /** Tells the node which errand holds up all others, and sends the answers that are there. */
+  /** Tells the node which errand blocks the others, sends the finished answers, and declines unstarted errands. */
   attend(): void;
   /** Tells the node that no errand does so any more. */
   free(): void;

@@ -36,6 +36,9 @@ export class Worker extends Session implements Surroundings {
   #heard = 0; // when the last message came, or `leave` was sent
   #pings = 0;
   #isBusy = false; // as the node has been told: a handler holds up all others
+  #started = 0; // the number of the latest errand that has come up
+  #declines = 0; // `decline` messages that the node has not confirmed
+  #declinedAfter = 0; // errands with higher numbers do not start while a decline is unconfirmed
 
   /** Serves these kinds. `about` is what `hello` says of the program. */
   constructor(about: object, kinds: ReadonlyMap<string, Kind>, node: Connection) {
@@ -87,11 +90,16 @@ export class Worker extends Session implements Surroundings {
       case "do":
         if (!this.node.isOpen) break; // the node gives unanswered errands to another worker
         for (const errand of message.errands) {
+          this.#started = errand.number; // before the check, because `attend` can run between any two statements
+          if (this.#declines > 0 && errand.number > this.#declinedAfter) break;
           this.#watchdog.enter(errand);
           const answer = this.errands.run(errand, this.#answerLater);
           if (answer !== undefined) this.answer(errand.number, answer);
         }
         this.#watchdog.leave();
+        break;
+      case "declined":
+        this.#declines--;
         break;
       case "ping":
         super.hear(message);
@@ -162,6 +170,9 @@ export class Worker extends Session implements Surroundings {
     this.#isBusy = errand !== undefined;
     this.node.send(errand === undefined ? '{"pong":[]}' : `{"busy":[${errand}]}`); // before answers: they bring new errands
     this.#send();
+    if (!this.features.has("decline")) return;
+    if (this.#declines++ === 0) this.#declinedAfter = this.#started;
+    this.node.send(`{"decline":[${this.#declinedAfter}]}`);
   }
 
   free(): void {

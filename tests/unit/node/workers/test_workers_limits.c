@@ -24,7 +24,8 @@ static struct {
     struct errand errands[ERRANDS];
     size_t state_bytes; /* of each errand */
     uint8_t calls_n;    /* in each errand; 0: one */
-    uint32_t answered_n;
+    uint32_t answered_n, declined_n;
+    uint32_t results_n; /* of the last answer */
     const struct errand *blamed;
     uint32_t said_n; /* warnings about the first errand */
 } t;
@@ -44,8 +45,15 @@ static bool write_errand(void *owner, struct errand *r, struct json_text *text, 
 
 static void answered(void *owner, struct errand *r, struct errand_result *results, uint32_t n)
 {
-    (void)owner, (void)r, (void)results, (void)n;
+    (void)owner, (void)r, (void)results;
     t.answered_n++;
+    t.results_n = n;
+}
+
+static void declined(void *owner, struct errand *r)
+{
+    (void)owner, (void)r;
+    t.declined_n++;
 }
 
 static bool asks(void *owner, struct errand *r, uint64_t number, struct json_scan *s)
@@ -159,8 +167,12 @@ static int set_up(void **state)
     effects_set_time(&t.fx, (struct runtime_time){.mono_ns = NS_PER_S, .wall_ms = 1});
     t.ws.self = &t.self;
     t.ws.fx = &t.fx;
-    t.ws.owner = (struct errand_owner){
-        .write = write_errand, .answered = answered, .failed = failed, .asks = asks, .says = says};
+    t.ws.owner = (struct errand_owner){.write = write_errand,
+                                       .answered = answered,
+                                       .declined = declined,
+                                       .failed = failed,
+                                       .asks = asks,
+                                       .says = says};
     assert_int_equal(workers_init(&t.ws), 0);
     for (size_t i = 0; i < ERRANDS; i++)
         errand_init(&t.errands[i]);
@@ -392,33 +404,40 @@ static void wait_looks(uint32_t n)
         pass(100);
 }
 
-/* The first errand holds up the second one, and the third comes then. */
+static void decline_after(const struct errand *r)
+{
+    char text[64];
+    snprintf(text, sizeof text, "{\"decline\":[%llu]}", (unsigned long long)r->number);
+    hear(WORKER_FRAME, text);
+}
+
+/* The first errand blocks the worker, which also has the second one. The third comes later. */
 static void expect_relief(const char *word)
 {
     errand_ask(&t.ws, &t.errands[0]);
     errand_ask(&t.ws, &t.errands[1]);
     pass(2);
+    uint64_t second = t.errands[1].number;
+    pass(20);
+    errand_ask(&t.ws, &t.errands[2]);
     wait_looks(3);
     if (word != NULL)
         hear(WORKER_FRAME, word);
-    wait_looks(2);
-    errand_ask(&t.ws, &t.errands[2]);
-    pass(2);
+    wait_looks(3);
     expect_with_worker(true, true, false);
-    wait_looks(1);
     assert_true(take(WORKER_HELP, "") > 0);
     begin(2);
-    wait_looks(4);
+    wait_looks(1);
     assert_int_equal(take(WORKER_HELP, ""), 0);
     expect_with_worker(true, true, true);
-    assert_ptr_not_equal(t.errands[0].worker, t.errands[1].worker);
-    assert_ptr_equal(t.errands[2].worker, t.errands[1].worker);
+    assert_ptr_not_equal(t.errands[2].worker, t.errands[0].worker);
+    wait_looks(10);
+    assert_int_equal(t.errands[1].number, second); /* the worker may have started it */
+    assert_int_equal(take(WORKER_FRAME, "cancel"), 0);
     assert_int_equal(t.said_n, 1);
-    answer(t.errands[0].number); /* still counts */
-    assert_int_equal(t.answered_n, 1);
-    errand_ask(&t.ws, &t.errands[0]);
-    pass(2);
-    assert_ptr_not_equal(t.errands[0].worker, t.errands[1].worker);
+    answer(t.errands[0].number);
+    answer(second);
+    assert_int_equal(t.answered_n, 2);
 }
 
 static void others_relieve_who_is_silent(void **state)
@@ -431,6 +450,66 @@ static void others_relieve_who_says_so(void **state)
 {
     (void)state;
     expect_relief("{\"busy\":[1]}");
+}
+
+static void a_silent_worker_gets_errands_after_its_pong(void **state)
+{
+    (void)state;
+    errand_ask(&t.ws, &t.errands[0]);
+    pass(2);
+    errand_ask(&t.ws, &t.errands[1]);
+    pass(2);
+    assert_int_equal(take(WORKER_FRAME, "ping"), 1); /* the first regular one */
+    hear(WORKER_FRAME, "{\"pong\":[]}");
+    errand_ask(&t.ws, &t.errands[2]);
+    pass(11);
+    pass(1);
+    expect_with_worker(true, true, false);
+    assert_int_equal(take(WORKER_FRAME, "ping"), 1);
+    hear(WORKER_FRAME, "{\"pong\":[]}");
+    pass(1);
+    expect_with_worker(true, true, true);
+}
+
+static void declined_errands_go_first_and_to_another_worker(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 4; i++)
+        errand_ask(&t.ws, &t.errands[i]);
+    pass(2);
+    pass(20);
+    errand_ask(&t.ws, &t.errands[4]);
+    decline_after(&t.errands[1]);
+    pass(1);
+    assert_int_equal(t.declined_n, 2);
+    assert_int_equal(take(WORKER_FRAME, "{\"declined\":[]}"), 1);
+    expect_with_worker(true, true, false);
+    wait_looks(1);
+    assert_true(take(WORKER_HELP, "") > 0);
+    begin(2);
+    pass(1);
+    assert_ptr_not_equal(t.errands[2].worker, t.errands[1].worker);
+    for (size_t i = 2; i < 5; i++) {
+        assert_true(t.errands[i].number > t.errands[i - 1].number);
+        assert_false(t.errands[i].again);
+    }
+    assert_int_equal(t.ws.programs[0].again_n, 0);
+}
+
+static void a_worker_that_has_declined_serves_again_after_its_pong(void **state)
+{
+    (void)state;
+    errand_ask(&t.ws, &t.errands[0]);
+    errand_ask(&t.ws, &t.errands[1]);
+    pass(2);
+    take(WORKER_FRAME, "");
+    decline_after(&t.errands[0]);
+    pass(1);
+    expect_with_worker(true, false, false);
+    assert_int_equal(take(WORKER_FRAME, "ping"), 1);
+    hear(WORKER_FRAME, "{\"pong\":[]}");
+    pass(1);
+    expect_with_worker(true, true, false);
 }
 
 /* Has a worker say that an errand holds up its others. */
@@ -450,22 +529,20 @@ static void who_is_alone_holds_up_nobody(void **state)
     assert_int_equal(take(WORKER_HELP, ""), 0);
 }
 
-/* Several errands that each take a while are no reason to ask them elsewhere. */
+/* Several errands that each take a while are no reason for a warning. */
 static void each_holder_has_its_own_time(void **state)
 {
     (void)state;
-    for (size_t i = 0; i < 3; i++)
+    for (size_t i = 3; i-- > 0;)
         errand_ask(&t.ws, &t.errands[i]);
     pass(2);
-    begin(2);
-    for (size_t i = 0; i < 2; i++) {
+    for (size_t i = 2; i-- > 0;) {
         hold(1, &t.errands[i]);
         wait_looks(3);
-        assert_ptr_equal(t.errands[2].worker, t.errands[i].worker);
+        assert_int_equal(t.said_n, 0);
     }
     wait_looks(1);
-    assert_ptr_not_equal(t.errands[2].worker, t.errands[1].worker);
-    assert_ptr_equal(t.errands[2].worker, t.errands[0].worker);
+    assert_int_equal(t.said_n, 1);
 }
 
 /* The worker has said that it is the second one, and is silent since. */
@@ -475,47 +552,10 @@ static void what_a_silent_worker_has_said_last_counts(void **state)
     errand_ask(&t.ws, &t.errands[0]);
     errand_ask(&t.ws, &t.errands[1]);
     pass(2);
-    const struct worker *first = t.errands[0].worker;
     hold(1, &t.errands[1]);
     wait_looks(21);
-    begin(2);
-    wait_looks(1);
-    assert_ptr_equal(t.errands[1].worker, first);
-    assert_ptr_not_equal(t.errands[0].worker, first);
-}
-
-/* An errand comes behind a handler that does not return, on one worker after the other. */
-static void expect_moves(uint64_t n, bool told)
-{
-    errand_ask(&t.ws, &t.errands[1]);
-    errand_ask(&t.ws, &t.errands[0]);
-    pass(2);
-    for (uint64_t i = 1; i < 4; i++) {
-        const struct worker *before = t.errands[0].worker;
-        assert_ptr_equal(t.errands[i].worker, before);
-        if (told)
-            hold(i, &t.errands[i]);
-        wait_looks(4);
-        begin(i + 1);
-        if (i < 3)
-            errand_ask(&t.ws, &t.errands[i + 1]);
-        pass(2);
-        wait_looks(4);
-        assert_int_equal(t.errands[0].worker != before, i <= n);
-    }
-}
-
-/* The errand that was moved may be the one that holds up its workers. */
-static void nobody_is_sent_from_silent_worker_to_worker_for_ever(void **state)
-{
-    (void)state;
-    expect_moves(2, false);
-}
-
-static void who_is_behind_known_holders_is_always_relieved(void **state)
-{
-    (void)state;
-    expect_moves(3, true);
+    assert_false(errand_is_running(&t.errands[0]));
+    assert_true(errand_is_running(&t.errands[1]));
 }
 
 /* Which of its calls takes too long is found out by asking them one at a time. */
@@ -553,6 +593,33 @@ static void who_answers_needs_no_help(void **state)
     errand_ask(&t.ws, &t.errands[2]);
     pass(2);
     assert_non_null(t.errands[2].worker);
+}
+
+/* ---- a suspended node ---- */
+
+static void answers_wait_for_the_end_of_a_suspension(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < 3; i++)
+        errand_ask(&t.ws, &t.errands[i]);
+    pass(2);
+    t.self.phase = RUNTIME_SUSPENDED;
+    hear(WORKER_FRAME,
+         "{\"done\":[[1,[]], [2,[[\"durable\",1,{},[]],[\"failed\",\"x\"]]],[3,[]]]}");
+    hear(WORKER_GONE, "");
+    wait_looks(20);
+    assert_int_equal(t.answered_n, 0);
+    assert_true(errand_is_sent(&t.errands[0]));
+    assert_true(workers_next_ns(&t.ws) > t.fx.now.mono_ns);
+    errand_recall(&t.ws, &t.errands[2]);
+    assert_false(errand_is_asked(&t.errands[2]));
+    t.self.phase = RUNTIME_SERVING;
+    assert_int_equal(workers_next_ns(&t.ws), t.fx.now.mono_ns);
+    pass(0);
+    assert_int_equal(t.answered_n, 2);
+    assert_int_equal(t.results_n, 2);
+    assert_false(errand_is_asked(&t.errands[1]));
+    assert_int_equal(t.ws.programs[0].waiting_n, 0);
 }
 
 /* ---- leaving ---- */
@@ -628,8 +695,10 @@ int main(void)
         TEST(who_is_alone_holds_up_nobody),
         TEST(each_holder_has_its_own_time),
         TEST(what_a_silent_worker_has_said_last_counts),
-        TEST(nobody_is_sent_from_silent_worker_to_worker_for_ever),
-        TEST(who_is_behind_known_holders_is_always_relieved),
+        TEST(a_silent_worker_gets_errands_after_its_pong),
+        TEST(declined_errands_go_first_and_to_another_worker),
+        TEST(a_worker_that_has_declined_serves_again_after_its_pong),
+        TEST(answers_wait_for_the_end_of_a_suspension),
         TEST(calls_that_are_late_are_asked_one_by_one),
         TEST(who_answers_needs_no_help),
         TEST(who_was_told_to_leave_ends_soon),

@@ -15,7 +15,7 @@ import type { State } from "../fields.ts";
 export type Message =
   | { type: "welcome"; features: ReadonlySet<string>; timeout?: number }
   | { type: "refused"; reason: string }
-  | { type: "ping" | "leave" }
+  | { type: "ping" | "leave" | "declined" }
   | { type: "reload" | "spare"; timeout: number }
   | { type: "do"; errands: Errand[] }
   | { type: "run"; runs: Run[] }
@@ -221,6 +221,7 @@ function decodeMessage(type: string, body: any, mayOverflow: boolean): Message |
       return { type, numbers: body };
     case "ping":
     case "leave":
+    case "declined":
       return { type };
     case "welcome":
       return { type, features: new Set(body.features), ...(body.timeout_ms && { timeout: body.timeout_ms }) };
