@@ -503,7 +503,7 @@ static void on_answer(struct pg_conn *c, struct store_request *r, const struct p
 static void on_step(struct pg_conn *c, struct store_request *r, struct pg_step step,
                     const PGresult *result)
 {
-    if (step.prepares || step.statement == PG_ISOLATION)
+    if (step.prepares || step.statement == PG_ISOLATION || step.statement == PG_TIME_LEFT)
         return;
     if (step.statement < PG_OPS) {
         on_answer(c, r, pg_op(step.statement), result);

@@ -111,6 +111,7 @@ enum {
     PG_STATEMENTS,
     PG_ISOLATION = PG_STATEMENTS,   /* PG_READ_COMMITTED, which is never prepared */
     PG_SETTINGS_SHARED,             /* for pg_task.shares; never prepared either */
+    PG_TIME_LEFT,                   /* likewise; see pg_share_time_left */
     PG_REQUEST_STATEMENTS_MAX = 13, /* of one request, besides its level and settings */
     PG_TEXT_BYTES = 256,
     PG_SAID_MAX = 4,        /* lines that are counted at a time … */
@@ -132,7 +133,7 @@ struct pg_task {
     uint32_t extra_ms; /* see pg_sections_extra_ms */
     uint32_t grace_ms; /* extra_ms of this request and of those ahead of it on the connection */
     /* The results of this attempt in their order; those from `at` on are still to come. */
-    struct pg_step steps[3 + 2 * PG_REQUEST_STATEMENTS_MAX];
+    struct pg_step steps[3 + 3 * PG_REQUEST_STATEMENTS_MAX];
     unsigned steps_n, at;
     bool around;    /* a save that has met a locked row: the next attempt goes around it */
     bool blocked;   /* this attempt has met one */
@@ -620,6 +621,8 @@ void pg_share_arrived(struct pg_store *s);
 bool pg_share_is_idle(const struct pg_store *s);
 /* Returns the time limit of a statement that usually has `ms`. */
 uint32_t pg_share_limit_ms(const struct pg_store *s, const struct pg_task *t, uint32_t ms);
+/* Writes a statement that lowers the next one's time limit to what is left of the request's. */
+void pg_share_time_left(const struct pg_store *s, char sql[PG_SETTINGS_BYTES]);
 /* Returns whether n statements with these parameters are small enough for the lease connection. */
 bool pg_share_fits(const struct pg_store *s, const struct pg_params *params, unsigned n);
 /* Returns the connection that the lease is about to take over, or NULL. It gets no new requests. */

@@ -8,7 +8,7 @@
 
 #include "storage/postgres/postgres.h"
 
-_Static_assert(PG_SETTINGS_SHARED <= UINT8_MAX, "pg_step.statement");
+_Static_assert(PG_TIME_LEFT <= UINT8_MAX, "pg_step.statement");
 
 static void add_step(struct pg_task *t, unsigned statement, bool prepares)
 {
@@ -23,8 +23,11 @@ static void add_statements(struct pg_conn *c, struct pg_task *t, const unsigned 
             add_step(t, statements[i], true);
         c->prepared[statements[i]] = true;
     }
-    for (unsigned i = 0; i < n; i++)
+    for (unsigned i = 0; i < n; i++) {
+        if (t->shares && i > 0)
+            add_step(t, PG_TIME_LEFT, false);
         add_step(t, statements[i], false);
+    }
 }
 
 int pg_send_plan(struct pg_conn *c, struct store_request *r,
@@ -82,16 +85,20 @@ bool pg_send_steps(struct pg_conn *c, const struct pg_task *t, const struct pg_p
 {
     static const struct pg_params NONE;
     const struct pg_store *s = c->store;
-    char shared[PG_SETTINGS_BYTES];
+    char shared[PG_SETTINGS_BYTES], time_left[PG_SETTINGS_BYTES];
     bool sent = true;
-    if (t->shares)
+    if (t->shares) {
         pg_settings_shared(s, t, shared);
+        pg_share_time_left(s, time_left);
+    }
     for (unsigned i = 0; i < t->steps_n && sent; i++) {
         struct pg_step step = t->steps[i];
         if (step.statement == PG_ISOLATION)
             sent = send_step(c, step, NULL, PG_READ_COMMITTED, &NONE);
         else if (step.statement == PG_SETTINGS_SHARED)
             sent = send_step(c, step, NULL, shared, &NONE);
+        else if (step.statement == PG_TIME_LEFT)
+            sent = send_step(c, step, NULL, time_left, &NONE);
         else if (step.statement == PG_SETTINGS)
             sent = send_step(c, step, "troupe_settings", s->settings, &NONE);
         else if (step.statement == PG_SETTINGS_SAVE)

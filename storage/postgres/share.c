@@ -4,13 +4,13 @@
  * Happy path: the lease connection works, no other is open, and an attempt to open one fails →
  * requests go over the lease connection → the attempts go on, and the first success ends that.
  *
- * These rules limit the delay of a renewal. Several slow statements in one request can still make
- * it miss its deadline, which closes the connection.
+ * These rules limit the delay of a renewal, which has half of the lease to be answered:
  *
  * - A request is one transaction in one round trip. It is sent only while the connection is idle,
  *   and lease requests are sent first, so a renewal waits for one request at most.
  * - The server cancels a statement after a sixth of the lease, and a lock wait after half of that.
  * - A request that could take longer than that to transmit is not sent.
+ * - All statements of a request together get a quarter of the lease.
  * - A renewal keeps its own deadline while it waits behind a request (conn.c).
  *
  * Each transaction still asks which server answers, and the failing attempts find a new primary as
@@ -20,10 +20,14 @@
  * node's connections. Closing that one and dialling again would offer the place to other clients.
  * No other refusal leads to this, because the open connections may then belong to a former primary.
  */
+#include <stdio.h>
+
 #include "storage/postgres/postgres.h"
 
 enum {
     LEASE_PART = 6,
+    REQUEST_LEASE_PART = 4,
+    STATEMENT_MS_MIN = 20,   /* lets a quick statement finish a request that has no time left */
     BYTES_PER_MS = 32 << 10, /* assumed speed of the network */
 };
 
@@ -66,6 +70,15 @@ uint32_t pg_share_limit_ms(const struct pg_store *s, const struct pg_task *t, ui
 {
     uint32_t most_ms = s->lease_ttl_ms / LEASE_PART + 1;
     return t->shares && most_ms < ms ? most_ms : ms;
+}
+
+void pg_share_time_left(const struct pg_store *s, char sql[PG_SETTINGS_BYTES])
+{
+    snprintf(sql, PG_SETTINGS_BYTES,
+             "SELECT set_config('statement_timeout', greatest(%d, least("
+             "1000 * extract(epoch FROM current_setting('statement_timeout')::interval),"
+             " %u - 1000 * extract(epoch FROM clock_timestamp() - now())))::int::text, true)",
+             STATEMENT_MS_MIN, s->lease_ttl_ms / REQUEST_LEASE_PART);
 }
 
 bool pg_share_fits(const struct pg_store *s, const struct pg_params *params, unsigned n)

@@ -7,7 +7,7 @@
 #include "storage/postgres/postgres.h"
 #include "tests/integration/fixtures/pg_fixture.h"
 #include "tests/integration/fixtures/pooler_fixture.h"
-#include "tests/unit/storage/contract/parts.h"
+#include "tests/unit/storage/contract/entries_rig.h"
 
 enum { SAVES = 3 };
 
@@ -222,6 +222,30 @@ static void no_request_keeps_the_connection_for_long(void **state)
     assert_int_equal(PQbackendPID(pg->conns[0].pg), backend);
 }
 
+/* The row and its entries take two statements. Each stays below the limit of 500 ms. */
+static void several_slow_statements_share_one_limit(void **state)
+{
+    struct arena arena;
+    struct contract_request q;
+    struct section_collection table = {.name = troupe_bytes_of("t"), .number = 1};
+    begin(1);
+    struct store_row row = contract_row(5, "x", epoch, 1, "s");
+    arena_init(&arena, 0, 0);
+    contract_change(&arena, &table, troupe_bytes_of("k"), troupe_bytes_of("1"));
+    row.dedup = contract_section(&arena, &table, 1);
+    sql("CREATE TRIGGER hook AFTER INSERT ON troupe.entry FOR EACH ROW EXECUTE FUNCTION hook()");
+    on_insert("PERFORM pg_sleep(0.4)");
+    pg->lease_ttl_ms = 3000;
+    begin_save(&q, &row);
+    assert_int_equal(contract_wait(&s, &q), TROUPE_EUNAVAILABLE);
+    assert_non_null(strstr(q.r.errmsg, "57014"));
+    contract_free(&q);
+    on_insert("NULL");
+    pg->lease_ttl_ms = CONTRACT_TTL_MS;
+    assert_int_equal(contract_must_save(&s, "a", generation, row), 1);
+    arena_close(&arena);
+}
+
 static void a_renewal_keeps_its_deadline_behind_a_silent_request(void **state)
 {
     struct contract_request save, renewal;
@@ -370,6 +394,7 @@ int main(void)
         cmocka_unit_test_teardown(one_connection_is_enough_until_there_is_room, end),
         cmocka_unit_test_teardown(a_renewal_passes_the_requests_that_wait, end),
         cmocka_unit_test_teardown(no_request_keeps_the_connection_for_long, end),
+        cmocka_unit_test_teardown(several_slow_statements_share_one_limit, end),
         cmocka_unit_test_teardown(a_renewal_keeps_its_deadline_behind_a_silent_request, end),
         cmocka_unit_test_teardown(a_pooler_that_refuses_is_survived, end),
         cmocka_unit_test_teardown(the_lease_takes_over_a_connection_of_a_full_server, end),
