@@ -2,11 +2,9 @@
 #include "node/shell/machine.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
@@ -31,14 +29,13 @@ enum {
     POLL_MS = 20,                   /* while nodes are starting */
     IDLE_MS = 1000,
     RESTART_MS = 1000, /* at least, between two starts of a guardian */
-    DYING_MS = 30000,  /* at most, for the node of a killed guardian to release its folder */
 };
 
 struct child {
     pid_t pid; /* 0: not running */
     bool due;  /* to be started at start_ns */
     bool retired;
-    uint64_t start_ns, dying_until_ns;
+    uint64_t start_ns;
 };
 
 struct machine {
@@ -99,31 +96,13 @@ static int be_child(struct machine *m, unsigned index, pid_t parent)
     return run_node(c, retired ? retired_run : node_run);
 }
 
-/* Returns whether the node of a killed guardian still holds its run folder. A large process takes
- * seconds to die, and a guardian that cannot lock the folder would miss the trail in it. */
-static bool is_dying(const struct machine *m, unsigned index)
-{
-    char errmsg[CONFIG_ERRMSG_BYTES];
-    if (clock_now().mono_ns >= m->children[index].dying_until_ns)
-        return false;
-    struct config c = *m->config;
-    if (index != UNNUMBERED && nodes_identify(&c, index, errmsg) != 0)
-        return false;
-    int folder = open(c.run_folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (folder < 0)
-        return false;
-    bool locked = flock(folder, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
-    close(folder);
-    return locked;
-}
-
 /* Returns whether a child remains to be started. */
 static bool start_due(struct machine *m)
 {
     bool more = false;
     for (unsigned i = 0; i < SIBLINGS_MAX; i++) {
         struct child *child = &m->children[i];
-        if (child->due && clock_now().mono_ns >= child->start_ns && !is_dying(m, i)) {
+        if (child->due && clock_now().mono_ns >= child->start_ns) {
             pid_t parent = getpid(), pid = fork();
             if (pid == 0)
                 exit(be_child(m, i, parent));
@@ -180,7 +159,6 @@ static void ended(struct machine *m, unsigned index, int status)
         log_line(LOG_LEVEL_ERROR, "a guardian was killed; restarting it", "name", name, "how", how,
                  NULL);
         child->due = true;
-        child->dying_until_ns = clock_now().mono_ns + DYING_MS * NS_PER_MS;
     } else if (child->retired) { /* the guardian has logged any failure */
         atomic_store(&m->shared->all[index].recovering, false);
     } else {

@@ -18,8 +18,9 @@
 
 enum {
     LABEL_BYTES = 512,
-    LOCK_TRIES = 100, /* a node that was killed has the lock until the kernel has taken it apart */
     LOCK_REST_MS = 20,
+    GUARDIAN_DYING_MS = 2000,
+    NODE_DYING_MS = 30000, /* the kernel takes seconds to free the memory of a large node */
 };
 
 static const struct layout {
@@ -118,7 +119,28 @@ static void warn(const struct config *c, const char *why)
              c->run_folder, "why", why, NULL);
 }
 
-/* Returns the folder's descriptor, which has the lock and stays open; or -1. */
+static bool is_taken(int error)
+{
+    return error == EWOULDBLOCK || error == EACCES;
+}
+
+/* Takes two locks. Only the guardian holds that of `mark`, while its node inherits the folder's. So
+ * a locked folder with a free mark belongs to the node of a killed guardian, which is worth a long
+ * wait: its trail is in the folder. Returns 0 or an errno. */
+static int take_locks(int folder, int mark)
+{
+    for (uint32_t waited_ms = 0;; waited_ms += LOCK_REST_MS) {
+        bool has_guardian = lockf(mark, F_TLOCK, 0) != 0 && is_taken(errno);
+        int error = has_guardian ? EWOULDBLOCK : flock(folder, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
+        if (error != EWOULDBLOCK || waited_ms >= (has_guardian ? GUARDIAN_DYING_MS : NODE_DYING_MS))
+            return error;
+        if (waited_ms == GUARDIAN_DYING_MS)
+            log_line(LOG_LEVEL_INFO, "waiting for the previous node to release run-folder", NULL);
+        nanosleep(&(struct timespec){.tv_nsec = LOCK_REST_MS * 1000000L}, NULL);
+    }
+}
+
+/* Returns the folder's descriptor, or -1. It and the mark stay open, for their locks. */
 static int lock_folder(const struct config *c)
 {
     int error = mkdir(c->run_folder, 0700) == 0 || errno == EEXIST ? 0 : errno;
@@ -127,16 +149,15 @@ static int lock_folder(const struct config *c)
         warn(c, strerror(error != 0 ? error : errno));
         return -1;
     }
-    for (int tries = 1; flock(folder, LOCK_EX | LOCK_NB) != 0; tries++) {
-        if (errno != EWOULDBLOCK || tries == LOCK_TRIES) {
-            warn(c, errno == EWOULDBLOCK ? "another node uses it: each needs its own"
-                                         : strerror(errno));
-            close(folder);
-            return -1;
-        }
-        nanosleep(&(struct timespec){.tv_nsec = LOCK_REST_MS * 1000000L}, NULL);
-    }
-    return folder;
+    int mark = openat(folder, "lock", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    error = take_locks(folder, mark);
+    if (error == 0)
+        return folder;
+    warn(c, error == EWOULDBLOCK ? "another node uses it: each needs its own" : strerror(error));
+    if (mark >= 0)
+        close(mark);
+    close(folder);
+    return -1;
 }
 
 /* Maps all files or none: the black box and the guardian's notes mean something only together.

@@ -207,6 +207,36 @@ static void without_a_folder_the_history_outlives_the_node(void **state)
     node_stop(&node);
 }
 
+/* The test's lock stands for a large node that is still dying. */
+static void a_guardian_waits_for_a_dying_node(void **state)
+{
+    (void)state;
+    start();
+    proc_close(&node);
+    int folder = open_in_dir("run", O_RDONLY);
+    assert_int_equal(flock(folder, LOCK_EX), 0);
+    start_with(TEST_FAULTY, "run");
+    assert_non_null(proc_wait_line(&node, "waiting for the previous node", PROC_TIMEOUT_MS));
+    close(folder);
+    node_wait_ready(&node, address);
+    assert_false(proc_has_line(&node, "run-folder cannot be used"));
+    node_stop(&node);
+}
+
+static void a_guardian_does_not_wait_for_a_living_one(void **state)
+{
+    (void)state;
+    start();
+    kill_both();
+    int mark = open_in_dir("run/lock", O_RDWR);
+    assert_int_equal(lockf(mark, F_LOCK, 0), 0);
+    start();
+    assert_true(proc_has_line(&node, "another node uses it"));
+    assert_false(proc_has_line(&node, "waiting for the previous node"));
+    close(mark);
+    node_stop(&node);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -214,6 +244,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(who_ate_the_memory_is_blamed_once),
         TEST(an_idle_node_keeps_its_history_and_blames_nobody),
+        TEST(a_guardian_waits_for_a_dying_node),
+        TEST(a_guardian_does_not_wait_for_a_living_one),
         TEST(without_a_folder_the_history_outlives_the_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
