@@ -91,7 +91,8 @@ static void watch_holder(struct ownership_part *st, const struct store_register 
     bool same_run = holder->generation == st->holder.generation;
     bool moved = !same_run || holder->renew_seq != st->holder.seq;
     if (moved) {
-        st->holder.moves = same_run ? st->holder.moves + 1 : 0;
+        bool renewed = same_run && holder->renew_seq > st->holder.seq; /* a failover lowers it */
+        st->holder.moves = renewed ? st->holder.moves + 1 : 0;
         st->holder.generation = holder->generation;
         st->holder.seq = holder->renew_seq;
         st->holder.seen_ns = now;

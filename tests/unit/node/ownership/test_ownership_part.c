@@ -156,6 +156,21 @@ static void a_name_that_is_renewed_is_taken(void **state)
     assert_non_null(strstr(parts->heard.why, "elsewhere:7700"));
 }
 
+/* The old primary, the promoted standby, and a failover to a standby that lags further. */
+static void a_renewal_number_that_goes_back_is_no_renewal(void **state)
+{
+    (void)state;
+    struct store_node holder = {
+        .name = "n1", .addr = "", .gossip = "", .generation = 3, .renew_seq = 9, .ttl_ms = 5000};
+    node_all_open(&node_all, false);
+    for (int i = 0; i < 3; i++) {
+        holder.renew_seq--;
+        answer_busy(&holder);
+        node_parts_pass(parts, 500);
+    }
+    assert_int_equal(parts->heard.failure, 0);
+}
+
 static void a_run_that_has_ended_is_superseded(void **state)
 {
     (void)state;
@@ -596,6 +611,7 @@ int main(void)
         STORY(a_node_registers_renews_and_claims),
         STORY(a_claim_that_fails_is_sent_again),
         STORY(a_name_that_is_renewed_is_taken),
+        STORY(a_renewal_number_that_goes_back_is_no_renewal),
         STORY(a_run_that_has_ended_is_superseded),
         STORY(silence_that_nobody_watched_does_not_free_a_name),
         STORY(a_fenced_renewal_is_told),
