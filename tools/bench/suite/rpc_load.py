@@ -1,4 +1,4 @@
-"""Increments that do not wait for the disk, sent by each system's own C client."""
+"""Increments of counters, sent by each system's own C client."""
 
 import csv
 import math
@@ -22,6 +22,7 @@ class RpcWorkload:
     batch: int
     messages_in_flight: int
     warm_up_calls_per_key: float
+    method: str = "incr"  # only for Troupe
 
 
 RPC_WORKLOADS = [
@@ -33,9 +34,9 @@ RPC_WORKLOADS = [
 class RpcSystem(ABC):
     """redis-benchmark takes a number of calls, so the last rate sizes the next turn."""
 
-    def __init__(self, name: str, box: Sandbox) -> None:
+    def __init__(self, name: str, box: Sandbox, keys: int = 100_000) -> None:
         self.name, self.box = name, box
-        self.keys, self.sent = box.options.size(100_000, 1000), 0
+        self.keys, self.sent = box.options.size(keys, 1000), 0
         self.rates: dict[RpcWorkload, float] = {}
 
     @abstractmethod
@@ -64,8 +65,8 @@ class RpcSystem(ABC):
 
 
 class TroupeRpc(RpcSystem):
-    def __init__(self, box: Sandbox, address: str) -> None:
-        super().__init__("Troupe", box)
+    def __init__(self, box: Sandbox, address: str, keys: int = 100_000) -> None:
+        super().__init__("Troupe", box, keys)
         lib = box.build / "lib"
         flags = [f"-I{ROOT}/include", f"-L{lib}", f"-Wl,-rpath,{lib}", "-ltroupe"]
         program = box.program("rpc_client", "-pthread", *flags)
@@ -74,7 +75,7 @@ class TroupeRpc(RpcSystem):
 
     def increment(self, workload: RpcWorkload, calls: int) -> float:
         load = [calls, workload.batch, workload.messages_in_flight]
-        return float(self.box.run(*self.client, "incr", *load))
+        return float(self.box.run(*self.client, workload.method, *load))
 
     def read_sum(self) -> int:
         return int(self.box.run(*self.client, "read", self.keys, 512, 8))

@@ -1,7 +1,8 @@
 /* Troupe's counterpart of redis-benchmark. Uses only the public client library.
  *
- * `incr` increments random counters and prints the calls per second. `read` reads the counters in
- * order and prints their sum. Each reply sends the next batch. A failed call ends the program. */
+ * `incr` and `incr_durable` increment random counters and print the calls per second. `read` reads
+ * the counters in order and prints their sum. Each reply sends the next batch. A failed call ends
+ * the program. */
 #include <inttypes.h>
 #include <semaphore.h>
 #include <stdatomic.h>
@@ -13,7 +14,7 @@
 
 #include "troupe/client.h"
 
-enum { TIMEOUT_MS = 60000, IN_FLIGHT_MAX = 64, ID_BYTES = 20 };
+enum { TIMEOUT_MS = 60000, IN_FLIGHT_MAX = 256, ID_BYTES = 20 };
 
 struct run {
     struct troupe_bytes method;
@@ -122,7 +123,8 @@ static double call_all(struct run *run, struct troupe_client *client)
 int main(int argc, char **argv)
 {
     if (argc != 7)
-        fail(troupe_bytes_of("expected ADDRESS ENTITIES incr|read CALLS BATCH IN_FLIGHT"));
+        fail(troupe_bytes_of(
+            "expected ADDRESS ENTITIES incr|incr_durable|read CALLS BATCH IN_FLIGHT"));
     struct run run = {
         .entities = strtoull(argv[2], NULL, 10),
         .method = troupe_bytes_of(argv[3]),
@@ -132,7 +134,7 @@ int main(int argc, char **argv)
         .in_flight = strtoull(argv[6], NULL, 10),
     };
     if (run.entities == 0 || run.in_flight == 0 || run.in_flight > IN_FLIGHT_MAX)
-        fail(troupe_bytes_of("ENTITIES must be positive, and IN_FLIGHT from 1 to 64"));
+        fail(troupe_bytes_of("ENTITIES must be positive, and IN_FLIGHT from 1 to 256"));
 
     struct troupe_client *client;
     struct troupe_client_options options = {.addresses = argv[1]};

@@ -10,6 +10,7 @@ from sections import (
     indexes,
     market,
     native,
+    nodes,
     peers,
     policies,
     tables,
@@ -37,4 +38,5 @@ SECTIONS = {
     "authentication": Section(native.AUTHENTICATION),
     "policies": Section([policies.rates, policies.missing_ids]),
     "tables": Section([tables.import_export, tables.mapped_rows, *take.PARTS]),
+    "nodes": Section([*nodes.PARTS]),
 }
