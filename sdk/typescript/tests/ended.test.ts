@@ -93,8 +93,9 @@ class List extends Entity {
 async function invoke(...calls: [method: string, request?: unknown][]): Promise<any> {
   const frames = calls.map(([method, request]): CallFrame => ["call", method, request ?? null, 0, 1]);
   const errands = new Errands(new Map([["list", kindOf(List)]]), NOBODY);
+  const state = { items: [], rows: [{ n: 1 }], others: [] };
   const answer = await new Promise<string>((resolve) => {
-    const atOnce = errands.run(decodeErrand([1, "list", "a", null, 0, false, frames]), (_, text) => resolve(text));
+    const atOnce = errands.run(decodeErrand([1, "list", "a", state, 0, false, frames]), (_, text) => resolve(text));
     if (atOnce !== undefined) resolve(atOnce);
   });
   return JSON.parse(answer)[1].at(-1)[2];
