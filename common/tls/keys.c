@@ -97,6 +97,13 @@ static int check_own(const struct tls_options *o, X509 *x, char errmsg[TLS_ERRMS
     if (named && is.role == TLS_NODE && strcmp(is.cluster, should.cluster) == 0 &&
         node_name_is_certified(is.name, troupe_bytes_of(should.name)))
         return 0;
+    if (node_name_is_generated(o->node))
+        return tls__fail(errmsg,
+                         "%.200s: the certificate does not identify this node, whose name is "
+                         "automatic and can change at each start. Set `name` (TROUPE_NAME), such "
+                         "as NAME-1 for the certificate of `troupe cert node NAME`: see "
+                         "docs/operations/deploy.md#connect-a-backend",
+                         o->certificate);
     tls_identity_format(&should, uri);
     return tls__fail(errmsg,
                      "%.200s: the certificate does not identify this node, %s; run: troupe cert "

@@ -53,6 +53,13 @@ class Shop(Entity, persist_interval=600):
     def work(self) -> None:
         self.start_task(block)
 """
+BACKEND = """
+from app import Shop
+from troupe import Client
+
+with Client() as troupe:
+    assert [troupe(Shop, f"new-{n}").add() for n in range(8)] == [1] * 8
+"""
 ACL = "version 2\nbind visitor @anybody\nallow visitor shop add\n"
 VERSION_OF_SHOP = "SELECT version FROM troupe.entity WHERE kind = 'shop' AND id = '1'"
 
@@ -255,6 +262,28 @@ def cluster(database):
             wait("a node that finds its run-folder in use joins", lambda: is_healthy(beside, 2))
 
 
+def a_backend_uses_certificates(database):
+    """Follow "Connect a backend" in deploy.md."""
+    Path("acl").write_text("version 2\nbind write backend\nbind operate node:shop\n")
+    for words in (["ca"], ["node", "shop"], ["client", "backend"]):
+        assert run("cert", *words)[0] == 0
+    variables = {"DATABASE_URL": database.url(), "TROUPE_SECRET": SECRET}
+    variables.update(TROUPE_TLS_CA="ca.pem", TROUPE_TLS_CERT="shop.pem", TROUPE_TLS_KEY="shop.key")
+    code, said = run("start", "app.py", **variables)
+    assert code == 2 and "Set `name` (TROUPE_NAME)" in said, (code, said)
+    with (
+        Started(TROUPE_NAME="shop-1", **variables) as first,
+        Started(TROUPE_NAME="shop-2", **variables) as second,
+    ):
+        env = {**os.environ, "TROUPE_NODE": f"{first.ready().node},{second.ready().node}"}
+        env.update(TROUPE_TLS_CA="ca.pem", TROUPE_TLS_CERT="backend.pem", TROUPE_TLS_KEY="backend.key")
+        env["PYTHONPATH"] = str(ROOT / "sdk/python/src")
+        subprocess.run([sys.executable, "-c", BACKEND], env=env, check=True, timeout=DEADLINE_S)
+        assert first.operate("call", "shop/new-0", "add") == "2", "the secret must keep working"
+        assert run("--node", first.node, "members", **variables)[0] == 0, "as in `docker exec`"
+        assert {first.call(f"shop/new-{n}/add")[0] for n in range(8)} == {401}
+
+
 def enter_own_network():
     """The nodes listen on all addresses, and on the usual ports."""
     if "OWN_NETWORK" not in os.environ:
@@ -282,6 +311,7 @@ def main():
         if sys.argv[2] == "cluster":
             with Postgres(work) as database:
                 cluster(database)
+                a_backend_uses_certificates(database)
             return
         mistakes_are_named()
         without_variables_it_is_closed()

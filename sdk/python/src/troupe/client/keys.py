@@ -173,6 +173,7 @@ def _use_secret(context: ssl.SSLContext, path: str) -> None:
     if set_callback is None:
         raise ValueError(
             "a cluster secret needs Python 3.13 or later; upgrade, or use a certificate: troupe cert client NAME"
+            " (see docs/operations/deploy.md#connect-a-backend)"
         )
     key = hmac.digest(secret, b"troupe 1 key", hashlib.sha256)
     name = hmac.digest(secret, b"troupe 1 id", hashlib.sha256).hex()[:32]
