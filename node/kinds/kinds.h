@@ -292,6 +292,7 @@ struct kinds_open {
     char why[KINDS_WHY_BYTES]; /* why this node takes no partitions, for people */
 
     /* Of this part. */
+    bool ahead;             /* takes no partitions only because it has newer state versions */
     struct arena arenas[2]; /* of the rows of the last renewal, and of the one before */
     uint32_t arena;         /* which of them is the last one's */
     char was[STORE_KINDS_BYTES_MAX + 1], is[STORE_KINDS_BYTES_MAX + 1]; /* the change under way */

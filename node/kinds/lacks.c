@@ -80,6 +80,13 @@ static void explain_version(const struct kind *k, uint32_t version, char *text, 
                  k->def->name, version);
 }
 
+/* Returns whether this node has the kind in a later version than the one that has opened. */
+static bool is_ahead(const struct kinds *kinds, struct troupe_bytes name, uint32_t version)
+{
+    const struct kind *k = kinds__served(kinds, name);
+    return k != NULL && k->def->state_version > version;
+}
+
 /* Returns whether the node would run the kind, had it a worker. */
 static bool lacks_worker(const struct kinds *kinds, struct troupe_bytes name)
 {
@@ -94,6 +101,11 @@ static void explain_lack(const struct kinds *kinds, struct troupe_bytes name, ui
     if (is_strict(name))
         snprintf(text, bytes, "the cluster uses %.*s, which needs a newer troupe-node",
                  (int)name.len, (const char *)name.data);
+    else if (is_ahead(kinds, name, version))
+        snprintf(text, bytes,
+                 "it has kind %s at the newer state version %u, and waits for the nodes that have "
+                 "version %u",
+                 k->def->name, k->def->state_version, version);
     else if (k != NULL)
         explain_version(k, version, text, bytes);
     else if (lacks_worker(kinds, name))
@@ -103,13 +115,14 @@ static void explain_lack(const struct kinds *kinds, struct troupe_bytes name, ui
         snprintf(text, bytes, "it does not have kind %.*s", (int)name.len, (const char *)name.data);
 }
 
-/* Writes what this node lacks and another has. */
+/* Writes what this node lacks and another has, and notes whether it is merely ahead. */
 static void explain_lacks(struct kinds *kinds)
 {
     struct kinds_open *o = &kinds->opened;
     const char *list = o->open;
     struct troupe_bytes name;
     uint32_t version;
+    bool all_ahead = true;
     o->why[0] = '\0';
     while (o->lacks && kinds_next(&list, &name, &version)) {
         size_t used = strlen(o->why);
@@ -118,7 +131,9 @@ static void explain_lacks(struct kinds *kinds)
         if (used > 0 && used + 2 < sizeof o->why)
             used += (size_t)snprintf(o->why + used, sizeof o->why - used, "; ");
         explain_lack(kinds, name, version, o->why + used, sizeof o->why - used);
+        all_ahead &= is_ahead(kinds, name, version);
     }
+    o->ahead = all_ahead && o->why[0] != '\0';
 }
 
 bool kinds_refuses(const struct kinds *kinds, struct troupe_bytes name, char why[KINDS_WHY_BYTES])
@@ -199,13 +214,17 @@ static bool is_outdone(const struct kinds *kinds)
 bool kinds__find_lacks(struct kinds *kinds)
 {
     struct kinds_open *o = &kinds->opened;
-    bool lacked = o->lacks, might_move = kinds_may_move(kinds);
+    bool lacked = o->lacks, was_ahead = o->ahead, might_move = kinds_may_move(kinds);
     o->lacks = is_outdone(kinds);
     o->untold = false;
     for (size_t i = 0; i < o->rows_n; i++)
         o->untold |= o->rows[i].kinds == NULL && !o->rows[i].silent;
     explain_lacks(kinds);
-    if (o->lacks && !lacked)
+    if (o->ahead && !was_ahead)
+        log_add(kinds->fx, RUNTIME_INFO,
+                "this node takes no partitions until the other nodes have its newer state version",
+                "why", o->why, NULL);
+    else if (o->lacks && !o->ahead && (!lacked || was_ahead))
         log_add(kinds->fx, RUNTIME_ERROR,
                 "this node takes no partitions: it cannot run a kind that the cluster uses. Add "
                 "the kind (--kinds), or run: troupe kinds forget NAME",

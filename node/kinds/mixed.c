@@ -1,4 +1,5 @@
 /* See mixed.h. */
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "node/kinds/kinds_impl.h"
@@ -26,9 +27,14 @@ void mixed__describe(struct kinds *kinds, uint64_t code)
             declared[n++] = kinds->all[i].worker;
     }
     x->own.filter = troupe_bytes(x->filter, interface_build(declared, n, x->filter));
-    if (x->own.code != (uint32_t)code)
-        x->own.since_ms = kinds->fx->now.wall_ms;
+    if (x->own.code == (uint32_t)code)
+        return;
+    x->own.since_ms = kinds->fx->now.wall_ms;
     x->own.code = (uint32_t)code;
+    char text[sizeof "12345678"];
+    snprintf(text, sizeof text, "%08" PRIx32, x->own.code);
+    log_add(kinds->fx, RUNTIME_INFO, "this node runs the code that `troupe status` shows as CODE",
+            "code", text, NULL);
 }
 
 /* Returns the interface of node i: the other active nodes first, then this one. */

@@ -41,7 +41,8 @@ const struct cause_info causes[CAUSES] = {
     [CAUSE_DRAINED] = {"drained", NOTE, "A node is drained",
                        "Stop it when it has no partitions left, or cancel the drain.", ""},
     [CAUSE_KIND_LACKING] = {"kind_lacking", DEGRADED, "A node is missing a kind",
-                            "Start it with the same kinds as the others.", ""},
+                            "Finish the release, or start it with the same kinds as the others.",
+                            ""},
     [CAUSE_KIND_CLOSED] = {"kind_closed", DEGRADED, "A kind is not on all nodes yet",
                            "Deploy the kind to the other nodes.", "", "kind"},
     [CAUSE_KIND_HELD] =

@@ -112,6 +112,8 @@ static void a_node_is_drained_and_taken_back(void **state)
     expect(RUN(1, "drain", "n1", "--json"), 0, "\"state\":\"drained\",\"partitions_left\":0");
     wait_fine(1, "status"); /* the others share anew */
     expect(RUN(1, "status"), 0, "n1: drained by an operator, 0 partitions left");
+    expect(RUN(1, "status"), 0, " drained ");
+    expect(RUN(0, "status", "--one"), 0, "n1: drained, up ");
     expect(RUN(0, "members"), 0, "draining");
     expect(RUN(0, "rebalance", "--plan"), 0, "nothing to move");
     wait_fine(0, "check");

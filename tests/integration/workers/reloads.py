@@ -235,8 +235,10 @@ def whole_cluster():
         assert nodes[0]["code"] != nodes[0]["previous_code"] == nodes[1]["code"] == nodes[2]["code"], nodes
         status = troupe(first, "status", codes=(0, 1, 4))
         assert all(node["code"] in status for node in nodes), status
+        first.wait_log(nodes[0]["previous_code"])
+        first.wait_log(nodes[0]["code"])
         b.point(4)
-        reload(first, "a and c run different code", "--all", code=1)
+        assert "higher state version" in reload(first, "a and c run different code", "--all", code=1)
         c.point(4)
         reload(first, "c reloaded its files and runs the new code", "--all")
         for one in (a, b, c):

@@ -198,7 +198,7 @@ static void a_new_form_waits_for_the_old_nodes(void **unused)
     testcluster_run(&t, 5000);
     assert_true(has_all(&t, 0) && has_none(&t, 1));
     get_lacks(1, lacks);
-    assert_non_null(strstr(lacks, "cannot write"));
+    assert_non_null(strstr(lacks, "at the newer state version"));
     assert_int_equal(put(1, "x", "set", 8), TROUPE_OK);
     stop(0);
     assert_true(testcluster_until(&t, has_all, 1, 20000));

@@ -124,8 +124,8 @@ static void tell_cancelled(const struct drain *d)
     if (!d->was_drained)
         printf("%s was not drained: nothing changed\n", d->name);
     else if (d->lacks)
-        printf("%s is no longer drained, but takes no partitions because it is missing a kind: see "
-               "`troupe kinds`\n",
+        printf("%s is no longer drained, but takes no partitions because it is missing a kind, or "
+               "has another state version: see `troupe kinds`\n",
                d->name);
     else
         printf("%s takes partitions again; they move automatically: see `troupe transfers`\n",

@@ -246,7 +246,9 @@ static void print_advice(const struct rollout *r, const Troupe__Rpc__NodeStatus 
         fprintf(stderr,
                 "\ntroupe reload: %s\n"
                 "To continue, fix the cause and run `troupe reload%s` again.\n"
-                "To roll back, restore the previous code on every node and run the same command.\n",
+                "To roll back, restore the previous code on every node and run the same command.\n"
+                "Exception: once all live nodes have had a higher state version, they refuse the "
+                "previous code.\n",
                 r->why, r->scope == RELOAD_CLUSTER ? " --all" : "");
         return;
     }

@@ -30,14 +30,18 @@ static void duration_cell(struct table *table, uint64_t ms)
     table_cell(table, "%s", duration_short(ms, text));
 }
 
-/* The member's state where it says more than the node's own: a node that drains serves. */
+/* Returns the member's state where it says more than the node's own. Gossip calls every node
+ * outside the ring draining, even when it has nothing left to give away. */
 static const char *state_of(const struct cluster_node *n)
 {
-    if (n->status == NULL)
+    const Troupe__Rpc__NodeStatus *s = n->status;
+    if (s == NULL)
         return "no answer";
-    return strcmp(n->state, "active") == 0 || strcmp(n->status->state, "serving") != 0
-               ? n->status->state
-               : n->state;
+    if (strcmp(s->state, "serving") != 0)
+        return status_state(s);
+    if (strcmp(n->state, "draining") == 0 && s->lacks[0] != '\0' && s->partitions_owned == 0)
+        return "standby";
+    return strcmp(n->state, "active") == 0 ? s->state : n->state;
 }
 
 static void add_node(struct table *table, const struct cluster_node *n, size_t columns_n)

@@ -35,10 +35,16 @@ static void line(FILE *out, const char *subject, const char *format, ...)
     putc('\n', out);
 }
 
+const char *status_state(const Troupe__Rpc__NodeStatus *s)
+{
+    bool is_drained = s->drain_asked && s->partitions_owned == 0;
+    return is_drained && strcmp(s->state, "draining") == 0 ? "drained" : s->state;
+}
+
 static void node_lines(FILE *out, const Troupe__Rpc__NodeStatus *s)
 {
     char up[DURATION_TEXT_BYTES];
-    line(out, "node", "%s: %s, up %s, version %s%s%s%s", s->name, s->state,
+    line(out, "node", "%s: %s, up %s, version %s%s%s%s", s->name, status_state(s),
          duration_text(s->uptime_ms, up), s->version, s->revision[0] == '\0' ? "" : " (",
          s->revision, s->revision[0] == '\0' ? "" : ")");
     line(out, "address", "%s", s->address);

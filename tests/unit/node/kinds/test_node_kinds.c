@@ -614,6 +614,21 @@ static void a_version_that_cannot_be_written_is_lacking(void **state)
     node_parts_close(&p);
 }
 
+static void a_newer_version_waits_without_an_error(void **state)
+{
+    (void)state;
+    struct node_parts p;
+    open_venue(&p);
+    renewed(&p, "venue:0", "5;venue:0", 1);
+    assert_string_equal(kinds_why(&p.kinds), "it has kind venue at the newer state version 2, and "
+                                             "waits for the nodes that have version 0");
+    assert_false(node_parts_logged(&p, "this node takes no partitions: it cannot run"));
+    assert_int_equal(node_parts_take_logged(&p, "this node takes no partitions until"), 1);
+    renewed(&p, "venue:0,user:0", "5;venue:0,user:0", 2); /* a missing kind is still an error */
+    assert_int_equal(node_parts_take_logged(&p, "this node takes no partitions: it cannot run"), 1);
+    node_parts_close(&p);
+}
+
 /* Two nodes have both kinds, each one of them in a new version, and neither can write the old one.
  * One of them takes the partitions. */
 static void nodes_never_give_way_to_each_other(void **state)
@@ -720,6 +735,7 @@ int main(void)
         cmocka_unit_test(what_a_program_must_know_is_strict),
         cmocka_unit_test(a_kind_may_cease_to_be_served),
         cmocka_unit_test(a_version_that_cannot_be_written_is_lacking),
+        cmocka_unit_test(a_newer_version_waits_without_an_error),
         cmocka_unit_test(tasks_open_at_first_use_once_all_nodes_know_them),
         cmocka_unit_test(nodes_never_give_way_to_each_other),
         cmocka_unit_test(only_a_rule_is_limited_to_the_server_of_the_last_renewal),

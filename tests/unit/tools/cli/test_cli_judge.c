@@ -133,6 +133,14 @@ static void a_node_that_does_not_serve_degrades(void **state)
     cluster.status[1].store_ok = true;
     nodes[1].state = "draining";
     expect(DEGRADED, "node-2: it is draining");
+
+    char *text = NULL;
+    cluster.status[1].lacks = cli_text("it has kind a at the newer state version 1");
+    cluster.status[1].partitions_owned = 0;
+    judge(&view, &arena, &verdict);
+    CLI_TEXT(text, cluster_layout(out, &view, &verdict));
+    assert_non_null(strstr(text, " standby "));
+    free(text);
 }
 
 /* Nobody drains it; versions before call it that. */
