@@ -170,6 +170,16 @@ def new_code_is_checked(node: Node) -> None:
                {("entry_invalid", "chat.messages"), ("collection_gone", "chat.seen")})
 
 
+def renamed_members_get_fitting_advice(node: Node) -> None:
+    troupe(node, "call", "box/renamed", "keep", '{"text": "old"}')
+    code = CODE.replace("class Box(", "from dataclasses import dataclass\n@dataclass\nclass Item:\n    new: str = ''\nclass Box(")
+    node.write("new.py", code.replace("last: Any", "last: Item | None").replace("Log[Any]", "Log[list[Item]]"))
+    [report] = troupe(node, "reload", "--check", "--fresh", "--worker", WORKER.replace("app.py", "new.py"), code=1)
+    advice = {f["subject"]: f["advice"] for f in report["findings"] if f["problem"] == "field_gone"}
+    expect("`version`" in advice["box.items.*.*.old"] and "`upgrade_entry`" in advice["box.items.*.*.old"], True)
+    expect(advice["box.last.old"], "If you renamed it, increase `version` and convert it in `upgrade`.")
+
+
 def a_retired_kind_is_exported_without_entries(node: Node) -> None:
     node.write("app.py", CODE.replace("Chat", "Other"))
     troupe(node, "reload")
@@ -181,5 +191,5 @@ with Node("--name", "n1", worker=WORKER, files={"app.py": CODE}) as running:
     for check in (round_trip, an_entity_is_rejected_whole, an_upgrade_makes_entries, new_code_is_checked,
                   lines_may_be_apart, values_are_checked,
                   duplicates_are_rejected, an_older_client_is_refused, an_idle_entity_is_exported_and_imported_unchanged,
-                  a_retired_kind_is_exported_without_entries):
+                  renamed_members_get_fitting_advice, a_retired_kind_is_exported_without_entries):
         check(running)

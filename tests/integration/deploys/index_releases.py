@@ -98,7 +98,8 @@ def a_failing_entity_is_predicted_and_listed(node: str) -> None:
 def changes_are_predicted(node: str) -> None:
     assert problems(node) == []
     assert problems(node, getter="self.city[:2]") == ["index_changed"]
-    assert problems(node, INDEX.replace(")", ", version=1)"), "self.city[:2]") == []
+    assert problems(node, INDEX.replace(")", ", version=1)"), "self.city[:2]") == ["index_refreshed"]
+    assert problems(node, INDEX.replace(")", ', fields=["city"])')) == ["index_refreshed"]
     assert problems(node, INDEX.replace(")", ', order="city")')) == ["index_replaced"]
     assert problems(node, "") == ["index_gone"]
 

@@ -55,7 +55,10 @@ static const char *problem_of(const struct troupe_kind *kind, const Troupe__Rpc_
     bool will_refresh =
         strcmp(deployed->state, "refreshing") == 0 ||
         (deployed->revision != 0 && index_revision(kind, index) != deployed->revision);
-    return will_refresh && index_rule(index) != deployed->rule ? "index_paused" : NULL;
+    if (will_refresh && index_rule(index) != deployed->rule)
+        return "index_paused";
+    return deployed->revision != 0 && index->version != deployed->version ? "index_refreshed"
+                                                                          : NULL;
 }
 
 static void compare_deployed(struct precheck *c, const Troupe__Rpc__Index *deployed)

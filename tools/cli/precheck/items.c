@@ -123,8 +123,11 @@ void precheck_item(struct precheck *c, const struct precheck_item *item)
     c->report.reminders_n += item->type == PRECHECK_REMINDER && !item->is_done;
     c->report.messages_n += item->type == PRECHECK_MESSAGE;
 
-    struct precheck_finding f = {
-        .problem = types[item->type].gone, .kind = kind, .member = method, .entity = entity};
+    struct precheck_finding f = {.problem = types[item->type].gone,
+                                 .kind = kind,
+                                 .member = method,
+                                 .entity = entity,
+                                 .is_entry = item->type == PRECHECK_ENTRY};
     struct precheck_worker *w = precheck_find(c, kind);
     if (w == NULL || (item->type == PRECHECK_ENTRY &&
                       !declares(precheck_worker_kind(w, kind), method, item->is_log))) {

@@ -67,6 +67,11 @@ static const struct problem {
     {"index_paused", false,
      "the index gets another rule while its rows are refreshed, so its queries wait for that",
      "To avoid that, deploy the rule separately, while the index is ready."},
+    {"index_refreshed", false,
+     "the index has other `fields`, `where` or `version`, so queries return old and new rows "
+     "until all are refreshed",
+     "If you renamed a name in `fields`, clients receive the new name, even with `renamed`. To "
+     "keep the old one, list a getter with that name."},
     {"index_gone", false, "the index is gone", "Run `troupe indexes drop` after the deploy."},
     {"policy_gone", true, "the kind would lose its policy and deny its clients",
      "Restore the policy. To remove it on purpose, pass --ignore KIND.access, deploy, and run "
@@ -90,6 +95,19 @@ static const struct problem *find_problem(const char *name)
     while (p->name != NULL && strcmp(p->name, name) != 0)
         p++;
     return p;
+}
+
+/* `renamed` applies only to the fields of the entity itself. */
+static const char *advice_for(const struct problem *p, const struct precheck_finding *f)
+{
+    if (strcmp(f->problem, "field_gone") != 0)
+        return p->advice;
+    if (f->is_entry)
+        return "If you renamed it, increase `version` and convert the entries in `upgradeEntry` "
+               "(Python: `upgrade_entry`).";
+    return f->member != NULL && strchr(f->member, '.') != NULL
+               ? "If you renamed it, increase `version` and convert it in `upgrade`."
+               : p->advice;
 }
 
 static bool is_ignored(const struct precheck_report *r, const char *subject)
@@ -151,8 +169,8 @@ void precheck_report_add(struct precheck_report *r, struct precheck_finding f)
                                     json_pack("{s:s, s:s, s:o, s:o, s:s, s:i, s:[]}", "level",
                                               p->is_error ? "error" : "note", "problem", f.problem,
                                               "subject", view_text_json(subject), "text",
-                                              view_text_json(text), "advice", p->advice, "entities",
-                                              0, "examples"));
+                                              view_text_json(text), "advice", advice_for(p, &f),
+                                              "entities", 0, "examples"));
     }
     if (f.entity != NULL)
         count_entity(json_object_get(r->findings, key), f.entity);

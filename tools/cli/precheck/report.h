@@ -12,6 +12,7 @@ struct precheck_finding {
     const char *member;  /* a field or method; or NULL */
     const char *details; /* or NULL */
     const char *entity;  /* KIND/ID; or NULL */
+    bool is_entry;       /* found in an entry of a collection */
 };
 
 /* Zero-initialized. */
