@@ -42,6 +42,16 @@ static const struct kind *unserved(const struct router *router, const struct mes
     return helpless ? k : NULL;
 }
 
+/* Returns whether the store is well, and most of the call's time had passed when it had run. */
+static bool ran_late(const struct router *router, const struct message *m)
+{
+    uint64_t now_ns = router->fx->now.mono_ns;
+    if (m->ran_at == 0 || !health_is_well(router->view))
+        return false;
+    uint64_t committing_ms = (now_ns - message_time_ns(m->ran_at, now_ns)) / NS_PER_MS;
+    return 2 * committing_ms < request_age_ms(m->request, router->fx);
+}
+
 /* Why a call that has waited until its deadline was not done. */
 static void expire_call(struct router *router, struct message *m)
 {
@@ -73,6 +83,11 @@ static void expire_call(struct router *router, struct message *m)
             "executed, but not committed in time: another database session has locked the "
             "entity's row (%s); it may still commit. Retry with the same request id",
             locked_by);
+    } else if (gated && ran_late(router, m)) {
+        request_fail_as(router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
+                        "executed, but not committed in time (the call spent most of its timeout "
+                        "in the entity's queue or method); it may still commit. Retry with the "
+                        "same request id");
     } else if (gated) {
         request_fail_as(router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
                         "executed, but not committed in time (the store: %s); it may still commit. "

@@ -26,6 +26,17 @@ static void a_deadline_in_the_commit_names_the_store(void **state)
                  "not committed in time (the store: it is slow)");
 }
 
+static void a_deadline_after_a_long_wait_names_the_queue(void **state)
+{
+    struct rpc_call late = wallet_call(bob, "run", "add 1");
+    t.save_ns = 200 * TESTCLUSTER_MS;
+    struct testcluster_peer *payment = begin(0, ann, pay(1, bob));
+    testcluster_run(&t, 10);
+    assert_fails(finish(testcluster_begin(&t, 0, &late, 1, 250)), TROUPE_UNAVAILABLE,
+                 "not committed in time (the call spent most of its timeout in the entity's queue");
+    assert_reply(finish(payment), "99");
+}
+
 static void a_call_that_waits_for_a_lock_names_the_coordinator(void **state)
 {
     struct rpc_call read = {.kind = troupe_bytes_of("wallet"),
@@ -45,6 +56,7 @@ int main(void)
         ON_NODES(3, a_mistyped_method_is_named_through_any_node),
         ON_NODES(3, a_deadline_names_the_entity_that_is_late),
         ON_1_AND_3_NODES(a_deadline_in_the_commit_names_the_store),
+        ON_NODES(1, a_deadline_after_a_long_wait_names_the_queue),
         ON_NODES(1, a_call_that_waits_for_a_lock_names_the_coordinator),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
