@@ -194,7 +194,8 @@ static void evict_done(struct ops *ops, struct message *m, const struct store_re
     if (done)
         answer(ops, m, "evicted",
                e->target_generation == 0
-                   ? "it no longer had a lease: if it is still running, stop it, or it will rejoin"
+                   ? "it had already lost its lease, and is no longer reported as missing. It will "
+                     "rejoin if it runs again"
                    : "",
                0, NULL);
     else if (request->error != 0)

@@ -205,6 +205,8 @@ static void a_lost_machine(bool postgres)
         fail_msg("status says:\n%s", cli.log);
     assert_false(proc_has_line(&c.nodes[2].proc, ready));
     assert_int_equal(RUN(2, "evict", "--yes", "n1"), 0);
+    if (!proc_has_line(&cli, "n1 is evicted: the other nodes take its partitions now"))
+        fail_msg("evict says:\n%s", cli.log);
     count_all(2, "read", 1, BACK_MS);
     assert_true(cluster_wait(&c, tells, ready, TOLD_MS));
     assert_int_equal(RUN(2, "status"), 0);

@@ -105,8 +105,8 @@ static int finish(const struct evict *e, const char *why)
                "it, or it will rejoin\n",
                e->name);
     else
-        printf("%s is evicted: the other nodes take its partitions without waiting for it%s%s\n",
-               e->name, why[0] == '\0' ? "" : ". However, ", why);
+        printf("%s is evicted: %s\n", e->name,
+               why[0] == '\0' ? "the other nodes take its partitions now" : why);
     return EXIT_OK;
 }
 
@@ -138,7 +138,7 @@ static int try_once(const struct evict *e, Troupe__Rpc__Evict *first, bool *told
     else if (*told && (now->generation != first->generation || now->renew_seq != first->renew_seq))
         rc = lives(e, "it renews its lease");
     else if (!*told && !e->common.json)
-        fprintf(stderr, "%s; watching it\n", now->why);
+        fprintf(stderr, "%s. Waiting to see whether it is gone\n", now->why);
     first->generation = now->generation;
     first->renew_seq = now->renew_seq;
     *told = true;

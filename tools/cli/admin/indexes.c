@@ -5,14 +5,14 @@
 #include "common/base/name.h"
 #include "indexes.pb-c.h"
 #include "proto/pack.h"
+#include "tools/cli/admin/indexes_layout.h"
 #include "tools/cli/cluster/question.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/now.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/snake_case.h"
-#include "tools/cli/common/table.h"
 
-enum { DEFAULT_TIMEOUT_MS = 5000, POLL_MS = 200, COUNT_MAX = 10000 };
+enum { DEFAULT_TIMEOUT_MS = 5000, POLL_MS = 200 };
 
 static const char about[] =
     "Lists the indexes with the progress of their builds, and the entities that cannot be\n"
@@ -32,17 +32,6 @@ struct listing {
     json_t *indexes; /* by number */
     json_t *failures;
 };
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text == NULL ? "" : text;
-}
-
-static long long count_of(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
 
 static void take_answer(void *data, const char *node, const ProtobufCMessage *message)
 {
@@ -71,60 +60,6 @@ static void take_answer(void *data, const char *node, const ProtobufCMessage *me
     }
 }
 
-static void count_cell(struct table *table, long long n)
-{
-    char text[OUTPUT_NUMBER_BYTES];
-    table_cell(table, "%s%s", output_number((uint64_t)n, text), n >= COUNT_MAX ? "+" : "");
-}
-
-static void show_indexes(const json_t *all)
-{
-    static const struct table_column columns[] = {
-        {"KIND", false},   {"INDEX", false}, {"STATE", false}, {"DONE", true},
-        {"MISSING", true}, {"STALE", true},  {"NOTE", false}};
-    struct table table;
-    table_init(&table, columns, sizeof columns / sizeof columns[0]);
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        const json_t *index = json_array_get(all, i);
-        long long partitions = count_of(index, "partitions");
-        table_cell(&table, "%s", text_of(index, "kind"));
-        table_cell(&table, "%s", text_of(index, "name"));
-        table_cell(&table, "%s", text_of(index, "state"));
-        table_cell(&table, "%lld%%",
-                   partitions == 0 ? 0
-                                   : 100 * (partitions - count_of(index, "pending")) / partitions);
-        count_cell(&table, count_of(index, "missing"));
-        count_cell(&table, count_of(index, "stale"));
-        table_cell(&table, "%s",
-                   strcmp(text_of(index, "state"), "unused") == 0
-                       ? "remove it with `troupe indexes drop`"
-                       : text_of(index, "why"));
-    }
-    if (json_array_size(all) == 0)
-        printf("no kind has an index\n");
-    else
-        table_print(&table, stdout);
-    table_close(&table);
-}
-
-static void show_failures(const json_t *all)
-{
-    static const struct table_column columns[] = {
-        {"NOT INDEXED", false}, {"NODE", false}, {"WHY", false}};
-    struct table table;
-    if (json_array_size(all) == 0)
-        return;
-    table_init(&table, columns, sizeof columns / sizeof columns[0]);
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        table_cell(&table, "%s", text_of(json_array_get(all, i), "entity"));
-        table_cell(&table, "%s", text_of(json_array_get(all, i), "node"));
-        table_cell(&table, "%s", text_of(json_array_get(all, i), "why"));
-    }
-    printf("\n");
-    table_print(&table, stdout);
-    table_close(&table);
-}
-
 static int list(struct connection *connection, void *unused)
 {
     (void)unused;
@@ -142,8 +77,7 @@ static int list(struct connection *connection, void *unused)
         view_print_json(stdout, json_pack("{s:O, s:O, s:O}", "indexes", indexes, "failures",
                                           l.failures, "failed", failed));
     } else if (rc == EXIT_OK) {
-        show_indexes(indexes);
-        show_failures(l.failures);
+        indexes_layout(stdout, indexes, l.failures);
     }
     json_decref(l.indexes);
     json_decref(l.failures);

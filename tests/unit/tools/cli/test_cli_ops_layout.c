@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "cli_fixture.h"
+#include "tools/cli/admin/indexes_layout.h"
 #include "tools/cli/admin/quarantine_layout.h"
 #include "tools/cli/admin/transfers_layout.h"
 #include "tools/cli/cluster/compare.h"
@@ -550,6 +551,21 @@ static void a_drained_node_is_healthy(void **state)
 
 /* ---- queries ---- */
 
+static void a_replaced_index_is_labelled(void **state)
+{
+    char *text = NULL;
+    json_t *all =
+        json_pack("[{s:s, s:s}, {s:s, s:s}, {s:s, s:s}]", "name", "queue", "state", "dropping",
+                  "name", "queue", "state", "building", "name", "mine", "state", "unused");
+    CLI_TEXT(text, indexes_layout(out, all, NULL));
+    const char *old = strstr(text, "the old definition\n");
+    assert_true(old != NULL && old < strstr(text, "building"));
+    assert_has(text, "the new definition\n");
+    assert_has(text, "0  remove it with");
+    free(text);
+    json_decref(all);
+}
+
 static void a_page_shows_dates_as_text(void **state)
 {
     static const char page[] =
@@ -577,6 +593,7 @@ int main(void)
         cmocka_unit_test(owners_that_are_gone_are_named),
         cmocka_unit_test(only_what_persists_is_told),
         cmocka_unit_test(a_drained_node_is_healthy),
+        cmocka_unit_test(a_replaced_index_is_labelled),
         cmocka_unit_test(a_page_shows_dates_as_text),
     };
     return cmocka_run_group_tests_name("cli for operators", tests, NULL, NULL);
