@@ -121,6 +121,7 @@ class Calls(unittest.TestCase):
         requests: dict[tuple[tuple[str, Any], ...], str] = {
             (("name", 7),): "name: 7 is not a string",
             (): "name: is missing; expected a string",
+            (("nmae", "x"),): 'name: is missing; expected a string. There is no field "nmae"',
             (("name", "x"), ("nn", 1)): 'there is no field "nn"; did you mean n?',
             (("name", "x"), ("n", "1")): 'n: "1" is not an integer',
         }

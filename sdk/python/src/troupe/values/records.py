@@ -193,7 +193,7 @@ class Record:
                 except Misfit as misfit:
                     raise misfit.inside(name) from None
             elif name in self.required:
-                raise Misfit(f"is missing; expected {hint.name}", name)
+                raise Misfit(f"is missing; expected {hint.name}{self._stray(name, given)}", name)
         if len(made) < len(given):
             others = {name: given[name] for name in given if name not in made}
             if not self.open:
@@ -206,6 +206,12 @@ class Record:
             self.members[name].read(value)
         except Misfit as misfit:
             raise misfit.inside(name) from None
+
+    def _stray(self, missing: str, given: dict[str, Any]) -> str:
+        """Name the unknown member that is most likely a misspelling of the missing one."""
+        unknown = [name for name in given if name not in self.members and type(name) is str]
+        named = get_close_matches(missing, unknown, 1) or ([] if self.open else unknown)
+        return f". There is no field {show(named[0])}" if named else ""
 
     def _unknown(self, name: str) -> str:
         near = get_close_matches(name, self.members, 1)
