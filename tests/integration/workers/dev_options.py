@@ -75,7 +75,12 @@ def who(dev: Project, token: str, headers: dict[str, str] | None = None) -> obje
 
 class Login(Case):
     def test_without_acl(self) -> None:
-        dev = self.start(self.app("app.py", APP))
+        app = self.app("app.py", APP)
+        (app.parent / "page").mkdir()
+        (page := app.parent / "page/index.html").write_text("<p>")
+        dev = self.start(app)
+        page.write_text('<script type="module">import { Client } from "troupe/browser";</script>')
+        dev.wait_for("clients.md#pages-for-a-python-project")
         self.assertEqual(dev.troupe("call", "box/1", "who", "--user", "ann"), '"ann|impersonated|"')
         for token, caller in {
             "": "|none|",

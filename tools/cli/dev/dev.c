@@ -169,10 +169,10 @@ static uint64_t files_version(const struct dev *d)
                                    d->options.file, d->project.language->endings);
 }
 
-/* Returns whether the author's pages have changed, and are not shown as they are. */
+/* Returns whether the author's pages have changed. */
 static bool look_at_pages(struct dev *d)
 {
-    if (d->pages[0] == '\0' || d->project.language->make_pages == NULL)
+    if (d->pages[0] == '\0')
         return false;
     uint64_t before = d->pages_files;
     d->pages_files = dev_files_version(d->pages, NULL, NULL);
@@ -181,7 +181,11 @@ static bool look_at_pages(struct dev *d)
 
 static void make_pages(const struct dev *d)
 {
-    d->project.language->make_pages(d->options.file, d->pages, d->node.web, d->node.http);
+    if (d->project.language->make_pages != NULL)
+        d->project.language->make_pages(d->options.file, d->pages, d->node.web, d->node.http);
+    else if (dev_pages_import_client(d->pages))
+        say("a Python project's pages cannot import troupe/browser without a bundler: see ",
+            "docs/guides/clients.md#pages-for-a-python-project");
 }
 
 static int start_node(struct dev *d)

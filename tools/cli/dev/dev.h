@@ -52,6 +52,9 @@ uint64_t dev_files_version(const char *folder, const char *file, const char *con
 uint64_t dev_file_version(const char *path);
 /* Returns such a number for the files in values of the setting `kinds`. */
 uint64_t dev_plugins_version(const struct option_texts *kinds);
+/* Returns whether a page or script in the folder names troupe/browser, and none has an import map.
+ */
+bool dev_pages_import_client(const char *folder);
 bool dev_has_ending(const char *name, const char *const *endings);
 
 /* ---- dev_python.c, dev_typescript.c ---- */

@@ -2,6 +2,7 @@
  * everywhere: folders that a container or another machine shares tell no news. */
 #include <fts.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -72,6 +73,43 @@ uint64_t dev_files_version(const char *folder, const char *file, const char *con
     if (tree != NULL)
         fts_close(tree);
     return sum;
+}
+
+static bool has_text(const char *path, const char *text)
+{
+    char *line = NULL;
+    size_t size = 0;
+    bool found = false;
+    FILE *file = fopen(path, "re");
+    while (file != NULL && !found && getline(&line, &size, file) >= 0)
+        found = strstr(line, text) != NULL;
+    free(line);
+    if (file != NULL)
+        fclose(file);
+    return found;
+}
+
+bool dev_pages_import_client(const char *folder)
+{
+    static const char *const endings[] = {".html", ".js", ".mjs", NULL};
+    char top[4096];
+    char *const tops[] = {top, NULL};
+    bool imports = false, has_map = false;
+    snprintf(top, sizeof top, "%s", folder);
+    FTS *tree = fts_open(tops, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
+    FTSENT *e;
+    for (int n = 0; tree != NULL && n < DEV_FILES_MAX && (e = fts_read(tree)) != NULL; n++) {
+        if (e->fts_info == FTS_D && is_passed_over(e))
+            fts_set(tree, e, FTS_SKIP);
+        if (e->fts_info != FTS_F || !dev_has_ending(e->fts_name, endings))
+            continue;
+        imports |= has_text(e->fts_path, "\"troupe/browser\"") ||
+                   has_text(e->fts_path, "'troupe/browser'");
+        has_map |= has_text(e->fts_path, "importmap");
+    }
+    if (tree != NULL)
+        fts_close(tree);
+    return imports && !has_map;
 }
 
 uint64_t dev_plugins_version(const struct option_texts *kinds)
