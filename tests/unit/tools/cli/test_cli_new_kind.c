@@ -133,6 +133,7 @@ static void a_class_of_python_says_its_kind_if_need_be(void **state)
         assert_null(strcasestr(content(file), "sample"));
     }
     assert_int_equal(files_in("python-0"), 3);
+    assert_non_null(strstr(content("python-0/.gitignore"), "*.jwt\n"));
 }
 
 static void a_react_project_links_the_local_package(void **state)
