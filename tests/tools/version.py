@@ -4,6 +4,7 @@
 version.py PROGRAM...
 """
 
+import json
 import re
 import subprocess
 import sys
@@ -42,6 +43,15 @@ def check_packages(version: str) -> None:
         assert set(found) == {expected}, f"{file} has {found}; expected {expected}"
 
 
+def check_market_lock() -> None:
+    """Check the copy of the SDK's package.json that `npm install` would otherwise update."""
+    sdk = json.loads((ROOT / "sdk/typescript/package.json").read_bytes())
+    lock = json.loads((ROOT / "apps/market/package-lock.json").read_bytes())
+    copy = lock["packages"]["../../sdk/typescript"]
+    for key in ("version", "devDependencies", "peerDependencies", "peerDependenciesMeta"):
+        assert copy.get(key) == sdk.get(key), f"{key} is stale: run `npm install` in apps/market"
+
+
 def check_releases(version: str) -> None:
     """Check the newest entries of the two lists of releases."""
     for file, pattern in (
@@ -75,6 +85,7 @@ def main(programs: list[str]) -> None:
         printed = subprocess.check_output([program, "--version"], text=True).split()[1]
         assert printed == version, f"{program} prints {printed}; expected {version}"
     check_packages(version)
+    check_market_lock()
     check_releases(version)
     check_mentions(version, programs)
 
