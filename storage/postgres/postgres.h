@@ -111,7 +111,7 @@ enum {
     PG_STATEMENTS,
     PG_ISOLATION = PG_STATEMENTS,   /* PG_READ_COMMITTED, which is never prepared */
     PG_SETTINGS_SHARED,             /* for pg_task.shares; never prepared either */
-    PG_TIME_LEFT,                   /* likewise; see pg_share_time_left */
+    PG_TIME_LEFT,                   /* never prepared; see pg_share_time_left */
     PG_REQUEST_STATEMENTS_MAX = 13, /* of one request, besides its level and settings */
     PG_TEXT_BYTES = 256,
     PG_SAID_MAX = 4,        /* lines that are counted at a time … */
