@@ -10,7 +10,9 @@ from pathlib import Path
 from troupe import (
     Entity,
     FailedPrecondition,
+    Log,
     Outcome,
+    Table,
     Task,
     Unavailable,
     durable,
@@ -41,6 +43,19 @@ class Sink(Entity):
         if Path("hub-closed" if self.id == "hub" else CLOSED).exists():
             raise FailedPrecondition("closed") if rejects else Unavailable("closed")
         self.got.setdefault(sender, []).append(n)
+
+
+class Journal(Entity):
+    lines: Log[int]
+    places: Table[int]
+
+    @durable
+    def note(self, n: int) -> None:
+        self.places.set(str(n), self.lines.push(n))
+
+    @read
+    async def entries(self, count: int) -> list[tuple[int, int | None]]:
+        return [(n, await self.places.get(str(n))) for _, n in await self.lines.last(count + 1)]
 
 
 class Source(Entity):
@@ -77,6 +92,7 @@ class Source(Entity):
         self.post(to, 4, 4 * n)
         self.plan(1, n)
         self.begin(1, n)
+        self.send(Journal, self.id).note(n)
 
     def ring(self, n: int) -> None:
         if CLOSED.exists():

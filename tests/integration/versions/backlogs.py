@@ -71,8 +71,8 @@ class Site:
             return int(file.execute(query.replace("@entity", "entity").replace("@", "troupe_")).fetchone()[0])
 
     def entries(self) -> int:
-        """Return the number of stored entries. The kinds have no collections of their own."""
-        return self.number("SELECT count(*) FROM @entry")
+        """Return the number of stored entries, without those of the kinds' own collections."""
+        return self.number("SELECT (SELECT count(*) FROM @entry) - (SELECT count(*) FROM @entries)")
 
 
 @dataclass
@@ -128,6 +128,12 @@ class Member:
     def expect_finished(self, source: str, count: int) -> None:
         outcomes = sorted(f"{n}: first {n}, second {n}" for n in range(count))
         self.expect(f"source/{source}", "finished", outcomes, sorted)
+
+    def expect_noted(self, journal: str, count: int) -> None:
+        def entries() -> list[list[int]]:
+            return sorted(self.client.call(f"journal/{journal}", "entries", {"count": count}))
+
+        wait(f"the entries of {journal}", lambda: entries() == [[n, n + 1] for n in range(count)])
 
     def expect_old_limits(self, source: str) -> None:
         """Expect refusals from the current version. An owner of version 0.4 has other words."""
@@ -366,7 +372,7 @@ def replace_and_purge(site: Site) -> None:
 
 
 class Load:
-    """Each source sends, reminds and starts a task in each step. Steps are retried with their key."""
+    """Each source sends, reminds, starts a task and adds entries in each step. Steps are retried with their key."""
 
     def __init__(self, members: list[Member]) -> None:
         self.members, self.steps, self.ends = members, [0] * 8, threading.Event()
@@ -423,6 +429,7 @@ def rolling_upgrade(site: Site) -> None:
         assert at.call(f"l{i}", "total") == steps
         at.expect_rung(f"l{i}", steps)
         at.expect_finished(f"l{i}", steps)
+        at.expect_noted(f"l{i}", steps)
     for k in range(3):
         got = {f"l{i}": list(range(4 * n)) for i, n in enumerate(load.steps) if i % 3 == k}
         at.expect(f"sink/k{k}", "got", got)
