@@ -1,5 +1,6 @@
 // The market on three nodes and PostgreSQL, with a browser and many buyers, under kills, a cut link and a release.
 // scenario.py starts the database. The faults repeat until MARKET_SECONDS have passed, and happen at least once.
+// After the first round, one node is never replaced, so that a leak would show in its memory.
 import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import fs from "node:fs";
@@ -17,7 +18,9 @@ const seconds = Number(process.env.MARKET_SECONDS ?? 0);
 const BUYERS = seconds > 0 ? 40 : 16;
 const PROVIDER_MS = 700; // slow enough that tasks are always running
 const REVOCATION_MS = 5000;
-let deployment, variables, folder, crowd, page;
+const ENTITIES_MAX = 300; // the long run soon has more, so the memory should level off
+const GROWTH_MAX = 1.25;
+let deployment, variables, folder, crowd, page, survivor;
 let release = 1;
 
 async function deploy() {
@@ -38,6 +41,7 @@ function makeRelease() {
   }
   folder = next;
   variables.HOLD_SECONDS = "4";
+  if (seconds > 0) variables.TROUPE_ENTITIES_MAX = String(ENTITIES_MAX);
 }
 
 async function untilTasksRun(node) {
@@ -49,7 +53,8 @@ async function ownAll(nodes) {
   return owned.every((n) => n > 0) && owned.reduce((a, b) => a + b) === (await nodes[0].metric("troupe_partitions"));
 }
 
-const anyNode = () => deployment.nodes[randomInt(deployment.nodes.length)];
+const anyNode = (nodes = deployment.nodes) => nodes[randomInt(nodes.length)];
+const replaceable = () => deployment.nodes.filter((node) => node !== survivor);
 
 async function killWorkers() {
   const node = anyNode();
@@ -61,7 +66,7 @@ async function killWorkers() {
 // Its replacement already has the next release.
 async function killNode() {
   makeRelease();
-  const node = anyNode();
+  const node = anyNode(replaceable());
   await untilTasksRun(node);
   await node.kill();
   deployment.remove(node);
@@ -82,12 +87,20 @@ async function cutLink() {
 // Each new node starts before an old one stops, as on most platforms.
 async function rollOut() {
   const stopping = [];
-  for (const old of deployment.nodes.filter((node) => node.folder !== folder)) {
+  for (const old of replaceable().filter((node) => node.folder !== folder)) {
     await Promise.all([deployment.add(folder, variables), stopping.at(-1)]);
     await untilTasksRun(old);
     stopping.push(old.program.stop().then((code) => (deployment.remove(old), code)));
   }
-  assert.deepEqual(await Promise.all(stopping), [0, 0]);
+  assert.deepEqual(await Promise.all(stopping), survivor ? [0] : [0, 0]);
+}
+
+// Compares the peaks of the second and the last third, because the first includes the warm-up.
+function checkLevel(megabytes) {
+  const third = Math.floor(megabytes.length / 3);
+  assert.ok(third > 0, "the run had too few rounds");
+  const [earlier, later] = [megabytes.slice(-2 * third, -third), megabytes.slice(-third)].map((part) => Math.max(...part));
+  assert.ok(later <= GROWTH_MAX * earlier, `the node's memory has grown from ${earlier} to ${later} MB`);
 }
 
 async function visit(route, name) {
@@ -229,6 +242,7 @@ test("a_removed_member_loses_the_page", async () => {
 
 test("seats_ledger_and_provider_agree_after_faults", async () => {
   const end = Date.now() + seconds * 1000;
+  const megabytes = [];
   crowd.start();
   await crowd.progress(2 * BUYERS);
   do {
@@ -238,7 +252,10 @@ test("seats_ledger_and_provider_agree_after_faults", async () => {
       await crowd.progress(BUYERS);
       console.log(`${fault.name}: ${Date.now() - began} ms, ${crowd.acknowledged.length} checkouts so far`);
     }
+    survivor ??= anyNode();
+    megabytes.push(Math.round((await survivor.metric("process_resident_memory_bytes")) / 1e6));
   } while (Date.now() < end);
+  console.log(`${survivor.name} after each round, in MB: ${megabytes.join(" ")}`);
   const figures = await crowd.finish();
   console.log(JSON.stringify(figures));
   for (const outcome of ["refunded (called_off)", "refunded (cancelled)", "released (declined)", ...(seconds ? ["refunded (expired)"] : [])]) {
@@ -247,6 +264,7 @@ test("seats_ledger_and_provider_agree_after_faults", async () => {
   assert.ok(crowd.records.payments.some(({ title }) => title.startsWith(`release ${release}:`)), "the new code has run");
   await until(async () => (await anyNode().troupe("outbox")).startsWith("no pending"), "no message is left or parked");
   assert.deepEqual(await crowd.compare(), [], "a late message has changed the books");
+  if (seconds > 0) checkLevel(megabytes);
 }, { timeoutMs: (seconds + 400) * 1000 });
 
 // The page has stayed open while all nodes were replaced.
