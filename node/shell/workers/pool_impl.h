@@ -66,7 +66,8 @@ struct pool_process {
     const struct pool_child *retired_from; /* the former `child`; or NULL */
     uint64_t retired_ms;
     uint32_t number, command;
-    uint32_t generation; /* the pool's, at its start */
+    uint32_t generation;    /* the pool's, at its start */
+    uint64_t deployed_hash; /* the code that the hello has to name; 0: any */
     bool runs_tasks;
     bool is_spare; /* see node/workers/task_workers.h; the process has no child */
     pid_t pid;     /* 0: not known yet */
@@ -104,6 +105,7 @@ struct pool_child {
     bool is_disabled;    /* the child gets no process */
     uint32_t generation; /* with code_hash: of the kinds' process that the child follows */
     uint64_t code_hash;
+    uint64_t deployed_hash; /* the code of the first task process since a deploy; or 0 */
 };
 
 struct pool_program {
@@ -253,7 +255,7 @@ uint64_t pool__look_at_reload(struct worker_pool *p, uint64_t now_ms);
 /* Splits the commands, and notes that nobody has said hello. Errors: TROUPE_ELIMIT, there are too
  * many; TROUPE_ENOMEM. */
 int pool__init_programs(struct worker_pool *p);
-/* Returns why the hello does not fit the role of the connection's process, or NULL. */
+/* Returns why the hello does not fit the role or the deployed code of its process, or NULL. */
 const char *pool__role_fault(const struct pool_conn *c);
 /* Learns from the hello of a worker which kinds there are, until that is settled. */
 void pool__hear_hello(struct worker_pool *p, const struct pool_conn *c, struct troupe_bytes text);

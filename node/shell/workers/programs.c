@@ -182,6 +182,10 @@ static void learn_tasks(struct worker_pool *p, uint32_t command, struct troupe_b
 
 const char *pool__role_fault(const struct pool_conn *c)
 {
+    if (c->process != NULL && c->process->deployed_hash != 0 &&
+        c->process->deployed_hash != c->code_hash)
+        return "its files differ from the deployed code, so it runs no tasks: "
+               "run `troupe reload`, or restore the files";
     if (c->process == NULL || c->process->runs_tasks == c->runs_tasks)
         return NULL;
     return c->runs_tasks ? "the program declares tasks but no kinds; start it with task-worker"

@@ -73,6 +73,7 @@ static struct pool_process *new_process(struct worker_pool *p, struct pool_child
     process->command = child->command;
     process->runs_tasks = child->runs_tasks;
     process->generation = p->generation;
+    process->deployed_hash = child->deployed_hash;
     process->number = ++p->last_process;
     process->out = out;
     process->out_poll.data = process;
@@ -394,7 +395,9 @@ void pool__welcome(struct pool_process *process)
         return;
     if (!child->follows_kinds)
         note_directory(process);
-    if (!child->runs_tasks)
+    if (child->runs_tasks)
+        child->deployed_hash = process->conn->code_hash;
+    else
         pool__update_tasks(process);
     if (process == (child->next != NULL ? child->next : child->now)) {
         pool__await_tasks(p, child);
@@ -444,6 +447,7 @@ void pool__renew(struct worker_pool *p)
         if (child->now == NULL) { /* the next one has the new code anyway */
             child->start_ms = pool__now(p);
             child->falls_back = false;
+            child->deployed_hash = 0;
             continue;
         }
         if (child->next != NULL) { /* a process that may have read the code before it was changed */
@@ -454,6 +458,8 @@ void pool__renew(struct worker_pool *p)
         child->next = start(p, child, false);
         if (child->next == NULL)
             pool__settle(p, &child->outcome, "the node is out of memory or file descriptors");
+        else
+            child->next->deployed_hash = 0;
     }
     p->changed = true;
 }

@@ -5,6 +5,9 @@
  * processes are retired, before that code can start a task. New tasks stay queued until the next
  * task process has connected. Code that fails to start therefore never affects tasks.
  *
+ * A replacement or a spare has to run the code of the first task process since that deploy. The
+ * pool refuses other code, and the tasks wait.
+ *
  * A retired process exits when its attempts have ended, which can take hours. To bound memory, each
  * child keeps at most RETIRED_MAX of them. */
 #include "node/shell/log/log.h"
@@ -21,7 +24,7 @@ static void replace(struct worker_pool *p, struct pool_child *child, bool has_ta
     pool__retire(child->next);
     child->now = child->next = NULL;
     child->is_disabled = !has_tasks;
-    child->start_ms = child->pause_ms = 0;
+    child->start_ms = child->pause_ms = child->deployed_hash = 0;
     if (!has_tasks)
         pool__settle(p, &child->outcome, NULL);
     p->changed = true;

@@ -350,22 +350,31 @@ def one_failed_start_does_not_share_a_process(t: Tables) -> None:
             assert t.stop("n1") == 0
 
 
+def check_undeployed_code_waits(t: Tables, log: str, n: int = 0) -> None:
+    first = begin(t, f"a{n}")
+    release(2)
+    os.kill(first, signal.SIGKILL)
+    wait("two refusals", lambda: read(log).count("from the deployed code") >= 2)
+    t.troupe("call", f"job/b{n}", "begin", json.dumps({"name": f"b{n}"}), *PATIENT)
+    assert not read(f"a{n}.2")
+    reload(t, 3)
+    finish(t, f"b{n}", 3)
+    pid_of(f"a{n}", 2)
+    finish(t, f"a{n}", 3, attempt=2)
+
+
+def the_node_refuses_undeployed_task_processes(t: Tables) -> None:
+    start(t, "n1")
+    check_undeployed_code_waits(t, "n1.log")
+
+
 def external_task_processes_refuse_undeployed_code(t: Tables) -> None:
     socket = f"{t.work}/socket"
     for n, command in enumerate((PYTHON, JAVASCRIPT)):
         release(1)
         with running([*shlex.split(command), "--reconnect"], TROUPE_WORKER_SOCKET=socket):
             start(t, "n1", "--worker-listen", socket, "--worker-kinds", "job", worker=None)
-            first = begin(t, f"a{n}")
-            release(2)
-            os.kill(first, signal.SIGKILL)
-            wait("two refusals", lambda: read("other.log").count("differs from the deployed code") >= 2)
-            t.troupe("call", f"job/b{n}", "begin", json.dumps({"name": f"b{n}"}), *PATIENT)
-            assert not read(f"a{n}.2")
-            reload(t, 3)
-            finish(t, f"b{n}", 3)
-            pid_of(f"a{n}", 2)
-            finish(t, f"a{n}", 3, attempt=2)
+            check_undeployed_code_waits(t, "other.log", n)
             assert t.stop("n1") == 0
 
 
@@ -486,6 +495,7 @@ TESTS = {
                 files_that_load_only_once_share_a_process, a_reload_can_bring_files_that_load_only_once,
                 the_time_for_loading_can_be_set, one_failed_start_does_not_share_a_process,
                 the_pauses_grow_while_task_processes_die_young, external_task_processes_refuse_undeployed_code,
+                the_node_refuses_undeployed_task_processes,
                 files_that_change_during_the_start_share_a_process, a_replacement_that_hangs_while_loading_is_killed],
     "stops": [a_rolling_restart_restarts_no_task, a_lone_node_serves_beyond_stop_timeout,
               an_aborted_task_resumes_after_the_restart, dev_reloads_and_stops_without_waiting],
