@@ -70,7 +70,14 @@ static bool suits_map(const struct entities *es, const struct troupe_kind *def,
             return false;
         }
     }
-    return true;
+    char path[MAP_PATH_BYTES];
+    if (!map_fit__drops_unnoticed(es, k, def, path))
+        return true;
+    snprintf(why, WORKER_WHY_BYTES,
+             "the map of '%s' reads the field '%.64s', which the new code drops: raise `version`, "
+             "declare `renamed`, or change the map",
+             def->name, path);
+    return false;
 }
 
 /* ---- the node ---- */

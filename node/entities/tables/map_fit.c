@@ -117,34 +117,57 @@ static const struct store_map *find_map(const struct map_fit *f, const struct ki
     return NULL;
 }
 
-static bool find_suspects(const struct entities *es, const struct kind *k,
-                          const struct troupe_kind *def, struct kind_fit *fit)
+/* Sets *reads to what the kind's `out` reads. Returns false when out of memory. */
+static bool find_reads(const struct entities *es, const struct kind *k, struct arena *arena,
+                       struct map_read **reads)
 {
     const struct map_fit *f = es->tables_in->fit;
     const struct store_map *stored = find_map(f, k);
-    const char *collections[COLLECTIONS_MAX];
     struct sqlmap_mistake mistake;
+    *reads = NULL;
+    if (stored == NULL)
+        return true;
+    struct sqlmap *map = arena_alloc(arena, sizeof *map);
+    if (map == NULL)
+        return false;
+    /* The file was valid when it was installed. If a later release has extended the format, the
+     * statements up to the mistake are still compared. */
+    sqlmap_parse_stored(map, stored->source, f->maps.is_sqlite ? SQL_SQLITE : SQL_POSTGRES, arena,
+                        &mistake);
+    return map_reads_find(map, arena, reads);
+}
+
+/* Compares reads with `def`. `kind` has the version and is_unchanged. */
+static bool compare(const struct map_read *reads, const struct troupe_kind *def,
+                    struct map_kind kind, struct arena *arena, struct map_suspect **suspects)
+{
+    const char *collections[COLLECTIONS_MAX];
+    *suspects = NULL;
+    if (reads == NULL)
+        return true;
+    kind.schema = json_schema_standalone(arena, def->state);
+    kind.collections = collections;
+    for (; kind.collections_n < def->collections_n; kind.collections_n++)
+        collections[kind.collections_n] = def->collections[kind.collections_n].name;
+    return kind.schema.data != NULL && map_suspects_find(reads, &kind, arena, suspects);
+}
+
+static struct map_kind history_of(const struct entities *es, const struct kind *k,
+                                  const struct troupe_kind *def)
+{
+    return (struct map_kind){.version = def->state_version,
+                             .is_unchanged = !kinds_may_differ_from_map(es->kinds, k)};
+}
+
+static bool find_suspects(const struct entities *es, const struct kind *k,
+                          const struct troupe_kind *def, struct kind_fit *fit)
+{
     struct map_read *reads;
     struct map_suspect *suspects;
     arena_reset(&fit->arena);
     fit->suspects = NULL;
-    if (stored == NULL)
-        return true;
-    struct sqlmap *map = arena_alloc(&fit->arena, sizeof *map);
-    struct map_kind kind = {.schema = json_schema_standalone(&fit->arena, def->state),
-                            .version = def->state_version,
-                            .collections = collections,
-                            .is_unchanged = !kinds_may_differ_from_map(es->kinds, k)};
-    for (; kind.collections_n < def->collections_n; kind.collections_n++)
-        collections[kind.collections_n] = def->collections[kind.collections_n].name;
-    if (map == NULL || kind.schema.data == NULL)
-        return false;
-    /* The file was valid when it was installed. If a later release has extended the format, the
-     * statements up to the mistake are still compared. */
-    sqlmap_parse_stored(map, stored->source, f->maps.is_sqlite ? SQL_SQLITE : SQL_POSTGRES,
-                        &fit->arena, &mistake);
-    if (!map_reads_find(map, &fit->arena, &reads) ||
-        !map_suspects_find(reads, &kind, &fit->arena, &suspects))
+    if (!find_reads(es, k, &fit->arena, &reads) ||
+        !compare(reads, def, history_of(es, k, def), &fit->arena, &suspects))
         return false;
     fit->suspects = suspects;
     return true;
@@ -201,6 +224,38 @@ bool map_fit__may_miss(const struct entities *es, const struct kind *k,
         may_miss = strcmp(s->read->steps[0].name, field) == 0;
     arena_close(&fit.arena);
     return may_miss;
+}
+
+/* Returns whether a suspect of the list covers all that `s` lacks. */
+static bool is_listed(const struct map_suspect *list, const struct map_suspect *s)
+{
+    while (list != NULL && list->read != s->read)
+        list = list->next;
+    return list != NULL && list->declared_n <= s->declared_n;
+}
+
+bool map_fit__drops_unnoticed(const struct entities *es, const struct kind *k,
+                              const struct troupe_kind *def, char path[MAP_PATH_BYTES])
+{
+    const struct map_kind strict = {.version = 1}; /* only declared members count */
+    struct map_read *reads;
+    struct map_suspect *before, *after = NULL, *held;
+    struct arena arena;
+    if (def->state_version != k->def->state_version) /* the kind gets marked as changed */
+        return false;
+    arena_init(&arena, 0, 0);
+    bool ok = find_reads(es, k, &arena, &reads) &&
+              compare(reads, k->def, strict, &arena, &before) &&
+              compare(reads, def, strict, &arena, &after) &&
+              compare(reads, def, history_of(es, k, def), &arena, &held);
+    while (ok && after != NULL && (is_listed(before, after) || is_listed(held, after)))
+        after = after->next;
+    bool drops = ok && after != NULL;
+    if (drops)
+        map_read_write_path(after->read,
+                            after->declared_n + (after->declared_n < after->read->steps_n), path);
+    arena_close(&arena);
+    return drops;
 }
 
 bool map_fit__has_held(const struct entities *es, size_t kind)

@@ -6,6 +6,7 @@
 
 #include "node/entities/entities_impl.h"
 #include "proto/json/json.h"
+#include "proto/map/reads.h"
 
 /* Returns 0 or TROUPE_ENOMEM. Call map_fit__close even after a failure. */
 int map_fit__init(struct entities *es);
@@ -26,6 +27,10 @@ int map_fit__check(struct entities *es, const struct kind *k, struct troupe_byte
  * returns true if the node cannot tell yet. */
 bool map_fit__may_miss(const struct entities *es, const struct kind *k,
                        const struct troupe_kind *def, const char *field);
+/* Returns whether the new code `def` drops a field that the map reads, while the rows would not be
+ * held for that. Writes the field to `path`. Only an inferred schema allows this. */
+bool map_fit__drops_unnoticed(const struct entities *es, const struct kind *k,
+                              const struct troupe_kind *def, char path[MAP_PATH_BYTES]);
 /* Returns whether a state of kinds->all[kind] has been a misfit for its current map and code. */
 bool map_fit__has_held(const struct entities *es, size_t kind);
 

@@ -56,6 +56,14 @@ def unchanged_code_writes_rows(t: Tables) -> None:
     expect("an address needs no zip", not is_held(t, "shop/1", "move", {"city": "Oslo"}))
 
 
+def reload_refuses_a_rename_without_a_version(t: Tables) -> None:
+    write("app.mjs", (CODE % "static version = 1;").replace("city", "town"))
+    said = t.troupe("reload", codes=(1,))
+    expect(said, "reads the field 'address.city'" in said)
+    write("app.mjs", (CODE % "static version = 1;").replace('city: ""', 'city: "", street: ""'))
+    t.troupe("reload")
+
+
 def map_ahead_of_code_holds_rows(t: Tables) -> None:
     t.troupe("map", "use", write("shop.sql", SHOP.replace("'city'", "'town'")), "--accept-fields")
     expect("the code has no town yet", is_held(t, "shop/1", "move", {"city": "Bergen", "zip": "1"}))
@@ -82,6 +90,7 @@ def main() -> None:
         t.sql("CREATE TABLE shop (id text PRIMARY KEY, city text, zip text)")
         t.sql("INSERT INTO shop (id) VALUES ('1')")
         unchanged_code_writes_rows(t)
+        reload_refuses_a_rename_without_a_version(t)
         map_ahead_of_code_holds_rows(t)
         upgrade_holds_rows(t)
         t.stop("n1")
