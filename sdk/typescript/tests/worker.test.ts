@@ -542,10 +542,16 @@ describe("how workers begin and end", () => {
       assert.deepEqual([await node.receive("decline"), await node.receive("decline")], [[1], [1]]);
       node.send({ do: [add(3)] }, { declined: [] }, { do: [add(4)] });
       writeFileSync(file, "");
-      assert.deepEqual((await node.receive("done")).map(([n]: any) => n), [1]);
+      assert.deepEqual(
+        (await node.receive("done")).map(([n]: any) => n),
+        [1],
+      );
       for (let n = 1 + node.count("decline"); n > 0; n--) node.send({ declined: [] });
       node.send({ do: [add(5)] });
-      assert.deepEqual((await node.receive("done")).map(([n]: any) => n), [5]);
+      assert.deepEqual(
+        (await node.receive("done")).map(([n]: any) => n),
+        [5],
+      );
     }));
 
   test("faults of compiled files are shown in their sources", async (t) => {
