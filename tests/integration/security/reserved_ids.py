@@ -217,6 +217,8 @@ def parents_are_imported_first(node: str) -> None:
     assert [each["kind"] for each in results if "reserved" not in each][:3] == ["tenant", "branch", "aisle"]
     troupe(node, "import", "tenant", "family")
     path = Path("family/manifest.json")
+    path.write_text(json.dumps({**json.loads(path.read_text()), "parents": {}}))  # as without policies
+    assert "--trust-parents" in troupe(node, "import", "room", "family", "--replace", code=1)
     for parents in None, {"room": "tenant"}, {"room": [1, "tenant"]}:
         path.write_text(json.dumps({**json.loads(path.read_text()), "parents": parents}))
         assert "is damaged" in troupe(node, "import", "room", "family", code=2)

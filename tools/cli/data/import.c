@@ -61,6 +61,7 @@ struct import {
     int marks, orders, format;
     struct csv_wishes wishes;
     const struct manifest_kind *listed; /* the file's entry, if it is part of a directory */
+    bool follows_parents; /* the manifest names the kind's parents, which were checked */
 
     bool read_all, stopped;
     struct import_input input;
@@ -206,7 +207,7 @@ static int send_all(struct import *im)
                                .replace = im->replace,
                                .dry_run = im->dry_run,
                                .drop_entries = im->drop_entries,
-                               .refuse_children = im->listed == NULL && !im->trust_parents};
+                               .refuse_children = !im->follows_parents && !im->trust_parents};
     arena_init(&im->sender.arena, CHUNK_BYTES, 0);
     im->run.whole_bytes = im->input.source.size;
     while (rc == 0 && !load_run_must_stop(&im->run) && read_next(im, &at, &record, why)) {
@@ -368,6 +369,7 @@ static int run_kinds(const struct import *options, const struct manifest *manife
         struct import im = *options;
         im.kind = manifest->kinds[i].kind;
         im.listed = &manifest->kinds[i];
+        im.follows_parents = manifest_parent(manifest, im.listed->kind, 0) != NULL;
         im.path = manifest_path(manifest, im.listed, path);
         im.run.appends = i > 0;
         int rc = run_file(&im);
