@@ -225,15 +225,33 @@ static void ping_silent(struct workers *ws, struct worker_program *p)
     }
 }
 
+/* Returns the most errands that a worker should run. Those that have gathered while several workers
+ * were silent must not all go to the one that speaks first. */
+static uint32_t fair_share(const struct workers *ws, const struct worker_program *p)
+{
+    uint32_t errands_n = p->waiting_n, workers_n = 0;
+    bool has_silent = false;
+    for (struct list *l = p->workers.next; l != &p->workers; l = l->next) {
+        const struct worker *w = LIST_ENTRY(l, struct worker, link);
+        if (!workers__serves(w) || w->held_n > 0)
+            continue;
+        errands_n += running_n(w);
+        workers_n++;
+        has_silent |= is_silent(ws, w);
+    }
+    return has_silent ? (errands_n + workers_n - 1) / workers_n : UINT32_MAX;
+}
+
 /* Returns how many errands the worker takes. */
 static uint32_t room(const struct workers *ws, const struct worker *w)
 {
+    uint32_t most_n = w->slots < w->program->share_n ? w->slots : w->program->share_n;
     if (!workers__serves(w) || w->held_n > 0 || w->out_bytes >= BYTES_AHEAD ||
-        running_n(w) >= w->slots || is_silent(ws, w))
+        running_n(w) >= most_n || is_silent(ws, w))
         return 0;
     if (w->suspects_n > 0)
         return ws->fx->now.mono_ns >= trial_end_ns(w) ? 1 : 0;
-    return w->slots - running_n(w);
+    return most_n - running_n(w);
 }
 
 static bool has_to_wait(const struct workers *ws, const struct worker *w)
@@ -294,8 +312,10 @@ void workers_flush(struct workers *ws)
         struct worker_program *p = &ws->programs[i];
         struct worker *w;
         test_suspects(ws, p);
-        if (!list_is_empty(&p->waiting))
-            ping_silent(ws, p);
+        if (list_is_empty(&p->waiting))
+            continue;
+        ping_silent(ws, p);
+        p->share_n = fair_share(ws, p);
         while (!list_is_empty(&p->waiting) && (w = choose(ws, p)) != NULL) {
             uint32_t n = room(ws, w);
             send(ws, w, &p->waiting, n < FRAME_ERRANDS_MAX ? n : FRAME_ERRANDS_MAX);

@@ -174,8 +174,9 @@ struct worker_program {
     struct list suspects;             /* queue of errands whose worker has died */
     /* Since when the program has had no worker; 0: it has one, or not checked yet. */
     uint64_t empty_ns;
-    bool own;  /* the driver starts the workers */
-    bool away; /* the program has had no worker for WORKERS_AWAY_MS */
+    uint32_t share_n; /* the most errands for one worker to run, as of the last flush */
+    bool own;         /* the driver starts the workers */
+    bool away;        /* the program has had no worker for WORKERS_AWAY_MS */
 
     /* Statistics: current workers, errands at workers and queued errands; totals of retried
      * errands, discarded answers and worker deaths. */

@@ -133,6 +133,10 @@ class Node:
             else:
                 self._waiting.append(message)
 
+    def take_all(self, name: str) -> list[Any]:
+        """Return the messages of that name that `receive` has put aside."""
+        return [self.receive(name) for message in list(self._waiting) if name in message]
+
     def gather(self, name: str, count: int) -> list[Any]:
         """Return at least that many elements. A slow worker spreads them over several messages."""
         elements: list[Any] = []

@@ -308,25 +308,32 @@ class Waiting(unittest.TestCase):
         self.assertEqual([2], [errand for errand, _ in self.node.receive("done")])
 
     def test_errands_behind_a_blocking_method_are_declined(self) -> None:
-        self.node.send({"welcome": {"features": ["decline"]}})
-        for first, entity, method in ((1, "plain/a", "wait_for"), (11, "slow/a", "compute")):
+        node = self.node
+
+        def errand(number: int, entity: str, method: str, **request: Any) -> list[Any]:
+            return node.errand(number, entity, self.request(method, **request))
+
+        def done() -> list[int]:
+            return [number for number, _ in node.receive("done")]
+
+        node.send({"welcome": {"features": ["decline"]}})
+        for n, entity, method in ((1, "plain/a", "wait_for"), (11, "slow/a", "compute")):
             with self.subTest(method):
-                file = Path(self.node.folder.name, method)
-                waits = self.node.errand(first, "slow/w", self.request("step", seconds=0))
-                blocks = self.node.errand(first + 1, entity, self.request(method, file=str(file)))
-                behind = self.node.errand(first + 2, "slow/b", self.request("step", seconds=0))
-                self.node.send({"do": [waits, blocks, behind]})
-                self.assertEqual([first + 1], self.node.receive("decline"))
-                unread = [
-                    self.node.errand(first + 3, "plain/c", self.request("add")),
-                    self.node.errand(first + 4, "slow/d", self.request("step", seconds=0)),
-                ]
-                later = self.node.errand(first + 5, "slow/e", self.request("step", seconds=0))
-                self.node.send({"do": unread}, {"declined": []}, {"do": [later]})
+                file = Path(node.folder.name, method)
+                blocks = errand(n + 1, entity, method, file=str(file))
+                behind = errand(n + 2, "slow/b", "prompt"), errand(n + 3, "plain/b", "add")
+                node.send({"do": [errand(n, "slow/w", "prompt"), blocks, *behind]})
+                self.assertEqual([n], done())
+                self.assertEqual([[n + 1]] * 2, [node.receive("decline") for _ in range(2)])
+                unread = [errand(n + 4, "plain/c", "add"), errand(n + 5, "slow/c", "prompt")]
+                node.send({"declined": []}, {"do": unread}, {"declined": []})
                 file.touch()
-                done = sorted(errand for errand, _ in self.node.gather("done", 3))
-                self.assertEqual([first, first + 1, first + 5], done)
-                self.assertEqual(1, self.node.call(f"slow/{method}", "quick"))
+                self.assertEqual([n + 1], done())
+                while node.receive("busy"):  # the empty report follows the last `decline`
+                    pass
+                node.send(*({"declined": []} for _ in node.take_all("decline")))
+                node.send({"do": [errand(n + 6, "slow/d", "prompt")]})
+                self.assertEqual([n + 6], done())
 
     def test_a_worker_with_a_slow_call_shows_that_it_lives(self) -> None:
         file = Path(self.node.folder.name, "go on")

@@ -206,6 +206,10 @@ class Slow(Entity):
             pass
 
     @durable
+    async def prompt(self) -> None:
+        self.steps += 1
+
+    @durable
     async def compute(self, file: str) -> None:
         while not os.path.exists(file):
             pass

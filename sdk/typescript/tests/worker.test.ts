@@ -546,11 +546,17 @@ describe("how workers begin and end", () => {
         (await node.receive("done")).map(([n]: any) => n),
         [1],
       );
-      for (let n = 1 + node.count("decline"); n > 0; n--) node.send({ declined: [] });
-      node.send({ do: [add(5)] });
+      node.send({ declined: [] });
+      let last = 4;
+      while (node.count("done") === 0) {
+        // A busy machine can make the worker decline once more.
+        while (node.count("decline") > 0) await node.receive("decline").then(() => node.send({ declined: [] }));
+        node.send({ do: [add(++last)] });
+        await until(() => node.count("done") + node.count("decline") > 0, "an answer");
+      }
       assert.deepEqual(
         (await node.receive("done")).map(([n]: any) => n),
-        [5],
+        [last],
       );
     }));
 

@@ -16,7 +16,7 @@ class Starts:
     def __init__(self) -> None:
         """Let all errands start."""
         self._started = 0  # the highest number that has come up
-        self._declines = False  # until the node confirms it
+        self._declines = 0  # `decline` messages that the node has not confirmed
         self._declined_after = 0
         self._lock = Lock()
 
@@ -36,15 +36,15 @@ class Starts:
         with self._lock:
             return number > self._declined_after
 
-    def decline(self) -> int | None:
-        """Decline the errands after the returned number. Return None if they are declined already."""
+    def decline(self) -> int:
+        """Decline the errands after the returned number."""
         with self._lock:
-            if self._declines:
-                return None
-            self._declines = True
-            self._declined_after = self._started
+            self._declines += 1
+            if self._declines == 1:
+                self._declined_after = self._started
             return self._declined_after
 
-    def resume(self) -> None:
-        """Let errands start again, because the node has confirmed that it has the declined ones."""
-        self._declines = False
+    def confirm(self) -> None:
+        """Count the node's response to a decline. After the last one, errands start again."""
+        with self._lock:
+            self._declines -= 1

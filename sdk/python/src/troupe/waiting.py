@@ -24,8 +24,18 @@ class Steps(Coroutine[Any, Any, str]):
     this errand: who writes to the log then, or hangs, is known.
     """
 
-    def __init__(self, errands: Errands, errand: Errand, admit: Callable[[int], bool]) -> None:
-        """Prepare the errand. If ``admit`` refuses its number at the first step, its answer is empty."""
+    def __init__(
+        self,
+        errands: Errands,
+        errand: Errand,
+        admit: Callable[[int], bool],
+        answer: Callable[[int, str], None],
+    ) -> None:
+        """Prepare the errand. If ``admit`` refuses its number at the first step, its answer is empty.
+
+        ``answer`` gets the answer at once, because a blocking method can delay the task's callbacks.
+        """
+        self._answer = answer
         self._admit: Callable[[int], bool] | None = admit
         self._number = errand.number
         self._errands = errands
@@ -42,6 +52,9 @@ class Steps(Coroutine[Any, Any, str]):
         self._errands.turn = self._turn
         try:
             return self._work.send(value)
+        except StopIteration as end:
+            self._answer(self._number, end.value)
+            raise
         finally:
             self._turn, self._errands.turn = self._errands.turn, None
 

@@ -53,6 +53,7 @@ class Worker(Session):
         self._answers: list[str] = []  # so do these, to errands
         self._reads: list[str] = []  # of entries; only the main thread sends them
         self._starts = Starts()
+        self._has_queued = False  # errands wait for the next round of asyncio's loop
         self._flushes = False  # soon
         self._gathers = Lock()  # held by who takes something out of these lists
         self._may_wait = any(kind.waits for kind in kinds.values())
@@ -88,7 +89,7 @@ class Worker(Session):
         elif isinstance(message, Welcome):
             self.errands.host.features = self.features
         elif isinstance(message, Declined):
-            self._starts.resume()
+            self._starts.confirm()
         elif isinstance(message, Cancel):
             for errand in message.numbers:
                 if errand in self._tasks:
@@ -111,16 +112,16 @@ class Worker(Session):
         may_wait, run, answered = self._may_wait, self.errands.run, self._answers.append
         admit = self._starts.admit
         for errand in errands:
-            if may_wait and self.errands.waits(errand):
-                self._start_task(errand)
+            if may_wait and (self._has_queued or self.errands.waits(errand)):
+                self._queue(errand)
             elif admit(errand.number):
                 answered(run(errand))
         self._flush()
 
     def _decline(self) -> None:
         """Give the errands that have not started back to the node. For the watchdog's thread."""
-        if "decline" in self.features and (last := self._starts.decline()) is not None:
-            self.tell("decline", last)
+        if "decline" in self.features:
+            self.tell("decline", self._starts.decline())
 
     def _flush(self) -> None:
         """Send what has gathered, and end if nothing more is to come."""
@@ -165,20 +166,40 @@ class Worker(Session):
             self._flushes = True
             asyncio.get_running_loop().call_soon(self._flush)
 
-    def _start_task(self, errand: Errand) -> None:
-        """Run an errand in a task. Its first step comes before the next read from the node."""
+    def _queue(self, errand: Errand) -> None:
+        """Start an errand in the loop's next round, which comes before the next read from the node.
+
+        Errands start in the order of their numbers, so that all that wait can be declined.
+        """
         if self._starts.is_declined(errand.number):
             return
-        steps = Steps(self.errands, errand, self._starts.admit)
-        task = self._tasks[errand.number] = asyncio.get_running_loop().create_task(steps)
+        loop = asyncio.get_running_loop()
+        if not self._has_queued:
+            self._has_queued = True
+            loop.call_soon(setattr, self, "_has_queued", False)
+        elif not self.errands.waits(errand):
+            loop.call_soon(self._run_queued, errand)
+            return
+        steps = Steps(self.errands, errand, self._starts.admit, self._answer)
+        task = self._tasks[errand.number] = loop.create_task(steps)
         task.add_done_callback(partial(self._done, errand.number))
 
-    def _done(self, errand: int, task: asyncio.Task[str]) -> None:
+    def _run_queued(self, errand: Errand) -> None:
+        if self._starts.admit(errand.number):
+            self._answers.append(self.errands.run(errand))
+            self._flush_soon()
+
+    def _answer(self, errand: int, answer: str) -> None:
         """Answer an errand that had to wait, unless it is cancelled or declined."""
         if self._tasks.pop(errand, None) is not None:
-            if answer := task.result():
+            if answer:
                 self._answers.append(answer)
             self._flush_soon()
+
+    def _done(self, errand: int, task: asyncio.Task[str]) -> None:
+        """End an errand's task. Most errands have their answer already."""
+        if errand in self._tasks:
+            self._answer(errand, task.result())
         else:
             self.errands.host.cancelled.discard(errand)
             send_unfinished()

@@ -471,6 +471,25 @@ static void a_silent_worker_gets_errands_after_its_pong(void **state)
     expect_with_worker(true, true, true);
 }
 
+static void the_first_worker_to_speak_gets_only_its_share(void **state)
+{
+    (void)state;
+    begin(2);
+    for (size_t i = 0; i < 2; i++) {
+        errand_ask(&t.ws, &t.errands[i]);
+        pass(2);
+    }
+    pass(20);
+    for (size_t i = 2; i < 10; i++)
+        errand_ask(&t.ws, &t.errands[i]);
+    for (uint64_t worker = 1; worker <= 2; worker++) {
+        hear_from(worker, WORKER_FRAME, "{\"pong\":[]}");
+        pass(2);
+        pass(2);
+        assert_int_equal(t.ws.programs[0].waiting_n, 8 - 4 * worker);
+    }
+}
+
 static void declined_errands_go_first_and_to_another_worker(void **state)
 {
     (void)state;
@@ -696,6 +715,7 @@ int main(void)
         TEST(each_holder_has_its_own_time),
         TEST(what_a_silent_worker_has_said_last_counts),
         TEST(a_silent_worker_gets_errands_after_its_pong),
+        TEST(the_first_worker_to_speak_gets_only_its_share),
         TEST(declined_errands_go_first_and_to_another_worker),
         TEST(a_worker_that_has_declined_serves_again_after_its_pong),
         TEST(answers_wait_for_the_end_of_a_suspension),
