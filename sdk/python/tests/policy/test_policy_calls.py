@@ -244,12 +244,13 @@ class Calls(unittest.TestCase):
 
         class Caching(Note):
             async def roles_of(self, caller: Caller) -> str:
-                if cached.get(caller.name) is None:
+                if not cached.get(caller.name) and asyncio.current_task():
                     cached[caller.name] = asyncio.create_task(asyncio.sleep(0.001, "owner"))
-                return await asyncio.wait_for(asyncio.shield(cached[caller.name]), 60)
+                task = cached[caller.name]
+                return await (task if caller.name == "ann" else asyncio.shield(task))
 
-        calls = call("ann", "edit"), call("ann", "edit")
-        self.assertEqual("durable durable", self.verdicts(Caching, None, *calls))
+        calls = [call(name, "edit") for name in ("ann", "ann", "bob", "bob")]
+        self.assertEqual("durable durable durable durable", self.verdicts(Caching, None, *calls))
 
     def test_roles_are_not_blamed_for_other_code(self) -> None:
         def other() -> None:

@@ -42,7 +42,7 @@ class Policy:
 
     It runs only for callers with a name. It can read the fields and ``id``, and await collections.
     It cannot change anything or call other entities. An exception is logged and denies, and so
-    do a coroutine that it drops without ``await``, and a truth test of a future or a task.
+    do a coroutine that it drops without ``await``, and a future or task that it only tests for truth.
 
     Roles must not depend on the time, as they are cached for views, watches and children. There,
     ``time.time()`` and ``datetime.now()`` deny. In tests and ``troupe dev``, they always do.
