@@ -86,15 +86,15 @@ def _ignores_name(
 ) -> bool:
     """Tell whether the hook converts under any name, while it could be meant for another collection.
 
-    One that moves in the same upgrade counts if the entity has slept through a release, which may
-    have moved only that one.
+    An entity that has slept through a release moves lists together that other entities moved apart.
     """
-
-    def converts_as(name: str) -> bool:
-        return _attempt(replace(of, field=name), values, version) == converted
-
-    rivals = origin.all if origin.version < of.version - 1 else origin.others
-    return any(converts_as(one.field) for one in rivals if one is not of) and converts_as("")
+    if origin.version == of.version - 1:
+        return False
+    rivals = (one for one in origin.all if one is not of)
+    return (
+        any(_attempt(one, values, version) == converted for one in rivals)
+        and _attempt(replace(of, field=""), values, version) == converted
+    )
 
 
 def upgrade_all(of: Declared, values: list[Any], version: int) -> list[Any]:
