@@ -59,10 +59,10 @@ static bool find_new_suspects(struct comparison *c, const struct map_read *reads
     const json_t *collections = json_object_get(c->declared, "collections");
     const char **names = arena_calloc(&c->arena, json_array_size(collections) + 1, sizeof *names);
     char *schema = json_dumps(json_object_get(c->declared, "state"), JSON_COMPACT);
-    struct map_kind kind = {
-        .schema = troupe_bytes_of(schema != NULL ? schema : "{}"),
-        .version = json_number_value(json_object_get(c->declared, "state_version")) > 0,
-        .collections = names};
+    /* With a version, only declared members count. */
+    struct map_kind kind = {.schema = troupe_bytes_of(schema != NULL ? schema : "{}"),
+                            .version = 1,
+                            .collections = names};
     while (names != NULL && (names[kind.collections_n] = collection_at(c, kind.collections_n)))
         kind.collections_n++;
     bool ok = names != NULL && map_suspects_find(reads, &kind, &c->arena, suspects);
@@ -76,7 +76,6 @@ static bool find_new_suspects(struct comparison *c, const struct map_read *reads
 static bool compare_fields(struct comparison *c, const char *source, bool is_sqlite)
 {
     struct sqlmap *map = arena_alloc(&c->arena, sizeof *map);
-    /* With a version, only declared members count. */
     struct map_kind deployed = {.schema = troupe_bytes_of(c->deployed->state_schema), .version = 1};
     struct sqlmap_mistake mistake;
     struct map_read *reads;
