@@ -60,7 +60,7 @@ def _compare(sample: _Sample, method: Method) -> None:
             _reported.add(field)
             logging.getLogger("troupe").warning(
                 "%s was changed after %s had finished, and that change is not saved; "
-                "await all work before the method returns, or use a task",
+                "await all work in the method, use a task, or store a copy of a shared object",
                 field,
                 method.title,
             )
