@@ -39,7 +39,7 @@ struct pool_conn {
 
     /* From the hello. */
     char program[RELOAD_PROGRAM_BYTES];
-    uint64_t code_hash;
+    uint64_t code_hash, changed_ms;
     bool runs_tasks, has_tasks, reloads;
     bool is_supervised; /* an external worker has started this one, and kills it if it hangs */
 
@@ -59,6 +59,12 @@ struct pool_conn {
 };
 
 /* A program that the node has started. */
+/* The code that a child's task processes have to run. All zero: any, as after a deploy. */
+struct pool_code {
+    uint64_t hash;
+    uint64_t since_ms; /* when the last accepted process was started, by the wall clock */
+};
+
 struct pool_process {
     struct list link;
     struct worker_pool *pool;
@@ -66,8 +72,9 @@ struct pool_process {
     const struct pool_child *retired_from; /* the former `child`; or NULL */
     uint64_t retired_ms;
     uint32_t number, command;
-    uint32_t generation;    /* the pool's, at its start */
-    uint64_t deployed_hash; /* the code that the hello has to name; 0: any */
+    uint32_t generation;       /* the pool's, at its start */
+    struct pool_code deployed; /* a copy of the child's */
+    uint64_t started_wall_ms;
     bool runs_tasks;
     bool is_spare; /* see node/workers/task_workers.h; the process has no child */
     pid_t pid;     /* 0: not known yet */
@@ -105,7 +112,7 @@ struct pool_child {
     bool is_disabled;    /* the child gets no process */
     uint32_t generation; /* with code_hash: of the kinds' process that the child follows */
     uint64_t code_hash;
-    uint64_t deployed_hash; /* the code of the first task process since a deploy; or 0 */
+    struct pool_code deployed;
 };
 
 struct pool_program {

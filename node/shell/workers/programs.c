@@ -180,10 +180,17 @@ static void learn_tasks(struct worker_pool *p, uint32_t command, struct troupe_b
     arena_close(&arena);
 }
 
+/* The hash alone proves no change, because two starts can import different sets of files. */
+static bool is_undeployed(const struct pool_conn *c)
+{
+    const struct pool_code *deployed = &c->process->deployed;
+    return deployed->hash != 0 && deployed->hash != c->code_hash &&
+           c->changed_ms >= deployed->since_ms;
+}
+
 const char *pool__role_fault(const struct pool_conn *c)
 {
-    if (c->process != NULL && c->process->deployed_hash != 0 &&
-        c->process->deployed_hash != c->code_hash)
+    if (c->process != NULL && is_undeployed(c))
         return "its files differ from the deployed code, so it runs no tasks: "
                "run `troupe reload`, or restore the files";
     if (c->process == NULL || c->process->runs_tasks == c->runs_tasks)

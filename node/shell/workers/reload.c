@@ -100,6 +100,8 @@ void pool__read_hello(struct pool_conn *c, struct troupe_bytes hello)
             c->is_supervised |= troupe_bytes_equal(value, troupe_bytes_of("true"));
         else if (troupe_bytes_equal(name, troupe_bytes_of("code")))
             c->code_hash = worker_hash(0, value);
+        else if (troupe_bytes_equal(name, troupe_bytes_of("changed_ms")))
+            json_scan_uint(&member, &c->changed_ms);
     }
 }
 

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "node/shell/log/log.h"
+#include "node/shell/system/clock.h"
 #include "node/shell/workers/directory.h"
 #include "node/shell/workers/pool_impl.h"
 
@@ -73,7 +74,8 @@ static struct pool_process *new_process(struct worker_pool *p, struct pool_child
     process->command = child->command;
     process->runs_tasks = child->runs_tasks;
     process->generation = p->generation;
-    process->deployed_hash = child->deployed_hash;
+    process->deployed = child->deployed;
+    process->started_wall_ms = clock_now().wall_ms;
     process->number = ++p->last_process;
     process->out = out;
     process->out_poll.data = process;
@@ -396,7 +398,7 @@ void pool__welcome(struct pool_process *process)
     if (!child->follows_kinds)
         note_directory(process);
     if (child->runs_tasks)
-        child->deployed_hash = process->conn->code_hash;
+        child->deployed = (struct pool_code){process->conn->code_hash, process->started_wall_ms};
     else
         pool__update_tasks(process);
     if (process == (child->next != NULL ? child->next : child->now)) {
@@ -447,7 +449,7 @@ void pool__renew(struct worker_pool *p)
         if (child->now == NULL) { /* the next one has the new code anyway */
             child->start_ms = pool__now(p);
             child->falls_back = false;
-            child->deployed_hash = 0;
+            child->deployed = (struct pool_code){0};
             continue;
         }
         if (child->next != NULL) { /* a process that may have read the code before it was changed */
@@ -459,7 +461,7 @@ void pool__renew(struct worker_pool *p)
         if (child->next == NULL)
             pool__settle(p, &child->outcome, "the node is out of memory or file descriptors");
         else
-            child->next->deployed_hash = 0;
+            child->next->deployed = (struct pool_code){0};
     }
     p->changed = true;
 }

@@ -24,7 +24,8 @@ static void replace(struct worker_pool *p, struct pool_child *child, bool has_ta
     pool__retire(child->next);
     child->now = child->next = NULL;
     child->is_disabled = !has_tasks;
-    child->start_ms = child->pause_ms = child->deployed_hash = 0;
+    child->start_ms = child->pause_ms = 0;
+    child->deployed = (struct pool_code){0};
     if (!has_tasks)
         pool__settle(p, &child->outcome, NULL);
     p->changed = true;

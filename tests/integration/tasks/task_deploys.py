@@ -368,6 +368,17 @@ def the_node_refuses_undeployed_task_processes(t: Tables) -> None:
     check_undeployed_code_waits(t, "n1.log")
 
 
+def an_import_of_the_first_start_is_no_change(t: Tables) -> None:
+    release(1)
+    write("once.py", "")
+    first_start = "if os.environ.get('TROUPE_WORKER_ROLE') == 'tasks' and not os.path.exists('a.1'):\n    import once\n"
+    write("app.py", f"{read('app.py')}import os\n{first_start}")
+    start(t, "n1")
+    os.kill(begin(t, "a"), signal.SIGKILL)
+    pid_of("a", 2)
+    finish(t, "a", 1, attempt=2)
+
+
 def external_task_processes_refuse_undeployed_code(t: Tables) -> None:
     socket = f"{t.work}/socket"
     for n, command in enumerate((PYTHON, JAVASCRIPT)):
@@ -495,7 +506,7 @@ TESTS = {
                 files_that_load_only_once_share_a_process, a_reload_can_bring_files_that_load_only_once,
                 the_time_for_loading_can_be_set, one_failed_start_does_not_share_a_process,
                 the_pauses_grow_while_task_processes_die_young, external_task_processes_refuse_undeployed_code,
-                the_node_refuses_undeployed_task_processes,
+                the_node_refuses_undeployed_task_processes, an_import_of_the_first_start_is_no_change,
                 files_that_change_during_the_start_share_a_process, a_replacement_that_hangs_while_loading_is_killed],
     "stops": [a_rolling_restart_restarts_no_task, a_lone_node_serves_beyond_stop_timeout,
               an_aborted_task_resumes_after_the_restart, dev_reloads_and_stops_without_waiting],

@@ -107,15 +107,14 @@ class Program:
         self._succession.follow_keeper(self._leave_with_keeper)
         self._children.note_loaded()
         if self._parent:
-            digests = self._sources.digests()
-            if other := self._parent.find_undeployed(digests):
+            if other := self._sources.find_changed(self._parent.deployed):
                 say(
                     f"{other} differs from the deployed code, so this process runs no tasks: "
                     "run `troupe reload`, or restore the file"
                 )
                 sys.stderr.flush()
                 os._exit(1)  # the application's threads would delay an ordinary exit
-            self._parent.follow(self._leave_with_parent, digests)
+            self._parent.follow(self._leave_with_parent, self._sources.digests())
         is_well = True
         with suppress(_Stopped):
             if self._has_task_process:
@@ -216,7 +215,8 @@ class Program:
             return Worker({**self._about, "has_tasks": True} if tasks else self._about, kinds, node)
         is_spare = parent and parent.is_spare
         role = {"spare": True} if is_spare else {"spares": True, "supervised": bool(parent)}
-        runner = Runner({**self._about, **role}, tasks, node)
+        changed = {"changed_ms": self._sources.changed_ms()}
+        runner = Runner({**self._about, **role, **changed}, tasks, node)
         runner.on_spare = partial(parent.tell, "spare") if parent else self._children.start_spare
         if parent:
             runner.on_first_attempt = partial(parent.tell, "working")

@@ -18,7 +18,7 @@ from types import CodeType
 
 _LIBRARIES = tuple(os.path.dirname(file) + os.sep for file in (__file__, py_compile.__file__))
 _INSTALLED = ("/site-packages/", "/dist-packages/")
-_SHORT_DIGEST = 5  # bytes, so that those of 10,000 files fit into one environment variable
+_SHORT_DIGEST = 4  # bytes, so that those of 7,000 files fit into one environment variable
 _CHECKED_HASH = b"\x03\0\0\0"  # the flags of a .pyc file that is compared with its source (PEP 552)
 
 
@@ -34,6 +34,11 @@ def logical_directory() -> str:
 def is_library(file: str) -> bool:
     """Tell whether a file belongs to Python, to this SDK or to an installed package."""
     return file.startswith(_LIBRARIES) or any(part in file for part in _INSTALLED)
+
+
+def _short_digests(file: str, digest: bytes) -> tuple[str, str]:
+    path = blake2b(os.fsencode(file), digest_size=_SHORT_DIGEST).hexdigest()
+    return path, digest[:_SHORT_DIGEST].hex()
 
 
 def _digest(file: str) -> bytes:
@@ -108,9 +113,27 @@ class Sources:
             self._add(file)
         return blake2b(b"".join(sorted(set(self._digests.values()))), digest_size=4).hexdigest()
 
-    def digests(self) -> dict[str, str]:
-        """Return a short hash of each file that is recorded so far, by its path."""
-        return {file: digest[:_SHORT_DIGEST].hex() for file, digest in self._digests.copy().items()}
+    def digests(self) -> set[str]:
+        """Return short hashes of the path and of the content of each file that is recorded so far."""
+        return {each for entry in self._digests.copy().items() for each in _short_digests(*entry)}
+
+    def find_changed(self, digests: set[str]) -> str | None:
+        """Return a file that another process, which had these ``digests``, loaded with other content."""
+        for file, digest in self._digests.copy().items():
+            path, content = _short_digests(file, digest)
+            if path in digests and content not in digests:
+                return file
+        return None
+
+    def changed_ms(self) -> int:
+        """Return when a recorded file, or a link in its path, was last changed."""
+        files = set(map(Path, self._digests.copy()))
+        links = filter(os.path.islink, {parent for file in files for parent in file.parents})
+        latest_ns = 0
+        for path in *files, *map(Path.resolve, files), *links:
+            with suppress(OSError):
+                latest_ns = max(latest_ns, path.lstat().st_ctime_ns)
+        return latest_ns // 1_000_000
 
     def are_stale(self) -> bool:
         """Tell whether a new worker would load other code. Reads only files that were touched."""

@@ -11,7 +11,7 @@ import json
 import os
 import signal
 import socket
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from threading import Event, Thread
 from typing import Any
@@ -65,7 +65,7 @@ class Parent:
     def __init__(self, link: Link | None, *, is_spare: bool) -> None:
         """End with the parent from now on, if there is a link to it."""
         self.is_spare = is_spare
-        self._deployed = os.environ.pop(DEPLOYED, None)
+        self.deployed = set(os.environ.pop(DEPLOYED, "").split(","))
         self._load_timeout = os.environ.pop(LOAD_TIMEOUT, None)
         if self._load_timeout:
             faulthandler.dump_traceback_later(float(self._load_timeout), exit=True)
@@ -93,19 +93,12 @@ class Parent:
                 link.send("leaving")
         os.killpg(0, signal.SIGKILL)  # this process leads its own group
 
-    def find_undeployed(self, digests: Mapping[str, str]) -> str | None:
-        """Return a loaded file that this process must not run. ``digests`` are by path."""
-        if self._deployed is None:
-            return None
-        deployed = set(self._deployed.split(","))
-        return next((file for file, digest in digests.items() if digest not in deployed), None)
-
-    def follow(self, leave: Callable[[], None], digests: Mapping[str, str]) -> None:
+    def follow(self, leave: Callable[[], None], digests: set[str]) -> None:
         """Report the loaded files. Another thread calls ``leave`` on that order."""
         if self._load_timeout:
             faulthandler.cancel_dump_traceback_later()
         self._leave = leave
-        self.tell("loaded", *digests.values())
+        self.tell("loaded", *digests)
 
     def await_turn(self) -> None:
         """Block until the node has welcomed the parent."""

@@ -6,7 +6,7 @@ connected, and outlives the connection, so that it keeps its code. Each one's ow
 it hangs.
 
 The files on disk may have changed without a reload. So each process gets the digests of the deployed
-files, and exits if it has loaded others. The first task process adds its own, because an application
+files, and exits if one of them differs. The first task process adds its own, because an application
 may import more for its tasks.
 
 Files that open a port, for example, cannot be loaded twice. If the task process fails before one has
@@ -104,7 +104,7 @@ class TaskProcesses:
     def note_loaded(self) -> None:
         """Note that this process has loaded the application."""
         self._loading_s = self._loading_s or _LOADING_S + 5 * (time.monotonic() - self._began_at)
-        self._deployed = set(self._sources.digests().values())
+        self._deployed = self._sources.digests()
 
     def start(self) -> None:
         """Start the task process, and wait until it has loaded the files and settled, or is unfit."""
