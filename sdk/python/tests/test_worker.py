@@ -11,6 +11,8 @@ from typing import Any
 from children import wait
 from node import PATIENCE, Node, Refused
 
+from troupe.declining import Starts
+
 TROUBLE = Path(__file__).parent / "trouble.py"
 
 
@@ -334,6 +336,13 @@ class Waiting(unittest.TestCase):
                 node.send(*({"declined": []} for _ in node.take_all("decline")))
                 node.send({"do": [errand(n + 6, "slow/d", "prompt")]})
                 self.assertEqual([n + 6], done())
+
+    def test_a_second_decline_includes_the_errands_that_were_skipped(self) -> None:
+        starts = Starts()
+        self.assertTrue(starts.admit(1))
+        self.assertEqual(1, starts.decline())
+        self.assertFalse(starts.admit(2))
+        self.assertEqual(1, starts.decline())
 
     def test_a_worker_with_a_slow_call_shows_that_it_lives(self) -> None:
         file = Path(self.node.folder.name, "go on")

@@ -1,7 +1,7 @@
 /** A worker process, by the protocol of docs/reference/worker-protocol.md. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
@@ -538,9 +538,13 @@ describe("how workers begin and end", () => {
       const file = join(node.folder, "go on");
       const add = (n: number) => node.errand(n, `plain/${n}`, node.request("add"));
       node.send({ welcome: { features: ["decline"] } });
-      node.send({ do: [node.errand(1, "slow/a", node.request("compute", { file })), add(2)] });
+      node.send({ do: [node.errand(1, "slow/a", node.request("compute", { file, twice: true })), add(2)] });
       assert.deepEqual([await node.receive("decline"), await node.receive("decline")], [[1], [1]]);
       node.send({ do: [add(3)] }, { declined: [] }, { do: [add(4)] });
+      writeFileSync(file, "");
+      await until(() => !existsSync(file), "the second block");
+      assert.deepEqual(await node.receive("decline"), [1]); // includes the errands that the worker has skipped
+      node.send({ declined: [] });
       writeFileSync(file, "");
       assert.deepEqual(
         (await node.receive("done")).map(([n]: any) => n),

@@ -114,6 +114,8 @@ class Club(Entity, history=keep_history()):
         self.ranks.sort()
         if self.guests.get("chair") == "large":
             self.asked[id] = "x" * 70_000
+        if self.guests.get("chair") == "notes":
+            self.mood = f"asked about {kind}/{id}"
         if self.guests.get(id) == "moves":
             self.asked[id] = "moved"
         self.guests = {guest: name for guest, name in self.guests.items() if id not in (guest.split("/")[-1], name)}
@@ -292,7 +294,7 @@ def purges_only_list_redacted_forget_calls(t):
 
 def purges_spare_histories_whose_method_always_writes(t):
     t.sql("CREATE TABLE club (id text PRIMARY KEY, owner text NOT NULL, writes int)")
-    t.sql("INSERT INTO club SELECT column1, 'bob', 0 FROM (VALUES ('1'), ('2'), ('3'), ('4'), ('5'), ('6'), ('7'), ('8'), ('9')) v")
+    t.sql("INSERT INTO club SELECT column1, 'bob', 0 FROM (VALUES ('0'), ('1'), ('2'), ('3'), ('4'), ('5'), ('6'), ('7'), ('8'), ('9')) v")
     t.troupe("map", "use", write("club.sql", MAP.replace("gig", "club")))
     t.troupe("take", "club", "--discard")
     call(t, "club/1", "note", key="row", text="88")
@@ -304,14 +306,14 @@ def purges_spare_histories_whose_method_always_writes(t):
     for text in ["hello"] * 10 + ["88"]:
         call(t, "club/7", "say", text=text)
     for club, guest, name in (("club/4", "88", "Ida"), ("club/5", "user/88", "Ida"), ("club/6", "chair", "88"),
-                              ("club/8", "88", "moves"), ("club/9", "chair", "large")):
+                              ("club/8", "88", "moves"), ("club/9", "chair", "large"), ("club/0", "chair", "notes")):
         call(t, club, "invite", guest=guest, name=name)
         call(t, club, "forget_user", kind="user", id="88")  # as in an interrupted purge
     kept = records(t, "club/1")
     report = json.loads(t.troupe("purge", "user/88", "--everywhere", "--yes", "--json", codes=(4,)))
-    assert sorted(report["histories_to_check"]) == [f"club/{n}" for n in range(1, 10) if n != 5]
+    assert sorted(report["histories_to_check"]) == [f"club/{n}" for n in range(10) if n != 5]
     assert len(kept) == 3 and all(record in records(t, "club/1") for record in kept)
-    assert [n for n in range(1, 10) if not records(t, f"club/{n}")] == [5]  # only user/88 proves a reference
+    assert [n for n in range(10) if not records(t, f"club/{n}")] == [5]  # only user/88 proves a reference
 
 
 def mapped_entities(t):

@@ -219,6 +219,8 @@ def parents_are_imported_first(node: str) -> None:
     path = Path("family/manifest.json")
     path.write_text(json.dumps({**json.loads(path.read_text()), "parents": {}}))  # as without policies
     assert "--trust-parents" in troupe(node, "import", "room", "family", "--replace", code=1)
+    path.write_text(json.dumps({**json.loads(path.read_text()), "parents": {"room": ["room"]}}))  # as in a tree
+    assert "whose states do not come first" in troupe(node, "import", "room", "family", code=2)
     for parents in None, {"room": "tenant"}, {"room": [1, "tenant"]}:
         path.write_text(json.dumps({**json.loads(path.read_text()), "parents": parents}))
         assert "is damaged" in troupe(node, "import", "room", "family", code=2)

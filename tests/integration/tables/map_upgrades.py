@@ -35,6 +35,7 @@ SHOP = """-- kind: shop
 UPDATE shop AS t SET city = n.city, zip = n.zip
 FROM (SELECT s.id, s.state->'address'->>'city' AS city, s.state->'address'->>'zip' AS zip FROM state s) n WHERE t.id = n.id;
 """
+BOX = "UPDATE shop AS t SET box = s.state->'address'->'post'->>'box' FROM state s WHERE t.id = s.id;\n"
 
 
 def start(t: Tables, version: str) -> None:
@@ -51,7 +52,7 @@ def skus(t: Tables) -> list[str]:
 
 def unchanged_code_writes_rows(t: Tables) -> None:
     t.troupe("map", "use", write("cart.sql", CART))
-    t.troupe("map", "use", write("shop.sql", SHOP))
+    t.troupe("map", "use", write("shop.sql", SHOP + BOX))
     expect("a line needs no note", not is_held(t, "cart/1", "add", {"sku": "a"}) and skus(t) == ["a"])
     expect("an address needs no zip", not is_held(t, "shop/1", "move", {"city": "Oslo"}))
 
@@ -62,8 +63,11 @@ def reload_refuses_a_rename_without_a_version(t: Tables) -> None:
     expect(said, "address.city" in said and "map" in said)
     said = t.troupe("reload", codes=(1,))
     expect(said, "reads the field 'address.city'" in said)
-    write("app.mjs", (CODE % "static version = 1;").replace('city: ""', 'city: "", street: ""'))
+    write("app.mjs", (CODE % "static version = 1;").replace('city: ""', 'city: "", post: { street: "" }'))
     t.troupe("reload")
+    write("app.mjs", CODE % "static version = 1;")  # drops the object around the optional `box`
+    said = t.troupe("reload", codes=(1,))
+    expect(said, "reads the field 'address.post'" in said)
 
 
 def map_ahead_of_code_holds_rows(t: Tables) -> None:
@@ -89,7 +93,7 @@ def main() -> None:
     with tables(sys.argv[1], "sqlite") as t:
         start(t, "static version = 1;")
         t.sql("CREATE TABLE line (n int PRIMARY KEY, sku text, note text)")
-        t.sql("CREATE TABLE shop (id text PRIMARY KEY, city text, zip text)")
+        t.sql("CREATE TABLE shop (id text PRIMARY KEY, city text, zip text, box text)")
         t.sql("INSERT INTO shop (id) VALUES ('1')")
         unchanged_code_writes_rows(t)
         reload_refuses_a_rename_without_a_version(t)

@@ -53,7 +53,8 @@ if Path("hang").exists():  # only once
     Path("hang").unlink()
     time.sleep(600)
 
-if os.environ.get("EDIT"):  # so that the next process loads other code
+if os.environ.get("EDIT") or Path("edit").exists():  # so that the next process loads other code
+    Path("edit").unlink(missing_ok=True)
     Path(__file__).write_text(f"{Path(__file__).read_text()}#\n")
 
 if RELEASE != NO_TASKS:

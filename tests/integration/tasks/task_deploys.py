@@ -366,6 +366,16 @@ def check_undeployed_code_waits(t: Tables, log: str, n: int = 0) -> None:
 def the_node_refuses_undeployed_task_processes(t: Tables) -> None:
     start(t, "n1")
     check_undeployed_code_waits(t, "n1.log")
+    before = read("n1.log").count("from the deployed code")
+    shared = begin(t, "c")
+    assert begin(t, "d") == shared
+    write("edit", "")  # the replacement still loads the deployed code, but the spares do not
+    os.kill(shared, signal.SIGKILL)
+    wait("a spare", lambda: read("c.2") or read("d.2") or read("n1.log").count("from the deployed code") > before)
+    assert not read("c.2") and not read("d.2")
+    reload(t, 4)
+    for name in "cd":
+        finish(t, name, 4, attempt=2)
 
 
 def an_import_of_the_first_start_is_no_change(t: Tables) -> None:

@@ -37,6 +37,27 @@ static void a_delayed_message_prevents_a_give_back(void **state)
     assert_true(moved("x", TO_TABLES) == MOVED && price_in_rows("y") == 12);
 }
 
+static void delay_saves(const struct store_request *request, struct testcluster_fate *fate)
+{
+    if (request->op == STORE_SAVE)
+        fate->back_ns = 1000 * TESTCLUSTER_MS;
+}
+
+/* The first call stops the entity and expires, so the second one finds it stopped. */
+static void drop_pending_counts_only_for_its_own_call(void **state)
+{
+    (void)state;
+    struct rpc_call call = call_of("x", "$keeper", request_for(TO_TABLES | DROP_PENDING));
+    begin(1, true, true);
+    ask("x", "plan");
+    meddle = delay_saves;
+    struct testcluster_peer *p = testcluster_begin(&t, 0, &call, 1, 200);
+    testcluster_run(&t, 100);
+    assert_refused(move("x", TO_TABLES), TROUPE_FAILED_PRECONDITION, "1 reminder");
+    testcluster_end(p);
+    assert_false(tables_keep("x"));
+}
+
 static void a_give_back_waits_for_answers(void **state)
 {
     (void)state;
@@ -284,6 +305,7 @@ int main(void)
         STORY(a_give_back_writes_the_rows_anew),
         STORY(a_dropped_plan_stays_dropped_without_the_map),
         STORY(a_delayed_message_prevents_a_give_back),
+        STORY(drop_pending_counts_only_for_its_own_call),
         STORY(a_give_back_waits_for_answers),
         STORY(the_tombstone_has_all_keys),
         STORY(keys_in_entries_from_before_the_map_expire_first),

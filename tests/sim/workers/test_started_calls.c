@@ -297,19 +297,37 @@ static bool is_suspended(struct testcluster *tc, uint32_t n)
     return tc->nodes[n].phase == RUNTIME_SUSPENDED;
 }
 
+static void suspend(void)
+{
+    t.nodes[0].wall_offset_ms += 3600 * 1000;
+    t.store_down = true;
+    assert_true(testcluster_until(&t, is_suspended, 0, LONG_MS));
+}
+
 static void a_call_that_finishes_during_a_suspension_runs_once(void **state)
 {
     (void)state;
     struct testcluster_peer *p = begin(0, "pay", 1, LONG_MS);
     struct invocation i = expect_run(false);
-    t.nodes[0].wall_offset_ms += 3600 * 1000;
-    t.store_down = true;
-    assert_true(testcluster_until(&t, is_suspended, 0, LONG_MS));
+    suspend();
     finish(i, PAID);
     testcluster_run(&t, 1000);
     assert_null(testcluster_answered(p));
     t.store_down = false;
     expect(p, TROUPE_OK, "7");
+    expect_no_invocation();
+}
+
+static void a_kept_answer_outlives_its_caller(void **state)
+{
+    (void)state;
+    struct testcluster_peer *p = begin(0, "pay", 1, 3000);
+    struct invocation i = expect_run(false);
+    suspend();
+    finish(i, PAID);
+    expect(p, TROUPE_UNKNOWN, "still running");
+    t.store_down = false;
+    expect(begin(0, "pay", 1, LONG_MS), TROUPE_OK, "7");
     expect_no_invocation();
 }
 
@@ -375,6 +393,7 @@ int main(void)
         TEST(a_call_is_again_after_a_handoff),
         TEST(a_declined_call_is_not_again),
         TEST(a_call_that_finishes_during_a_suspension_runs_once),
+        TEST(a_kept_answer_outlives_its_caller),
         TEST(a_timer_is_again_after_a_handoff),
         TEST(an_outcome_is_again_and_keeps_its_key_after_a_takeover),
         TEST(time_at_the_worker_is_handler_time),

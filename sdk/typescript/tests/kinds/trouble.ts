@@ -1,6 +1,6 @@
 /** Kinds for worker.test.ts, whose methods do what authors' methods may do, good or bad. */
 /* eslint @typescript-eslint/only-throw-error: "off" -- authors throw what they like */
-import { existsSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { aborted, type Calls, Entity, type GivenUp, notFound } from "troupe";
 import * as v from "valibot";
@@ -238,10 +238,13 @@ export class Slow extends Entity {
     while (!existsSync(file)) await sleep(5);
   }
 
-  /** Holds up all others until there is a file, and then lets them go on. */
-  async compute({ file }: { file: string }) {
+  /** Holds up all others until there is a file, and then lets them go on. With `twice`, removes it and blocks again. */
+  async compute({ file, twice }: { file: string; twice?: boolean }) {
     while (!existsSync(file));
     await sleep(100);
+    if (!twice) return;
+    rmSync(file);
+    while (!existsSync(file));
   }
 }
 
