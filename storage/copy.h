@@ -21,6 +21,9 @@ enum { COPY_COLUMNS_MAX = 16, COPY_PARTITIONS = 257 };
 
 /* Returns whether a cluster's row with this number of partitions is retired. */
 bool copy_is_retired(uint64_t partitions);
+/* Checks a cluster's number of partitions for a command that opens the store itself. Returns
+ * TROUPE_EVERSION, with errmsg, if the cluster is retired or is an unfinished copy. */
+int copy_check_usable(uint64_t partitions, const char *cluster, char errmsg[STORE_ERRMSG_BYTES]);
 
 enum copy_type {
     COPY_INT,

@@ -9,6 +9,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "storage/copy.h"
+
 enum { LINE_BYTES = 1024 };
 
 struct job {
@@ -162,6 +164,16 @@ static void report_map(char *kind, void (*report)(void *data, const char *line),
         report(data, line);
 }
 
+static int check_usable(const struct job *job, const char *cluster)
+{
+    char *partitions = execute(job, job->maintenance->sql->partitions);
+    if (partitions == NULL)
+        return TROUPE_EUNAVAILABLE;
+    int rc = copy_check_usable(strtoull(partitions, NULL, 10), cluster, job->errmsg);
+    free(partitions);
+    return rc;
+}
+
 int maintenance_recover(const struct maintenance_db *maintenance, const char *cluster,
                         void (*report)(void *data, const char *line), void *data,
                         char errmsg[STORE_ERRMSG_BYTES])
@@ -171,6 +183,8 @@ int maintenance_recover(const struct maintenance_db *maintenance, const char *cl
     job.errmsg = errmsg;
     quote(job.cluster, cluster);
     int rc = begin(&job, cluster);
+    if (rc == 0)
+        rc = check_usable(&job, cluster);
     if (rc == 0 && (held = execute(&job, maintenance->sql->held)) == NULL)
         rc = TROUPE_EUNAVAILABLE;
     if (rc == 0 && (epoch = execute(&job, maintenance->sql->recover)) == NULL)

@@ -10,12 +10,13 @@
  * Each may be several statements; the value is what the last row of the last one has in its first
  * column, as text. */
 struct maintenance_sql {
-    const char *begin; /* a transaction that keeps registrations out */
-    const char *count; /* of clusters of that name */
-    const char *names; /* of all clusters, for people */
-    const char *look;  /* the active leases with their last renewals, as a list of literals */
-    const char *news;  /* names of active leases that are not in $seen */
-    const char *held;  /* names of active leases */
+    const char *begin;      /* a transaction that keeps registrations out */
+    const char *count;      /* of clusters of that name */
+    const char *partitions; /* the cluster's number of them */
+    const char *names;      /* of all clusters, for people */
+    const char *look;       /* the active leases with their last renewals, as a list of literals */
+    const char *news;       /* names of active leases that are not in $seen */
+    const char *held;       /* names of active leases */
     /* All leases are dead, and epochs go on beyond any that nodes can have had since the backup. */
     const char *recover;
     /* Holds the rows of taken entities until they are compared (conflicts.h). Without

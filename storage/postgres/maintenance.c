@@ -37,6 +37,7 @@ static const struct maintenance_sql SQL = {
              "SELECT 1 FROM troupe.node_lease WHERE cluster_id = " ID " ORDER BY name COLLATE \"C\""
              " FOR UPDATE",
     .count = "SELECT count(*) FROM troupe.cluster_meta WHERE name = $cluster",
+    .partitions = "SELECT partitions FROM troupe.cluster_meta WHERE name = $cluster",
     .names = "SELECT string_agg(quote_literal(name), ', ' ORDER BY name) FROM troupe.cluster_meta",
     .look = PG_READ_COMMITTED "; SELECT coalesce(string_agg(quote_literal(" RENEWAL
                               "), ', '), '''''')" ACTIVE,

@@ -32,6 +32,7 @@ enum { BUSY_TIMEOUT_MS = 30000 /* of waiting for other programs */ };
 static const struct maintenance_sql SQL = {
     .begin = "BEGIN IMMEDIATE",
     .count = "SELECT count(*) FROM cluster_meta WHERE name = $cluster",
+    .partitions = "SELECT partitions FROM cluster_meta WHERE name = $cluster",
     .names = "SELECT group_concat(quote(name), ', ') FROM cluster_meta",
     .look = "SELECT coalesce(group_concat(quote(" RENEWAL "), ', '), '''''')" ACTIVE,
     .news = "SELECT group_concat(l.name, ', ')" ACTIVE " AND " RENEWAL " NOT IN ($seen)",

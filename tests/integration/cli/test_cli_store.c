@@ -170,6 +170,24 @@ static void stop_all(void)
             assert_int_equal(cluster_stop(&c, i), 0);
 }
 
+/* The nodes run on a copy of `closed`, which has the same uid. */
+static void commands_refuse(const char *closed)
+{
+    static const char why[] = "was copied to another store: name that one with --store";
+    char record[sizeof c.store];
+    snprintf(record, sizeof record, "%s/purged", c.dir);
+    expect(RUN(0, "purge", "counter/7", "--everywhere", "--yes", "--store", closed), 3, why);
+    expect(RUN(0, "get", "counter/7"), 0, "8");
+    expect(RUN(0, "purge", "counter/7", "--yes", "--record", record), 0, "is purged");
+    expect(RUN(0, "call", "counter/7", "incr_durable"), 0, "1");
+    expect(RUN(0, "purge", "--again", record, "--yes", "--store", closed), 3, why);
+    expect(RUN(0, "call", "counter/7", "incr_durable"), 0, "2");
+    expect(RUN(0, "map", "--store", closed), 3, why);
+    expect(RUN(0, "map", "draft", "counter", "--new", "counts", "--store", closed), 3, why);
+    expect(RUN(0, "data", "counter/7", "--store", closed), 1, why);
+    expect(run_at(TEST_NODE, 0, (const char *const[]){"recover", "--store", closed, NULL}), 3, why);
+}
+
 static void a_cluster_moves_to_another_store_and_back(void **state)
 {
     (void)state;
@@ -196,15 +214,16 @@ static void a_cluster_moves_to_another_store_and_back(void **state)
     assert_int_equal(proc_wait_exit(&c.nodes[0].proc, PROC_TIMEOUT_MS), 3);
     proc_close(&c.nodes[0].proc);
     c.nodes[0].runs = false;
-    expect(COPY("--reopen", old), 0, "is open to nodes");
-    expect(COPY("--from", old, "--to", file, "--keep-source"), 2, "already has a cluster");
     snprintf(c.store, sizeof c.store, "%s", file);
     cluster_start_all(&c);
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
     expect(RUN(0, "export", "counter"), 0, "\"value\":\"400\"");
     assert_int_equal(lines(), ENTITIES);
     expect(RUN(0, "call", "counter/41", "incr_durable"), 0, "43");
+    commands_refuse(old);
     stop_all();
+    expect(COPY("--reopen", old), 0, "is open to nodes");
+    expect(COPY("--from", old, "--to", file, "--keep-source"), 2, "already has a cluster");
     if (strncmp(old, "postgres", 8) != 0)
         return;
     pg_fixture_sql(cluster_group_pg(), "postgres", "CREATE DATABASE back");

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/os/text_file.h"
+#include "storage/copy.h"
 #include "tools/cli/common/settings.h"
 
 static const char *chosen(const char *given, const char *variable, const char *standard)
@@ -16,13 +17,38 @@ static const char *chosen(const char *given, const char *variable, const char *s
     return given == NULL ? standard : given;
 }
 
+/* Refuses a store that `troupe-node copy` has closed or has not finished. A database whose clusters
+ * cannot be read passes: some commands need none, and map_find_cluster stops the others. */
+static bool check_usable(struct map_session *s)
+{
+    struct db *db = &s->db;
+    char errmsg[STORE_ERRMSG_BYTES];
+    const char *is_readable = db_value(
+        db,
+        db->dialect == SQL_POSTGRES
+            ? "SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
+              " WHERE n.nspname = 'troupe' AND c.relname = 'cluster_meta'"
+              " AND has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(c.oid, 'SELECT')"
+            : "SELECT 1 FROM pragma_table_info('cluster_meta') WHERE name = 'partitions'",
+        DB_NO_PARAMS);
+    if (is_readable == NULL || is_readable[0] == '\0')
+        return is_readable != NULL;
+    const char *partitions = db_value(
+        db, db_printf(db, "SELECT partitions FROM %scluster_meta WHERE name = $1", s->schema),
+        DB_PARAMS(s->cluster));
+    if (partitions == NULL)
+        return false;
+    s->is_closed = copy_check_usable(strtoull(partitions, NULL, 10), s->cluster, errmsg) != 0;
+    return !s->is_closed || db_fail(db, "%s", errmsg);
+}
+
 bool map_open(struct map_session *s)
 {
     s->store = chosen(s->store, "TROUPE_STORE", "sqlite:troupe.db");
     s->cluster = chosen(s->cluster, "TROUPE_CLUSTER", "troupe");
     bool ok = db_open(&s->db, s->store);
     s->schema = s->db.dialect == SQL_POSTGRES ? "troupe." : "";
-    return ok;
+    return ok && check_usable(s);
 }
 
 int map_connect(struct map_session *s, int (*run)(struct map_session *session, void *data),

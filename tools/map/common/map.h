@@ -16,6 +16,7 @@ struct map_session {
     struct db db;
     const char *schema;     /* before the names of the store's tables: "troupe." or "" */
     const char *cluster_id; /* after map_find_cluster */
+    bool is_closed;         /* map_open has refused the store because of `troupe-node copy` */
 };
 
 /* The options that every command has, for its list. */

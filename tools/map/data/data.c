@@ -392,8 +392,8 @@ static const struct refers_place *find_places(struct data *d)
     struct view why;
     bool is_named = s->store != NULL || setting_of("TROUPE_STORE") != NULL;
     if (!map_open(s) || !refers_open(&d->refers, s, d->view.status)) {
-        note(d, is_named && strncmp(s->store, "memory", strlen("memory")) != 0, "the tables: %s",
-             s->db.error);
+        note(d, s->is_closed || (is_named && strncmp(s->store, "memory", strlen("memory")) != 0),
+             "the tables: %s", s->db.error);
         return NULL;
     }
     if (d->refers.maps != NULL && !fresh_save(d->connection->client, d->common.timeout_ms, &why))
