@@ -61,6 +61,22 @@ static void look_at(const struct tls_context *c, struct look looks[FILES])
     }
 }
 
+/* Refuses keys that would lock out everyone who trusts only the node's CA. A certificate from
+ * another CA is valid as such, since the CA file verifies the other side; so only the change from a
+ * verified certificate to an unverified one is an error. */
+static int check_successor(const struct tls_context *c, const struct tls_keys *keys,
+                           char errmsg[TLS_ERRMSG_BYTES])
+{
+    if (c->node[0] == '\0' || c->keys == NULL || c->keys->unverified != NULL ||
+        keys->unverified == NULL)
+        return 0;
+    return tls__fail(errmsg,
+                     "%.140s: tls-ca (%.140s) does not verify the certificate (%.60s), so new "
+                     "connections would fail. Add its CA to tls-ca on all machines first, or "
+                     "restart the node if this is intended",
+                     c->options.certificate, c->options.ca, keys->unverified);
+}
+
 static int load(struct tls_context *c, const struct look looks[FILES], struct tls_keys **keys,
                 char errmsg[TLS_ERRMSG_BYTES])
 {
@@ -69,6 +85,8 @@ static int load(struct tls_context *c, const struct look looks[FILES], struct tl
     if (options.crl_may_come && absent)
         options.crl = NULL;
     int rc = tls_keys_load(keys, &options, errmsg);
+    if (rc == 0 && (rc = check_successor(c, *keys, errmsg)) != 0)
+        tls_keys_unref(*keys);
     if (rc == 0 && !absent)
         c->options.crl_may_come = false;
     return rc;

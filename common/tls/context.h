@@ -55,7 +55,8 @@ enum tls_policy tls_context_policy(const struct tls_context *context);
 
 /* Reads the files again, if one has changed or `force` is set; *changed says whether they are in
  * force. Connections that are open keep what they were opened with. Errors as above: then the old
- * ones stay. One thread at a time. */
+ * ones stay. For a node, it is also an error if the CA verified the old certificate and does not
+ * verify the new one. One thread at a time. */
 int tls_context_reload(struct tls_context *context, bool force, bool *changed,
                        char errmsg[TLS_ERRMSG_BYTES]);
 

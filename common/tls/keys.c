@@ -154,6 +154,22 @@ static void use_chain(struct tls_keys *k)
                                          SSL_BUILD_CHAIN_FLAG_CLEAR_ERROR);
 }
 
+/* Returns why the CA does not verify our own certificate as a server's, or NULL if it does. */
+static const char *verify_own(const struct tls_keys *k, X509 *x)
+{
+    STACK_OF(X509) *chain = NULL;
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    int error = X509_V_ERR_OUT_OF_MEM;
+    SSL_CTX_get0_chain_certs(k->ssl, &chain);
+    if (check != NULL &&
+        X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(k->ssl), x, chain) == 1 &&
+        X509_STORE_CTX_set_default(check, "ssl_server") == 1)
+        error = X509_verify_cert(check) == 1 ? X509_V_OK : X509_STORE_CTX_get_error(check);
+    X509_STORE_CTX_free(check);
+    ERR_clear_error();
+    return error == X509_V_OK ? NULL : X509_verify_cert_error_string(error);
+}
+
 static int use_certificate(struct tls_keys *k, const struct tls_options *o,
                            char errmsg[TLS_ERRMSG_BYTES])
 {
@@ -166,9 +182,11 @@ static int use_certificate(struct tls_keys *k, const struct tls_options *o,
         return TROUPE_EINVAL;
     int rc = use_key(k, o, errmsg);
     k->has_certificate = rc == 0;
-    if (rc == 0)
-        use_chain(k);
-    return rc;
+    if (rc != 0)
+        return rc;
+    k->unverified = verify_own(k, x);
+    use_chain(k);
+    return 0;
 }
 
 /* Of several CAs the last end counts: an old one stays in the file while it is being replaced. */

@@ -169,6 +169,40 @@ static void test_reload(void **state)
     tls_context_close(context);
 }
 
+static void test_reload_keeps_a_verified_certificate(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *before, *after; /* the issuers */
+        bool is_node, is_refused;
+    } cases[] = {
+        {"ca", "other-ca", true, true},        {"ca", "ca", true, false},
+        {"other-ca", "other-ca", true, false}, {"other-ca", "ca", true, false},
+        {"ca", "other-ca", false, false},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        bool changed;
+        const char *file;
+        char errmsg[TLS_ERRMSG_BYTES];
+        tls_make(cases[i].before, "own", "troupe://one/node/n1", -60, 3600);
+        tls_make(cases[i].after, "next", "troupe://one/node/n1", -60, 7200);
+        struct tls_options o = tls_options_of("ca", "own");
+        o.node = cases[i].is_node ? "n1" : NULL;
+        struct tls_context *context = tls_context_of(&o);
+        int64_t ends_s = tls_context_expires(context, &file);
+        assert_int_equal(rename(tls_file("next.pem"), tls_file("own.pem")), 0);
+        assert_int_equal(rename(tls_file("next.key"), tls_file("own.key")), 0);
+        assert_int_equal(tls_context_reload(context, true, &changed, errmsg),
+                         cases[i].is_refused ? TROUPE_EINVAL : 0);
+        assert_int_equal(tls_context_expires(context, &file) == ends_s, cases[i].is_refused);
+        if (cases[i].is_refused)
+            assert_non_null(strstr(errmsg, "does not verify the certificate"));
+        tls_context_close(context);
+        assert_int_equal(unlink(tls_file("own.pem")), 0);
+        assert_int_equal(unlink(tls_file("own.key")), 0);
+    }
+}
+
 /* Removing the list must not let revoked certificates in again. */
 static void test_a_list_may_come_but_not_go(void **state)
 {
@@ -254,6 +288,7 @@ int main(void)
         cmocka_unit_test(test_key_with_a_password),
         cmocka_unit_test(test_ca_and_key_that_do_not_fit),
         cmocka_unit_test(test_reload),
+        cmocka_unit_test(test_reload_keeps_a_verified_certificate),
         cmocka_unit_test(test_a_list_may_come_but_not_go),
         cmocka_unit_test(test_bad_files_are_tried_again),
         cmocka_unit_test(test_identities),
