@@ -14,6 +14,7 @@
 #include "node/entities/admin/replace.h"
 #include "node/entities/format/format.h"
 #include "node/entities/persist/deletion.h"
+#include "node/entities/plans/planning.h"
 #include "node/entities/run/announced.h"
 #include "node/entities/tables/tables_in.h"
 #include "node/kinds/policy_record.h"
@@ -186,6 +187,12 @@ static enum offer_end only_judge(struct import *im)
 
 static enum offer_end create(struct import *im)
 {
+    const struct plans *p = entity__plans(im->ctx->e);
+    if (p != NULL) { /* counted before the offer drops them */
+        struct plans_summary had = plans_summarize(p);
+        im->reply.dropped_reminders = had.reminders_n - had.tasks_n;
+        im->reply.dropped_tasks = had.tasks_n;
+    }
     im->offer.keeps = !im->request->dry_run;
     return replace__offer(im->ctx, &im->offer);
 }

@@ -14,9 +14,10 @@ from tables_fixture import expect, read, tables, write
 
 SDK = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "sdk", "python", "src"))
 APP = """
+import asyncio
 from datetime import date, datetime
 from typing import Literal
-from troupe import Entity
+from troupe import Entity, Task, durable, task
 
 class Thing(Entity):
     text: str = "unset"
@@ -30,6 +31,22 @@ class Thing(Entity):
     day: date | None = None
     rank: int | None = 5
     tags: list[str]
+
+@task
+async def linger(t: Task) -> None:
+    await asyncio.sleep(3600)
+
+class Planner(Entity):
+    name: str = ""
+
+    @durable
+    def plan(self) -> None:
+        self.remind(self.ring, after=3600, label="a")
+        self.remind(self.ring, after=3600, label="b")
+        self.start_task(linger)
+
+    def ring(self) -> None:
+        pass
 """
 REFUSED = object()
 EVE_MS = 1798747200000  # 2026-12-31 20:00 UTC
@@ -191,6 +208,22 @@ def query(t):
          ("Hall 2", True, "OPEN", "2", "1767355200000"))
 
 
+def dropped_work(t):
+    def dropped(*options):
+        told = json.loads(t.troupe("import", "planner", "p.csv", "--replace", "--json", *options).split("\n")[0])
+        return told["dropped_reminders"], told["dropped_tasks"]
+
+    for name in "p1", "p2", "unchanged":
+        t.troupe("call", "planner/" + name, "plan")
+    write("p.csv", 'id,name\np1,new\np2,new\nunchanged,""\n')
+    says(t.troupe("import", "planner", "p.csv", "--replace", "--dry-run"), "Would drop 4 reminders and 2 unfinished tasks.")
+    same(dropped("--dry-run"), (4, 2))
+    says(t.troupe("import", "planner", "p.csv", "--replace"), "1 unchanged, 2 replaced", "Dropped 4 reminders and 2 unfinished tasks.")
+    same(dropped(), (0, 0))
+    write("p.csv", "id,name\nunchanged,new\n")
+    same(dropped(), (2, 1))
+
+
 def round_trip(t, worker):
     other = ("--node", t.node("other", "--store", "sqlite:other.db", *worker))
     before = {kind: exported(t, kind) for kind in ("venue", "thing")}
@@ -205,7 +238,7 @@ def main():
     with tables(sys.argv[1], "postgres") as t:
         worker = ("--worker", "PYTHONPATH=%s exec %s -B -m troupe %s" % (SDK, sys.executable, os.path.abspath(write("app.py", APP))))
         t.node("n1", *worker)
-        for part in (forms, headers, cells, mending, lines, against_python, query):
+        for part in (forms, headers, cells, mending, lines, against_python, query, dropped_work):
             part(t)
         round_trip(t, worker)
 

@@ -73,6 +73,7 @@ struct import {
     /* Under the report's lock. */
     struct import_errors errors;
     uint64_t outcomes[OUTCOMES_N];
+    uint64_t dropped_reminders, dropped_tasks;
 };
 
 /* ---- answers ---- */
@@ -81,8 +82,11 @@ static void count_outcome(void *data, struct troupe_bytes reply)
 {
     struct import *im = data;
     Troupe__Rpc__Import *answer = troupe__rpc__import__unpack(NULL, reply.len, reply.data);
-    if (answer != NULL && (unsigned)answer->outcome < OUTCOMES_N)
+    if (answer != NULL && (unsigned)answer->outcome < OUTCOMES_N) {
         im->outcomes[answer->outcome]++;
+        im->dropped_reminders += answer->dropped_reminders;
+        im->dropped_tasks += answer->dropped_tasks;
+    }
     troupe__rpc__import__free_unpacked(answer, NULL);
 }
 
@@ -100,15 +104,27 @@ static void show_json(const struct import *im, const struct load_counts *c)
 {
     view_print_json(
         stdout,
-        json_pack("{s:s*, s:o*, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:f, s:o}", "kind",
+        json_pack("{s:s*, s:o*, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:b, s:f, s:o}", "kind",
                   im->listed != NULL ? im->kind : NULL, "reserved",
                   im->listed != NULL && im->listed->is_reserved ? json_true() : NULL, "created",
                   (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__CREATED], "same",
                   (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__SAME], "replaced",
                   (json_int_t)im->outcomes[TROUPE__RPC__IMPORT__OUTCOME__REPLACED], "refused",
                   (json_int_t)(c->failed + c->malformed), "malformed", (json_int_t)c->malformed,
-                  "skipped_lines", (json_int_t)skipped_lines(im), "dry_run", im->dry_run, "seconds",
-                  im->run.seconds, "errors", load_report_statuses(c)));
+                  "skipped_lines", (json_int_t)skipped_lines(im), "dropped_reminders",
+                  (json_int_t)im->dropped_reminders, "dropped_tasks", (json_int_t)im->dropped_tasks,
+                  "dry_run", im->dry_run, "seconds", im->run.seconds, "errors",
+                  load_report_statuses(c)));
+}
+
+static void show_dropped(const struct import *im)
+{
+    char reminders[OUTPUT_NUMBER_BYTES], tasks[OUTPUT_NUMBER_BYTES];
+    if (im->dropped_reminders + im->dropped_tasks > 0)
+        fprintf(stderr, "%s %s reminder%s and %s unfinished task%s.\n",
+                im->dry_run ? "Would drop" : "Dropped",
+                output_number(im->dropped_reminders, reminders), output_s(im->dropped_reminders),
+                output_number(im->dropped_tasks, tasks), output_s(im->dropped_tasks));
 }
 
 static void show_text(const struct import *im, const struct load_counts *c)
@@ -124,6 +140,7 @@ static void show_text(const struct import *im, const struct load_counts *c)
     for (int i = 0; i < (im->replace ? OUTCOMES_N : OUTCOMES_N - 1); i++)
         fprintf(stderr, "%s %s, ", output_number(im->outcomes[i], number), words[i]);
     fprintf(stderr, "%s rejected, in %.2f s\n", output_number(refused, number), im->run.seconds);
+    show_dropped(im);
     if (skipped_lines(im) > 0)
         fprintf(stderr, "Skipped %s title or header line%s.\n",
                 output_number(skipped_lines(im), number), output_s(skipped_lines(im)));
