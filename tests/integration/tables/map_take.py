@@ -177,6 +177,8 @@ def gives_back(t):
     says(t.troupe("give-back", "venue", "2"), "1 of 1 given back")
     t.sql(f"UPDATE {t.app}venues SET capacity = 1 WHERE id = 2")
     book(t, 3, 19)  # the message takes user/19, before or after the users' turn
+    says(t.troupe("give-back", "user", "--dry-run"), "does not check", "parked messages, which the real run refuses to drop")
+    says(t.troupe("give-back", "user", "--dry-run", "--drop-pending"), "parked messages, which the real run drops")
     says(t.troupe("give-back", "user", codes=(1,)), ": refused: not given back: it would lose 1 reminder", "--drop-pending")
     says(t.troupe("give-back", "user,venue", "--drop-pending"), ": dropped: reminder gig", "venue: 19 of 19 given back\n")
     expect("none is left", kept(t, "venue") == kept(t, "user") == (VENUES, 0))

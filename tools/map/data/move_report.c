@@ -86,6 +86,10 @@ static void print_for_people(const struct move *m, const uint64_t sums[MOVE_ENDS
         print_counts(m, counts);
     }
     print_counts(m, sums);
+    if (m->dry_run && !m->to_troupe && sums[MOVE_MOVED] > 0)
+        printf("A dry run only counts. It does not check whether the rows are up to date, or for\n"
+               "reminders, tasks, and delayed or parked messages, which the real run %s.\n",
+               m->drop_pending ? "drops" : "refuses to drop");
 }
 
 /* ---- for programs ---- */
