@@ -18,48 +18,41 @@ const reported = new Set<string>();
 
 /** Starts or stops sampling. `say` gets one warning for each field of a class. */
 export function watchLateWrites(say: typeof report): void {
-    report = say;
+  report = say;
 }
 
 /** Keeps the fields of an entity whose call has ended. */
 export function sampleFields(entity: object, method: Method): void {
-    if (report === undefined) return;
-    const title = entity.constructor.name;
-    const sample: Sample = Object.entries(entity).flatMap(
-        ([name, value]: [string, unknown]) =>
-            typeof value === "object" && value !== null
-                ? [[`${title}.${name}`, value, textOf(value)]]
-                : [],
-    );
-    const bytes = sample.reduce(
-        (sum, [, , text]) => sum + (text?.length ?? 0),
-        0,
-    );
-    method.isSampled = true;
-    rest(method, Math.max(FIRST_LOOK, bytes / BYTES_PER_MS));
-    for (const delay of [FIRST_LOOK, LAST_LOOK])
-        setTimeout(compare, delay, sample, method).unref();
+  if (report === undefined) return;
+  const title = entity.constructor.name;
+  const sample: Sample = Object.entries(entity).flatMap(([name, value]: [string, unknown]) =>
+    typeof value === "object" && value !== null ? [[`${title}.${name}`, value, textOf(value)]] : [],
+  );
+  const bytes = sample.reduce((sum, [, , text]) => sum + (text?.length ?? 0), 0);
+  method.isSampled = true;
+  rest(method, Math.max(FIRST_LOOK, bytes / BYTES_PER_MS));
+  for (const delay of [FIRST_LOOK, LAST_LOOK]) setTimeout(compare, delay, sample, method).unref();
 }
 
 function rest(method: Method, time: number): void {
-    setTimeout(() => (method.isSampled = false), time).unref();
+  setTimeout(() => (method.isSampled = false), time).unref();
 }
 
 function compare(sample: Sample, method: Method): void {
-    for (const [field, value, text] of sample) {
-        if (reported.has(field) || textOf(value) === text) continue;
-        reported.add(field);
-        report?.(
-            `warning: ${field} was changed after ${method.title} had finished, and that change is not saved; await all work ` +
-                "in the method, use a timer or a task, or store a copy of a shared object",
-        );
-    }
+  for (const [field, value, text] of sample) {
+    if (reported.has(field) || textOf(value) === text) continue;
+    reported.add(field);
+    report?.(
+      `warning: ${field} was changed after ${method.title} had finished, and that change is not saved; await all work ` +
+        "in the method, use a timer or a task, or store a copy of a shared object",
+    );
+  }
 }
 
 function textOf(value: object): string | undefined {
-    try {
-        return write(value, "a field");
-    } catch {
-        return undefined;
-    }
+  try {
+    return write(value, "a field");
+  } catch {
+    return undefined;
+  }
 }

@@ -18,80 +18,61 @@ let session: Session | undefined;
 const urls = new Map<string, string>(); // of scripts
 
 setInterval(() => {
-    if (!asked) {
-        asked = true;
-        parentPort!.postMessage("there?");
-        return;
-    }
-    if (shared.debugged[0]) return;
-    unheard += PERIOD;
-    if (
-        unheard % PATIENCE === 0 &&
-        Date.now() < shared.deadline[0]! - CLEARANCE
-    )
-        halt();
-    checkLimit();
+  if (!asked) {
+    asked = true;
+    parentPort!.postMessage("there?");
+    return;
+  }
+  if (shared.debugged[0]) return;
+  unheard += PERIOD;
+  if (unheard % PATIENCE === 0 && Date.now() < shared.deadline[0]! - CLEARANCE) halt();
+  checkLimit();
 }, PERIOD);
 
 parentPort!.on("message", () => {
-    asked = false;
-    unheard = stuck = 0;
-    session?.disconnect(); // the main thread runs at its full speed again
-    session = undefined;
+  asked = false;
+  unheard = stuck = 0;
+  session?.disconnect(); // the main thread runs at its full speed again
+  session = undefined;
 });
 
 /** Ends the process if the main thread has been in native code for longer than its limit. */
 function checkLimit(): void {
-    if (limit !== shared.limit[0]) {
-        limit = shared.limit[0]!;
-        stuck = 0;
-    }
-    if (stuck >= limit + SLACK + PERIOD) {
-        killProcess(); // the message could not be written, as nobody reads stderr
-    } else if (stuck >= limit + SLACK) {
-        // process.stderr would need the main thread.
-        write(
-            2,
-            `troupe: a handler is blocked in native code for more than ${limit / 1000} s: exiting\n`,
-            killProcess,
-        );
-    }
-    stuck += PERIOD;
+  if (limit !== shared.limit[0]) {
+    limit = shared.limit[0]!;
+    stuck = 0;
+  }
+  if (stuck >= limit + SLACK + PERIOD) {
+    killProcess(); // the message could not be written, as nobody reads stderr
+  } else if (stuck >= limit + SLACK) {
+    // process.stderr would need the main thread.
+    write(2, `troupe: a handler is blocked in native code for more than ${limit / 1000} s: exiting\n`, killProcess);
+  }
+  stuck += PERIOD;
 }
 
 /** Halts the main thread. */
 function halt(): void {
-    if (session === undefined) {
-        session = new Session();
-        session.connectToMainThread();
-        session.on("Debugger.scriptParsed", ({ params }) =>
-            urls.set(params.scriptId, params.url),
-        );
-        session.on("Debugger.paused", ({ params }) =>
-            attend(params.callFrames),
-        );
-        session.post("Debugger.enable");
-    }
-    session.post("Debugger.pause");
+  if (session === undefined) {
+    session = new Session();
+    session.connectToMainThread();
+    session.on("Debugger.scriptParsed", ({ params }) => urls.set(params.scriptId, params.url));
+    session.on("Debugger.paused", ({ params }) => attend(params.callFrames));
+    session.post("Debugger.enable");
+  }
+  session.post("Debugger.pause");
 }
 
 /** Has the halted thread do what it must, and go on. */
 function attend(frames: Debugger.CallFrame[]): void {
-    const stack = frames.map(
-        ({
-            functionName: name,
-            location: { scriptId, lineNumber: line, columnNumber: column = 0 },
-        }): Frame => {
-            return { name, url: urls.get(scriptId) ?? "", line, column };
-        },
-    );
-    const expression = `globalThis[Symbol.for("${ATTEND}")](${JSON.stringify(stack)})`;
-    session!.post(
-        "Debugger.evaluateOnCallFrame",
-        { callFrameId: frames[0]!.callFrameId, expression },
-        (error) => {
-            if (!error) stuck = 0; // after a lost termination, every evaluation fails, and `checkLimit` ends the process
-        },
-    );
-    session!.post("Debugger.resume");
+  const stack = frames.map(
+    ({ functionName: name, location: { scriptId, lineNumber: line, columnNumber: column = 0 } }): Frame => {
+      return { name, url: urls.get(scriptId) ?? "", line, column };
+    },
+  );
+  const expression = `globalThis[Symbol.for("${ATTEND}")](${JSON.stringify(stack)})`;
+  session!.post("Debugger.evaluateOnCallFrame", { callFrameId: frames[0]!.callFrameId, expression }, (error) => {
+    if (!error) stuck = 0; // after a lost termination, every evaluation fails, and `checkLimit` ends the process
+  });
+  session!.post("Debugger.resume");
 }

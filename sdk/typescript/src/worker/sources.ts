@@ -13,182 +13,132 @@ import { fileURLToPath } from "node:url";
 const SHORT_DIGEST = 8; // hex digits, so that those of 7,000 files fit into one environment variable
 
 interface Source {
-    /** Where a new worker would find the file. */
-    path: string;
-    digest: string;
-    /** The file's metadata when `differs` was determined. */
-    stamp?: string;
-    differs?: boolean;
+  /** Where a new worker would find the file. */
+  path: string;
+  digest: string;
+  /** The file's metadata when `differs` was determined. */
+  stamp?: string;
+  differs?: boolean;
 }
 
 function resolved(path: string): string | undefined {
-    try {
-        return realpathSync.native(path);
-    } catch {
-        return undefined;
-    }
+  try {
+    return realpathSync.native(path);
+  } catch {
+    return undefined;
+  }
 }
 
 /** Returns the working directory with its symbolic links, as far as $PWD has them. */
 export function logicalDirectory(): string {
-    const path = process.env["PWD"] ?? "";
-    return isAbsolute(path) && resolved(path) === process.cwd()
-        ? path
-        : process.cwd();
+  const path = process.env["PWD"] ?? "";
+  return isAbsolute(path) && resolved(path) === process.cwd() ? path : process.cwd();
 }
 
 /** Returns a path and the directories above it, without the root. */
 function upFrom(path: string): string[] {
-    return dirname(path) === path ? [] : [path, ...upFrom(dirname(path))];
+  return dirname(path) === path ? [] : [path, ...upFrom(dirname(path))];
 }
 
 function digestOf(content: Buffer | string): string {
-    return createHash("sha256").update(content).digest("hex");
+  return createHash("sha256").update(content).digest("hex");
 }
 
-function shortDigests({
-    path,
-    digest,
-}: Source): [path: string, content: string] {
-    return [
-        digestOf(path).slice(0, SHORT_DIGEST),
-        digest.slice(0, SHORT_DIGEST),
-    ];
+function shortDigests({ path, digest }: Source): [path: string, content: string] {
+  return [digestOf(path).slice(0, SHORT_DIGEST), digest.slice(0, SHORT_DIGEST)];
 }
 
 /** Returns the paths of all loaded modules. Only the debugger lists ES modules, whichever loader has compiled them. */
 function loadedFiles(): string[] {
-    const names = Object.keys(createRequire(import.meta.url).cache);
-    try {
-        const session = new Session();
-        session.connect();
-        session.on("Debugger.scriptParsed", ({ params }) =>
-            names.push(params.url),
-        );
-        session.post("Debugger.enable");
-        session.disconnect();
-    } catch {
-        // Some runtimes and sandboxes have no debugger.
-    }
-    return names
-        .map((name) =>
-            name.startsWith("file:///") ? fileURLToPath(name) : name,
-        )
-        .filter(isAbsolute);
+  const names = Object.keys(createRequire(import.meta.url).cache);
+  try {
+    const session = new Session();
+    session.connect();
+    session.on("Debugger.scriptParsed", ({ params }) => names.push(params.url));
+    session.post("Debugger.enable");
+    session.disconnect();
+  } catch {
+    // Some runtimes and sandboxes have no debugger.
+  }
+  return names.map((name) => (name.startsWith("file:///") ? fileURLToPath(name) : name)).filter(isAbsolute);
 }
 
 /** Returns the installed package that a file belongs to, or "". */
 function packageOf(file: string): string {
-    return /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? "";
+  return /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? "";
 }
 
 /** The files that the application has imported. */
 export class Sources {
-    readonly #entries: string[];
-    readonly #links = new Map<string, string>(); // from resolved paths to the paths as given
-    readonly #sources: Source[] = [];
+  readonly #entries: string[];
+  readonly #links = new Map<string, string>(); // from resolved paths to the paths as given
+  readonly #sources: Source[] = [];
 
-    /** Notes where links lead before the files of the command line are loaded. */
-    constructor(files: readonly string[], directory: string) {
-        this.#entries = files.flatMap((file) => resolved(file) ?? []);
-        const paths = [
-            directory,
-            ...files.map((file) =>
-                isAbsolute(file) ? file : `${directory}/${file}`,
-            ),
-        ];
-        for (const part of paths.flatMap(upFrom)) {
-            const target = resolved(part) ?? part;
-            if (target !== part && !this.#links.has(target))
-                this.#links.set(target, part);
-        }
+  /** Notes where links lead before the files of the command line are loaded. */
+  constructor(files: readonly string[], directory: string) {
+    this.#entries = files.flatMap((file) => resolved(file) ?? []);
+    const paths = [directory, ...files.map((file) => (isAbsolute(file) ? file : `${directory}/${file}`))];
+    for (const part of paths.flatMap(upFrom)) {
+      const target = resolved(part) ?? part;
+      if (target !== part && !this.#links.has(target)) this.#links.set(target, part);
     }
+  }
 
-    /** Records the loaded files. Returns a short hash of their contents. */
-    record(): string {
-        const loaded = loadedFiles();
-        const packages = new Set(["", ...this.#entries.map(packageOf)]);
-        // This package may be linked instead of installed, and one copy may have started another.
-        const own = loaded.flatMap(
-            (file) =>
-                /^(.*\/)worker\/surroundings\.[jt]s$/.exec(file)?.[1] ?? [],
-        );
-        const files = loaded.filter(
-            (file) =>
-                packages.has(packageOf(file)) &&
-                !own.some((root) => file.startsWith(root)),
-        );
-        for (const file of new Set([...this.#entries, ...files])) {
-            const part = upFrom(file).find((part) => this.#links.has(part));
-            const path =
-                part === undefined
-                    ? file
-                    : this.#links.get(part)! + file.slice(part.length);
-            try {
-                this.#sources.push({
-                    path,
-                    digest: digestOf(readFileSync(file)),
-                });
-            } catch {
-                // Generated code may name a file that does not exist.
-            }
-        }
-        return digestOf(
-            [...new Set(this.#sources.map(({ digest }) => digest))]
-                .sort()
-                .join(),
-        ).slice(0, 8);
+  /** Records the loaded files. Returns a short hash of their contents. */
+  record(): string {
+    const loaded = loadedFiles();
+    const packages = new Set(["", ...this.#entries.map(packageOf)]);
+    // This package may be linked instead of installed, and one copy may have started another.
+    const own = loaded.flatMap((file) => /^(.*\/)worker\/surroundings\.[jt]s$/.exec(file)?.[1] ?? []);
+    const files = loaded.filter((file) => packages.has(packageOf(file)) && !own.some((root) => file.startsWith(root)));
+    for (const file of new Set([...this.#entries, ...files])) {
+      const part = upFrom(file).find((part) => this.#links.has(part));
+      const path = part === undefined ? file : this.#links.get(part)! + file.slice(part.length);
+      try {
+        this.#sources.push({ path, digest: digestOf(readFileSync(file)) });
+      } catch {
+        // Generated code may name a file that does not exist.
+      }
     }
+    return digestOf([...new Set(this.#sources.map(({ digest }) => digest))].sort().join()).slice(0, 8);
+  }
 
-    /** Short hashes of the path and of the content of each recorded file. */
-    get digests(): string[] {
-        return [...new Set(this.#sources.flatMap(shortDigests))];
-    }
+  /** Short hashes of the path and of the content of each recorded file. */
+  get digests(): string[] {
+    return [...new Set(this.#sources.flatMap(shortDigests))];
+  }
 
-    /** Returns a file that another process, which had these {@link digests}, loaded with other content. */
-    findChanged(digests: readonly string[]): string | undefined {
-        const known = new Set(digests);
-        return this.#sources.find((source) => {
-            const [path, content] = shortDigests(source);
-            return known.has(path) && !known.has(content);
-        })?.path;
-    }
+  /** Returns a file that another process, which had these {@link digests}, loaded with other content. */
+  findChanged(digests: readonly string[]): string | undefined {
+    const known = new Set(digests);
+    return this.#sources.find((source) => {
+      const [path, content] = shortDigests(source);
+      return known.has(path) && !known.has(content);
+    })?.path;
+  }
 
-    /** When a recorded file, or a link in its path, was last changed, in Unix milliseconds. */
-    get changedMs(): number {
-        const paths = [
-            ...this.#sources.map(({ path }) => resolved(path) ?? path),
-            ...this.#links.values(),
-        ];
-        const entries = paths.map((path) =>
-            lstatSync(path, { throwIfNoEntry: false }),
-        );
-        return Math.floor(
-            entries.reduce(
-                (latest, each) =>
-                    each?.isDirectory() === false
-                        ? Math.max(latest, each.ctimeMs)
-                        : latest,
-                0,
-            ),
-        );
-    }
+  /** When a recorded file, or a link in its path, was last changed, in Unix milliseconds. */
+  get changedMs(): number {
+    const paths = [...this.#sources.map(({ path }) => resolved(path) ?? path), ...this.#links.values()];
+    const entries = paths.map((path) => lstatSync(path, { throwIfNoEntry: false }));
+    return Math.floor(
+      entries.reduce((latest, each) => (each?.isDirectory() === false ? Math.max(latest, each.ctimeMs) : latest), 0),
+    );
+  }
 
-    /** Returns whether a new worker would load other code. Reads only files that were touched. */
-    async areStale(): Promise<boolean> {
-        try {
-            for (const source of this.#sources) {
-                const { ino, size, mtimeMs, ctimeMs } = await stat(source.path);
-                const stamp = [ino, size, mtimeMs, ctimeMs].join();
-                if (stamp !== source.stamp)
-                    source.differs =
-                        digestOf(await readFile(source.path)) !== source.digest;
-                source.stamp = stamp;
-                if (source.differs) return true;
-            }
-            return false;
-        } catch {
-            return true;
-        }
+  /** Returns whether a new worker would load other code. Reads only files that were touched. */
+  async areStale(): Promise<boolean> {
+    try {
+      for (const source of this.#sources) {
+        const { ino, size, mtimeMs, ctimeMs } = await stat(source.path);
+        const stamp = [ino, size, mtimeMs, ctimeMs].join();
+        if (stamp !== source.stamp) source.differs = digestOf(await readFile(source.path)) !== source.digest;
+        source.stamp = stamp;
+        if (source.differs) return true;
+      }
+      return false;
+    } catch {
+      return true;
     }
+  }
 }
