@@ -52,6 +52,28 @@ static bool ran_late(const struct router *router, const struct message *m)
     return 2 * committing_ms < request_age_ms(m->request, router->fx);
 }
 
+/* Fails a call that has run, and whose reply waits for a commit. `store` describes the store. */
+static void fail_uncommitted(struct router *router, struct message *m, const char *store)
+{
+    const char *locked_by = entities_why_locked(router->entities, m);
+    if (locked_by != NULL)
+        request_fail_as(
+            router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
+            "executed, but not committed in time: another database session has locked the "
+            "entity's row (%s); it may still commit. Retry with the same request id",
+            locked_by);
+    else if (ran_late(router, m))
+        request_fail_as(router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
+                        "executed, but not committed in time (the call spent most of its timeout "
+                        "in the entity's queue or method); it may still commit. Retry with the "
+                        "same request id");
+    else
+        request_fail_as(router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
+                        "executed, but not committed in time (the store: %s); it may still commit. "
+                        "Retry with the same request id",
+                        store);
+}
+
 /* Why a call that has waited until its deadline was not done. */
 static void expire_call(struct router *router, struct message *m)
 {
@@ -70,29 +92,14 @@ static void expire_call(struct router *router, struct message *m)
     char waits[512];
     message_unlink(router->calls, m);
     const char *store = health_is_ok(router->view) ? "it is slow" : health_error(router->view);
-    const char *locked_by = gated ? entities_why_locked(router->entities, m) : NULL;
     uint32_t purge_ms = parked ? entities_purge_left_ms(router->entities, m) : 0;
     if (late != NULL) {
         request_fail_as(router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
                         "%s did not agree to the transaction in time; it is busy, or its method is "
                         "slow. The transaction may still commit. Retry with the same request id",
                         late);
-    } else if (locked_by != NULL) {
-        request_fail_as(
-            router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
-            "executed, but not committed in time: another database session has locked the "
-            "entity's row (%s); it may still commit. Retry with the same request id",
-            locked_by);
-    } else if (gated && ran_late(router, m)) {
-        request_fail_as(router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
-                        "executed, but not committed in time (the call spent most of its timeout "
-                        "in the entity's queue or method); it may still commit. Retry with the "
-                        "same request id");
     } else if (gated) {
-        request_fail_as(router->calls, m, TROUPE_UNAVAILABLE, MAY_HAVE_RUN(RETRY_SAME_ID),
-                        "executed, but not committed in time (the store: %s); it may still commit. "
-                        "Retry with the same request id",
-                        store);
+        fail_uncommitted(router, m, store);
     } else if (owed) {
         request_fail_as(
             router->calls, m, TROUPE_DEADLINE_EXCEEDED, MAY_HAVE_RUN(RETRY_SAME_ID),
