@@ -188,7 +188,7 @@ static enum offer_end only_judge(struct import *im)
 static enum offer_end create(struct import *im)
 {
     const struct plans *p = entity__plans(im->ctx->e);
-    if (p != NULL) { /* counted before the offer drops them */
+    if (p != NULL && im->request->count_dropped) { /* counted before the offer drops them */
         struct plans_summary had = plans_summarize(p);
         im->reply.dropped_reminders = had.reminders_n - had.tasks_n;
         im->reply.dropped_tasks = had.tasks_n;

@@ -102,6 +102,7 @@ static struct troupe_bytes next_request(struct pass *p, bool cancels)
     request.replace = p->sender->replace;
     request.drop_entries = p->sender->drop_entries;
     request.refuse_children = p->sender->refuse_children;
+    request.count_dropped = true;
     request.dry_run = p->dry_run;
     request.reserve = state->is_reserved;
     if (request.reserve)
