@@ -86,7 +86,7 @@ void ops__reload(struct ops *ops, struct message *m)
     list_push(&wanted->calls, &m->link);
 }
 
-/* One reload at a time, so that no call gets the outcome of files that were read before it came. */
+/* Starts one reload at a time, so that no call gets the outcome of files read before it came. */
 bool ops_take_reload(struct ops *ops)
 {
     struct node_reload *wanted = &ops->reload_wanted, *told = &ops->reload_told;

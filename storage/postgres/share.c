@@ -4,7 +4,7 @@
  * Happy path: the lease connection works, no other is open, and an attempt to open one fails →
  * requests go over the lease connection → the attempts go on, and the first success ends that.
  *
- * These rules limit the delay of a renewal, which has half of the lease to be answered:
+ * A renewal has half of the lease to be answered. The following rules limit its delay:
  *
  * - A request is one transaction in one round trip. It is sent only while the connection is idle,
  *   and lease requests are sent first, so a renewal waits for one request at most.

@@ -58,13 +58,13 @@ struct pool_conn {
     bool is_full;     /* the worker has to read first */
 };
 
-/* A program that the node has started. */
 /* The code that a child's task processes have to run. All zero: any, as after a deploy. */
 struct pool_code {
     uint64_t hash;
     uint64_t since_ms; /* when the last accepted process was started, by the wall clock */
 };
 
+/* A program that the node has started. */
 struct pool_process {
     struct list link;
     struct worker_pool *pool;

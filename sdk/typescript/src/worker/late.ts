@@ -1,7 +1,7 @@
 /**
  * Reports writes through a reference that code has taken from a field, and kept beyond its call. They are not saved.
  *
- * Such an object cannot be frozen, because it may be a constant of the module. So the worker keeps the fields of a few ended
+ * The referenced object cannot be frozen, because it may be a constant of the module. So the worker keeps the fields of a few ended
  * calls, and compares their JSON later.
  */
 import { write } from "../values.ts";

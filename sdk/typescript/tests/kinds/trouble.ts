@@ -238,7 +238,7 @@ export class Slow extends Entity {
     while (!existsSync(file)) await sleep(5);
   }
 
-  /** Holds up all others until there is a file, and then lets them go on. With `twice`, removes it and blocks again. */
+  /** Blocks the worker until the file exists. With `twice`, removes the file and blocks again. */
   async compute({ file, twice }: { file: string; twice?: boolean }) {
     while (!existsSync(file));
     await sleep(100);
