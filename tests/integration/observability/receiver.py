@@ -30,16 +30,25 @@ class Span:
 
 
 def listeners(pid: int) -> list[str]:
-    """Return the host of each TCP port on which a process listens."""
+    """Return the host of each TCP socket on which a process listens.
+
+    The kernel's table can repeat or omit a row if other sockets open or close while it is read.
+    """
     sockets = set()
     for fd in Path(f"/proc/{pid}/fd").iterdir():
         with suppress(FileNotFoundError):
             sockets.add(os.readlink(fd))
     tables = Path(f"/proc/{pid}/net").glob("tcp*")
     rows = [line.split() for table in tables for line in table.read_text().splitlines()[1:]]
-    return [
-        row[1].split(":")[0] for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in sockets
-    ]
+    hosts = {f"socket:[{row[9]}]": row[1].split(":")[0] for row in rows if row[3] == "0A"}
+    return [host for socket, host in hosts.items() if socket in sockets]
+
+
+def is_on_loopback(pid: int) -> bool:
+    """Return whether all three ports are listed. Fail at once for a port on another host."""
+    hosts = listeners(pid)
+    assert len(hosts) <= 3 and all(host in LOOPBACK for host in hosts), hosts
+    return len(hosts) == 3
 
 
 @contextmanager
@@ -57,8 +66,7 @@ def receiver() -> Iterator[str]:
     ):
         try:
             wait("the receiver listens", lambda: "Running OTLP" in log.read_text())
-            hosts = listeners(agent.pid)
-            assert len(hosts) == 3 and all(host in LOOPBACK for host in hosts), hosts
+            wait("the receiver has three ports, on loopback", lambda: is_on_loopback(agent.pid))
             yield f"http://127.0.0.1:{http}"
         finally:
             agent.kill()
