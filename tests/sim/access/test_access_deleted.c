@@ -117,6 +117,29 @@ static void a_stranger_cannot_reuse_the_id_until_a_purge(void **state)
     assert_reserved("ann", "a", "found");
 }
 
+static bool is_listed_as_claimable(const char *kind)
+{
+    uint8_t packed[32];
+    Troupe__Rpc__ListRequest request = TROUPE__RPC__LIST_REQUEST__INIT;
+    request.kind = (char *)kind;
+    size_t len = troupe__rpc__list_request__pack(&request, packed);
+    struct testcluster_answer a =
+        testcluster_call(&t, 0, "$node", "self", "list", troupe_bytes(packed, len), 0, 5000);
+    assert_int_equal(a.status, TROUPE_OK);
+    Troupe__Rpc__List *list = troupe__rpc__list__unpack(NULL, a.payload.len, a.payload.data);
+    bool claimable = list->claimable;
+    troupe__rpc__list__free_unpacked(list, NULL);
+    return claimable;
+}
+
+/* An earlier `troupe purge` reads this field before it removes references. */
+static void a_list_says_whether_its_kind_is_claimable(void **state)
+{
+    start_calm(1);
+    assert_true(is_listed_as_claimable("org"));
+    assert_false(is_listed_as_claimable("note"));
+}
+
 static void roles_can_create_it_again(void **state)
 {
     start_calm(1);
@@ -277,6 +300,7 @@ int main(void)
     note_kind.policy = &without_roles;
     const struct CMUnitTest tests[] = {
         STORY(a_stranger_cannot_reuse_the_id_until_a_purge),
+        STORY(a_list_says_whether_its_kind_is_claimable),
         STORY(roles_can_create_it_again),
         STORY(a_late_message_does_not_free_the_id),
         STORY(a_kind_without_roles_reserves_nothing),
