@@ -95,11 +95,7 @@ bool ops_take_reload(struct ops *ops)
     ops->reloads = false;
     told->workers = wanted->workers;
     told->number = wanted->number;
-    while (!list_is_empty(&wanted->calls)) {
-        struct list *link = wanted->calls.next;
-        list_remove(link);
-        list_push(&told->calls, link);
-    }
+    list_splice(&told->calls, &wanted->calls);
     return true;
 }
 

@@ -148,7 +148,7 @@ static void answer_failed(struct entities *es, const struct entity *e, struct me
 {
     bool changes = would_change(&es->kinds->all[e->kind], m);
     if (method_has(m->method, BUILT_IN_MOVES) && m->type == MESSAGE_REQUEST &&
-        keeper__side(m, NULL) == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES)
+        keeper__request(m).side == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES)
         keeper__answer(es, NULL, m, TROUPE__RPC__KEEPER__OUTCOME__ALREADY, NULL);
     else if (changes && was_executed(es, e, m))
         message_refuse_as(

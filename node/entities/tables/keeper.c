@@ -100,8 +100,7 @@ static void give_back(struct entities *es, struct entity *e, struct message *m, 
 
 static void run(struct entities *es, struct entity *e, struct message *m)
 {
-    bool discard;
-    Troupe__Rpc__KeeperRequest__Side side = keeper__side(m, &discard);
+    Troupe__Rpc__KeeperRequest__Side side = keeper__request(m).side;
     bool takes = side == TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE;
     m->ran_at = message_ticks(es->fx->now.mono_ns);
     if (side == TROUPE__RPC__KEEPER_REQUEST__SIDE__UNSPECIFIED)
@@ -120,7 +119,7 @@ static void run(struct entities *es, struct entity *e, struct message *m)
     else if (takes)
         keep(es, e, m);
     else
-        give_back(es, e, m, discard);
+        give_back(es, e, m, keeper__request(m).discard);
 }
 
 bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
@@ -132,7 +131,7 @@ bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
     if (e->tabled && ((e->purged && purge__refuses(es, e, m)) || tables_in__refuses(es, e, m)))
         return true;
     bool takes =
-        e->tabled && (asked ? keeper__side(m, NULL) == TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE
+        e->tabled && (asked ? keeper__request(m).side == TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE
                             : tables_in__is_taken_by(es, e, m));
     /* Rows that were noted for a give-back or a late retry would be stale for the next take. */
     if (e->tabled && !takes && (asked || !tables_in__lets_run(es, e, m)))

@@ -89,10 +89,13 @@ struct keepers {
 
 /* ---- keeper_call.c: parsing and answering $keeper calls ---- */
 
-/* Returns the keeper that a $keeper call asks for, or UNSPECIFIED if the call is malformed. Sets
- * *discard to the call's flag, unless `discard` is NULL. */
-Troupe__Rpc__KeeperRequest__Side keeper__side(const struct message *m, bool *discard);
-bool keeper__drops_pending(const struct message *m);
+/* What a $keeper call asks for. */
+struct keeper_request {
+    Troupe__Rpc__KeeperRequest__Side side; /* UNSPECIFIED if the call is malformed */
+    bool discard, drop_pending;
+};
+
+struct keeper_request keeper__request(const struct message *m);
 /* Answers the call, through the entity's gate unless e is NULL. */
 void keeper__reply(struct entities *es, struct entity *e, struct message *m,
                    const Troupe__Rpc__Keeper *reply);

@@ -31,7 +31,7 @@ bool keeper__refuses_pending(struct entities *es, const struct entity *e, struct
 {
     const struct plans *p = entity__plans(e);
     if (p == NULL || p->reminders_n + p->sends_n == 0 || keeper__is_provisional(es, e) ||
-        keeper__drops_pending(m))
+        keeper__request(m).drop_pending)
         return false;
     uint32_t tasks_n = p->counts[PLANS_TASKS], reminders_n = p->reminders_n - tasks_n;
     message_refuse(es->calls, m, TROUPE_FAILED_PRECONDITION,
@@ -130,28 +130,27 @@ static bool begin_move(struct entities *es, struct entity *e, struct message *m,
 
 /* Takes the call out of the mailbox for which the entity has stopped; NULL: it has been given up.
  */
-static struct message *take_call(struct entities *es, struct entity *e, bool *discard)
+static struct message *take_call(struct entities *es, struct entity *e)
 {
     if (list_is_empty(&e->mailbox))
         return NULL;
     const struct message *m = LIST_ENTRY(e->mailbox.next, struct message, link);
     bool is_it = method_has(m->method, BUILT_IN_MOVES) && m->type == MESSAGE_REQUEST &&
-                 keeper__side(m, discard) == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES;
+                 keeper__request(m).side == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES;
     return is_it ? mailbox__pop(es, e) : NULL;
 }
 
 void keeper__give_back(struct entities *es, struct entity *e)
 {
     INVARIANT(e->phase == ENTITY_STOPPING && e->moving && entity__is_clean(e));
-    bool discard = false;
-    struct message *m = keeper__under_way(e) == NULL ? take_call(es, e, &discard) : NULL;
+    struct message *m = keeper__under_way(e) == NULL ? take_call(es, e) : NULL;
     /* Only this check is final: a callback may have planned something while the entity stopped. */
     if (m != NULL && keeper__refuses_pending(es, e, m))
         m = NULL;
     if (m != NULL || keeper__is_provisional(es, e)) {
         if (entity__plans(e) != NULL)
             sending__settle(es, e);
-        if (begin_move(es, e, m, m != NULL && discard))
+        if (begin_move(es, e, m, m != NULL && keeper__request(m).discard))
             return;
     }
     if (m != NULL)

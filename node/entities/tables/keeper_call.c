@@ -3,29 +3,21 @@
 
 #include "node/entities/tables/keeper.h"
 
-Troupe__Rpc__KeeperRequest__Side keeper__side(const struct message *m, bool *discard)
+struct keeper_request keeper__request(const struct message *m)
 {
     struct troupe_bytes payload = message_payload(m);
     Troupe__Rpc__KeeperRequest *r =
         troupe__rpc__keeper_request__unpack(NULL, payload.len, payload.data);
-    Troupe__Rpc__KeeperRequest__Side side = TROUPE__RPC__KEEPER_REQUEST__SIDE__UNSPECIFIED;
-    if (r != NULL && (r->keeper == TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE ||
-                      r->keeper == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES))
-        side = r->keeper;
-    if (discard != NULL)
-        *discard = r != NULL && r->discard;
+    struct keeper_request request = {.side = TROUPE__RPC__KEEPER_REQUEST__SIDE__UNSPECIFIED};
+    if (r == NULL)
+        return request;
+    if (r->keeper == TROUPE__RPC__KEEPER_REQUEST__SIDE__TROUPE ||
+        r->keeper == TROUPE__RPC__KEEPER_REQUEST__SIDE__TABLES)
+        request.side = r->keeper;
+    request.discard = r->discard;
+    request.drop_pending = r->drop_pending;
     troupe__rpc__keeper_request__free_unpacked(r, NULL);
-    return side;
-}
-
-bool keeper__drops_pending(const struct message *m)
-{
-    struct troupe_bytes payload = message_payload(m);
-    Troupe__Rpc__KeeperRequest *r =
-        troupe__rpc__keeper_request__unpack(NULL, payload.len, payload.data);
-    bool drops = r != NULL && r->drop_pending;
-    troupe__rpc__keeper_request__free_unpacked(r, NULL);
-    return drops;
+    return request;
 }
 
 void keeper__reply(struct entities *es, struct entity *e, struct message *m,

@@ -71,9 +71,7 @@ static struct store_keeper_move make_checks(struct troupe_ctx *ctx, const struct
 {
     struct entities *es = ctx->es;
     struct store_keeper_move to = {.was = ctx->e->extra->fresh->json};
-    bool discard = false;
-    if (method_has(m->method, BUILT_IN_MOVES))
-        keeper__side(m, &discard);
+    bool discard = method_has(m->method, BUILT_IN_MOVES) && keeper__request(m).discard;
     to.verify = es->tables_in->kinds[ctx->e->kind].writes && !o->gone && !discard;
     if (!to.verify)
         return to;
