@@ -161,6 +161,11 @@ void lease_promised(struct lease *l, uint64_t asked_ns)
         l->promised_ns = until_ns;
 }
 
+void lease_drop_promises(struct lease *l)
+{
+    l->promised_ns = 0;
+}
+
 uint64_t lease_end_ns(const struct lease *l)
 {
     return l->promised_ns > l->deadline_ns ? l->promised_ns : l->deadline_ns;

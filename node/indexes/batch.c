@@ -8,8 +8,7 @@ enum { BATCH_ROWS = 3200 }; /* with one more page, this bounds an answer to abou
 
 bool reads__are_safe(const struct indexes *ix)
 {
-    return ix->self->phase == RUNTIME_SERVING &&
-           !stale_primary_is_behind(ix->view, ix->view->doubt.timeline);
+    return ix->self->phase == RUNTIME_SERVING && !stale_primary_is_suspected(ix->view);
 }
 
 void reads__review(struct indexes *ix)

@@ -21,6 +21,8 @@ bool node__read_meta(struct members *m, struct node_info *n, struct troupe_bytes
 /* Returns whether the addresses in the metadata are those of the node's row. An older program's row
  * has no peer address; that one must be on the same host as its gossip address. */
 bool node__has_addresses(struct members *m, const struct node_info *n, struct troupe_bytes meta);
+/* Returns the store's timeline as a member's record states it; 0 if it does not. */
+uint64_t node__timeline_of(struct members *m, struct troupe_bytes meta);
 /* Returns how long the node's run has existed, about, or longer. */
 uint64_t node__age_ms(const struct members *m, const struct node_info *n);
 /* Writes what this node says of itself; returns the length, or 0 when it is too long. */

@@ -134,6 +134,12 @@ bool node__read_meta(struct members *m, struct node_info *n, struct troupe_bytes
     return true;
 }
 
+uint64_t node__timeline_of(struct members *m, struct troupe_bytes meta)
+{
+    const Troupe__Gossip__MemberMeta *said = meta.len == 0 ? NULL : unpack_meta(m, meta);
+    return said == NULL ? 0 : said->timeline;
+}
+
 static bool is_same(const char *said, const char *row)
 {
     return strcmp(said == NULL ? "" : said, row) == 0;

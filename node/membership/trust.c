@@ -172,8 +172,11 @@ static bool believes_of_run(struct members *m, struct node_info *n, const struct
         doubt(m, r->name, r->generation, true);
         return false;
     }
-    if (!n->row_active && is_alive(r)) /* its lease is over: it does not become a member again */
+    if (!n->row_active && is_alive(r)) { /* its lease is over: it does not become a member again */
+        /* A database failover may have given the run its lease back. */
+        stale_primary_hear(m->view, node__timeline_of(m, r->meta));
         return node_is_live(n) && n->generation == r->generation;
+    }
     if (r->meta.len > 0 && !node__has_addresses(m, n, r->meta)) {
         members_refuse(m, REFUSED_ADDRESS, r->name, 1);
         return false;

@@ -5,7 +5,8 @@
  * store is gone for all, all go on; when it is gone for one, that one stops.
  *
  * A node that registered after that renewal has promised nothing; it waits by itself, see
- * failover.c.
+ * failover.c. A database failover can bring back a node that had left or was evicted. That node is
+ * not asked, and does not know that it has to wait. So promises end with news of a later timeline.
  *
  * A run that its guardian starts during the outage cannot register, so it promises in place of its
  * dead predecessor. It need not remember these promises: it can evict a node only after it has
@@ -95,7 +96,7 @@ static void prolong(struct ownership_part *st)
         sent_ns = promised < sent_ns ? promised : sent_ns;
     }
     /* A node that has no place in the table has promised nothing. */
-    if (others == m->others && others > 0 && sent_ns != 0)
+    if (others == m->others && others > 0 && sent_ns != 0 && !stale_primary_is_suspected(st->view))
         lease_promised(st->lease, sent_ns);
 }
 
@@ -141,6 +142,8 @@ static bool wants(const struct ownership_part *st)
 void promise_tick(struct ownership_part *st)
 {
     const struct members *m = st->members;
+    if (stale_primary_is_suspected(st->view))
+        lease_drop_promises(st->lease);
     if (!wants(st) || st->fx->now.mono_ns < st->promise_ask_ns)
         return;
     st->promise_ask_ns = st->fx->now.mono_ns + ASK_MS * NS_PER_MS;

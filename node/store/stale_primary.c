@@ -6,7 +6,8 @@
  * hand over (node/ownership/ownership.h).
  *
  * What others say is no proof: a record may be poisoned, and an epoch wrong. So it ends nothing,
- * but a node that does not serve does not begin to on the word of the earlier server alone. For the
+ * but a node that does not serve does not begin to on the word of the earlier server alone, and one
+ * that cannot renew its lease counts no promises (node/ownership/promise.c). For the
  * rest it has the driver look where a new connection to the store leads (store_redial), and the
  * first answer of a later server is what counts (node/ownership/server.c). While nothing new is
  * found, the driver looks again, later and later, for as long as somebody goes on saying it. A node
@@ -64,6 +65,11 @@ bool stale_primary_is_behind(const struct store_view *view, uint64_t timeline)
 {
     return timeline > view->self->timeline && is_in_doubt(view) &&
            view->fx->now.mono_ns - view->doubt.since_ns <= HOLD_MS * NS_PER_MS;
+}
+
+bool stale_primary_is_suspected(const struct store_view *view)
+{
+    return stale_primary_is_behind(view, view->doubt.timeline);
 }
 
 bool stale_primary_is_due(const struct store_view *view)

@@ -92,6 +92,8 @@ void stale_primary_settled(struct store_view *view);
 /* Returns whether the timeline, which this node has heard of, is of a later server than its own.
  * Other nodes can be wrong, so this ends a minute after the first report. */
 bool stale_primary_is_behind(const struct store_view *view, uint64_t timeline);
+/* Like stale_primary_is_behind, for the latest timeline that this node has heard of. */
+bool stale_primary_is_suspected(const struct store_view *view);
 /* Returns whether it is time to look where new connections lead. */
 bool stale_primary_is_due(const struct store_view *view);
 /* Returns when to check where new connections lead; UINT64_MAX if no stale primary is suspected. */

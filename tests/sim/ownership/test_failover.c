@@ -138,6 +138,27 @@ static void who_comes_back_may_have_written(void **state)
     assert_int_equal(tokens(0, bag), 2);
 }
 
+/* The standby lacks the eviction of n2, so n2 believes that n0 and n1 need its promise. They have
+ * lost the store, and ask only each other. They must stop before n2 evicts them. */
+static void promises_end_with_news_of_a_failover(void **state)
+{
+    (void)state;
+    start_known(3);
+    assert_true(store_memory_keep(t.store));
+    t.nodes[2].paused = true;
+    testcluster_run(&t, 15000);
+    assert_int_equal(owned(0) + owned(1), 256);
+    t.nodes[0].store_cut = t.nodes[1].store_cut = true;
+    testcluster_run(&t, 20000);
+    assert_true(serves(&t, 0) && serves(&t, 1));
+    store_memory_fail_over(t.store);
+    t.nodes[2].paused = false;
+    assert_true(testcluster_until(&t, has_all, 2, 20000));
+    assert_true(is_suspended(&t, 0) && is_suspended(&t, 1));
+    t.nodes[0].store_cut = t.nodes[1].store_cut = false;
+    assert_true(testcluster_until(&t, is_balanced, 3, 30000));
+}
+
 /* The standby knows the node's earlier run only: it has to register anew, and to claim everything
  * anew, and still has all that it had in memory. */
 static void a_lost_registration_costs_no_memory(void **state)
@@ -279,6 +300,7 @@ int main(void)
         STORY(lost_moves_are_made_again),
         STORY(what_is_lost_moves_along),
         STORY(who_comes_back_may_have_written),
+        STORY(promises_end_with_news_of_a_failover),
         STORY(a_lost_registration_costs_no_memory),
         STORY(a_generation_never_goes_back),
         STORY(a_refusal_before_the_recheck_costs_nothing),
