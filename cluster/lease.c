@@ -161,8 +161,11 @@ void lease_promised(struct lease *l, uint64_t asked_ns)
         l->promised_ns = until_ns;
 }
 
-void lease_drop_promises(struct lease *l)
+void lease_end_grace(struct lease *l)
 {
+    uint64_t end_ns = l->renewed_ns + l->config.ttl_ns - (uint64_t)LEASE_MARGIN_MS * NS_PER_MS;
+    if (l->deadline_ns > end_ns)
+        l->deadline_ns = end_ns;
     l->promised_ns = 0;
 }
 

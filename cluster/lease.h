@@ -88,8 +88,9 @@ void lease_failed(struct lease *l, uint64_t now_ns);
  * outage_grace_ns after the last renewal. It does not hold after a jump of the clocks, since this
  * node may have been evicted while they stood. */
 void lease_promised(struct lease *l, uint64_t asked_ns);
-/* Ends the lease at its own deadline, which may have passed. */
-void lease_drop_promises(struct lease *l);
+/* Gives up the current promises and long lease. The lease then ends one TTL after its last renewal,
+ * which may have passed. */
+void lease_end_grace(struct lease *l);
 /* Returns until when the node may serve. */
 uint64_t lease_end_ns(const struct lease *l);
 /* Ends the lease: the store says that this node has lost it. */

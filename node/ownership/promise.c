@@ -6,7 +6,8 @@
  *
  * A node that registered after that renewal has promised nothing; it waits by itself, see
  * failover.c. A database failover can bring back a node that had left or was evicted. That node is
- * not asked, and does not know that it has to wait. So promises end with news of a later timeline.
+ * not asked, and does not know that it has to wait. So news of a later timeline ends the promises,
+ * and the long lease of a node that is alone.
  *
  * A run that its guardian starts during the outage cannot register, so it promises in place of its
  * dead predecessor. It need not remember these promises: it can evict a node only after it has
@@ -143,7 +144,7 @@ void promise_tick(struct ownership_part *st)
 {
     const struct members *m = st->members;
     if (stale_primary_is_suspected(st->view))
-        lease_drop_promises(st->lease);
+        lease_end_grace(st->lease);
     if (!wants(st) || st->fx->now.mono_ns < st->promise_ask_ns)
         return;
     st->promise_ask_ns = st->fx->now.mono_ns + ASK_MS * NS_PER_MS;

@@ -5,11 +5,11 @@
  * timeline, and say so: in what each member tells of itself, and by the epochs of what they own and
  * hand over (node/ownership/ownership.h).
  *
- * What others say is no proof: a record may be poisoned, and an epoch wrong. So it ends nothing,
- * but a node that does not serve does not begin to on the word of the earlier server alone, and one
- * that cannot renew its lease counts no promises (node/ownership/promise.c). For the
- * rest it has the driver look where a new connection to the store leads (store_redial), and the
- * first answer of a later server is what counts (node/ownership/server.c). While nothing new is
+ * What others say is no proof: a record may be poisoned, and an epoch wrong. So a node that renews
+ * its lease goes on serving. One that does not serve does not begin to on the word of the earlier
+ * server alone, and one that cannot renew its lease stops after a TTL (node/ownership/promise.c).
+ * For the rest it has the driver look where a new connection to the store leads (store_redial), and
+ * the first answer of a later server is what counts (node/ownership/server.c). While nothing new is
  * found, the driver looks again, later and later, for as long as somebody goes on saying it. A node
  * of a store that is one server for ever (server 0) has nothing to look for. */
 #include <inttypes.h>

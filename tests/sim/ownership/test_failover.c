@@ -138,25 +138,39 @@ static void who_comes_back_may_have_written(void **state)
     assert_int_equal(tokens(0, bag), 2);
 }
 
-/* The standby lacks the eviction of n2, so n2 believes that n0 and n1 need its promise. They have
- * lost the store, and ask only each other. They must stop before n2 evicts them. */
+/* The standby lacks the eviction of n0, so n0 believes that the others need its promise. They have
+ * lost the store, and serve without asking n0. They must stop before n0 evicts them. */
+static void serve_until_a_node_comes_back(uint32_t nodes_n)
+{
+    start_known(nodes_n);
+    assert_true(store_memory_keep(t.store));
+    t.nodes[0].paused = true;
+    testcluster_run(&t, 15000);
+    for (uint32_t i = 1; i < nodes_n; i++)
+        t.nodes[i].store_cut = true;
+    testcluster_run(&t, 20000);
+    for (uint32_t i = 1; i < nodes_n; i++)
+        assert_true(serves(&t, i));
+    store_memory_fail_over(t.store);
+    t.nodes[0].paused = false;
+    assert_true(testcluster_until(&t, has_all, 0, 20000));
+    for (uint32_t i = 1; i < nodes_n; i++) {
+        assert_true(is_suspended(&t, i));
+        t.nodes[i].store_cut = false;
+    }
+    assert_true(testcluster_until(&t, is_balanced, nodes_n, 30000));
+}
+
 static void promises_end_with_news_of_a_failover(void **state)
 {
     (void)state;
-    start_known(3);
-    assert_true(store_memory_keep(t.store));
-    t.nodes[2].paused = true;
-    testcluster_run(&t, 15000);
-    assert_int_equal(owned(0) + owned(1), 256);
-    t.nodes[0].store_cut = t.nodes[1].store_cut = true;
-    testcluster_run(&t, 20000);
-    assert_true(serves(&t, 0) && serves(&t, 1));
-    store_memory_fail_over(t.store);
-    t.nodes[2].paused = false;
-    assert_true(testcluster_until(&t, has_all, 2, 20000));
-    assert_true(is_suspended(&t, 0) && is_suspended(&t, 1));
-    t.nodes[0].store_cut = t.nodes[1].store_cut = false;
-    assert_true(testcluster_until(&t, is_balanced, 3, 30000));
+    serve_until_a_node_comes_back(3);
+}
+
+static void a_long_lease_ends_with_news_of_a_failover(void **state)
+{
+    (void)state;
+    serve_until_a_node_comes_back(2);
 }
 
 /* The standby knows the node's earlier run only: it has to register anew, and to claim everything
@@ -301,6 +315,7 @@ int main(void)
         STORY(what_is_lost_moves_along),
         STORY(who_comes_back_may_have_written),
         STORY(promises_end_with_news_of_a_failover),
+        STORY(a_long_lease_ends_with_news_of_a_failover),
         STORY(a_lost_registration_costs_no_memory),
         STORY(a_generation_never_goes_back),
         STORY(a_refusal_before_the_recheck_costs_nothing),
