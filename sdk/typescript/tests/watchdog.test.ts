@@ -40,6 +40,15 @@ describe("the watchdog", { concurrency: true }, () => {
       }));
   }
 
+  test("lets many retried calls time out in a row", () =>
+    withWorker([process.execPath], async (node) => {
+      const retried = (n: number) => [n, "blocker", String(n), null, 0, true, [node.request("loop")]];
+      const errands = Array.from({ length: 40 }, (_, i) => retried(i + 1));
+      node.send({ do: errands });
+      for (let n = 0; n < errands.length; ) n += (await node.receive("done")).length;
+      assert.equal((await node.call("blocker/a", "quick"))[0], "read");
+    }));
+
   test("neither ends nor resumes a worker at a breakpoint", () =>
     withWorker([process.execPath, "--inspect=127.0.0.1:0"], async (node) => {
       const address = () => /ws:\S+/.exec(node.printed)?.[0];

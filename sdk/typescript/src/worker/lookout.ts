@@ -11,6 +11,7 @@ const CLEARANCE = 1000; // ms before a deadline, in which no halt begins: V8 los
 
 const shared = workerData as Shared;
 let limit = 0; // shared.limit at the last check
+let deadline = Infinity; // shared.deadline at the last check
 let stuck = 0; // ms without any sign of progress; counted in periods, so that time under SIGSTOP does not count
 let asked = false;
 let unheard = 0; // ms since the first question without an answer
@@ -38,8 +39,9 @@ parentPort!.on("message", () => {
 
 /** Ends the process if the main thread has been in native code for longer than its limit. */
 function checkLimit(): void {
-  if (limit !== shared.limit[0]) {
+  if (limit !== shared.limit[0] || deadline !== shared.deadline[0]) {
     limit = shared.limit[0]!;
+    deadline = shared.deadline[0]!;
     stuck = 0;
   }
   if (stuck >= limit + SLACK + PERIOD) {
