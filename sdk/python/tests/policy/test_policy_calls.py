@@ -239,6 +239,19 @@ class Calls(unittest.TestCase):
                     results = self.invoke(cls, None, call("ann", "edit"), roles("ann"))
                 self.assertEqual([DENIED, ["read", ["", None], None, []]], results)
 
+    def test_a_truth_test_denies_even_if_the_task_is_then_cancelled(self) -> None:
+        class Tidy(Note):
+            async def roles_of(self, caller: Caller) -> str:
+                task = asyncio.create_task(asyncio.sleep(0, False))
+                try:
+                    return "owner" if task else ""
+                finally:
+                    task.cancel()
+                    await asyncio.sleep(0)
+
+        with self.assertLogs("troupe"):
+            self.assertEqual([DENIED], self.invoke(Tidy, None, call("ann", "edit")))
+
     def test_a_cached_task_can_be_awaited(self) -> None:
         cached: dict[str, asyncio.Task[str]] = {}
 

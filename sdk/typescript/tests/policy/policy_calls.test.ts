@@ -225,6 +225,14 @@ test("a dropped promise denies again from a cache, until it is gone", async () =
   }
 });
 
+test("a dropped promise that gave no role at first gives none later", async () => {
+  for (const wrap of [(role: unknown) => role, async (role: unknown) => role]) {
+    let cached: unknown;
+    const cls = noteWith((note) => wrap(ownerIf((cached ??= no()) && note.n > 0)));
+    for (const n of [0, 1]) assert.deepEqual((await invoke(cls, { n }, call("bob", "edit"))).verdicts, ["denied"]);
+  }
+});
+
 test("a dropped promise locks no other caller out, unless a synchronous run has used it for a role", async () => {
   const kept: unknown[] = [];
   const drop = (name: string, role: string | null) => (name === "bob" ? (kept.push(no()), role) : "owner");

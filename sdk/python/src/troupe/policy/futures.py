@@ -17,7 +17,7 @@ from typing import Any
 from ..sources import is_library
 from .misuse import misuses
 
-_USES = "__await__", "add_done_callback", "result", "cancel"
+_USES = "__await__", "add_done_callback", "result"
 _packages: set[str] = set()  # the packages with roles methods, which may be installed ones
 
 

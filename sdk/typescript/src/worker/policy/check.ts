@@ -56,7 +56,7 @@ export class RolesCheck {
   readonly #values: readonly unknown[];
   readonly #state: string | undefined;
   #failure: { thrown: unknown } | undefined; // the first one
-  #asyncRuns: [run: RolesRun, caller: string][] | undefined; // only runs that have given a role
+  #asyncRuns: [run: RolesRun, caller: string][] | undefined;
 
   constructor(turn: Turn, entity: Entity, entries: Access | undefined, around: Surroundings) {
     const { policy: rules, isStrict, fields } = turn.kind;
@@ -113,7 +113,7 @@ export class RolesCheck {
         return this.#awaitRoles(result, run, caller.name);
       run.isOver = true;
       const hasOpenRead = this.#entries?.openReads !== reads;
-      if ((hasOpenRead || run.hasDropped(false)) && givesRole(result)) this.#rules.dropped.add(run);
+      if (hasOpenRead || run.hasDropped(false)) this.#rules.dropped.add(run, givesRole(result) ? "" : caller.name);
       if (hasOpenRead) throw new TypeError(MISSING_AWAIT);
       run.check(false);
       return checkedRoles(result);
@@ -127,10 +127,8 @@ export class RolesCheck {
   async #awaitRoles(pending: unknown, run: RolesRun, caller: string): Promise<Own> {
     try {
       const result = await pending;
-      if (givesRole(result)) {
-        (this.#asyncRuns ??= []).push([run, caller]);
-        if (run.hasDropped(true)) this.#rules.dropped.add(run, caller);
-      }
+      (this.#asyncRuns ??= []).push([run, caller]);
+      if (run.hasDropped(true)) this.#rules.dropped.add(run, caller);
       run.check(true);
       this.#rules.dropped.check(caller); // an overlapping run may have cached the promise
       return checkedRoles(result);

@@ -53,8 +53,9 @@ export class RolesRun {
 }
 
 /**
- * The runs of one roles function that have dropped a promise and given a role. Each promise refers to its run, and so keeps it
- * alive. A library may keep a promise of an async run for its own reasons, so such a run counts only against its caller.
+ * The runs of one roles function that have dropped a promise. Each promise refers to its run, and so keeps it alive.
+ * A library may keep a promise for its own reasons, so a run counts only against its caller, unless it was synchronous and
+ * gave a role.
  */
 export class Dropped {
   readonly #alive = new Map<string, number>(); // by the caller's name; "" stands for all
@@ -64,7 +65,7 @@ export class Dropped {
     else this.#alive.delete(name);
   });
 
-  add(run: RolesRun, caller = ""): void {
+  add(run: RolesRun, caller: string): void {
     this.#alive.set(caller, (this.#alive.get(caller) ?? 0) + 1);
     this.#runs.register(run, caller);
   }
