@@ -172,8 +172,9 @@ static bool believes_of_run(struct members *m, struct node_info *n, const struct
         doubt(m, r->name, r->generation, true);
         return false;
     }
-    if (!n->row_active && is_alive(r)) { /* its lease is over: it does not become a member again */
-        /* A database failover may have given the run its lease back. */
+    if (!n->row_active && is_alive(r)) {
+        /* A run without a lease does not become a member again. But a database failover may have
+         * given it the lease back. */
         stale_primary_hear(m->view, node__timeline_of(m, r->meta));
         return node_is_live(n) && n->generation == r->generation;
     }

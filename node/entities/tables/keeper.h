@@ -89,7 +89,7 @@ struct keepers {
 
 /* ---- keeper_call.c: parsing and answering $keeper calls ---- */
 
-/* What a $keeper call asks for. */
+/* The request of a $keeper call. */
 struct keeper_request {
     Troupe__Rpc__KeeperRequest__Side side; /* UNSPECIFIED if the call is malformed */
     bool discard, drop_pending;

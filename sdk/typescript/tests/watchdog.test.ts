@@ -45,7 +45,7 @@ describe("the watchdog", { concurrency: true }, () => {
       const retried = (n: number) => [n, "blocker", String(n), null, 0, true, [node.request("loop")]];
       const errands = Array.from({ length: 40 }, (_, i) => retried(i + 1));
       node.send({ do: errands });
-      for (let n = 0; n < errands.length; ) n += (await node.receive("done")).length;
+      for (let n = 0; n < errands.length;) n += (await node.receive("done")).length;
       assert.equal((await node.call("blocker/a", "quick"))[0], "read");
     }));
 
