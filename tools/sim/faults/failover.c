@@ -281,12 +281,17 @@ static uint64_t guard_of(const struct world *w, const struct side *side)
     return keeps && peek_version(run->rt, &side->key) >= side->row.version ? run->number : 0;
 }
 
+static bool has_in_memory(const struct run *run, const struct store_key *name)
+{
+    return !run->dead && peek_version(run->rt, name) != 0;
+}
+
 /* The one who has it again goes on from what it has in memory, as if it had never lost it: what
  * others answered in between is on a branch that is gone. */
 static void forget_branch(struct world *w, const struct store_key *name, const struct run *run)
 {
     struct key *key = key_of(w, failover_watch(w, name));
-    if (key == NULL || run->dead || peek_version(run->rt, name) == 0)
+    if (key == NULL)
         return;
     for (uint32_t i = 0; i < key->history.ops_n; i++) {
         struct history_op *op = &key->history.ops[i];
@@ -339,7 +344,8 @@ static void owner_comes_back(struct world *w, const struct side *side, bool foun
     const struct run *run = find_run(w, kept->run_number);
     if (run == NULL || kept->run_number == last->run_number || !is_active(w, kept->run_number))
         return;
-    forget_branch(w, &side->key, run);
+    if (has_in_memory(run, &side->key))
+        forget_branch(w, &side->key, run);
     lose_commits(w, side->watch, found, now);
 }
 
@@ -532,7 +538,9 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
     if (!whole && guarded)
         return; /* by one that is deposed: the guard has a higher epoch, or will have one */
     if (!whole || (!guarded && key_of(w, watch) == NULL)) {
-        forget_branch(w, key, run);
+        /* A save can take effect after its run has dropped the entity, or has died. */
+        if (!rescue || has_in_memory(run, key))
+            forget_branch(w, key, run);
         lose_commits(w, watch, true, now);
     }
     failover_forget(watch);
@@ -636,7 +644,8 @@ static void taken_from_waiter(struct world *w, uint32_t pid, const struct run *b
         const struct side *side = &w->standby->sides[i];
         if (side->key.pid != pid || failover_watch(w, &side->key) != side->watch)
             continue; /* … or it is another entity by now */
-        forget_branch(w, &side->key, by);
+        if (has_in_memory(by, &side->key))
+            forget_branch(w, &side->key, by);
         bool found = disk_load(w, &side->key, &a, &row);
         lose_commits(w, side->watch, found, &row);
     }
