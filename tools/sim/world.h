@@ -202,6 +202,9 @@ struct owner {
     uint64_t epoch_max;                        /* ever handed out */
     uint64_t stray;   /* the run that got it of a deposed server, and may not know yet; 0: nobody */
     uint64_t unheard; /* the run that claimed it last, and whose answer got lost; 0: nobody */
+    struct {
+        uint64_t epoch, run_number, since_ns;
+    } restored; /* the ownership that a failover has brought back, and the time of that copy */
     /* Its owner until a failover lost that: it may not know yet. */
     uint64_t displaced, displaced_until_ns; /* by its run; 0: nobody */
     bool undone;                            /* and nobody who is there has it since then */

@@ -261,6 +261,11 @@ static void owner_goes_back(struct world *w, uint32_t pid)
         if (!o->undone) /* what the last owner had in memory alone is lost */
             o->claims_ns[o->claims_n++ % CLAIMS_KEPT] = w->now_ns;
     }
+    if (o->epoch != kept->epoch) {
+        o->restored.epoch = kept->epoch;
+        o->restored.run_number = kept->run_number;
+        o->restored.since_ns = w->standby->kept_ns;
+    }
     o->node = kept->node;
     o->giver = kept->giver;
     o->since_ns = kept->since_ns;
@@ -281,6 +286,18 @@ static uint64_t guard_of(const struct world *w, const struct side *side)
     return keeps && peek_version(run->rt, &side->key) >= side->row.version ? run->number : 0;
 }
 
+/* Stops checking what other runs than this one have answered since that time. */
+static void forget_others(struct key *key, uint64_t run_number, uint64_t since_ns)
+{
+    for (uint32_t i = 0; key != NULL && i < key->history.ops_n; i++) {
+        struct history_op *op = &key->history.ops[i];
+        if (op->outcome != HISTORY_DONE || op->run == run_number || op->end_ns < since_ns)
+            continue;
+        op->outcome = HISTORY_OPEN;
+        op->end_ns = UINT64_MAX;
+    }
+}
+
 static bool has_in_memory(const struct run *run, const struct store_key *name)
 {
     return !run->dead && peek_version(run->rt, name) != 0;
@@ -290,17 +307,8 @@ static bool has_in_memory(const struct run *run, const struct store_key *name)
  * others answered in between is on a branch that is gone. */
 static void forget_branch(struct world *w, const struct store_key *name, const struct run *run)
 {
-    struct key *key = key_of(w, failover_watch(w, name));
-    if (key == NULL)
-        return;
-    for (uint32_t i = 0; i < key->history.ops_n; i++) {
-        struct history_op *op = &key->history.ops[i];
-        if (op->outcome != HISTORY_DONE || op->run == run->number ||
-            op->end_ns < w->standby->kept_ns)
-            continue;
-        op->outcome = HISTORY_OPEN;
-        op->end_ns = UINT64_MAX;
-    }
+    if (has_in_memory(run, name))
+        forget_others(key_of(w, failover_watch(w, name)), run->number, w->standby->kept_ns);
 }
 
 static void fall_behind(struct watch *watch, const struct store_row *lost, uint64_t guard)
@@ -344,8 +352,7 @@ static void owner_comes_back(struct world *w, const struct side *side, bool foun
     const struct run *run = find_run(w, kept->run_number);
     if (run == NULL || kept->run_number == last->run_number || !is_active(w, kept->run_number))
         return;
-    if (has_in_memory(run, &side->key))
-        forget_branch(w, &side->key, run);
+    forget_branch(w, &side->key, run);
     lose_commits(w, side->watch, found, now);
 }
 
@@ -523,6 +530,10 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
     struct watch *watch = failover_watch(w, key);
     if (watch == NULL || !applied)
         return;
+    /* A late save or a recovered record also continues the branch of a restored owner. */
+    const struct owner *o = &w->owners[key->pid];
+    if (now->epoch == o->restored.epoch && (rescue || !has_in_memory(run, key)))
+        forget_others(key_of(w, watch), o->restored.run_number, o->restored.since_ns);
     watch->holder = rescue ? 0 : run->number;
     if (!watch->behind)
         return;
@@ -538,9 +549,7 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
     if (!whole && guarded)
         return; /* by one that is deposed: the guard has a higher epoch, or will have one */
     if (!whole || (!guarded && key_of(w, watch) == NULL)) {
-        /* A save can take effect after its run has dropped the entity, or has died. */
-        if (!rescue || has_in_memory(run, key))
-            forget_branch(w, key, run);
+        forget_branch(w, key, run);
         lose_commits(w, watch, true, now);
     }
     failover_forget(watch);
@@ -644,8 +653,7 @@ static void taken_from_waiter(struct world *w, uint32_t pid, const struct run *b
         const struct side *side = &w->standby->sides[i];
         if (side->key.pid != pid || failover_watch(w, &side->key) != side->watch)
             continue; /* … or it is another entity by now */
-        if (has_in_memory(by, &side->key))
-            forget_branch(w, &side->key, by);
+        forget_branch(w, &side->key, by);
         bool found = disk_load(w, &side->key, &a, &row);
         lose_commits(w, side->watch, found, &row);
     }
