@@ -14,7 +14,9 @@
 #include "node/transactions/transactions_impl.h"
 
 enum {
-    PATIENCE_DOUBLINGS_MAX = 5,
+    PATIENCE_STEP_MS = 2,
+    PATIENCE_MS_MAX = 160,
+    ASK_DOUBLINGS_MAX = 5,
     PROMPT_RESTARTS_MAX = 16, /* for an `ask`, which may be delayed by something else */
 };
 
@@ -82,12 +84,19 @@ static bool waits_for(const struct transaction *t, const struct transaction *oth
     return false;
 }
 
-/* Returns when the part has waited long enough for something that began at `began_ns`. */
+/* Returns when the part has waited `ms` for something that began at `began_ns`. */
 static uint64_t patience_ends_ns(const struct part *part, uint64_t began_ns, uint64_t ms)
 {
-    uint32_t restarts_n = part->t->restarts_n;
-    ms <<= restarts_n < PATIENCE_DOUBLINGS_MAX ? restarts_n : PATIENCE_DOUBLINGS_MAX;
     return (began_ns > part->sent_ns ? began_ns : part->sent_ns) + ms * NS_PER_MS;
+}
+
+/* The patience grows slowly, because the oldest transaction may have to outlast that of many
+ * younger ones within its second. */
+static uint64_t lock_patience_ends_ns(const struct part *part, const struct entity_lock *lock)
+{
+    uint64_t ms = PATIENCE_MS + (uint64_t)PATIENCE_STEP_MS * part->t->restarts_n;
+    return patience_ends_ns(part, lock->holder->locked_ns,
+                            ms < PATIENCE_MS_MAX ? ms : PATIENCE_MS_MAX);
 }
 
 /* If the time has not come yet, asks for a review then. */
@@ -119,8 +128,9 @@ static bool must_yield_to_ask(const struct part *part)
         !participant_awaits_ask(t->ts->entities, &part->p, &ask))
         return false;
     uint64_t dice = t->rank >> 8 * (t->restarts_n % 7);
-    uint64_t until_ns =
-        patience_ends_ns(part, ask.since_ns, ASK_PATIENCE_MS + dice % ASK_PATIENCE_MS);
+    uint32_t doublings = t->restarts_n < ASK_DOUBLINGS_MAX ? t->restarts_n : ASK_DOUBLINGS_MAX;
+    uint64_t ms = (ASK_PATIENCE_MS + dice % ASK_PATIENCE_MS) << doublings;
+    uint64_t until_ns = patience_ends_ns(part, ask.since_ns, ms);
     bool blocks_it = !ask.is_own && ask.hash != 0 && has_locked(t, ask.hash);
     return (blocks_it && t->restarts_n < PROMPT_RESTARTS_MAX) || has_passed(t->ts, until_ns);
 }
@@ -135,7 +145,7 @@ static bool must_yield_to_writer(const struct part *part)
     const struct entity_lock *lock = reader_blocker(t->ts->entities, &part->p);
     if (holder_of(lock) == NULL || !may_be_blocked(holder_of(lock)))
         return false;
-    return has_passed(t->ts, patience_ends_ns(part, lock->holder->locked_ns, PATIENCE_MS));
+    return has_passed(t->ts, lock_patience_ends_ns(part, lock));
 }
 
 const struct part *conflicts__find(struct transaction *t)
@@ -147,8 +157,7 @@ const struct part *conflicts__find(struct transaction *t)
         const struct transaction *holder = holder_of(lock);
         if (holder == NULL || !is_older(holder, t) || !may_be_blocked(holder))
             continue;
-        uint64_t until_ns = patience_ends_ns(t->parts[i], lock->holder->locked_ns, PATIENCE_MS);
-        if (waits_for(holder, t) || has_passed(t->ts, until_ns))
+        if (waits_for(holder, t) || has_passed(t->ts, lock_patience_ends_ns(t->parts[i], lock)))
             return t->parts[i];
     }
     return NULL;

@@ -7,7 +7,7 @@
 enum {
     AGREE_MS = 1000,        /* for all participants of one attempt to agree */
     VERDICT_MS = 400,       /* after that, until a participant asks the store instead of waiting */
-    PATIENCE_MS = 5,        /* before a younger transaction gives way; doubles with each restart */
+    PATIENCE_MS = 5,        /* before a younger transaction gives way; grows with each restart */
     ASK_PATIENCE_MS = 50,   /* the same behind an `ask`, and up to as much again */
     UNAVAILABLE_MS = 50,    /* between attempts while a participant cannot be reached */
     BATCH_OPEN_MS = 4,      /* a batch that could be sent stays open at least this long */

@@ -72,10 +72,17 @@ static void move_readers_back(const struct entities *es, struct entity *e)
     list_init(&readers);
     for (struct list *l = errands__first_unsent(es, e), *next; l != &e->mailbox; l = next) {
         next = l->next;
-        if (!is_reader(es, LIST_ENTRY(l, struct message, link)))
+        struct message *m = LIST_ENTRY(l, struct message, link);
+        struct participant *p = message_participant(m);
+        if (!is_reader(es, m))
             continue;
         list_remove(l);
         list_push(&readers, l);
+        /* Later participants queue behind the last one, and must not overtake this reader. */
+        if (p != NULL) {
+            list_remove(&p->queued);
+            list_push(&e->extra->participants, &p->queued);
+        }
     }
     list_splice(&e->mailbox, &readers);
 }

@@ -105,13 +105,17 @@ static void no_read_is_repeated_after_a_lock_has_ended(void **state)
     assert_non_null(strstr(reply_of(finish_steps(all)), "1 105 "));
 }
 
+static struct entity *wallet_on_node_0(const char *name)
+{
+    const struct troupe_bytes id = troupe_bytes_of(name);
+    return table_find(&t.nodes[0].rt->entities.partitions[entity_pid("wallet", name)],
+                      name_hash(troupe_bytes_of("wallet"), id), 0, id);
+}
+
 /* Makes the readers of a locked wallet on node 0 yield at once: see locks/reader.c. */
 static void fill_bucket(const char *name)
 {
-    const struct troupe_bytes id = troupe_bytes_of(name);
-    struct entity *e = table_find(&t.nodes[0].rt->entities.partitions[entity_pid("wallet", name)],
-                                  name_hash(troupe_bytes_of("wallet"), id), 0, id);
-    e->extra->readers_empty_ns = t.now.mono_ns + 5000 * TESTCLUSTER_MS;
+    wallet_on_node_0(name)->extra->readers_empty_ns = t.now.mono_ns + 5000 * TESTCLUSTER_MS;
 }
 
 static void a_read_of_an_undecided_change_is_repeated(void **state)
@@ -219,6 +223,30 @@ static void delayed_calls_run_before_the_next_reader(void **state)
     struct testcluster_peer *writes = testcluster_begin(&t, 0, calls, 20, CALL_MS);
     testcluster_run(&t, HOLD_MS);
     assert_non_null(testcluster_answered(writes));
+}
+
+static void a_reader_that_was_moved_back_stays_ahead_of_later_readers(void **state)
+{
+    assert_reply(call(0, "own8", "plain", "add 1"), "1");
+    assert_reply(call(0, "own9", "plain", "add 1"), "1");
+    keep_cat_busy();
+    begin_readers(3); /* one has bob, and the others wait for it */
+    testcluster_run(&t, 5);
+    const struct entity *e = wallet_on_node_0(bob);
+    const struct list *last_reader = e->mailbox.prev;
+    assert_int_equal(e->mailbox_n, 2);
+    /* One payment takes bob and waits for cat. The other waits in front of the readers. */
+    struct rpc_call payments[] = {
+        wallet_call(ann, "run", TEXT("also %s (also %s (add 1))", bob, cat)),
+        wallet_call("own9", "run", TEXT("also %s (also %s (add 1))", bob, cat))};
+    testcluster_begin(&t, 0, payments, 2, CALL_MS);
+    testcluster_run(&t, 3);
+    assert_int_equal(e->mailbox_n, 3);
+    assert_ptr_equal(e->mailbox.prev, last_reader);
+    begin_call(0, STEPS({"own8", "balance", ""}, {bob, "balance", ""}));
+    testcluster_run(&t, 1);
+    assert_int_equal(e->mailbox_n, 4);
+    assert_ptr_equal(e->mailbox.prev->prev, last_reader);
 }
 
 static void delayed_calls_overtake_transactions_that_begin_with_a_read(void **state)
@@ -477,6 +505,7 @@ int main(void)
         ON_1_AND_3_NODES(a_reader_that_waits_for_a_save_does_not_deadlock),
         ON_NODES(3, a_reader_with_an_event_does_not_deadlock),
         ON_NODES(1, delayed_calls_run_before_the_next_reader),
+        ON_NODES(1, a_reader_that_was_moved_back_stays_ahead_of_later_readers),
         ON_NODES(1, delayed_calls_overtake_transactions_that_begin_with_a_read),
         ON_NODES(1, a_reader_does_not_wait_for_the_batch_of_another_entity),
         ON_NODES(1, many_waiting_readers_lose_their_right_to_delay),
