@@ -230,7 +230,7 @@ static void a_reader_that_was_moved_back_stays_ahead_of_later_readers(void **sta
     assert_reply(call(0, "own8", "plain", "add 1"), "1");
     assert_reply(call(0, "own9", "plain", "add 1"), "1");
     keep_cat_busy();
-    begin_readers(3); /* one has bob, and the others wait for it */
+    begin_readers(3); /* the first reader locks bob, and two wait */
     testcluster_run(&t, 5);
     const struct entity *e = wallet_on_node_0(bob);
     const struct list *last_reader = e->mailbox.prev;
