@@ -121,7 +121,7 @@ static bool is_listed_as_claimable(const char *kind)
 {
     uint8_t packed[32];
     Troupe__Rpc__ListRequest request = TROUPE__RPC__LIST_REQUEST__INIT;
-    request.kind = (char *)kind;
+    request.kind = pack_text(kind);
     size_t len = troupe__rpc__list_request__pack(&request, packed);
     struct testcluster_answer a =
         testcluster_call(&t, 0, "$node", "self", "list", troupe_bytes(packed, len), 0, 5000);
