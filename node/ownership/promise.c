@@ -6,8 +6,8 @@
  *
  * A node that registered after that renewal has promised nothing; it waits by itself, see
  * failover.c. A database failover can bring back a node that had left or was evicted. That node is
- * not asked, and does not know that it has to wait. So news of a later timeline ends the promises,
- * and the long lease of a node that is alone.
+ * not asked, and does not know that it has to wait. So a report of a later timeline ends the
+ * promises, and the long lease of a node that is alone.
  *
  * A run that its guardian starts during the outage cannot register, so it promises in place of its
  * dead predecessor. It need not remember these promises: it can evict a node only after it has

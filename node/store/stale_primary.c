@@ -5,12 +5,12 @@
  * timeline, and say so: in what each member tells of itself, and by the epochs of what they own and
  * hand over (node/ownership/ownership.h).
  *
- * What others say is no proof: a record may be poisoned, and an epoch wrong. So a node that renews
- * its lease goes on serving. One that does not serve does not begin to on the word of the earlier
- * server alone, and one that cannot renew its lease stops after a TTL (node/ownership/promise.c).
- * For the rest it has the driver look where a new connection to the store leads (store_redial), and
- * the first answer of a later server is what counts (node/ownership/server.c). While nothing new is
- * found, the driver looks again, later and later, for as long as somebody goes on saying it. A node
+ * A report of a later timeline can be false: a record may be forged, or an epoch wrong. So a node
+ * that renews its lease continues to serve. A suspended node does not resume on the earlier
+ * server's answer alone, and a node that cannot renew its lease stops after a TTL
+ * (node/ownership/promise.c). The driver checks where a new connection to the store leads
+ * (store_redial), and the first answer of a later server decides (node/ownership/server.c). The
+ * driver repeats that check at growing intervals, for as long as the reports continue. A node
  * of a store that is one server for ever (server 0) has nothing to look for. */
 #include <inttypes.h>
 #include <stdio.h>

@@ -235,7 +235,7 @@ static void a_reader_that_was_moved_back_stays_ahead_of_later_readers(void **sta
     const struct entity *e = wallet_on_node_0(bob);
     const struct list *last_reader = e->mailbox.prev;
     assert_int_equal(e->mailbox_n, 2);
-    /* One payment takes bob and waits for cat. The other waits in front of the readers. */
+    /* The first payment locks bob and waits for cat. The second waits in front of the readers. */
     struct rpc_call payments[] = {
         wallet_call(ann, "run", TEXT("also %s (also %s (add 1))", bob, cat)),
         wallet_call("own9", "run", TEXT("also %s (also %s (add 1))", bob, cat))};

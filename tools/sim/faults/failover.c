@@ -303,8 +303,8 @@ static bool has_in_memory(const struct run *run, const struct store_key *name)
     return !run->dead && peek_version(run->rt, name) != 0;
 }
 
-/* The one who has it again goes on from what it has in memory, as if it had never lost it: what
- * others answered in between is on a branch that is gone. */
+/* A restored owner continues from its state in memory, so the answers of other runs in between are
+ * on a lost branch. */
 static void forget_branch(struct world *w, const struct store_key *name, const struct run *run)
 {
     if (has_in_memory(run, name))
