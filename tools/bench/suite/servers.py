@@ -9,6 +9,7 @@ import subprocess
 import sys
 from pathlib import Path
 from typing import Any
+from urllib.request import ProxyHandler, build_opener
 
 import install
 from ports import free_port
@@ -77,7 +78,7 @@ class Node:
     """A running node, with RPC at `address` and HTTP at `port`."""
 
     def __init__(self, box: Sandbox, store: str, *options: str) -> None:
-        self.box, self.port = box, free_port()
+        self.box, self.port, self.metrics_port = box, free_port(), free_port()
         self.address = f"{HOST}:{free_port()}"
         self.ready = box.folder / f"{self.port}.ready"
         self.options = [f"--store={store}", *options]
@@ -89,6 +90,7 @@ class Node:
             self.box.build / install.NODE,
             f"--listen={self.address}",
             f"--http-listen={HOST}:{self.port}",
+            f"--probe-listen={HOST}:{self.metrics_port}",
             f"--peer-listen={HOST}:0",
             f"--gossip-listen={HOST}:0",
             f"--ready-file={self.ready}",
@@ -104,6 +106,16 @@ class Node:
         guardian = self.server.process.pid
         children = Path(f"/proc/{guardian}/task/{guardian}/children").read_text()
         return int(children.split()[0])
+
+    def metric(self, name: str) -> float:
+        """Return the sum of a metric's series."""
+        url = f"http://{HOST}:{self.metrics_port}/metrics"
+        with build_opener(ProxyHandler({})).open(url) as reply:
+            lines = reply.read().decode().splitlines()
+        series = [line for line in lines if line.startswith((f"{name} ", f"{name}{{"))]
+        if not series:
+            raise BenchError(f"the node has no metric {name}")
+        return sum(float(line.split()[-1]) for line in series)
 
     def restart(self) -> None:
         """Restart without preloading, so that all data has to come from the store."""

@@ -3,14 +3,13 @@
 import json
 from collections.abc import Iterator
 from functools import partial
-from urllib.request import ProxyHandler, build_opener
 
 import install
 import servers
 from database import Database
 from results import RATE, BenchError, Sample
 from rpc_load import RpcWorkload, TroupeRpc
-from sandbox import HOST, Sandbox, wait_until
+from sandbox import Sandbox, wait_until
 from turns import rounds, settled
 
 DURABLE = RpcWorkload("", 1, 256, warm_up_calls_per_key=0.2, method="incr_durable")
@@ -28,15 +27,8 @@ def is_settled(box: Sandbox, nodes: list[servers.Node]) -> bool:
 
 
 def rows_and_commits(nodes: list[servers.Node]) -> tuple[float, float]:
-    totals = dict.fromkeys(COUNTERS, 0.0)
-    for node in nodes:
-        url = f"http://{HOST}:{node.port}/metrics"
-        with build_opener(ProxyHandler({})).open(url) as reply:
-            for line in reply.read().decode().splitlines():
-                name, _, value = line.partition(" ")
-                if name in totals:
-                    totals[name] += float(value)
-    return totals[COUNTERS[0]], totals[COUNTERS[1]]
+    rows, commits = (sum(node.metric(name) for node in nodes) for name in COUNTERS)
+    return rows, commits
 
 
 def cluster(size: int, box: Sandbox) -> Iterator[Sample]:

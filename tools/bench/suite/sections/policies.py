@@ -8,7 +8,7 @@ import servers
 from database import Database
 from machine import memory_mb
 from results import RATE, Sample, expect
-from sandbox import Sandbox
+from sandbox import Sandbox, wait_until
 from turns import Side, rounds, turns
 
 ACL = """version 2
@@ -64,6 +64,7 @@ def missing_ids(box: Sandbox) -> Iterator[Sample]:
     driver.run("missing", prefix="first", ids=ids)
     first = memory_mb(node.pid())
     for done in rounds(box)[:3]:
+        wait_until("no entity is loaded", lambda: node.metric("troupe_entities") == 0)
         driver.run("missing", prefix=f"round{done}", ids=ids)
         yield Sample(title, " MB", memory_mb(node.pid()), f"The first {ids:,}", first)
     node.server.stop()
