@@ -8,7 +8,7 @@
  * A report of a later timeline can be false: a record may be forged, or an epoch wrong. So a node
  * that renews its lease continues to serve. A suspended node does not resume on the earlier
  * server's answer alone, and a node that cannot renew its lease stops after a TTL
- * (node/ownership/promise.c). Both rules apply for HOLD_MS after the first report.
+ * (node/ownership/promise.c). Each of these rules applies for at most HOLD_MS.
  * The driver checks where a new connection to the store leads (store_redial), and the first answer
  * of a later server decides (node/ownership/server.c). The driver repeats that check at growing
  * intervals, for as long as the reports continue. A node of a store that is one server for ever
