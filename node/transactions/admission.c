@@ -91,7 +91,7 @@ static void leave(struct transaction *t)
             t->parts[i]->sent_ns = now_ns(ts);
     }
     if (t->m != NULL)
-        t->m->postponed_ms = age_clock_ms(ts) | 1;
+        t->m->waits_since_ms = wait_clock_ms(ts);
     participant_tell(&t->awaited->p, PARTICIPANT_NEW);
     t->awaited = NULL;
     t->has_waited = true;

@@ -35,8 +35,10 @@ static const struct waiter waiter = {
 static void keep_message(struct transaction *t, struct message *m)
 {
     INVARIANT(m->waiter == NULL);
-    if (m->born_ms == 0)
+    if (m->born_ms == 0) {
         m->born_ms = t->born_ms;
+        m->waits_since_ms = wait_clock_ms(t->ts);
+    }
     t->m = m;
     t->has_letter = m->type != MESSAGE_REQUEST;
     t->born_ms = m->born_ms;

@@ -174,8 +174,7 @@ static bool has_waited_too_long(const struct transaction *t)
 {
     if (t->m == NULL || t->m->type != MESSAGE_REQUEST)
         return false;
-    uint32_t since_ms = t->m->postponed_ms != 0 ? t->m->postponed_ms : t->born_ms;
-    return (int32_t)(age_clock_ms(t->ts) - since_ms) >= AGREE_MS;
+    return wait_clock_ms(t->ts) - t->m->waits_since_ms >= AGREE_MS;
 }
 
 void conflicts__give_way(struct transaction *t, const struct part *part)

@@ -197,7 +197,7 @@ void ending__postpone(struct transaction *t, const struct part *part)
     ending__release(t);
     struct message *m = take_message(t);
     m->restarts_n += m->restarts_n == 0;
-    m->postponed_ms = age_clock_ms(ts) | 1;
+    m->waits_since_ms = wait_clock_ms(ts);
     uint64_t until_ns = now_ns(ts) + UNAVAILABLE_MS * NS_PER_MS;
     if (aside_postpone(ts->entities, m, until_ns)) {
         wake_at(ts, until_ns);

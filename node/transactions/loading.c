@@ -163,7 +163,7 @@ static void end(struct transaction *t)
     ending__release(t);
     struct message *m = transaction__take_message(t);
     if (m != NULL)
-        m->postponed_ms = age_clock_ms(t->ts) | 1;
+        m->waits_since_ms = wait_clock_ms(t->ts);
     transaction__free(t);
 }
 

@@ -164,6 +164,12 @@ static inline uint32_t age_clock_ms(const struct transactions *ts)
     return (uint32_t)ts->fx->now.wall_ms + ts->clock_lead_ms;
 }
 
+/* Returns the clock for durations, which age_clock_ms cannot measure because it jumps. */
+static inline uint32_t wait_clock_ms(const struct transactions *ts)
+{
+    return (uint32_t)(now_ns(ts) / NS_PER_MS);
+}
+
 static inline void wake_at(struct transactions *ts, uint64_t ns)
 {
     ts->next_ns = ns < ts->next_ns ? ns : ts->next_ns;

@@ -30,7 +30,7 @@ static void opposite_orders_do_not_deadlock(void **state)
 }
 
 /* The older transaction waits for cat's commit before it asks for bob. */
-static void the_younger_transaction_gives_way(void **state)
+static void let_the_younger_give_way(void (*meanwhile)(void))
 {
     t.fault.op = STORE_TRANSACT;
     t.fault.n = 1;
@@ -41,8 +41,42 @@ static void the_younger_transaction_gives_way(void **state)
         begin_at(0, TEXT("log old; also %s (also %s (log old))", cat, bob));
     testcluster_run(&t, 10);
     struct testcluster_peer *younger = begin_at(1, TEXT("log young; also %s (log young)", ann));
+    if (meanwhile != NULL) {
+        testcluster_run(&t, 2);
+        meanwhile();
+    }
     finish_all((struct testcluster_peer *[]){slow, older, younger}, 3);
     assert_reply(call(0, bob, "entries", ""), "oldyoung");
+}
+
+static void the_younger_transaction_gives_way(void **state)
+{
+    let_the_younger_give_way(NULL);
+}
+
+static void step_the_clocks(void)
+{
+    t.now.wall_ms += 2000;
+}
+
+static void a_step_of_the_clock_does_not_count_as_waiting(void **state)
+{
+    let_the_younger_give_way(step_the_clocks);
+}
+
+/* Sends bob's node a transaction from a node whose clock is ahead. */
+static void meet_a_faster_clock(void)
+{
+    char dan[ID_BYTES], eve[ID_BYTES];
+    find_wallet(dan, "dan", 2);
+    find_wallet(eve, "eve", 1);
+    t.nodes[2].wall_offset_ms = 2000;
+    assert_int_equal(finish(begin(2, dan, TEXT("also %s (add 1)", eve))).status, TROUPE_OK);
+}
+
+static void meeting_a_faster_clock_does_not_count_as_waiting(void **state)
+{
+    let_the_younger_give_way(meet_a_faster_clock);
 }
 
 static void a_cycle_of_three_does_not_deadlock(void **state)
@@ -187,6 +221,8 @@ int main(void)
         ON_1_AND_3_NODES(a_timer_waits_for_the_lock),
         ON_1_AND_3_NODES(a_participant_that_stays_locked_aborts_the_transaction),
         ON_1_AND_3_NODES(the_younger_transaction_gives_way),
+        ON_NODES(1, a_step_of_the_clock_does_not_count_as_waiting),
+        ON_NODES(3, meeting_a_faster_clock_does_not_count_as_waiting),
         ON_NODES(2, a_retry_is_not_taken_for_its_first_attempt),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
