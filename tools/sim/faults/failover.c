@@ -530,9 +530,11 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
     struct watch *watch = failover_watch(w, key);
     if (watch == NULL || !applied)
         return;
-    /* A late save or a recovered record also continues the branch of a restored owner. */
+    /* A late save or a recovered record also continues the branch of a restored owner. Once the
+     * partition has moved on, such a row is only a fenced duplicate. */
     const struct owner *o = &w->owners[key->pid];
-    if (now->epoch == o->restored.epoch && (rescue || !has_in_memory(run, key)))
+    if (now->epoch == o->restored.epoch && o->epoch == o->restored.epoch &&
+        (rescue || !has_in_memory(run, key)))
         forget_others(key_of(w, watch), o->restored.run_number, o->restored.since_ns);
     watch->holder = rescue ? 0 : run->number;
     if (!watch->behind)
