@@ -32,6 +32,10 @@ export async function open(url, options = {}) {
   page.setDefaultTimeout(30000);
   page.complaints = [];
   page.on("pageerror", (error) => page.complaints.push(String(error)));
+  page.on("requestfailed", (request) => {
+    if (request.failure().errorText === "net::ERR_NETWORK_CHANGED")
+      console.log(`Chromium dropped ${request.url()}, because another program changed the network interfaces`);
+  });
   page.on("request", (request) => {
     const { protocol, hostname } = new URL(request.url());
     if (/^http/.test(protocol) && hostname !== "127.0.0.1") page.complaints.push(`asks ${request.url()}`);
