@@ -474,6 +474,20 @@ static void take_answer(struct process *p, struct troupe_bytes json)
     }
 }
 
+static bool mentions(struct troupe_bytes text, const char *words)
+{
+    return text.len > 0 && memmem(text.data, text.len, words, strlen(words)) != NULL;
+}
+
+/* A node that wakes from a pause may read a `hello` from before the last change of a version. */
+static void check_refusal(const struct process *p, struct troupe_bytes why)
+{
+    struct world *w = p->run->node->w;
+    if (!mentions(why, "has state version") || !releases_is_outdated(w, &p->release))
+        world_fail(w, "%s refuses a worker: %.*s", p->run->node->client, (int)why.len,
+                   (const char *)why.data);
+}
+
 /* `cancel` stops no answer, which the protocol allows: the node has to drop those answers. */
 static void read_frame(struct process *p, struct troupe_bytes frame)
 {
@@ -501,8 +515,7 @@ static void read_frame(struct process *p, struct troupe_bytes frame)
         end_process(p,
                     world_while(w, LEAVE_MS_MAX * WORLD_MS)); /* perhaps before all is answered */
     } else if (worker_frame_is(frame, "refused", &list)) {
-        world_fail(w, "%s refuses a worker: %.*s", p->run->node->client, (int)list.len,
-                   (const char *)list.data);
+        check_refusal(p, list);
     }
 }
 
@@ -659,11 +672,6 @@ struct rpc_request processes_encode_request(struct world *w, const struct rpc_re
             call->payload = script_encode(arena, call->payload);
     }
     return encoded;
-}
-
-static bool mentions(struct troupe_bytes text, const char *words)
-{
-    return text.len > 0 && memmem(text.data, text.len, words, strlen(words)) != NULL;
 }
 
 /* Returns whether docs/reference/worker-protocol.md promises this error for one of the injected

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "common/base/invariant.h"
+#include "node/kinds/kinds.h"
+#include "storage/memory/database.h"
 #include "tools/sim/combined/history.h"
 #include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/workers/processes.h"
@@ -149,6 +151,21 @@ struct release releases_on_disk(const struct world *w, uint32_t node)
         r.member_version = w->combined->member_version;
     }
     return r;
+}
+
+static bool has_newer_states(const char *open, const char *kind, uint32_t version)
+{
+    uint32_t final;
+    return kinds_find(open, troupe_bytes_of(kind), &final) && final > version;
+}
+
+bool releases_is_outdated(const struct world *w, const struct release *r)
+{
+    struct entered in = store_memory__enter(w->store);
+    bool outdated = has_newer_states(in.cluster->kinds_open, "meter", r->version) ||
+                    has_newer_states(in.cluster->kinds_open, "member", r->member_version);
+    database_leave(in);
+    return outdated;
 }
 
 bool releases_offer(const struct world *w, enum feature feature, uint64_t since_ns)

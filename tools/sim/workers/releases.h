@@ -46,6 +46,8 @@ void releases_end(struct world *w);
 void releases_withdraw_roles(struct world *w);
 
 struct release releases_on_disk(const struct world *w, uint32_t node);
+/* Returns whether the store has made a state version final that the release cannot read. */
+bool releases_is_outdated(const struct world *w, const struct release *r);
 /* Returns whether the feature was deployed to a node by then, and has not been withdrawn since. */
 bool releases_offer(const struct world *w, enum feature feature, uint64_t since_ns);
 
