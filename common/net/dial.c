@@ -1,5 +1,4 @@
-/* See dial.h. One operation is under way at a time, on the same aio: the dial, then pieces of the
- * greeting. */
+/* See dial.h. One operation is under way at a time: the dial, then pieces of the greeting. */
 #include "common/net/dial.h"
 
 #include <stdio.h>
@@ -19,6 +18,14 @@ static bool is_another_node(struct dial *d)
     return true;
 }
 
+/* The dialer and each stream have their own aio. In nng 1.5.2, a timeout that comes just after a
+ * success also ends the aio's next operation. It holds the lock of the earlier object for that, so
+ * an operation on another object could complete twice. */
+static nng_aio *current_aio(const struct dial *d)
+{
+    return d->aios[d->stream.nng == NULL ? 0 : 1 + d->plain];
+}
+
 /* Begins the next operation: without a stream the dial; then TLS comes about, if it is wanted,
  * which receiving does; then our bytes go out, and theirs come in. Returns 0 or an error. */
 static int go_on(struct dial *d)
@@ -30,15 +37,16 @@ static int go_on(struct dial *d)
     if (is_another_node(d))
         return NNG_EPEERAUTH;
     d->greets = !dials && d->sent < WIRE_HELLO_BYTES && tls_stream_is_ready(&d->stream);
-    nng_aio_set_timeout(d->aio, (nng_duration)(d->options.timeout_ms - spent_ms));
+    nng_aio *aio = current_aio(d);
+    nng_aio_set_timeout(aio, (nng_duration)(d->options.timeout_ms - spent_ms));
     pthread_mutex_lock(&d->mu);
     bool closed = d->closed;
     if (!closed && dials)
-        nng_stream_dialer_dial(d->dialer, d->aio);
+        nng_stream_dialer_dial(d->dialer, aio);
     else if (!closed && d->greets)
-        tls_stream_send(&d->stream, d->aio, d->ours + d->sent, WIRE_HELLO_BYTES - d->sent);
+        tls_stream_send(&d->stream, aio, d->ours + d->sent, WIRE_HELLO_BYTES - d->sent);
     else if (!closed)
-        tls_stream_recv(&d->stream, d->aio, d->theirs + d->got, WIRE_HELLO_BYTES - d->got);
+        tls_stream_recv(&d->stream, aio, d->theirs + d->got, WIRE_HELLO_BYTES - d->got);
     pthread_mutex_unlock(&d->mu);
     return closed ? NNG_ECANCELED : 0;
 }
@@ -46,10 +54,11 @@ static int go_on(struct dial *d)
 /* Takes the stream, also of a closed dial: dial_end has to free it. */
 static int on_stream(struct dial *d)
 {
-    int rc = nng_aio_result(d->aio);
+    nng_aio *aio = current_aio(d);
+    int rc = nng_aio_result(aio);
     if (rc != 0)
         return rc;
-    nng_stream *stream = nng_aio_get_output(d->aio, 0);
+    nng_stream *stream = nng_aio_get_output(aio, 0);
     struct tls_context *tls = d->plain ? NULL : d->options.tls;
     pthread_mutex_lock(&d->mu);
     bool open = tls_stream_open(&d->stream, stream, tls, d->options.port, false);
@@ -62,8 +71,8 @@ static int on_stream(struct dial *d)
 static int on_greeting(struct dial *d)
 {
     size_t n = 0;
-    int rc = d->greets ? tls_stream_sent(&d->stream, d->aio, &n)
-                       : tls_stream_received(&d->stream, d->aio, &n);
+    int rc = d->greets ? tls_stream_sent(&d->stream, current_aio(d), &n)
+                       : tls_stream_received(&d->stream, current_aio(d), &n);
     if (rc != 0 && d->greets && d->stream.side != NULL) { /* it has hung up, and may say why */
         d->sent = WIRE_HELLO_BYTES;
         return 0;
@@ -118,6 +127,14 @@ void dial_init(struct dial *d)
     pthread_mutex_init(&d->mu, NULL);
 }
 
+static void free_aios(struct dial *d)
+{
+    for (size_t i = 0; i < DIAL_AIOS; i++) {
+        nng_aio_free(d->aios[i]);
+        d->aios[i] = NULL;
+    }
+}
+
 int dial_begin(struct dial *d, const struct address *to, const struct dial_options *options)
 {
     char url[REACH_URL_BYTES];
@@ -125,8 +142,10 @@ int dial_begin(struct dial *d, const struct address *to, const struct dial_optio
     int rc = nng_stream_dialer_alloc(&d->dialer, url);
     if (rc != 0)
         return rc;
-    rc = nng_aio_alloc(&d->aio, on_operation, d);
+    for (size_t i = 0; rc == 0 && i < DIAL_AIOS; i++)
+        rc = nng_aio_alloc(&d->aios[i], on_operation, d);
     if (rc != 0) {
+        free_aios(d);
         nng_stream_dialer_free(d->dialer);
         return rc;
     }
@@ -153,8 +172,8 @@ void dial_close(struct dial *d)
     if (d->stream.nng != NULL)
         tls_stream_close(&d->stream);
     pthread_mutex_unlock(&d->mu);
-    if (d->aio != NULL)
-        nng_aio_cancel(d->aio);
+    for (size_t i = 0; i < DIAL_AIOS && d->aios[i] != NULL; i++)
+        nng_aio_cancel(d->aios[i]);
 }
 
 /* The order matters: at a timeout nng 1.5.2's timer thread is inside the dialer or the stream for a
@@ -163,14 +182,14 @@ void dial_close(struct dial *d)
 void dial_end(struct dial *d)
 {
     dial_close(d);
-    if (d->aio == NULL)
+    if (d->aios[0] == NULL)
         return;
-    nng_aio_wait(d->aio);
-    nng_aio_free(d->aio);
+    for (size_t i = 0; i < DIAL_AIOS; i++)
+        nng_aio_wait(d->aios[i]);
+    free_aios(d);
     tls_stream_free(&d->stream);
     tls_stream_free(&d->first);
     nng_stream_dialer_free(d->dialer);
-    d->aio = NULL;
 }
 
 void dial_send(struct dial *d, uint32_t number, nng_aio *aio, void *bytes, size_t len)

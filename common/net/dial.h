@@ -20,7 +20,7 @@
 #include "common/net/wire.h"
 #include "common/tls/stream.h"
 
-enum { DIAL_WHY_BYTES = 256 };
+enum { DIAL_WHY_BYTES = 256, DIAL_AIOS = 3 };
 
 struct dial_options {
     struct tls_context *tls; /* lives longer than the dial; NULL: without TLS, as over ipc */
@@ -40,7 +40,7 @@ struct dial {
     uint32_t number;    /* of dials that have been closed; under mu */
     struct dial_options options;
     nng_stream_dialer *dialer;
-    nng_aio *aio;
+    nng_aio *aios[DIAL_AIOS];        /* one for the dialer, and one for each stream */
     struct tls_stream stream, first; /* first: with TLS, to a node without it */
     bool plain, greets;              /* greets: the operation is a send */
     uint64_t since_ms;               /* when the stream was made */
