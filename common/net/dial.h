@@ -40,7 +40,7 @@ struct dial {
     uint32_t number;    /* of dials that have been closed; under mu */
     struct dial_options options;
     nng_stream_dialer *dialer;
-    nng_aio *aios[DIAL_AIOS];        /* one for the dialer, and one for each stream */
+    nng_aio *aios[DIAL_AIOS];        /* for the dialer, and for each stream */
     struct tls_stream stream, first; /* first: with TLS, to a node without it */
     bool plain, greets;              /* greets: the operation is a send */
     uint64_t since_ms;               /* when the stream was made */
