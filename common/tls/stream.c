@@ -407,7 +407,7 @@ int tls__received(struct tls_stream *s, nng_aio *aio, size_t *n)
 {
     struct tls_side *t = s->side;
     size_t got = nng_aio_count(aio);
-    int rc = nng_aio_result(aio);
+    int rc = t->doing == NOTHING ? nng_aio_result(aio) : tls__transfer_result(aio);
     *n = 0;
     if (rc != 0)
         return hung_up(t, rc);

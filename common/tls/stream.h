@@ -85,12 +85,20 @@ static inline void tls_stream_recv(struct tls_stream *s, nng_aio *aio, void *to,
     nng_stream_recv(s->nng, aio);
 }
 
+/* Returns the result of a read or a write. Once an aio has slept, nng 1.5.2 reports all its
+ * timeouts as successes without bytes. */
+static inline int tls__transfer_result(nng_aio *aio)
+{
+    int rc = nng_aio_result(aio);
+    return rc == 0 && nng_aio_count(aio) == 0 ? NNG_ETIMEDOUT : rc;
+}
+
 static inline int tls_stream_received(struct tls_stream *s, nng_aio *aio, size_t *n)
 {
     if (s->side != NULL)
         return tls__received(s, aio, n);
     *n = nng_aio_count(aio);
-    return nng_aio_result(aio);
+    return tls__transfer_result(aio);
 }
 
 /* Sends bytes, which must stay until they have been sent. */

@@ -256,6 +256,26 @@ static void test_silence(void **state)
     wire_close(&w);
 }
 
+/* A receiver's aio sleeps while its handshake waits for a turn, or its client is throttled. */
+static void test_silence_after_a_sleep(void **state)
+{
+    static const enum tls_policy policies[] = {TLS_OFF, TLS_ACCEPT, TLS_REQUIRE};
+    (void)state;
+    for (size_t i = 0; i < sizeof policies / sizeof policies[0]; i++) {
+        struct wire w;
+        size_t n;
+        uint8_t got[8] = {0};
+        wire_open(&w, TLS_OFF, policies[i]);
+        nng_sleep_aio(1, w.server.recv);
+        nng_aio_wait(w.server.recv);
+        nng_aio_set_timeout(w.server.recv, 20);
+        tls_stream_recv(&w.server.stream, w.server.recv, got, sizeof got);
+        nng_aio_wait(w.server.recv);
+        assert_int_equal(tls_stream_received(&w.server.stream, w.server.recv, &n), NNG_ETIMEDOUT);
+        wire_close(&w);
+    }
+}
+
 /* ---- a refused certificate: under TLS 1.3 the client is ready, and talks, before it hears ---- */
 
 static uint8_t scrap[4096];
@@ -373,6 +393,7 @@ int main(void)
         cmocka_unit_test(test_plain_client_of_tls),
         cmocka_unit_test(test_tls_client_of_plain),
         cmocka_unit_test(test_silence),
+        cmocka_unit_test(test_silence_after_a_sleep),
         cmocka_unit_test(test_an_alert_is_read_though_a_reset_follows),
         cmocka_unit_test(test_a_server_reads_on_after_its_alert),
         cmocka_unit_test(test_lingering_ends_for_the_silent_and_the_talkative),
