@@ -128,7 +128,8 @@ static void a_row_tells_its_age(void **state)
     struct contract_request q;
     uint64_t epoch = open_with_some(&s, state);
     must_save(&s, row_of("k", 1, "a", epoch, 1, "x"));
-    assert_int_equal(list(&s, &q, &(struct store_list){.rows_max = 5}), 0);
+    /* A slow scan can end its page at an earlier partition, so start at the row's own. */
+    assert_int_equal(list(&s, &q, &(struct store_list){.after = {.pid = 1}, .rows_max = 5}), 0);
     assert_int_equal(q.r.u.list.rows_n, 1);
     assert_true(q.r.u.list.rows[0].age_ms < DAY_MS);
     assert_true(q.r.u.list.rows[0].saved_ms > 0);
