@@ -5,6 +5,7 @@
 
 #include "tools/sim/combined/combined.h"
 #include "tools/sim/peek.h"
+#include "tools/sim/workers/processes.h"
 #include "tools/sim/world.h"
 
 enum { SETTLE_S = 3, SETTLE_ROUNDS = 20, RECOVER_S = 5, CALLS = 16, TIMEOUT_MS = 1000 };
@@ -83,7 +84,8 @@ static void call_through(struct world *w, uint32_t node, uint64_t runs)
     }
 }
 
-/* Returns whether a node is still stopping, or waiting for the store, after an earlier fault. */
+/* Returns whether a node is still stopping, or waiting for the store or a worker, after an earlier
+ * fault. */
 static bool is_recovering(const struct world *w)
 {
     for (uint32_t i = 0; i < w->nodes_n; i++) {
@@ -91,7 +93,7 @@ static bool is_recovering(const struct world *w)
         if (run != NULL && peek_is_unsettled(run->rt))
             return true;
     }
-    return w->now_ns < w->late_until_ns;
+    return w->now_ns < w->late_until_ns || processes_withhold_an_answer(w);
 }
 
 void lasting_cuts_run(struct world *w)
