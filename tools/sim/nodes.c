@@ -322,11 +322,16 @@ static void schedule_wake(struct run *run)
     world_at(w, at, wake, run);
 }
 
+/* A run forgets a handover if it takes the giver for dead. The giver may still commit it. */
 static void note_lack(struct run *run)
 {
-    run->lacks_ns = run->node->w->now_ns;
-    for (uint32_t pid = 0; pid < PARTITIONS; pid++)
+    struct world *w = run->node->w;
+    run->lacks_ns = w->now_ns;
+    for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
         run->accepted[pid] = peek_is_coming(run->rt, pid);
+        for (const struct run *giver = w->runs; giver != NULL; giver = giver->next)
+            run->accepted[pid] |= peek_is_giving(giver->rt, pid, run->rt);
+    }
 }
 
 static void trace_logs(struct run *run)

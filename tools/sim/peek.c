@@ -1,6 +1,8 @@
 /* See peek.h. */
 #include "tools/sim/peek.h"
 
+#include <string.h>
+
 #include "common/base/name.h"
 #include "node/entities/collections/entries.h"
 #include "node/entities/tasks/tasks.h"
@@ -153,6 +155,21 @@ bool peek_is_orphan(const struct runtime *rt, uint32_t pid)
 bool peek_is_coming(const struct runtime *rt, uint32_t pid)
 {
     return rt->ownership.entries[pid].coming;
+}
+
+bool peek_is_giving(const struct runtime *giver, uint32_t pid, const struct runtime *taker)
+{
+    for (uint32_t i = 0; giver != NULL && i < HANDOFFS_MAX; i++) {
+        const struct handoff *h = handoff_at(&giver->handoffs, i);
+        if (h->phase != HANDOFF_COMMITTING || h->to_generation != peek_generation(taker) ||
+            strcmp(members_node(&giver->members, h->node)->name, taker->self.config.name) != 0)
+            continue;
+        for (uint32_t k = 0; k < h->moves_n; k++) {
+            if (h->moves[k].pid == pid)
+                return true;
+        }
+    }
+    return false;
 }
 
 uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid)

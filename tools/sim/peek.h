@@ -56,6 +56,8 @@ bool peek_has_messages(const struct runtime *rt);
 bool peek_is_orphan(const struct runtime *rt, uint32_t pid);
 /* Returns whether the node has agreed to take the partition, and does not know the outcome yet. */
 bool peek_is_coming(const struct runtime *rt, uint32_t pid);
+/* Returns whether `giver` is committing a handover of the partition that `taker` has agreed to. */
+bool peek_is_giving(const struct runtime *giver, uint32_t pid, const struct runtime *taker);
 
 /* Returns the epoch under which the run has the partition's entities; 0: it has none. */
 uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid);
