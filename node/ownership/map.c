@@ -157,24 +157,26 @@ static void apply_map(struct ownership_part *st, const struct store_owners *map,
     const uint32_t *numbers = learn_nodes(st, map);
     for (uint32_t pid = 0; pid < st->self->config.partitions; pid++) {
         uint64_t epoch = map->owners[pid].epoch;
+        uint32_t owner = owner_of(map, numbers, pid);
         ownership_sure(st->ownership, pid, epoch);
-        review__confirm(st, pid, st->map.sent_ns);
+        if (owner != OWNERSHIP_NOBODY) /* late gossip can make a free partition seem owned */
+            review__confirm(st, pid, st->map.sent_ns);
         st->epoch_top = epoch > st->epoch_top ? epoch : st->epoch_top;
         if (!ownership_is_held(st->ownership, pid)) {
-            if (claims_learn(st, pid, epoch, owner_of(map, numbers, pid), false))
+            if (claims_learn(st, pid, epoch, owner, false))
                 owner_gossip_tell(st, pid);
             else if (is_older(st, pid, epoch) || is_wrong(st, pid, epoch))
-                take_older_owner(st, map, pid, owner_of(map, numbers, pid));
+                take_older_owner(st, map, pid, owner);
             else if (epoch < st->ownership->entries[pid].epoch)
                 owner_gossip_doubt(st); /* it cannot be told yet who is right */
         } else if (recheck && epoch < st->ownership->entries[pid].epoch &&
                    st->self->phase != RUNTIME_STOPPING) {
             claims__lost(st, pid);
-            take_older_owner(st, map, pid, owner_of(map, numbers, pid));
+            take_older_owner(st, map, pid, owner);
         } else if (recheck && !is_confirmed(st, map, pid)) {
             claims_fenced(st, pid, false);
             /* Gossip does not tell again what it has told while the partition was held here. */
-            if (claims_learn(st, pid, epoch, owner_of(map, numbers, pid), false))
+            if (claims_learn(st, pid, epoch, owner, false))
                 owner_gossip_tell(st, pid);
         } else if (recheck) {
             UPCALL(st->fx->upcalls, confirmed, pid);

@@ -54,7 +54,7 @@ void review__one(struct ownership_part *st, uint32_t pid, bool whatever);
 void review__all(struct ownership_part *st, bool whatever);
 /* Wants the proposed partitions, except those whose owners are confirmed and alive. */
 void review__sweep(struct ownership_part *st);
-/* Notes that the store, asked at asked_ns, has told who owns the partition. */
+/* Notes that the store, asked at asked_ns, has named a running owner of the partition. */
 void review__confirm(struct ownership_part *st, uint32_t pid, uint64_t asked_ns);
 /* Voids all confirmations, because a run may have ended. */
 void review__doubt_owners(struct ownership_part *st);

@@ -465,6 +465,26 @@ static void a_failing_claim_does_not_block_the_sweep(void **state)
     assert_sweep_comes(300, TROUPE_EUNAVAILABLE);
 }
 
+/* The map names an earlier run of n2. Then a node that has missed that run's end names n2. */
+static void late_gossip_does_not_hide_a_free_partition_from_the_sweep(void **state)
+{
+    (void)state;
+    registered();
+    answer_claim(ask(STORE_CLAIM), FREED_PID, 1);
+    parts->self.phase = RUNTIME_SERVING;
+    struct store_request *r = ask(STORE_OWNERS);
+    fill_map(r, FREED_PID);
+    r->u.owners.owners[FREED_PID].generation--;
+    node_parts_answer(parts, r, 0);
+    uint32_t n2 = nodes_find(&parts->members.nodes, troupe_bytes_of("n2"));
+    members_node(&parts->members, n2)->row_active = true;
+    assert_true(claims_learn(st, FREED_PID, parts->ownership.entries[FREED_PID].epoch, n2, true));
+    node_parts_pass(parts, 2000);
+    r = ask(STORE_CLAIM);
+    assert_non_null(r);
+    assert_true(asks_for(r, FREED_PID));
+}
+
 static void locked_rows_block_only_their_own_partitions(void **state)
 {
     (void)state;
@@ -626,6 +646,7 @@ int main(void)
         STORY(a_map_from_before_the_recheck_ends_nothing),
         STORY(a_waiting_claim_does_not_postpone_the_sweep),
         STORY(a_failing_claim_does_not_block_the_sweep),
+        STORY(late_gossip_does_not_hide_a_free_partition_from_the_sweep),
         STORY(locked_rows_block_only_their_own_partitions),
         STORY(claims_grow_again_after_an_outage),
         STORY(a_node_that_is_silent_for_its_ttl_is_evicted),
