@@ -274,7 +274,8 @@ struct kinds_row {
     const char *kinds; /* a list; NULL: the row does not tell */
     struct interface interface;
     uint64_t generation, renew_seq;
-    bool silent;       /* renews, and still does not tell: an older program */
+    bool silent;       /* renews or registers again, and still does not tell */
+    bool never_tells;  /* runs 0.1.0, whose rows have no outage time either */
     bool takes_some;   /* takes partitions without having all kinds, as 0.2.0 does not */
     bool knows_maps;   /* else it takes no partitions while one is in use */
     unsigned features; /* bits of enum row_feature that the node knows */

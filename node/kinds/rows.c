@@ -57,6 +57,7 @@ bool kinds__take_rows(struct kinds_open *o, const struct store_node *others, siz
             .generation = row->generation,
             .renew_seq = row->renew_seq,
             .silent = kinds == NULL && same && (was->silent || was->renew_seq != row->renew_seq),
+            .never_tells = kinds == NULL && row->outage_ms == STORE_OUTAGE_UNKNOWN,
             .takes_some = kinds != NULL && kinds[0] == KINDS_TAKES_SOME[0],
             .knows_maps =
                 kinds != NULL && strncmp(kinds, KINDS_KNOWS_MAPS, strlen(KINDS_KNOWS_MAPS)) == 0,

@@ -45,12 +45,6 @@ bool peek_lacks_kind(const struct runtime *rt)
     return kinds_lacks(rt->members.kinds);
 }
 
-bool peek_allows_features(const struct troupe_ctx *ctx)
-{
-    return kinds_allow_feature(ctx->es->kinds, FEATURE_TASKS) &&
-           kinds_allow_feature(ctx->es->kinds, FEATURE_ENTRIES);
-}
-
 bool peek_is_locked(const struct runtime *rt, const struct store_key *key)
 {
     const struct entity *e = peek_entity(rt, key);

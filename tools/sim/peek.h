@@ -25,8 +25,6 @@ bool peek_is_read_by_transaction(const struct runtime *rt, const struct rpc_call
 bool peek_is_unsettled(const struct runtime *rt);
 /* Returns whether the node has left the ring because it cannot run a kind. */
 bool peek_lacks_kind(const struct runtime *rt);
-/* Returns whether the handler can use tasks and collections. */
-bool peek_allows_features(const struct troupe_ctx *ctx);
 const struct members *peek_members(const struct runtime *rt);
 /* Returns the client address of the node that has this roster. */
 const char *peek_address_of(struct roster *roster);

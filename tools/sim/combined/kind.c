@@ -4,7 +4,6 @@
 
 #include "tools/sim/combined/model.h"
 #include "tools/sim/combined/traces.h"
-#include "tools/sim/peek.h"
 
 static int start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
 {
@@ -45,8 +44,6 @@ static enum troupe_outcome run(struct troupe_ctx *ctx, struct member_state *kept
                                struct member_request request, bool new_subscription)
 {
     struct world *w = combined__world();
-    if (!peek_allows_features(ctx))
-        return troupe_fail(ctx, TROUPE_UNAVAILABLE, "a node has not listed its features yet");
     struct member_state s = *kept;
     s.subscriptions += new_subscription;
     const struct step *step = combined__run(w, troupe_self_id_text(ctx), s, request);
