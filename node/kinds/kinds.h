@@ -186,6 +186,9 @@ void kinds_registered(struct kinds *kinds);
 const char *kinds_to_tell(struct kinds *kinds);
 /* Reads the rows of the other active nodes, which a renewal has brought. */
 void kinds_renewed(struct kinds *kinds, const struct store_renew *renew);
+/* A word in the text with which a node registers, since 0.5. Such a node lists its kinds again if
+ * the store loses them, so a row without a list does not mean that it is an older program. */
+#define KINDS_WILL_LIST " lists-kinds"
 /* Returns whether the next renewal must read the row: it lists no kinds, and only its renewals show
  * whether it is that of an older program. */
 bool kinds_need_row(const struct kinds *kinds, const struct store_node *row);
@@ -274,8 +277,7 @@ struct kinds_row {
     const char *kinds; /* a list; NULL: the row does not tell */
     struct interface interface;
     uint64_t generation, renew_seq;
-    bool silent;       /* renews or registers again, and still does not tell */
-    bool never_tells;  /* runs 0.1.0, whose rows have no outage time either */
+    bool silent;       /* renews, and still does not tell: an older program */
     bool takes_some;   /* takes partitions without having all kinds, as 0.2.0 does not */
     bool knows_maps;   /* else it takes no partitions while one is in use */
     unsigned features; /* bits of enum row_feature that the node knows */

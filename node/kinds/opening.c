@@ -137,7 +137,7 @@ bool kinds_allow_feature(const struct kinds *kinds, enum row_feature feature)
         return true;
     for (size_t i = 0; i < o->rows_n; i++) {
         const struct kinds_row *r = &o->rows[i];
-        if (r->never_tells || (r->kinds != NULL && (r->features >> feature & 1) == 0))
+        if (r->silent || (r->kinds != NULL && (r->features >> feature & 1) == 0))
             return false;
     }
     return true;

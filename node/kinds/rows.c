@@ -5,6 +5,7 @@
  * program leaves the text as it is, and it does not count. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "node/kinds/kinds_impl.h"
 
@@ -25,6 +26,11 @@ static const char *told_by(const struct store_node *row)
     bool own =
         row->kinds != NULL && row->kinds[0] != '\0' && *end == ';' && generation == row->generation;
     return own ? end + 1 : NULL;
+}
+
+static bool will_list(const struct store_node *row)
+{
+    return row->proof != NULL && strstr(row->proof, KINDS_WILL_LIST) != NULL;
 }
 
 bool kinds_need_row(const struct kinds *kinds, const struct store_node *row)
@@ -56,8 +62,7 @@ bool kinds__take_rows(struct kinds_open *o, const struct store_node *others, siz
             .kinds = kinds == NULL ? NULL : copy(a, kinds),
             .generation = row->generation,
             .renew_seq = row->renew_seq,
-            .silent = kinds == NULL && same && (was->silent || was->renew_seq != row->renew_seq),
-            .never_tells = kinds == NULL && row->outage_ms == STORE_OUTAGE_UNKNOWN,
+            .silent = same && !will_list(row) && (was->silent || was->renew_seq != row->renew_seq),
             .takes_some = kinds != NULL && kinds[0] == KINDS_TAKES_SOME[0],
             .knows_maps =
                 kinds != NULL && strncmp(kinds, KINDS_KNOWS_MAPS, strlen(KINDS_KNOWS_MAPS)) == 0,

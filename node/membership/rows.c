@@ -1,7 +1,7 @@
 /* What the store's rows say of the nodes: where they are, and how they take part. A run writes that
  * into its row when it registers, behind the proof by which others may know that it has ended:
  *
- *   PROOF peer=HOST:PORT weight=N [isolated] zone=TEXT
+ *   PROOF peer=HOST:PORT weight=N [isolated] [lists-kinds] zone=TEXT
  *
  * Only nodes read it; the zone is last, as it may contain anything. The row of an older program
  * ends with the proof. Then weight and zone are what the node says by gossip. */
@@ -20,13 +20,13 @@ const char *members_about(const struct members *m, struct arena *arena)
     if (c->gossip_address[0] == '\0')
         return c->proof;
     const char *isolated = m->isolated ? ISOLATED : "";
-    const char *text = arena_printf(arena, "%s%s%s%s%u%s%s%s", c->proof, PEER, c->peer_address,
-                                    WEIGHT, c->weight, isolated, ZONE, c->zone);
+    const char *text = arena_printf(arena, "%s%s%s%s%u%s" KINDS_WILL_LIST "%s%s", c->proof, PEER,
+                                    c->peer_address, WEIGHT, c->weight, isolated, ZONE, c->zone);
     if (text == NULL || strlen(text) <= STORE_PROOF_BYTES_MAX)
         return text;
     /* A proof that long is none of ours; without it others wait until the lease has run out. */
-    return arena_printf(arena, "%s%s%s%u%s%s%s", PEER, c->peer_address, WEIGHT, c->weight, isolated,
-                        ZONE, c->zone);
+    return arena_printf(arena, "%s%s%s%u%s" KINDS_WILL_LIST "%s%s", PEER, c->peer_address, WEIGHT,
+                        c->weight, isolated, ZONE, c->zone);
 }
 
 static void take_part(char *to, size_t size, const char *from, size_t len)

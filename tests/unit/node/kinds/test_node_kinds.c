@@ -90,8 +90,6 @@ static void renewed(struct node_parts *p, const char *open, const char *kinds, u
 {
     struct store_node other = {
         .name = "node-2", .generation = 5, .kinds = kinds, .renew_seq = renew_seq};
-    if (kinds != NULL && kinds[0] == '\0') /* as 0.1.0 writes its row */
-        other.outage_ms = STORE_OUTAGE_UNKNOWN;
     struct store_renew renew = {
         .kinds_open = open, .others = &other, .others_n = kinds == NULL ? 0 : 1};
     kinds_renewed(&p->kinds, &renew);
@@ -678,21 +676,6 @@ static void tasks_open_at_first_use_once_all_nodes_know_them(void **state)
     node_parts_close(&p);
 }
 
-/* The store counts a repeated registration as a renewal, but it lists no kinds. */
-static void a_node_that_repeats_its_registration_blocks_no_feature(void **state)
-{
-    (void)state;
-    struct node_parts p;
-    struct store_node other = {.name = "node-2", .generation = 5, .kinds = ""};
-    struct store_renew renew = {.kinds_open = "venue:2", .others = &other, .others_n = 1};
-    open_venue(&p);
-    for (; other.renew_seq < 3; other.renew_seq++) {
-        kinds_renewed(&p.kinds, &renew);
-        assert_true(kinds_allow_feature(&p.kinds, FEATURE_HISTORY));
-    }
-    node_parts_close(&p);
-}
-
 /* ---- a changing rule of an index ---- */
 
 static void only_a_rule_is_limited_to_the_server_of_the_last_renewal(void **state)
@@ -754,7 +737,6 @@ int main(void)
         cmocka_unit_test(a_version_that_cannot_be_written_is_lacking),
         cmocka_unit_test(a_newer_version_waits_without_an_error),
         cmocka_unit_test(tasks_open_at_first_use_once_all_nodes_know_them),
-        cmocka_unit_test(a_node_that_repeats_its_registration_blocks_no_feature),
         cmocka_unit_test(nodes_never_give_way_to_each_other),
         cmocka_unit_test(only_a_rule_is_limited_to_the_server_of_the_last_renewal),
     };
