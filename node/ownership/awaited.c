@@ -262,7 +262,7 @@ static bool is_lost(const struct ownership_part *st, const struct store_claimed 
 {
     bool past_hold = is_overdue(st, c->pid) && st->awaited[c->pid].hold != 0;
     /* An evicted owner that gets its partition back has everything in memory. */
-    return (c->lost || past_hold) && c->epoch_prev > st->ownership->entries[c->pid].kept;
+    return (c->lost || past_hold) && claims__had_other_owner(st, c);
 }
 
 /* Adds the partition to the line. False: it is of another owner or backup than those before. */

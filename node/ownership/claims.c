@@ -30,6 +30,14 @@ void claims_won_one(struct ownership_part *st)
     st->recheck_ns = st->fx->now.mono_ns;
 }
 
+/* A repeated claim finds the partition already won, and does not show the epoch before. But each
+ * change of owner raises the epoch, so none lies between two consecutive epochs. */
+bool claims__had_other_owner(const struct ownership_part *st, const struct store_claimed *c)
+{
+    uint64_t kept = st->ownership->entries[c->pid].kept;
+    return c->epoch_prev > kept && c->epoch != kept + 1;
+}
+
 static void won(struct ownership_part *st, const struct store_claimed *claimed)
 {
     uint32_t pid = claimed->pid;
@@ -37,7 +45,7 @@ static void won(struct ownership_part *st, const struct store_claimed *claimed)
      * that node has sent is right. */
     bool found =
         claimed->epoch == claimed->epoch_prev && st->ownership->entries[pid].orphan == ORPHAN_SURE;
-    if (!found && claimed->epoch_prev > st->ownership->entries[pid].kept) {
+    if (!found && claims__had_other_owner(st, claimed)) {
         partition_drop(st->entities, pid, false); /* somebody else may have written */
         entities_warm(st->entities, pid);
     }
@@ -105,7 +113,7 @@ void claims__hear(struct ownership_part *st)
     for (size_t i = 0; i < claim->claimed_n; i++) {
         const struct store_claimed *c = &claim->claimed[i];
         struct ownership_entry *e = &st->ownership->entries[c->pid];
-        if (e->kept != 0 && c->epoch_prev <= e->kept)
+        if (e->kept != 0 && !claims__had_other_owner(st, c))
             e->kept = c->epoch;
     }
 }

@@ -22,6 +22,8 @@ void claims__schedule_sweep(struct ownership_part *st);
 /* Notes the epochs of an answer to the claim that is not believed: if the answer was true, what is
  * in memory stays right. */
 void claims__hear(struct ownership_part *st);
+/* Returns whether another run may have owned the partition since the epoch of what is in memory. */
+bool claims__had_other_owner(const struct ownership_part *st, const struct store_claimed *c);
 
 /* ---- awaited.c, release.c: partitions that wait for their backup ---- */
 

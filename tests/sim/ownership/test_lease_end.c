@@ -72,6 +72,35 @@ static void an_evicted_node_names_what_it_lost(void **state)
     assert_reported(lost_n);
 }
 
+static uint32_t claims_unanswered;
+
+/* The other nodes claim nothing, and node 0 gets no answer to its first claim. */
+static void lose_claims(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                        struct testcluster_fate *fate)
+{
+    if (r->op == STORE_CLAIM && n != 0)
+        *fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EUNAVAILABLE};
+    if (r->op == STORE_CLAIM && n == 0 && r->u.claim.generation > 1 && claims_unanswered == 0) {
+        *fate = (struct testcluster_fate){.error = TROUPE_EOUTCOME};
+        claims_unanswered++;
+    }
+}
+
+static void an_evicted_node_that_repeats_its_claim_loses_nothing(void **state)
+{
+    start();
+    give_all(0, BAGS, "add", 2);
+    t.on_store = lose_claims;
+    t.nodes[0].paused = true;
+    testcluster_run(&t, 9000);
+    t.nodes[0].paused = false;
+    testcluster_run(&t, 10000);
+    assert_int_equal(claims_unanswered, 1);
+    assert_reported(0);
+    for (uint32_t bag = 0; bag < BAGS; bag++)
+        assert_int_equal(tokens(1, bag), 2);
+}
+
 static void a_crash_reports_only_unsaved_changes(void **state)
 {
     uint32_t bag = start();
@@ -244,6 +273,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(an_evicted_node_names_what_it_lost),
+        STORY(an_evicted_node_that_repeats_its_claim_loses_nothing),
         STORY(a_crash_reports_only_unsaved_changes),
         STORY(a_change_during_a_save_is_reported),
         STORY(a_handoff_is_no_loss_but_the_receiver_reports_one),
