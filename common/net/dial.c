@@ -2,11 +2,54 @@
 #include "common/net/dial.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/node_name.h"
 #include "common/net/monotonic.h"
 #include "common/net/reach.h"
+
+/* From nng 1.9 to 1.11, cancelling an operation just as it completes makes nng forget the pending
+ * callback. Waiting for the operation, or freeing it, then returns before that callback runs. So a
+ * dial waits for its own callback. The operations inside a dialer cannot be observed, so an
+ * interrupted dialer is freed by a later dial, after this time. */
+enum { RETIRED_MS = 30000 };
+
+struct retired_dialer {
+    struct retired_dialer *next;
+    nng_stream_dialer *dialer;
+    uint64_t since_ms;
+};
+
+static struct {
+    pthread_mutex_t mu;
+    struct retired_dialer *oldest, *newest;
+} retired = {.mu = PTHREAD_MUTEX_INITIALIZER};
+
+/* Leaks the dialer if there is no memory. */
+static void retire(nng_stream_dialer *dialer)
+{
+    struct retired_dialer *r = malloc(sizeof *r);
+    if (r == NULL)
+        return;
+    *r = (struct retired_dialer){.dialer = dialer, .since_ms = monotonic_ms()};
+    pthread_mutex_lock(&retired.mu);
+    *(retired.oldest == NULL ? &retired.oldest : &retired.newest->next) = r;
+    retired.newest = r;
+    pthread_mutex_unlock(&retired.mu);
+}
+
+static void free_retired(void)
+{
+    pthread_mutex_lock(&retired.mu);
+    while (retired.oldest != NULL && monotonic_ms() - retired.oldest->since_ms >= RETIRED_MS) {
+        struct retired_dialer *r = retired.oldest;
+        retired.oldest = r->next;
+        nng_stream_dialer_free(r->dialer);
+        free(r);
+    }
+    pthread_mutex_unlock(&retired.mu);
+}
 
 /* Addresses pass from node to node, and some who answer should not. */
 static bool is_another_node(struct dial *d)
@@ -41,6 +84,7 @@ static int go_on(struct dial *d)
     nng_aio_set_timeout(aio, (nng_duration)(d->options.timeout_ms - spent_ms));
     pthread_mutex_lock(&d->mu);
     bool closed = d->closed;
+    d->running |= !closed;
     if (!closed && dials)
         nng_stream_dialer_dial(d->dialer, aio);
     else if (!closed && d->greets)
@@ -56,6 +100,7 @@ static int on_stream(struct dial *d)
 {
     nng_aio *aio = current_aio(d);
     int rc = nng_aio_result(aio);
+    d->interrupted = rc == NNG_ETIMEDOUT || rc == NNG_ECANCELED;
     if (rc != 0)
         return rc;
     nng_stream *stream = nng_aio_get_output(aio, 0);
@@ -116,6 +161,10 @@ static void on_operation(void *data)
     if (rc != 0 && tls_stream_why(&d->stream) != NULL)
         snprintf(d->why, sizeof d->why, "%s", tls_stream_why(&d->stream));
     d->rc = rc;
+    pthread_mutex_lock(&d->mu);
+    d->running = false;
+    pthread_cond_signal(&d->ended);
+    pthread_mutex_unlock(&d->mu);
     d->options.done(d->options.data, rc);
 }
 
@@ -123,7 +172,7 @@ static void on_operation(void *data)
 
 void dial_init(struct dial *d)
 {
-    *d = (struct dial){.closed = true};
+    *d = (struct dial){.closed = true, .ended = PTHREAD_COND_INITIALIZER};
     pthread_mutex_init(&d->mu, NULL);
 }
 
@@ -156,6 +205,7 @@ int dial_begin(struct dial *d, const struct address *to, const struct dial_optio
     memcpy(d->ours, (uint8_t[])WIRE_HELLO((uint8_t)options->ours), sizeof d->ours);
     d->options = *options;
     d->plain = to->ipc;
+    d->interrupted = false;
     d->sent = d->got = 0;
     d->why[0] = '\0';
     pthread_mutex_lock(&d->mu);
@@ -184,12 +234,20 @@ void dial_end(struct dial *d)
     dial_close(d);
     if (d->aios[0] == NULL)
         return;
+    pthread_mutex_lock(&d->mu);
+    while (d->running)
+        pthread_cond_wait(&d->ended, &d->mu);
+    pthread_mutex_unlock(&d->mu);
     for (size_t i = 0; i < DIAL_AIOS; i++)
         nng_aio_wait(d->aios[i]);
     free_aios(d);
     tls_stream_free(&d->stream);
     tls_stream_free(&d->first);
-    nng_stream_dialer_free(d->dialer);
+    if (d->interrupted)
+        retire(d->dialer);
+    else
+        nng_stream_dialer_free(d->dialer);
+    free_retired();
 }
 
 void dial_send(struct dial *d, uint32_t number, nng_aio *aio, void *bytes, size_t len)

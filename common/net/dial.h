@@ -38,6 +38,9 @@ struct dial {
                            begun on a closed stream */
     bool closed;        /* under mu */
     uint32_t number;    /* of dials that have been closed; under mu */
+    bool running;       /* the dial has not reached its last callback; under mu */
+    pthread_cond_t ended;
+    bool interrupted; /* the dialer's operation timed out or was cancelled */
     struct dial_options options;
     nng_stream_dialer *dialer;
     nng_aio *aios[DIAL_AIOS];        /* for the dialer, and for each stream */
