@@ -663,10 +663,13 @@ static void taken_from_waiter(struct world *w, uint32_t pid, const struct run *b
 }
 
 /* Whether the other run has what this one was to write again. Where nodes keep few entities in
- * memory, it may have been stopped there already. */
+ * memory, it may have been stopped there already. A taker also drops a whole batch if the failover
+ * has given one of its partitions to a third node; the others can still move. */
 static bool has_got(struct world *w, const struct run *from, const struct run *to, uint32_t i)
 {
-    return has_kept(w, from, i) && (!group_is_on(w, GROUP_EVICTIONS) || has_kept(w, to, i));
+    bool must_have = !to->dead && !group_is_on(w, GROUP_EVICTIONS) &&
+                     peek_is_coming(to->rt, watch_at(w, i)->pid);
+    return has_kept(w, from, i) && (must_have || has_kept(w, to, i));
 }
 
 void failover_moved(struct world *w, uint32_t pid, const struct run *from, const struct run *to,
