@@ -254,6 +254,7 @@ static void kill_run(struct node *n, bool with_machine)
     world_trace(n->w, "%s is killed%s (run %" PRIu64 ")", n->client,
                 with_machine ? " with its machine" : "", n->run->number);
     n->w->stats.crashes++;
+    n->run->gave_up = n->run->ended && !n->run->left && peek_stops_without_lease(n->run->rt);
     end(n->run, !with_machine);
 }
 

@@ -146,6 +146,11 @@ bool peek_is_orphan(const struct runtime *rt, uint32_t pid)
     return rt != NULL && rt->ownership.entries[pid].orphan != ORPHAN_NONE;
 }
 
+bool peek_stops_without_lease(const struct runtime *rt)
+{
+    return rt->self.phase == RUNTIME_STOPPING && !rt->lease.held;
+}
+
 bool peek_is_coming(const struct runtime *rt, uint32_t pid)
 {
     return rt->ownership.entries[pid].coming;

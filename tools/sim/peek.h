@@ -52,6 +52,8 @@ bool peek_has_messages(const struct runtime *rt);
 /* Returns whether the partition was being handed to the node when its giver fell silent. rt may be
  * NULL. */
 bool peek_is_orphan(const struct runtime *rt, uint32_t pid);
+/* Returns whether the node is stopping and knows that its lease has ended. */
+bool peek_stops_without_lease(const struct runtime *rt);
 /* Returns whether the node has agreed to take the partition, and does not know the outcome yet. */
 bool peek_is_coming(const struct runtime *rt, uint32_t pid);
 /* Returns whether `giver` is committing a handover of the partition that `taker` has agreed to. */

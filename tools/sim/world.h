@@ -116,7 +116,7 @@ struct run {
     bool ended;            /* by the store's word: left, evicted, superseded */
     bool left;             /* of its own accord */
     bool stopping;         /* told to */
-    bool gave_up;          /* the run has stopped after an eviction, which drops what is unsaved */
+    bool gave_up;          /* the run stops after an eviction, which drops what is unsaved */
     bool doomed;           /* the run has died in a callback, and sends nothing more */
     uint64_t lacks_ns; /* it has said then that it takes no partitions, for want of a kind; or 0 */
     uint64_t asked_ns; /* when the request was sent that the store has executed last */
