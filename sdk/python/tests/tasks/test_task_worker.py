@@ -237,11 +237,13 @@ class TaskWorker(unittest.TestCase):
             self.gate.unlink()
 
     def test_a_spare_loads_only_the_deployed_files_and_in_time(self) -> None:
-        node = self.start(self.file(OFFLOADING), "--task-load-timeout", "5")
+        node = self.start(self.file(OFFLOADING))
         tasks = self.accept(node)
         self.file(f"{OFFLOADING}# changed")
         tasks.send({"spare": [60_000]})
         wait("the refusal", lambda: "app.py differs from the deployed code" in node.printed)
+        node = self.start(self.file(OFFLOADING), "--task-load-timeout", "5")
+        tasks = self.accept(node)
         self.file(f"{OFFLOADING}time.sleep(60)")
         tasks.send({"spare": [60_000]})
         wait("the timeout", lambda: "Timeout (0:00:05)" in node.printed)

@@ -128,17 +128,18 @@ for (const [feature, code] of Object.entries({
 }
 
 test("a spare loads only the deployed files, and in time", async (t) => {
-  const node = new Node();
-  await node.listen();
-  const file = join(node.folder, "app.mjs");
-  writeFileSync(file, BUNDLE);
-  node.launch([file, "--task-load-timeout", "5"]);
-  t.after(() => node.close());
-  await node.accept(["tasks"]);
-  for (const [added, text] of [
-    ["// changed", "app.mjs differs from the deployed code"],
-    ["for (;;) await new Promise((resolve) => setTimeout(resolve, 1000));", "spare task process exceeded"],
+  const forever = "for (;;) await new Promise((resolve) => setTimeout(resolve, 1000));";
+  for (const [added, options, text] of [
+    ["// changed", [], "app.mjs differs from the deployed code"],
+    [forever, ["--task-load-timeout", "5"], "spare task process exceeded"],
   ] as const) {
+    const node = new Node();
+    await node.listen();
+    const file = join(node.folder, "app.mjs");
+    writeFileSync(file, BUNDLE);
+    node.launch([file, ...options]);
+    t.after(() => node.close());
+    await node.accept(["tasks"]);
     writeFileSync(file, BUNDLE + added);
     node.send({ spare: [60_000] });
     await until(() => node.printed.includes(text), text);
