@@ -62,7 +62,7 @@ bool ownership_part_is_rechecking(const struct ownership_part *st)
 }
 
 /* The entities in memory are still right for every partition that nobody claims before we do: the
- * claim's epoch_prev will tell. A node that stops claims nothing any more. */
+ * claim's epochs will tell. A node that stops claims nothing any more. */
 void ownership_part_end(struct ownership_part *st)
 {
     lease_lose(st->lease);

@@ -560,8 +560,8 @@ void failover_heard(struct world *w, const struct run *run);
 void failover_stray(struct world *w, struct run *run, const struct store_request *request);
 void failover_fenced(struct world *w, const struct run *run, uint32_t pid);
 void failover_loaded(struct world *w, const struct run *run, const struct store_load *load);
-/* A claim whose answer is lost: when it is made again, the run cannot know that nobody else had the
- * partition in between, and lets go of what it has of it. */
+/* Notes a claim whose answer is lost. After a failover, epochs are not consecutive. So the repeated
+ * claim cannot rule out another owner in between, and the run drops the partition's entities. */
 void failover_unheard(struct world *w, const struct run *run, const struct store_claim *claim);
 void failover_claimed_again(struct world *w, const struct run *run, uint32_t pid);
 void failover_moved(struct world *w, uint32_t pid, const struct run *from, const struct run *to,
