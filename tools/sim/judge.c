@@ -221,6 +221,7 @@ static void transferred(struct world *w, const struct store_transfer *t)
         if (t->moved[i].epoch == w->owners[t->moved[i].pid].epoch)
             continue;
         INVARIANT(to != NULL);
+        to->got_partial_batch = t->moved_n < t->moves_n;
         const struct store_claimed moved = {.pid = t->moved[i].pid, .epoch = t->moved[i].epoch};
         change_owner(w, &moved, to, NULL);
         n++;

@@ -122,6 +122,7 @@ struct run {
     uint64_t asked_ns; /* when the request was sent that the store has executed last */
     uint64_t accepted_on[PARTITIONS]; /* 1 + the timeline that committed an accepted handover */
     bool lacks_a_kind;
+    bool got_partial_batch;    /* the last transfer to it moved only some of its partitions */
     bool accepted[PARTITIONS]; /* handovers agreed to before lacks_ns */
     bool uncollected;          /* stepped, and the collect is still to come */
     bool unperformed;          /* collected, and the effects are still to be performed */

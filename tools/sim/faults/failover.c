@@ -667,9 +667,8 @@ static void taken_from_waiter(struct world *w, uint32_t pid, const struct run *b
  * has given one of its partitions to a third node; the others can still move. */
 static bool has_got(struct world *w, const struct run *from, const struct run *to, uint32_t i)
 {
-    bool must_have = !to->dead && !group_is_on(w, GROUP_EVICTIONS) &&
-                     peek_is_coming(to->rt, watch_at(w, i)->pid);
-    return has_kept(w, from, i) && (must_have || has_kept(w, to, i));
+    bool may_lack = group_is_on(w, GROUP_EVICTIONS) || to->got_partial_batch;
+    return has_kept(w, from, i) && (!may_lack || has_kept(w, to, i));
 }
 
 void failover_moved(struct world *w, uint32_t pid, const struct run *from, const struct run *to,
