@@ -186,7 +186,7 @@ void kinds_registered(struct kinds *kinds);
 const char *kinds_to_tell(struct kinds *kinds);
 /* Reads the rows of the other active nodes, which a renewal has brought. */
 void kinds_renewed(struct kinds *kinds, const struct store_renew *renew);
-/* A word in the registration of a node that gossips, since 0.5. Such a node lists its kinds again
+/* A word in every node's registration since 0.5. Such a node lists its kinds again
  * if the store loses them, so a row without a list does not mean that it is an older program. */
 #define KINDS_WILL_LIST " lists-kinds"
 /* Returns whether the next renewal must read the row: it lists no kinds, and only its renewals show

@@ -3,8 +3,9 @@
  *
  *   PROOF peer=HOST:PORT weight=N [isolated] [lists-kinds] zone=TEXT
  *
- * Only nodes read it; the zone is last, as it may contain anything. The row of an older program
- * ends with the proof. Then weight and zone are what the node says by gossip. */
+ * Only nodes read it; the zone is last, as it may contain anything. A node without gossip writes
+ * only the proof and lists-kinds. The row of an older program ends with the proof. Then weight and
+ * zone are what the node says by gossip. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -14,19 +15,22 @@
 static const char PEER[] = " peer=", WEIGHT[] = " weight=", ZONE[] = " zone=";
 static const char ISOLATED[] = " isolated";
 
-const char *members_about(const struct members *m, struct arena *arena)
+static const char *describe(const struct members *m, const char *proof, struct arena *arena)
 {
     const struct runtime_config *c = &m->self->config;
     if (c->gossip_address[0] == '\0')
-        return c->proof;
-    const char *isolated = m->isolated ? ISOLATED : "";
-    const char *text = arena_printf(arena, "%s%s%s%s%u%s" KINDS_WILL_LIST "%s%s", c->proof, PEER,
-                                    c->peer_address, WEIGHT, c->weight, isolated, ZONE, c->zone);
+        return arena_printf(arena, "%s" KINDS_WILL_LIST, proof);
+    return arena_printf(arena, "%s%s%s%s%u%s" KINDS_WILL_LIST "%s%s", proof, PEER, c->peer_address,
+                        WEIGHT, c->weight, m->isolated ? ISOLATED : "", ZONE, c->zone);
+}
+
+const char *members_about(const struct members *m, struct arena *arena)
+{
+    const char *text = describe(m, m->self->config.proof, arena);
     if (text == NULL || strlen(text) <= STORE_PROOF_BYTES_MAX)
         return text;
     /* A proof that long is none of ours; without it others wait until the lease has run out. */
-    return arena_printf(arena, "%s%s%s%u%s" KINDS_WILL_LIST "%s%s", PEER, c->peer_address, WEIGHT,
-                        c->weight, isolated, ZONE, c->zone);
+    return describe(m, "", arena);
 }
 
 static void take_part(char *to, size_t size, const char *from, size_t len)
