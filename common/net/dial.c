@@ -2,54 +2,12 @@
 #include "common/net/dial.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/node_name.h"
 #include "common/net/monotonic.h"
 #include "common/net/reach.h"
-
-/* From nng 1.9 to 1.11, cancelling an operation just as it completes makes nng forget the pending
- * callback. Waiting for the operation, or freeing it, then returns before that callback runs. So a
- * dial waits for its own callback. The operations inside a dialer cannot be observed, so an
- * interrupted dialer is freed by a later dial, after this time. */
-enum { RETIRED_MS = 30000 };
-
-struct retired_dialer {
-    struct retired_dialer *next;
-    nng_stream_dialer *dialer;
-    uint64_t since_ms;
-};
-
-static struct {
-    pthread_mutex_t mu;
-    struct retired_dialer *oldest, *newest;
-} retired = {.mu = PTHREAD_MUTEX_INITIALIZER};
-
-/* Leaks the dialer if there is no memory. */
-static void retire(nng_stream_dialer *dialer)
-{
-    struct retired_dialer *r = malloc(sizeof *r);
-    if (r == NULL)
-        return;
-    *r = (struct retired_dialer){.dialer = dialer, .since_ms = monotonic_ms()};
-    pthread_mutex_lock(&retired.mu);
-    *(retired.oldest == NULL ? &retired.oldest : &retired.newest->next) = r;
-    retired.newest = r;
-    pthread_mutex_unlock(&retired.mu);
-}
-
-static void free_retired(void)
-{
-    pthread_mutex_lock(&retired.mu);
-    while (retired.oldest != NULL && monotonic_ms() - retired.oldest->since_ms >= RETIRED_MS) {
-        struct retired_dialer *r = retired.oldest;
-        retired.oldest = r->next;
-        nng_stream_dialer_free(r->dialer);
-        free(r);
-    }
-    pthread_mutex_unlock(&retired.mu);
-}
+#include "common/net/retired_dialers.h"
 
 /* Addresses pass from node to node, and some who answer should not. */
 static bool is_another_node(struct dial *d)
@@ -228,7 +186,8 @@ void dial_close(struct dial *d)
 
 /* The order matters: at a timeout nng 1.5.2's timer thread is inside the dialer or the stream for a
  * moment longer than the callback takes, and may even begin to when the operation has just
- * succeeded. nng_aio_wait does not wait for that thread, nng_aio_free does. */
+ * succeeded. nng_aio_wait does not wait for that thread, nng_aio_free does. The dial also waits for
+ * its own callback, which later versions of nng can forget: see retired_dialers.h. */
 void dial_end(struct dial *d)
 {
     dial_close(d);
@@ -244,10 +203,10 @@ void dial_end(struct dial *d)
     tls_stream_free(&d->stream);
     tls_stream_free(&d->first);
     if (d->interrupted)
-        retire(d->dialer);
+        retired_dialers_add(d->dialer, monotonic_ms());
     else
         nng_stream_dialer_free(d->dialer);
-    free_retired();
+    retired_dialers_free_due(monotonic_ms());
 }
 
 void dial_send(struct dial *d, uint32_t number, nng_aio *aio, void *bytes, size_t len)
