@@ -68,6 +68,11 @@ const char *peek_address_of(struct roster *roster)
     return LIST_ENTRY(roster, struct ownership_part, roster)->self->config.address;
 }
 
+const char *peek_evictor_of(struct store_slot *evict)
+{
+    return LIST_ENTRY(evict, struct ownership_part, evict)->self->config.address;
+}
+
 uint32_t peek_ring_size(const struct runtime *rt)
 {
     return members_ring_is_settled(&rt->members) ? ring_members(&rt->members.ring) : 0;

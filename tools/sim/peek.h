@@ -7,6 +7,7 @@
 
 struct members;
 struct roster;
+struct store_slot;
 
 /* Returns the entity, or NULL if it is not in memory. rt may be NULL. */
 struct entity *peek_entity(const struct runtime *rt, const struct store_key *key);
@@ -28,6 +29,8 @@ bool peek_lacks_kind(const struct runtime *rt);
 const struct members *peek_members(const struct runtime *rt);
 /* Returns the client address of the node that has this roster. */
 const char *peek_address_of(struct roster *roster);
+/* Returns the address of the node whose slot for evictions this is. */
+const char *peek_evictor_of(struct store_slot *evict);
 /* Returns the size of the node's ring, or 0 while the ring is out of date. */
 uint32_t peek_ring_size(const struct runtime *rt);
 /* Returns whether the node's ring assigns the partition to the node itself. */

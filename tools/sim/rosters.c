@@ -7,6 +7,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "node/effects/effects.h"
 #include "node/membership/membership.h"
 #include "node/ownership/roster.h"
 #include "storage/memory/roster.h"
@@ -201,11 +202,8 @@ WRAP(void, failover__rows,
     check_active_runs(merge.run, peek_members(merge.run->rt), others, n);
 }
 
-void rosters_sent(const struct run *run, const struct store_request *r)
+static void check_eviction(const struct run *run, const struct store_evict *e)
 {
-    const struct store_evict *e = &r->u.evict;
-    if (r->op != STORE_EVICT || (e->why != STORE_EVICT_SILENT && e->why != STORE_EVICT_GONE))
-        return;
     const struct sighting *s = sighting_of(run, e->target);
     uint64_t seen_ms = (s->last_ns - s->first_ns) / WORLD_MS;
     if (s->accepted_n != run->roster->accepted_n || s->generation != e->target_generation ||
@@ -215,4 +213,13 @@ void rosters_sent(const struct run *run, const struct store_request *r)
     else if (e->why == STORE_EVICT_SILENT && seen_ms < s->ttl_ms)
         world_fail(world, "%s evicts %s, whose row it has read unchanged for only %" PRIu64 " ms",
                    run->node->client, e->target, seen_ms);
+}
+
+/* Checks an eviction when the node decides on it. Another renewal can arrive before it is sent. */
+WRAP(void, slot_submit, (struct effects * fx, struct store_slot *slot, enum store_op op))
+{
+    const struct store_evict *e = &slot->request.u.evict;
+    if (op == STORE_EVICT && (e->why == STORE_EVICT_SILENT || e->why == STORE_EVICT_GONE))
+        check_eviction(node_by_address(world, peek_evictor_of(slot))->run, e);
+    __real_slot_submit(fx, slot, op);
 }

@@ -16,7 +16,5 @@ struct run_roster;
 struct run_roster *rosters_start(const struct run *run);
 /* Notes the store's rows, right after the store has executed a request that the run waits for. */
 void rosters_executed(struct run *run, const struct store_request *request);
-/* Checks a request that the run sends. */
-void rosters_sent(const struct run *run, const struct store_request *request);
 
 #endif

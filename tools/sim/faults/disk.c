@@ -605,7 +605,6 @@ void disk_submit(struct run *run, struct store_request *requests)
 {
     for (struct store_request *r = requests, *next; r != NULL; r = next) {
         next = r->next;
-        rosters_sent(run, r);
         take_off(run, r, false);
     }
 }
