@@ -101,7 +101,6 @@ struct order {
     bool is_stored, was_stored;
     bool is_hidden; /* a deletion hides whether the order has taken effect */
     bool is_changed;
-    bool is_in_outbox;          /* of the stored row of its sender */
     bool is_reported;           /* the sender has heard of the refusal */
     struct order *next_changed; /* see struct combined */
 };
@@ -126,6 +125,7 @@ struct step {
     struct step *next_in_bucket;
     uint64_t replaced_ns; /* when the store got a later step; 0: the state may still be current */
     struct member_state state; /* after the step */
+    unsigned sends_in_outbox;  /* bits of enum effect_id; in the stored row, and not parked */
     bool refuses;
     bool is_stored;     /* the stored state descends from the step */
     bool may_be_stored; /* is_stored, or a deletion hides the answer */

@@ -49,17 +49,16 @@ static void check_sends(struct world *w, struct member *m, const struct plans *p
 {
     m->has_parked_relay = false;
     for (const struct order *o = m->orders; o != NULL; o = o->next_of_member) {
-        for (int effect = 0; effect < EFFECTS; effect++) {
-            if (o->children[effect] != NULL)
-                o->children[effect]->is_in_outbox = false;
-        }
+        for (struct step *step = o->steps; step != NULL; step = step->earlier)
+            step->sends_in_outbox = 0;
     }
     for (const struct plan_send *s = NULL; p != NULL && (s = plans_send_after(p, s)) != NULL;) {
         struct member_request r = member_request_of(processes_decode(w, m->key.kind, s->payload));
         struct order *o = combined__order(w, r.order);
-        o->is_in_outbox |= !s->parked;
+        struct step *cause = combined__step(w, r.cause);
+        cause->sends_in_outbox |= s->parked ? 0 : EFFECT_BIT(o->via);
         m->has_parked_relay |= s->parked && order_is_via(o, EFFECT_RELAY);
-        if (!combined__step(w, r.cause)->was_committed)
+        if (!cause->was_committed)
             combined__fail(w, o, "it is in the stored outbox without step %u", r.cause);
     }
 }
@@ -79,13 +78,16 @@ void combined__check_stored_plans(struct world *w, struct member *m, const struc
 
 /* ---- order ---- */
 
-static void check_predecessor(struct world *w, const struct step *step, const struct order *before)
+/* `sender` has sent `before`. Another run of its order may have sent it again, later. */
+static void check_predecessor(struct world *w, const struct step *step, const struct order *before,
+                              const struct step *sender)
 {
+    bool is_in_outbox = (sender->sends_in_outbox & EFFECT_BIT(before->via)) != 0;
     const struct step *s = before->steps;
     while (s != NULL && !(s->may_be_stored && s->number < step->number))
         s = s->earlier;
     w->stats.combined.ordered_sends++;
-    if (s != NULL || (combined__is_always_refused(before) && !before->is_in_outbox) ||
+    if (s != NULL || (combined__is_always_refused(before) && !is_in_outbox) ||
         combined__excuses(w, before, EXCUSE_MESSAGES))
         return;
     combined__fail(w, step->order, "step %u overtakes order %u, %s", step->number, before->number,
@@ -105,7 +107,7 @@ void combined__check_send_order(struct world *w, const struct step *step)
             const struct order *before = s->order->children[effect];
             if (before == NULL || !order_is(before, CHILD_SENT) || before->member != o->member)
                 continue;
-            check_predecessor(w, step, before);
+            check_predecessor(w, step, before, s);
             if (!combined__is_always_refused(before))
                 return;
         }
