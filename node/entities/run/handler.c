@@ -393,14 +393,15 @@ static inline int run_callback(struct troupe_ctx *ctx, struct message *m,
                                               : call_handler(ctx, m, payload);
 }
 
-/* Returns whether the handler changed nothing, and either failed or did nothing but reply. */
+/* Returns whether the handler changed nothing. It may have sent casts, calls or events, which a
+ * retry must not repeat. */
 static inline bool has_rejected(const struct troupe_ctx *ctx, int outcome)
 {
     if (outcome != TROUPE_UNCHANGED || ctx->e->tabled)
         return false;
     if (ctx->status != TROUPE_OK) /* a failure undoes sends and reminders */
         return true;
-    return !ctx->planned && !ctx->wrote && ctx->letters_n == 0 && ctx->deferred_replies == NULL;
+    return !ctx->planned && !ctx->wrote && ctx->deferred_replies == NULL;
 }
 
 void handler__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input)

@@ -61,6 +61,19 @@ static void a_rejected_id_never_takes_effect(void **state)
     assert_int_equal(tokens("1"), 2);
 }
 
+static void a_retry_does_not_repeat_the_call_of_an_unchanged_entity(void **state)
+{
+    (void)state;
+    enum { CALLEE = 2 };
+    struct ask *first = swap("ask", 100, CALLEE), *retry = swap("ask", 100, CALLEE);
+    pass_ms(100);
+    assert_status(first, TROUPE_OK);
+    assert_status(retry, TROUPE_OK);
+    assert_int_equal(tokens("2"), 1);
+    assert_status(swap("ask", 101, CALLEE), TROUPE_OK);
+    assert_int_equal(tokens("2"), 2);
+}
+
 static uint64_t drawn_now(uint64_t counter)
 {
     return t.now.wall_ms << RPC_SEQUENCE_COUNTER_BITS | counter;
@@ -115,6 +128,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(a_retry_gets_the_first_reply),
         STORY(a_rejected_id_never_takes_effect),
+        STORY(a_retry_does_not_repeat_the_call_of_an_unchanged_entity),
         STORY(a_retry_after_a_delete_is_not_executed_again),
         STORY(a_clock_that_is_ahead_is_refused),
     };
