@@ -68,9 +68,9 @@ const char *peek_address_of(struct roster *roster)
     return LIST_ENTRY(roster, struct ownership_part, roster)->self->config.address;
 }
 
-const char *peek_evictor_of(struct store_slot *evict)
+bool peek_is_eviction_slot(const struct runtime *rt, const struct store_slot *slot)
 {
-    return LIST_ENTRY(evict, struct ownership_part, evict)->self->config.address;
+    return slot == &rt->ownership_part.evict;
 }
 
 uint32_t peek_ring_size(const struct runtime *rt)

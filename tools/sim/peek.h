@@ -29,8 +29,8 @@ bool peek_lacks_kind(const struct runtime *rt);
 const struct members *peek_members(const struct runtime *rt);
 /* Returns the client address of the node that has this roster. */
 const char *peek_address_of(struct roster *roster);
-/* Returns the address of the node whose slot for evictions this is. */
-const char *peek_evictor_of(struct store_slot *evict);
+/* Returns whether the node uses this slot to evict silent or ended runs. */
+bool peek_is_eviction_slot(const struct runtime *rt, const struct store_slot *slot);
 /* Returns the size of the node's ring, or 0 while the ring is out of date. */
 uint32_t peek_ring_size(const struct runtime *rt);
 /* Returns whether the node's ring assigns the partition to the node itself. */

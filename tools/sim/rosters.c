@@ -215,11 +215,14 @@ static void check_eviction(const struct run *run, const struct store_evict *e)
                    run->node->client, e->target, seen_ms);
 }
 
-/* Checks an eviction when the node decides on it. Another renewal can arrive before it is sent. */
+/* Checks an eviction when a live run decides on it. Another renewal can arrive before it is sent.
+ */
 WRAP(void, slot_submit, (struct effects * fx, struct store_slot *slot, enum store_op op))
 {
-    const struct store_evict *e = &slot->request.u.evict;
-    if (op == STORE_EVICT && (e->why == STORE_EVICT_SILENT || e->why == STORE_EVICT_GONE))
-        check_eviction(node_by_address(world, peek_evictor_of(slot))->run, e);
+    for (uint32_t i = 0; op == STORE_EVICT && i < world->nodes_n; i++) {
+        const struct run *run = world->nodes[i].run;
+        if (run != NULL && peek_is_eviction_slot(run->rt, slot))
+            check_eviction(run, &slot->request.u.evict);
+    }
     __real_slot_submit(fx, slot, op);
 }
