@@ -5,7 +5,7 @@ endif()
 
 # The version that programs report. Between releases it is the next release's, followed by -dev.
 # tests/tools/version.py lists the files that repeat it. PROJECT_VERSION has only the numbers.
-set(TROUPE_VERSION 0.5.0 CACHE INTERNAL "Troupe's version")
+set(TROUPE_VERSION 0.6.0-dev CACHE INTERNAL "Troupe's version")
 string(REGEX REPLACE "-dev$" "" version_numbers ${TROUPE_VERSION})
 project(troupe VERSION ${version_numbers} LANGUAGES C DESCRIPTION "A clustered-actor node")
 
