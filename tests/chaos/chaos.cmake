@@ -44,5 +44,5 @@ endforeach()
 troupe_chaos_test(chaos_memory chaos --scenes postgres,sqlite,workers --faults ${no_memory})
 troupe_test_options(chaos_memory LABELS release)
 troupe_chaos_test(chaos_old_release versions --scenes postgres --faults ${other_release}
-  --old ${CMAKE_SOURCE_DIR}/build/old-release/0.4/build/release/bin)
+  --old ${CMAKE_SOURCE_DIR}/build/old-release/0.5/build/release/bin)
 troupe_test_options(chaos_old_release LABELS release NEEDS old_releases)

@@ -25,6 +25,7 @@ static struct release releases[] = {
     {BUILT("0.2", "bin/troupe-node"), BUILT("0.2", "lib/counter.so")},
     {BUILT("0.3", "bin/troupe-node"), BUILT("0.3", "lib/counter.so")},
     {BUILT("0.4", "bin/troupe-node"), BUILT("0.4", "lib/counter.so")},
+    {BUILT("0.5", "bin/troupe-node"), BUILT("0.5", "lib/counter.so")},
 };
 
 static const struct release *release;
@@ -105,6 +106,7 @@ int main(void)
         {"there_and_back, 0.2", there_and_back, NULL, tear_down, &releases[0]},
         {"there_and_back, 0.3", there_and_back, NULL, tear_down, &releases[1]},
         {"there_and_back, 0.4", there_and_back, NULL, tear_down, &releases[2]},
+        {"there_and_back, 0.5", there_and_back, NULL, tear_down, &releases[3]},
     };
     return cmocka_run_group_tests_name("versions", tests, NULL, NULL);
 }

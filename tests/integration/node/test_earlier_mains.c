@@ -26,6 +26,7 @@ static const struct version versions[] = {
     {"0.2", TEST_OLD_PROGRAM_1},
     {"0.3", TEST_OLD_PROGRAM_1},
     {"0.4", TEST_OLD_PROGRAM_1},
+    {"0.5", TEST_OLD_PROGRAM_1},
 };
 enum { VERSIONS = sizeof versions / sizeof versions[0] };
 
@@ -193,14 +194,18 @@ int main(void)
         OF_VERSION(files_go_on, 1),
         OF_VERSION(files_go_on, 2),
         OF_VERSION(files_go_on, 3),
+        OF_VERSION(files_go_on, 4),
         OF_VERSION(databases_go_on, 0),
         OF_VERSION(databases_go_on, 1),
         OF_VERSION(databases_go_on, 2),
         OF_VERSION(databases_go_on, 3),
+        OF_VERSION(databases_go_on, 4),
         OF_VERSION(trails_reach_files, 2),
         OF_VERSION(trails_reach_files, 3),
+        OF_VERSION(trails_reach_files, 4),
         OF_VERSION(trails_reach_databases, 2),
         OF_VERSION(trails_reach_databases, 3),
+        OF_VERSION(trails_reach_databases, 4),
     };
     return cmocka_run_group_tests_name("earlier mains", tests, NULL, NULL);
 }

@@ -29,8 +29,6 @@ VERDICT = re.compile(r"^\[ +(OK|FAILED|SKIPPED) +\] (?:test_\w+\.)?(\S+)$", re.M
 TEST_FILES = {"python": "test_*.py", "typescript": "*.test.ts"}
 # The parts of each SDK that come from the current tree.
 CURRENT = {"python": ["src"], "typescript": ["src", "dist", "package.json", "package-lock.json"]}
-# Private exports that are gone. A stand-in lets the other cases of the files that import them run.
-GONE = {"src/browser/stream.ts": "messages"}
 EXAMPLE_TYPES = "examples"  # stands for a test file, but runs the compiler
 
 
@@ -70,9 +68,6 @@ def make_tree(release: Path, tree: Path, language: str) -> Path:
     # The tests use the third-party packages that are installed for the current tree.
     if language == "typescript":
         (sdk / "node_modules").symlink_to(current / "node_modules")
-        for module, name in GONE.items():
-            with (sdk / module).open("a") as source:
-                source.write(f"export const {name} = undefined;\n")
     else:
         (tree / "tools/dev/python-packages").write_text('#!/bin/sh\nexec "$TEST_CURRENT_ROOT/tools/dev/python-packages"\n')
     return sdk
