@@ -22,11 +22,8 @@ struct version {
 };
 
 static const struct version versions[] = {
-    {"0.1", TEST_OLD_PROGRAM_0},
-    {"0.2", TEST_OLD_PROGRAM_1},
-    {"0.3", TEST_OLD_PROGRAM_1},
-    {"0.4", TEST_OLD_PROGRAM_1},
-    {"0.5", TEST_OLD_PROGRAM_1},
+    {"0.1", TEST_OLD_PROGRAM_0}, {"0.2", TEST_OLD_PROGRAM_1}, {"0.3", TEST_OLD_PROGRAM_1},
+    {"0.4", TEST_OLD_PROGRAM_1}, {"0.5", TEST_OLD_PROGRAM_1},
 };
 enum { VERSIONS = sizeof versions / sizeof versions[0] };
 

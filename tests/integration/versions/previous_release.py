@@ -17,6 +17,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -28,7 +29,12 @@ PROGRAM_TIMEOUT_S = 400
 VERDICT = re.compile(r"^\[ +(OK|FAILED|SKIPPED) +\] (?:test_\w+\.)?(\S+)$", re.MULTILINE)
 TEST_FILES = {"python": "test_*.py", "typescript": "*.test.ts"}
 # The parts of each SDK that come from the current tree.
-CURRENT = {"python": ["src"], "typescript": ["src", "dist", "package.json", "package-lock.json"]}
+CURRENT = {
+    "python": ["src"],
+    "typescript": ["src", "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json"],
+}
+# These files depend on a transaction's time limit, so nothing may run beside them.
+SERIAL = {"transactions/transaction_node.test.ts"}
 EXAMPLE_TYPES = "examples"  # stands for a test file, but runs the compiler
 
 
@@ -68,6 +74,7 @@ def make_tree(release: Path, tree: Path, language: str) -> Path:
     # The tests use the third-party packages that are installed for the current tree.
     if language == "typescript":
         (sdk / "node_modules").symlink_to(current / "node_modules")
+        subprocess.run([sdk / "tests/support/prepare"], check=True)
     else:
         (tree / "tools/dev/python-packages").write_text('#!/bin/sh\nexec "$TEST_CURRENT_ROOT/tools/dev/python-packages"\n')
     return sdk
@@ -81,9 +88,7 @@ def command_for(sdk: Path, file: str) -> list[str]:
         config = sdk / "tsconfig.examples.json"
         config.write_text('{"extends": "./tsconfig.json", "include": ["examples"]}')
         return ["sh", "-c", '"$0" -p "$1" && echo "[ OK ] have_valid_types"', f"{sdk}/node_modules/.bin/tsc", str(config)]
-    imports = [sdk / "node_modules/tsx/dist/loader.mjs", tests / "no_early_exit.mjs"]
-    reporter = ["--test-reporter", (tests / "reporter.mjs").as_uri(), "--test-reporter-destination", "stdout"]
-    return ["node", *(f"--import={path.as_uri()}" for path in imports), "--test", *reporter, str(tests / file)]
+    return [str(tests / "run"), str(tests / file)]
 
 
 def run(build: Path, sdk: Path, file: str) -> tuple[int, str]:
@@ -131,6 +136,14 @@ def report(file: str, cases: list[tuple[str, str]], output: str) -> None:
     print(f"[==========] {len(cases)} test(s) run.", flush=True)
 
 
+def run_all(build: Path, sdk: Path, files: list[str]) -> Iterator[tuple[str, tuple[int, str]]]:
+    """Yield each file with its exit code and output."""
+    parallel = [file for file in files if file not in SERIAL]
+    with ThreadPoolExecutor(PROGRAMS_AT_A_TIME) as pool:
+        yield from zip(parallel, pool.map(lambda file: run(build, sdk, file), parallel), strict=True)
+    yield from ((file, run(build, sdk, file)) for file in files if file in SERIAL)
+
+
 def main(build: Path, release: Path, language: str, chosen: list[str]) -> int:
     if language == "typescript":
         prepared = subprocess.run([ROOT / "sdk/typescript/tests/support/prepare"], check=False)
@@ -144,9 +157,9 @@ def main(build: Path, release: Path, language: str, chosen: list[str]) -> int:
     files = [file for file in files if exclusions.get(file) != Exclusion()]
     files = chosen or files + ([EXAMPLE_TYPES] if language == "typescript" else [])
     has_failed = False
-    with tempfile.TemporaryDirectory() as work, ThreadPoolExecutor(PROGRAMS_AT_A_TIME) as pool:
+    with tempfile.TemporaryDirectory() as work:
         sdk = make_tree(release, Path(work) / "release", language)
-        for file, (code, output) in zip(files, pool.map(lambda file: run(build, sdk, file), files), strict=True):
+        for file, (code, output) in run_all(build, sdk, files):
             cases = judge(code, output, exclusions.get(file, Exclusion()))
             has_failed |= any(verdict == "FAILED" for verdict, _ in cases)
             report(file, cases, output)
