@@ -74,6 +74,8 @@ def make_tree(release: Path, tree: Path, language: str) -> Path:
     # The tests use the third-party packages that are installed for the current tree.
     if language == "typescript":
         (sdk / "node_modules").symlink_to(current / "node_modules")
+        (tree / "tools/dev/npm-packages").write_text("#!/bin/sh\n")
+        shutil.copy(release / "sdk/typescript/tsconfig.json", sdk / "tsconfig.released.json")
         subprocess.run([sdk / "tests/support/prepare"], check=True)
     else:
         (tree / "tools/dev/python-packages").write_text('#!/bin/sh\nexec "$TEST_CURRENT_ROOT/tools/dev/python-packages"\n')
@@ -86,7 +88,7 @@ def command_for(sdk: Path, file: str) -> list[str]:
         return [sys.executable, "reporter.py", Path(file).stem]
     if file == EXAMPLE_TYPES:
         config = sdk / "tsconfig.examples.json"
-        config.write_text('{"extends": "./tsconfig.json", "include": ["examples"]}')
+        config.write_text('{"extends": "./tsconfig.released.json", "include": ["examples"]}')
         return ["sh", "-c", '"$0" -p "$1" && echo "[ OK ] have_valid_types"', f"{sdk}/node_modules/.bin/tsc", str(config)]
     return [str(tests / "run"), str(tests / file)]
 
