@@ -33,7 +33,7 @@ CURRENT = {
     "python": ["src"],
     "typescript": ["src", "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json"],
 }
-# These files depend on a transaction's time limit, so nothing may run beside them.
+# Test files that run alone, because other programs could delay a transaction past its time limit.
 SERIAL = {"transactions/transaction_node.test.ts"}
 EXAMPLE_TYPES = "examples"  # stands for a test file, but runs the compiler
 

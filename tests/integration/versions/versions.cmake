@@ -5,7 +5,8 @@ foreach(language python typescript)
   troupe_test_options(previous_release_${language} GROUP versions LABELS release NEEDS old_releases SLOTS BUSY COST 1000)
 endforeach()
 troupe_test_options(previous_release_typescript NEEDS extra_programs)
-set_tests_properties(previous_release_typescript PROPERTIES RUN_SERIAL ON) # see SERIAL in the script
+# The TypeScript tests run alone, because other tests could delay a transaction past its time limit.
+set_tests_properties(previous_release_typescript PROPERTIES RUN_SERIAL ON)
 set_property(TEST previous_release_typescript APPEND PROPERTY
   ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_SOURCE_DIR}/build/deno-bun/bin)
 
