@@ -203,7 +203,12 @@ static void a_later_server_refuses_the_save(void **state)
         struct store_row next = row(OURS, "x", NEXT, 0);
         begin(STORE_SAVE)->u.save = (struct store_save){
             .name = "a", .generation = 1, .server_limit = limit, .rows = &next, .rows_n = 1};
-        assert_int_equal(contract_do(&s, &q), limit > server ? 0 : TROUPE_EUNAVAILABLE);
+        if (limit > server) {
+            assert_int_equal(contract_do(&s, &q), 0);
+        } else {
+            contract_submit(&s, &q);
+            assert_int_equal(contract_wait(&s, &q), TROUPE_EUNAVAILABLE);
+        }
         assert_int_equal(q.r.server, server);
         assert_false(q.r.refused);
         assert_int_equal(version_of(OURS, "x"), limit > server ? NEXT : STORED);

@@ -143,14 +143,16 @@ int contract_wait(struct contract_store *s, struct contract_request *q)
 int contract_do(struct contract_store *s, struct contract_request *q)
 {
     uint64_t deadline = uv_hrtime() / 1000000 + CONTRACT_DEADLINE_MS;
-    int rc;
-    do {
+    for (;;) {
         arena_reset(&q->arena);
         contract_submit(s, q);
-        rc = contract_wait(s, q);
-    } while ((rc == TROUPE_EUNAVAILABLE || rc == TROUPE_EOUTCOME) &&
-             uv_hrtime() / 1000000 < deadline);
-    return rc;
+        int rc = contract_wait(s, q);
+        if (rc != TROUPE_EUNAVAILABLE && rc != TROUPE_EOUTCOME)
+            return rc;
+        if (uv_hrtime() / 1000000 > deadline)
+            fail_msg("operation %d still fails after %d ms: %s", q->r.op, CONTRACT_DEADLINE_MS,
+                     q->r.errmsg);
+    }
 }
 
 /* ---- verbs ---- */

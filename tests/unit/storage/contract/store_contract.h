@@ -70,7 +70,8 @@ void contract_free(struct contract_request *q);
 void contract_submit(struct contract_store *s, struct contract_request *q);
 /* Runs the loop until the request is done; its error. */
 int contract_wait(struct contract_store *s, struct contract_request *q);
-/* contract_submit and contract_wait, again while the store is merely busy (TROUPE_EUNAVAILABLE). */
+/* Repeats the request while it ends with TROUPE_EUNAVAILABLE or TROUPE_EOUTCOME, and fails the test
+ * at the deadline. To expect one of those errors, use contract_submit and contract_wait. */
 int contract_do(struct contract_store *s, struct contract_request *q);
 /* Runs the loop for a moment. */
 void contract_turn(struct contract_store *s);
