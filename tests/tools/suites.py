@@ -11,7 +11,7 @@ enable_testing()
 include(cmake/TroupeTests.cmake)
 add_custom_target(test_helpers)
 function(sample name)
-  add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/sample ${name})
+  troupe_add_test(NAME ${name} COMMAND ${CMAKE_SOURCE_DIR}/sample ${name})
   set_tests_properties(${name} PROPERTIES SKIP_RETURN_CODE 77)
   troupe_test_options(${name} ${ARGN})
   troupe_check_group(${name})
@@ -24,6 +24,7 @@ class SuitesTest(ProjectTest):
         super().setUp()
         self.copy("tools/test", "cmake/TroupeTests.cmake", "CMakePresets.json", "tests/suites.txt")
         self.copy("tools/dev/stage.sh", "tools/dev/slow-groups.sh", "tools/dev/test-report")
+        self.copy("tools/dev/run-test", "tools/dev/test-passes")
         self.mock("sample", 'eval "$DURING_TEST"', name="$1")
 
     def define(self, tests, more=""):
@@ -56,6 +57,38 @@ class Selection(SuitesTest):
         for options in "GROUP caos", "LABELS slow", "GROUP analysis-1":
             self.define([f"lost {options}"])
             self.assertIn("lost would never run", "".join(self.tools_test("--list", expect=1)))
+
+
+class Passes(SuitesTest):
+    """The sample program is in the build folder, as a C program is, and names a data file."""
+
+    def setUp(self):
+        super().setUp()
+        self.write("tests/suites.txt", "ci ci unit|integration\none ci unit\n")
+        self.write("data.txt", "first")
+        self.mock("build/ci/a", f'# {self.root}/data.txt\neval "$DURING_TEST"')
+        more = "troupe_add_test(NAME a COMMAND ${CMAKE_BINARY_DIR}/a)\ntroupe_test_options(a LABELS unit)\n"
+        self.define(["b LABELS integration"], more)
+
+    def runs_a(self, *words, **options):
+        lines = self.tools_test(*(words or ["--ci", "--no-default"]), **options)
+        self.assertIn("the slowest programs:", lines)
+        return "a" in self.calls
+
+    def test_only_ci_leaves_out_a_program_and_only_while_nothing_has_changed(self):
+        self.assertEqual([self.runs_a(), self.runs_a()], [True, False])
+        self.assertEqual(self.calls, ["sample b"])
+        self.assertTrue(self.runs_a("--slow", "one"))
+        self.write("data.txt", "second")
+        self.assertEqual([self.runs_a(), self.runs_a()], [True, False])
+        self.mock("build/ci/a", f"# {self.root}")
+        self.assertEqual([self.runs_a(), self.runs_a()], [True, True])
+
+    def test_only_a_whole_pass_is_recorded(self):
+        self.runs_a(DURING_TEST="exit 1", expect=1)
+        self.assertTrue(self.runs_a(DURING_TEST="echo skipped: no server"))
+        self.assertTrue(self.runs_a(TEST_CASES="x"))
+        self.assertTrue(self.runs_a())
 
 
 class Groups(SuitesTest):
