@@ -1,4 +1,7 @@
-"""Finds new lines, for the checks that leave older lines alone."""
+"""Finds new lines and files, for the checks that leave older ones alone.
+
+As a script, prints the new files that match its arguments, which are git pathspecs.
+"""
 
 import re
 import subprocess
@@ -24,6 +27,15 @@ def first_commit(root: Path, file: str) -> str:
     return added.strip() or "HEAD"
 
 
+def new_files(root: Path, *patterns: str) -> list[str]:
+    """Return the files added after tests/.clang-tidy. A file that only moved is not new."""
+    base = first_commit(root, "tests/.clang-tidy")
+    options = ["--name-only", "--diff-filter=A", "--find-renames", "-l0"]
+    added = git(root, "diff", *options, base, "--", *patterns)
+    untracked = git(root, "ls-files", "--others", "--exclude-standard", "--", *patterns)
+    return (added + untracked).splitlines()
+
+
 def new_lines(root: Path, base: str) -> dict[str, set[int]]:
     """Return the numbers of each file's new lines. A line that only moved is not new."""
     options = ["--unified=0", "--no-color", "--no-ext-diff", "--find-renames"]
@@ -41,3 +53,7 @@ def new_lines(root: Path, base: str) -> dict[str, set[int]]:
                 found.setdefault(file, set()).add(number)
             number += 1
     return found
+
+
+if __name__ == "__main__":
+    print(*new_files(Path(__file__).resolve().parents[2], *sys.argv[1:]), sep="\n")
