@@ -19,23 +19,18 @@ set_tests_properties(newer_python PROPERTIES LABELS integration SKIP_RETURN_CODE
   ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 troupe_test_options(newer_python GROUP versions LABELS release NEEDS extra_programs)
 
-# Messages, reminders, tasks and idempotency keys through an upgrade from 0.4, and a rollback.
 foreach(store sqlite postgres)
-  troupe_script_test(backlog_versions_${store} TIMEOUT 900
-    SCRIPT backlogs.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.4 ${store})
+  # Data of each earlier release opens whole. The test's client is that of 0.5.
+  foreach(release 0.1 0.2 0.3 0.4 0.5)
+    set(test old_data_${release}_${store})
+    troupe_script_test(${test} TIMEOUT 900 SCRIPT old_data.py ${CMAKE_BINARY_DIR} ${release} ${store})
+    troupe_test_options(${test} GROUP versions NEEDS old_releases SLOTS BUSY COST 500)
+    set_property(TEST ${test} APPEND PROPERTY
+      ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/build/old-release/0.5/sdk/python/src)
+  endforeach()
+
+  troupe_script_test(backlog_versions_${store} TIMEOUT 900 SCRIPT backlogs.py ${CMAKE_BINARY_DIR} ${store})
   troupe_test_options(backlog_versions_${store} GROUP versions NEEDS old_releases SLOTS BUSY COST 500)
   set_property(TEST backlog_versions_${store} APPEND PROPERTY
     ENVIRONMENT_MODIFICATION PYTHONPATH=path_list_append:${CMAKE_SOURCE_DIR}/sdk/python/src)
 endforeach()
-
-troupe_script_test(policy_versions
-  SCRIPT old_policies.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.4)
-troupe_test_options(policy_versions GROUP versions NEEDS old_releases)
-
-troupe_script_test(index_versions
-  SCRIPT old_indexes.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.4)
-troupe_test_options(index_versions GROUP versions NEEDS old_releases)
-
-troupe_script_test(history_versions
-  SCRIPT old_history.py ${CMAKE_BINARY_DIR} ${CMAKE_SOURCE_DIR}/build/old-release/0.4)
-troupe_test_options(history_versions GROUP versions NEEDS old_releases)
