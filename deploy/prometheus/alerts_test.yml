@@ -400,20 +400,3 @@ tests:
         eval_time: 33m
         exp_samples:
           - {labels: '{alertname="TroupeReplicaAsDurable", severity="ticket", cluster="c", reason="no_room"}', value: 1}
-
-  - name: nodes of an earlier version
-    interval: 15s
-    input_series:
-      - {series: 'up{job="t", instance="n1"}', values: "1x10"}
-      - {series: 'troupe_info{job="t", instance="n1", cluster="c"}', values: "1x10"}
-      - {series: 'troupe_store_up{job="t", instance="n1"}', values: "0x10"}
-      - {series: 'troupe_kind_held{job="t", instance="n1", kind="venue"}', values: "1x10"}
-      - {series: 'troupe_slow_callbacks_seconds_total{job="t", instance="n1", kind="report"}', values: "0+9x10"}
-      - {series: 'troupe_slow_callbacks_seconds_total{job="t", instance="n1", kind="venue"}', values: "0+1x10"}
-    promql_expr_test:
-      - expr: *firing
-        eval_time: 2m
-        exp_samples:
-          - {labels: '{alertname="TroupeStoreFails", severity="page", cluster="c"}', value: 1}
-          - {labels: '{alertname="TroupeKindHeld", severity="page", cluster="c", kind="venue"}', value: 1}
-          - {labels: '{alertname="TroupeKindBusy", severity="page", cluster="c", kind="report"}', value: 1}

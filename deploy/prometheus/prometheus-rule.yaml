@@ -25,17 +25,11 @@ spec:
             (troupe:node_seen:timestamp_seconds * 0 + 1 and on (job, namespace, instance) troupe_info)
             or (troupe:node_seen:timestamp_seconds * 0 and on (job, namespace, instance) up)
 
-        # What each node says is wrong. Of versions without troupe_trouble, their figures stand in for three causes.
+        # What each node says is wrong.
         - record: troupe:node:trouble
           expr: |
-            max by (job, namespace, instance, cause, kind, member, task) (
-              troupe_trouble == 1
-              or (
-                label_replace(troupe_store_up == bool 0, "cause", "store_fails", "", "") == 1
-                or label_replace(troupe_kind_held == 1, "cause", "kind_held", "", "")
-                or label_replace(rate(troupe_slow_callbacks_seconds_total[1m]) > bool 0.25, "cause", "kind_busy", "", "") == 1
-              ) unless on (job, namespace, instance) troupe_trouble
-            ) * on (job, namespace, instance) group_left (cluster) troupe:node:up
+            max by (job, namespace, instance, cause, kind, member, task) (troupe_trouble == 1)
+            * on (job, namespace, instance) group_left (cluster) troupe:node:up
 
         - record: troupe:cluster:trouble
           expr: max by (job, namespace, cluster, cause, kind, member, task) (troupe:node:trouble)
@@ -263,7 +257,7 @@ spec:
         - alert: TroupeReplicaAsDurable
           expr: |
             sum by (job, namespace, cluster, reason) (
-              rate(troupe_replica_as_durable_total{reason=~"no_room|slow|old_peer|unpaired"}[5m])
+              rate(troupe_replica_as_durable_total{reason=~"no_room|slow|unpaired"}[5m])
               * on (job, namespace, instance) group_left (cluster) troupe:node:up) > 0.1
             unless on (job, namespace, cluster) troupe:cluster:trouble{cause=~"store_.*|node_dead|overloaded"}
           for: 30m
