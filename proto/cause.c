@@ -51,57 +51,6 @@ bool cause_is_private(enum troupe_status status, const struct troupe_cause *caus
             status == TROUPE_UNAVAILABLE || status == TROUPE_UNKNOWN);
 }
 
-/* ---- errors of nodes before 0.5 ---- */
-
-static bool begins(struct troupe_bytes text, const char *phrase)
-{
-    return text.len >= strlen(phrase) && memcmp(text.data, phrase, strlen(phrase)) == 0;
-}
-
-static const uint8_t *find(struct troupe_bytes text, const char *phrase)
-{
-    return text.len == 0 ? NULL : memmem(text.data, text.len, phrase, strlen(phrase));
-}
-
-/* Returns whether the text is one word followed by the phrase. */
-static bool has_after_word(struct troupe_bytes text, const char *phrase)
-{
-    return find(text, phrase) != NULL && find(text, phrase) == find(text, " ");
-}
-
-static enum troupe_reason reason_from_text(enum troupe_status status, struct troupe_bytes text)
-{
-    if (status == TROUPE_NOT_FOUND && begins(text, "no kind '") && find(text, "' here;") != NULL)
-        return TROUPE_REASON_NO_KIND;
-    if (status == TROUPE_UNIMPLEMENTED && has_after_word(text, " has no method '") &&
-        find(text, "'; it has") != NULL)
-        return TROUPE_REASON_NO_METHOD;
-    if (status == TROUPE_UNAVAILABLE && begins(text, "not executed: " AWAITS_DEPLOY_TEXT))
-        return TROUPE_REASON_AWAITS_DEPLOY;
-    if (status == TROUPE_UNAVAILABLE && begins(text, "not executed: the node is cut off"))
-        return TROUPE_REASON_ISOLATED;
-    if (status == TROUPE_OUT_OF_RANGE &&
-        (begins(text, "this request id is ") || begins(text, "not executed: the request id ")))
-        return TROUPE_REASON_REQUEST_ID_RANGE;
-    if (status == TROUPE_UNKNOWN && find(text, "with the same request id") != NULL)
-        return TROUPE_REASON_RETRY_SAME_ID;
-    return TROUPE_REASON_NODE;
-}
-
-static struct troupe_cause cause_from_text(enum troupe_status status, struct troupe_bytes text)
-{
-    struct troupe_cause cause = {.reason = reason_from_text(status, text),
-                                 .execution = begins(text, "not executed") ? TROUPE_NOT_STARTED
-                                                                           : TROUPE_MAY_HAVE_RUN};
-    const uint8_t *end = find(text, " refused the transaction: ");
-    struct troupe_bytes kind, id;
-    const char *why;
-    if (end != NULL &&
-        name_parse(troupe_bytes(text.data, (size_t)(end - text.data)), &kind, &id, &why) == 0)
-        cause.refused_by = troupe_bytes(text.data, (size_t)(end - text.data));
-    return cause;
-}
-
 /* ---- the encoded form ---- */
 
 static bool is_valid(const struct troupe_cause *c)
@@ -156,7 +105,8 @@ struct troupe_cause cause_of(struct rpc_error error)
     if (error.status == TROUPE_OK)
         return (struct troupe_cause){0};
     if (error.cause.len == 0 || !decode(error.cause, &cause))
-        return cause_from_text(error.status, error.text);
+        return (struct troupe_cause){.reason = TROUPE_REASON_NODE,
+                                     .execution = TROUPE_MAY_HAVE_RUN};
     if (cause.reason == TROUPE_REASON_APPLICATION && cause.message.len == 0)
         cause.message = error.text;
     return cause;

@@ -2,8 +2,7 @@
  * troupe_cause, and the message Cause in rpc.proto.
  *
  * Inside a node a cause travels encoded, next to the status and the message. It is empty if the
- * error comes from a node before 0.5, or was stored by one. cause_of then derives the fields from
- * the message; no other code reads the text of an error. Pure. */
+ * error was stored without one. No code derives a cause from the message. Pure. */
 #ifndef TROUPE_PROTO_CAUSE_H
 #define TROUPE_PROTO_CAUSE_H
 
@@ -16,9 +15,6 @@ enum {
     ERROR_TEXT_BYTES = 512, /* of a message that a node makes, with its NUL */
     CAUSE_BYTES_MAX = 3200,
 };
-
-/* The start of the message with which a node refuses a call until a deploy has ended. */
-#define AWAITS_DEPLOY_TEXT "the entity's node does not run the code that this call needs"
 
 struct rpc_error {
     enum troupe_status status;
@@ -37,8 +33,8 @@ static inline struct rpc_error node_error(enum troupe_status status, const char 
     return (struct rpc_error){status, troupe_bytes_of(text), MAY_HAVE_RUN(NODE)};
 }
 
-/* Decodes an error's cause. The fields point into the error. A cause that is malformed or past a
- * limit counts as empty. */
+/* Decodes an error's cause. The fields point into the error. A cause that is empty, malformed or
+ * past a limit gives NODE and MAY_HAVE_RUN. */
 struct troupe_cause cause_of(struct rpc_error error);
 /* Encodes the cause of an error with the message `text`. The fields must be within their limits. If
  * the arena is full, the result has only the reason and the execution. */
@@ -64,7 +60,7 @@ static inline bool cause_is_own(const struct troupe_cause *cause, enum troupe_re
 /* Returns whether the message may tell of the application's code or of the cluster's machines. */
 bool cause_is_private(enum troupe_status status, const struct troupe_cause *cause);
 
-/* ---- the stored form: the text, a NUL and the cause. Older nodes stop reading at the NUL. ---- */
+/* ---- the stored form: the text, a NUL and the cause. Data before 0.5 has only the text. ---- */
 
 size_t error_stored_size(struct rpc_error error);
 void error_store(struct rpc_error error, uint8_t *out);

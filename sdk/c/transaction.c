@@ -3,6 +3,9 @@
  * of any call. */
 #include "proto/transaction.h"
 
+#include <string.h>
+
+#include "common/base/name.h"
 #include "sdk/c/engine.h"
 
 struct troupe_batch *troupe_transaction_new(struct troupe_client *client)
@@ -16,7 +19,14 @@ struct troupe_batch *troupe_transaction_new(struct troupe_client *client)
 
 struct troupe_bytes troupe_transaction_refused_by(struct troupe_bytes message)
 {
-    return cause_of((struct rpc_error){.status = TROUPE_UNKNOWN, .text = message}).refused_by;
+    static const char phrase[] = " refused the transaction: ";
+    const uint8_t *end =
+        message.len == 0 ? NULL : memmem(message.data, message.len, phrase, sizeof phrase - 1);
+    if (end == NULL)
+        return troupe_bytes(NULL, 0);
+    struct troupe_bytes name = troupe_bytes(message.data, (size_t)(end - message.data)), kind, id;
+    const char *why;
+    return name_parse(name, &kind, &id, &why) == 0 ? name : troupe_bytes(NULL, 0);
 }
 
 /* Gives each call the transaction's outcome and its own reply. */

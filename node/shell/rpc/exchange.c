@@ -187,7 +187,8 @@ static void cut_down(struct rpc_reply *reply, const char *why)
             *r = (struct rpc_result){.status = TROUPE_RESOURCE_EXHAUSTED,
                                      .version = r->version,
                                      .ack = r->ack,
-                                     .message = troupe_bytes_of(why)};
+                                     .message = troupe_bytes_of(why),
+                                     .cause = MAY_HAVE_RUN(NODE)};
     }
 }
 

@@ -1,4 +1,4 @@
-/* The cause of an error: its encoded, stored and JSON forms, and the texts of older nodes. */
+/* The cause of an error: its encoded, stored and JSON forms. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -62,7 +62,7 @@ static void the_json_form_is_one_line(void **state)
         "\"data\":{\"next\": 1}}");
 }
 
-static void older_nodes_read_the_text_of_a_stored_error(void **state)
+static void a_stored_error_keeps_its_text_and_cause(void **state)
 {
     struct rpc_error error = sold_out();
     uint8_t *stored = arena_alloc(&arena, error_stored_size(error));
@@ -72,40 +72,18 @@ static void older_nodes_read_the_text_of_a_stored_error(void **state)
         error_from_stored(error.status, troupe_bytes(stored, error_stored_size(error)));
     assert_true(troupe_bytes_equal(back.text, error.text));
     assert_true(troupe_bytes_equal(back.cause, error.cause));
-    back = error_from_stored(error.status, error.text); /* as an older node has stored it */
-    assert_text(cause_of(back).refused_by, "gig/g");
 }
 
-static void fields_follow_from_the_text_only_without_a_cause(void **state)
+/* Data before 0.5 has such errors. */
+static void an_error_without_a_cause_may_have_run(void **state)
 {
-    static const struct {
-        enum troupe_status status;
-        const char *text;
-        enum troupe_reason reason;
-        bool is_started;
-    } cases[] = {
-        {TROUPE_NOT_FOUND, "no kind 'a' here; this node's kinds: b", TROUPE_REASON_NO_KIND, true},
-        {TROUPE_UNIMPLEMENTED, "a has no method 'b'; it has c", TROUPE_REASON_NO_METHOD, true},
-        {TROUPE_UNIMPLEMENTED, "the a has no method 'b'; it has c", TROUPE_REASON_NODE, true},
-        {TROUPE_UNAVAILABLE, "not executed: " AWAITS_DEPLOY_TEXT, TROUPE_REASON_AWAITS_DEPLOY,
-         false},
-        {TROUPE_UNAVAILABLE, "not executed: the node is cut off from", TROUPE_REASON_ISOLATED,
-         false},
-        {TROUPE_OUT_OF_RANGE, "this request id is older", TROUPE_REASON_REQUEST_ID_RANGE, true},
-        {TROUPE_OUT_OF_RANGE, "leave request id 9 is too high", TROUPE_REASON_NODE, true},
-        {TROUPE_UNKNOWN, "Retry with the same request id", TROUPE_REASON_RETRY_SAME_ID, true},
-        {TROUPE_DEADLINE_EXCEEDED, "not executed within 5 ms", TROUPE_REASON_NODE, false},
-        {TROUPE_ABORTED, "order 7: not executed", TROUPE_REASON_NODE, true},
-    };
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct rpc_error error = {.status = cases[i].status, .text = B(cases[i].text)};
-        assert_int_equal(cause_of(error).reason, cases[i].reason);
-        assert_int_equal(cause_of(error).execution == TROUPE_MAY_HAVE_RUN, cases[i].is_started);
-        error.cause = MAY_HAVE_RUN(APPLICATION);
-        assert_int_equal(cause_of(error).reason, TROUPE_REASON_APPLICATION);
-        assert_int_equal(cause_of(error).execution, TROUPE_MAY_HAVE_RUN);
-        assert_text(cause_of(error).message, cases[i].text);
-    }
+    const char *text = "not executed: the node is cut off from the other nodes";
+    struct rpc_error error = error_from_stored(TROUPE_UNAVAILABLE, B(text));
+    assert_text(error.text, text);
+    assert_int_equal(cause_of(error).reason, TROUPE_REASON_NODE);
+    assert_int_equal(cause_of(error).execution, TROUPE_MAY_HAVE_RUN);
+    error.cause = MAY_HAVE_RUN(APPLICATION);
+    assert_text(cause_of(error).message, text);
 }
 
 static void an_unknown_or_damaged_cause_is_the_nodes(void **state)
@@ -157,8 +135,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(protobuf_reads_the_encoded_form),
         cmocka_unit_test(the_json_form_is_one_line),
-        cmocka_unit_test(older_nodes_read_the_text_of_a_stored_error),
-        cmocka_unit_test(fields_follow_from_the_text_only_without_a_cause),
+        cmocka_unit_test(a_stored_error_keeps_its_text_and_cause),
+        cmocka_unit_test(an_error_without_a_cause_may_have_run),
         cmocka_unit_test(an_unknown_or_damaged_cause_is_the_nodes),
         cmocka_unit_test(a_nul_in_the_text_does_not_damage_the_stored_cause),
         cmocka_unit_test(only_faults_and_outages_are_private),
