@@ -6,8 +6,7 @@ troupe_library(troupe_client
 
 # The same code as libtroupe.so, for programs that are not built here. Everything but the public
 # functions is hidden. SOVERSION grows with each release in which a program that was linked to the one
-# before could break: a function that is gone or takes other arguments, a struct that has grown. Then a
-# library like libtroupe.so.0 below keeps those programs working.
+# before could break: a function that is gone or takes other arguments, a struct that has grown.
 add_library(troupe_shared SHARED $<TARGET_OBJECTS:troupe_client>)
 target_link_libraries(troupe_shared PRIVATE troupe_base troupe_net troupe_os troupe_proto troupe_tls nng::nng Threads::Threads)
 target_link_options(troupe_shared PRIVATE # public, and not used by the client itself
@@ -20,12 +19,3 @@ target_include_directories(troupe_shared INTERFACE
   $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 install(TARGETS troupe_shared EXPORT Troupe
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT runtime NAMELINK_COMPONENT dev)
-
-# For programs that were linked to version 0.1. CMake would make another libtroupe.so beside a SOVERSION.
-add_library(troupe_shared_0 SHARED open_0.c)
-target_include_directories(troupe_shared_0 PRIVATE ${CMAKE_SOURCE_DIR}/include)
-target_link_libraries(troupe_shared_0 PRIVATE troupe_shared)
-target_link_options(troupe_shared_0 PRIVATE -Wl,--no-as-needed -Wl,-soname,libtroupe.so.0)
-set_target_properties(troupe_shared_0 PROPERTIES
-  OUTPUT_NAME troupe SUFFIX .so.0 NO_SONAME ON INSTALL_RPATH "$ORIGIN")
-install(TARGETS troupe_shared_0 LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT runtime)

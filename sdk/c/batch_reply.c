@@ -252,12 +252,6 @@ void subbatch_take_reply(struct subbatch *subbatch, struct troupe_bytes body, bo
     struct rpc_reply reply;
     const char *why = "out of memory";
     int rc = rpc_reply_decode(&subbatch->scratch, body, &reply, &why);
-    if (rc == 0 && reply.status == TROUPE_OK && reply.results_n == 0 &&
-        subbatch->batch->user.len != 0) {
-        reply.status = TROUPE_UNAVAILABLE; /* see user_calls in rpc.proto */
-        reply.message = troupe_bytes_of(
-            "not executed: this node is too old to support impersonation; upgrade it");
-    }
     if (rc == 0 && reply.status != TROUPE_OK)
         rc = spread_refusal(subbatch, &reply);
     if (rc == 0 && reply.results_n == subbatch->todo_n) {

@@ -92,10 +92,6 @@ void watch_take_news(struct troupe_watch *w, const Troupe__Rpc__News *news)
         watch_end(w, (enum troupe_status)news->fault, news->fault_message);
         return;
     }
-    if (news->resync && !news->has_view && name_is_query_topic(troupe_bytes_of(news->topic))) {
-        watch_end(w, TROUPE_UNIMPLEMENTED, "the node is too old for live queries: upgrade it");
-        return;
-    }
     for (; w != NULL; w = w->next)
         take(w, news);
 }

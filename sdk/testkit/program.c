@@ -8,11 +8,8 @@
 #include <time.h>
 
 #include "node/entities/run/dangling.h"
-#include "node/kinds/abi.h"
 #include "proto/unpack.h"
 #include "sdk/testkit/world_impl.h"
-
-enum { ABI_OLDEST = 4 }; /* the first interface that had this library */
 
 /* ---- allocations ---- */
 
@@ -271,11 +268,11 @@ static int upgrade(struct troupe_ctx *ctx, struct troupe_bytes saved, uint32_t f
 
 /* ---- kinds ---- */
 
-static const struct troupe_kind *wrap(const struct troupe_kind *real, uint32_t abi)
+static const struct troupe_kind *wrap(const struct troupe_kind *real)
 {
     struct troupe_kind *kind = world__allocate(sizeof *kind);
     struct troupe_method *methods = world__allocate(real->methods_n * sizeof *methods);
-    memcpy(kind, real, kind_abi_bytes(abi));
+    *kind = *real;
     for (size_t i = 0; i < real->methods_n; i++) {
         methods[i] = real->methods[i];
         methods[i].handle = real->methods[i].handle == NULL ? NULL : handle;
@@ -291,7 +288,7 @@ static const struct troupe_kind *wrap(const struct troupe_kind *real, uint32_t a
 
 struct program *program_new(const struct troupe_plugin *plugin)
 {
-    if (plugin->abi < ABI_OLDEST || plugin->abi > TROUPE_ENTITY_ABI)
+    if (plugin->abi != TROUPE_ENTITY_ABI)
         world__misuse("plugin \"%s\" was compiled against interface %u of troupe/entity.h, "
                       "expected %d: recompile it",
                       plugin->name, plugin->abi, TROUPE_ENTITY_ABI);
@@ -302,11 +299,9 @@ struct program *program_new(const struct troupe_plugin *plugin)
     p->n = plugin->kinds_n;
     p->real = world__allocate(p->n * sizeof *p->real);
     p->kinds = world__allocate(p->n * sizeof *p->kinds);
-    p->interfaces = world__allocate(p->n * sizeof *p->interfaces);
     for (size_t i = 0; i < p->n; i++) {
-        p->interfaces[i] = plugin->abi;
         p->real[i] = plugin->kinds[i];
-        p->kinds[i] = wrap(plugin->kinds[i], plugin->abi);
+        p->kinds[i] = wrap(plugin->kinds[i]);
     }
     return p;
 }
@@ -337,7 +332,6 @@ void program_free(struct program *p)
         free_own(p->kinds[i]->methods);
         free_own(p->kinds[i]);
     }
-    free(p->interfaces);
     free(p->real);
     free(p->kinds);
     free(p);

@@ -12,7 +12,6 @@ struct program {
     struct program *next;             /* of the same world */
     const struct troupe_kind **real;  /* as the plug-in has them … */
     const struct troupe_kind **kinds; /* … and as the node gets them, in the same order */
-    uint32_t *interfaces;             /* of each, that of the plug-in; NULL: of a worker */
     size_t n;
     const struct worker_hello
         *hello; /* of the worker that has the kinds; NULL: a plug-in has them */

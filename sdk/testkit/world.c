@@ -31,7 +31,6 @@ static void tune(struct testcluster *t, uint32_t n, struct runtime_config *confi
     config->find_zone = zones_find;
     config->zones_data = &w->p->zones;
     config->image_of = image_of;
-    config->kind_interfaces = by->program->interfaces;
     config->programs = &by->program->hello;
     config->programs_n = by->program->hello == NULL ? 0 : 1;
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/protocol.h"
 #include "proto/transaction.h"
 #include "sdk/testkit/cluster/impl.h"
 
@@ -51,8 +52,10 @@ struct testcluster_peer *testcluster_begin(struct testcluster *t, uint32_t n,
                               .calls_n = calls_n};
     if (t->caller != NULL && !t->caller->on_behalf)
         testcluster_put_caller(&rpc, t->caller);
-    if (t->as_node)
+    if (t->as_node) {
         rpc.cluster_uid = troupe_bytes_of(t->cluster_uid);
+        rpc.protocol = CLUSTER_PROTOCOL;
+    }
     struct testcluster_peer *p = testcluster__peer_new(t, &rpc);
     p->is_client = true;
     if (t->trusts) {

@@ -66,7 +66,6 @@ struct testcluster_node {
     uint64_t misled;     /* bits of operations: they reach the deposed server */
     uint32_t redials;    /* how often it has asked for new connections … */
     bool redials_lead;   /* … and whether these lead to the one that has succeeded it */
-    bool lacks_later;    /* as an older program: it does not know the method $later */
     bool loses_takes;    /* delays the Take requests that it sends: see testcluster_release */
     bool loses_key;      /* delays its next request with an idempotency key in the same way */
     uint64_t doubtful;   /* bits of operations: done, but nobody tells it */

@@ -154,14 +154,6 @@ void testcluster_release(struct testcluster *t)
     }
 }
 
-static void hide_later(const struct rpc_request *rpc)
-{
-    for (size_t i = 0; i < rpc->calls_n; i++) {
-        if (troupe_bytes_equal(rpc->calls[i].method, troupe_bytes_of("$later")))
-            rpc->calls[i].method = troupe_bytes_of("$unknown");
-    }
-}
-
 void testcluster__send_peers(struct testcluster *t, uint32_t n, struct runtime_peer_request *r)
 {
     while (r != NULL) {
@@ -175,8 +167,6 @@ void testcluster__send_peers(struct testcluster *t, uint32_t n, struct runtime_p
         p->request.speaker = t->nodes[n].name; /* each has a certificate */
         snprintf(t->cluster_uid, sizeof t->cluster_uid, "%.*s", (int)r->rpc.cluster_uid.len,
                  (const char *)r->rpc.cluster_uid.data);
-        if (to < TESTCLUSTER_NODES_MAX && t->nodes[to].lacks_later)
-            hide_later(p->request.rpc);
         if (t->nodes[n].lies_of_epochs)
             lie_of_epochs(t, n, p);
         bool late = t->nodes[n].loses_takes && is_take(p);

@@ -22,7 +22,7 @@ struct fixture {
     char good[RPC_TOKEN_BYTES_MAX + 1]; /* the only token that the node takes */
     char user[RPC_CALLER_BYTES_MAX + 1];
     unsigned requests;
-    bool is_old, hangs_up;
+    bool hangs_up;
 };
 
 static enum fake_action answer(void *data, const struct rpc_request *request,
@@ -38,7 +38,7 @@ static enum fake_action answer(void *data, const struct rpc_request *request,
              request->user.len == 0 ? "" : (const char *)request->user.data);
     if (!troupe_bytes_equal(request->token, troupe_bytes_of(f->good)))
         reply->results[0].status = TROUPE_UNAUTHENTICATED;
-    return f->is_old ? FAKE_SHORT : FAKE_REPLY;
+    return FAKE_REPLY;
 }
 
 static void write_token(const struct fixture *f, const char *token)
@@ -134,14 +134,6 @@ static void a_batch_has_its_user_or_that_of_the_client(void **state)
     troupe_batch_free(batch);
 }
 
-static void a_node_that_finds_no_calls_is_too_old(void **state)
-{
-    struct fixture *f = *state;
-    f->is_old = true;
-    assert_int_equal(troupe_client_set_user(f->client, "ann"), 0);
-    assert_int_equal(call(f, TROUPE_CALL_NO_ID), TROUPE_UNAVAILABLE);
-}
-
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -150,7 +142,6 @@ int main(void)
         TEST(a_refused_token_is_not_tried_again),
         TEST(a_refused_token_tells_nothing_of_a_lost_attempt),
         TEST(a_batch_has_its_user_or_that_of_the_client),
-        TEST(a_node_that_finds_no_calls_is_too_old),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
