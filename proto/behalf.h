@@ -16,12 +16,10 @@ enum {
     BEHALF_READ_BYTES_MAX = 2048, /* with what a newer program adds */
 };
 
-/* Returns whether the request's caller has proved something. An older node tells no proof, and has
- * names that begin with @ for those without one of their own. */
+/* Returns whether the request's caller has proved something. */
 static inline bool behalf_has_caller(const struct rpc_request *rpc)
 {
-    return rpc->caller.len > 0 && rpc->proof != TROUPE_PROOF_NONE &&
-           (rpc->proof != TROUPE_PROOF_UNKNOWN || rpc->caller.data[0] != '@');
+    return rpc->caller.len > 0 && rpc->proof != TROUPE_PROOF_NONE;
 }
 
 /* Writes the request's caller into `room`, and returns those bytes. None: there is no caller, or a

@@ -43,7 +43,7 @@ enum peer_method {
 #define X(id, name, route, priority) PEER_METHOD_##id,
     PEER_METHOD_MAP(X)
 #undef X
-        PEER_METHOD_UNKNOWN, /* a method of a newer node; also the number of methods */
+        PEER_METHOD_UNKNOWN, /* any other name; also the number of methods */
 };
 
 struct peer_method_info {

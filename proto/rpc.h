@@ -102,6 +102,7 @@ struct rpc_request {
     uint64_t client;
     uint8_t hops;                    /* how often it has been forwarded from node to node */
     struct troupe_bytes cluster_uid; /* between nodes; whatever was sent */
+    uint32_t protocol;               /* between nodes: see rpc.proto */
     uint64_t acked;                  /* 0: unknown */
     bool letters;                    /* between nodes: calls of entities; see rpc.proto */
     bool from_entity;                /* between nodes: see rpc.proto */

@@ -3,7 +3,7 @@
 #include "proto/rpc_frame.h"
 #include "troupe/error.h"
 
-enum { CALL_FIELDS = 20, REQUEST_FIELDS = 21 };
+enum { CALL_FIELDS = 20, CALL_RESERVED_FIELD = 16, REQUEST_FIELDS = 22 };
 
 /* ---- decode ---- */
 
@@ -11,7 +11,6 @@ enum { CALL_FIELDS = 20, REQUEST_FIELDS = 21 };
 static bool read_call(struct troupe_bytes part, struct rpc_call *call)
 {
     struct wire_field field;
-    struct troupe_bytes method_after = {0};
     for (struct wire_reader r = wire_reader(part); !wire_at_end(&r);) {
         if (!wire_read_field(&r, &field))
             return false;
@@ -61,9 +60,6 @@ static bool read_call(struct troupe_bytes part, struct rpc_call *call)
         case WIRE_TAG(15, WIRE_FIXED64):
             call->after = field.value;
             break;
-        case WIRE_TAG(16, WIRE_BYTES):
-            method_after = field.bytes;
-            break;
         case WIRE_TAG(17, WIRE_VARINT):
             call->backlog = (uint32_t)field.value;
             break;
@@ -77,12 +73,10 @@ static bool read_call(struct troupe_bytes part, struct rpc_call *call)
             call->sender_name = field.bytes;
             break;
         default:
-            if (wire_is_known(field.tag, CALL_FIELDS))
+            if (wire_is_known(field.tag, CALL_FIELDS) && field.tag >> 3 != CALL_RESERVED_FIELD)
                 return false;
         }
     }
-    if (call->after != 0)
-        call->method = method_after;
     return true;
 }
 
@@ -136,6 +130,9 @@ bool rpc__request_read(struct troupe_bytes frame, struct rpc_request *request)
             break;
         case WIRE_TAG(21, WIRE_VARINT):
             request->batch = field.value;
+            break;
+        case WIRE_TAG(22, WIRE_VARINT):
+            request->protocol = (uint32_t)field.value;
             break;
         case WIRE_TAG(19, WIRE_VARINT):
             request->from_entity = (uint32_t)field.value != 0;
@@ -227,10 +224,8 @@ static uint8_t *put_provenance(uint8_t *out, const struct rpc_call *call)
 
 static size_t call_size(const struct rpc_call *call)
 {
-    size_t method =
-        call->after == 0 ? wire_bytes_size(call->method) : high_field_size(call->method);
     size_t backlog = call->backlog == 0 ? 0 : 1 + wire_uint_size(call->backlog);
-    return wire_bytes_size(call->kind) + wire_bytes_size(call->id) + method +
+    return wire_bytes_size(call->kind) + wire_bytes_size(call->id) + wire_bytes_size(call->method) +
            wire_bytes_size(call->payload) + wire_fixed64_size(call->sequence) +
            wire_uint_size(call->ack) + wire_uint_size(call->format) +
            wire_fixed64_size(call->sender) + wire_uint_size(call->again) +
@@ -245,8 +240,7 @@ static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call
     out = wire_put_varint(wire_put_varint(out, tag), call_size(call));
     out = wire_put_bytes(out, 1, call->kind);
     out = wire_put_bytes(out, 2, call->id);
-    if (call->after == 0)
-        out = wire_put_bytes(out, 3, call->method);
+    out = wire_put_bytes(out, 3, call->method);
     out = wire_put_bytes(out, 4, call->payload);
     out = wire_put_fixed64(out, 5, call->sequence);
     out = wire_put_uint(out, 6, call->ack);
@@ -259,8 +253,6 @@ static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call
     out = wire_put_uint(out, 13, call->is_joint);
     out = wire_put_uint(out, 14, call->first);
     out = wire_put_fixed64(out, 15, call->after);
-    if (call->after != 0)
-        out = put_high_field(out, 16, call->method);
     if (call->backlog != 0)
         out = wire_put_varint(wire_put_varint(out, WIRE_TAG(17, WIRE_VARINT)), call->backlog);
     return has_provenance(call) ? put_provenance(out, call) : out;
@@ -289,6 +281,8 @@ size_t rpc_request_size(const struct rpc_request *request)
         size += 1 + wire_uint_size(request->sent_ms);
     if (request->batch != 0)
         size += 1 + wire_uint_size(request->batch);
+    if (request->protocol != 0)
+        size += 1 + wire_uint_size(request->protocol);
     for (size_t i = 0; i < request->calls_n; i++)
         size += rpc_call_size(&request->calls[i]);
     return size + (request->user.len == 0 ? 0 : request->calls_n); /* tags of two bytes */
@@ -323,6 +317,8 @@ size_t rpc_request_encode(const struct rpc_request *request, uint8_t *out)
         at = wire_put_varint(wire_put_varint(at, WIRE_TAG(20, WIRE_VARINT)), request->sent_ms);
     if (request->batch != 0)
         at = wire_put_varint(wire_put_varint(at, WIRE_TAG(21, WIRE_VARINT)), request->batch);
+    if (request->protocol != 0)
+        at = wire_put_varint(wire_put_varint(at, WIRE_TAG(22, WIRE_VARINT)), request->protocol);
     return (size_t)(at - out);
 }
 

@@ -8,9 +8,7 @@
  * again.
  *
  * Failure modes. There is no answer: what the giver says is not believed until it has got the
- * question, and if it stays silent, the store's map tells whose the partitions are (incoming.c).
- * The giver runs an older program: it does not know the question, and its word is taken without a
- * token. */
+ * question, and if it stays silent, the store's map tells whose the partitions are (incoming.c). */
 #include "node/handoff/handoff_impl.h"
 
 enum { ANSWER_MS = 2000 };
@@ -86,9 +84,7 @@ static void question_done(void *owner, struct runtime_peer_request *peer)
     if (in == NULL || in->phase == INCOMING_ORPHAN)
         return;
     in->asking = false;
-    if (status == TROUPE_UNIMPLEMENTED && !in->in_the_way)
-        in->token = 0;
-    if (status == TROUPE_OK || (status == TROUPE_UNIMPLEMENTED && !in->in_the_way))
+    if (status == TROUPE_OK)
         vouched(hs, in);
     else if (status == TROUPE_NOT_FOUND)
         disowned(hs, in);

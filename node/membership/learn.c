@@ -73,9 +73,6 @@ static void member_changed(struct members *m, swim_id id, const struct swim_info
     if (n == NULL) /* a name that cannot be, or no room */
         return;
     uint8_t was = n->state;
-    uint32_t weight = n->weight, zone = (uint32_t)strlen(n->zone);
-    char old_zone[sizeof n->zone];
-    memcpy(old_zone, n->zone, sizeof old_zone);
     bool counted = node_is_in_ring(n), suspect = n->suspect, restarted;
     restarted = n->generation != 0 && info->generation > n->generation;
     bool said = info->incarnation != n->incarnation || info->state != (enum gossip_state)was;
@@ -96,9 +93,7 @@ static void member_changed(struct members *m, swim_id id, const struct swim_info
         lease_company(m->lease, m->fx->now.mono_ns);
     if (info->suspect && !suspect) /* its silence may be that of a dead connection */
         frames_push(m->fx, n->gossip, n->name, troupe_bytes(NULL, 0), 0, true);
-    m->ring_stale |= counted != node_is_in_ring(n) ||
-                     (counted && (weight != n->weight || zone != strlen(n->zone) ||
-                                  strcmp(old_zone, n->zone) != 0));
+    m->ring_stale |= counted != node_is_in_ring(n);
     if (was != n->state && n->state == GOSSIP_DEAD)
         joining__doubt_death(m, n);
     if (restarted || (was != n->state && !node_is_live(n)))

@@ -67,7 +67,7 @@ struct troupe_bytes links_answer_probe(struct members *m, const Troupe__Peer__Pr
     return pack_message(arena, &reply.base);
 }
 
-/* Returns NULL for the answer of an old version. */
+/* Returns NULL if the probe was refused, or its answer cannot be read. */
 static const Troupe__Peer__ProbeReply *read_answer(struct runtime_peer_request *peer)
 {
     ProtobufCMessage *reply;
@@ -86,8 +86,6 @@ uint64_t links_clock_ms(const struct members *m, const struct node_info *n)
 
 static void note_answer(const struct members *m, struct node_link *link, struct probe *p)
 {
-    const struct rpc_reply *reply = &p->call.peer.reply;
-    link->old_version |= reply->results_n == 1 && reply->results[0].status == TROUPE_UNIMPLEMENTED;
     link->silent_ns = 0;
     link->reachable = link->answered = true;
     const Troupe__Peer__ProbeReply *answer = read_answer(&p->call.peer);
@@ -135,8 +133,6 @@ static void send_probe(struct members *m, uint32_t node, uint32_t via)
     p->sent_ns = m->fx->now.mono_ns;
     node_is_asked(n, &p->call.peer);
     peer_call_prepare(&p->call, m->fx->now.mono_ns, PROBE_TIMEOUT_MS, m, probe_done);
-    if (n->link.old_version) /* every version answers an empty request, and counts no error */
-        p->call.peer.rpc.calls_n = 0;
     relay_ask(m, via, &p->call.peer);
 }
 
@@ -146,8 +142,7 @@ static void find_relay(struct members *m, uint32_t node)
     for (uint32_t i = 0, sent = 0; i < m->nodes.n && sent < RELAY_CANDIDATES; i++) {
         uint32_t via = link->candidate = (link->candidate + 1) % m->nodes.n;
         const struct node_link *first = &members_node(m, via)->link;
-        if (via == node || !is_probed(m, via) || first->old_version ||
-            has_lasted(m, first->direct_silent_ns, SILENT_MS))
+        if (via == node || !is_probed(m, via) || has_lasted(m, first->direct_silent_ns, SILENT_MS))
             continue;
         send_probe(m, node, via);
         sent++;

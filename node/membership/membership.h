@@ -34,7 +34,6 @@ struct node_link {
     bool cut;       /* the node is running, but the direct link fails */
 
     /* Private to links.c. */
-    bool old_version;                        /* the node has neither `probe` nor `relay` */
     bool answered;                           /* since the node last probed this one */
     uint32_t slow_ms;                        /* the last direct round trip, if it was long */
     uint32_t probed_tick;                    /* links_ticks at the last probe */
@@ -60,7 +59,7 @@ struct node_info {
     char address[RUNTIME_ADDRESS_BYTES];                             /* where clients reach it */
     char gossip[RUNTIME_ADDRESS_BYTES], peer[RUNTIME_ADDRESS_BYTES]; /* where other nodes do */
     char zone[NODE_ZONE_BYTES_MAX + 1], version[NODE_VERSION_BYTES_MAX + 1];
-    char revision[NODE_REVISION_BYTES_MAX + 1]; /* of its program; "": it does not tell */
+    char revision[NODE_REVISION_BYTES_MAX + 1]; /* of its program; "": unknown */
     uint32_t weight;
     uint64_t timeline;                /* the latest timeline of the store that the node has met */
     uint64_t generation, incarnation; /* the run that membership knows */
@@ -68,7 +67,6 @@ struct node_info {
     bool suspect;        /* it has not answered lately */
     swim_id member;      /* SWIM_NOBODY: no member */
     uint64_t contact_ns; /* when gossip was last sent to its address to make it a member */
-    bool row_told;       /* the row has a peer address, zone and weight: not of an older program */
     bool row_isolated;   /* the run has registered as isolated, and owns nothing */
     bool without_lease;  /* the node says that it has none; it is GOSSIP_DRAINING then */
     bool row_draining;   /* the row says that the node drains */

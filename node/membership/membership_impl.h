@@ -18,8 +18,7 @@ void nodes__close(struct nodes *nodes);
 /* Reads what a member says of itself, a MemberMeta, into its entry, but for what its row tells.
  * False: it cannot be read. */
 bool node__read_meta(struct members *m, struct node_info *n, struct troupe_bytes meta);
-/* Returns whether the addresses in the metadata are those of the node's row. An older program's row
- * has no peer address; that one must be on the same host as its gossip address. */
+/* Returns whether the addresses in the metadata are those of the node's row. */
 bool node__has_addresses(struct members *m, const struct node_info *n, struct troupe_bytes meta);
 /* Returns the store's timeline as a member's record states it; 0 if it does not. */
 uint64_t node__timeline_of(struct members *m, struct troupe_bytes meta);

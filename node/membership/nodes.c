@@ -124,13 +124,6 @@ bool node__read_meta(struct members *m, struct node_info *n, struct troupe_bytes
     take_text(n->revision, sizeof n->revision, said->revision);
     n->timeline = said->timeline;
     n->without_lease = said->without_lease;
-    if (n->row_told)
-        return true;
-    take_text(n->peer, sizeof n->peer, said->peer_address);
-    take_text(n->zone, sizeof n->zone, said->zone);
-    n->weight = said->weight < 1                 ? 1
-                : said->weight > RING_WEIGHT_MAX ? RING_WEIGHT_MAX
-                                                 : said->weight;
     return true;
 }
 
@@ -145,21 +138,11 @@ static bool is_same(const char *said, const char *row)
     return strcmp(said == NULL ? "" : said, row) == 0;
 }
 
-static bool has_same_host(const char *said, const char *row)
-{
-    const char *a = said == NULL ? NULL : strrchr(said, ':'), *b = strrchr(row, ':');
-    return a != NULL && b != NULL && a - said == b - row &&
-           strncmp(said, row, (size_t)(a - said)) == 0;
-}
-
 bool node__has_addresses(struct members *m, const struct node_info *n, struct troupe_bytes meta)
 {
     const Troupe__Gossip__MemberMeta *said = unpack_meta(m, meta);
-    if (said == NULL || !is_same(said->address, n->address) ||
-        !is_same(said->gossip_address, n->gossip))
-        return false;
-    return n->row_told ? is_same(said->peer_address, n->peer)
-                       : has_same_host(said->peer_address, n->gossip);
+    return said != NULL && is_same(said->address, n->address) &&
+           is_same(said->gossip_address, n->gossip) && is_same(said->peer_address, n->peer);
 }
 
 size_t node__write_meta(const struct members *m, uint8_t out[SWIM_META_BYTES_MAX])
@@ -169,9 +152,7 @@ size_t node__write_meta(const struct members *m, uint8_t out[SWIM_META_BYTES_MAX
     own.address = pack_text(c->address);
     own.gossip_address = pack_text(c->gossip_address);
     own.peer_address = pack_text(c->peer_address);
-    own.zone = pack_text(c->zone);
     own.version = pack_text(c->version);
-    own.weight = c->weight;
     own.revision = pack_text(c->revision);
     own.timeline = m->self->timeline;
     own.without_lease = members_node(m, m->me)->without_lease;

@@ -35,7 +35,7 @@ static int unwrap(const struct runtime_peer_request *outer, struct runtime_peer_
     if (outer->reply.results_n != 1)
         return TROUPE_EOUTCOME;
     const struct rpc_result *result = &outer->reply.results[0];
-    if (result->status == TROUPE_FAILED_PRECONDITION || result->status == TROUPE_UNIMPLEMENTED)
+    if (result->status == TROUPE_FAILED_PRECONDITION)
         return TROUPE_EUNAVAILABLE;
     const char *why;
     bool valid = result->status == TROUPE_OK &&

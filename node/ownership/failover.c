@@ -40,10 +40,6 @@ enum { QUIET_MS = 1500 };
  */
 enum { BURIED_MS = 500 };
 
-/* How long a run may serve without the store if its program does not tell: the default of
- * outage-grace. */
-enum { OUTAGE_UNTOLD_MS = 600000 };
-
 uint64_t failover_quiet_ms(const struct ownership_part *st)
 {
     uint64_t renew_ms = st->self->config.lease_renew_ms + st->self->config.lease_renew_ms / 2;
@@ -208,14 +204,6 @@ void failover__registered(struct ownership_part *st)
 
 /* ---- evicting ---- */
 
-uint64_t failover__outage_ms(const struct ownership_part *st, uint32_t row_outage_ms)
-{
-    if (row_outage_ms != STORE_OUTAGE_UNKNOWN)
-        return row_outage_ms;
-    return st->self->config.outage_grace_ms > OUTAGE_UNTOLD_MS ? st->self->config.outage_grace_ms
-                                                               : OUTAGE_UNTOLD_MS;
-}
-
 uint64_t failover_seen_for_ns(const struct ownership_part *st, uint64_t since_ns)
 {
     return st->rows_ns > since_ns ? st->rows_ns - since_ns : 0;
@@ -232,7 +220,7 @@ bool failover_is_gone(const struct ownership_part *st, const struct node_info *n
 /* How long the node must be seen silent before it is evicted. */
 static uint64_t wait_ms(const struct ownership_part *st, const struct node_info *n)
 {
-    uint64_t outage_ms = failover__outage_ms(st, n->row_outage_ms);
+    uint64_t outage_ms = n->row_outage_ms;
     bool told = st->joined != 0 && n->row_seen >= st->joined;
     bool knows_us = n->row_later || n->row_renews >= RENEWS || told;
     return !knows_us && outage_ms > n->row_ttl_ms ? outage_ms : n->row_ttl_ms;

@@ -106,9 +106,6 @@ void failover__rows(struct ownership_part *st, const struct store_node *others, 
                     uint64_t joins);
 /* Returns the age at which the store is to return a row unasked. */
 uint32_t failover__overdue_ms(const struct ownership_part *st);
-/* Returns how long a run may serve without the store after its last renewal, by what its row says.
- */
-uint64_t failover__outage_ms(const struct ownership_part *st, uint32_t row_outage_ms);
 /* Returns when the node may be evicted if it is not heard of before. */
 uint64_t failover__until_ns(const struct ownership_part *st, const struct node_info *n);
 

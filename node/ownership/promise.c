@@ -62,7 +62,7 @@ struct peer_answer promise_asked(struct ownership_part *st, const Troupe__Peer__
     if (n == NULL || n->row_generation != p->from_generation)
         return (struct peer_answer){TROUPE_NOT_FOUND, "unknown run"};
     /* The other node would count a shorter promise as the one it has asked for. */
-    if (p->ttl_ms > failover__outage_ms(st, n->row_outage_ms))
+    if (p->ttl_ms > n->row_outage_ms)
         return (struct peer_answer){TROUPE_FAILED_PRECONDITION,
                                     "the request exceeds the run's registered outage limit"};
     /* It asks for one lease at a time; a longer promise would only keep others from taking over. */

@@ -46,10 +46,9 @@ void register_tick(struct ownership_part *st)
 /* How long the holder must be seen not to renew. Its lease is over after its TTL, but it may go on
  * serving on promises of nodes that do not know this run (promise.c), for as long as its row says.
  * Nodes that reach the store may evict the holder sooner, and then the name is free. */
-static uint64_t holder_wait_ms(const struct ownership_part *st, const struct store_node *holder)
+static uint64_t holder_wait_ms(const struct store_node *holder)
 {
-    uint64_t outage_ms = failover__outage_ms(st, holder->outage_ms);
-    return holder->ttl_ms > outage_ms ? holder->ttl_ms : outage_ms;
+    return holder->ttl_ms > holder->outage_ms ? holder->ttl_ms : holder->outage_ms;
 }
 
 /* Whether the holder is known to have ended. Proofs can be wrong where machines are copies of each
@@ -79,7 +78,7 @@ static bool is_known_gone(const struct ownership_part *st, const struct store_re
 static bool is_silent(const struct ownership_part *st, const struct store_node *holder)
 {
     uint64_t seen_ms = (st->fx->now.mono_ns - st->holder.seen_ns) / NS_PER_MS;
-    return holder->expired && seen_ms >= holder_wait_ms(st, holder);
+    return holder->expired && seen_ms >= holder_wait_ms(holder);
 }
 
 /* The name is taken. By a run that is provably gone: take over. By one that renews: give up.
@@ -117,7 +116,7 @@ static void watch_holder(struct ownership_part *st, const struct store_register 
     if (moved)
         st->holder.until_ns = 0;
     if (holder->fate == STORE_FATE_UNKNOWN)
-        waits__holder_seen(st, holder, st->holder.seen_ns + holder_wait_ms(st, holder) * NS_PER_MS);
+        waits__holder_seen(st, holder, st->holder.seen_ns + holder_wait_ms(holder) * NS_PER_MS);
     st->reg.retry_ns = st->supersede ? 0 : now + HOLDER_POLL_MS * NS_PER_MS;
 }
 

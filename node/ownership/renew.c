@@ -22,7 +22,7 @@ static bool name_watched(struct ownership_part *st, struct store_renew *renew)
 {
     const struct members *m = st->members;
     struct arena *arena = &st->renew.arena;
-    const char **names = arena_calloc(arena, m->nodes.n + st->roster.rows_n, sizeof *names);
+    const char **names = arena_calloc(arena, m->nodes.n, sizeof *names);
     if (names == NULL)
         return false;
     size_t n = 0;
@@ -36,10 +36,6 @@ static bool name_watched(struct ownership_part *st, struct store_renew *renew)
             names[n++] = m->nodes.all[at]->name;
         at = nodes_next_active(m, at);
         at = at == first ? NODE_NONE : at;
-    }
-    for (size_t i = 0; i < st->roster.rows_n; i++) {
-        if (kinds_need_row(st->kinds, &st->roster.rows[i]))
-            names[n++] = st->roster.rows[i].name;
     }
     for (size_t i = 0; i < n; i++) { /* the table may reuse an entry during the request */
         names[i] = (const char *)arena_copy(arena, troupe_bytes_of(names[i])).data;

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/protocol.h"
 #include "common/base/list.h"
 
 /* Tags, a varint of 32 bits, a fixed64, a varint of 8 bits, and uid, caller and trace with their
@@ -21,6 +22,7 @@ void peers_ask(struct peer_requests *peers, struct runtime_peer_request *peer)
 {
     INVARIANT(peer->done != NULL && peer->drop != NULL);
     peer->rpc.cluster_uid = troupe_bytes_of(peers->self->cluster_uid);
+    peer->rpc.protocol = CLUSTER_PROTOCOL;
     peer->next = NULL;
     peer->error = 0;
     *peers->tail = peer;

@@ -98,7 +98,7 @@ static enum fallback read_answer(struct replicas *r, struct line *line, struct f
     const struct rpc_reply *reply = &f->request.peer.reply;
     ProtobufCMessage *message;
     if (!peer_is_ok(&f->request.peer))
-        return is_refused(f, TROUPE_UNIMPLEMENTED) ? FALLBACK_OLD_PEER : FALLBACK_SLOW;
+        return FALLBACK_SLOW;
     struct troupe_bytes payload = reply->results[0].payload;
     if (payload.len == 0)
         return FALLBACKS;
@@ -113,11 +113,9 @@ static enum fallback read_answer(struct replicas *r, struct line *line, struct f
 
 static void take_answer(struct replicas *r, struct line *line, struct flight *f)
 {
-    /* A backup that predates logs reports a logged record as damaged. Any backup may have written
-     * and freed the earlier changes. The next records depend on none, and can leave at once. */
-    bool no_logs = f->logs && is_refused(f, TROUPE_INVALID_ARGUMENT);
-    if (no_logs || is_refused(f, TROUPE_OUT_OF_RANGE)) {
-        line->queue.no_logs |= no_logs;
+    /* The backup has written and freed the earlier changes. The next records depend on none, and
+     * can leave at once. */
+    if (is_refused(f, TROUPE_OUT_OF_RANGE)) {
         copies_return(r->entities, &f->copies);
         return;
     }
@@ -127,10 +125,6 @@ static void take_answer(struct replicas *r, struct line *line, struct flight *f)
         if (!f->late || !line->greeted)
             lines__kept_up(line);
         return;
-    }
-    if (why == FALLBACK_OLD_PEER && !line->greeted) {
-        line->old = true;
-        r->pairs->review_ns = r->fx->now.mono_ns;
     }
     lines__close(line, why);
     copies_return(r->entities, &f->copies);
@@ -201,7 +195,6 @@ static void ask(struct replicas *r, struct line *line, struct flight *f, size_t 
     f->request.call =
         peer_method_call(PEER_METHOD_COPY, troupe_bytes(f->payload.data + at, f->payload.len - at));
     f->line = line;
-    f->logs = !line->queue.no_logs;
     f->sent_ns = r->fx->now.mono_ns;
     f->request.peer = (struct runtime_peer_request){.drop = drop};
     node_is_asked(members_node(r->members, line->node), &f->request.peer);
@@ -230,7 +223,7 @@ static void send_one(struct replicas *r, struct line *line)
 /* Returns when the next message is due; UINT64_MAX: none is. */
 static uint64_t send_ns(const struct replicas *r, const struct line *line)
 {
-    if (line->gone || line->old || line->flights_bytes >= UNANSWERED_BYTES_MAX)
+    if (line->gone || line->flights_bytes >= UNANSWERED_BYTES_MAX)
         return UINT64_MAX;
     bool stops = r->self->phase == RUNTIME_STOPPING;
     if (line->queue.closed != FALLBACKS)

@@ -244,10 +244,7 @@ static bool review_one(struct replicas *r, uint32_t pid, bool pairs, struct line
         lines__forget(p->line, pid, p->epoch);
     let_go(r->pairs, p);
     if (pairs)
-        copies_unpair(r->entities, pid,
-                      line == NULL ? FALLBACK_ALONE
-                      : line->old  ? FALLBACK_OLD_PEER
-                                   : FALLBACK_UNPAIRED);
+        copies_unpair(r->entities, pid, line == NULL ? FALLBACK_ALONE : FALLBACK_UNPAIRED);
     *with = can_pair(r, p, line) ? line : NULL;
     if (is_leaving(r))
         return p->named;

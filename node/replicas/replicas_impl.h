@@ -24,7 +24,6 @@ struct line {
     uint32_t wanted_n;       /* partitions that should be paired with it, at the last review */
     uint32_t ended_n;        /* pairs, of which the log has not told yet */
     bool greeted;            /* the run has answered that it can be a backup */
-    bool old;                /* the run has answered that it knows no copies */
     bool gone;               /* the run has ended, as far as this node knows */
     struct list flights;     /* unanswered, oldest first */
     size_t flights_bytes;
@@ -107,7 +106,6 @@ struct flight {
     struct growing payload;
     uint64_t sent_ns;
     bool late;
-    bool logs; /* the records may be logged */
 };
 
 /* ---- flights.c ---- */

@@ -1,15 +1,22 @@
-/* Requests come in. One of another cluster's node, or of a client at the port of the nodes, is told
- * so; the calls of all others are handed out (intake.c). */
+/* Requests come in. One of a node of another cluster or protocol, or of a client at the port of the
+ * nodes, is told so; the calls of all others are handed out (intake.c). */
+#include "cluster/protocol.h"
 #include "node/routing/routing_impl.h"
 
 enum { STRANGER_S = 60 }; /* a stranger is logged once in so long */
 
+static bool is_of_our_cluster(const struct router *router, const struct runtime_request *r)
+{
+    return troupe_bytes_equal(r->rpc->cluster_uid, troupe_bytes_of(router->self->cluster_uid));
+}
+
 /* Nodes come and go, and addresses are used again, also by other clusters: what a node of another
- * one asks for is not executed here. */
+ * one asks for is not executed here. A node of another protocol cannot register, but it may have
+ * been paused during the upgrade, and would forward its clients' calls even without a lease. */
 static bool is_of_a_stranger(const struct router *router, const struct runtime_request *r)
 {
     return r->from_peer && r->reply.results_n > 0 &&
-           !troupe_bytes_equal(r->rpc->cluster_uid, troupe_bytes_of(router->self->cluster_uid));
+           (!is_of_our_cluster(router, r) || r->rpc->protocol != CLUSTER_PROTOCOL);
 }
 
 /* Returns what a stranger is told. Who comes with no uid at all is no node: somebody has taken the
@@ -17,6 +24,9 @@ static bool is_of_a_stranger(const struct router *router, const struct runtime_r
 static struct troupe_bytes stranger_text(const struct router *router, struct runtime_request *r)
 {
     static const char other[] = "not executed: this is a node of another cluster";
+    if (is_of_our_cluster(router, r))
+        return troupe_bytes_of("not executed: the calling node speaks another cluster protocol: "
+                               "stop it, and start it with the release that the cluster runs");
     if (r->rpc->cluster_uid.len > 0)
         return troupe_bytes_of(other);
     const char *text = arena_printf(
@@ -34,6 +44,11 @@ static void tell_of_stranger(struct router *router, const struct runtime_request
         memcpy(uid, r->rpc->cluster_uid.data, len);
     uid[len] = '\0';
     router->stranger_told_ns = router->fx->now.mono_ns;
+    if (is_of_our_cluster(router, r)) {
+        log_add(router->fx, RUNTIME_WARN, "rejected requests from a node of another protocol",
+                "so_far", log_number(n, router->strangers_n), NULL);
+        return;
+    }
     log_add(router->fx, RUNTIME_WARN,
             len > 0 ? "rejected requests from a node of another cluster"
                     : "rejected client requests on the peer port (peer-listen)",
@@ -79,8 +94,7 @@ void request_accept(struct router *router, struct runtime_request *r)
         r->arrived_ns = effects_arrival_ns(router->fx);
     if (r->from_peer) {
         count_time_on_link(router->fx, r);
-        /* Nodes before 0.4 set only `letters`, and only on the first hop. */
-        r->from_entity = r->rpc->from_entity || r->rpc->letters;
+        r->from_entity = r->rpc->from_entity;
     }
     r->losses_n = router->ownership->losses_n;
     r->deadline_ns = router->fx->now.mono_ns + r->rpc->timeout_ms * NS_PER_MS;

@@ -65,7 +65,7 @@ static void refuse_closed(struct router *router, struct message *m, struct troup
                    shown(name), (const char *)name.data, names);
 }
 
-/* No node is known to have the kind. A node of an older program does not tell which kinds it has,
+/* No node is known to have the kind. A node that has just registered has not listed its kinds,
  * and may have this one; so may the node that has forwarded the call. */
 static void refuse_unknown(struct router *router, struct message *m, struct troupe_bytes name)
 {

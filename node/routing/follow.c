@@ -36,12 +36,6 @@ bool follow__pack(struct arena *a, const struct message *m, struct rpc_call *cal
     return call->payload.data != NULL;
 }
 
-bool follow__is_unknown(const struct message *m, const struct rpc_result *result)
-{
-    return method_has(m->method, BUILT_IN_CONTINUES) && result->status == TROUPE_UNIMPLEMENTED &&
-           result->version == 0;
-}
-
 void follow__ask(struct router *router, struct message *m, uint64_t number)
 {
     m->method = METHOD_LATER;

@@ -185,7 +185,6 @@ static bool pack_cast(struct arena *a, struct rpc_call *call)
     cast.behalf = pack_binary(call->behalf);
     cast.trace = pack_binary(call->trace);
     cast.sender_name = pack_binary(call->sender_name);
-    /* A method of its own: a node that does not know it must not take it for a cast. */
     enum peer_method method = call->sender == 0 ? PEER_METHOD_CAST : PEER_METHOD_SETTLED;
     *call = peer_method_call(method, pack_message(a, &cast.base));
     return call->payload.data != NULL;
@@ -321,19 +320,13 @@ static bool awaits_code(struct router *router, struct message *m, uint32_t node)
     return hold != HOLD_NONE;
 }
 
-/* Refuses a call that an older owner would run without a check. Returns whether it did. */
+/* Refuses a call that needs a policy, if the owner might run it without one. Returns whether it
+ * did. */
 static bool refuse_unchecked(struct router *router, struct message *m)
 {
-    if (m->type == MESSAGE_REQUEST && (m->access & ACCESS_NEEDS_POLICY) != 0 &&
-        !method_has(m->method, BUILT_IN_CONTINUES))
-        return route__refuse_unprotected(router, m, &m->request->rpc->calls[m->index]);
-    if (m->type != MESSAGE_REQUEST || !m->owner_must_check ||
-        kinds_allow_feature(router->kinds, FEATURE_GRANTS))
-        return false;
-    message_decline(router->calls, m, TROUPE_UNAVAILABLE,
-                    "this node lacks a method of the transaction, and older nodes cannot "
-                    "check the caller's access to it. Upgrade all nodes, or call another node");
-    return true;
+    return m->type == MESSAGE_REQUEST && (m->access & ACCESS_NEEDS_POLICY) != 0 &&
+           !method_has(m->method, BUILT_IN_CONTINUES) &&
+           route__refuse_unprotected(router, m, &m->request->rpc->calls[m->index]);
 }
 
 void forward__message(struct router *router, struct message *m, uint32_t node)

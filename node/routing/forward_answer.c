@@ -91,7 +91,6 @@ static void answer_request(struct router *router, const struct forward *f, struc
 static void answer(struct router *router, const struct forward *f, struct message *m,
                    const struct rpc_result *result)
 {
-    const struct built_in *b = method_built_in(m->method);
     const struct rpc_error error = rpc_result_error(result);
     const struct troupe_cause cause =
         result->status == TROUPE_OK ? (struct troupe_cause){0} : cause_of(error);
@@ -105,14 +104,6 @@ static void answer(struct router *router, const struct forward *f, struct messag
                cause_is_own(&cause, TROUPE_REASON_AWAITS_DEPLOY) && result->version == 0 &&
                m->kind != KIND_TOPIC) {
         mixed_hold(router->kinds, m, HOLD_FOR_CODE);
-    } else if (follow__is_unknown(m, result)) {
-        message_refuse(router->calls, m, TROUPE_UNKNOWN,
-                       "the call was executed, but the reply was lost when the entity moved to a "
-                       "node of an older version. Read the state before trying again");
-    } else if (result->status == TROUPE_UNIMPLEMENTED && b != NULL && b->too_old != NULL &&
-               cause.refused_by.len == 0 && cause.reason != TROUPE_REASON_APPLICATION) {
-        message_decline(router->calls, m, TROUPE_UNIMPLEMENTED,
-                        "the entity's node is too old to %s", b->too_old);
     } else if ((m->unsure || m->starts_n > 0) && rpc_result_is_refusal(result)) {
         /* The refusal says nothing about the earlier attempt. */
         message_refuse_with(router->calls, m, error);
@@ -120,7 +111,6 @@ static void answer(struct router *router, const struct forward *f, struct messag
         answer_request(router, f, m, result);
     } else if (m->type == MESSAGE_CALL) {
         struct letter *l = letter_of(m);
-        /* A node of version 0.2.0 also leaves the number in answers that it has revoked. */
         bool forgotten = m->sent && result->status == TROUPE_OUT_OF_RANGE;
         l->forgotten = forgotten ? result->sequence_from : 0;
         l->crowded = m->sent && result->status == TROUPE_OK && result->sequence_from != 0;

@@ -59,8 +59,6 @@ bool follow__read(struct message *m, const struct rpc_call *call);
 bool follow__came(const struct message *m);
 /* Makes the call that asks for m->later. False: out of memory. */
 bool follow__pack(struct arena *a, const struct message *m, struct rpc_call *call);
-/* Returns whether the node that has answered is too old to know $later. */
-bool follow__is_unknown(const struct message *m, const struct rpc_result *result);
 /* Asks for the answer by that number to a message that was executed, and will be answered later. */
 void follow__ask(struct router *router, struct message *m, uint64_t number);
 

@@ -1,5 +1,5 @@
 /* Keeps the calls that only the ACL's `@policy` allows away from nodes that might run them without
- * a policy. The mark does not travel with a call, and the owner may be older or have another ACL.
+ * a policy. The mark does not travel with a call, and the owner may have other code or another ACL.
  */
 #include <stdio.h>
 

@@ -151,29 +151,12 @@ static Troupe__Peer__TopicNews *add_topic(struct answer *a, struct interest *i)
     return out;
 }
 
-/* Tells an older node only that its copy of the view is void, or that the topic has moved. */
-static void withhold(struct answer *a, struct interest *i, bool leaves)
-{
-    Troupe__Peer__TopicNews *out = leaves || !i->is_marked ? add_topic(a, i) : NULL;
-    if (out == NULL)
-        return;
-    out->view_late = true;
-    out->moved = leaves;
-    i->view_due = i->view;
-    if (leaves)
-        interest__forget(i);
-}
-
 /* False: its view is still to come, and the events with it. They do not wait for an entity that
  * cannot run. */
 static bool tell(struct answer *a, struct interest *i)
 {
     struct topic *t = i->topic;
     bool leaves = t->epoch == 0 || a->ts->ownership->entries[t->pid].going;
-    if (!policy__may_follow(i->listener, t)) {
-        withhold(a, i, leaves);
-        return true;
-    }
     /* A new follower may not know of the policy yet, and may be asking for a stranger. */
     if (i->sent.epoch == 0 && policy__protects(t))
         i->view = i->view_due = false;
@@ -356,7 +339,6 @@ static bool follows(struct topics *ts, struct listener *l, const Troupe__Peer__L
         forget_interests(l);
         l->generation = listen->from_generation;
         l->session = listen->session;
-        l->enforces = listen->enforces_policies;
     } else if (l->session != listen->session || l->generation != listen->from_generation ||
                l->number + 1 != listen->number) {
         return false;

@@ -1,4 +1,4 @@
-/* Decides which topics are protected, and who may follow, read or publish to them. See policy.h. */
+/* Decides which topics are protected, and who may read or publish to them. See policy.h. */
 #include "node/topics/policy.h"
 
 #include "node/calls/origin.h"
@@ -20,8 +20,6 @@ static void review_topic(struct topics *ts, struct topic *t)
         return;
     t->has_policy = !t->has_policy;
     topic__wake(ts, t);
-    if (t->has_policy && t->presence != NULL)
-        report__drop_unchecked(ts, t->presence);
 }
 
 void policy__review(struct topics *ts, bool ticks)
@@ -40,11 +38,6 @@ void policy__review(struct topics *ts, bool ticks)
         for (struct topic *t = ts->buckets[i]; t != NULL; t = t->chain)
             review_topic(ts, t);
     }
-}
-
-bool policy__may_follow(const struct listener *l, const struct topic *t)
-{
-    return l->enforces || !policy__protects(t);
 }
 
 /* The call never waits here. Missing roles are fetched for the caller's next read. */

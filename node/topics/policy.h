@@ -30,8 +30,6 @@ static inline bool policy__applies(const struct watch *w)
 bool policy__is_declared(const struct topics *ts, struct troupe_bytes topic);
 /* Updates and wakes the topics whose kinds have gained or lost their protection. */
 void policy__review(struct topics *ts, bool ticks);
-/* Returns whether the other node may get the topic's events and view. */
-bool policy__may_follow(const struct listener *l, const struct topic *t);
 /* Returns whether a copy may answer the call of $view. `t` is NULL if the topic is unknown. */
 bool policy__may_read_copy(struct topics *ts, const struct message *m, const struct topic *t);
 /* Refuses a call of `publish` unless its caller may publish. Returns whether it has refused. */

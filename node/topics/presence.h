@@ -129,8 +129,6 @@ void presence__free(struct topics *ts, struct topic *t);
 
 /* Sends the queued reports. */
 void report__send_all(struct topics *ts);
-/* Lets the seats expire that were reported by nodes that do not enforce policies. */
-void report__drop_unchecked(struct topics *ts, struct presence *p);
 /* Answers a peer's call of the method `watchers` of $topic. */
 void report__receive(struct topics *ts, struct message *m);
 

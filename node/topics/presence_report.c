@@ -2,20 +2,13 @@
  *
  * A report is a call of $topic's method `watchers`, whose id is the topic. Its payload is a series
  * of strings, each followed by a zero byte: the reporting run, then the users. It replaces that
- * run's previous report. An older node answers UNIMPLEMENTED, and no answer is read. */
+ * run's previous report. No answer is read. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/utf8.h"
 #include "node/membership/links.h"
-#include "node/topics/policy.h"
 #include "node/topics/presence.h"
-
-/* Ends the name of a run that seats only the watchers that a policy allows. */
-#define ENFORCES " access"
-
-/* The low bits of seat.reporter. */
-enum { REPORTER_REMOTE = 1, REPORTER_UNCHECKED = 2, REPORTER_BITS = 2 };
 
 enum {
     BATCH_CALLS_MAX = 512,
@@ -60,7 +53,7 @@ static struct report_batch *batch_new(void)
 static void batch_add(const struct topics *ts, struct report_batch *b, const struct presence *p)
 {
     char run[STORE_NAME_BYTES_MAX + 32];
-    snprintf(run, sizeof run, "%s %llu" ENFORCES, ts->self->config.name,
+    snprintf(run, sizeof run, "%s %llu", ts->self->config.name,
              (unsigned long long)ts->self->generation);
     size_t run_len = strlen(run) + 1, len = run_len + seats__write(p, true, NULL);
     struct troupe_bytes topic = arena_copy(&b->arena, topic_name(p->topic));
@@ -140,28 +133,15 @@ static bool is_valid(struct troupe_bytes report)
     return true;
 }
 
+/* Returns an odd number, which differs from REPORTER_SELF. */
 static uint64_t reporter_of(struct troupe_bytes run)
 {
-    const char *suffix = strrchr((const char *)run.data, ' ');
-    bool enforces = suffix != NULL && strcmp(suffix, ENFORCES) == 0;
-    return name_text_hash(run) << REPORTER_BITS | REPORTER_REMOTE |
-           (enforces ? 0U : REPORTER_UNCHECKED);
-}
-
-void report__drop_unchecked(struct topics *ts, struct presence *p)
-{
-    for (uint32_t i = 0; i < p->seats_n; i++) {
-        if ((p->seats[i]->reporter & REPORTER_UNCHECKED) != 0)
-            p->seats[i]->until_ns = 0;
-    }
-    presence__wake(ts, p);
+    return name_text_hash(run) | 1;
 }
 
 static void apply(struct topics *ts, struct presence *p, struct troupe_bytes report)
 {
     uint64_t reporter = reporter_of(take_string(&report));
-    if ((reporter & REPORTER_UNCHECKED) != 0 && policy__protects(p->topic))
-        return;
     for (uint32_t i = 0; i < p->seats_n; i++) {
         if (p->seats[i]->reporter == reporter)
             p->seats[i]->until_ns = 0;

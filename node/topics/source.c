@@ -176,7 +176,6 @@ static bool fill(struct topics *ts, struct source *s, struct source_ask *ask, ui
     listen.session = s->session;
     listen.number = s->number + 1;
     listen.hold_ms = hold_ms;
-    listen.enforces_policies = true;
     if (!add_interests(s, &ask->arena, &listen))
         return false;
     ask->call = peer_method_call(PEER_METHOD_LISTEN, pack_message(&ask->arena, &listen.base));

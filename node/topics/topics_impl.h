@@ -294,8 +294,7 @@ struct listener {
     uint64_t generation, session;
     struct message *asks[PLACES]; /* NULL: none */
     uint64_t asked_ns[PLACES];
-    bool over;     /* the one that is held has waited for long enough */
-    bool enforces; /* the node checks its watchers against policies */
+    bool over; /* the one that is held has waited for long enough */
 };
 
 /* Another node's interest in a topic of ours. */

@@ -104,7 +104,7 @@ static bool is_followed(const struct topic *t)
 {
     for (struct list *l = t->interests.next; l != &t->interests; l = l->next) {
         const struct interest *i = LIST_ENTRY(l, struct interest, of_topic);
-        if (i->view && policy__may_follow(i->listener, t))
+        if (i->view)
             return true;
     }
     return false;

@@ -85,13 +85,6 @@ static bool expand(struct transaction *t)
         part->expanded = true;
         if (!part__convert_reply(part))
             return true;
-        if (part->p.added_n > 0 && !kinds_allow_feature(t->ts->kinds, FEATURE_TRANSACTIONS)) {
-            char room[ERROR_TEXT_BYTES];
-            t->error =
-                error_copy(&t->arena, error_format(room, TROUPE_UNAVAILABLE, NOT_STARTED(NODE),
-                                                   TRANSACTION_OLD_NODES));
-            return false;
-        }
         for (uint32_t k = 0; k < part->p.added_n; k++) {
             if (transaction__add(t, &part->p.added[k], false) == NULL)
                 return false;

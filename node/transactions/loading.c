@@ -60,8 +60,7 @@ static bool is_awaited(const struct transaction *t)
 bool loading__may_step_aside(const struct transaction *t)
 {
     return t->origin != FROM_PEER && t->m != NULL && !t->m->detached &&
-           t->parts_n > t->m->loaded_parts_n && calls_may_wait(t->ts->calls) &&
-           aside_knows_later_calls(t->m);
+           t->parts_n > t->m->loaded_parts_n && calls_may_wait(t->ts->calls);
 }
 
 /* Without the first entity's lock, later messages may have run already. */

@@ -24,16 +24,15 @@ static bool cannot_write(const struct transactions *ts, const struct message *m,
 }
 
 /* Sends the message on to its first writing call's entity, if the addressed entity is only read.
- * Returns whether it has. Older nodes keep the request id in the first entity, and would not find
- * it elsewhere. The caller has looked there already. */
+ * Returns whether it has. The caller has looked for the request id in the addressed entity already.
+ */
 static bool move_to_writer(struct transactions *ts, struct message *m)
 {
     struct rpc_call *outer = &m->request->rpc->calls[m->index];
     struct rpc_transaction inner;
     size_t i = 0;
     if (rpc_transaction_open(outer, &inner) != NULL ||
-        !cannot_write(ts, m, &inner, inner.addressed) ||
-        !kinds_allow_feature(ts->kinds, FEATURE_GRANTS))
+        !cannot_write(ts, m, &inner, inner.addressed))
         return false;
     while (i < inner.calls_n && cannot_write(ts, m, &inner, i))
         i++;
@@ -92,8 +91,6 @@ static bool add_calls(struct transaction *t)
         part->p.sequence = outer.sequence;
         t->calls_read &= part->p.is_reader;
     }
-    if (!t->calls_read && !kinds_allow_feature(t->ts->kinds, FEATURE_GRANTS))
-        t->parts[0]->p.is_reader = false; /* older nodes need the request id here */
     t->parts[0]->is_current = t->parts_n == 1;
     t->parts[0]->p.is_brief = reads__is_brief(t->parts[0]);
     t->reads_only = t->calls_read && m->ack == TROUPE_ACK_MEMORY; /* or else they wait for saves */
@@ -104,10 +101,6 @@ struct participant *request__begin(void *data, struct message *m, const char *en
                                    struct rpc_call *first)
 {
     struct transactions *ts = data;
-    if (!kinds_allow_feature(ts->kinds, FEATURE_TRANSACTIONS)) {
-        message_decline(ts->calls, m, TROUPE_FAILED_PRECONDITION, TRANSACTION_OLD_NODES);
-        return NULL;
-    }
     if (!aside_is_ahead_of(ts->entities, m) && move_to_writer(ts, m))
         return NULL;
     struct transaction *t = coordinator__begin(ts, FROM_CLIENT, m, entity);

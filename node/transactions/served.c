@@ -193,11 +193,11 @@ static void adopt(struct transaction *t, const Troupe__Peer__Prepare *prepare)
     t->alone = true; /* a batch has one coordinator */
 }
 
-/* An older coordinator sends no age. Any unexpired roles can then deny, or none ever would. */
+/* Returns when a direct call began, on this node's access clock; else 0. */
 static uint64_t access_time(const struct transactions *ts, const Troupe__Peer__Prepare *prepare)
 {
     uint64_t time_ns = access_now(ts->entities->access), age_ns = prepare->access_age_ns;
-    return age_ns == 0 || age_ns > time_ns ? 0 : time_ns - age_ns;
+    return !prepare->direct || age_ns > time_ns ? 0 : time_ns - age_ns;
 }
 
 void transactions_prepare(struct transactions *ts, struct message *m)

@@ -28,7 +28,6 @@ _Static_assert((int)BATCH_ROWS_MAX <= (int)STORE_ROWS_MAX, "a batch is never cut
 
 #define TRANSACTION_NO_MEMORY  "the node is out of memory"
 #define TRANSACTION_STORE_BUSY "the store is busy with earlier commits. Retry later"
-#define TRANSACTION_OLD_NODES  "some nodes are too old for transactions; upgrade them"
 
 enum part_place {
     PART_UNSENT,

@@ -241,8 +241,7 @@ static bool has_too_many_values(struct troupe_bytes text)
 static json_t *load(struct json_walk *w, struct troupe_bytes text)
 {
     json_error_t error;
-    if (text.len >= 3 && memcmp(text.data, TEXT_MARK, 3) == 0) /* of a file from Windows */
-        text = troupe_bytes(text.data + 3, text.len - 3);
+    text = text_skip_mark(text);
     if (text.len > JSON_TEXT_BYTES_MAX) {
         json_walk_fail(w, TROUPE_ELIMIT, "the JSON text is larger than 32 MiB");
         return NULL;

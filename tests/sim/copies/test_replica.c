@@ -517,40 +517,6 @@ static void the_word_of_an_ended_backup_is_void(void **state)
     add(2, TROUPE_ACK_DURABLE); /* a retry */
 }
 
-static uint32_t copies_n;
-
-/* Makes all other nodes seem to be of a program without the method `copy`. */
-static void hide_copy(struct testcluster *tc, uint32_t n)
-{
-    for (struct runtime_peer_request *r = tc->fx.peers; r != NULL; r = r->next) {
-        if (r->rpc.calls_n == 1 &&
-            troupe_bytes_equal(r->rpc.calls[0].method, troupe_bytes_of("copy"))) {
-            r->rpc.calls[0].method = troupe_bytes_of("unheard");
-            copies_n++;
-        }
-    }
-}
-
-static void an_older_node_is_asked_once_in_each_run(void **state)
-{
-    t.collected = hide_copy;
-    start(2);
-    add(1, TROUPE_ACK_DURABLE);
-    testcluster_run(&t, 5000);
-    add(2, TROUPE_ACK_DURABLE);
-    assert_int_equal(figures(0).fallbacks[FALLBACK_OLD_PEER], 1);
-    assert_int_equal(copies_n, 1);
-    assert_int_equal(asked_n, 0);
-
-    t.collected = NULL; /* the upgrade */
-    testcluster_stop(&t, 1);
-    assert_true(testcluster_until(&t, is_down, 1, 20000));
-    start_node(1);
-    assert_true(testcluster_until(&t, is_balanced, 2, 10000));
-    assert_true(testcluster_until(&t, has_backup, 1, 5000));
-    add(3, TROUPE_ACK_REPLICA);
-}
-
 static void the_ring_names_another_backup(void **state)
 {
     start_paired(3);
@@ -678,31 +644,6 @@ static void a_backup_that_has_freed_a_log_gets_all_ids_again(void **state)
     uint64_t sent = figures(0).sent;
     add_range(21, 30);
     assert_int_equal(figures(0).sent - sent, 10 + 1);
-    assert_ids_survive(30);
-}
-
-/* Makes logged records look damaged, as they do to an older backup. */
-static void damage_logged(struct testcluster *tc, uint32_t n)
-{
-    for (struct runtime_peer_request *r = tc->fx.peers; r != NULL; r = r->next) {
-        struct troupe_bytes payload = r->rpc.calls[0].payload;
-        struct record record;
-        for (size_t at = 0; at < payload.len; at++) {
-            if (record_read(troupe_bytes(payload.data + at, payload.len - at), &record) > 0 &&
-                record.logged)
-                *(uint8_t *)(uintptr_t)(payload.data + at) ^= 1;
-        }
-    }
-}
-
-static void an_older_backup_gets_whole_windows(void **state)
-{
-    start_paired(2);
-    t.collected = damage_logged;
-    uint64_t sent = figures(0).sent;
-    add_range(3, 30);
-    assert_int_equal(figures(0).sent - sent, 28 + 1);
-    t.collected = NULL;
     assert_ids_survive(30);
 }
 
@@ -910,7 +851,6 @@ int main(void)
         STORY(the_backup_starts_anew),
         STORY(a_sealed_record_is_not_confirmed),
         STORY(the_word_of_an_ended_backup_is_void),
-        STORY(an_older_node_is_asked_once_in_each_run),
         STORY(the_ring_names_another_backup),
         STORY(a_failover_ends_the_pairs),
         STORY(after_a_failover_versions_go_on_above_the_records),
@@ -918,7 +858,6 @@ int main(void)
         STORY(pairs_go_on_without_the_store),
         STORY(a_backup_may_write_ahead_of_the_owner),
         STORY(a_backup_that_has_freed_a_log_gets_all_ids_again),
-        STORY(an_older_backup_gets_whole_windows),
         STORY(a_crashed_entity_saves_the_ids_of_its_log),
         STORY(a_move_saves_first),
         STORY(a_locked_row_with_a_copy_stays),

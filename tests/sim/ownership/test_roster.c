@@ -228,49 +228,6 @@ static void a_void_renewal_is_followed_by_a_whole_roster(void **state)
     assert_int_equal(seen.whole_rosters, 1);
 }
 
-static void hide_last_kinds(struct testcluster *tc, uint32_t n, const struct store_request *r,
-                            struct testcluster_fate *fate)
-{
-    if (n == NODES - 1 && r->op == STORE_RENEW)
-        tc->nodes[n].rt->ownership_part.renew.request.u.renew.kinds = NULL;
-    if (n == NODES - 1 && r->op == STORE_REGISTER)
-        tc->nodes[n].rt->ownership_part.reg.request.u.reg.proof = "";
-}
-
-/* An older program is recognized by a renewal that lists no kinds. */
-static void a_row_without_kinds_is_watched_until_it_renews(void **state)
-{
-    t.tune = one_neighbor;
-    start_calm(NODES - 1);
-    testcluster_run(&t, 3000);
-    t.on_store = hide_last_kinds;
-    testcluster_start(&t, NODES - 1);
-    testcluster_run(&t, 4000);
-    for (uint32_t n = 0; n < NODES - 1; n++) {
-        assert_true(view_of(n, NODES - 1)->row_active);
-        assert_false(t.nodes[n].rt->kinds.opened.untold);
-        assert_false(kinds_allow_feature(&t.nodes[n].rt->kinds, FEATURE_GRANTS));
-    }
-}
-
-static void lose_registration_replies(struct testcluster *tc, uint32_t n,
-                                      const struct store_request *r, struct testcluster_fate *fate)
-{
-    if (r->op == STORE_REGISTER)
-        *fate = (struct testcluster_fate){.error = TROUPE_EUNAVAILABLE};
-}
-
-/* The store counts a repeated registration as a renewal, but it lists no kinds. */
-static void a_node_that_repeats_its_registration_is_not_taken_for_an_old_one(void **state)
-{
-    start(2);
-    t.on_store = lose_registration_replies;
-    testcluster_start(&t, 2);
-    testcluster_run(&t, 4000);
-    assert_true(view_of(0, 2)->row_seq > 1);
-    assert_true(kinds_allow_feature(&t.nodes[0].rt->kinds, FEATURE_HISTORY));
-}
-
 static void an_overdue_row_is_watched_until_it_renews(void **state)
 {
     uint64_t seqs[NODES];
@@ -375,8 +332,6 @@ int main(void)
         STORY(a_minority_finds_all_its_cut_links),
         STORY(a_wrong_digest_does_not_end_other_runs),
         STORY(a_void_renewal_is_followed_by_a_whole_roster),
-        STORY(a_row_without_kinds_is_watched_until_it_renews),
-        STORY(a_node_that_repeats_its_registration_is_not_taken_for_an_old_one),
         STORY(an_overdue_row_is_watched_until_it_renews),
         STORY(a_restart_voids_confirmations),
         STORY(a_run_between_two_renewals_voids_confirmations),

@@ -28,13 +28,13 @@ static uint64_t refused(uint32_t n, enum members_refusal why)
     return members_refused(members_of(n), why);
 }
 
-/* Node n hears that from n2. */
-static void hear(uint32_t n, const struct gossip_record *records, size_t records_n)
+static void hear_from(uint32_t n, const char *from, uint64_t generation,
+                      const struct gossip_record *records, size_t records_n)
 {
     static uint8_t bytes[GOSSIP_FRAME_BYTES_MAX];
     struct gossip_frame frame = {.type = GOSSIP_RUMOURS,
-                                 .from = troupe_bytes_of("n2"),
-                                 .from_generation = seen(n, "n2")->generation,
+                                 .from = troupe_bytes_of(from),
+                                 .from_generation = generation,
                                  .hot = true};
     memcpy(frame.uid, members_of(n)->uid, sizeof frame.uid);
     size_t len = gossip_encode_header(&frame, bytes, sizeof bytes);
@@ -44,6 +44,12 @@ static void hear(uint32_t n, const struct gossip_record *records, size_t records
         t.nodes[n].rt, t.now,
         &(struct runtime_event){.type = RUNTIME_FRAME, .u.frame = troupe_bytes(bytes, len)});
     testcluster_wake(&t, n);
+}
+
+/* Node n hears that from n2. */
+static void hear(uint32_t n, const struct gossip_record *records, size_t records_n)
+{
+    hear_from(n, "n2", seen(n, "n2")->generation, records, records_n);
 }
 
 /* About the run of n1 that there is. */
@@ -56,12 +62,11 @@ static struct gossip_record about_n1(uint32_t n, enum gossip_state state, uint64
                                   .state = (uint8_t)state};
 }
 
-static struct troupe_bytes meta(const char *host, uint32_t weight)
+static struct troupe_bytes meta(const char *host)
 {
     static uint8_t packed[SWIM_META_BYTES_MAX];
     Troupe__Gossip__MemberMeta m = TROUPE__GOSSIP__MEMBER_META__INIT;
     m.address = m.gossip_address = m.peer_address = pack_text(host);
-    m.weight = weight;
     return troupe_bytes(packed, troupe__gossip__member_meta__pack(&m, packed));
 }
 
@@ -108,7 +113,7 @@ static void no_run_is_believed_that_is_not_in_the_store(void **state)
     uint64_t ring = open_calm();
     struct gossip_record last = about_n1(0, GOSSIP_ACTIVE, 0);
     last.generation = UINT64_MAX;
-    last.meta = meta("liar:1", 1);
+    last.meta = meta("liar:1");
     for (uint32_t n = 0; n < 3; n++)
         hear(n, &last, 1); /* n1 as well */
     testcluster_run(&t, SEEN_MS);
@@ -129,7 +134,7 @@ static void nobody_is_elsewhere_than_the_store_says(void **state)
     (void)state;
     uint64_t ring = open_calm();
     struct gossip_record away = about_n1(0, GOSSIP_ACTIVE, 1);
-    away.meta = meta("liar:1", 1);
+    away.meta = meta("liar:1");
     hear(0, &away, 1);
     assert_int_equal(refused(0, REFUSED_ADDRESS), 1);
     away.incarnation = UINT64_MAX;
@@ -142,6 +147,36 @@ static void nobody_is_elsewhere_than_the_store_says(void **state)
     assert_unmoved(ring);
 }
 
+/* A run of another protocol that was paused during the upgrade. The migration has raised the
+ * generation in every row, so all that it knows is about earlier runs. */
+static void a_run_from_before_the_upgrade_changes_nothing(void **state)
+{
+    (void)state;
+    start_calm(3);
+    for (uint32_t n = 1; n < 3; n++) {
+        testcluster_stop(&t, n);
+        assert_true(testcluster_until(&t, is_down, n, 20000));
+        testcluster_start(&t, n);
+    }
+    assert_true(testcluster_until(&t, is_balanced, 3, 20000));
+    give_all(0, 20, "add", 1);
+    testcluster_run(&t, 3000);
+    uint64_t ring = members_ring_hash(members_of(0));
+    for (enum gossip_state said = GOSSIP_JOINING; said <= GOSSIP_LEFT; said++) {
+        struct gossip_record records[] = {about_n1(0, said, 5), about_n1(0, GOSSIP_ACTIVE, 5)};
+        records[0].generation--;
+        records[0].meta = records[1].meta = meta("old:1");
+        records[1].name = troupe_bytes_of("n2");
+        records[1].generation = seen(0, "n2")->generation - 1;
+        for (uint32_t n = 0; n < 3; n++)
+            hear_from(n, "n2", records[1].generation, records, 2);
+        testcluster_run(&t, SEEN_MS);
+        assert_false(seen(0, "n1")->suspect);
+        assert_string_equal(seen(0, "n2")->gossip, t.nodes[2].gossip);
+        assert_unmoved(ring);
+    }
+}
+
 static void an_invented_node_gets_nothing(void **state)
 {
     (void)state;
@@ -149,7 +184,7 @@ static void an_invented_node_gets_nothing(void **state)
     const struct gossip_record ghost = {.name = troupe_bytes_of("ghost"),
                                         .generation = 1,
                                         .state = GOSSIP_ACTIVE,
-                                        .meta = meta("liar:1", RING_WEIGHT_MAX)};
+                                        .meta = meta("liar:1")};
     for (uint32_t n = 0; n < 3; n++)
         hear(n, &ghost, 1);
     testcluster_run(&t, 3000);
@@ -226,7 +261,7 @@ static void any_number_of_ghosts_costs_the_store_little(void **state)
             ghosts[i] = (struct gossip_record){.name = troupe_bytes_of(names[i]),
                                                .generation = 1 + k,
                                                .state = GOSSIP_ACTIVE,
-                                               .meta = meta("liar:1", 1)};
+                                               .meta = meta("liar:1")};
         }
         hear(0, ghosts, GHOSTS);
         testcluster_run(&t, 10);
@@ -305,6 +340,7 @@ int main(void)
         STORY(nobody_has_left_but_by_the_store),
         STORY(no_run_is_believed_that_is_not_in_the_store),
         STORY(nobody_is_elsewhere_than_the_store_says),
+        STORY(a_run_from_before_the_upgrade_changes_nothing),
         STORY(an_invented_node_gets_nothing),
         STORY(nobody_drains_but_by_his_own_word),
         STORY(a_death_is_taken_back),

@@ -61,7 +61,7 @@ static void emit(const char *id, const char *event)
         TROUPE_OK);
 }
 
-/* Publishes without a check, as a task or an older node does. */
+/* Publishes without a check, as a task does. */
 static void inject(const char *topic, const char *event)
 {
     struct calls *calls = &t.nodes[0].rt->calls;
@@ -231,14 +231,11 @@ static void no_caller_publishes_an_imitation(void **state)
 /* The gateway would copy the first text into its message, and so let it set the message's type. */
 static void only_valid_events_of_the_application_are_json(void **state)
 {
-    static const char *const events[] = {"1,\"type\":\"view\",\"view\":2", IMITATION};
     start_calm(1);
-    for (size_t i = 0; i < 2; i++) {
-        struct watcher w = watch("memo:1", 0, TROUPE__RPC__LAG__CLOSE);
-        inject("memo:1", TASK);
-        inject("memo:1", events[i]);
-        assert_json(&w);
-    }
+    struct watcher w = watch("memo:1", 0, TROUPE__RPC__LAG__CLOSE);
+    inject("memo:1", TASK);
+    inject("memo:1", "1,\"type\":\"view\",\"view\":2");
+    assert_json(&w);
 }
 
 #define FEEDS(name) cmocka_unit_test_setup_teardown(name, open_feeds, close_story)

@@ -281,7 +281,7 @@ static void a_slow_worker_gets_the_newest_list(void **state)
 }
 
 /* The worker does not declare `watchers_table`, so it would announce the same users again. */
-static void an_older_worker_gets_no_list_while_users_are_in_a_table(void **state)
+static void a_worker_without_the_table_gets_no_list_while_it_has_users(void **state)
 {
     start(1);
     rooms.fills_table = true;
@@ -373,7 +373,7 @@ int main(void)
         BOTH(a_reconnect_after_a_restart_does_not_recreate_a_deleted_entity),
         BOTH(a_user_beyond_the_limit_waits_for_a_place),
         CASE(in_worker, a_slow_worker_gets_the_newest_list),
-        CASE(in_worker, an_older_worker_gets_no_list_while_users_are_in_a_table),
+        CASE(in_worker, a_worker_without_the_table_gets_no_list_while_it_has_users),
         CASE(in_c, only_valid_reports_of_nodes_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -292,36 +292,6 @@ static void a_copied_view_is_checked(void **state)
     assert_int_equal(read_copy("a"), TROUPE_PERMISSION_DENIED);
 }
 
-static void report_as_older_node(void)
-{
-    static const char report[] = "old 1\0x";
-    t.as_node = true;
-    assert_int_equal(testcluster_call(&t, OWNER, "$topic", topic, "watchers",
-                                      troupe_bytes(report, sizeof report), 0, 1000)
-                         .status,
-                     TROUPE_OK);
-    t.as_node = false;
-    pass(500);
-}
-
-static void an_older_follower_gets_nothing(void **state)
-{
-    start(false);
-    const struct watcher *a = open_tab("a");
-    report_as_older_node();
-    assert_string_equal(clubs.present, "ax");
-    LIST_ENTRY(t.nodes[OWNER].rt->topics.listeners.next, struct listener, link)->enforces = false;
-    set_policy(club_kind.policy);
-    call("both", "1");
-    report_as_older_node();
-    assert_string_equal(clubs.present, "a");
-    assert_null(topic_on(FOLLOWER)->ring);
-    assert_null(view__bytes(topic_on(FOLLOWER)).data);
-    set_policy(NULL);
-    pass(500);
-    assert_string_equal(a->seen, "![v]1");
-}
-
 /* ---- views that notify ---- */
 
 static void changed_views_follow_their_events(void **state)
@@ -388,7 +358,6 @@ int main(void)
         AT(follower, a_watch_pauses_while_roles_are_unknown),
         AT(follower, the_owners_policy_covers_a_copied_view),
         AT(follower, a_copied_view_is_checked),
-        AT(follower, an_older_follower_gets_nothing),
         AT_BOTH(changed_views_follow_their_events),
         AT_BOTH(changed_views_are_merged),
     };

@@ -7,14 +7,13 @@
 enum { HOUR_MS = 3600000, SMALL_ROW_BYTES = 60 };
 
 static uint32_t row_bytes, keys_n;
-static bool is_off, has_trail;
+static bool has_trail;
 static size_t largest_row; /* of the envelopes that were saved */
 static bool is_announced;  /* the last one has an archive */
 
 static void tune(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
     config->backlog.row_bytes = row_bytes;
-    config->backlog.is_off = is_off;
     if (has_trail)
         give_trail(tc, n, config);
 }
@@ -36,7 +35,7 @@ static int open_keys(void **state)
     row_bytes = SMALL_ROW_BYTES;
     keys_n = 0;
     largest_row = 0;
-    is_off = has_trail = is_announced = false;
+    has_trail = is_announced = false;
     return open_wallets(state);
 }
 
@@ -112,25 +111,6 @@ static void a_chunk_is_saved_early_so_that_records_do_not_repeat_it(void **state
     }
     assert_in_range(stats_of(0).rows_saved - rows_before, 10, 40);
     assert_true(is_announced && largest_row < 16 << 10);
-}
-
-static void without_a_backlog_keys_stay_in_the_row(void **state)
-{
-    is_off = true;
-    start(1);
-    use_durably(50);
-    assert_false(is_announced);
-    assert_remembered(0);
-}
-
-static void keys_outlast_turning_the_backlog_off(void **state)
-{
-    start(1);
-    use_durably(50);
-    is_off = true;
-    restart_from_store();
-    use_durably(50);
-    assert_remembered(0);
 }
 
 static void many_pages_are_read(void **state)
@@ -305,8 +285,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         KEYS(a_row_stays_small_with_many_keys),
         KEYS(a_chunk_is_saved_early_so_that_records_do_not_repeat_it),
-        KEYS(without_a_backlog_keys_stay_in_the_row),
-        KEYS(keys_outlast_turning_the_backlog_off),
         KEYS(many_pages_are_read),
         KEYS(a_load_after_expiry_makes_the_row_plain),
         KEYS(keys_move_to_a_node_with_another_clock),

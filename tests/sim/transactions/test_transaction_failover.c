@@ -466,8 +466,8 @@ static void keep_before_the_first_renewal(struct testcluster *tc, uint32_t n,
     tc->on_store = NULL;
 }
 
-/* The standby has the node's registration, but not the list of its kinds and features. */
-static void a_new_node_is_not_taken_for_an_old_one(void **state)
+/* The standby has the node's registration, but not the list of its kinds. */
+static void a_row_without_kinds_stops_no_transaction(void **state)
 {
     start_wallets(2);
     t.on_store = keep_before_the_first_renewal;
@@ -503,7 +503,7 @@ int main(void)
         ON_1_AND_3_NODES(a_message_without_a_transaction_is_written_again),
         ON_1_AND_3_NODES(the_payee_is_loaded_again),
         ON_NODES(3, the_payee_is_handed_off_by_a_node_that_has_not_noticed),
-        WALLETS(a_new_node_is_not_taken_for_an_old_one),
+        WALLETS(a_row_without_kinds_stops_no_transaction),
         WALLETS(the_trail_has_a_later_change),
         WALLETS(a_backup_has_a_later_change),
         ON_1_AND_3_NODES(a_created_entity_is_gone),

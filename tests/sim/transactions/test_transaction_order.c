@@ -270,26 +270,11 @@ static void a_batch_that_is_forwarded_twice_keeps_its_number(void **state)
     assert_int_equal(batch_by_hops[2], batch_by_hops[1]);
 }
 
-/* Makes the nodes forward as older ones do, which do not number their requests. */
-static void erase_batch_numbers(struct testcluster *tc, uint32_t n)
-{
-    for (struct runtime_peer_request *r = tc->fx.peers; r != NULL; r = r->next)
-        r->rpc.batch = 0;
-}
-
-static void an_older_nodes_batch_keeps_its_order(void **state)
-{
-    t.collected = erase_batch_numbers;
-    a_batch_that_is_forwarded_in_pieces_keeps_its_order(state);
-    assert_int_equal(conflicts(), 0);
-}
-
-static void an_older_nodes_batch_waits_for_an_unreachable_participant(void **state)
+static void a_forwarded_batch_waits_for_an_unreachable_participant(void **state)
 {
     struct rpc_call calls[] = {wallet_call(ann, "run", TEXT("log a; also %s (add 1)", cat)),
                                wallet_call(ann, "plain", "log b"),
                                STEPS({ann, "run", "log c"}, {bob, "run", "add 1"})};
-    t.collected = erase_batch_numbers;
     t.nodes[2].refuses = TROUPE_UNAVAILABLE;
     struct testcluster_peer *request = testcluster_begin(&t, 1, calls, 3, CALL_MS);
     testcluster_run(&t, 200);
@@ -407,8 +392,7 @@ int main(void)
         ON_NODES(2, a_call_that_restarts_in_a_frozen_partition_stays_first),
         ON_NODES(2, a_forwarded_batch_holds_up_no_other_request),
         ON_NODES(3, a_batch_that_is_forwarded_twice_keeps_its_number),
-        ON_NODES(3, an_older_nodes_batch_keeps_its_order),
-        ON_NODES(3, an_older_nodes_batch_waits_for_an_unreachable_participant),
+        ON_NODES(3, a_forwarded_batch_waits_for_an_unreachable_participant),
         ON_1_AND_3_NODES(a_transaction_that_begins_with_a_read_keeps_its_place),
         ON_NODES(1, a_reply_does_not_wait),
         ON_NODES(1, a_participants_call_does_not_wait),

@@ -99,7 +99,7 @@ static void a_repeated_read_is_fresh(void **state)
 }
 
 /* Runs the transaction for a caller whom the ACL allows only to read in its second call. */
-static struct result transact_restricted(struct rpc_call whole, bool owner_must_check)
+static struct result transact_restricted(struct rpc_call whole)
 {
     const struct rpc_request rpc = {
         .timeout_ms = CALL_MS, .client = t.client, .calls = &whole, .calls_n = 1};
@@ -107,7 +107,6 @@ static struct result transact_restricted(struct rpc_call whole, bool owner_must_
     p->is_client = true;
     p->in = 0;
     p->request.calls[0].must_read = 1U << 1;
-    p->request.calls[0].owner_must_check = owner_must_check;
     testcluster__step(&t, 0,
                       &(struct runtime_event){.type = RUNTIME_REQUEST, .u.request = &p->request});
     return finish_steps(p);
@@ -115,12 +114,11 @@ static struct result transact_restricted(struct rpc_call whole, bool owner_must_
 
 static void a_caller_who_may_only_read_cannot_write(void **state)
 {
-    assert_fails(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "plain", "add 1"}), false),
+    assert_fails(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "plain", "add 1"})),
                  TROUPE_PERMISSION_DENIED, TEXT("wallet/%s refused", bob));
-    assert_fails(
-        transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "balance", "publish hi"}), false),
-        TROUPE_PERMISSION_DENIED, "the method publishes");
-    assert_reply(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "balance", ""}), false),
+    assert_fails(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "balance", "publish hi"})),
+                 TROUPE_PERMISSION_DENIED, "the method publishes");
+    assert_reply(transact_restricted(STEPS({ann, "run", "add 1"}, {bob, "balance", ""})),
                  "101 100");
 }
 
@@ -128,34 +126,14 @@ static void a_caller_who_may_only_read_stores_no_refusal(void **state)
 {
     struct rpc_call whole = STEPS({ann, "balance", ""}, {bob, "plain", "add 1"});
     t.client = 5;
-    assert_int_equal(transact_restricted(whole, false).status, TROUPE_PERMISSION_DENIED);
+    assert_int_equal(transact_restricted(whole).status, TROUPE_PERMISSION_DENIED);
     assert_reply(transact(whole), "100 101");
 }
 
-static void pretend_older_nodes(void)
+static void a_restricted_transaction_runs_on_other_nodes(void **state)
 {
-    struct kinds_open *opened = &t.nodes[0].rt->kinds.opened;
-    for (size_t i = 0; i < opened->rows_n; i++)
-        opened->rows[i].features &= ~(1U << FEATURE_GRANTS);
-}
-
-static void with_older_nodes_the_first_entity_keeps_the_request_id(void **state)
-{
-    struct rpc_call whole = STEPS({ann, "balance", ""}, {bob, "run", "add 1"});
-    pretend_older_nodes();
-    assert_reply(transact(whole), "100 101");
-    assert_reply(finish_steps(begin_as(whole.sequence, 0, ann, "plain", "add 1")), "100 101");
-    assert_string_equal(balances(0), "100 101 100");
-}
-
-static void an_access_check_is_not_left_to_an_older_node(void **state)
-{
-    assert_reply(transact_restricted(STEPS({bob, "run", "add 1"}, {cat, "balance", ""}), true),
+    assert_reply(transact_restricted(STEPS({bob, "run", "add 1"}, {cat, "balance", ""})),
                  "101 100");
-    pretend_older_nodes();
-    assert_fails(transact_restricted(STEPS({bob, "run", "add 1"}, {cat, "balance", ""}), true),
-                 TROUPE_UNAVAILABLE, "older nodes cannot check");
-    assert_string_equal(balance(0, bob), "101");
 }
 
 int main(void)
@@ -163,8 +141,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_1_AND_3_NODES(reading_costs_no_commit),
         ON_1_AND_3_NODES(a_read_sees_one_moment),
-        ON_NODES(3, an_access_check_is_not_left_to_an_older_node),
-        ON_NODES(3, with_older_nodes_the_first_entity_keeps_the_request_id),
+        ON_NODES(3, a_restricted_transaction_runs_on_other_nodes),
         ON_NODES(1, a_caller_who_may_only_read_stores_no_refusal),
         ON_1_AND_3_NODES(a_read_does_not_see_a_change_that_is_rolled_back),
         ON_1_AND_3_NODES(unsaved_changes_are_read_from_memory),

@@ -63,10 +63,6 @@ static Troupe__Rpc__Call *to_call(const struct rpc_call *from, Troupe__Rpc__Call
     to->trace = data_of(from->trace);
     to->via = from->via;
     to->sender_name = data_of(from->sender_name);
-    if (from->after != 0) {
-        to->method_after = to->method;
-        to->method = (ProtobufCBinaryData){0};
-    }
     to->behalf = data_of(from->behalf);
     return to;
 }
@@ -93,6 +89,7 @@ const char *rpc_oracle_encode_request(const struct rpc_request *request)
     message.age_ms = request->age_ms;
     message.sent_ms = request->sent_ms;
     message.batch = request->batch;
+    message.protocol = request->protocol;
     message.from_entity = request->from_entity;
     message.user = data_of(request->user);
     message.proof = request->proof;
@@ -170,8 +167,7 @@ static const char *compare_call(const struct rpc_call *ours, const Troupe__Rpc__
 {
     if (!same(ours->kind, theirs->kind) || !same(ours->id, theirs->id))
         return "the name of a call";
-    if (!same(ours->method, theirs->after == 0 ? theirs->method : theirs->method_after) ||
-        !same(ours->payload, theirs->payload))
+    if (!same(ours->method, theirs->method) || !same(ours->payload, theirs->payload))
         return "the method or payload of a call";
     if (ours->sequence != theirs->sequence)
         return "the sequence of a call";
@@ -209,6 +205,8 @@ static const char *compare_request(const struct rpc_request *ours,
         return "sent_ms";
     if (ours->batch != theirs->batch)
         return "batch";
+    if (ours->protocol != theirs->protocol)
+        return "the protocol";
     if (ours->acked != theirs->acked)
         return "what is acked";
     if (!same(ours->caller, theirs->caller) || !same(ours->token, theirs->token))

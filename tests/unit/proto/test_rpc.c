@@ -430,6 +430,7 @@ static struct rpc_request random_request(struct dice *dice)
                                   .roles = random_bytes(dice, RPC_ROLES_BYTES_MAX),
                                   .age_ms = (uint32_t)random_number(dice),
                                   .sent_ms = random_number(dice),
+                                  .protocol = (uint32_t)random_number(dice),
                                   .batch = random_number(dice),
                                   .from_entity = random_number(dice) % 2 == 1,
                                   .calls_n = dice_below(dice, 20)};

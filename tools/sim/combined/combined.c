@@ -145,7 +145,6 @@ void combined_open(struct world *w)
     all->think_ms = (uint32_t)THINK_MS_MIN << dice_below(&w->dice, 3);
     all->has_relays = world_chance(w, 500);
     all->has_slow_roles = world_chance(w, 250);
-    combined__draw_old_follower(w);
     all->next_id = 1000 + (uint32_t)dice_below(&w->dice, 8000); /* varies the partitions */
     for (uint32_t slot = 0; slot < MEMBERS_ACTIVE; slot++)
         combined__add_member(w, slot);

@@ -183,9 +183,8 @@ struct combined {
     struct member_indexes *indexes;
     /* When a release that gives no roles was first deployed, and first seen to apply; or 0. */
     uint64_t ban_begun_ns, banned_ns;
-    bool has_old_follower; /* see old_follower.c */
-    bool has_slow_roles;   /* answers of $roles are late during the faults */
-    bool delays_fetches;   /* all answers with roles are as late as they can be */
+    bool has_slow_roles; /* answers of $roles are late during the faults */
+    bool delays_fetches; /* all answers with roles are as late as they can be */
     uint32_t history_changes, member_version; /* see struct release */
     uint32_t think_ms;
     bool has_relays;             /* the run has relays, and a small `backlog-max` */
@@ -309,10 +308,6 @@ void combined__check_denied_watch(const struct guest_watcher *g);
 void combined__start_watchers(struct world *w);
 /* Makes the watcher stay with that member and user, at a random node. */
 void combined__watch(struct guest_watcher *g, struct member *m, uint32_t user, uint64_t ms);
-
-/* ---- old_follower.c ---- */
-
-void combined__draw_old_follower(struct world *w);
 
 /* ---- callers.c ---- */
 

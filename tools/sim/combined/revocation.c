@@ -64,7 +64,7 @@ static void revoke_during_fetch(struct world *w, struct member *m)
 
 void combined_test_revocation(struct world *w)
 {
-    if (w->combined == NULL || w->failed || w->combined->has_old_follower || !world_chance(w, 300))
+    if (w->combined == NULL || w->failed || !world_chance(w, 300))
         return;
     struct member *parent = w->combined->active[2], *child = w->combined->active[3];
     story_wait_for_calm(w);

@@ -220,13 +220,13 @@ static void only_the_giver_says_what_becomes_of_a_batch(void **state)
     assert_serves();
 }
 
-static void a_giver_of_an_older_version_needs_no_token(void **state)
+static void a_giver_that_does_not_vouch_is_not_believed(void **state)
 {
     (void)state;
     n2_says = TROUPE_UNIMPLEMENTED;
     assert_int_equal(take(1, 0, 1), TROUPE_OK);
-    assert_int_equal(given(1, 4), TROUPE_OK);
-    assert_serves();
+    assert_int_equal(given(1, 4), TROUPE_UNAVAILABLE);
+    assert_true(entry()->coming);
 }
 
 /* The giver has given a batch up, could not say so, and gives the partition again. */
@@ -427,7 +427,7 @@ int main(void)
         TAKING(what_nobody_gives_is_not_taken),
         TAKING(only_a_run_in_the_store_gives),
         TAKING(only_the_giver_says_what_becomes_of_a_batch),
-        TAKING(a_giver_of_an_older_version_needs_no_token),
+        TAKING(a_giver_that_does_not_vouch_is_not_believed),
         TAKING(a_batch_that_is_over_makes_room),
         TAKING(a_batch_that_is_not_known_is_looked_up),
         TAKING(a_part_of_a_batch_goes_with_its_giver),

@@ -268,15 +268,6 @@ static void without_addresses_a_node_is_a_cluster_by_itself(void **state)
     assert_null(frames_take(&nodes[0].fx));
 }
 
-static void a_node_promises_to_list_its_kinds_with_or_without_gossip(void **state)
-{
-    (void)state;
-    node_parts_open(&nodes[0], "n1", true, NULL);
-    node_parts_open(&nodes[1], "n2", false, NULL);
-    for (size_t i = 0; i < NODES; i++)
-        assert_non_null(strstr(members_about(&nodes[i].members, &nodes[i].arena), KINDS_WILL_LIST));
-}
-
 static void a_place_in_the_table_is_used_again_when_nothing_refers_to_it(void **state)
 {
     (void)state;
@@ -313,7 +304,6 @@ int main(void)
         STORY(a_node_that_leaves_is_gone_for_the_others),
         STORY(gossip_of_another_cluster_is_told_to_people),
         STORY(without_addresses_a_node_is_a_cluster_by_itself),
-        STORY(a_node_promises_to_list_its_kinds_with_or_without_gossip),
         STORY(a_place_in_the_table_is_used_again_when_nothing_refers_to_it),
     };
     return cmocka_run_group_tests_name("members", tests, NULL, NULL);

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "cluster/protocol.h"
 #include "node/peers/peers.h"
 
 struct sender {
@@ -52,6 +53,7 @@ static void requests_leave_in_order(void **state)
     assert_ptr_equal(first->next, &b.request);
     assert_null(first->next->next);
     assert_true(troupe_bytes_equal(first->rpc.cluster_uid, troupe_bytes_of("a-cluster")));
+    assert_int_equal(first->rpc.protocol, CLUSTER_PROTOCOL);
     assert_int_equal(first->error, 0);
     ask(&peers, &c);
     assert_ptr_equal(peers_take(&peers), &c.request);

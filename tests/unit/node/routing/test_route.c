@@ -1,5 +1,6 @@
 /* Where a call goes: to the entity here, to the node that owns it, to a kind of the node's own, or
  * it waits; and what its caller is told. */
+#include "cluster/protocol.h"
 #include "node/routing/routing.h"
 #include "tests/unit/node/node_all.h"
 
@@ -466,6 +467,25 @@ static void a_node_of_another_cluster_is_refused(void **state)
     assert_null(node_parts_asked(parts, STORE_LOAD));
 }
 
+static void a_node_of_another_protocol_is_refused(void **state)
+{
+    (void)state;
+    node_all_own(&node_all, node_all_partition(&node_all, "a"));
+    const uint32_t protocols[] = {0, CLUSTER_PROTOCOL + 1}; /* nodes of 0.5 send no number */
+    for (size_t i = 0; i < sizeof protocols / sizeof protocols[0]; i++) {
+        struct node_all_call *c =
+            node_all_call(&node_all, "note", "a", "read", troupe_bytes(NULL, 0));
+        c->rpc.cluster_uid = troupe_bytes_of("a-cluster");
+        c->rpc.protocol = protocols[i];
+        c->request.from_peer = true;
+        request_accept(&router, &c->request);
+        node_all_result(&node_all, c);
+        assert_int_equal(c->request.reply.status, TROUPE_FAILED_PRECONDITION);
+    }
+    assert_true(node_parts_logged(parts, "a node of another protocol"));
+    assert_null(node_parts_asked(parts, STORE_LOAD));
+}
+
 #define STORY(name) cmocka_unit_test_setup_teardown(name, open_story, close_story)
 
 int main(void)
@@ -490,6 +510,7 @@ int main(void)
         STORY(what_cannot_be_is_refused_at_once),
         STORY(kinds_of_the_nodes_own_answer_by_themselves),
         STORY(a_node_of_another_cluster_is_refused),
+        STORY(a_node_of_another_protocol_is_refused),
     };
     return cmocka_run_group_tests_name("route", tests, NULL, NULL);
 }
