@@ -1,5 +1,5 @@
 /* Fails messages. The cause of an error says whether the call may have run, and the wording follows
- * from the cause: clients and nodes before 0.5 trust a message that begins with "not executed". */
+ * from the cause, so that people and programs are told the same. */
 #include <stdio.h>
 
 #include "node/calls/calls.h"
@@ -14,7 +14,7 @@ struct rpc_error error_vformat(char room[ERROR_TEXT_BYTES], enum troupe_status s
 {
     struct rpc_error error = {.status = status, .cause = cause};
     struct troupe_cause fields = cause_of(error);
-    /* Older nodes recognize a missing kind or method by the start of the message. */
+    /* A missing kind or method says by itself that nothing has run. */
     bool denies = fields.execution == TROUPE_NOT_STARTED &&
                   fields.reason != TROUPE_REASON_NO_KIND &&
                   fields.reason != TROUPE_REASON_NO_METHOD;
@@ -40,10 +40,10 @@ static bool follows(const char *text, size_t at, const char *words)
     return at >= len && memcmp(text + at - len, words, len) == 0;
 }
 
-bool error_reword(char *text, size_t len, enum reword where)
+bool error_reword(char *text, size_t len)
 {
     bool reworded = false;
-    for (size_t at = 0; at + sizeof DENIAL - 1 <= len && (at == 0 || where == REWORD_ALL); at++) {
+    for (size_t at = 0; at + sizeof DENIAL - 1 <= len; at++) {
         if (memcmp(text + at, DENIAL, sizeof DENIAL - 1) != 0 ||
             !(at == 0 || follows(text, at, ": ") || follows(text, at, "this attempt was ")))
             continue;
@@ -61,7 +61,7 @@ struct rpc_error error_admit_start(struct rpc_error error, struct error_room *ro
     size_t len = error.text.len < sizeof room->text ? error.text.len : sizeof room->text;
     if (len > 0)
         memcpy(room->text, error.text.data, len);
-    error_reword(room->text, len, REWORD_ALL);
+    error_reword(room->text, len);
     cause.execution = TROUPE_MAY_HAVE_RUN;
     error.text = troupe_bytes(room->text, len);
     error.cause = cause_encode_into(room->cause, &cause, error.text);

@@ -22,7 +22,6 @@ struct trail_figures {
 enum fallback {
     FALLBACK_ALONE,    /* the ring names no backup */
     FALLBACK_UNPAIRED, /* the store does not name the backup yet, or the pair is ending */
-    FALLBACK_OLD_PEER, /* the backup's version keeps no copies */
     FALLBACK_LARGE,    /* the state is too large */
     FALLBACK_SLOW,     /* the backup has not confirmed in time */
     FALLBACK_NO_ROOM,  /* the backup is at its copies-max */
@@ -32,8 +31,7 @@ enum fallback {
 /* Returns the value of the metric's label. */
 static inline const char *fallback_name(enum fallback why)
 {
-    static const char *const names[FALLBACKS] = {"alone", "unpaired", "old_peer",
-                                                 "large", "slow",     "no_room"};
+    static const char *const names[FALLBACKS] = {"alone", "unpaired", "large", "slow", "no_room"};
     return names[why];
 }
 

@@ -5,6 +5,7 @@
 
 #include <stdatomic.h>
 
+#include "cluster/protocol.h"
 #include "node/effects/effects.h"
 #include "proto/rpc.h"
 
@@ -18,7 +19,7 @@ struct lineage {
 static inline bool lineage_is_promise_request(const struct lineage *lineage,
                                               const struct rpc_request *rpc)
 {
-    return rpc->calls_n == 1 &&
+    return rpc->calls_n == 1 && rpc->protocol == CLUSTER_PROTOCOL &&
            troupe_bytes_equal(rpc->cluster_uid, troupe_bytes_of(lineage->cluster_uid)) &&
            troupe_bytes_equal(rpc->calls[0].kind, troupe_bytes_of("$peer")) &&
            troupe_bytes_equal(rpc->calls[0].method, troupe_bytes_of("promise"));

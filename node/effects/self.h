@@ -24,10 +24,10 @@ struct runtime_time {
 #define BACKLOG_BYTES_MAX ((uint64_t)256 << 20) /* the highest `backlog-max` */
 
 /* The limits on an entity's messages, reminders and tasks; 0 = the default in brackets. Only
- * bytes_max and is_off are settings. Tests shrink the others. */
+ * bytes_max is a setting. Tests shrink the others. */
 struct backlog_config {
     uint64_t bytes_max;        /* [64 MiB] of one entity */
-    bool is_off;               /* `backlog-max = 0`: rows keep the format and limits of 0.4 */
+    uint32_t receipts_max;     /* [131,072] senders that one entity remembers */
     uint32_t row_bytes;        /* [4 KiB] larger plans or keys are stored as entries */
     uint32_t window;           /* [256] messages in flight to one recipient */
     uint32_t flights_max;      /* [1,024] messages in flight to all recipients */
@@ -107,8 +107,6 @@ struct runtime_config {
     /* Returns the memory of the plug-in that contains this address, as common/os/image.h does.
      * Returns NULL if it is unknown. */
     struct troupe_bytes (*image_of)(const void *address);
-    /* By kind: the TROUPE_ENTITY_ABI with which it was compiled. NULL: all have the present one. */
-    const uint32_t *kind_interfaces;
     /* What the node can tell of the world to those who look at it; must outlive the runtime. NULL:
      * nothing, and no history is kept. */
     const struct outside *outside;

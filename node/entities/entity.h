@@ -13,7 +13,6 @@ enum {
     SENDS_MAX = 10000, /* letters per callback */
     TIMERS_MAX = 1000, /* timers per entity */
     TIMER_NAME_BYTES_MAX = 320,
-    TIMER_SHORT_NAME_BYTES = 63, /* older nodes take over no timer with a longer name */
     TIMER_PAYLOAD_BYTES_MAX = 4096,
     BLANK_IDLE_MS = 10000, /* upper limit on the idle timeout of a blank entity */
     QUARANTINE_MS_MIN = 1000,

@@ -146,7 +146,7 @@ void gateway_answer_look(const struct gateway_config *config, struct arena *aren
     put_caller(&t, route, !refused);
     struct rpc_result told = {.payload = troupe_bytes(t.data, t.len)};
     if (t.is_full)
-        told.status = TROUPE_UNAVAILABLE;
+        rpc_result_set_error(&told, node_error(TROUPE_UNAVAILABLE, ""));
     gateway_answer(config, arena, route, &(struct rpc_reply){.results = &told, .results_n = 1},
                    response);
 }

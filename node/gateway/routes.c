@@ -226,7 +226,6 @@ static bool route_probe(struct work *w, struct troupe_bytes path)
             continue;
         if (check_method(w, GET)) {
             w->route->what = GATEWAY_PROBE;
-            /* A query and not a path, so that older nodes pass the probe and do not answer 404. */
             bool of_workers = i == GATEWAY_LIVEZ &&
                               troupe_bytes_equal(w->request->query, troupe_bytes_of("workers"));
             w->route->probe = of_workers ? GATEWAY_WORKERS_LIVEZ : (enum gateway_probe)i;

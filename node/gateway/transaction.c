@@ -105,8 +105,7 @@ static bool find_list(struct work *w, struct troupe_bytes body, struct troupe_by
 {
     char why[JSON_SCAN_WHY_BYTES];
     struct troupe_bytes name;
-    if (body.len >= 3 && memcmp(body.data, TEXT_MARK, 3) == 0)
-        body = troupe_bytes(body.data + 3, body.len - 3);
+    body = text_skip_mark(body);
     if (!utf8_is_valid(body))
         return gateway__refuse(w, TROUPE_INVALID_ARGUMENT, "not executed: the body is not UTF-8");
     if (body.len > 0 && json_scan_explain(body, why))

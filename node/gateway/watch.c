@@ -32,8 +32,7 @@ static bool take_lag(struct work *w, struct stream *s)
                            gateway__show(w->arena, p->value));
 }
 
-/* Returns whether Accept has the parameter. Older nodes ignore it there, but refuse it in a query.
- */
+/* Returns whether Accept has the parameter. */
 static bool accepts(const struct work *w, const char *parameter)
 {
     struct troupe_bytes accept = w->request->accept;

@@ -2,9 +2,8 @@
  *
  * A node lists "$index.KIND.NAME.NUMBER.REVISION.VERSION.RULE:0" in its row for each index that it
  * declares. When all nodes do, the entry joins the cluster's list, with a random *build* in place
- * of the 0. The same commit starts that build in the store. Older nodes do not know the entry, and
- * therefore take no partitions. An index that is being dropped has the revision 0. If nodes declare
- * it, they register it again when the drop has ended.
+ * of the 0. The same commit starts that build in the store. An index that is being dropped has the
+ * revision 0. If nodes declare it, they register it again when the drop has ended.
  *
  * Each node *confirms* the cluster's entries by their hash, "$indexes:HASH". From then on, each
  * change that it makes has the rows of these indexes, or placeholders. */

@@ -1,6 +1,6 @@
 /* A short description of the calls that a node's workers understand. Each node writes its own into
- * its lease row, as the entry "@CODE.SINCE.FILTER". Older nodes skip that entry, as it has no
- * colon.
+ * its lease row, as the entry "@CODE.SINCE.FILTER". Readers of the list skip that entry, as it has
+ * no colon.
  *
  * FILTER is a Bloom filter in base64url. Its items are the methods, the names of their parameters
  * and their request schemas. With 24 bits per item, one in 100,000 absent items seems present. */
@@ -12,7 +12,7 @@
 enum { INTERFACE_FILTER_BYTES_MAX = 8192 }; /* beyond 2,048 items, each gets fewer bits */
 
 struct interface {
-    struct troupe_bytes filter; /* len 0: the node has no workers, or is of an older version */
+    struct troupe_bytes filter; /* len 0: the node has no workers */
     uint64_t since_ms;          /* wall-clock time at which the node got this filter */
     uint32_t code;              /* a hash of the code versions of all worker programs */
 };

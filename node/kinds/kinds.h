@@ -13,11 +13,10 @@
  * renewal of its lease. Whoever sees that a kind can open changes what the store remembers, by
  * compare and set.
  *
- * A row that does not tell yet holds the opening up. If its node has renewed its lease since, and
- * the row still does not tell, then its program is older than all this, and counts as one that has
- * every kind, at version 0.
+ * A row that has no list yet delays the opening.
  *
- * A list of kinds is a text, "name:version,name:version". */
+ * A list of kinds is a text, "name:version,name:version", in the order in which they opened. Names
+ * that begin with $ are not kinds: they record maps, indexes, policies and marks. */
 #ifndef TROUPE_NODE_KINDS_H
 #define TROUPE_NODE_KINDS_H
 
@@ -186,12 +185,6 @@ void kinds_registered(struct kinds *kinds);
 const char *kinds_to_tell(struct kinds *kinds);
 /* Reads the rows of the other active nodes, which a renewal has brought. */
 void kinds_renewed(struct kinds *kinds, const struct store_renew *renew);
-/* A word in every node's registration since 0.5. Such a node lists its kinds again
- * if the store loses them, so a row without a list does not mean that it is an older program. */
-#define KINDS_WILL_LIST " lists-kinds"
-/* Returns whether the next renewal must read the row: it lists no kinds, and only its renewals show
- * whether it is that of an older program. */
-bool kinds_need_row(const struct kinds *kinds, const struct store_node *row);
 /* Takes the store's reply to a change of the cluster's list. If the change was based on an outdated
  * list, reads the current one. */
 void kinds_note_change(struct kinds *kinds, const struct store_kinds *change);
@@ -222,29 +215,16 @@ const char *kinds_why(const struct kinds *kinds);
  * partitions runs it. why: what to do about it. */
 bool kinds_refuses(const struct kinds *kinds, struct troupe_bytes name, char why[KINDS_WHY_BYTES]);
 
-/* Parts of a row that older nodes cannot load. A node that knows one also knows those before it. */
-enum row_feature {
-    FEATURE_TASKS,   /* "$tasks": tasks and calendar schedules */
-    FEATURE_ENTRIES, /* "$entries": collections */
-    /* Never opened, since rows do not change: transactions only need all nodes to know them. */
-    FEATURE_TRANSACTIONS,
-    /* Never opened either: the node enforces the ACL's rules for $transaction, and stores its
-     * request id in an entity that the caller writes. Such a node also reads `#` in a schedule. */
-    FEATURE_GRANTS,
-    /* "$backlog": system collections, and plans beyond the limits of a row. Such a node also keeps
-     * the order of several durable sends in flight. */
-    FEATURE_BACKLOG,
-    FEATURE_HISTORY, /* "$history": records of changes */
-    ROW_FEATURES_N,
+/* Facts about the cluster's stored data. They are entries of its list, and are never removed. */
+enum kinds_mark {
+    MARK_ENTRIES = 1 << 0, /* "$entries": an entity has had a collection */
+    MARK_BACKLOG = 1 << 1, /* "$backlog": an entity has had one that its kind does not declare */
+    MARK_HISTORY = 1 << 2 | MARK_BACKLOG, /* "$history": an entity has had history records */
 };
 
-/* Returns whether rows may contain the feature, because all nodes know it. */
-bool kinds_allow_feature(const struct kinds *kinds, enum row_feature feature);
-/* Returns the same. If true, adds the feature's name to the open kinds, after which older nodes
- * take no partitions. */
-bool kinds_use_feature(struct kinds *kinds, enum row_feature feature);
-/* Returns whether the cluster has begun to use the feature. */
-bool kinds_have_feature(const struct kinds *kinds, enum row_feature feature);
+/* Sets the mark on this node at once, and in the cluster's list in the background. */
+void kinds_set_mark(struct kinds *kinds, enum kinds_mark mark);
+bool kinds_has_mark(const struct kinds *kinds, enum kinds_mark mark);
 
 /* ---- who has a kind ---- */
 
@@ -261,8 +241,8 @@ void kinds_list_lacking(const struct kinds *kinds, struct troupe_bytes name, cha
 
 /* ---- lists ---- */
 
-/* Reads the next entry of a list, which moves on. Maps, and entries that make no sense, are
- * skipped. False: there is none. */
+/* Reads the next entry of a list, which moves on. Names that begin with $, and malformed entries,
+ * are skipped. False: there is none. */
 bool kinds_next(const char **list, struct troupe_bytes *name, uint32_t *version);
 /* Returns whether the list has the kind, and at which version. */
 bool kinds_find(const char *list, struct troupe_bytes name, uint32_t *version);
@@ -276,11 +256,7 @@ struct kinds_row {
     const char *name;
     const char *kinds; /* a list; NULL: the row does not tell */
     struct interface interface;
-    uint64_t generation, renew_seq;
-    bool silent;       /* renews, and still does not tell: an older program */
-    bool takes_some;   /* takes partitions without having all kinds, as 0.2.0 does not */
-    bool knows_maps;   /* else it takes no partitions while one is in use */
-    unsigned features; /* bits of enum row_feature that the node knows */
+    uint64_t generation;
     bool draining;
 };
 
@@ -289,7 +265,7 @@ enum { KINDS_REPLACED_MAX = 8 };
 struct kinds_open {
     /* For whoever shows it: see kinds_opened. */
     char open[STORE_KINDS_BYTES_MAX + 1]; /* what has opened, as the store last told */
-    char mine[STORE_KINDS_BYTES_MAX + 1]; /* this node's row: its generation, ';', and a list */
+    char mine[STORE_KINDS_BYTES_MAX + 1]; /* this node's row: see rows.c */
     struct kinds_row *rows;               /* of the others, as of the last renewal */
     size_t rows_n;
     char why[KINDS_WHY_BYTES]; /* why this node takes no partitions, for people */
@@ -303,14 +279,13 @@ struct kinds_open {
     /* Hashes of the first lists that this node has replaced since it sent the last renewal. */
     uint64_t replaced[KINDS_REPLACED_MAX];
     uint32_t replaced_n;
-    bool known;               /* a renewal has told what is open */
-    bool told, telling;       /* `mine` is in our row; it is on its way there */
-    bool unanswered;          /* the last renewal has a new list, and has not succeeded */
-    bool repeats;             /* such a renewal has failed, so each renewal writes `mine` */
-    uint64_t read_ns;         /* when the rows were read last */
-    bool wanted;              /* calls wait for the rows to be read again */
-    unsigned features;        /* bits of enum row_feature that are open */
-    unsigned wanted_features; /* the features that this node is to open */
+    bool known;         /* a renewal has told what is open */
+    bool told, telling; /* `mine` is in our row; it is on its way there */
+    bool unanswered;    /* the last renewal has a new list, and has not succeeded */
+    bool repeats;       /* such a renewal has failed, so each renewal writes `mine` */
+    uint64_t read_ns;   /* when the rows were read last */
+    bool wanted;        /* calls wait for the rows to be read again */
+    unsigned marks;     /* bits of enum kinds_mark that this node has set or read */
     bool lacks;
     bool untold;                             /* another active node has not told yet */
     char refused[STORE_KINDS_BYTES_MAX + 1]; /* kinds of which the log has told so */

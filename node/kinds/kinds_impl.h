@@ -30,26 +30,7 @@ void mixed__review(struct kinds *kinds);
 
 /* ---- lists.c ---- */
 
-/* An entry of a node's row which says that the node takes partitions without having all kinds.
- * Programs that do not know it skip it, as it has no version. */
-#define KINDS_TAKES_SOME "+"
-/* The same entry of a program that also knows maps. */
-#define KINDS_KNOWS_MAPS KINDS_TAKES_SOME "maps"
-/* The same entry of this program: each row feature follows, in order, with '+' for its '$'. */
-#define KINDS_KNOWS_ALL KINDS_KNOWS_MAPS "+tasks+entries+transactions+grants+backlog+history"
-
-/* Returns the entry of the open kinds which says that the feature is in use. */
-static inline struct troupe_bytes kinds__feature_name(unsigned feature)
-{
-    static const char *const names[ROW_FEATURES_N] = {"$tasks",  "$entries", "$transactions",
-                                                      "$grants", "$backlog", "$history"};
-    return troupe_bytes_of(names[feature]);
-}
-
-/* Returns the bits of enum row_feature that a node with this list knows. The list may be NULL. */
-unsigned kinds__known_features(const char *list);
-
-/* Reads as kinds_next does, maps included. */
+/* Reads as kinds_next does, including the names that begin with $. */
 bool kinds__next_entry(const char **list, struct troupe_bytes *name, uint32_t *version);
 
 /* Adds an entry at the end of a list; false: it does not fit. */
@@ -60,7 +41,7 @@ bool kinds__add(char text[STORE_KINDS_BYTES_MAX + 1], struct troupe_bytes name, 
 bool kinds__is_map(struct troupe_bytes name);
 /* Adds the maps of a list at the end of another. */
 void kinds__add_maps(char text[STORE_KINDS_BYTES_MAX + 1], const char *list);
-/* Returns whether the entry is the mark of a map that an earlier release has dropped. */
+/* Returns whether the entry is the mark of a map that the list does not have. */
 bool kinds__is_stale_mark(const struct kinds *kinds, struct troupe_bytes name);
 /* Adds a mark to the proposed list for each mapped kind whose version the list raises. */
 void kinds__mark_raised(const struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1]);
@@ -71,7 +52,9 @@ bool kinds__learn_maps(struct kinds *kinds);
 
 /* ---- protection.c ---- */
 
-bool protection__is_entry(struct troupe_bytes name);
+/* Adds a newly opening kind to the proposed list. Returns false if it does not fit. */
+bool protection__add_kind(char list[STORE_KINDS_BYTES_MAX + 1], struct troupe_bytes name,
+                          uint32_t version);
 /* Add the entries for this node's row, and those that the cluster's list should gain. */
 void protection__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
 void protection__propose(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);

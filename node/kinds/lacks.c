@@ -4,18 +4,10 @@
  * any. All nodes put what each has into the same order: of two that differ, the better one has the
  * kind that opened first among those that only one of them has. Whoever is outdone takes no
  * partitions. The best are never outdone, so somebody always takes them; what the best do not have
- * nobody runs, and its calls are refused.
- *
- * Names that begin with $ stand for what a program must know to take part at all: whoever does not
- * know one takes no partitions, whatever the others have. Maps are known here (maps.c). */
+ * nobody runs, and its calls are refused. */
 #include <stdio.h>
 
 #include "node/kinds/kinds_impl.h"
-
-static bool is_strict(struct troupe_bytes name)
-{
-    return name.data[0] == '$';
-}
 
 static bool runs_here(const struct kinds *kinds, struct troupe_bytes name)
 {
@@ -28,7 +20,7 @@ static bool has(const struct kinds_row *r, struct troupe_bytes name, uint32_t op
 {
     *is = 0;
     bool told = r->kinds != NULL && kinds_find(r->kinds, name, is);
-    return (told || r->silent) && *is >= open;
+    return told && *is >= open;
 }
 
 /* Compares how two nodes that have a kind can write it: above 0, the other one is better. States
@@ -51,14 +43,10 @@ static bool outdoes(const struct kinds *kinds, const struct kinds_row *r)
     struct troupe_bytes name;
     uint32_t version, is;
     int has_more = 0, writes_more = 0;
-    if ((kinds->maps_n > 0 && !r->knows_maps) || (kinds->opened.features & ~r->features) != 0)
-        return false;
     while (kinds_next(&list, &name, &version)) {
         const struct kind *k = kinds__served(kinds, name);
         bool theirs = has(r, name, version, &is);
         bool ours = k != NULL && k->def->state_version >= version;
-        if (!theirs && !r->takes_some)
-            return false; /* without all kinds, 0.2.0 takes no partitions */
         if (has_more == 0)
             has_more = theirs - ours;
         if (writes_more == 0 && theirs && ours)
@@ -98,10 +86,7 @@ static void explain_lack(const struct kinds *kinds, struct troupe_bytes name, ui
                          char *text, size_t bytes)
 {
     const struct kind *k = kinds__served(kinds, name);
-    if (is_strict(name))
-        snprintf(text, bytes, "the cluster uses %.*s, which needs a newer troupe-node",
-                 (int)name.len, (const char *)name.data);
-    else if (is_ahead(kinds, name, version))
+    if (is_ahead(kinds, name, version))
         snprintf(text, bytes,
                  "it has kind %s at the newer state version %u, and waits for the nodes that have "
                  "version %u",
@@ -126,7 +111,7 @@ static void explain_lacks(struct kinds *kinds)
     o->why[0] = '\0';
     while (o->lacks && kinds_next(&list, &name, &version)) {
         size_t used = strlen(o->why);
-        if (runs_here(kinds, name) || (!is_strict(name) && kinds_holder(kinds, name) == NULL))
+        if (runs_here(kinds, name) || kinds_holder(kinds, name) == NULL)
             continue;
         if (used > 0 && used + 2 < sizeof o->why)
             used += (size_t)snprintf(o->why + used, sizeof o->why - used, "; ");
@@ -197,13 +182,6 @@ static void tell_refused(struct kinds *kinds)
 static bool is_outdone(const struct kinds *kinds)
 {
     const struct kinds_open *o = &kinds->opened;
-    const char *list = o->open;
-    struct troupe_bytes name;
-    uint32_t version;
-    while (kinds_next(&list, &name, &version)) {
-        if (is_strict(name))
-            return true;
-    }
     for (size_t i = 0; i < o->rows_n; i++) {
         if (outdoes(kinds, &o->rows[i]))
             return true;
@@ -218,7 +196,7 @@ bool kinds__find_lacks(struct kinds *kinds)
     o->lacks = is_outdone(kinds);
     o->untold = false;
     for (size_t i = 0; i < o->rows_n; i++)
-        o->untold |= o->rows[i].kinds == NULL && !o->rows[i].silent;
+        o->untold |= o->rows[i].kinds == NULL;
     explain_lacks(kinds);
     if (o->ahead && !was_ahead)
         log_add(kinds->fx, RUNTIME_INFO,

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/kinds/index_registry.h"
 #include "node/kinds/kinds_impl.h"
 
 /* What nobody can have written is skipped. */
@@ -25,31 +24,10 @@ bool kinds__next_entry(const char **list, struct troupe_bytes *name, uint32_t *v
     return false;
 }
 
-unsigned kinds__known_features(const char *list)
-{
-    unsigned known = 0;
-    size_t len = strlen(KINDS_KNOWS_MAPS);
-    for (unsigned f = 0; list != NULL && f < ROW_FEATURES_N; f++) {
-        len += kinds__feature_name(f).len;
-        known |= strncmp(list, KINDS_KNOWS_ALL, len) == 0 ? 1U << f : 0;
-    }
-    return known;
-}
-
-static bool is_feature(struct troupe_bytes name)
-{
-    for (unsigned f = 0; f < ROW_FEATURES_N; f++) {
-        if (troupe_bytes_equal(name, kinds__feature_name(f)))
-            return true;
-    }
-    return false;
-}
-
 bool kinds_next(const char **list, struct troupe_bytes *name, uint32_t *version)
 {
     while (kinds__next_entry(list, name, version)) {
-        if (!kinds__is_map(*name) && !is_feature(*name) && !protection__is_entry(*name) &&
-            !registry_is_entry(*name))
+        if (name->data[0] != '$')
             return true;
     }
     return false;
@@ -58,7 +36,7 @@ bool kinds_next(const char **list, struct troupe_bytes *name, uint32_t *version)
 bool kinds_find(const char *list, struct troupe_bytes name, uint32_t *version)
 {
     struct troupe_bytes one;
-    while (kinds__next_entry(&list, &one, version)) { /* an operator can forget a feature */
+    while (kinds__next_entry(&list, &one, version)) {
         if (troupe_bytes_equal(one, name) && !kinds__is_map(one))
             return true;
     }

@@ -1,11 +1,11 @@
 /* Maps (storage/store_tables.h). `troupe map use` adds "$map.KIND:REVISION" to the cluster's list
  * of kinds, and each node confirms it by the same entry in its own row, whether or not it has that
- * kind. To older programs the entry is a kind that they lack, so they take no partitions.
+ * kind.
  *
  * The mark "$map.KIND/changed:1" says that a mapped kind's version has been raised, or that a map
  * may be ahead of its code. Nodes then compare the two strictly (proto/map/fit.h). The mark is
  * stored together with the new version, so no node saves an upgraded state without knowing of it.
- * Earlier releases take it for the map of a kind that they lack, and keep it. */
+ * A stored list may have a mark without its map; the next proposal removes it. */
 #include <stdio.h>
 
 #include "common/base/name.h"

@@ -210,8 +210,8 @@ enum message_hold mixed_judge_unfit(const struct kinds *kinds, const struct mess
 void mixed_refuse(const struct kinds *kinds, struct message *m)
 {
     message_refuse_as(kinds->calls, m, TROUPE_UNAVAILABLE, NOT_STARTED(AWAITS_DEPLOY),
-                      AWAITS_DEPLOY_TEXT
-                      ". Retry when all nodes run the same code: see `troupe status`");
+                      "the entity's node does not run the code that this call needs. Retry when "
+                      "all nodes run the same code: see `troupe status`");
 }
 
 static void note_held(struct kinds *kinds, const struct message *m)

@@ -8,12 +8,19 @@
 
 enum { FRESH_MS = 100 }; /* so long the rows are not read again because of a call */
 
+static const struct {
+    enum kinds_mark mark;
+    const char *name;
+} MARKS[] = {{MARK_ENTRIES, "$entries"}, {MARK_BACKLOG, "$backlog"}, {MARK_HISTORY, "$history"}};
+
+enum { MARKS_N = sizeof MARKS / sizeof MARKS[0] };
+
 /* ---- telling ---- */
 
 static void write_mine(struct kinds *kinds)
 {
     struct kinds_open *o = &kinds->opened;
-    snprintf(o->mine, sizeof o->mine, "%" PRIu64 ";" KINDS_KNOWS_ALL, kinds->self->generation);
+    snprintf(o->mine, sizeof o->mine, "%" PRIu64 ";", kinds->self->generation);
     for (size_t i = 0; i < kinds->n; i++) {
         if (kinds->all[i].served)
             kinds__add(o->mine, kinds->all[i].name, kinds->all[i].def->state_version);
@@ -92,12 +99,13 @@ static void propose(struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1])
         if (kinds_find(o->open, k->name, &version))
             continue;
         enum kinds_coverage covered = k->served ? kinds__cover(kinds, k, &all) : KINDS_LACKING;
-        k->opening =
-            covered == KINDS_UNTOLD || (covered == KINDS_ALL && kinds__add(is, k->name, all));
+        k->opening = covered == KINDS_UNTOLD ||
+                     (covered == KINDS_ALL && protection__add_kind(is, k->name, all));
     }
-    for (unsigned f = 0; f < ROW_FEATURES_N; f++) {
-        if ((o->wanted_features >> f & 1) != 0)
-            kinds__add(is, kinds__feature_name(f), 0);
+    for (size_t i = 0; i < MARKS_N; i++) {
+        name = troupe_bytes_of(MARKS[i].name);
+        if (kinds_has_mark(kinds, MARKS[i].mark) && !kinds_have_opened(kinds, name))
+            kinds__add(is, name, 0);
     }
     kinds__mark_raised(kinds, is);
     protection__propose(kinds, is);
@@ -125,35 +133,17 @@ void kinds__propose(struct kinds *kinds)
     slot_submit(kinds->fx, &kinds->set, STORE_KINDS);
 }
 
-bool kinds_have_feature(const struct kinds *kinds, enum row_feature feature)
+bool kinds_has_mark(const struct kinds *kinds, enum kinds_mark mark)
 {
-    return ((kinds->opened.features | kinds->opened.wanted_features) >> feature & 1) != 0;
+    return (kinds->opened.marks & mark) == mark;
 }
 
-bool kinds_allow_feature(const struct kinds *kinds, enum row_feature feature)
+void kinds_set_mark(struct kinds *kinds, enum kinds_mark mark)
 {
-    const struct kinds_open *o = &kinds->opened;
-    if (kinds_have_feature(kinds, feature))
-        return true;
-    for (size_t i = 0; i < o->rows_n; i++) {
-        const struct kinds_row *r = &o->rows[i];
-        if (r->silent || (r->kinds != NULL && (r->features >> feature & 1) == 0))
-            return false;
-    }
-    return true;
-}
-
-bool kinds_use_feature(struct kinds *kinds, enum row_feature feature)
-{
-    if (kinds_have_feature(kinds, feature))
-        return true;
-    if (!kinds_allow_feature(kinds, feature))
-        return false;
-    /* The caller need not wait for the store: an old node that joins meanwhile can neither load nor
-     * overwrite such a row. */
-    kinds->opened.wanted_features |= 1U << feature;
+    if (kinds_has_mark(kinds, mark))
+        return;
+    kinds->opened.marks |= mark;
     kinds__propose(kinds);
-    return true;
 }
 
 /* ---- what follows ---- */
@@ -207,10 +197,10 @@ static void tell_closed(struct kinds *kinds)
 
 static void review(struct kinds *kinds)
 {
-    kinds->opened.features = 0;
-    for (unsigned f = 0; f < ROW_FEATURES_N; f++)
-        kinds->opened.features |= kinds_have_opened(kinds, kinds__feature_name(f)) ? 1U << f : 0;
-    kinds->opened.wanted_features &= ~kinds->opened.features;
+    for (size_t i = 0; i < MARKS_N; i++) {
+        if (kinds_have_opened(kinds, troupe_bytes_of(MARKS[i].name)))
+            kinds->opened.marks |= MARKS[i].mark;
+    }
     if (kinds__learn_maps(kinds))
         tell_anew(kinds);
     mixed__review(kinds);

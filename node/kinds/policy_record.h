@@ -8,6 +8,9 @@
 
 enum { POLICY_RECORD_BYTES = sizeof POLICY_RECORD_PREFIX + NAME_KIND_BYTES_MAX };
 
+/* Returns whether the name is "$access.KIND" or "$keys.KIND". */
+bool protection_is_entry(struct troupe_bytes name);
+
 /* Returns the kind's entry in lists of kinds, or no bytes for an invalid name. */
 static inline struct troupe_bytes policy_record_name(struct troupe_bytes kind,
                                                      char room[POLICY_RECORD_BYTES])

@@ -1,13 +1,16 @@
 /* Records which kinds have a policy, so that a rollback of the code cannot open them.
  *
  * A node lists "$access.KIND" in its row if its code has a policy for the kind. When all nodes do,
- * the entry joins the cluster's list, where it stays until `troupe kinds forget`. Older nodes do
- * not know the entry, and therefore take no partitions.
+ * the entry joins the cluster's list, where it stays until `troupe kinds forget`.
  *
- * The entry "$keys.KIND" is added with it, and outlasts the policy. It says whether a call's `key`
- * is bound to its caller by a secure hash. A retry needs the key of its first attempt, and a failed
- * attempt leaves no record, so no deploy may change that. Keys are therefore bound only in a kind
- * that had its policy when it opened. Any other policy is *late*. */
+ * The list also says whether a call's `key` is bound to its caller by a secure hash. A retry needs
+ * the key of its first attempt, and a failed attempt leaves no record, so neither a deploy nor an
+ * upgrade may change that. A kind opens with bound keys, but a stored list may begin with kinds
+ * that opened without. The single entry "$bound_keys" ends that part. Such a kind has bound keys
+ * only if it had its policy when it opened. Any other policy of it is *late*.
+ *
+ * The entry "$keys.KIND" is added with "$access.KIND", and outlasts the policy. It records whether
+ * the keys are bound, and takes precedence over the kind's place in the list. */
 #include <stdio.h>
 
 #include "node/kinds/kinds_impl.h"
@@ -15,6 +18,7 @@
 #include "node/kinds/policy_record.h"
 
 #define KEYS_PREFIX "$keys."
+#define BOUND_KEYS  "$bound_keys"
 
 enum { KEYS_UNBOUND, KEYS_BOUND }; /* the version of "$keys.KIND" */
 
@@ -34,9 +38,33 @@ static struct troupe_bytes keys_entry(const struct kind *k, char text[POLICY_REC
     return troupe_bytes_of(text);
 }
 
-bool protection__is_entry(struct troupe_bytes name)
+bool protection_is_entry(struct troupe_bytes name)
 {
     return has_prefix(name, POLICY_RECORD_PREFIX) || has_prefix(name, KEYS_PREFIX);
+}
+
+/* Returns whether the kind precedes BOUND_KEYS, and has no recorded policy. A kind that is not
+ * listed, perhaps because a failover has lost its entry, will follow it. */
+static bool opened_unbound(const struct kinds *kinds, const struct kind *k)
+{
+    const char *list = kinds->opened.open;
+    struct troupe_bytes name;
+    uint32_t version;
+    while (kinds__next_entry(&list, &name, &version) &&
+           !troupe_bytes_equal(name, troupe_bytes_of(BOUND_KEYS))) {
+        if (troupe_bytes_equal(name, k->name))
+            return !policy_is_recorded(kinds, k->name);
+    }
+    return false;
+}
+
+bool protection__add_kind(char list[STORE_KINDS_BYTES_MAX + 1], struct troupe_bytes name,
+                          uint32_t version)
+{
+    struct troupe_bytes divider = troupe_bytes_of(BOUND_KEYS);
+    uint32_t unused;
+    return (kinds_find(list, divider, &unused) || kinds__add(list, divider, 0)) &&
+           kinds__add(list, name, version);
 }
 
 void protection__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
@@ -72,8 +100,7 @@ static bool propose_keys(const struct kinds *kinds, const struct kind *k,
     struct troupe_bytes entry = keys_entry(k, text);
     if (kinds_find(list, entry, &version))
         return true;
-    bool is_late = kinds_have_opened(kinds, k->name) && !policy_is_recorded(kinds, k->name);
-    return kinds__add(list, entry, is_late ? KEYS_UNBOUND : KEYS_BOUND);
+    return kinds__add(list, entry, opened_unbound(kinds, k) ? KEYS_UNBOUND : KEYS_BOUND);
 }
 
 void protection__propose(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
@@ -98,7 +125,7 @@ static void review_list(struct kinds *kinds)
     uint32_t version;
     kinds->has_late_policy = false;
     while (kinds__next_entry(&list, &name, &version)) {
-        kinds->has_had_policy |= protection__is_entry(name);
+        kinds->has_had_policy |= protection_is_entry(name);
         kinds->has_late_policy |= has_prefix(name, KEYS_PREFIX) && version == KEYS_UNBOUND;
     }
 }
@@ -113,7 +140,7 @@ void protection__review(struct kinds *kinds)
         k->is_protected = k->def->policy != NULL || k->is_policy_recorded;
         k->binds_call_keys = kinds_find(kinds->opened.open, keys_entry(k, text), &keys)
                                  ? keys == KEYS_BOUND
-                                 : k->is_policy_recorded;
+                                 : !opened_unbound(kinds, k);
         kinds->has_had_policy |= k->is_protected;
         bool lacks_policy = policy_is_lost(k);
         if (lacks_policy && !k->lack_of_policy_logged)

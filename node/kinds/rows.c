@@ -1,22 +1,13 @@
 /* Who has which kind: what the rows of the other active nodes tell, as the last renewal brought
  * them.
  *
- * What a row tells begins with the generation that wrote it, "3;venue:2": a later run of an older
- * program leaves the text as it is, and it does not count. */
+ * A row's list begins with the generation that wrote it, and each entry follows a comma:
+ * "3;,venue:2". A list of another generation does not count. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "node/kinds/kinds_impl.h"
-
-static const struct kinds_row *find_row(const struct kinds_row *rows, size_t n, const char *name)
-{
-    for (size_t i = 0; i < n; i++) {
-        if (strcmp(rows[i].name, name) == 0)
-            return &rows[i];
-    }
-    return NULL;
-}
 
 /* Returns what the row tells of its own run; NULL: nothing. */
 static const char *told_by(const struct store_node *row)
@@ -26,19 +17,6 @@ static const char *told_by(const struct store_node *row)
     bool own =
         row->kinds != NULL && row->kinds[0] != '\0' && *end == ';' && generation == row->generation;
     return own ? end + 1 : NULL;
-}
-
-static bool will_list(const struct store_node *row)
-{
-    return row->proof != NULL && strstr(row->proof, KINDS_WILL_LIST) != NULL;
-}
-
-bool kinds_need_row(const struct kinds *kinds, const struct store_node *row)
-{
-    if (told_by(row) != NULL)
-        return false;
-    const struct kinds_row *r = find_row(kinds->opened.rows, kinds->opened.rows_n, row->name);
-    return r == NULL || r->generation != row->generation || !r->silent;
 }
 
 static const char *copy(struct arena *a, const char *text)
@@ -54,19 +32,10 @@ bool kinds__take_rows(struct kinds_open *o, const struct store_node *others, siz
     for (size_t i = 0; i < n && rows != NULL; i++) {
         const struct store_node *row = &others[i];
         const char *kinds = told_by(row);
-        const struct kinds_row *was =
-            kinds != NULL ? NULL : find_row(o->rows, o->rows_n, row->name);
-        bool same = was != NULL && was->generation == row->generation && was->kinds == NULL;
         rows[i] = (struct kinds_row){
             .name = copy(a, row->name),
             .kinds = kinds == NULL ? NULL : copy(a, kinds),
             .generation = row->generation,
-            .renew_seq = row->renew_seq,
-            .silent = same && !will_list(row) && (was->silent || was->renew_seq != row->renew_seq),
-            .takes_some = kinds != NULL && kinds[0] == KINDS_TAKES_SOME[0],
-            .knows_maps =
-                kinds != NULL && strncmp(kinds, KINDS_KNOWS_MAPS, strlen(KINDS_KNOWS_MAPS)) == 0,
-            .features = kinds__known_features(kinds),
             .draining = row->draining,
         };
         if (rows[i].name == NULL || (kinds != NULL && rows[i].kinds == NULL))
@@ -144,9 +113,9 @@ enum kinds_coverage kinds__cover(const struct kinds *kinds, const struct kind *k
     for (size_t i = 0; i < o->rows_n; i++) {
         const struct kinds_row *r = &o->rows[i];
         uint32_t theirs = 0;
-        if (r->kinds == NULL && !r->silent)
+        if (r->kinds == NULL)
             all = all == KINDS_ALL ? KINDS_UNTOLD : all;
-        else if (r->kinds != NULL && !kinds_find(r->kinds, k->name, &theirs))
+        else if (!kinds_find(r->kinds, k->name, &theirs))
             all = KINDS_LACKING;
         *version = theirs < *version ? theirs : *version;
     }

@@ -68,7 +68,7 @@ static const char *cause_name(enum store_cause cause)
     case STORE_CAUSE_DRAIN:
         return "drain";
     }
-    return "unknown"; /* of a newer version */
+    return "unknown";
 }
 
 static struct troupe_bytes pack_history(struct ops *ops, const struct store_request *request,

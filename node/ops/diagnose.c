@@ -352,17 +352,6 @@ static void diagnose_keys(const struct ops *ops, struct troubles *list)
             entity);
 }
 
-static void diagnose_history(const struct ops *ops, struct troubles *list)
-{
-    for (const struct kind *k = ops->kinds->all; k < ops->kinds->all + ops->kinds->n; k++) {
-        if (k->worker != NULL && k->worker->history != NULL && !k->removed &&
-            !kinds_allow_feature(ops->kinds, FEATURE_HISTORY))
-            troubles_add(list, CAUSE_HISTORY_WAITS, k->def->name,
-                         "changes of %s are not recorded, because a node is too old for history",
-                         k->def->name);
-    }
-}
-
 /* ---- the others ---- */
 
 static bool is_waited_for(const Troupe__Rpc__NodeStatus *s, const char *name)
@@ -430,7 +419,6 @@ void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
     diagnose_transactions(ops, status->transactions, list);
     diagnose_losses(ops, list);
     diagnose_keys(ops, list);
-    diagnose_history(ops, list);
     diagnose_parked(ops, list);
     diagnose_schedules(ops, list);
     diagnose_tables(ops, list);

@@ -62,8 +62,7 @@ static void add_registered(struct listing *l, const struct registered_index *ent
         index->why =
             pack_text("a new rule is being registered; it waits until all old rows are saved");
     else if (node != NULL && index->pending + index->missing + index->stale > 0)
-        index->why = arena_printf(
-            l->arena, "node %s has not confirmed the index yet; nodes before 0.5 never do", node);
+        index->why = arena_printf(l->arena, "node %s has not confirmed the index yet", node);
 }
 
 /* The registered indexes are listed already, in the registry's order. */

@@ -12,7 +12,7 @@ enum {
 
 static bool is_wanted(const struct ops *ops)
 {
-    return kinds_have_feature(ops->kinds, FEATURE_ENTRIES) && ops->self->phase == RUNTIME_SERVING;
+    return kinds_has_mark(ops->kinds, MARK_ENTRIES) && ops->self->phase == RUNTIME_SERVING;
 }
 
 /* Returns the pause after a request. Pausing for its duration leaves half the time to saves. */

@@ -1,10 +1,10 @@
 /* The method `saved_tasks`: lists the cluster's tasks from the store, without starting an entity.
  *
  * Wake rows do not distinguish tasks from reminders, but they narrow the search. A parked task
- * counts as a parked item, one that a node before 0.5 has postponed is due within two minutes, and
- * every other task is due immediately. Each page therefore takes two queries: one for wake rows,
- * and one that loads the rows of those entities. A page ends at a row whose tasks are in entries,
- * which take a third query and possibly further pages (saved_plans.h). */
+ * counts as a parked item, and every other task is due immediately. Each page therefore takes two
+ * queries: one for wake rows, and one that loads the rows of those entities. A page ends at a row
+ * whose tasks are in entries, which take a third query and possibly further pages (saved_plans.h).
+ */
 #include "node/entities/tasks/record.h"
 #include "node/entities/tasks/tasks.h"
 #include "node/ops/ops_impl.h"
@@ -15,7 +15,6 @@ enum {
     PAGE_ROWS = 64,
     PAGE_PARTITIONS = 1024,
     PAGE_TASKS = 512, /* a page ends with the entity that reaches this number */
-    POSTPONED_MS = 120000 + PLAN_CLOCK_STEP_MS,
 };
 
 /* The state of one call, in the arena of its store request. */
@@ -87,7 +86,7 @@ static bool begin_due(struct ops *ops, struct message *m, struct store_request *
     request->u.wakes = (struct store_wakes){
         .pids = pids,
         .pids_n = n,
-        .until_ms = page->at.postponed ? ops->fx->now.wall_ms + POSTPONED_MS : PLAN_WAKE_NOW,
+        .until_ms = PLAN_WAKE_NOW,
         .rows_max = PAGE_ROWS,
         .after = {.key = cursor_of(&page->at), .wake = {.due_ms = page->at.after_due_ms}}};
     return true;

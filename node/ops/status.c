@@ -192,9 +192,9 @@ static bool has_history(const struct kinds *kinds)
 {
     for (size_t i = 0; i < kinds->n; i++) {
         if (kinds->all[i].worker != NULL && kinds->all[i].worker->history != NULL)
-            return kinds_allow_feature(kinds, FEATURE_HISTORY);
+            return true;
     }
-    return kinds_have_feature(kinds, FEATURE_HISTORY);
+    return kinds_has_mark(kinds, MARK_HISTORY);
 }
 
 static void fill_cluster(const struct ops *ops, Troupe__Rpc__NodeStatus *status)

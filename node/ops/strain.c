@@ -73,7 +73,6 @@ void strain_judge_copies(const struct strain_sums *s, struct troubles *list)
     static const char *const reasons[FALLBACKS] = {
         [FALLBACK_ALONE] = "there is no other node to act as the backup",
         [FALLBACK_UNPAIRED] = "their partitions had no backup yet, or were changing it",
-        [FALLBACK_OLD_PEER] = "the backup's version does not support replication; upgrade it",
         [FALLBACK_LARGE] = "states above 64 KiB are not copied",
         [FALLBACK_SLOW] = "the backup did not confirm in time",
         [FALLBACK_NO_ROOM] = "the backup is full; raise copies-max",

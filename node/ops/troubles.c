@@ -127,8 +127,6 @@ const struct cause_info causes[CAUSES] = {
                              "`troupe indexes` lists such entities. Fix the index's code, or "
                              "change or purge the entity.",
                              "", "kind"},
-    [CAUSE_HISTORY_WAITS] = {"history_waits", NOTE, "History is not recorded yet",
-                             "Upgrade all nodes.", "", "kind"},
     [CAUSE_TRAIL_FULL] = {"trail_full", DEGRADED, "A node's trail is full",
                           "Raise trail-max, or save kinds with large states more often.", ""},
     [CAUSE_REPLICA_AS_DURABLE] =

@@ -3,9 +3,10 @@
  * Their entities are usually not in memory, so the count comes from the store, at most one page a
  * second. It needs no timer: the looks wake a serving node every ROUND_MS.
  *
- * Nodes before 0.5 parked repeating reminders too, and gave their entities no wake time. Such a
- * reminder resumes when its entity is loaded. The store cannot tell it from other parked plans, so
- * the first whole count after a partition was claimed wakes all of its entities that have any. */
+ * Data of 0.4 and earlier can have a parked repeating reminder, whose entity has no wake time. Such
+ * a reminder resumes when its entity is loaded. The store cannot tell it from other parked plans,
+ * so the first whole count after a partition was claimed wakes all of its entities that have any.
+ */
 #include <stdlib.h>
 
 #include "node/reminders/reminders_impl.h"

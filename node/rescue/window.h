@@ -15,7 +15,7 @@
  * any. Added entries have ascending numbers.
  *
  * The window's header (node/entities/dedup/code.c) also has the entity's last joint commit (struct
- * store_joint). It is thus in every row, record and handoff, in bytes that older nodes ignore. */
+ * store_joint). It is thus in every row, record and handoff. */
 #ifndef TROUPE_NODE_RESCUE_WINDOW_H
 #define TROUPE_NODE_RESCUE_WINDOW_H
 

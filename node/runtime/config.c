@@ -1,6 +1,7 @@
 /* The configuration: defaults are filled in, limits are checked, texts are kept. */
 #include <stdio.h>
 
+#include "node/entities/plans/receipts.h"
 #include "node/runtime/runtime_impl.h"
 
 static const char *keep(struct runtime *rt, const char *text)
@@ -13,6 +14,7 @@ static void fill_backlog_defaults(struct backlog_config *c)
 {
     if (c->bytes_max == 0)
         c->bytes_max = 64 << 20;
+    c->receipts_max = or_default(c->receipts_max, RECEIPTS_MAX);
     c->row_bytes = or_default(c->row_bytes, 4096);
     c->window = or_default(c->window, 256);
     c->flights_max = or_default(c->flights_max, 1024);

@@ -47,9 +47,7 @@ static struct peer_answer take_cast(struct runtime *rt, struct asked *asked,
     struct letter *l = event ? read_event(rt, cast) : read_cast(rt, cast);
     if (l == NULL)
         return (struct peer_answer){TROUPE_NOT_FOUND, "no such kind, method or id here"};
-    /* An older node has one trace for the whole request. */
-    letter_set_trace(l, cast->trace.len > 0 ? troupe_bytes(cast->trace.data, cast->trace.len)
-                                            : asked->rpc->traceparent);
+    letter_set_trace(l, troupe_bytes(cast->trace.data, cast->trace.len));
     l->hops = asked->rpc->hops;
     l->m.sent = cast->sender != 0;
     l->caller_hash = cast->sender;
@@ -257,8 +255,7 @@ static struct peer_answer take(struct runtime *rt, const struct message *m,
                                const struct handler *handler, struct asked *asked)
 {
     if (handler->take == NULL)
-        return (struct peer_answer){TROUPE_UNIMPLEMENTED,
-                                    "$peer has no such method: the calling node may be newer"};
+        return (struct peer_answer){TROUPE_UNIMPLEMENTED, "$peer has no such method"};
     struct troupe_bytes payload = m->request->rpc->calls[m->index].payload;
     struct arena arena; /* not the request's: it goes when the payload has been read */
     ProtobufCMessage *message;

@@ -169,7 +169,6 @@ static int read_methods(struct reader *r, const json_t *from, struct worker_kind
         details[i].is_volatile = strcmp(text(r, m, "keep", "durable"), "volatile") == 0;
         details[i].repeatable = read_switch(r, m, "repeatable", false);
         uint32_t batch_bytes = number(r, m, "batch_bytes", 0, UINT32_MAX);
-        /* The SDKs of 0.4 send `batch_bytes` for methods whose authors have not agreed. */
         details[i].batch_bytes = details[i].repeatable ? batch_bytes : 0;
         details[i].text = text(r, m, "text", "");
         details[i].parameters = read_parameters(r, m);

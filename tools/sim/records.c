@@ -159,20 +159,6 @@ void __wrap_record_chain_add(struct record_chain *c, uint8_t *buffer, const stru
     check_log(kept);
 }
 
-size_t records_readable(struct troupe_bytes records)
-{
-    enum { OLD_RUN_EVERY = 4 };
-    struct record r;
-    if (the_run == NULL || the_run->number % OLD_RUN_EVERY != 0)
-        return records.len;
-    for (size_t at = 0, len; at < records.len; at += len) {
-        len = record_read(troupe_bytes(records.data + at, records.len - at), &r);
-        if (len == 0 || r.logged)
-            return at + 1;
-    }
-    return records.len;
-}
-
 /* ---- the trail ---- */
 
 void __real_record_write(const struct record *r, uint8_t *to);

@@ -10,8 +10,5 @@
 void records_told(const struct entities *es, const struct entity *e);
 /* Notes the window of request ids that a rescue of this record has to write. */
 void records_made(const struct entities *es, const struct entity *e, const struct record *record);
-/* Returns how many bytes of a Copy's records the current run reads. Some runs predate logged
- * records, so the first one is cut off, which makes it look damaged. */
-size_t records_readable(struct troupe_bytes records);
 
 #endif

@@ -265,8 +265,8 @@ static bool may_import(struct import *im)
     return im->ctx->status == TROUPE_OK;
 }
 
-/* Handles a part that is not the last, and returns the outcome. Clients before 0.5 send no state
- * with such a part, so a worker cannot be asked about their entries. */
+/* Handles a part that is not the last, and returns the outcome. A worker is asked about its entries
+ * only if the part has the state too. */
 static int upload(struct import *im)
 {
     bool has_state = im->request->state_json[0] != '\0' || im->request->saved.len > 0;

@@ -148,9 +148,7 @@ bool import_entries__check(struct troupe_ctx *ctx, struct imported_entries *in)
     if (judged.is_full)
         return refuse(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory");
     in->judged = troupe_bytes(judged.data, judged.len);
-    return n == 0 || in->dry_run || kinds_use_feature(ctx->es->kinds, FEATURE_ENTRIES) ||
-           refuse(ctx, TROUPE_FAILED_PRECONDITION,
-                  "some nodes are too old for collections; upgrade them, and import again");
+    return true;
 }
 
 const char *import_entries__bounds(struct troupe_ctx *ctx, const struct imported_entries *in)
@@ -247,7 +245,7 @@ static bool stage(struct troupe_ctx *ctx, const struct imported_entries *in)
                                  : "the node is out of memory");
 }
 
-/* An entity without collections must not get a section, which older nodes cannot load. */
+/* An entity without collections needs no section. */
 static bool has_effect(const struct entity *e, const struct imported_entries *in)
 {
     return in->part->n_collections > 0 || entity__entries(e) != NULL;

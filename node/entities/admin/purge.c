@@ -140,7 +140,7 @@ static void reaped(struct entities *es, struct purge *p)
 static bool may_leave_entries(const struct entities *es, const struct purge *p)
 {
     return p->slot.request.error == 0 && !p->gone.fenced &&
-           (p->gone.collections_n > 0 || kinds_have_feature(es->kinds, FEATURE_ENTRIES));
+           (p->gone.collections_n > 0 || kinds_has_mark(es->kinds, MARK_ENTRIES));
 }
 
 /* ---- the entity ---- */

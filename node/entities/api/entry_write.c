@@ -110,8 +110,6 @@ int api__write_entry(struct troupe_ctx *ctx, const struct entry_write *w, const 
         rc = check_write(w, c, why);
     if (rc != 0 || !has_effect(w, c))
         return rc;
-    if (!kinds_allow_feature(ctx->es->kinds, FEATURE_ENTRIES))
-        return refuse(TROUPE_EVERSION, "some nodes are too old for collections; upgrade them", why);
     rc = stage(ctx, c, w, why);
     if (rc != 0 && !wrote)
         entries__undo(ctx);

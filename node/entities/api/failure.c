@@ -75,7 +75,8 @@ struct rpc_error api__refusal(const struct refusal *r, struct error_room *room)
     len = strlen(room->text);
     if (cause.reason == TROUPE_REASON_APPLICATION)
         cause.message = given->message.len > 0 ? given->message : troupe_bytes(r->text.data, len);
-    bool reworded = error_reword(room->text, len, is_passed_on ? REWORD_ALL : REWORD_START);
+    /* The node's "not executed" was about the other call. This handler has run. */
+    bool reworded = is_passed_on && error_reword(room->text, len);
     const char *note = r->note != NULL && (reworded || r->needs_note) ? r->note : "";
     len = utf8_cut(troupe_bytes(room->text, len),
                    REFUSAL_TEXT_BYTES_MAX - strlen(dropped) - strlen(note));

@@ -69,7 +69,7 @@ static int remind(struct troupe_ctx *ctx, const char *function, const struct rem
     if (continues && ctx->resumes && old->catch_up == spec->catch_up &&
         troupe_bytes_equal(old->payload, spec->payload) && troupe_bytes_equal(old->behalf, behalf))
         return 0; /* nothing to save */
-    const struct backlog_addition added = {BACKLOG_REMINDER, spec->payload.len, name.len, old};
+    const struct backlog_addition added = {spec->payload.len, name.len, old};
     why = spec->payload.len > PLAN_PAYLOAD_BYTES_MAX ? "a reminder's payload is limited to 4 KiB"
                                                      : backlog__admit(ctx, &added);
     if (why != NULL)
@@ -128,18 +128,7 @@ int api__remind_cron(struct troupe_ctx *ctx, struct reminder_spec spec, const ch
                           &spec.due_ms, why);
     if (rc != 0)
         return rc;
-    if (may_plan(ctx, BAR_REMIND) && !kinds_use_feature(es->kinds, FEATURE_TASKS)) {
-        snprintf(why, CRON_WHY_BYTES,
-                 "schedules need version 0.4 on all nodes: finish the upgrade");
-        rc = TROUPE_EVERSION;
-    } else if (strchr(spec.schedule->cron, '#') != NULL &&
-               !kinds_allow_feature(es->kinds, FEATURE_GRANTS)) {
-        snprintf(why, CRON_WHY_BYTES,
-                 "`#` in a schedule needs version 0.5 on all nodes: finish the upgrade");
-        rc = TROUPE_EVERSION;
-    } else {
-        rc = remind(ctx, "troupe_remind_cron", &spec, &set);
-    }
+    rc = remind(ctx, "troupe_remind_cron", &spec, &set);
     if (set == NULL)
         free(spec.schedule);
     return rc;
@@ -206,8 +195,7 @@ int troupe_send_tagged(struct troupe_ctx *ctx, const char *kind, struct troupe_b
     struct plans *p = planning__plans(ctx->e);
     if (p == NULL)
         return TROUPE_ENOMEM;
-    const struct backlog_addition added = {.type = BACKLOG_SEND,
-                                           .bytes = plans_message_bytes(&message)};
+    const struct backlog_addition added = {.bytes = plans_message_bytes(&message)};
     why = added.bytes > SEND_BYTES_MAX ? "a message is limited to 256 KiB"
                                        : backlog__admit(ctx, &added);
     if (why != NULL)

@@ -92,9 +92,6 @@ int troupe_timer_set_named(struct troupe_ctx *ctx, const char *name, uint64_t de
         return api__refuse_here(ctx, __func__);
     if (name_len == 0 || name_len > TIMER_NAME_BYTES_MAX)
         return api__refuse(ctx, TROUPE_EINVAL, __func__, "a timer's name must be 1 to 320 bytes");
-    /* Older nodes take no partitions once the feature is open. */
-    if (name_len > TIMER_SHORT_NAME_BYTES && !system__open(ctx->es))
-        return api__refuse(ctx, TROUPE_EINVAL, __func__, API_LONG_TIMER_NAME);
     if (payload.len > TIMER_PAYLOAD_BYTES_MAX)
         return api__refuse(ctx, TROUPE_ELIMIT, __func__, "a timer's payload is limited to 4 KiB");
     struct entity_extra *x = entity__extra(ctx->e);

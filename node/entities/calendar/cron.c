@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "common/base/date.h"
+#include "common/base/text.h"
 
 enum { MINUTE, HOUR, DAY, MONTH, WEEKDAY, FIELDS_N };
 enum { LAST_DAY = 0, LEAP_YEAR = 2000, NAME_LETTERS_MIN = 3, WEEK_DAYS = 7, WEEKS_MAX = 5 };
@@ -124,7 +125,9 @@ static size_t blank_len(const char *at)
 {
     if (strncmp(at, "\xc2\xa0", 2) == 0)
         return 2;
-    return strncmp(at, "\xef\xbb\xbf", 3) == 0 ? 3 : strspn(at, " \t\r\n");
+    struct troupe_bytes text = troupe_bytes_of(at);
+    size_t mark_len = text.len - text_skip_mark(text).len;
+    return mark_len > 0 ? mark_len : strspn(at, " \t\r\n");
 }
 
 /* Keeps only the spaces that separate fields. Returns NULL, or what is wrong. */

@@ -133,7 +133,7 @@ void entries__roll_back(struct entities *es, struct entity *e, bool marked)
 void entries__keep(struct entities *es, struct entity *e)
 {
     struct entity_entries *own = entity__entries(e);
-    (void)kinds_use_feature(es->kinds, FEATURE_ENTRIES); /* not for a dry run or a refusal */
+    kinds_set_mark(es->kinds, MARK_ENTRIES); /* not for a dry run or a refusal */
     collections_keep(&own->set);
     own->staged = false;
     tidy(es, own, 0);
@@ -176,7 +176,7 @@ int entries__load(struct entities *es, struct entity *e, struct troupe_bytes ded
     struct entity_entries *own = entries__ensure(es, e);
     if (own == NULL)
         return TROUPE_ENOMEM;
-    (void)kinds_use_feature(es->kinds, FEATURE_ENTRIES); /* the first user may have died too soon */
+    kinds_set_mark(es->kinds, MARK_ENTRIES); /* the first user may have died too soon */
     own->fresh_ns = from_store ? es->fx->now.mono_ns : 0;
     e->stale_wake |= from_store && !section.applied;
     int rc = collections_load(&own->set, &section, es->entries->clock_s);

@@ -10,16 +10,6 @@ const struct system_owner *const system__owners[] = {&planning__owner, &overflow
 _Static_assert(sizeof system__owners / sizeof system__owners[0] <= SYSTEM_COLLECTIONS_MAX + 1,
                "a section has room for each owner's collection");
 
-bool system__is_allowed(const struct entities *es)
-{
-    return !es->self->config.backlog.is_off && kinds_allow_feature(es->kinds, FEATURE_BACKLOG);
-}
-
-bool system__open(struct entities *es)
-{
-    return !es->self->config.backlog.is_off && kinds_use_feature(es->kinds, FEATURE_BACKLOG);
-}
-
 /* ---- an owner's writes ---- */
 
 static struct collection *find(const struct entity *e, const struct system_owner *owner)
@@ -90,6 +80,7 @@ int system__write(struct entities *es, struct entity *e)
     if (own != NULL && own->system_wrote) {
         own->system_wrote = false;
         entries__keep(es, e);
+        kinds_set_mark(es->kinds, MARK_BACKLOG);
     }
     return rc;
 }

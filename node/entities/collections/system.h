@@ -45,12 +45,6 @@ struct system_owner {
 
 /* ---- for owners ---- */
 
-/* Returns whether entities may exceed the limits of a row: the setting allows it, and all nodes
- * could load them. */
-bool system__is_allowed(const struct entities *es);
-/* Returns the same. If true, older nodes take no partitions from now on. */
-bool system__open(struct entities *es);
-
 /* Only `write` may call these three. Keys are ASCII. The first two return 0 or TROUPE_ENOMEM. */
 int system__put(struct entities *es, struct entity *e, const struct system_owner *owner,
                 struct troupe_bytes key, struct troupe_bytes value);

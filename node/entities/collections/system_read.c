@@ -101,7 +101,7 @@ int system__read(struct entities *es, struct entity *e)
         return 0;
     if (entity__entries(e) == NULL)
         return TROUPE_EMALFORMED;
-    (void)kinds_use_feature(es->kinds, FEATURE_BACKLOG); /* the first user may have died */
+    kinds_set_mark(es->kinds, MARK_BACKLOG); /* the first user may have died too soon */
     e->partial = true;
     return read_page(es, e, owner);
 }

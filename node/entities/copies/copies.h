@@ -22,7 +22,6 @@ struct copy_queue {
     struct list waiting;
     /* Why the backup accepts no records now, so entities are saved. FALLBACKS: it accepts them. */
     enum fallback closed;
-    bool no_logs; /* the backup predates logged records (common/base/record.h) */
     /* Called when the store has every record of an entity that copies_take has returned. */
     void (*saved)(struct copy_queue *queue, const struct store_key *key, uint64_t epoch,
                   uint64_t version);

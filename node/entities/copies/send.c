@@ -6,18 +6,17 @@
 #include "node/entities/copies/trail.h"
 
 /* Returns the log that the next record may continue, or NULL if it needs the whole window. */
-static const struct record_log *log_at_backup(const struct copy_queue *queue, const struct copy *c)
+static const struct record_log *log_at_backup(const struct copy *c)
 {
     static const struct record_log empty = {0};
     /* A backup keeps the first of two records with one version, so its log will be unknown. */
-    if (queue->no_logs || c->offered == c->e->version)
+    if (c->offered == c->e->version)
         return NULL;
     return c->offered != 0 && c->copied == c->offered ? &c->chain.log : &empty;
 }
 
 /* Returns why the entity's record does not leave; FALLBACKS: it is in c->record. */
-static enum fallback make_record(struct entities *es, const struct copy_queue *queue,
-                                 struct copy *c)
+static enum fallback make_record(struct entities *es, struct copy *c)
 {
     struct entity *e = c->e;
     struct record record;
@@ -26,7 +25,7 @@ static enum fallback make_record(struct entities *es, const struct copy_queue *q
     if (why != FALLBACKS)
         return why;
     /* An unfit copy sends no further record, so a failure leaves no gap in the log. */
-    c->unfit = trail__copy(es, e, log_at_backup(queue, c), &record, &bytes) != 0 ||
+    c->unfit = trail__copy(es, e, log_at_backup(c), &record, &bytes) != 0 ||
                record.state.len + entries__pending_bytes(e) > COPY_STATE_BYTES_MAX ||
                !copies__keep(es, c, &record, bytes);
     if (c->unfit)
@@ -60,7 +59,7 @@ struct troupe_bytes copies_take(struct entities *es, struct copy_queue *queue, s
         struct copy *c = LIST_ENTRY(l, struct copy, link);
         prefetch(&queue->waiting, true);
         INVARIANT(!c->crashed && !entity__is_clean(c->e));
-        enum fallback why = make_record(es, queue, c);
+        enum fallback why = make_record(es, c);
         if (why == FALLBACKS) {
             list_push(flight, l);
             return troupe_bytes(c->record + c->chain.record_at, c->chain.len - c->chain.record_at);

@@ -69,7 +69,7 @@ void archive_unstore(struct dedup *d);
  * accept any window, and NULL. */
 size_t archive_changed_bytes(const struct dedup *d);
 size_t archive_stored_bytes(const struct dedup *d);
-/* Returns whether a persisted window has chunks. Older nodes find such a window malformed. */
+/* Returns whether a persisted window has chunks. */
 bool archive_is_announced(struct troupe_bytes window);
 
 #endif

@@ -1,16 +1,15 @@
 /* See dedup.h and log.h: the persisted form. Little-endian whatever the machine.
  *
- * Format 1 is that of the versions before, in which each entry had 24 bytes:
+ * Format 1 has two forms. In the first, which is only read, each entry has 24 bytes:
  *   header   u8 format = 1, u8 0, u16 clients, u32 replies, u64 floor, u64 newest sequence of all
  *   clients  { u64 client, u64 floor }
  *   replies  { u64 client, u64 sequence, u8 status, u8 flags, u16 0, u32 len, len bytes }
- * Today's is written as one reply of such a block. It holds all entries, the joint commit in place
- * of its client, and the horizon as its sequence; the header's floor is the newest sequence. A node
- * of an earlier version, during an upgrade, takes it for a window that has forgotten all up to
- * there: it executes nothing twice, and goes on behind it; what it adds is read from there again.
+ * The second is written as one reply of such a block. It holds all entries, the joint commit in
+ * place of its client, and the horizon as its sequence; the header's floor is the newest sequence.
+ * Stored blocks may have further clients and replies of the first form beside it.
  *
- * A window with an archive (archive.h) has format 2, which earlier versions refuse. The header's
- * floor is then the time of the newest chunk, and the reply's u16 counts the chunks.
+ * A window with an archive (archive.h) has format 2. The header's floor is then the time of the
+ * newest chunk, and the reply's u16 counts the chunks.
  *
  * node/rescue/window.h describes the entries. */
 #include <endian.h>
@@ -207,7 +206,7 @@ static int read_entries(struct parse *p, struct troupe_bytes bytes)
     return 0;
 }
 
-/* Reads a reply of an earlier version of the form, which did not tell when. */
+/* Reads a reply of the first form, which has no time. */
 static int read_reply(struct parse *p, const uint8_t *r, struct troupe_bytes reply)
 {
     if ((r[17] & FLAG_ENTRIES) != 0)

@@ -39,9 +39,9 @@
  * attempt cannot succeed later. Recording causes no write: the entry is saved with the next change,
  * which is the first that could let the delayed attempt succeed. The rejection of a request id is
  * an ordinary entry. The rejection of a key applies only to attempts that arrived before it, so the
- * key can be used again. It is stored under a derived key, which older nodes never match.
+ * key can be used again. It is stored under a derived key.
  *
- * Where the cluster allows it, keys and ids move to an *archive* (archive.h) before the window is
+ * Where the kind allows it, keys and ids move to an *archive* (archive.h) before the window is
  * full. They are still "in the window" for all of the above, but have the archive's limits.
  *
  * The module is pure. It does not allocate under a steady load that fits. */
@@ -70,8 +70,7 @@ enum {
     DEDUP_BLOCK_BYTES_MAX = 4 << 20  /* largest persisted window that dedup_parse accepts */
 };
 
-/* The status of an executed id whose reply is deferred and not yet given. Nodes of older versions
- * read this status as "reply not kept". */
+/* The status of an executed id whose reply is deferred and not yet given. */
 enum { DEDUP_OWED = 31 };
 
 struct dedup; /* NULL = empty */

@@ -32,7 +32,7 @@ static bool is_due(const struct entities *es, const struct entity *e)
 {
     struct dedup_time time = dedup_time(es, e);
     return archive_is_due(e->dedup, &time, es->self->config.backlog.row_bytes) && e->version > 0 &&
-           !tables_in__applies(es, e->kind) && system__is_allowed(es);
+           !tables_in__applies(es, e->kind);
 }
 
 static void forget(struct entities *es, struct entity *e)
@@ -49,7 +49,7 @@ static void forget(struct entities *es, struct entity *e)
 static void overflow(struct entities *es, struct entity *e)
 {
     e->dedup->is_roomy = false;
-    if (is_due(es, e) && entity__extra(e) != NULL && system__open(es)) {
+    if (is_due(es, e) && entity__extra(e) != NULL) {
         struct dedup_time time = dedup_time(es, e);
         size_t before = dedup_memory(e->dedup);
         archive_take(e->dedup, &time, es->self->config.backlog.row_bytes, effects_random(es->fx));

@@ -1,10 +1,7 @@
 /* See deferred.h. An entity that owes answers moves to another node, and the calls that wait for
  * them follow: each is forwarded as a call of $later, with the number of the answer. A call may
  * come after its answer has been given; so that is kept until as many calls have come as have
- * waited.
- *
- * A node of an older version knows neither: its answer to $later is UNIMPLEMENTED, and the caller
- * is told that the outcome is unknown. */
+ * waited. */
 #include <stdlib.h>
 
 #include "node/entities/deferred/deferred.h"

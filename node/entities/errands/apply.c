@@ -33,7 +33,8 @@ struct troupe_cause errands__given_cause(enum troupe_status status, struct troup
     struct troupe_cause cause;
     if (json.len > 0 && cause_scan(&s, arena, &cause))
         return cause;
-    /* An SDK before 0.5 does not say whether the handler has passed on the error of an `ask`. */
+    /* A worker without `causes` does not say whether the handler has passed on the error of an
+     * `ask`. */
     bool is_fault = status == TROUPE_INTERNAL || status == TROUPE_DATA_LOSS ||
                     status == TROUPE_DEADLINE_EXCEEDED;
     return (struct troupe_cause){.reason = is_fault ? TROUPE_REASON_FAULT : TROUPE_REASON_NONE,

@@ -103,7 +103,7 @@ static bool is_new_send(const struct batch *b, uint32_t i)
             return from.after == receiving__origin(b->calls[k]).sequence;
     }
     return !receiving__has_answer(b->a->es, p, b->calls[i]) &&
-           (p == NULL || p->receipts_n + i < receiving__limit(b->a->es, p));
+           (p == NULL || p->receipts_n + i < b->a->es->self->config.backlog.receipts_max);
 }
 
 /* Looks twice, because the look-up of one send can expire the receipt that made another one new. */

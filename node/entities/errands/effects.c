@@ -188,7 +188,7 @@ static enum troupe_catch_up catch_up(struct reader *r)
                                        : TROUPE_CATCH_UP_ONCE;
 }
 
-/* Reads the last member of `remind`. Older workers lack it, and give one period from now for a
+/* Reads the last member of `remind`. A worker may omit it, and then gives one period from now for a
  * plain interval. */
 static bool is_fixed(struct reader *r, const struct reminder_spec *spec)
 {
@@ -231,7 +231,7 @@ static int run_schedule(struct reader *r)
         errands__why_no_reminder(r->ctx, name, 0, 0, spec.payload, r->why);
     else if (rc != 0)
         snprintf(r->why, WORKER_WHY_BYTES, "cannot set the reminder '%.*s': %s",
-                 (int)utf8_cut(troupe_bytes_of(name), ROW_NAME_BYTES_MAX), name, why);
+                 (int)utf8_cut(troupe_bytes_of(name), SHOWN_REMINDER_BYTES), name, why);
     return rc;
 }
 

@@ -423,6 +423,7 @@ void errands__why_not_sent(const struct troupe_ctx *ctx, const struct plan_messa
                            uint64_t delay_ms, char why[WORKER_WHY_BYTES]);
 void errands__why_not_cast(const struct troupe_ctx *ctx, const struct plan_message *m, int rc,
                            char why[WORKER_WHY_BYTES]);
+enum { SHOWN_REMINDER_BYTES = 63 }; /* of its name, in an error */
 void errands__why_no_reminder(const struct troupe_ctx *ctx, const char *name, uint64_t due_ms,
                               uint64_t period_ms, struct troupe_bytes payload,
                               char why[WORKER_WHY_BYTES]);

@@ -68,7 +68,7 @@ void errands__why_not_sent(const struct troupe_ctx *ctx, const struct plan_messa
     const char *id_why;
     char text[SHOWN_BYTES];
     const char *what = name_message(m, text);
-    const struct backlog_addition added = {.type = BACKLOG_SEND, .bytes = plans_message_bytes(m)};
+    const struct backlog_addition added = {.bytes = plans_message_bytes(m)};
     if (name_check_id(m->id, &id_why) != 0)
         snprintf(why, WORKER_WHY_BYTES, "%s: %s", what, id_why);
     else if (delay_ms > PLAN_TIME_MS_MAX)
@@ -111,13 +111,13 @@ void errands__why_no_reminder(const struct troupe_ctx *ctx, const char *name, ui
 {
     const struct plans *p = entity__plans(ctx->e);
     const struct backlog_addition added = {
-        BACKLOG_REMINDER, payload.len, strlen(name),
+        payload.len, strlen(name),
         p == NULL ? NULL : plans_find_reminder(p, troupe_bytes_of(name))};
     char what[SHOWN_BYTES];
     if (is_no_name(why, "reminder", name, PLAN_NAME_BYTES_MAX))
         return;
     snprintf(what, sizeof what, "the reminder '%.*s'",
-             (int)utf8_cut(troupe_bytes_of(name), ROW_NAME_BYTES_MAX), name);
+             (int)utf8_cut(troupe_bytes_of(name), SHOWN_REMINDER_BYTES), name);
     if (due_ms > PLAN_TIME_MS_MAX || period_ms > PLAN_TIME_MS_MAX)
         snprintf(why, WORKER_WHY_BYTES, "%s has a time above 2^53 ms", what);
     else if (period_ms != 0 && period_ms < PLAN_PERIOD_MS_MIN)
@@ -138,9 +138,7 @@ void errands__why_no_timer(const struct troupe_ctx *ctx, const char *name,
         return;
     snprintf(what, sizeof what, "the timer '%.*s'",
              (int)utf8_cut(troupe_bytes_of(name), SHOWN_BYTES / 2), name);
-    if (strlen(name) > TIMER_SHORT_NAME_BYTES && !system__is_allowed(ctx->es))
-        snprintf(why, WORKER_WHY_BYTES, API_LONG_TIMER_NAME);
-    else if (payload.len > TIMER_PAYLOAD_BYTES_MAX)
+    if (payload.len > TIMER_PAYLOAD_BYTES_MAX)
         say_size(why, what, payload.len, TIMER_PAYLOAD_BYTES_MAX);
     else if (x != NULL && x->timers_n == TIMERS_MAX)
         advise(say_count(why, what, TIMERS_MAX, "of this entity"), "Use reminders for more");

@@ -70,8 +70,7 @@ static size_t entries_room(const struct worker_entity *a)
     const struct troupe_kind *def = &a->declared->kind;
     const struct collections *cs = entity__collections(a->e);
     size_t n = 0;
-    if (def->collections_n == 0 || a->e->tabled ||
-        !kinds_allow_feature(a->es->kinds, FEATURE_ENTRIES))
+    if (def->collections_n == 0 || a->e->tabled)
         return 0;
     for (size_t i = 0; i < def->collections_n; i++) {
         const struct collection *c =
@@ -110,7 +109,7 @@ void errands__put_room(struct worker_entity *a, struct json_text *t)
     put_amount(t, ",\"sends\":", plans.sends_n);
     put_amount(t, ",\"reminders\":", plans.reminders_n);
     put_amount(t, ",\"plan_bytes\":", plans.bytes);
-    put_amount(t, ",\"name_bytes\":", plans.name_bytes);
+    put_amount(t, ",\"name_bytes\":", PLAN_NAME_BYTES_MAX);
     put_amount(t, ",\"timers\":", TIMERS_MAX - timers_n);
     put_amount(t, ",\"deferred\":", deferred_room(a));
     put_amount(t, ",\"letter_bytes\":", letters_room(a));

@@ -31,7 +31,7 @@ uint64_t errands__draw(struct entities *es, struct message *m)
     uint64_t number = errands__identity(m);
     if (number == 0)
         number = message_random(m) & ERRAND_RANDOM_MAX;
-    else if (es->kinds->has_had_policy && scope__binds_call_key(es, m))
+    else if (scope__binds_call_key(es, m))
         number = errands__mix(scope__hash(m, number), 0, 0);
     m->random = number != 0 ? number : errands__mix(effects_random(es->fx), 0, 0);
     m->drawn = true;

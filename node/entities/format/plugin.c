@@ -167,12 +167,9 @@ static bool capture(struct troupe_ctx *ctx, struct troupe_bytes *to)
 
 static bool tell(struct troupe_ctx *ctx, const struct offer *o)
 {
-    enum { FIRST_INTERFACE = 6 }; /* older plug-ins would take the news for a timer, say */
-    const uint32_t *interfaces = ctx->es->self->config.kind_interfaces;
     struct troupe_info info = {
         .type = o->news, .payload = o->before, .name = "", .kind = "", .method = ""};
-    if (ctx->kind->def->info == NULL || o->first ||
-        (interfaces != NULL && interfaces[ctx->e->kind] < FIRST_INTERFACE))
+    if (ctx->kind->def->info == NULL || o->first)
         return true;
     ctx->barred = replace__bars(o);
     int outcome = handler__call_info(ctx, &info);

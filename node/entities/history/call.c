@@ -107,11 +107,10 @@ static size_t put_records(struct troupe_ctx *ctx, struct json_text *t, const str
 static void put_status(const struct troupe_ctx *ctx, struct json_text *t, const struct request *r)
 {
     const struct worker_history *options = history__options(ctx->kind);
-    bool is_allowed = kinds_allow_feature(ctx->es->kinds, FEATURE_HISTORY);
     json_text_put_key(t, "newest");
     json_text_put_uint(t, history__next_change(ctx->e) - 1);
     json_text_put_key(t, "recording");
-    json_text_put_literal(t, options == NULL ? "\"off\"" : is_allowed ? "\"on\"" : "\"waiting\"");
+    json_text_put_literal(t, options == NULL ? "\"off\"" : "\"on\"");
     if (options == NULL || !r->wants_state)
         return;
     json_text_put_key(t, "has_collections");

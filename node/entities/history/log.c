@@ -63,7 +63,7 @@ struct history_summary *history__append(struct entities *es, struct entity *e,
     if (low != log->low || log->next == change)
         collection_set_bounds(log, low, change + 1);
     entries__keep(es, e);
-    (void)kinds_use_feature(es->kinds, FEATURE_HISTORY);
+    kinds_set_mark(es->kinds, MARK_HISTORY);
     summary->days = options->days;
     summary_add(summary, change, low, es->fx->now.wall_ms);
     if (summary_expiry_ms(summary) < expiry_ms && e->phase == ENTITY_ACTIVE)

@@ -86,7 +86,6 @@ void visit__run(struct troupe_ctx *ctx)
         a->result = NULL;
     breaker__not_tried(ctx->es, e);
     if (ctx->m->type != MESSAGE_REQUEST || ctx->m->sent || !ctx->m->request->from_entity) {
-        /* An older node forwards a client's call, because it does not know the method. */
         handler__conclude(
             ctx, context__decline(ctx, TROUPE_PERMISSION_DENIED, "only nodes can call $index"));
         return;

@@ -99,10 +99,9 @@ static int read_parts(struct troupe_ctx *ctx, const struct store_row *row)
  * drops them again, so the next entity of that name has one from the start. */
 static void follow_purge(struct entities *es, struct entity *e)
 {
-    bool may_have_had = es->kinds->all[e->kind].def->collections_n > 0 ||
-                        kinds_have_feature(es->kinds, FEATURE_BACKLOG) ||
-                        kinds_have_feature(es->kinds, FEATURE_HISTORY);
-    if (!e->tabled && may_have_had && kinds_have_feature(es->kinds, FEATURE_ENTRIES) &&
+    bool may_have_had =
+        es->kinds->all[e->kind].def->collections_n > 0 || kinds_has_mark(es->kinds, MARK_BACKLOG);
+    if (!e->tabled && may_have_had && kinds_has_mark(es->kinds, MARK_ENTRIES) &&
         entity__extra(e) != NULL)
         entries__ensure(es, e);
 }

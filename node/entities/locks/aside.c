@@ -95,11 +95,6 @@ bool locks_has_other_work(const struct entities *es, const struct message *m)
     return e != NULL && e->mailbox_n > 0;
 }
 
-bool aside_knows_later_calls(const struct message *m)
-{
-    return source_of(m).type != SOURCE_REQUEST || !m->request->from_peer;
-}
-
 struct aside *aside_hold(struct entities *es, const struct message *m)
 {
     struct source source = source_of(m);

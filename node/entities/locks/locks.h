@@ -294,9 +294,6 @@ void locks_retry_reminder(struct entities *es, const struct store_key *entity, u
 bool locks_is_loaded(const struct entities *es, const struct rpc_call *call, uint64_t hash);
 /* Returns whether other messages are waiting in the mailbox of the message's entity. */
 bool locks_has_other_work(const struct entities *es, const struct message *m);
-/* Returns false if an older node has forwarded the message: other pieces of its request cannot be
- * recognized. */
-bool aside_knows_later_calls(const struct message *m);
 /* Returns the aside that the message must not overtake, or else a new one, or NULL if out of
  * memory. Its messages stay there until aside_release. */
 struct aside *aside_hold(struct entities *es, const struct message *m);

@@ -9,8 +9,6 @@
 
 enum { ROOM_BYTES_MAX = 1 << 20 }; /* of one errand */
 
-#define UNTIL_UPGRADE ", until all nodes have version 0.5 and a `backlog-max` above 0"
-
 static const char FULL[] =
     "the entity's backlog of messages, reminders and tasks has reached `backlog-max`: retry later, "
     "or see `troupe status`";
@@ -42,46 +40,7 @@ static size_t behalf_bytes(const struct troupe_ctx *ctx)
     return ctx->m == NULL ? ctx->behalf.len : message_behalf(ctx->m, room).len;
 }
 
-/* ---- the limits of a row ---- */
-
-static size_t all_task_data(const struct plans *p, bool results)
-{
-    size_t bytes = 0;
-    for (const struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t))
-        bytes += !results ? task_data_bytes(t) : t->status == TROUPE_OK ? t->result.len : 0;
-    return bytes;
-}
-
-static const char *why_no_task_data_in_row(const struct plans *p, size_t more)
-{
-    return all_task_data(p, false) + more <= TASK_DATA_BYTES_MAX
-               ? NULL
-               : "an entity's tasks are limited to 1 MiB of input, output and "
-                 "checkpoints" UNTIL_UPGRADE;
-}
-
-static const char *why_no_send_in_row(const struct plans *p, size_t bytes)
-{
-    struct plans_usage used = p == NULL ? (struct plans_usage){0} : plans_usage(p);
-    if (used.sends_n < ROW_SENDS_MAX && bytes <= ROW_SENDS_BYTES_MAX - used.bytes)
-        return NULL;
-    return used.overflows
-               ? "the outbox is full of parked messages: see `troupe outbox`"
-               : "an entity is limited to 64 pending messages and 256 KiB in total" UNTIL_UPGRADE;
-}
-
-static const char *why_not_in_row(const struct plans *p, const struct backlog_addition *added)
-{
-    if (added->type == BACKLOG_SEND)
-        return why_no_send_in_row(p, added->bytes);
-    if (added->name_len > ROW_NAME_BYTES_MAX)
-        return "a reminder's name is limited to 63 bytes" UNTIL_UPGRADE;
-    if (p != NULL && p->reminders_n >= ROW_REMINDERS_MAX && added->replaced == NULL)
-        return "an entity is limited to 64 reminders and tasks" UNTIL_UPGRADE;
-    return added->type == BACKLOG_TASK ? why_no_task_data_in_row(p, added->bytes) : NULL;
-}
-
-/* ---- the limits of a backlog ---- */
+/* ---- the limits ---- */
 
 static uint64_t usual_limit(const struct entities *es)
 {
@@ -151,8 +110,6 @@ static const char *why_full(const struct entities *es, const struct plans *p)
 const char *backlog__why_not(const struct troupe_ctx *ctx, const struct backlog_addition *added)
 {
     const struct plans *p = entity__plans(ctx->e);
-    if (!system__is_allowed(ctx->es))
-        return why_not_in_row(p, added);
     size_t bytes = added->bytes + added->name_len + behalf_bytes(ctx);
     size_t freed = added->replaced == NULL ? 0 : added->replaced->plan.bytes + PLAN_BACKLOG_BYTES;
     if (p != NULL && p->fresh_bytes + bytes + PLAN_STORED_BYTES > BACKLOG_CALL_BYTES_MAX)
@@ -185,8 +142,6 @@ const char *backlog__why_no_data(const struct plan_task *t, size_t more)
     const struct entities *es = t->queue->es;
     if (task_data_bytes(t) + more > TASK_DATA_BYTES_MAX)
         return TASK_DATA_LIMIT;
-    if (!system__is_allowed(es))
-        return why_no_task_data_in_row(entity__plans(t->e), more);
     return size_of(t->e) + more <= 2 * usual_limit(es) + TASK_DATA_BYTES_MAX
                ? NULL
                : why_full(es, entity__plans(t->e));
@@ -195,9 +150,6 @@ const char *backlog__why_no_data(const struct plan_task *t, size_t more)
 /* A result has to wait only while the delivery of others can make room. */
 bool backlog__takes_result(const struct plan_task *t, size_t bytes)
 {
-    const struct plans *p = entity__plans(t->e);
-    if (!system__is_allowed(t->queue->es))
-        return all_task_data(p, true) + bytes <= TASK_DATA_BYTES_MAX;
     return size_of(t->e) + bytes <= 2 * usual_limit(t->queue->es) + 2 * (size_t)TASK_DATA_BYTES_MAX;
 }
 
@@ -208,18 +160,6 @@ static uint64_t at_most(uint64_t value, uint64_t max)
     return value < max ? value : max;
 }
 
-static struct plans_room room_in_row(const struct plans *p)
-{
-    struct plans_usage used = p == NULL ? (struct plans_usage){0} : plans_usage(p);
-    uint32_t reminders_n = p == NULL ? 0 : plans_summarize(p).reminders_n;
-    return (struct plans_room){
-        .sends_n = ROW_SENDS_MAX - used.sends_n,
-        .reminders_n = ROW_REMINDERS_MAX - (uint32_t)at_most(reminders_n, ROW_REMINDERS_MAX),
-        .bytes = ROW_SENDS_BYTES_MAX - used.bytes,
-        .name_bytes = ROW_NAME_BYTES_MAX,
-    };
-}
-
 static uint64_t free_bytes(const struct plans *p, uint64_t limit)
 {
     return limit - at_most(p == NULL ? 0 : plans_summarize(p).backlog_bytes, limit);
@@ -228,25 +168,18 @@ static uint64_t free_bytes(const struct plans *p, uint64_t limit)
 /* Sends, reminders and bytes get a quarter each. Tasks may use the rest meanwhile. */
 struct plans_room backlog__room(const struct entities *es, const struct entity *e)
 {
-    if (!system__is_allowed(es))
-        return room_in_row(entity__plans(e));
     uint64_t limit = current_limit(es), part = free_bytes(entity__plans(e), limit) / 4;
     uint64_t n =
         at_most(part, BACKLOG_CALL_BYTES_MAX / 3) / (PLAN_BACKLOG_BYTES + BEHALF_BYTES_MAX);
     return (struct plans_room){.sends_n = (uint32_t)n,
                                .reminders_n = (uint32_t)n,
                                .bytes = at_most(part, ROOM_BYTES_MAX),
-                               .name_bytes = PLAN_NAME_BYTES_MAX,
                                .limit = limit};
 }
 
 struct troupe_room troupe_room_left(const struct troupe_ctx *ctx)
 {
     const struct plans *p = entity__plans(ctx->e);
-    if (!system__is_allowed(ctx->es)) {
-        struct plans_room room = room_in_row(p);
-        return (struct troupe_room){room.sends_n, room.bytes, room.reminders_n};
-    }
     uint64_t in_call = BACKLOG_CALL_BYTES_MAX - (p == NULL ? 0 : p->fresh_bytes);
     uint64_t part = at_most(free_bytes(p, limit_of(ctx)), in_call) / 3;
     uint64_t each = PLAN_BACKLOG_BYTES + behalf_bytes(ctx);

@@ -9,8 +9,7 @@
  * entities that send to each other. So a full entity still accepts a message from a sender that is
  * at least as full, up to twice the limit. A refusal then always points to a larger backlog, and
  * refusals cannot form a cycle. While it retries a message, it also accepts other entities' calls.
- *
- * Until the feature `$backlog` may be used, the limits of a row apply instead (plan.h). */
+ */
 #ifndef TROUPE_NODE_ENTITIES_PLANS_BACKLOG_H
 #define TROUPE_NODE_ENTITIES_PLANS_BACKLOG_H
 
@@ -29,7 +28,6 @@ struct plan_task;
 
 /* A plan that a callback wants to add. */
 struct backlog_addition {
-    enum { BACKLOG_SEND, BACKLOG_REMINDER, BACKLOG_TASK } type;
     size_t bytes;    /* of a send's address and payload, a reminder's payload, or a task's input */
     size_t name_len; /* of a reminder */
     const struct plan_reminder *replaced; /* or NULL */
@@ -51,8 +49,7 @@ struct plans_room {
     uint32_t sends_n, reminders_n;
     /* For kind, id, method and payload of the sends, and name and payload of the reminders. */
     size_t bytes;
-    uint32_t name_bytes; /* the longest name of a reminder */
-    uint64_t limit;      /* of the backlog, on which the amounts are based */
+    uint64_t limit; /* of the backlog, on which the amounts are based */
 };
 struct plans_room backlog__room(const struct entities *es, const struct entity *e);
 

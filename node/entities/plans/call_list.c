@@ -1,5 +1,4 @@
-/* Lists a page of an entity's plans for $plans. A page holds all that fits a row of version 0.4, so
- * a client that knows no pages misses nothing of such an entity. */
+/* Lists a page of an entity's plans for $plans. */
 #include <inttypes.h>
 
 #include "node/entities/plans/call.h"
@@ -7,8 +6,6 @@
 #include "node/entities/tasks/tasks_impl.h"
 
 enum { PAGE_ITEMS = 2000, PAGE_BYTES = 3 << 20 }; /* of each list */
-
-_Static_assert(PAGE_ITEMS >= ROW_SENDS_MAX + ROW_PARKED_MAX, "a row's sends fit a page");
 
 static char *text_of(struct arena *a, struct troupe_bytes bytes)
 {

@@ -5,11 +5,9 @@
 #include "node/entities/plans/plans.h"
 #include "plans.pb-c.h"
 
+/* Formats 1 to 3 are only read. They are subsets of FORMAT. */
 enum {
-    FORMAT = 1,
-    FORMAT_LARGE = 2,      /* parked sends take the outbox past the limits of FORMAT */
-    FORMAT_TASKS = 3,      /* has tasks or calendar schedules */
-    FORMAT_BACKLOG = 4,    /* is in entries, or exceeds the limits of the earlier formats */
+    FORMAT = 4,
     FORMAT_HISTORY = 5,    /* has the summary of a history */
     RECEIPT_SETTLED = 128, /* or'ed to a receipt's status */
 };

@@ -68,14 +68,12 @@ static int read_send(struct plans *p, const Troupe__Plans__Send *from)
                              trace_load(bytes_of(from->trace))};
     if (name_check_kind(m.kind, &why) != 0 || name_check_id(m.id, &why) != 0 || m.method.len == 0 ||
         from->status >= TROUPE_STATUS_COUNT || from->not_before_ms > 2 * PLAN_TIME_MS_MAX ||
-        from->numbered_ms > PLAN_TIME_MS_MAX || from->sequence == UINT64_MAX ||
-        plans_find_send(p, from->sequence) != NULL)
+        from->sequence == UINT64_MAX || plans_find_send(p, from->sequence) != NULL)
         return TROUPE_EMALFORMED;
     struct plan_send *s = plans__new_send(p, &m, false);
     if (s == NULL)
         return TROUPE_ENOMEM;
     s->sequence = from->sequence;
-    s->numbered_ms = from->numbered_ms;
     s->not_before_ms = from->not_before_ms;
     s->attempts = from->attempts;
     s->faults = from->faults;
@@ -156,22 +154,11 @@ static int read_summary(struct plans *p, const Troupe__Plans__Summary *from)
     return plans__begin_reading(p, &summary);
 }
 
-static bool fits_format(const struct plans *p, const Troupe__Plans__Plans *from)
-{
-    if (from->version >= FORMAT_BACKLOG)
-        return true;
-    return from->summary == NULL && plans_fit_old_row(p) &&
-           (from->version >= FORMAT_LARGE ||
-            (p->sends_n <= ROW_SENDS_MAX && p->sends_bytes <= ROW_SENDS_BYTES_MAX));
-}
-
 static int read_all(struct plans *p, const Troupe__Plans__Plans *from)
 {
     int rc = from->version == 0               ? TROUPE_EMALFORMED
              : from->version > FORMAT_HISTORY ? TROUPE_EVERSION
                                               : code__read_lists(p, from);
-    if (rc == 0 && !fits_format(p, from))
-        rc = TROUPE_EMALFORMED;
     if (rc == 0 && from->summary != NULL)
         rc = read_summary(p, from->summary);
     if (rc == 0 && from->history != NULL)

@@ -52,7 +52,6 @@ static bool add_send(Troupe__Plans__Plans *plans, const struct plan_send *s, str
     to->not_before_ms = s->not_before_ms;
     to->parked = s->parked;
     to->status = s->status;
-    to->numbered_ms = s->numbered_ms;
     to->tag = s->tag;
     to->error = pack_binary(troupe_bytes_of(plans_error(s)));
     to->retried = s->retried;
@@ -153,18 +152,6 @@ static void fill_summary(const struct plans *p, Troupe__Plans__Summary *to)
     to->parked_sends = from.sends_n - from.wake.sends_n;
 }
 
-static uint32_t format_of(const struct plans *p)
-{
-    if (summary_has_records(p->history))
-        return FORMAT_HISTORY;
-    if (p->in_entries || !plans_fit_old_row(p))
-        return FORMAT_BACKLOG;
-    if (p->counts[PLANS_TASKS] + p->counts[PLANS_SCHEDULES] > 0)
-        return FORMAT_TASKS;
-    return p->sends_n > ROW_SENDS_MAX || p->sends_bytes > ROW_SENDS_BYTES_MAX ? FORMAT_LARGE
-                                                                              : FORMAT;
-}
-
 static struct troupe_bytes pack(const struct plans *p, Troupe__Plans__Plans *to, bool is_filled,
                                 struct arena *arena)
 {
@@ -184,8 +171,9 @@ struct troupe_bytes plans_write(const struct plans *p, struct arena *arena)
     Troupe__Plans__History history;
     if (plans_are_empty(p))
         return troupe_bytes(NULL, 0);
-    to.version = format_of(p);
+    to.version = FORMAT;
     if (summary_has_records(p->history)) {
+        to.version = FORMAT_HISTORY;
         summary_write(p->history, &history);
         to.history = &history;
     }
@@ -201,6 +189,6 @@ struct troupe_bytes plans_write_receipts(const struct plans *p, struct arena *ar
     Troupe__Plans__Plans to = TROUPE__PLANS__PLANS__INIT;
     if (plans_are_empty(p))
         return troupe_bytes(NULL, 0);
-    to.version = p->receipts_n > ROW_RECEIPTS_MAX ? FORMAT_BACKLOG : FORMAT;
+    to.version = FORMAT;
     return pack(p, &to, fill_receipts(p, arena, &to), arena);
 }

@@ -25,19 +25,6 @@ enum {
     PLANS_MARKS_MAX = 2,       /* a transaction batch, and one transaction in it */
 };
 
-/* The limits of plans that nodes before 0.5 can load. They apply until the feature `$backlog` may
- * be used (backlog.h). */
-enum {
-    ROW_NAME_BYTES_MAX = 63,
-    ROW_REMINDERS_MAX = 64,
-    ROW_SENDS_MAX = 64,
-    ROW_SENDS_BYTES_MAX = 256 << 10,
-    /* Additional room for parked sends. Those that do not fit count toward the limits above. */
-    ROW_PARKED_MAX = 1000,
-    ROW_PARKED_BYTES_MAX = 256 << 10,
-    ROW_RECEIPTS_MAX = 1024,
-};
-
 #define PLAN_TIME_MS_MAX (UINT64_C(1) << 53)
 
 enum plan_type { PLAN_REMINDER, PLAN_SEND, PLAN_RECEIPT, PLAN_TYPES_N };
@@ -47,7 +34,6 @@ enum plan_class {
     PLANS_PARKED_REMINDERS, /* both counts of reminders include tasks */
     PLANS_LIVE_REMINDERS,
     PLANS_SCHEDULES,
-    PLANS_LONG_NAMES, /* above ROW_NAME_BYTES_MAX */
     PLANS_TASKS,
     PLANS_LIVE_TASKS,
     PLANS_QUEUED_TASKS,
@@ -127,7 +113,7 @@ struct plans {
     /* Finished sends whose removal is not saved yet. After the save, receivers may drop
      * receipts. */
     struct list settled;
-    size_t sends_bytes, settled_memory; /* sends_bytes has no caller identities */
+    size_t settled_memory;
     uint64_t last_sequence;
     uint64_t sends_version;    /* the highest version that any send has had to wait for */
     uint64_t held_version;     /* all sends wait for this version */

@@ -33,13 +33,8 @@ int planning__loaded(struct entities *es, struct entity *e)
     struct plans *p = entity__plans(e);
     if (p->again || p->sends_n > 0)
         plans_note_again(p, planning__stray(es, entity__pid(es, e))->at_ms);
-    /* The first user of a feature may have died before it could open it. */
-    if (p->counts[PLANS_SCHEDULES] > 0)
-        (void)kinds_use_feature(es->kinds, FEATURE_TASKS);
-    if (!plans_fit_old_row(p))
-        (void)kinds_use_feature(es->kinds, FEATURE_BACKLOG);
-    if (p->history != NULL)
-        (void)kinds_use_feature(es->kinds, FEATURE_HISTORY);
+    if (p->history != NULL) /* the node that wrote it may have died before the store had the mark */
+        kinds_set_mark(es->kinds, MARK_HISTORY);
     return tasks__loaded(es, e);
 }
 
@@ -97,8 +92,6 @@ static int conclude_changes(struct troupe_ctx *ctx, int outcome)
         plans_remove_reminders(p);
     }
     plans_keep(p, e->version + 1);
-    if (!plans_fit_old_row(p))
-        (void)system__open(ctx->es);
     timers__rearm(ctx->es, e);
     return outcome == TROUPE_DELETE ? outcome : TROUPE_DURABLE;
 }

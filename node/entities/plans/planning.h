@@ -145,7 +145,7 @@ bool planning__wake(struct entities *es, struct entity *e);
 
 /* Counts a failed attempt of a reminder or of a task's `done`. The caller saves the entity. */
 void failed_turns__count(struct entities *es, struct entity *e, struct plan_reminder *r);
-/* Moves a repeating reminder that a node before 0.5 has parked to its next turn, and saves it. */
+/* Moves a parked repeating reminder (data of 0.4 and earlier) to its next turn, and saves it. */
 void failed_turns__resume(struct entities *es, struct entity *e, struct plan_reminder *r);
 
 /* ---- sending.c ---- */
@@ -206,8 +206,6 @@ void planning__unlocked(struct entities *es, struct entity *e);
 /* ---- receiving.c ---- */
 
 struct send_origin receiving__origin(const struct message *m);
-/* Returns how many receipts the entity may have. `p` may be NULL. */
-uint32_t receiving__limit(const struct entities *es, const struct plans *p);
 /* Checks the incoming durable send against the receipts. Returns true if the send must not be
  * executed; ctx then holds the reply. */
 bool receiving__knows(struct troupe_ctx *ctx);

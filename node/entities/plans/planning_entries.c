@@ -36,7 +36,7 @@ static void choose_place(struct entities *es, const struct entity *e, struct pla
     size_t bytes = plans_stored_bytes(p), row_bytes = es->self->config.backlog.row_bytes;
     if (p->in_entries && !e->undecided && (bytes <= row_bytes / 4 || belongs_in_row(es, e, p)))
         plans_move_to_row(p);
-    else if (!p->in_entries && bytes > row_bytes && !belongs_in_row(es, e, p) && system__open(es))
+    else if (!p->in_entries && bytes > row_bytes && !belongs_in_row(es, e, p))
         plans_move_to_entries(p);
 }
 
@@ -78,7 +78,7 @@ static size_t changed_bytes(const struct entity *e)
     const struct plans *p = entity__plans(e);
     if (p == NULL)
         return 0;
-    return p->changed_bytes + (p->in_entries || plans_fit_old_row(p) ? 0 : plans_stored_bytes(p));
+    return p->changed_bytes + (p->in_entries ? 0 : plans_stored_bytes(p));
 }
 
 static size_t stored_bytes(const struct entity *e)

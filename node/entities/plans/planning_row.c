@@ -62,7 +62,7 @@ void planning__failed_over(struct entities *es, struct entity *e)
     if (e->partial || joint__of(e).version == 0)
         return;
     plans_prolong_receipts(p, es->fx->now.wall_ms);
-    if (plans_reopen_sends(p, !system__is_allowed(es)))
+    if (plans_reopen_sends(p))
         save__changed(es, e, true);
 }
 

@@ -91,13 +91,6 @@ size_t plans_memory(const struct plans *p)
            p->removals_cap * sizeof *p->removals + (p->history == NULL ? 0 : sizeof *p->history);
 }
 
-bool plans_fit_old_row(const struct plans *p)
-{
-    return p->reminders_n <= ROW_REMINDERS_MAX && p->counts[PLANS_LONG_NAMES] == 0 &&
-           p->receipts_n <= ROW_RECEIPTS_MAX && p->sends_n <= ROW_SENDS_MAX + ROW_PARKED_MAX &&
-           p->sends_bytes <= ROW_SENDS_BYTES_MAX + ROW_PARKED_BYTES_MAX;
-}
-
 /* ---- steps of the wall clock ---- */
 
 /* Returns whether a retry delay ends later than a delay that begins now would. */

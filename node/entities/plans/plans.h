@@ -32,8 +32,6 @@ size_t plans_backlog_bytes(const struct plans *p);
 size_t plans_stored_bytes(const struct plans *p);
 /* Returns the estimated memory use of the plans, in bytes. */
 size_t plans_memory(const struct plans *p);
-/* Returns whether nodes before 0.5 could load the plans from a row. */
-bool plans_fit_old_row(const struct plans *p);
 
 /* Corrects the times that were taken from a wrong wall clock, on this node or another. Ends retry
  * delays and timeouts that would last too long, and keeps a step forward from aging receipts. */

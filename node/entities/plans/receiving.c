@@ -12,15 +12,9 @@ struct send_origin receiving__origin(const struct message *m)
     return (struct send_origin){l->caller_hash, l->call_id, l->after, l->again};
 }
 
-uint32_t receiving__limit(const struct entities *es, const struct plans *p)
-{
-    bool are_many = p != NULL && p->receipts_n >= ROW_RECEIPTS_MAX / RECEIPTS_CROWDED_PART;
-    return are_many && system__is_allowed(es) ? RECEIPTS_MAX : ROW_RECEIPTS_MAX;
-}
-
 static bool is_crowded(const struct entities *es, const struct plans *p)
 {
-    return p->receipts_n >= receiving__limit(es, p) / RECEIPTS_CROWDED_PART;
+    return p->receipts_n >= es->self->config.backlog.receipts_max / RECEIPTS_CROWDED_PART;
 }
 
 static void answer_forgotten(struct troupe_ctx *ctx, uint64_t above)
@@ -54,8 +48,8 @@ bool receiving__knows(struct troupe_ctx *ctx)
     struct send_origin from = receiving__origin(ctx->m);
     uint8_t status = 0;
     uint64_t above;
-    switch (plans_look(p, &from, receiving__limit(ctx->es, p), ctx->es->fx->now.wall_ms, &status,
-                       &above)) {
+    switch (plans_look(p, &from, ctx->es->self->config.backlog.receipts_max,
+                       ctx->es->fx->now.wall_ms, &status, &above)) {
     case PLANS_NEW:
         return false;
     case PLANS_KNOWN:
@@ -86,7 +80,7 @@ bool receiving__has_answer(const struct entities *es, struct plans *p, const str
     struct send_origin from = receiving__origin(m);
     uint8_t status;
     uint64_t above;
-    return plans_look(planning__on_clock(es, p), &from, receiving__limit(es, p),
+    return plans_look(planning__on_clock(es, p), &from, es->self->config.backlog.receipts_max,
                       es->fx->now.wall_ms, &status, &above) != PLANS_NEW;
 }
 

@@ -32,11 +32,10 @@ static uint64_t next_ms(const struct plan_reminder *r)
     return r->due_ms > r->not_before_ms ? r->due_ms : r->not_before_ms;
 }
 
-static unsigned classes_of(const struct plan_reminder *r, size_t name_len)
+static unsigned classes_of(const struct plan_reminder *r)
 {
     unsigned classes = 1U << (r->parked ? PLANS_PARKED_REMINDERS : PLANS_LIVE_REMINDERS);
     classes |= (unsigned)(r->schedule != NULL) << PLANS_SCHEDULES;
-    classes |= (unsigned)(name_len > ROW_NAME_BYTES_MAX) << PLANS_LONG_NAMES;
     if (r->task == NULL)
         return classes;
     classes |= 1U << PLANS_TASKS | (unsigned)!r->parked << PLANS_LIVE_TASKS;
@@ -72,7 +71,7 @@ void plans_reminder_changed(struct plans *p, struct plan_reminder *r)
     plans_reminder_reindex(p, r);
     size_t bytes = name_len + r->payload.len + r->behalf.len + task_bytes(r->task) +
                    (r->schedule == NULL ? 0 : strlen(r->schedule->cron));
-    plans__count(p, &r->plan, bytes, classes_of(r, name_len));
+    plans__count(p, &r->plan, bytes, classes_of(r));
 }
 
 void plans__unlink_reminder(struct plans *p, struct plan_reminder *r)

@@ -136,9 +136,7 @@ void sending__flush(struct entities *es, struct entity *e)
         (partition__waits(es, entity__pid(es, e)) & WAIT_LEASE) != 0)
         return;
     const struct backlog_config *c = &es->self->config.backlog;
-    bool may_chain = !c->is_off && kinds_allow_feature(es->kinds, FEATURE_BACKLOG);
-    p->limits = (struct plans_flight_limits){may_chain ? c->window : 1, c->flights_max,
-                                             c->flight_bytes_max};
+    p->limits = (struct plans_flight_limits){c->window, c->flights_max, c->flight_bytes_max};
     while ((s = plans_next_send(p, now_ms, e->saved)) != NULL)
         attempt(es, e, s);
     backlog__review(es, e);

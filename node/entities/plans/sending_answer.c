@@ -46,7 +46,7 @@ static enum verdict judge_status(enum troupe_status status)
     case TROUPE_UNAUTHENTICATED:
         return REFUSED;
     }
-    return NOT_NOW; /* of a newer program */
+    return NOT_NOW; /* an unknown status */
 }
 
 bool sending__is_final(enum troupe_status status)

@@ -28,10 +28,8 @@ static void set_other(struct plan_send *s, struct treap *other, uint64_t key, ui
 void plans_send_changed(struct plans *p, struct plan_send *s)
 {
     uint64_t serial = s->plan.serial;
-    if (!s->plan.linked) {
+    if (!s->plan.linked)
         p->sends_n++;
-        p->sends_bytes += plans__send_bytes(s);
-    }
     treap_set(&p->sends, &s->by_sequence, s->sequence == 0 ? UINT64_MAX : s->sequence, serial);
     if (s->sequence == 0)
         set_other(s, &p->delayed, s->not_before_ms, serial);
@@ -50,9 +48,8 @@ void plans_send_changed(struct plans *p, struct plan_send *s)
 
 void plans__unlink_send(struct plans *p, struct plan_send *s)
 {
-    INVARIANT(p->sends_n > 0 && p->sends_bytes >= plans__send_bytes(s));
+    INVARIANT(p->sends_n > 0);
     p->sends_n--;
-    p->sends_bytes -= plans__send_bytes(s);
     treap_remove(&p->sends, &s->by_sequence);
     set_other(s, NULL, 0, 0);
     recipients__leave(p, s);
@@ -77,27 +74,6 @@ bool plans_is_known_missing(const struct plans *p, const struct plan_send *s)
     const struct plan_send *first =
         TREAP_ENTRY(treap_find(&p->missing, method_hash(s), 0), struct plan_send, by_other);
     return first != NULL && first->sequence < s->sequence;
-}
-
-struct plans_usage plans_usage(const struct plans *p)
-{
-    struct plans_usage used = {0};
-    size_t spare_n = ROW_PARKED_MAX, spare_bytes = ROW_PARKED_BYTES_MAX;
-    for (const struct plan_send *s = NULL;
-         used.sends_n < ROW_SENDS_MAX && (s = plans_send_after(p, s)) != NULL;) {
-        size_t bytes = plans__send_bytes(s) + s->behalf.len;
-        if ((s->parked || s->retried) && spare_n > 0 && bytes <= spare_bytes) {
-            spare_n--;
-            spare_bytes -= bytes;
-            continue;
-        }
-        used.sends_n++;
-        used.bytes += plans__send_bytes(s);
-        used.overflows |= s->parked;
-    }
-    if (used.bytes > ROW_SENDS_BYTES_MAX)
-        used.bytes = ROW_SENDS_BYTES_MAX;
-    return used;
 }
 
 /* ---- adding and removing ---- */
@@ -161,7 +137,6 @@ static void give_number(struct plans *p, struct plan_send *s, uint64_t now_ms)
     recipients__leave(p, s);
     p->last_sequence = by_time > p->last_sequence ? by_time : p->last_sequence + 1;
     s->sequence = p->last_sequence;
-    s->numbered_ms = now_ms;
     s->after = 0;
 }
 

@@ -47,7 +47,6 @@ struct plan_send {
     struct list flight; /* in plans.flights or plans.silent, while out_until_ms is set */
     struct plan_recipient *recipient;
     uint64_t sequence;      /* 0: delayed, not numbered yet */
-    uint64_t numbered_ms;   /* time of numbering, which older nodes use as the wake time */
     uint64_t not_before_ms; /* end of the initial delay or the retry delay; 0: none */
     uint64_t tag;           /* the sender's tag, passed back if the send is abandoned */
     uint64_t version;       /* the send leaves once this version of the entity is saved */
@@ -61,7 +60,7 @@ struct plan_send {
     bool again;      /* an earlier attempt may have reached the receiver */
     bool doubted;    /* the attempt in flight began before a failover: its answer does not count */
     bool executed;   /* in plans.settled: the receiver has not refused it */
-    bool retried;    /* was parked, and keeps its place in the room for parked sends */
+    bool retried;    /* was parked, and an operator has retried it */
     bool unverified; /* parked, and the receiver may have a receipt for this sequence number */
     bool probing;    /* the attempt in flight cannot execute the send: see sending.c */
     bool is_single;  /* the attempt in flight leaves no receipt, so no send can follow it */
@@ -114,15 +113,6 @@ struct plan_send *plans_send_after(const struct plans *p, const struct plan_send
 /* Removes a send outside of a callback. */
 void plans_drop_send(struct plans *p, struct plan_send *s);
 
-/* Sends, and their bytes, that count toward ROW_SENDS_MAX and ROW_SENDS_BYTES_MAX. */
-struct plans_usage {
-    uint32_t sends_n;
-    size_t bytes;
-    bool overflows; /* parked sends are among them */
-};
-/* Returns the usage of an outbox that has to fit a row, capped at its limits. */
-struct plans_usage plans_usage(const struct plans *p);
-
 /* Counts a retryable failure, and sets the retry delay. Parks the send at PLAN_ATTEMPTS_MAX faults.
  * Changes only fields of the send. */
 void plans_send_failed(struct plan_send *s, uint8_t status, uint64_t now_ms);
@@ -159,8 +149,8 @@ void plans_settle_parked(struct plans *p, const struct plan_send *s, uint64_t ve
 struct plan_send *plans_next_settled(const struct plans *p, uint64_t saved, bool *is_last);
 void plans_forget_settled(struct plans *p, struct plan_send *s);
 /* Moves executed sends from `settled` back to the outbox, and doubts the attempts in flight.
- * fits_row: the outbox must stay within the limits of a row. Returns whether a send has moved. */
-bool plans_reopen_sends(struct plans *p, bool fits_row);
+ * Returns whether a send has moved. */
+bool plans_reopen_sends(struct plans *p);
 /* Records that an attempt whose reply is no longer awaited may still reach its receiver. */
 void plans_note_again(struct plans *p, uint64_t now_ms);
 /* Returns whether plans_note_again was called within the last RECEIPT_SETTLED_S, so that a

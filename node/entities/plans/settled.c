@@ -95,12 +95,6 @@ void plans_forget_settled(struct plans *p, struct plan_send *s)
 
 /* ---- after a failover ---- */
 
-static bool has_room_in_row(const struct plans *p, const struct plan_send *s)
-{
-    return p->sends_n < ROW_SENDS_MAX + ROW_PARKED_MAX &&
-           p->sends_bytes + plans__send_bytes(s) <= ROW_SENDS_BYTES_MAX + ROW_PARKED_BYTES_MAX;
-}
-
 static void doubt_all(struct list *flights)
 {
     for (struct list *l = flights->next; l != flights; l = l->next)
@@ -108,7 +102,7 @@ static void doubt_all(struct list *flights)
 }
 
 /* A send stays settled if a later one to the same receiver does, which has replaced its receipt. */
-bool plans_reopen_sends(struct plans *p, bool fits_row)
+bool plans_reopen_sends(struct plans *p)
 {
     uint32_t before_n = p->sends_n;
     doubt_all(&p->flights);
@@ -118,7 +112,7 @@ bool plans_reopen_sends(struct plans *p, bool fits_row)
     for (struct list *l = p->settled.prev, *prev; l != &p->settled; l = prev) {
         struct plan_send *s = plans__send_at(l);
         prev = l->prev;
-        s->recipient->keeps_settled |= !s->executed || (fits_row && !has_room_in_row(p, s));
+        s->recipient->keeps_settled |= !s->executed;
         if (s->recipient->keeps_settled)
             continue;
         leave(p, s);

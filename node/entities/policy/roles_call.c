@@ -18,7 +18,6 @@ static void describe_policy(const struct kind *k, Troupe__Peer__Roles *reply)
     reply->output = pack_text(policy->output == NULL ? "" : policy->output);
 }
 
-/* An older node forwards a client's call of $roles, because it does not know the method. */
 bool roles__answer_early(struct entities *es, struct message *m)
 {
     const struct kind *k = &es->kinds->all[m->kind];

@@ -127,7 +127,8 @@ bool announced__are_known(struct entities *es, struct entity *e)
         return true;
     if (!es->kinds->all[e->kind]
              .worker->has_watchers_table) { /* everybody would be announced again */
-        log_add(es->fx, RUNTIME_WARN, "presence hooks are paused: the SDK is too old", "entity",
+        log_add(es->fx, RUNTIME_WARN,
+                "presence hooks are paused: the worker does not declare watchers_table", "entity",
                 entity__name(es, e), NULL);
         return false;
     }
@@ -147,15 +148,17 @@ static bool may_begin_table(struct entities *es, const struct entity *e, size_t 
     const struct worker_kind *worker = es->kinds->all[e->kind].worker;
     return list_bytes > es->self->config.backlog.row_bytes / ROW_SHARE &&
            worker->has_watchers_table && worker->kind.collections_n < COLLECTIONS_MAX &&
-           !e->tabled && !tables_in__applies(es, e->kind) && system__open(es);
+           !e->tabled && !tables_in__applies(es, e->kind);
 }
 
 void announced__put(struct entities *es, const struct entity *e, size_t list_bytes,
                     struct json_text *t)
 {
     if (find_table(e) == NULL) {
-        json_text_put_literal(t, may_begin_table(es, e, list_bytes) ? "\"table\":[]"
-                                                                    : "\"table\":false");
+        bool may_begin = may_begin_table(es, e, list_bytes);
+        if (may_begin)
+            kinds_set_mark(es->kinds, MARK_BACKLOG);
+        json_text_put_literal(t, may_begin ? "\"table\":[]" : "\"table\":false");
         return;
     }
     const struct json_text *keys = &e->extra->announced->keys;

@@ -15,7 +15,7 @@
 #define WATCHERS_TABLE "$watchers"
 
 /* Returns whether a list can go to the entity's worker now. If not, the table is being read, and
- * the list will be requested again; or the worker is too old for the table. */
+ * the list will be requested again; or the worker does not declare `watchers_table`. */
 bool announced__are_known(struct entities *es, struct entity *e);
 /* Writes the member "table" of a worker's request, for a list of so many bytes. Requires that
  * announced__are_known has just returned true. */

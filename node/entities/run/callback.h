@@ -209,8 +209,6 @@ int context__capture(struct entities *es, struct entity *e, struct arena *arena,
 
 /* ---- api/refusal.c ---- */
 
-#define API_LONG_TIMER_NAME                                                                        \
-    "a timer's name is limited to 63 bytes while a node is older than 0.5, or backlog-max is 0"
 #define API_NO_METHOD        "this node has no such kind or method"
 #define API_TOO_MANY_LETTERS "a callback is limited to 10,000 messages and events"
 
@@ -280,7 +278,7 @@ static inline bool message_is_of_entity(const struct message *m)
     if (m->type != MESSAGE_REQUEST)
         return (m->type == MESSAGE_CALL && (m->transaction & MESSAGE_DIRECT) == 0) ||
                (m->type == MESSAGE_CAST && !m->sent);
-    return m->sent || r->from_entity || (r->from_peer && (r->rpc->letters || r->rpc->chain != 0));
+    return m->sent || r->from_entity;
 }
 
 /* ---- dedup/call.c: deduplication by request id ---- */

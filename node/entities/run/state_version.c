@@ -3,8 +3,7 @@
  * handed over. A node upgrades an older state, and leaves a newer one alone: reading it would drop
  * what it does not know, and the next save would make that good for ever.
  *
- * The version is in the envelope of the request ids (common/base/section.h). A program that
- * predates versions would ignore a column of its own, and overwrite the state. */
+ * The version is in the envelope of the request ids (common/base/section.h). */
 #include <stdio.h>
 
 #include "common/base/section.h"

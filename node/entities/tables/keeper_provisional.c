@@ -21,7 +21,7 @@ static struct plan_receipt *find_mark(const struct plans *p)
 void keeper__loosen(struct entities *es, struct entity *e)
 {
     struct plans *p = planning__plans(e);
-    if (p != NULL && !e->partial && p->receipts_n < receiving__limit(es, p))
+    if (p != NULL && !e->partial && p->receipts_n < es->self->config.backlog.receipts_max)
         (void)plans_note(p, NOBODY, e->version, TROUPE_OK, es->fx->now.wall_ms);
 }
 

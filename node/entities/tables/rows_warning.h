@@ -2,7 +2,7 @@
  *
  * The store reports this with each load, save and repeated table write (store_row.behind). The
  * entity keeps the latest report, also through a handoff, so a retried call gets the warning too.
- * The warning is the `message` of an OK result, which nodes of older releases forward. */
+ * The warning is the `message` of an OK result. */
 #ifndef TROUPE_NODE_ENTITIES_TABLES_ROWS_WARNING_H
 #define TROUPE_NODE_ENTITIES_TABLES_ROWS_WARNING_H
 

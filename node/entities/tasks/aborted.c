@@ -4,7 +4,7 @@
  * worker sends `finish`. Only the end of the process stops a function that is stuck. The process is
  * replaced when tasks wait for the slot, or after a long time, and its other attempts finish first.
  *
- * Workers before 0.5 do not report the end, so their slots are free at once. */
+ * A worker without `finishes` does not report the end, so its slots are free at once. */
 #include <stdlib.h>
 
 #include "node/entities/tasks/attempt.h"

@@ -24,7 +24,7 @@ static const char *why_invalid(const struct troupe_ctx *ctx, const char *name, c
         return "a task's name must have 1 to 63 ASCII letters, digits, '_', '.' or '-'";
     if (strlen(label) > TASK_LABEL_BYTES_MAX || !utf8_is_valid(troupe_bytes_of(label)))
         return "a task's label is limited to 255 bytes of UTF-8";
-    if (strlen(done) > ROW_NAME_BYTES_MAX)
+    if (strlen(done) > NAME_KIND_BYTES_MAX)
         return "the name of the `done` method is limited to 63 bytes";
     return NULL;
 }
@@ -79,14 +79,11 @@ int tasks__start(struct troupe_ctx *ctx, const char *name, const char *label,
                      "another label";
         return TROUPE_EBUSY;
     }
-    const struct backlog_addition added = {.type = BACKLOG_TASK, .bytes = input.len};
+    const struct backlog_addition added = {.bytes = input.len};
     *why = input.len > TASK_VALUE_BYTES_MAX ? "a task's input is limited to 256 KiB"
                                             : backlog__admit(ctx, &added);
     if (*why != NULL)
         return TROUPE_ELIMIT;
-    *why = "tasks need version 0.4 on all nodes: finish the upgrade";
-    if (!kinds_use_feature(ctx->es->kinds, FEATURE_TASKS))
-        return TROUPE_EVERSION;
     *why = "the node is out of memory, or has 1,024 task names in use";
     int rc = add(ctx, task_new(troupe_bytes_of(name), troupe_bytes_of(label), input), done);
     if (rc == 0 && replaces)

@@ -163,8 +163,6 @@ int tasks__loaded(struct entities *es, struct entity *e)
     for (struct plan_task *t = task_first(p); t != NULL; t = task_next(p, t)) {
         if (!tasks__track(es, e, t))
             return TROUPE_ENOMEM;
-        (void)kinds_use_feature(es->kinds,
-                                FEATURE_TASKS); /* the first user may have died before it could */
         if (task_follow_clock(t->reminder, es->fx->now.wall_ms))
             tasks__changed(t);
         tasks__schedule(t);

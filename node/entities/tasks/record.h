@@ -17,9 +17,7 @@ enum {
     TASK_VALUE_BYTES_MAX = 256 << 10, /* of an input, a checkpoint or a result */
     TASK_ITEM_BYTES_MAX = 60 << 10,   /* of one output item, which must fit into an event */
     TASK_ERROR_BYTES_MAX = 1000,
-    /* Of a task's input, output and checkpoint. Until the feature `$backlog` may be used, of all
-     * tasks of an entity together, and likewise of their undelivered results. */
-    TASK_DATA_BYTES_MAX = 1 << 20,
+    TASK_DATA_BYTES_MAX = 1 << 20, /* of a task's input, output and checkpoint */
     TASK_LOSSES_MAX = 16,
 };
 
@@ -28,7 +26,7 @@ enum task_phase {
     TASK_QUEUED,    /* waits for a free slot */
     TASK_RUNNING,   /* an attempt has been granted */
     TASK_BACKOFF,   /* waits for its next attempt */
-    TASK_POSTPONED, /* saved only by nodes before 0.5; read as TASK_QUEUED */
+    TASK_POSTPONED, /* only in data of 0.4; read as TASK_QUEUED */
     TASK_FINISHED,  /* has its outcome */
 };
 

@@ -109,7 +109,7 @@ static void whatever_is_not_listed_is_denied(void **state)
         EXPECT(TROUPE_OK, "bob", id, "relay"); /* an entity is trusted */
         assert_int_equal(count_of(id), 3);
     }
-    t.as_node = true; /* an older node forwards a method that it does not know */
+    t.as_node = true; /* the owner also checks a forwarded call */
     EXPECT(DENIED, "ann", first, "$roles");
 }
 

@@ -97,13 +97,21 @@ static enum troupe_outcome tags_and_refuses(struct troupe_ctx *ctx)
     return troupe_fail(ctx, TROUPE_FAILED_PRECONDITION, "no");
 }
 
-static void only_a_kept_write_rules_out_older_nodes(void **state)
+static void only_a_kept_write_sets_the_mark_for_good(void **state)
 {
     (void)state;
     assert_int_equal(run(tags_and_refuses), TROUPE_FAILED_PRECONDITION);
     assert_false(entities_may_have_entries(&t.nodes[0].rt->entities));
     assert_int_equal(run(tags), TROUPE_OK);
     assert_true(entities_may_have_entries(&t.nodes[0].rt->entities));
+    testcluster_run(&t, 100);
+    static const char *const requests[] = {"\n\x08$entries", "\n\x0b$bound_keys"}; /* ForgetKind */
+    for (size_t i = 0; i < 2; i++) {
+        struct testcluster_answer a = testcluster_call(&t, 0, "$node", "self", "forget_kind",
+                                                       troupe_bytes_of(requests[i]), 0, 5000);
+        assert_int_equal(a.status, TROUPE_FAILED_PRECONDITION);
+        assert_non_null(strstr(a.message, "cannot be forgotten"));
+    }
 }
 
 static void invalid_writes_do_not_create_the_entity(void **state)
@@ -163,7 +171,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(writes_count_unless_the_call_fails),
         TEST(a_deleted_entity_has_no_entries),
-        TEST(only_a_kept_write_rules_out_older_nodes),
+        TEST(only_a_kept_write_sets_the_mark_for_good),
         TEST(invalid_writes_do_not_create_the_entity),
         TEST(unsaved_entries_and_reads_are_bounded),
         TEST(an_outage_fails_only_reads_that_need_the_store),

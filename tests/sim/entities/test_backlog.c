@@ -149,24 +149,6 @@ static void messages_to_one_recipient_share_commits(void **state)
     assert_int_equal(mill_script.runs_n, 1000);
 }
 
-/* An older node would ignore the predecessor that a message names. */
-static void messages_leave_singly_while_a_node_is_older(void **state)
-{
-    start_known(2);
-    t.save_ns = 100 * NS_PER_MS;
-    for (uint32_t n = 0; n < 2; n++) {
-        struct kinds_open *opened = &t.nodes[n].rt->kinds.opened;
-        for (size_t i = 0; i < opened->rows_n; i++)
-            opened->rows[i].features &= ~(1U << FEATURE_BACKLOG);
-    }
-    order("a", "send", (struct mill_order){.to = "b", .count = 20});
-    testcluster_run(&t, 300);
-    assert_false(kinds_allow_feature(entities(0)->kinds, FEATURE_BACKLOG));
-    assert_in_range(mill_script.runs_n, 1, 4);
-    testcluster_run(&t, 10000);
-    expect_taken("b", 20);
-}
-
 /* The callers of the recipient would wait behind the messages. */
 static void a_slow_recipient_gets_few_messages_at_a_time(void **state)
 {
@@ -360,18 +342,6 @@ static void a_failover_loses_no_plans(void **state)
     restart();
     testcluster_run(&t, HOUR_MS);
     assert_int_equal(read_mill("a").reminded, 3100);
-}
-
-static void backlog_max_0_keeps_rows_readable_for_older_nodes(void **state)
-{
-    limits.is_off = true;
-    start_calm(1);
-    order("a", "remind", (struct mill_order){.count = 64, .delay_ms = HOUR_MS});
-    assert_int_equal(try_order("a", "remind", (struct mill_order){.count = 1}).status,
-                     TROUPE_RESOURCE_EXHAUSTED);
-    assert_true(plans_stored_bytes(entity__plans(resident("a"))) > 4096);
-    assert_false(kinds_have_feature(entities(0)->kinds, FEATURE_BACKLOG));
-    assert_null(entity__entries(resident("a")));
 }
 
 /* ---- back-pressure ---- */
@@ -622,7 +592,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(messages_to_one_recipient_share_commits),
-        TEST(messages_leave_singly_while_a_node_is_older),
         TEST(a_slow_recipient_gets_few_messages_at_a_time),
         TEST(one_call_reaches_many_recipients),
         TEST(rejections_among_messages_in_flight_reach_the_sender),
@@ -635,7 +604,6 @@ int main(void)
         TEST(plans_near_the_size_of_a_row_stay_in_entries),
         TEST(nothing_runs_until_all_plans_are_read),
         TEST(a_failover_loses_no_plans),
-        TEST(backlog_max_0_keeps_rows_readable_for_older_nodes),
         TEST(a_slowed_entity_serves_all_its_callers),
         TEST(a_slowed_entity_serves_reads_and_saves_little_credit),
         TEST(only_a_full_backlog_refuses),

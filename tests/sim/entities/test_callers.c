@@ -178,8 +178,6 @@ static void who_has_proved_nothing_is_nobody(void **state)
     (void)state;
     start_calm(NODES);
     call_all(0, &(struct troupe_caller){.name = "@anybody"}, (struct word){.depth = 2}, RELAYS);
-    call_all(0, &(struct troupe_caller){.name = "@secret", .proof = TROUPE_PROOF_UNKNOWN},
-             (struct word){.depth = 2}, RELAYS);
     testcluster_run(&t, 1000);
     assert_true(stats_of(1).entities_resident > 0);
 }

@@ -264,7 +264,7 @@ static void a_letter_of_another_node_is_told_the_number(void **state)
     (void)state;
     struct store_register ours = register_other();
     struct ask *a = order("1", "ask", 7, TROUPE_DURABLE);
-    a->from_peer = a->rpc.letters = true;
+    a->from_peer = a->rpc.from_entity = a->rpc.letters = true;
     a->rpc.cluster_uid = troupe_bytes_of(ours.cluster_uid);
     send_off(a);
     pass_ms(50);
@@ -284,7 +284,7 @@ static void who_comes_late_is_answered_as_safely(void **state)
     (void)state;
     struct store_register ours = register_other();
     struct ask *a = order("1", "ask", 7, TROUPE_DIRTY);
-    a->from_peer = a->rpc.letters = true;
+    a->from_peer = a->rpc.from_entity = a->rpc.letters = true;
     a->rpc.cluster_uid = troupe_bytes_of(ours.cluster_uid);
     send_off(a);
     pass_ms(50);
@@ -301,7 +301,7 @@ static void an_entity_stays_up_for_who_is_to_come(void **state)
     (void)state;
     struct store_register ours = register_other();
     struct ask *a = order("1", "ask", 7, TROUPE_UNCHANGED);
-    a->from_peer = a->rpc.letters = true;
+    a->from_peer = a->rpc.from_entity = a->rpc.letters = true;
     a->rpc.cluster_uid = troupe_bytes_of(ours.cluster_uid);
     send_off(a);
     pass_ms(45000);
@@ -320,7 +320,7 @@ static void who_is_to_come_keeps_the_place(void **state)
     struct store_register ours = register_other();
     look("1");
     struct ask *a = order("1", "ask", 7, TROUPE_UNCHANGED);
-    a->from_peer = a->rpc.letters = true;
+    a->from_peer = a->rpc.from_entity = a->rpc.letters = true;
     a->rpc.cluster_uid = troupe_bytes_of(ours.cluster_uid);
     a->rpc.calls = calls;
     a->rpc.calls_n = OWED_MAX;

@@ -321,32 +321,6 @@ static void they_leave_the_way_free(void **state)
         testcluster_end(batches[b]);
 }
 
-/* What was remembered under a request id is told by the entity itself. */
-static void an_older_node_leaves_them_in_doubt(void **state)
-{
-    (void)state;
-    start_calm(1);
-    ask_all(1);
-    t.nodes[1].lacks_later = true;
-    testcluster_start(&t, 1);
-    assert_true(testcluster_until(&t, is_balanced, 2, 60000));
-    testcluster_run(&t, 1000);
-    uint32_t moved = 0;
-    for (uint32_t i = 0; i < CLERKS; i++) {
-        struct testcluster_answer a = order(0, i, "list", 0, 0);
-        const struct rpc_reply *reply = testcluster_answered(callers[i]);
-        assert_int_equal(reply != NULL, strcmp(a.owner, "n1") == 0);
-        if (reply == NULL)
-            continue;
-        const struct rpc_result *r = &reply->results[0];
-        assert_int_equal(r->status, TROUPE_UNKNOWN);
-        assert_non_null(memmem(r->message.data, r->message.len, "Read the state", 14));
-        testcluster_end(callers[i]);
-        moved++;
-    }
-    assert_true(moved > 0 && moved < CLERKS);
-}
-
 /* The node that has the entity dies: with a request id the next owner is asked, which knows that
  * the call was executed. */
 static void an_owner_that_dies_leaves_them_in_doubt(void **state)
@@ -396,7 +370,6 @@ int main(void)
         CLERK_STORY(entities_of_two_nodes_wait_for_each_other),
         CLERK_STORY(calls_of_entities_outlive_a_rolling_restart),
         CLERK_STORY(they_leave_the_way_free),
-        CLERK_STORY(an_older_node_leaves_them_in_doubt),
         CLERK_STORY(an_owner_that_dies_leaves_them_in_doubt),
         CLERK_STORY(an_answer_after_a_move_is_remembered_for_retries),
     };

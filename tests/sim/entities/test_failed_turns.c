@@ -160,7 +160,7 @@ static void ignore(struct store_request *request)
 {
 }
 
-/* Stores a bell as release 0.4 left it after 16 failures, five hours before the next full hour. */
+/* Stores a bell as in data of 0.4, after 16 failures, five hours before the next full hour. */
 static void store_parked(const char *id, const char *cron)
 {
     struct arena arena;

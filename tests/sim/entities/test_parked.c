@@ -136,24 +136,25 @@ static void a_handler_that_crashes_loses_nothing(void **state)
     expect_taken("2", 1, 1);
 }
 
-static void keep_rows_old(struct runtime_config *config)
+enum { FEW_RECEIPTS = 1024 };
+
+static void lower_limits(struct runtime_config *config)
 {
-    config->backlog.is_off = true;
+    config->backlog.bytes_max = 20 << 10;
+    config->backlog.receipts_max = FEW_RECEIPTS;
 }
 
 static void past_the_limit_sending_fails(void **state)
 {
     (void)state;
-    enum { ALL = ROW_PARKED_MAX + ROW_SENDS_MAX, BATCH = 56 };
-    single.tune = keep_rows_old;
+    enum { ALL = 56 }; /* more than half of the backlog */
+    single.tune = lower_limits;
     restart();
     reject(ALL);
-    for (uint64_t i = 0; i < ALL; i += BATCH) {
-        plan_and_wait("1", "send", tokens_from(i, BATCH));
-        pass_ms(5000);
-    }
+    plan_and_wait("1", "send", tokens_from(0, ALL));
+    pass_ms(5000);
     restart();
-    struct ask *a = plan("1", "send", tokens_from(ALL, 1));
+    struct ask *a = plan("1", "send", tokens_from(ALL, ALL));
     expect_parked(COUNTED_MS, ALL);
     assert_status(a, TROUPE_RESOURCE_EXHAUSTED);
     retry();
@@ -168,16 +169,16 @@ static void many_senders_are_counted_and_do_not_fill_the_receiver(void **state)
 {
     (void)state;
     char id[16];
-    single.tune = keep_rows_old;
+    single.tune = lower_limits;
     restart();
     reject(UINT32_MAX);
-    for (int i = 0; i < ROW_RECEIPTS_MAX + 10; i++) {
+    for (int i = 0; i < FEW_RECEIPTS + 10; i++) {
         snprintf(id, sizeof id, "s%d", i);
         plan_and_wait(id, "send", tokens_from(1, 1));
         arena_close(&stage.asks[--stage.n].arena);
         memset(&stage.asks[stage.n], 0, sizeof stage.asks[0]);
     }
-    expect_parked(MISSED_MS, ROW_RECEIPTS_MAX + 10);
+    expect_parked(MISSED_MS, FEW_RECEIPTS + 10);
 }
 
 /* The crash makes the sender forget that the first sends were executed. */

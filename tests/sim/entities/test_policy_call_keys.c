@@ -1,4 +1,6 @@
 /* No deploy changes a call's key, and no caller gets the replies to another caller's asks. */
+#include "node/entities/errands/errand.h"
+#include "node/runtime/runtime_impl.h"
 #include "proto/transaction.h"
 #include "tests/sim/access/folder.h"
 #include "tests/sim/workers/manual_worker.h"
@@ -7,14 +9,41 @@
     "{'name':'" name                                                                               \
     "','methods':[{'name':'pay','timeout_ms':60000},{'name':'get','keep':'read'}]" policy "}"
 #define POLICY ",'policy':{'calls':{'pay':'@anybody','get':'@anybody'}}"
-/* The till has opened without a policy. The safe opens with the first of these deploys. */
+/* The till has opened with unbound keys. The safe opens with the first of these deploys. */
 #define HELLO(till, safe) "{'protocol':1,'kinds':[" KIND("till", till) "," KIND("safe", safe) "]}"
 
+#define LIST_OF_0_5 "till:0,folder:0,$keys.folder:1,$access.folder:0,$tasks:0,$backlog:0"
+
 static struct troupe_caller caller = {.proof = TROUPE_PROOF_JWT};
+
+static void list_stored(struct store_request *request)
+{
+    assert_true(request->error == 0 && request->u.kinds.done);
+}
+
+/* Replaces the cluster's list in the store. */
+static void store_list(const char *list)
+{
+    const struct runtime *rt = t.nodes[0].rt;
+    struct arena arena;
+    struct store_request change = {.op = STORE_KINDS,
+                                   .arena = &arena,
+                                   .done = list_stored,
+                                   .u.kinds = {.name = t.nodes[0].name,
+                                               .generation = rt->self.generation,
+                                               .was = rt->kinds.opened.open,
+                                               .is = list}};
+    arena_init(&arena, 0, 0);
+    store_submit(t.store, &change);
+    store_memory_poll(t.store, SIZE_MAX);
+    arena_close(&arena);
+    testcluster_run(&t, 3000);
+}
 
 static int set_up(void **state)
 {
     open_cluster(&folder_kind);
+    store_list(LIST_OF_0_5);
     t.client = rpc_key_client(1);
     t.caller = &caller;
     return 0;
@@ -66,6 +95,27 @@ static long long ask_and_fail(const char *user, const char *kind, uint8_t asks_n
 static long long fail_midway(const char *user, const char *kind, uint8_t asks_n)
 {
     return ask_and_fail(user, kind, asks_n, false);
+}
+
+static void a_kind_of_an_earlier_release_keeps_its_keys(void **state)
+{
+    uint64_t unbound =
+        errands__mix(t.client, 0, name_hash(troupe_bytes_of("till"), troupe_bytes_of("a")));
+    assert_int_equal(fail_midway("ann", "till", 1), unbound);
+    deploy(HELLO("", ""));
+    assert_int_equal(fail_midway("ann", "till", 1), unbound);
+}
+
+static void a_new_kind_has_bound_keys_with_or_without_a_policy(void **state)
+{
+    deploy(HELLO("", ""));
+    long long key = fail_midway("ann", "safe", 1);
+    assert_int_not_equal(fail_midway("bob", "safe", 2), key);
+    store_list(LIST_OF_0_5); /* a failover loses the opening */
+    assert_int_equal(fail_midway("ann", "safe", 2), key);
+    deploy(HELLO("", POLICY));
+    assert_int_equal(fail_midway("ann", "safe", 2), key);
+    assert_false(t.nodes[0].rt->kinds.has_late_policy);
 }
 
 static void a_late_policy_repeats_nothing(void **state)
@@ -171,6 +221,8 @@ static void an_unprotected_coordinator_binds_keys_too(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(a_kind_of_an_earlier_release_keeps_its_keys),
+        TEST(a_new_kind_has_bound_keys_with_or_without_a_policy),
         TEST(a_late_policy_repeats_nothing),
         TEST(another_caller_neither_reads_nor_repeats_an_ask),
         TEST(a_user_cannot_read_the_reply_to_their_own_ask),

@@ -191,46 +191,6 @@ static void an_unknown_zone_is_refused_when_set_and_retried_when_due(void **stat
     expect_turns("b", 1, 0, SPRING_MS);
 }
 
-static enum troupe_status forget_tasks(void)
-{
-    static const char request[] = "\x0a\x06$tasks"; /* a ForgetKind */
-    testcluster_run(&t, 2000);
-    return testcluster_call(&t, 0, "$node", "self", "forget_kind", troupe_bytes_of(request), 0,
-                            5000)
-        .status;
-}
-
-static void schedules_exclude_old_nodes_until_tasks_are_forgotten(void **state)
-{
-    const struct setting daily = {.cron = "@daily"};
-    struct store_node old = {.name = "old", .generation = 1, .kinds = "1;+maps,alarm:0"};
-    start_before_spring(1);
-    testcluster_run(&t, 500);
-    kinds_renewed(&t.nodes[0].rt->kinds,
-                  &(struct store_renew){.kinds_open = "alarm:0", .others = &old, .others_n = 1});
-    assert_int_equal(set("a", daily), TROUPE_EVERSION);
-    assert_int_equal(forget_tasks(), TROUPE_NOT_FOUND);
-    assert_int_equal(set("a", daily), 0); /* the next renewal has found no old node */
-    assert_int_equal(forget_tasks(), TROUPE_OK);
-    assert_int_equal(forget_tasks(), TROUPE_NOT_FOUND);
-    restart_after(0);
-    expect_turns("a", 0, 0, 0); /* loading a schedule opens $tasks again */
-    assert_int_equal(forget_tasks(), TROUPE_OK);
-}
-
-static void nth_weekdays_wait_until_all_nodes_can_read_them(void **state)
-{
-    const struct setting first_saturday = {.cron = "0 7 * * SAT#1"};
-    start_before_spring(2);
-    assert_int_equal(set("a", first_saturday), 0);
-    for (uint32_t n = 0; n < 2; n++) {
-        struct kinds_open *opened = &t.nodes[n].rt->kinds.opened;
-        for (size_t i = 0; i < opened->rows_n; i++)
-            opened->rows[i].features &= ~(1U << FEATURE_GRANTS);
-    }
-    assert_int_equal(set("a", first_saturday), TROUPE_EVERSION);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -238,8 +198,6 @@ int main(void)
         STORY(missed_turns_follow_the_catch_up_policy),
         STORY(clock_steps_repeat_no_turn),
         STORY(an_unknown_zone_is_refused_when_set_and_retried_when_due),
-        STORY(schedules_exclude_old_nodes_until_tasks_are_forgotten),
-        STORY(nth_weekdays_wait_until_all_nodes_can_read_them),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     zones_close(&zones);

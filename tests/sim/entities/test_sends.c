@@ -53,13 +53,13 @@ static void a_delayed_send_leaves_later(void **state)
     expect_taken("2", 4, 2);
 }
 
-static void without_a_backlog_the_65th_is_refused_whole(void **state)
+static void a_call_past_the_backlog_is_refused_whole(void **state)
 {
     (void)state;
     diary_script = (struct diary_script){.times = UINT32_MAX, .refuse = TROUPE_UNAVAILABLE};
-    t.nodes[NODE].rt->self.config.backlog.is_off = true;
+    t.nodes[NODE].rt->self.config.backlog.bytes_max = 20 << 10;
     plan_and_wait("1", "send", to("2", 1, 60));
-    struct ask *a = plan("1", "send", to("2", 61, 5));
+    struct ask *a = plan("1", "send", to("2", 61, 20));
     pass_ms(50);
     assert_status(a, TROUPE_RESOURCE_EXHAUSTED);
     plan_and_wait("1", "send", to("2", 61, 4));
@@ -276,13 +276,14 @@ static void what_is_for_a_kind_that_is_gone_can_be_dropped(void **state)
     (void)state;
     struct arena a;
     struct plans *p = plans_new();
+    enum { SENDS_N = 64 };
     const struct plan_message gone = {.kind = troupe_bytes_of("gone"),
                                       troupe_bytes_of("2"),
                                       troupe_bytes_of("take"),
                                       troupe_bytes_of("12345678")};
     struct troupe_bytes kind = troupe_bytes_of("diary"), id = troupe_bytes_of("1");
     arena_init(&a, 0, 0);
-    for (int i = 0; i < ROW_SENDS_MAX; i++)
+    for (int i = 0; i < SENDS_N; i++)
         assert_int_equal(plans_send(p, &gone, 0, now_ms()), 0);
     struct store_row row = {.key = {name_partition(name_hash(kind, id), 8), kind, id},
                             .epoch = 1,
@@ -298,7 +299,7 @@ static void what_is_for_a_kind_that_is_gone_can_be_dropped(void **state)
     plan_and_wait("1", "send", to("3", 1, 1)); /* parked messages leave room */
     pass_ms(1000);
     Troupe__Rpc__Plans *plans = ask_plans("1", false, false, true);
-    assert_true(plans->changed == ROW_SENDS_MAX && plans->n_messages == 0);
+    assert_true(plans->changed == SENDS_N && plans->n_messages == 0);
     troupe__rpc__plans__free_unpacked(plans, NULL);
     plan_and_wait("1", "send", to("2", 1, 1));
     pass_ms(1000);
@@ -564,7 +565,7 @@ int main(void)
         DIARY_STORY(a_pause_that_began_with_a_wrong_clock_ends),
         DIARY_STORY(a_call_that_sent_before_it_failed_stays_rejected),
         DIARY_STORY(a_delayed_send_leaves_later),
-        DIARY_STORY(without_a_backlog_the_65th_is_refused_whole),
+        DIARY_STORY(a_call_past_the_backlog_is_refused_whole),
         DIARY_STORY(a_full_node_takes_receivers_but_not_without_end),
         DIARY_STORY(not_now_is_tried_until_it_works),
         DIARY_STORY(a_receiver_that_is_held_back_hears_of_it_later),

@@ -19,12 +19,11 @@ static bool reports(const char *method, const char *text)
 #define assert_metric(line) assert_true(reports("metrics", "\n" line "\n"))
 
 /* Returns how many different tasks in this phase the pages list; only `key`, unless it is NULL. */
-static size_t count_saved(const char *phase, const char *key, bool postponed)
+static size_t count_saved(const char *phase, const char *key)
 {
     json_t *keys = json_object();
     Troupe__Rpc__SavedTasks *page = NULL;
     Troupe__Rpc__SavedTasksRequest first = TROUPE__RPC__SAVED_TASKS_REQUEST__INIT;
-    first.postponed = postponed;
     do {
         struct testcluster_answer a =
             query("saved_tasks", page == NULL ? &first.base : &page->next->base);
@@ -104,12 +103,12 @@ static void parked_tasks_are_listed_without_loading_their_entities(void **state)
 {
     kind = "deaf";
     call_many(70, "start", "once");
-    assert_int_equal(count_saved("running", NULL, false), 70);
+    assert_int_equal(count_saved("running", NULL), 70);
     for (uint32_t i = 0; i < 70; i++)
         say_now(i, "finish", "\"INTERNAL\",\"bad\"");
     testcluster_run(&t, 20000);
-    assert_int_equal(count_saved("parked", NULL, false), 70);
-    assert_int_equal(count_saved("parked", runs[5].key, false), 1);
+    assert_int_equal(count_saved("parked", NULL), 70);
+    assert_int_equal(count_saved("parked", runs[5].key), 1);
     assert_int_equal(stats_of(0).entities_resident, 0);
     assert_true(reports("status", "70 messages, reminders or tasks are parked"));
 }
@@ -126,15 +125,14 @@ static void a_long_backoff_is_listed_after_its_entity_has_stopped(void **state)
     for (int i = 0; i < 100 && stats_of(0).entities_resident > 0; i++)
         testcluster_run(&t, 1000);
     assert_int_equal(stats_of(0).entities_resident, 0);
-    assert_int_equal(count_saved("backoff", runs[0].key, false), 1);
+    assert_int_equal(count_saved("backoff", runs[0].key), 1);
     assert_metric("troupe_entities_overdue 0");
 }
 
 static void all_queued_tasks_are_listed(void **state)
 {
     call_many(160, "fill", "unknown");
-    assert_int_equal(count_saved("queued", NULL, false), 160 * 64);
-    assert_int_equal(count_saved("queued", NULL, true), 160 * 64);
+    assert_int_equal(count_saved("queued", NULL), 160 * 64);
 }
 
 enum { MANY = 2500 };
@@ -154,7 +152,7 @@ static void tasks_in_entries_are_listed_from_the_store(void **state)
     start_many("a");
     call_many(70, "start", "unknown");
     start_many("z");
-    assert_int_equal(count_saved("queued", NULL, false), 2 * MANY + 70);
+    assert_int_equal(count_saved("queued", NULL), 2 * MANY + 70);
 }
 
 static Troupe__Rpc__Plans *ask_plans(const Troupe__Rpc__PlansRequest *request)

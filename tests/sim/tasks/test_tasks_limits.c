@@ -44,30 +44,19 @@ static void each_task_has_one_megabyte(void **state)
         "a", "RESOURCE_EXHAUSTED(a task is limited to 1 MiB of input, output and checkpoint);");
 }
 
-static void without_a_backlog_tasks_share_one_megabyte(void **state)
-{
-    config()->backlog.is_off = true;
-    call("a", "start", "work 1");
-    call("a", "start", "work 2");
-    for (uint32_t i = 0; i < 17; i++)
-        say(i % 2, "emit", sized("", 60 << 10));
-    assert_outcomes("a", "");
-    say(1, "emit", sized("", 60 << 10));
-    assert_true(runs[1].cancelled);
-    assert_outcomes("a", "RESOURCE_EXHAUSTED();");
-}
+#define FOUR_RESULTS "OK()[];OK()[];OK()[];OK()[];"
 
+/* Results may exceed the backlog by 2 MiB, which is eight of these. */
 static void large_results_wait_at_the_runner(void **state)
 {
-    config()->backlog.is_off = true;
+    config()->backlog.bytes_max = 32 << 10;
     call("a", "fill", "work");
-    assert_string_equal(try_call("a", "start", "once").message, "ELIMIT");
-    for (uint32_t i = 0; i < 6; i++)
+    for (uint32_t i = 0; i < 10; i++)
         say_now(i, "finish", sized("\"OK\",", 256 << 10));
     testcluster_run(&t, 50);
-    assert_outcomes("a", "OK()[];OK()[];OK()[];OK()[];");
+    assert_outcomes("a", FOUR_RESULTS FOUR_RESULTS);
     testcluster_run(&t, 200);
-    assert_outcomes("a", "OK()[];OK()[];OK()[];OK()[];OK()[];OK()[];");
+    assert_outcomes("a", FOUR_RESULTS FOUR_RESULTS "OK()[];OK()[];");
 }
 
 static void names_and_entities_take_turns(void **state)
@@ -218,7 +207,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         JOB_TEST(oversized_values_fail_the_task_without_a_retry),
         JOB_TEST(each_task_has_one_megabyte),
-        JOB_TEST(without_a_backlog_tasks_share_one_megabyte),
         JOB_TEST(large_results_wait_at_the_runner),
         JOB_TEST(names_and_entities_take_turns),
         JOB_TEST(waiting_tasks_cost_neither_memory_nor_the_store),

@@ -132,9 +132,7 @@ static void a_batch_with_a_flaw_leaves_nothing(void **state)
 static void limits_count_over_the_whole_batch(void **state)
 {
     (void)state;
-    t.nodes[0].rt->self.config.backlog.is_off = true;
-    for (int i = 0; i < 63; i++)
-        cause("['send','till','b','pay',null,3600000]");
+    t.nodes[0].rt->self.config.backlog.bytes_max = 400; /* has room for one message */
     struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
     finish(next_invocation(), PAID);
     expect(p, TROUPE_OK, "7");
@@ -304,11 +302,12 @@ static void each_durable_send_counts_once(void **state)
 static void a_batch_needs_room_for_all_its_receipts(void **state)
 {
     (void)state;
-    t.nodes[0].rt->self.config.backlog.is_off = true;
-    for (uint64_t sender = 1; sender < ROW_RECEIPTS_MAX - 2; sender += 2)
+    enum { LIMIT = 1024 };
+    t.nodes[0].rt->self.config.backlog.receipts_max = LIMIT;
+    for (uint64_t sender = 1; sender < LIMIT - 2; sender += 2)
         deliver_batch(sender, sender + 1, 1);
-    deliver_batch(1, ROW_RECEIPTS_MAX, 2); /* leaves room for one */
-    struct testcluster_peer *p = begin_sends(ROW_RECEIPTS_MAX + 1, ROW_RECEIPTS_MAX + 2, 1);
+    deliver_batch(1, LIMIT, 2); /* leaves room for one */
+    struct testcluster_peer *p = begin_sends(LIMIT + 1, LIMIT + 2, 1);
     finish(next_invocation(), FIRST LAST);
     finish(next_invocation(), PAID);
     expect(p, TROUPE_RESOURCE_EXHAUSTED, "too many senders");

@@ -226,9 +226,7 @@ static void every_text_reaches_a_caller_as_the_applications(void **state)
             const char *said = json_string_value(phrase), *name = troupe_status_name(status);
             finish(next_invocation(), text("['refused','%s','%s',{}]", name, phrases[i]));
             const char *error = error_of(p);
-            const char *start = strncmp(said, "not executed", 12) == 0
-                                    ? text("%s not finished%s", name, said + 12)
-                                    : text("%s %s", name, said);
+            const char *start = text("%s %s", name, said);
             assert_memory_equal(error, start, strlen(start));
             assert_has(error, APPLICATION "'application'");
             assert_non_null(strstr(error, text("{\"message\":\"%s\"}", said)));
@@ -275,7 +273,7 @@ static void an_end_user_gets_an_id_in_place_of_a_fault(void **state)
 {
     static const char *const faults[] = {
         THROWS,
-        "['refused','INTERNAL','boom (app.ts:12)']", /* an older SDK passes it on */
+        "['refused','INTERNAL','boom (app.ts:12)']", /* a worker without `causes` */
         "['refused','DEADLINE_EXCEEDED','too slow (app.ts:12)',{'reason':'FAULT'}]",
         "['refused','INTERNAL','bang (app.ts:12)',{'reason':'FAULT','passed_on':true}]",
         "['refused','UNAVAILABLE','no store (app.ts:12)',{'reason':'NODE','passed_on':true}]",

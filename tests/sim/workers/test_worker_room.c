@@ -295,20 +295,15 @@ static void timers_and_calls_take_turns(void **state)
     expect(many, TROUPE_OK, "7");
 }
 
-static void a_long_timer_name_needs_the_feature_and_survives_a_handoff(void **state)
+static void a_long_timer_name_survives_a_handoff(void **state)
 {
     (void)state;
     char name[TIMER_NAME_BYTES_MAX + 1] = "", result[TEXT_BYTES / 2];
     memset(name, 'x', TIMER_NAME_BYTES_MAX);
     snprintf(result, sizeof result, "['durable',7,{},[['timer','%s',40000,'late']]]", name);
-    struct runtime *rt = t.nodes[0].rt;
-    for (int is_off = 1; is_off >= 0; is_off--) {
-        rt->self.config.backlog.is_off = is_off;
-        struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
-        finish(next_invocation(), result);
-        expect(p, is_off ? TROUPE_INVALID_ARGUMENT : TROUPE_OK, is_off ? "63 bytes while" : "7");
-        assert_int_equal(kinds_have_feature(&rt->kinds, FEATURE_BACKLOG), !is_off);
-    }
+    struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
+    finish(next_invocation(), result);
+    expect(p, TROUPE_OK, "7");
     start_node(1);
     testcluster_stop(&t, 0);
     assert_int_equal(next_invocation().node, 1);
@@ -351,7 +346,7 @@ int main(void)
         TEST(a_skipped_call_is_not_a_repetition),
         TEST(a_durable_message_is_marked),
         TEST(timers_and_calls_take_turns),
-        TEST(a_long_timer_name_needs_the_feature_and_survives_a_handoff),
+        TEST(a_long_timer_name_survives_a_handoff),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
     json_decref(errand);

@@ -160,20 +160,16 @@ static void an_effect_says_which_limit_it_exceeds(void **state)
     expect_refusals(all, sizeof all / sizeof all[0]);
 }
 
-static void an_effect_says_which_limit_of_a_row_it_exceeds(void **state)
+static void an_effect_says_that_it_exceeds_the_backlog(void **state)
 {
     static const struct excess all[] = {
-        {"[\"send\",\"jar\",\"b\",\"put\",\"%s\",0]", 100000, 3,
-         "a message does not fit: an entity is limited to 64 pending messages and 256 KiB"},
-        {"[\"send\",\"jar\",\"b\",\"put\",\"%s\",0]", 1, 65,
-         "a message does not fit: an entity is limited to 64 pending messages and 256 KiB"},
-        {"[\"remind\",\"%s\",1,0,\"once\",null]", 64, 1,
-         "a reminder does not fit: a reminder's name is limited to 63 bytes"},
+        {"[\"send\",\"jar\",\"b\",\"put\",\"%s\",0]", 100000, 1,
+         "a message does not fit: this call alone would exceed `backlog-max`"},
         {"[\"remind\",null,1e15,0,\"once\",\"%s\"]", 1, 65,
-         "a reminder does not fit: an entity is limited to 64 reminders and tasks"},
+         "a reminder does not fit: this call alone would exceed `backlog-max`"},
     };
     (void)state;
-    t.nodes[N1].rt->self.config.backlog.is_off = true;
+    t.nodes[N1].rt->self.config.backlog.bytes_max = 16 << 10;
     expect_refusals(all, sizeof all / sizeof all[0]);
 }
 
@@ -372,7 +368,7 @@ int main(void)
         TEST(a_duplicate_behind_another_call_reaches_no_worker),
         TEST(large_calls_come_one_by_one),
         TEST(an_effect_says_which_limit_it_exceeds),
-        TEST(an_effect_says_which_limit_of_a_row_it_exceeds),
+        TEST(an_effect_says_that_it_exceeds_the_backlog),
         TEST(a_call_finishes_after_its_caller_gave_up),
         TEST(what_has_no_result_is_asked_again),
         TEST(a_second_result_is_for_nobody),

@@ -109,8 +109,3 @@ WRAP(bool, policy__may_read_copy,
 {
     return is == MUTANT_COPY_UNCHECKED || __real_policy__may_read_copy(ts, m, t);
 }
-
-WRAP(bool, policy__may_follow, (const struct listener *l, const struct topic *t))
-{
-    return is == MUTANT_OLD_FOLLOWER || __real_policy__may_follow(l, t);
-}

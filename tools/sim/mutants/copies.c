@@ -81,10 +81,8 @@ WRAP(struct peer_answer, held_copy,
      (struct held * h, const Troupe__Peer__Copy *copy, struct arena *arena,
       struct troupe_bytes *reply))
 {
-    Troupe__Peer__Copy read = *copy;
-    read.records.len = records_readable(troupe_bytes(copy->records.data, copy->records.len));
     takes_copy = true;
-    struct peer_answer answer = __real_held_copy(h, &read, arena, reply);
+    struct peer_answer answer = __real_held_copy(h, copy, arena, reply);
     takes_copy = false;
     return answer;
 }

@@ -149,7 +149,6 @@ const char *const mutant_names[MUTANTS] = {
     [MUTANT_FIRST_CALL_ONLY] = "first-call-only",
     [MUTANT_CACHE_DENIES] = "cache-denies",
     [MUTANT_COPY_UNCHECKED] = "copy-unchecked",
-    [MUTANT_OLD_FOLLOWER] = "old-follower",
     [MUTANT_SKIPPED_SET] = "skipped-set",
     [MUTANT_RESCUE_UNLOGGED] = "rescue-unlogged",
     [MUTANT_PURGE_UNLOGGED] = "purge-unlogged",

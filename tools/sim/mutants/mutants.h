@@ -162,7 +162,6 @@ enum mutant {
     MUTANT_FIRST_CALL_ONLY,  /* a transaction checks only its first call */
     MUTANT_CACHE_DENIES,     /* roles from before a request deny it */
     MUTANT_COPY_UNCHECKED,   /* a copied view skips the policy */
-    MUTANT_OLD_FOLLOWER,     /* a node that enforces no policies gets protected events */
     /* Mutants of indexes. */
     MUTANT_SKIPPED_SET,           /* a row that is not written applies its index set */
     MUTANT_RESCUE_UNLOGGED,       /* a rescue logs no index changes */

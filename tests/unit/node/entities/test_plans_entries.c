@@ -233,7 +233,7 @@ static void change_send(struct plan_send *s)
     } else {
         plans_settle_executed(p, s, 1, 1);
         if (happens(20))
-            plans_reopen_sends(p, false);
+            plans_reopen_sends(p);
         while ((s = plans_next_settled(p, 1, &is_last)) != NULL)
             plans_forget_settled(p, s);
     }

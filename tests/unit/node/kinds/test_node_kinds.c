@@ -194,14 +194,12 @@ static void a_node_tells_its_kinds_until_a_renewal_took_them(void **state)
     (void)state;
     struct node_parts p;
     open_venue(&p);
-    assert_string_equal(kinds_to_tell(&p.kinds),
-                        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2");
+    assert_string_equal(kinds_to_tell(&p.kinds), "1;,venue:2");
     renewed(&p, "venue:2", NULL, 0);
     assert_null(kinds_to_tell(&p.kinds));
     p.self.generation = 2;
     kinds_registered(&p.kinds);
-    assert_string_equal(kinds_to_tell(&p.kinds),
-                        "2;+maps+tasks+entries+transactions+grants+backlog+history,venue:2");
+    assert_string_equal(kinds_to_tell(&p.kinds), "2;,venue:2");
     node_parts_close(&p);
 }
 
@@ -212,14 +210,13 @@ static void a_node_repeats_its_kinds_after_a_failed_renewal(void **state)
     struct node_parts p;
     open_venue(&p);
     for (int attempt = 0; attempt < 2; attempt++) /* the first fails */
-        assert_string_equal(kinds_to_tell(&p.kinds),
-                            "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2");
+        assert_string_equal(kinds_to_tell(&p.kinds), "1;,venue:2");
     renewed(&p, "venue:2", NULL, 0);
     kinds_serve(&p.kinds, &p.kinds.all[0], false);
     for (int renewal = 0; renewal < 3; renewal++) {
         const char *list = kinds_to_tell(&p.kinds);
         assert_non_null(list);
-        assert_string_equal(list, "1;+maps+tasks+entries+transactions+grants+backlog+history");
+        assert_string_equal(list, "1;");
         renewed(&p, "venue:2", NULL, 0);
     }
     p.self.generation = 2; /* the store refuses renewals of an earlier generation */
@@ -245,7 +242,7 @@ static void a_kind_opens_when_every_node_has_it(void **state)
     assert_int_equal(node_parts_take_logged(&p, "a kind is not open"), 1);
     assert_null(effects_take_store(&p.fx));
     renewed(&p, "", "5;user:1,venue:1", 2);
-    expect_opening(&p, "", "venue:1");
+    expect_opening(&p, "", "$bound_keys:0,venue:1");
     assert_true(p.kinds.all[0].open);
     assert_int_equal(p.kinds.all[0].write_version, 1); /* which node-2 can read */
     assert_true(calls_retry_is_due(&p.calls));
@@ -267,8 +264,10 @@ static void a_row_that_does_not_tell_yet_holds_up(void **state)
     assert_true(kinds_may_have_somebody(&p.kinds));
     renewed(&p, "", "4;user:0", 7);
     assert_null(effects_take_store(&p.fx));
-    renewed(&p, "", "4;user:0", 8); /* it has renewed: its program is of before */
-    expect_opening(&p, "", "user:0");
+    renewed(&p, "", "4;user:0", 8);
+    assert_null(effects_take_store(&p.fx));
+    renewed(&p, "", "5;,user:0", 9);
+    expect_opening(&p, "", "$bound_keys:0,user:0");
     assert_true(kinds_are_settled(&p.kinds) && p.kinds.all[0].open);
     node_parts_close(&p);
 }
@@ -297,7 +296,7 @@ static void a_late_renewal_does_not_undo_a_change_of_the_list(void **state)
     kinds_to_tell(&p.kinds);
     renewed(&p, "", NULL, 0);
     kinds_to_tell(&p.kinds);
-    expect_opening(&p, "", "venue:2");
+    expect_opening(&p, "", "$bound_keys:0,venue:2");
     renewed(&p, "", NULL, 0);
     assert_true(p.kinds.all[0].open);
     assert_true(lease_renewal_is_due(&p.lease, p.fx.now.mono_ns));
@@ -316,7 +315,7 @@ static void a_late_renewal_does_not_count_as_telling(void **state)
     open_venue(&p);
     renewed(&p, "", NULL, 0);
     assert_non_null(kinds_to_tell(&p.kinds));
-    expect_opening(&p, "", "venue:2");
+    expect_opening(&p, "", "$bound_keys:0,venue:2");
     renewed(&p, "", NULL, 0);
     assert_false(kinds_opened(&p.kinds)->told);
     assert_non_null(kinds_to_tell(&p.kinds));
@@ -332,7 +331,7 @@ static void a_renewal_after_a_failover_can_undo_a_change_of_the_list(void **stat
     open_venue(&p);
     renewed(&p, "", NULL, 0);
     kinds_to_tell(&p.kinds);
-    expect_opening(&p, "", "venue:2");
+    expect_opening(&p, "", "$bound_keys:0,venue:2");
     p.self.timeline_ns = p.fx.now.mono_ns;
     renewed(&p, "", NULL, 0);
     assert_false(p.kinds.all[0].open);
@@ -349,7 +348,7 @@ static void another_nodes_later_change_is_kept_in_any_order_of_replies(void **st
         kinds_to_tell(&p.kinds);
         if (renewal_first)
             renewed(&p, "venue:2,user:1", NULL, 0);
-        expect_opening(&p, "", "venue:2");
+        expect_opening(&p, "", "$bound_keys:0,venue:2");
         if (!renewal_first)
             renewed(&p, "venue:2,user:1", NULL, 0);
         assert_string_equal(kinds_opened(&p.kinds)->open, "venue:2,user:1");
@@ -457,7 +456,7 @@ static void a_kind_that_nobody_has_stops_no_other(void **state)
     assert_non_null(strstr(why, "`troupe kinds forget user`"));
     assert_false(kinds_refuses(&p.kinds, troupe_bytes_of("venue"), why));
     assert_int_equal(node_parts_take_logged(&p, "rejecting calls to kinds"), 1);
-    renewed(&p, "venue:2,user:1", "5;+,venue:2", 1); /* node-2 does not have it either */
+    renewed(&p, "venue:2,user:1", "5;,venue:2", 1); /* node-2 does not have it either */
     assert_false(kinds_lacks(&p.kinds));
     assert_int_equal(node_parts_take_logged(&p, "rejecting calls to kinds"), 0);
     struct store_kinds forget = {.was = "venue:2,user:1", .is = "venue:2", .done = true};
@@ -468,7 +467,7 @@ static void a_kind_that_nobody_has_stops_no_other(void **state)
 }
 
 /* Each of two nodes has something that the other lacks. One of them takes the partitions: that with
- * the kind that opened first. A node of 0.2.0 takes none unless it has everything. */
+ * the kind that opened first. */
 static void of_two_that_lack_something_one_serves(void **state)
 {
     (void)state;
@@ -476,15 +475,12 @@ static void of_two_that_lack_something_one_serves(void **state)
         const char *open, *theirs;
         bool lacks;
     } cases[] = {
-        {"venue:2,user:1", "5;+,user:1", false},
-        {"user:1,venue:2", "5;+,user:1", true},
-        {"user:1,venue:2", "5;user:1", false},
+        {"venue:2,user:1", "5;,user:1", false},
+        {"user:1,venue:2", "5;,user:1", true},
         {"user:1,venue:2", "5;user:1,venue:2", true},
-        {"user:1,venue:2,seat:1", "5;user:1,venue:2", false},
-        {"user:1,venue:2,seat:1", "5;+,user:1,venue:2", true},
-        {"user:2,venue:2", "5;+,user:1,venue:2", false}, /* too old for it */
-        {"user:1,venue:2,$map.user:1", "5;+maps,user:1,venue:2", true},
-        {"user:1,venue:2,$map.user:1", "5;+,user:1,venue:2", false}, /* takes none itself */
+        {"user:1,venue:2,seat:1", "5;,user:1,venue:2", true},
+        {"user:2,venue:2", "5;,user:1,venue:2", false}, /* too old for it */
+        {"user:1,venue:2,$map.user:1", "5;,user:1,venue:2", true},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct node_parts p;
@@ -501,22 +497,19 @@ static void maps_are_learned_and_confirmed(void **state)
     struct node_parts p;
     open_venue(&p);
     renewed(&p, "$map.user:7,$map.venue:3", NULL, 1);
-    expect_opening(&p, "$map.user:7,$map.venue:3", "$map.user:7,$map.venue:3,venue:2");
+    expect_opening(&p, "$map.user:7,$map.venue:3",
+                   "$map.user:7,$map.venue:3,$bound_keys:0,venue:2");
     assert_int_equal(p.kinds.all[0].map, 3);
     assert_int_equal(p.kinds.maps_n, 2);
     assert_false(kinds_lacks(&p.kinds));
     assert_false(kinds_have_opened(&p.kinds, troupe_bytes_of("$map.venue")));
     assert_true(lease_renewal_is_due(&p.lease, p.fx.now.mono_ns));
-    assert_string_equal(kinds_to_tell(&p.kinds),
-                        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2,$map."
-                        "user:7,$map.venue:3");
+    assert_string_equal(kinds_to_tell(&p.kinds), "1;,venue:2,$map.user:7,$map.venue:3");
     renewed(&p, "$map.user:7,$map.venue:3,venue:2", NULL, 1);
     assert_null(kinds_to_tell(&p.kinds));
     renewed(&p, "$map.user:7,venue:2", NULL, 1);
     assert_int_equal(p.kinds.all[0].map, 0);
-    assert_string_equal(
-        kinds_to_tell(&p.kinds),
-        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2,$map.user:7");
+    assert_string_equal(kinds_to_tell(&p.kinds), "1;,venue:2,$map.user:7");
     node_parts_close(&p);
 }
 
@@ -531,7 +524,7 @@ static void a_version_raised_under_a_map_is_marked(void **state)
     expect_opening(&p, "venue:1,$map.venue:3", "venue:2,$map.venue:3,$map.venue/changed:1");
     assert_true(kinds_may_differ_from_map(&p.kinds, &p.kinds.all[0]));
     assert_int_equal(p.kinds.all[0].map, 3);
-    renewed(&p, "venue:2,$map.venue/changed:1", NULL, 1); /* an earlier release drops the map */
+    renewed(&p, "venue:2,$map.venue/changed:1", NULL, 1); /* the mark has no map */
     expect_opening(&p, "venue:2,$map.venue/changed:1", "venue:2");
     node_parts_close(&p);
 }
@@ -543,7 +536,7 @@ static void a_node_that_drains_is_no_better(void **state)
     struct node_parts p;
     char why[KINDS_WHY_BYTES];
     struct store_node other = {
-        .name = "node-2", .generation = 5, .kinds = "5;+,venue:2,user:1", .draining = true};
+        .name = "node-2", .generation = 5, .kinds = "5;,venue:2,user:1", .draining = true};
     struct store_renew renew = {.kinds_open = "venue:2,user:1", .others = &other, .others_n = 1};
     open_venue(&p);
     kinds_renewed(&p.kinds, &renew);
@@ -557,18 +550,6 @@ static void a_node_that_drains_is_no_better(void **state)
     node_parts_close(&p);
 }
 
-/* A name with a $ is something that a program must know. */
-static void what_a_program_must_know_is_strict(void **state)
-{
-    (void)state;
-    struct node_parts p;
-    open_venue(&p);
-    renewed(&p, "venue:2,$later:1", NULL, 0);
-    assert_true(kinds_lacks(&p.kinds));
-    assert_non_null(strstr(kinds_why(&p.kinds), "$later"));
-    node_parts_close(&p);
-}
-
 /* Whether a node can run a kind may change while it runs. */
 static void a_kind_may_cease_to_be_served(void **state)
 {
@@ -576,25 +557,19 @@ static void a_kind_may_cease_to_be_served(void **state)
     struct node_parts p;
     open_venue(&p);
     const char *telling = kinds_to_tell(&p.kinds);
-    assert_string_equal(telling,
-                        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2");
+    assert_string_equal(telling, "1;,venue:2");
     kinds_serve(&p.kinds, &p.kinds.all[0], false);
-    assert_string_equal(
-        telling,
-        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2"); /* the store may
-                                                                         still read it */
-    renewed(&p, "venue:2", "5;+,venue:2", 1);
+    assert_string_equal(telling, "1;,venue:2"); /* the store may still read it */
+    renewed(&p, "venue:2", "5;,venue:2", 1);
     assert_true(kinds_lacks(&p.kinds) && !p.kinds.all[0].open);
     assert_string_equal(kinds_why(&p.kinds), "it does not have kind venue");
-    assert_string_equal(kinds_to_tell(&p.kinds),
-                        "1;+maps+tasks+entries+transactions+grants+backlog+history");
-    renewed(&p, "venue:2", "5;+,venue:2", 2);
+    assert_string_equal(kinds_to_tell(&p.kinds), "1;");
+    renewed(&p, "venue:2", "5;,venue:2", 2);
     assert_null(kinds_to_tell(&p.kinds));
     kinds_serve(&p.kinds, &p.kinds.all[0], true);
     assert_true(!kinds_lacks(&p.kinds) && p.kinds.all[0].open);
     assert_true(lease_renewal_is_due(&p.lease, p.fx.now.mono_ns));
-    assert_string_equal(kinds_to_tell(&p.kinds),
-                        "1;+maps+tasks+entries+transactions+grants+backlog+history,venue:2");
+    assert_string_equal(kinds_to_tell(&p.kinds), "1;,venue:2");
     node_parts_close(&p);
 }
 
@@ -639,7 +614,7 @@ static void nodes_never_give_way_to_each_other(void **state)
                                     user_1 = {.name = "user", .state_version = 1, CALLBACKS},
                                     user_2 = {.name = "user", .state_version = 2, CALLBACKS};
     static const struct troupe_kind *const all[2][2] = {{&seat_3, &user_1}, {&seat_2, &user_2}};
-    static const char *const theirs[] = {"5;+,seat:2,user:2", "5;+,seat:3,user:1"};
+    static const char *const theirs[] = {"5;,seat:2,user:2", "5;,seat:3,user:1"};
     for (size_t i = 0; i < 2; i++) {
         struct node_parts p;
         assert_int_equal(open_kinds(&p, all[i], 2), 0);
@@ -649,30 +624,91 @@ static void nodes_never_give_way_to_each_other(void **state)
     }
 }
 
-static void tasks_open_at_first_use_once_all_nodes_know_them(void **state)
+static void marks_are_stored_and_outlast_a_failover(void **state)
 {
     (void)state;
     struct node_parts p;
     open_venue(&p);
-    renewed(&p, "venue:2", "", 1);
-    renewed(&p, "venue:2", "", 2); /* too old to list its kinds */
-    assert_false(kinds_use_feature(&p.kinds, FEATURE_TASKS));
-    renewed(&p, "venue:2", "5;+maps,venue:2", 3);
-    assert_false(kinds_use_feature(&p.kinds, FEATURE_TASKS));
-    renewed(&p, "venue:2", "5;+maps+tasks,venue:2", 4);
-    assert_false(kinds_is_out(&p.kinds));
-    assert_true(kinds_use_feature(&p.kinds, FEATURE_TASKS));
-    expect_opening(&p, "venue:2", "venue:2,$tasks:0");
+    renewed(&p, "venue:2,$tasks:0,$backlog:0,$history:0", NULL, 0);
+    assert_false(kinds_lacks(&p.kinds) || kinds_is_out(&p.kinds));
+    assert_true(kinds_has_mark(&p.kinds, MARK_HISTORY));
+    assert_false(kinds_has_mark(&p.kinds, MARK_ENTRIES));
+    kinds_set_mark(&p.kinds, MARK_ENTRIES);
+    assert_true(kinds_has_mark(&p.kinds, MARK_ENTRIES));
+    expect_opening(&p, "venue:2,$tasks:0,$backlog:0,$history:0",
+                   "venue:2,$tasks:0,$backlog:0,$history:0,$entries:0");
+    renewed(&p, "venue:2", NULL, 0);
+    expect_opening(&p, "venue:2", "venue:2,$entries:0,$backlog:0,$history:0");
+    node_parts_close(&p);
+}
 
-    /* An old node that joins later takes no partitions, even if it has more kinds. */
-    renewed(&p, "venue:2,$tasks:0,user:0", "5;+maps,venue:2,user:0", 5);
-    assert_true(kinds_use_feature(&p.kinds, FEATURE_TASKS));
-    assert_false(kinds_lacks(&p.kinds));
+static void a_history_sets_the_mark_of_backlogs_too(void **state)
+{
+    (void)state;
+    struct node_parts p;
+    open_venue(&p);
+    renewed(&p, "venue:2", NULL, 0);
+    kinds_set_mark(&p.kinds, MARK_HISTORY);
+    expect_opening(&p, "venue:2", "venue:2,$backlog:0,$history:0");
+    node_parts_close(&p);
 
-    kinds_to_tell(&p.kinds);
-    renewed(&p, "venue:2", "5;+maps,venue:2", 6); /* forgotten, for a downgrade */
-    assert_false(kinds_use_feature(&p.kinds, FEATURE_TASKS));
-    assert_false(kinds_is_out(&p.kinds));
+    open_venue(&p);
+    renewed(&p, "venue:2,$backlog:0", NULL, 0);
+    assert_false(kinds_has_mark(&p.kinds, MARK_HISTORY));
+    node_parts_close(&p);
+
+    open_venue(&p);
+    renewed(&p, "venue:2,$history:0", NULL, 0); /* as in data of 0.5 */
+    assert_true(kinds_has_mark(&p.kinds, MARK_BACKLOG));
+    expect_opening(&p, "venue:2,$history:0", "venue:2,$history:0,$backlog:0");
+    node_parts_close(&p);
+}
+
+static void the_stored_list_says_whether_keys_are_bound(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *open;
+        bool is_bound;
+    } cases[] = {
+        {"", true},
+        {"user:0", true},
+        {"venue:2", false},
+        {"venue:2,$bound_keys:0,user:0", false},
+        {"user:0,$bound_keys:0,venue:2", true},
+        {"venue:2,$access.venue:0", true},
+        {"venue:2,$keys.venue:1", true},
+        {"venue:2,$keys.venue:0,$access.venue:0", false},
+        {"$keys.venue:0,$bound_keys:0,venue:2", false}, /* forgotten, and opened again */
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct node_parts p;
+        open_venue(&p);
+        renewed(&p, cases[i].open, "5;,user:0", 1);
+        assert_int_equal(p.kinds.all[0].binds_call_keys, cases[i].is_bound);
+        node_parts_close(&p);
+    }
+}
+
+static void the_most_kinds_with_the_longest_names_open_with_bound_keys(void **state)
+{
+    (void)state;
+    static char names[KINDS_MAX][NAME_KIND_BYTES_MAX + 1];
+    static struct troupe_kind defs[KINDS_MAX];
+    const struct troupe_kind *all[KINDS_MAX];
+    struct node_parts p;
+    for (int i = 0; i < KINDS_MAX; i++) {
+        snprintf(names[i], sizeof names[i], "k%062d", i);
+        defs[i] = (struct troupe_kind){.name = names[i], .state_version = UINT32_MAX, CALLBACKS};
+        all[i] = &defs[i];
+    }
+    assert_int_equal(open_kinds(&p, all, KINDS_MAX), 0);
+    renewed(&p, "", NULL, 0);
+    struct store_request *request = node_parts_asked_once(&p, STORE_KINDS);
+    request->u.kinds.done = true;
+    node_parts_answer(&p, request, 0);
+    for (int i = 0; i < KINDS_MAX; i++)
+        assert_true(p.kinds.all[i].open && p.kinds.all[i].binds_call_keys);
     node_parts_close(&p);
 }
 
@@ -732,11 +768,13 @@ int main(void)
         cmocka_unit_test(maps_are_learned_and_confirmed),
         cmocka_unit_test(a_version_raised_under_a_map_is_marked),
         cmocka_unit_test(a_node_that_drains_is_no_better),
-        cmocka_unit_test(what_a_program_must_know_is_strict),
         cmocka_unit_test(a_kind_may_cease_to_be_served),
         cmocka_unit_test(a_version_that_cannot_be_written_is_lacking),
         cmocka_unit_test(a_newer_version_waits_without_an_error),
-        cmocka_unit_test(tasks_open_at_first_use_once_all_nodes_know_them),
+        cmocka_unit_test(marks_are_stored_and_outlast_a_failover),
+        cmocka_unit_test(a_history_sets_the_mark_of_backlogs_too),
+        cmocka_unit_test(the_stored_list_says_whether_keys_are_bound),
+        cmocka_unit_test(the_most_kinds_with_the_longest_names_open_with_bound_keys),
         cmocka_unit_test(nodes_never_give_way_to_each_other),
         cmocka_unit_test(only_a_rule_is_limited_to_the_server_of_the_last_renewal),
     };
