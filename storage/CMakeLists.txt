@@ -3,7 +3,7 @@ include(TroupeEmbed)
 # request.c, url.c and copy*.c are what the implementations share; store.c chooses one by the scheme of the url.
 troupe_library(troupe_storage_common
   SOURCES copy.c copy_tables.c behind.c request.c request_entries.c request_indexes.c
-    request_tables.c request_transactions.c maintenance.c mark.c url.c
+    request_tables.c request_transactions.c maintenance.c mark.c migration.c url.c
   PUBLIC troupe_base
   PRIVATE PkgConfig::XXHASH)
 add_subdirectory(memory)

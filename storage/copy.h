@@ -9,7 +9,7 @@
  * removes what is there, and begins anew.
  *
  * The old store is *retired* in the same way, before the new one is finished, so that at most one
- * of them can be served. Its number also encodes the real one. Earlier releases refuse it too.
+ * of them can be served. Its number also encodes the real one.
  *
  * Synchronous, and in bounded memory. */
 #ifndef TROUPE_STORAGE_COPY_H
@@ -53,8 +53,6 @@ struct copy_table {
 /* But for cluster_meta, which is a struct copy_cluster. */
 extern const struct copy_table copy_tables[];
 extern const size_t copy_tables_n;
-bool copy_holds_collections(const struct copy_table *table);
-bool copy_holds_indexes(const struct copy_table *table);
 /* Returns what precedes the table's name in SQLite. */
 const char *copy_sqlite_prefix(const struct copy_table *table);
 

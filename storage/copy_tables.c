@@ -41,10 +41,11 @@
 const struct copy_table copy_tables[] = {
     {"node_lease",
      false,
-     15,
+     16,
      {TEXT("name"), INT("state"), TIME("renewed_at"), INT("ttl_ms"), INT("outage_ms"),
       GENERATION("generation"), EPOCH("joined"), EPOCH("seen"), INT("incarnation"), TEXT("addr"),
-      TEXT("proof"), INT("renew_seq"), TEXT("gossip"), BOOL("draining"), TEXT("kinds")}},
+      TEXT("proof"), INT("renew_seq"), TEXT("gossip"), BOOL("draining"), TEXT("kinds"),
+      INT("protocol")}},
     {"partition",
      true,
      8,
@@ -89,17 +90,17 @@ const struct copy_table copy_tables[] = {
 
 const size_t copy_tables_n = sizeof copy_tables / sizeof copy_tables[0];
 
-bool copy_holds_collections(const struct copy_table *table)
+static bool holds_collections(const struct copy_table *table)
 {
     return strcmp(table->name, "collection") == 0 || strcmp(table->name, "entry") == 0;
 }
 
-bool copy_holds_indexes(const struct copy_table *table)
+static bool holds_indexes(const struct copy_table *table)
 {
     return strcmp(table->name, "index_row") == 0 || strcmp(table->name, "index_state") == 0;
 }
 
 const char *copy_sqlite_prefix(const struct copy_table *table)
 {
-    return copy_holds_collections(table) || copy_holds_indexes(table) ? "troupe_" : "";
+    return holds_collections(table) || holds_indexes(table) ? "troupe_" : "";
 }

@@ -31,7 +31,7 @@ struct store_node {
     uint32_t ttl_ms;
     enum store_node_state state;
     /* How long after its last renewal the run may serve without the store, relying on other nodes'
-     * promises not to evict it. 0: no longer than its TTL. May be STORE_OUTAGE_UNKNOWN. */
+     * promises not to evict it. 0: no longer than its TTL. */
     uint32_t outage_ms;
     bool draining; /* the run has given its partitions away or is about to; see DRAIN */
     /* The lease has expired by the store's clock: renewed_at + ttl < now. A renewed_at in the
@@ -53,6 +53,13 @@ struct store_node {
     const char *death;
     uint64_t death_age_ms; /* since the death was reported */
 };
+
+/* A migration that changes the protocol adds this to the generation of each run that has not left,
+ * in its lease and in its partitions. That fences a run that was only paused. The lease keeps its
+ * state and the partitions their epochs, so a takeover follows the usual rules, and crash recovery
+ * can write the run's trail under the new generation. No name has this many runs, so a renumbered
+ * run cannot be mistaken for a later one. The SQL of the migrations repeats the number. */
+#define STORE_RENUMBERED (UINT64_C(1) << 32)
 
 /* The report of a run's death, from the run's guardian or from the next run on the guardian's
  * behalf. If the run died in an entity's callback, that entity is blamed: LOAD returns the blame
@@ -86,7 +93,8 @@ struct store_death {
  * REGISTER also returns the cluster's constants. The first node creates the cluster, if permitted,
  * with a random uid and a row for every partition (epoch 0, no owner). A node that has been in the
  * cluster (`rejoins`) gets TROUPE_EUNAVAILABLE instead, because a restore of the database may be in
- * progress. If the cluster exists with another partition count: TROUPE_EVERSION. */
+ * progress. If the cluster exists with another partition count, or the schema belongs to another
+ * protocol than CLUSTER_PROTOCOL (migration.h): TROUPE_EVERSION. */
 struct store_register {
     /* in */
     const char *name;

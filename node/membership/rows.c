@@ -1,11 +1,10 @@
 /* What the store's rows say of the nodes: where they are, and how they take part. A run writes that
  * into its row when it registers, behind the proof by which others may know that it has ended:
  *
- *   PROOF peer=HOST:PORT weight=N [isolated] [lists-kinds] zone=TEXT
+ *   PROOF peer=HOST:PORT weight=N [isolated] zone=TEXT
  *
  * Only nodes read it; the zone is last, as it may contain anything. A node without gossip writes
- * only the proof and lists-kinds. The row of an older program ends with the proof. Then weight and
- * zone are what the node says by gossip. */
+ * only the proof. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -19,9 +18,9 @@ static const char *describe(const struct members *m, const char *proof, struct a
 {
     const struct runtime_config *c = &m->self->config;
     if (c->gossip_address[0] == '\0')
-        return arena_printf(arena, "%s" KINDS_WILL_LIST, proof);
-    return arena_printf(arena, "%s%s%s%s%u%s" KINDS_WILL_LIST "%s%s", proof, PEER, c->peer_address,
-                        WEIGHT, c->weight, m->isolated ? ISOLATED : "", ZONE, c->zone);
+        return arena_printf(arena, "%s", proof);
+    return arena_printf(arena, "%s%s%s%s%u%s%s%s", proof, PEER, c->peer_address, WEIGHT, c->weight,
+                        m->isolated ? ISOLATED : "", ZONE, c->zone);
 }
 
 const char *members_about(const struct members *m, struct arena *arena)
@@ -47,8 +46,7 @@ static void read_about(struct node_info *n, const char *text)
     const char *zone = weight == NULL ? NULL : strstr(weight, ZONE);
     const char *isolated = zone == NULL ? NULL : strstr(weight, ISOLATED);
     n->row_isolated = isolated != NULL && isolated < zone;
-    n->row_told = zone != NULL;
-    if (!n->row_told)
+    if (zone == NULL) /* a node without gossip */
         return;
     peer += strlen(PEER);
     zone += strlen(ZONE);

@@ -165,6 +165,23 @@ static bool note_owned(struct redo *e, const struct store_owners *map)
     return e->owned != NULL && e->held != NULL && e->backed != NULL;
 }
 
+/* Continues under the generation that a migration has given the trail's run, if there is one. */
+static void follow_renumbering(struct redo *e, const struct store_owners *map)
+{
+    uint64_t renumbered = e->reader.generation + STORE_RENUMBERED;
+    bool found = false;
+    for (size_t i = 0; i < map->nodes_n; i++)
+        found |= map->nodes[i].generation == renumbered &&
+                 strcmp(map->nodes[i].name, e->options.name) == 0;
+    for (size_t pid = 0; pid < e->owned_n; pid++)
+        found |= e->owned[pid].generation == renumbered;
+    if (!found)
+        return;
+    e->reader.generation = renumbered;
+    e->renews = !e->options.torn && !e->options.resumed;
+    e->renew.due_ns = 0;
+}
+
 /* A run that was evicted has registered anew, and its trail says so. A partition that nobody has
  * claimed since is still the earlier generation's, at the epoch of its records. */
 static uint64_t generation_of(const struct redo *e, const struct record *record)
@@ -537,10 +554,11 @@ static void looked(struct redo *e, const struct store_request *request, uint64_t
         e->outcome = REDO_REFUSED;
     } else if (strcmp(map->cluster_uid, e->reader.uid) != 0) {
         e->outcome = REDO_OTHER_CLUSTER;
-    } else if (!note_owned(e, map) || !note_epochs_before(e)) {
+    } else if (!note_owned(e, map)) {
         e->outcome = REDO_NO_MEMORY;
     } else {
-        e->outcome = trace_on(e);
+        follow_renumbering(e, map);
+        e->outcome = note_epochs_before(e) ? trace_on(e) : REDO_NO_MEMORY;
     }
 }
 
@@ -599,7 +617,7 @@ static void holds_changed(struct redo *e, const struct store_request *request, u
 /* A run that is evicted still owns what nobody has claimed, so the writing goes on. */
 static void renewed(struct redo *e, const struct store_request *request)
 {
-    if (request->error == TROUPE_EFENCED)
+    if (request->error == TROUPE_EFENCED && request->u.renew.generation == e->reader.generation)
         e->renews = false;
 }
 

@@ -45,7 +45,9 @@ static void judge_holder(const struct node *n, struct store_register *reg)
     uint64_t written =
         n->guardian_link.recovery == NULL ? 0 : atomic_load(&n->guardian_link.recovery->buried);
     uint64_t generation = reg->holder.generation;
-    if (generation != 0 && (generation == n->guardian_link.buried || generation == written))
+    uint64_t seen = n->guardian_link.buried;
+    if ((seen != 0 && (generation == seen || generation == seen + STORE_RENUMBERED)) ||
+        (written != 0 && generation == written))
         reg->holder.fate = STORE_FATE_BURIED;
     else if (reg->holder.proof != NULL && proof_has_other_guardian(reg->holder.proof, getppid()))
         reg->holder.fate = STORE_FATE_UNKNOWN; /* a restarted run may be giving promises */

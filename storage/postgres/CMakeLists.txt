@@ -3,5 +3,4 @@ troupe_library(troupe_storage_postgres
   SOURCES ${sources}
   PUBLIC troupe_storage_common
   PRIVATE PkgConfig::PQ PkgConfig::UV)
-troupe_embed_migrations(troupe_storage_postgres store_postgres_migrations
-  ${CMAKE_SOURCE_DIR}/storage/migrations/postgres)
+troupe_embed_migrations(troupe_storage_postgres postgres)

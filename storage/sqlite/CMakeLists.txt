@@ -3,5 +3,4 @@ troupe_library(troupe_storage_sqlite
   SOURCES ${sources}
   PUBLIC troupe_storage_common
   PRIVATE PkgConfig::SQLITE PkgConfig::UV PkgConfig::XXHASH)
-troupe_embed_migrations(troupe_storage_sqlite store_sqlite_migrations
-  ${CMAKE_SOURCE_DIR}/storage/migrations/sqlite)
+troupe_embed_migrations(troupe_storage_sqlite sqlite)

@@ -183,7 +183,7 @@ static int add(struct copy_side *side, const char *name, struct copy_cluster *cl
     sqlite__bind_string(q, 1, name);
     sqlite__bind_string(q, 2, cluster->uid);
     sqlite3_bind_int64(q, 3, COPY_PARTITIONS);
-    sqlite3_bind_int64(q, 4, sqlite__schema_required());
+    sqlite3_bind_int64(q, 4, sqlite__schema_version());
     sqlite3_bind_int64(q, 5, cluster->joins);
     sqlite__bind_string(q, 6, cluster->kinds);
     int rc = finish(s, q);
@@ -198,10 +198,6 @@ static int begin_write(struct copy_side *side, const struct copy_table *table, i
     int rc = run(s, "BEGIN IMMEDIATE");
     if (rc != 0)
         return rc;
-    if (copy_holds_collections(table) && sqlite__require(&s->connection, SCHEMA_COLLECTIONS) != 0)
-        return fail(s);
-    if (copy_holds_indexes(table) && sqlite__require(&s->connection, SCHEMA_INDEXES) != 0)
-        return fail(s);
     snprintf(sql, sizeof sql, "INSERT INTO %s%s (cluster_id", copy_sqlite_prefix(table),
              table->name);
     add_columns(sql, table, false);

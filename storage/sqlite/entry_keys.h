@@ -4,7 +4,7 @@
  *   troupe_assign_keys(kind, id, list, table, state, field, type)
  *   troupe_assigned_key(kind, id, list, table, place)
  *
- * storage/migrations/postgres/functions_maps_keys.sql explains the arguments and the rules. Here a
+ * storage/schema/postgres/functions_maps_keys.sql explains the arguments and the rules. Here a
  * key is the table's next rowid; the transaction's write lock reserves it until the INSERT. */
 #ifndef TROUPE_STORAGE_SQLITE_ENTRY_KEYS_H
 #define TROUPE_STORAGE_SQLITE_ENTRY_KEYS_H

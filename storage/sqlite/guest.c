@@ -26,13 +26,10 @@ static bool makes(const char *sql, const char *create, const char *name)
 
 bool sqlite__is_own_name(const char *name)
 {
-    for (size_t i = 0; i < store_sqlite_migrations_n; i++) {
-        const char *sql = store_sqlite_migrations[i].sql;
-        if (makes(sql, "\nCREATE TABLE ", name) || makes(sql, "\nCREATE INDEX ", name) ||
-            makes(sql, "\nCREATE VIEW ", name))
-            return true;
-    }
-    return sqlite3_stricmp(name, "troupe_schema") == 0;
+    return makes(store_sqlite_schema, "\nCREATE TABLE ", name) ||
+           makes(store_sqlite_schema, "\nCREATE INDEX ", name) ||
+           makes(store_sqlite_schema, "\nCREATE VIEW ", name) ||
+           sqlite3_stricmp(name, "troupe_schema") == 0;
 }
 
 static int check_names(sqlite3 *db, char errmsg[STORE_ERRMSG_BYTES])

@@ -16,7 +16,7 @@ bool sqlite__is_own_name(const char *name);
  * with errmsg, or TROUPE_EIO: ask db for the error. */
 int sqlite__guest_check(struct sqlite_connection *c, char errmsg[STORE_ERRMSG_BYTES]);
 
-/* Applies a step of the schema and notes its version. Returns SQLITE_OK or the error. */
+/* Applies the schema, or a step, and notes its version. Returns SQLITE_OK or the error. */
 int sqlite__guest_apply(sqlite3 *db, const char *sql, uint32_t version);
 
 #endif

@@ -12,6 +12,7 @@
 #include "storage/sqlite/guest.h"
 #include "storage/sqlite/names.h"
 #include "storage/sqlite/note.h"
+#include "storage/sqlite/runs.h"
 #include "storage/sqlite/sqlite.h"
 #include "storage/store_impl.h"
 
@@ -19,19 +20,12 @@ enum {
     MIGRATE_TIMEOUT_MS = 30000, /* of waiting for other programs */
 };
 
+/* A file that says 13 or 14 may already have the tables of the next two steps. */
+enum { SCHEMA_BASE = 13, SCHEMA_COLLECTIONS = 14, SCHEMA_INDEXES = 15 };
+
 uint32_t sqlite__schema_version(void)
 {
     return (uint32_t)store_sqlite_migrations_n;
-}
-
-static uint32_t required_after(uint32_t step)
-{
-    return step == SCHEMA_COLLECTIONS || step == SCHEMA_INDEXES ? SCHEMA_BASE : step;
-}
-
-uint32_t sqlite__schema_required(void)
-{
-    return required_after(sqlite__schema_version());
 }
 
 /* Reads the numbers of a query's row. Returns 0 or TROUPE_EIO. */
@@ -95,39 +89,6 @@ static int read_version(struct sqlite_connection *c, uint32_t *version,
     return 0;
 }
 
-static int read_required(struct sqlite_connection *c, int64_t *version)
-{
-    return read_numbers(
-        c->db, c->is_guest ? "SELECT version FROM troupe_schema" : "PRAGMA user_version", version);
-}
-
-static int write_required(struct sqlite_connection *c, uint32_t version)
-{
-    char sql[64];
-    snprintf(sql, sizeof sql, "%s = %u",
-             c->is_guest ? "UPDATE troupe_schema SET version" : "PRAGMA user_version", version);
-    return sqlite3_exec(c->db, sql, NULL, NULL, NULL) == SQLITE_OK ? 0 : TROUPE_EIO;
-}
-
-int sqlite__require(struct sqlite_connection *c, uint32_t step)
-{
-    int64_t version = 0;
-    int rc = read_required(c, &version);
-    return rc != 0 || version >= step ? rc : write_required(c, step);
-}
-
-int sqlite__require_used(struct sqlite_connection *c)
-{
-    static const char sql[] = "SELECT EXISTS (SELECT 1 FROM troupe_index_state),"
-                              " EXISTS (SELECT 1 FROM troupe_collection)";
-    int64_t version = 0, used[2] = {0};
-    if (read_required(c, &version) != 0 || read_numbers(c->db, sql, used) != 0)
-        return TROUPE_EIO;
-    if (version > SCHEMA_INDEXES)
-        return 0;
-    return write_required(c, used[0] ? SCHEMA_INDEXES : used[1] ? SCHEMA_COLLECTIONS : SCHEMA_BASE);
-}
-
 int sqlite__check_schema(struct sqlite_connection *c, char errmsg[STORE_ERRMSG_BYTES])
 {
     uint32_t version;
@@ -144,70 +105,130 @@ static void report(const struct sqlite_config *config, const char *format, const
         sqlite__log(config, STORE_LOG_INFO, "schema: %s", line);
 }
 
-static int apply(struct sqlite_connection *c, const struct store_migration *step)
+static void report_wait(void *connection, const char *line)
+{
+    const struct sqlite_connection *c = connection;
+    report(c->config, "%s", line);
+}
+
+/* Reports what brings a file of this version up to date. */
+static void report_steps(const struct sqlite_config *config, uint32_t version, const char *format)
+{
+    char whole[32];
+    snprintf(whole, sizeof whole, "version %u", sqlite__schema_version());
+    if (version == 0)
+        report(config, format, whole);
+    for (uint32_t v = version; version > 0 && v < store_sqlite_migrations_n; v++)
+        report(config, format, store_sqlite_migrations[v].name);
+}
+
+/* ---- nodes of an earlier protocol ---- */
+
+static bool is_of_earlier_protocol(uint32_t version)
+{
+    return version > 0 && version < MIGRATION_PROTOCOL_SQLITE;
+}
+
+/* Reads the lease at which find_lease's statement stands, unless its process has ended. */
+static void read_lease(struct sqlite_connection *c, sqlite3_stmt *s, struct migration_lease *lease)
+{
+    enum { NAME, CLUSTER, RENEWED_AT, CLUSTER_ID, GENERATION };
+    struct store_node run = {.name = lease->name,
+                             .generation = (uint64_t)sqlite3_column_int64(s, GENERATION)};
+    sqlite3_snprintf(sizeof lease->name, lease->name, "%s", sqlite3_column_text(s, NAME));
+    sqlite3_snprintf(sizeof lease->cluster, lease->cluster, "%s", sqlite3_column_text(s, CLUSTER));
+    lease->renewed_ms = sqlite3_column_int64(s, RENEWED_AT);
+    c->cluster = sqlite3_column_int64(s, CLUSTER_ID);
+    sqlite__run_judge(c, &run);
+    c->cluster = 0; /* a connection finds its own cluster only after the migration */
+    lease->found = run.fate != STORE_FATE_BURIED;
+}
+
+/* Is a migration_find_fn. Reads only what every version of the schema has. The version comes last:
+ * the lease may be that of a node which has just migrated the file. */
+static int find_lease(void *connection, struct migration_lease *lease,
+                      char errmsg[STORE_ERRMSG_BYTES])
+{
+    static const char sql[] = "SELECT l.name, c.name, l.renewed_at, c.id, l.generation"
+                              " FROM cluster_meta c JOIN node_lease l ON l.cluster_id = c.id"
+                              " WHERE l.state = 0 AND abs(?1 - l.renewed_at) <= min(l.ttl_ms, ?2)"
+                              " ORDER BY l.renewed_at DESC";
+    struct sqlite_connection *c = connection;
+    sqlite3_stmt *s = NULL;
+    uint32_t version = 0;
+    lease->found = false;
+    if (sqlite3_prepare_v2(c->db, sql, -1, &s, NULL) != SQLITE_OK)
+        return TROUPE_EIO;
+    sqlite__bind_u64(s, 1, sqlite__now_ms());
+    sqlite__bind_u64(s, 2, MIGRATION_SILENCE_MS);
+    while (!lease->found && sqlite3_step(s) == SQLITE_ROW)
+        read_lease(c, s, lease);
+    int rc = sqlite3_finalize(s) == SQLITE_OK ? read_version(c, &version, errmsg) : TROUPE_EIO;
+    lease->found = lease->found && is_of_earlier_protocol(version);
+    return rc;
+}
+
+/* Reads the version, and waits until no node stands in the way of a migration from it. */
+static int look(struct sqlite_connection *c, uint32_t *version, char errmsg[STORE_ERRMSG_BYTES])
+{
+    int rc = read_version(c, version, errmsg);
+    if (rc != 0 || !is_of_earlier_protocol(*version))
+        return rc;
+    return migration_await_silence(find_lease, c, report_wait, c, errmsg);
+}
+
+/* ---- migrating ---- */
+
+static int apply(struct sqlite_connection *c, const char *sql, uint32_t version)
 {
     char set_version[64];
-    uint32_t version = required_after(step->version);
     if (c->is_guest)
-        return sqlite__guest_apply(c->db, step->sql, version);
+        return sqlite__guest_apply(c->db, sql, version);
     snprintf(set_version, sizeof set_version,
              "PRAGMA user_version = %u; PRAGMA application_id = %d", version,
              SQLITE_STORE_APPLICATION_ID);
-    int rc = sqlite3_exec(c->db, step->sql, NULL, NULL, NULL);
+    int rc = sqlite3_exec(c->db, sql, NULL, NULL, NULL);
     return rc == SQLITE_OK ? sqlite3_exec(c->db, set_version, NULL, NULL, NULL) : rc;
 }
 
-/* The next step, if there still is one now that we have the lock; *version is what it led to. */
-static int apply_next(struct sqlite_connection *c, uint32_t *version, bool *applied,
-                      char errmsg[STORE_ERRMSG_BYTES])
+static int apply_from(struct sqlite_connection *c, uint32_t version)
 {
-    *applied = false;
-    int rc = read_version(c, version, errmsg);
-    if (rc != 0 || *version == store_sqlite_migrations_n)
-        return rc;
-    const struct store_migration *step = &store_sqlite_migrations[*version];
-    if (apply(c, step) != SQLITE_OK ||
-        (step->version == SCHEMA_INDEXES && sqlite__require_used(c) != 0))
-        return TROUPE_EIO;
-    *version = step->version;
-    *applied = true;
-    return 0;
+    int rc = version == 0 ? apply(c, store_sqlite_schema, sqlite__schema_version()) : SQLITE_OK;
+    for (uint32_t v = version; rc == SQLITE_OK && version > 0 && v < store_sqlite_migrations_n; v++)
+        rc = apply(c, store_sqlite_migrations[v].sql, v + 1);
+    return rc == SQLITE_OK ? 0 : TROUPE_EIO;
 }
 
 int sqlite__migrate(struct sqlite_connection *c, char errmsg[STORE_ERRMSG_BYTES])
 {
-    sqlite3 *db = c->db;
     uint32_t version;
-    bool applied;
-    int rc = read_version(c, &version, errmsg); /* without the write lock: mostly all is well */
-    while (rc == 0 && version < store_sqlite_migrations_n) {
-        if (sqlite3_exec(db, "BEGIN IMMEDIATE", NULL, NULL, NULL) != SQLITE_OK)
-            return TROUPE_EIO;
-        rc = apply_next(c, &version, &applied, errmsg);
-        if (rc == 0 && sqlite3_exec(db, "COMMIT", NULL, NULL, NULL) != SQLITE_OK)
-            rc = TROUPE_EIO;
-        if (rc != 0) /* leaves the error in db as it was: that of closing is of no interest */
-            return rc;
-        if (applied)
-            report(c->config, "%s: applied", store_sqlite_migrations[version - 1].name);
-    }
+    int rc = look(c, &version, errmsg); /* without the write lock: mostly all is well */
+    if (rc != 0 || version == store_sqlite_migrations_n)
+        return rc;
+    if (sqlite3_exec(c->db, "BEGIN IMMEDIATE", NULL, NULL, NULL) != SQLITE_OK)
+        return TROUPE_EIO;
+    rc = read_version(c, &version, errmsg);
+    if (rc == 0 && is_of_earlier_protocol(version))
+        rc = migration_check_silence(find_lease, c, errmsg);
+    if (rc == 0)
+        rc = apply_from(c, version);
+    if (rc == 0 && sqlite3_exec(c->db, "COMMIT", NULL, NULL, NULL) != SQLITE_OK)
+        rc = TROUPE_EIO;
+    if (rc == 0)
+        report_steps(c->config, version, "%s: applied");
+    else if (rc != TROUPE_EIO) /* otherwise db keeps its error, and closing rolls back */
+        sqlite3_exec(c->db, "ROLLBACK", NULL, NULL, NULL);
     return rc;
 }
 
 /* ---- store_migrate ---- */
-
-static void report_plan(const struct sqlite_config *config, uint32_t version)
-{
-    for (uint32_t v = version; v < store_sqlite_migrations_n; v++)
-        report(config, "%s: would be applied", store_sqlite_migrations[v].name);
-}
 
 /* Only looks: a file that does not exist is not created. */
 static int dry_run(struct sqlite_connection *c, struct store_request *r)
 {
     uint32_t version = 0;
     if (access(c->config->path, F_OK) != 0) {
-        report_plan(c->config, 0);
+        report_steps(c->config, 0, "%s: would be applied");
         return 0;
     }
     int rc = sqlite3_open_v2(c->config->path, &c->db, SQLITE_OPEN_READWRITE, NULL);
@@ -217,7 +238,7 @@ static int dry_run(struct sqlite_connection *c, struct store_request *r)
         if (rc == 0)
             rc = sqlite__note_look(c, r);
         if (rc == 0)
-            rc = read_version(c, &version, r->errmsg);
+            rc = look(c, &version, r->errmsg);
     } else {
         rc = TROUPE_EIO;
     }
@@ -226,7 +247,7 @@ static int dry_run(struct sqlite_connection *c, struct store_request *r)
     if (rc == 0 && c->is_guest && version == 0)
         report(c->config, "the store's tables would be added to those of another program%s", "");
     if (rc == 0)
-        report_plan(c->config, version);
+        report_steps(c->config, version, "%s: would be applied");
     sqlite__close(c);
     return rc;
 }

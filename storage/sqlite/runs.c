@@ -31,8 +31,9 @@ static bool path_of(const struct sqlite_connection *c, const char *name, uint64_
         used += (size_t)snprintf(text + used, sizeof text - used, plain ? "%c" : "%%%02X",
                                  (unsigned char)*at);
     }
-    int len = snprintf(path, PATH_MAX, "%s-run-%lld-%llu-%s", c->config->path,
-                       (long long)c->cluster, (unsigned long long)generation, text);
+    int len =
+        snprintf(path, PATH_MAX, "%s-run-%lld-%llu-%s", c->config->path, (long long)c->cluster,
+                 (unsigned long long)(generation % STORE_RENUMBERED), text);
     const char *slash = strrchr(path, '/');
     return c->cluster != 0 && len < PATH_MAX && slash != NULL && strlen(slash + 1) <= NAME_MAX;
 }

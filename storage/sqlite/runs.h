@@ -7,8 +7,8 @@
  * The file is called FILE-run-CLUSTER-GENERATION-NAME: the cluster's number in the database, and
  * the name with every byte but letters, digits, dot, dash and underscore as %XX. The lock is taken
  * before the row of the run is committed. A run without such a file proves nothing, and its lease
- * is waited for. That is so for older programs, for names that are too long, and on file systems
- * that are not known to keep locks on this machine alone.
+ * is waited for. That is so for names that are too long, and on file systems that are not known to
+ * keep locks on this machine alone. A run that a migration has renumbered keeps its file.
  *
  * A file is removed by whoever knows that the run is over: the run itself when it leaves, its
  * successor of the same name, or the node that evicts it. A file that is left over is empty. */

@@ -63,9 +63,9 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
         " INSERT INTO partition (cluster_id, pid, epoch) SELECT ?1, pid, 0 FROM pids",
 
     [SQL_FIND_NODE] = "SELECT " NODE_COLUMNS " FROM node_lease WHERE cluster_id = ?1 AND name = ?2",
-    [SQL_PUT_NODE] = "INSERT OR REPLACE INTO node_lease (cluster_id, " NODE_COLUMNS ")"
+    [SQL_PUT_NODE] = "INSERT OR REPLACE INTO node_lease (cluster_id, " NODE_COLUMNS ", protocol)"
                      " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, 0, ?9, ?10, ?11, ?12, '',"
-                     " ?13, ?14)",
+                     " ?13, ?14, ?15)",
     [SQL_NEXT_JOIN] = "UPDATE cluster_meta SET joins = joins + 1 WHERE id = ?1 RETURNING joins",
     [SQL_JOINS] = "SELECT joins FROM cluster_meta WHERE id = ?1",
 

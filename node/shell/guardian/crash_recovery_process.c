@@ -71,6 +71,8 @@ static void open_store(struct process *p, const struct config *config, uint32_t 
         .cluster = config->cluster,
         .partitions = (uint32_t)config->partitions,
         .create_never = true,
+        /* The trail needs the new schema, and a renewal on the old one would stop the migration. */
+        .upgrades = strcmp(config->migrate, "auto") == 0,
         .loop = &p->loop,
         .connections = connections,
         .prepared_statements = config->prepared_statements,

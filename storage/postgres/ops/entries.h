@@ -1,5 +1,5 @@
 /* The requests of storage/store_entries.h. Most of their work is done by functions of the database:
- * functions_entries*.sql in storage/migrations/postgres. */
+ * functions_entries*.sql in storage/schema/postgres. */
 #ifndef TROUPE_STORAGE_POSTGRES_OPS_ENTRIES_H
 #define TROUPE_STORAGE_POSTGRES_OPS_ENTRIES_H
 

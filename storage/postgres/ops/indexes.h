@@ -1,5 +1,5 @@
 /* The requests of storage/store_indexes.h. Most of their work is done by functions of the database:
- * functions_indexes*.sql in storage/migrations/postgres. */
+ * functions_indexes*.sql in storage/schema/postgres. */
 #ifndef TROUPE_STORAGE_POSTGRES_OPS_INDEXES_H
 #define TROUPE_STORAGE_POSTGRES_OPS_INDEXES_H
 

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/protocol.h"
 #include "storage/copy.h"
 #include "storage/postgres/ops/indexes.h"
 #include "storage/postgres/postgres.h"
@@ -11,12 +12,13 @@ static const char *text_of(struct store_request *r, const PGresult *result, int 
     return (const char *)arena_copy(r->arena, pg_get_bytes(result, row, column)).data;
 }
 
-/* What nobody can have written counts as what is not told. */
+/* NULL, in rows from before schema 5, is 0. A value out of range counts as the longest. */
 static uint32_t outage_of(const PGresult *result, int row, int column)
 {
-    uint64_t ms = STORE_OUTAGE_UNKNOWN;
-    bool told = !PQgetisnull(result, row, column) && pg_get_u63(result, row, column, &ms);
-    return told && ms < STORE_OUTAGE_UNKNOWN ? (uint32_t)ms : STORE_OUTAGE_UNKNOWN;
+    uint64_t ms = 0;
+    if (PQgetisnull(result, row, column))
+        return 0;
+    return pg_get_u63(result, row, column, &ms) && ms < UINT32_MAX ? (uint32_t)ms : UINT32_MAX;
 }
 
 int pg_read_node(struct store_request *r, const PGresult *result, int row,
@@ -70,6 +72,7 @@ void pg_register_params(const struct pg_store *s, const struct store_request *r,
     pg_restored_params(s, r, p);
     pg_add_death(s, p, reg->former);
     pg_add_int8(p, reg->former == NULL ? 0 : reg->former->generation);
+    pg_add_int4(p, CLUSTER_PROTOCOL);
 }
 
 int pg_register_result(const struct pg_store *s, struct store_request *r, const PGresult *result)

@@ -51,7 +51,7 @@ static const struct pg_op OPS[PG_OPS] = {
          .sql = "SELECT r.*, CASE WHEN $18 <> '' AND r.outcome = 0 THEN"
                 " troupe.node_died($1, $3, $23, $18, $19, $20, $21, $22) END"
                 " FROM troupe.node_register($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, "
-                "$12, $13, $14, $15, $16, $17) r LEFT JOIN troupe.wake ON false"
+                "$12, $13, $14, $15, $16, $17, $24) r LEFT JOIN troupe.wake ON false"
                 " LEFT JOIN troupe.purge_mark ON false"
                 " LEFT JOIN troupe.collection ON false LEFT JOIN troupe.entry ON false"
                 " LEFT JOIN troupe.index_row ON false LEFT JOIN troupe.index_state ON false"

@@ -191,7 +191,7 @@ static const struct pg_op OPS[PG_OPS] = {
                           .params = pg_history_check_params},
     [PG_SAVE_RESCUE] = {.name = "troupe_save_rescue",
                         .sql =
-                            "SELECT * FROM troupe.save_rescued($1, $2, $3, $4, $5, $6, $7, $8, $9,"
+                            "SELECT * FROM troupe.rescue_rows($1, $2, $3, $4, $5, $6, $7, $8, $9,"
                             " $10, $11, $12, $13, $14, $15, $16, $17, $18, $19)",
                         .params = pg_save_rescue_params,
                         .result = pg_save_result},

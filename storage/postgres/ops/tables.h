@@ -1,5 +1,5 @@
 /* The requests of storage/store_tables.h. Their work is done by functions of the database:
- * functions_maps*.sql in storage/migrations/postgres. */
+ * functions_maps*.sql in storage/schema/postgres. */
 #ifndef TROUPE_STORAGE_POSTGRES_OPS_TABLES_H
 #define TROUPE_STORAGE_POSTGRES_OPS_TABLES_H
 

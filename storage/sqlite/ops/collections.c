@@ -1,7 +1,6 @@
 /* The part of SAVE, PURGE and SWEEP that changes collections: storage/store_entries.h. */
 #include "common/base/section.h"
 #include "storage/request.h"
-#include "storage/sqlite/migrate.h"
 #include "storage/sqlite/sqlite.h"
 
 int sqlite__find_applied(struct sqlite_connection *c, struct store_request *r, store_pid pid,
@@ -60,8 +59,6 @@ static int apply(struct sqlite_connection *c, struct store_request *r, const str
     struct section_change change;
     if (applied == one->head)
         return 0;
-    if (applied == 0 && sqlite__require(c, SCHEMA_COLLECTIONS) != 0)
-        return sqlite__fail(c, r);
     int rc = sqlite__run(c, r, SQL_PUT_COLLECTION,
                          SQLITE_VALUES(KEY(key), VALUE(one->number), VALUE(one->name),
                                        VALUE(one->hidden), VALUE(one->head), VALUE(one->low)),

@@ -2,7 +2,6 @@
 #include "common/base/index_key.h"
 #include "common/base/name.h"
 #include "storage/request.h"
-#include "storage/sqlite/migrate.h"
 #include "storage/sqlite/ops/indexes.h"
 
 enum { PENDING_BYTES_MAX = PARTITIONS_MAX / 8 };
@@ -38,7 +37,7 @@ int sqlite__change_indexes(struct sqlite_connection *c, struct store_request *r)
         if (rc == 0)
             rc = sqlite__log_index_key(c, r, change->number, INDEX_KEY_MISSING);
     }
-    return rc == 0 && sqlite__require_used(c) != 0 ? sqlite__fail(c, r) : rc;
+    return rc;
 }
 
 /* Reads the build's bitmap. *len stays 0 if the build has ended or was replaced. */

@@ -30,7 +30,7 @@ static bool copy_text(struct arena *a, sqlite3_stmt *s, int at, const char **tex
 static int read_node(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *s,
                      struct store_node *node)
 {
-    uint64_t ttl, state, renewed_at, outage = STORE_OUTAGE_UNKNOWN, now = sqlite__now_ms();
+    uint64_t ttl, state, renewed_at, outage = 0, now = sqlite__now_ms();
     *node = (struct store_node){
         .incarnation = (uint64_t)sqlite3_column_int64(s, NODE_INCARNATION),
     };
@@ -116,7 +116,7 @@ static int create_cluster(struct sqlite_connection *c, struct store_request *r)
     sqlite__bind_string(add, 1, config->cluster);
     sqlite__bind_string(add, 2, uid);
     sqlite__bind_u64(add, 3, config->partitions);
-    sqlite__bind_u64(add, 4, sqlite__schema_required());
+    sqlite__bind_u64(add, 4, sqlite__schema_version());
     sqlite3_step(add);
     if (sqlite3_reset(add) != SQLITE_OK)
         return sqlite__fail(c, r);
@@ -201,7 +201,8 @@ static int put_node(struct sqlite_connection *c, struct store_request *r, uint64
                                      VALUE(reg->addr), VALUE(reg->proof), VALUE(renew_seq),
                                      VALUE(reg->ttl_ms), VALUE(sqlite__now_ms()),
                                      VALUE(reg->gossip), VALUE(reg->outage_ms),
-                                     VALUE(reg->draining), VALUE(reg->joined), VALUE(seen)),
+                                     VALUE(reg->draining), VALUE(reg->joined), VALUE(seen),
+                                     VALUE((uint64_t)CLUSTER_PROTOCOL)),
                        NULL);
 }
 

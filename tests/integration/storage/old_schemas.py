@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Makes databases as each commit since version 0.1 has made them, brings them up to date, and compares their schemas with that of a new
-one. So a step that stands on main cannot change its meaning: databases that have it already would not get the change.
+one, which schema.sql makes. So the steps and schema.sql cannot drift apart, and a step that stands on main cannot change its meaning:
+databases that have it already would not get the change.
 
     old_schemas.py SOURCE BUILD
 """
@@ -26,14 +27,14 @@ def git(*words):
 
 def schemas(store):
     """(commit, (name, SQL) of each step, functions): all that there have been, and nothing for a new database."""
-    folder, seen = "storage/migrations/%s/" % store, set()
+    folders, seen = ["storage/%s/%s/" % (part, store) for part in ("migrations", "schema")], set()
     drafts = git("rev-list", DRAFTS).split()
     yield "new", [], ""
-    for commit in [FIRST] + git("rev-list", "--reverse", FIRST + "..HEAD", "--", "storage/migrations").split():
+    for commit in [FIRST] + git("rev-list", "--reverse", FIRST + "..HEAD", "--", *folders).split():
         if commit in drafts:
             continue
-        texts = {name: git("show", "%s:%s%s" % (commit, folder, name))
-                 for name in git("ls-tree", "--name-only", "%s:%s" % (commit, folder)).split()}
+        texts = {os.path.basename(path): git("show", "%s:%s" % (commit, path))
+                 for path in git("ls-tree", "--name-only", commit, *folders).split() if not path.endswith("/schema.sql")}
         if str(texts) not in seen:
             seen.add(str(texts))
             functions = "".join(texts.pop(name) for name in sorted(texts) if name.startswith("functions"))
@@ -62,6 +63,7 @@ class Files:
                                for at in file.execute("PRAGMA table_info(%s)" % table)}
                     file.execute("INSERT INTO %s (%s) VALUES (%s)" % (table, ",".join(columns), ",".join("?" * len(columns))),
                                  list(columns.values()))
+                    columns.pop("schema_version", None)  # step 16 raises it
                     self.rows[name, table] = columns
                 file.commit()
         return "sqlite:" + os.path.join(self.work, name)
@@ -112,10 +114,11 @@ class Databases:
         return self.server.url(database=name)
 
     def schema(self, name):
-        """The lines of a dump, as columns may stand in another order."""
+        """The lines of a dump, each with the name of its object, as columns may stand in another order."""
         dump = subprocess.run(["pg_dump", "--schema-only", "-h", "127.0.0.1", "-p", str(self.server.port), "-U", "postgres", name],
                               env=dict(os.environ, PGPASSWORD="admin"), stdout=subprocess.PIPE, text=True, check=True)
-        return {line.rstrip(",") for line in dump.stdout.splitlines() if not line.startswith("\\")}
+        return {"%s: %s" % (part.partition(";")[0], line.rstrip(","))
+                for part in dump.stdout.split("\n-- Name: ")[1:] for line in part.splitlines() if not line.startswith("\\")}
 
 
 def check(store):

@@ -27,6 +27,7 @@ troupe_test_options(test_store_entries LABELS threads)
 troupe_test_options(entries_failover GROUP failover)
 
 # What old databases become.
+troupe_test(test_protocol LABELS integration SOURCES test_protocol.c LIBS test_pg sqlite_fixture troupe_node_rescue)
 troupe_script_test(old_schemas SCRIPT old_schemas.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_test_options(old_schemas GROUP versions COST 100)
 
@@ -42,7 +43,7 @@ troupe_test_options(test_restore GROUP failover)
 # The same on a newer PostgreSQL than Debian's, if there is one: its catalogs and messages may differ.
 troupe_test_cases(newer_restore PROGRAM test_restore CASES a_newer_server LABELS integration)
 foreach(name store_server store_entries store_transactions migrate server_settings cli_verdict)
-  add_test(NAME newer_${name} COMMAND test_${name})
+  troupe_add_test(NAME newer_${name} COMMAND test_${name})
   add_custom_target(newer_${name} DEPENDS test_${name})
   set_tests_properties(newer_${name} PROPERTIES LABELS integration
     ENVIRONMENT "POSTGRES_PROGRAMS=${CMAKE_SOURCE_DIR}/build/postgres/bin")

@@ -71,9 +71,7 @@ static void migrate_and_wait(void)
 /* As it was before the last step, as far as the table tells. */
 static void take_a_step_back(void)
 {
-    pg_fixture_sql(&pg, "postgres",
-                   "DELETE FROM troupe.schema_version"
-                   " WHERE version = (SELECT max(version) FROM troupe.schema_version)");
+    pg_fixture_sql(&pg, "postgres", "UPDATE troupe.schema_version SET version = version - 1");
 }
 
 static PGconn *hold(const char *sql)
@@ -98,7 +96,7 @@ static void a_node_refuses_an_older_schema(void **state)
         &node, dir,
         (const char *const[]){"--kinds", NODE_COUNTER, "--name", "n1", "--store", url, NULL});
     assert_int_equal(proc_wait_exit(&node, PROC_TIMEOUT_MS), 3);
-    assert_true(proc_has_line(&node, "Run: troupe-node migrate"));
+    assert_true(proc_has_line(&node, "troupe-node migrate --store URL"));
 }
 
 /* Another program's lock on a table that the schema's steps change. */
@@ -176,7 +174,7 @@ static void nobody_queues_up_for_long(void **state)
     if (!has_pg)
         skip();
     migrate_and_wait();
-    pg_fixture_sql(&pg, "postgres", "DELETE FROM troupe.schema_version WHERE version > 2");
+    pg_fixture_sql(&pg, "postgres", "UPDATE troupe.schema_version SET version = 2");
     PGconn *other = hold("SELECT count(*) FROM troupe.entity");
     migrate("60s");
     assert_non_null(proc_wait_line(&node, "waiting for a lock held by", PROC_TIMEOUT_MS));

@@ -191,12 +191,12 @@ static long count_blocks(const char *call)
 static void the_cost_does_not_grow_with_equal_keys(void **state)
 {
     static const char *const calls[] = {
-        "index_query('plans', '{1}', '{k1}', '{\"\"}', '{k9}', '{f}', '{5}', '{9999}')",
-        "index_query('plans', '{1}', '{k2}', '{\"\"}', '{k0}', '{t}', '{5}', '{9999}')",
-        "index_query('plans', '{1}', '{k1}', '{5}', '{k9}', '{f}', '{5}', '{9999}')",
-        "index_query('plans', '{1}', '{k1}', '{5}', '{k1}', '{t}', '{5}', '{9999}')",
-        "index_query('plans', '{1}', '{k1}', '{z}', '{k2}', '{f}', '{5}', '{9999}')",
-        "index_query('plans', '{1}', '{k1}', '{0}', '{k1}', '{t}', '{5}', '{9999}')",
+        "index_query('plans', '{1}', '{k1}', '{\"\"}', '{k9}', '{f}', '{5}')",
+        "index_query('plans', '{1}', '{k2}', '{\"\"}', '{k0}', '{t}', '{5}')",
+        "index_query('plans', '{1}', '{k1}', '{5}', '{k9}', '{f}', '{5}')",
+        "index_query('plans', '{1}', '{k1}', '{5}', '{k1}', '{t}', '{5}')",
+        "index_query('plans', '{1}', '{k1}', '{z}', '{k2}', '{f}', '{5}')",
+        "index_query('plans', '{1}', '{k1}', '{0}', '{k1}', '{t}', '{5}')",
         "index_scan('plans', 1, 'k1', 'k', '{}', '5', 5)",
         ("save_index('plans', true, '{0}', '{5}', '{k}', '{x}', '{1}', '{0}', '{1}', '{1}', "
          "'{k1}', '{v}')"),
@@ -260,8 +260,6 @@ static void a_build_survives_a_copy_to_sqlite_and_back(void **state)
         sql("SELECT EXISTS (TABLE troupe.index_row) OR EXISTS (TABLE troupe.index_state)"
             " OR EXISTS (TABLE troupe.index_change)"),
         "f");
-    sqlite_fixture_query(file, "PRAGMA user_version", value, sizeof value);
-    assert_string_equal(value, "15");
     move_cluster(file, url);
     sqlite_fixture_query(file,
                          "SELECT count(*) + (SELECT count(*) FROM troupe_index_state)"

@@ -123,7 +123,7 @@ static void make_first_version(const char *database)
         &server, database,
         "INSERT INTO troupe.cluster_meta (name, uid, partitions, schema_version)"
         " VALUES ('c', gen_random_uuid(), 256, 1);"
-        "INSERT INTO troupe.node_lease VALUES (1, 'a', 1, 7, 'a:1', '', 0, 60000, 0, now());"
+        "INSERT INTO troupe.node_lease VALUES (1, 'a', 1, 7, 'a:1', '', 0, 60000, 0, 'epoch');"
         "INSERT INTO troupe.partition SELECT 1, g, 0 FROM generate_series(0, 255) g;"
         "UPDATE troupe.partition SET epoch = (1::bigint << 40) + 1, owner = 'a',"
         " owner_generation = 1 WHERE pid = 5;"
@@ -139,45 +139,26 @@ static void assert_recent(struct contract_store *s, store_pid pid, size_t n)
     contract_free(&q);
 }
 
-/* It is brought up to date; and the program that made it goes on beside the new one. */
 static void a_database_of_the_first_version_is_brought_up_to_date(void **state)
 {
     struct contract_store s;
     struct contract_request q;
     char url[CONTRACT_URL_BYTES], database[32];
+    uint64_t run = 1 + STORE_RENUMBERED;
     (void)state;
     pg_create(&FIXTURE, url);
     snprintf(database, sizeof database, "t%u", databases);
     make_first_version(database);
     contract_open(&s, &FIXTURE, url, "c", CONTRACT_PARTITIONS);
-    assert_int_equal(contract_renew(&s, &q, "a", 1), 0);
+    assert_int_equal(contract_renew(&s, &q, "a", run), 0);
     contract_free(&q);
     assert_true(contract_must_load(&s, &q, 5, "x"));
     uint64_t epoch = q.r.u.load.rows[0].epoch;
     contract_free(&q);
     assert_recent(&s, 5, 0);
-    assert_int_equal(contract_must_save(&s, "a", 1, contract_row(5, "x", epoch, 2, "new")), 1);
+    assert_int_equal(contract_must_save(&s, "a", run, contract_row(5, "x", epoch, 2, "new")), 1);
     assert_recent(&s, 5, 1);
-    contract_must_claim(&s, "a", 1, 6);
-
-    pg_fixture_sql(&server, database,
-                   "INSERT INTO troupe.entity AS e (cluster_id, pid, kind, id, epoch, version,"
-                   " deleted, state, dedup) SELECT 1, 5, 'k', 'y', epoch, 1, false, 'A', ''"
-                   " FROM troupe.partition WHERE pid = 5 ON CONFLICT (cluster_id, pid, kind, id)"
-                   " DO UPDATE SET version = excluded.version");
-    assert_recent(&s, 5, 1);
-    pg_fixture_sql(&server, database,
-                   "SELECT troupe.node_register('c', 256, 'old', 8, 'old:1', 'p', 60000, false, 0,"
-                   " 0); SELECT troupe.partition_claim('c', 'old', 1, ARRAY[6, 7])");
-    assert_int_equal(contract_owners(&s, &q), 0);
-    const struct store_owners *map = &q.r.u.owners;
-    assert_string_equal(map->nodes[map->owners[6].node].name, "a");
-    const struct store_node *old = &map->nodes[map->owners[7].node];
-    assert_string_equal(old->name, "old");
-    assert_string_equal(old->addr, "old:1");
-    assert_string_equal(old->gossip, "");
-    assert_string_equal(old->proof, "p");
-    contract_free(&q);
+    contract_must_claim(&s, "a", run, 6);
     contract_close(&s);
     pg_destroy(&FIXTURE, url);
 }
@@ -211,66 +192,6 @@ static void a_stalled_claim_does_not_pass_a_new_hold(void **state)
         assert_int_equal(q.r.u.claim.awaited_n, attempt);
         contract_free(&q);
     }
-    contract_close(&s);
-    pg_destroy(&FIXTURE, url);
-}
-
-/* The save of a program that knows schema 6, word for word, in the middle of a rolling upgrade. */
-static void a_program_without_plans_leaves_them_alone(void **state)
-{
-    static const store_pid five = 5;
-    struct contract_store s;
-    struct contract_request q;
-    char url[CONTRACT_URL_BYTES], database[32], sql[256];
-    (void)state;
-    pg_create(&FIXTURE, url);
-    snprintf(database, sizeof database, "t%u", databases);
-    contract_open(&s, &FIXTURE, url, "c", CONTRACT_PARTITIONS);
-    contract_must_register(&s, "a", 1);
-    uint64_t epoch = contract_must_claim(&s, "a", 1, 5);
-    struct store_row row = contract_row(5, "x", epoch, 1, "A");
-    row.plans = troupe_bytes_of("plans");
-    row.wake = (struct store_wake){.changed = true, .due_ms = 9, .sends_n = 1};
-    assert_int_equal(contract_must_save(&s, "a", 1, row), 1);
-    snprintf(sql, sizeof sql,
-             "EXECUTE save('c', 'a', 1, '{5}', '{%llu}', '{5}', '{k}', '{x}', '{%llu}', '{2}',"
-             " '{f}', '{B}', '{\"\"}')",
-             (unsigned long long)epoch, (unsigned long long)epoch);
-    char old[4096];
-    snprintf(old, sizeof old, "%s%s",
-             "PREPARE save (text, text, int8, int4[], int8[], int4[], text[], bytea[], int8[],"
-             " int8[], bool[], bytea[], bytea[]) AS "
-             "WITH c AS MATERIALIZED (SELECT id FROM troupe.cluster_meta WHERE name = $1), "
-             "fence AS MATERIALIZED (SELECT p.pid FROM"
-             " (SELECT * FROM unnest($4::int4[], $5::int8[]) u (pid, epoch) ORDER BY pid) b"
-             " CROSS JOIN LATERAL (SELECT q.pid FROM troupe.partition q"
-             " WHERE q.cluster_id = (SELECT id FROM c) AND q.pid = b.pid AND q.epoch = b.epoch"
-             " AND q.owner = $2 AND q.owner_generation = $3 FOR SHARE OF q) p), "
-             "ins AS (INSERT INTO troupe.entity AS e (cluster_id, pid, kind, id, epoch,"
-             " version, deleted, state, dedup, saved_at)"
-             " SELECT (SELECT id FROM c), r.*, now() FROM unnest($6::int4[], $7::text[],"
-             " $8::bytea[], $9::int8[], $10::int8[], $11::bool[], $12::bytea[], $13::bytea[])"
-             " r (pid, kind, id, epoch, version, deleted, state, dedup)"
-             " WHERE (r.pid IN (SELECT f.pid FROM fence f)) IS TRUE"
-             " ON CONFLICT (cluster_id, pid, kind, id) DO UPDATE SET epoch = excluded.epoch,"
-             " version = excluded.version, deleted = excluded.deleted, state = excluded.state,"
-             " dedup = excluded.dedup, saved_at = excluded.saved_at"
-             " WHERE (e.epoch, e.version) <= (excluded.epoch, excluded.version) RETURNING 1) "
-             "SELECT -1, (SELECT count(*) FROM ins) UNION ALL SELECT f.pid, 0 FROM fence f"
-             " ORDER BY 1; ",
-             sql);
-    pg_fixture_sql(&server, database, old);
-    assert_true(contract_must_load(&s, &q, 5, "x"));
-    const struct store_row *got = &q.r.u.load.rows[0];
-    assert_int_equal(got->version, 2);
-    assert_true(troupe_bytes_equal(got->state, troupe_bytes_of("B")));
-    assert_true(troupe_bytes_equal(got->plans, troupe_bytes_of("plans")));
-    contract_free(&q);
-    contract_init(&q, STORE_WAKES);
-    q.r.u.wakes = (struct store_wakes){.pids = &five, .pids_n = 1, .until_ms = 9, .rows_max = 10};
-    assert_int_equal(contract_do(&s, &q), 0);
-    assert_int_equal(q.r.u.wakes.rows_n, 1);
-    contract_free(&q);
     contract_close(&s);
     pg_destroy(&FIXTURE, url);
 }
@@ -883,7 +804,6 @@ int main(void)
         cmocka_unit_test(large_saves_in_a_row_do_not_stall),
         cmocka_unit_test(a_database_of_the_first_version_is_brought_up_to_date),
         cmocka_unit_test(a_stalled_claim_does_not_pass_a_new_hold),
-        cmocka_unit_test(a_program_without_plans_leaves_them_alone),
         cmocka_unit_test(an_older_schema_is_refused),
         cmocka_unit_test(rows_that_make_no_sense_are_refused),
         cmocka_unit_test(a_transfer_waits_for_saves_and_evictions_for_it),

@@ -11,8 +11,6 @@
 #include "tests/integration/fixtures/pooler_fixture.h"
 #include "tests/unit/storage/contract/parts.h"
 
-extern const size_t store_postgres_migrations_n;
-
 static struct pg_fixture server;
 static const struct store_fixture FIXTURE = {.name = "postgres"};
 
@@ -290,7 +288,7 @@ static void nodes_that_start_together_make_one_schema(void **state)
     for (int i = 0; i < STARTERS; i++) {
         if (starters[i].rc != 0)
             fail_msg("%s", starters[i].errmsg);
-        assert_true(starters[i].steps == 0 || starters[i].steps == store_postgres_migrations_n);
+        assert_true(starters[i].steps <= 1);
         makers += starters[i].steps > 0;
     }
     assert_int_equal(makers, 1);
@@ -304,7 +302,7 @@ static void a_schema_that_is_up_to_date_needs_no_lock(void **state)
     (void)state;
     make_database("ready", url);
     assert_int_equal(store_migrate(url, false, count_step, &starter, errmsg), 0);
-    assert_int_equal(starter.steps, store_postgres_migrations_n);
+    assert_int_equal(starter.steps, 1);
     PGconn *other = hold(url, "SELECT pg_advisory_lock(hashtext('troupe.migrate'))");
     PQclear(PQexec(other, "COMMIT")); /* the session's, all the same */
     char impatient[CONTRACT_URL_BYTES + 64];

@@ -9,14 +9,14 @@
 #include "tests/integration/fixtures/pg_fixture.h"
 #include "tests/unit/storage/contract/parts.h"
 
-extern const char store_postgres_migrations_functions[];
+extern const char store_postgres_functions[];
 
 #define LOCK_OF_A "hashtext('troupe.run'), troupe.run_key(current_setting('t.c'), 'a', 1)"
 #define EVICT_A   "UPDATE troupe.node_lease SET state = 2 WHERE name = 'a' AND cluster_id = t.id();"
 #define A_GIVES_5                                                                                  \
     "SELECT troupe.partition_transfer(current_setting('t.c'), 'a', 1, 'b', 1, 5, '{5}', ARRAY("    \
     "SELECT epoch FROM troupe.partition WHERE cluster_id = t.id() AND pid = 5));"
-#define B_CLAIMS_5 "SELECT troupe.partition_claim(current_setting('t.c'), 'b', 1, '{5}');"
+#define B_CLAIMS_5 "SELECT troupe.partition_claim(current_setting('t.c'), 'b', 1, '{5}', false);"
 #define A_PAIRS_5                                                                                  \
     "SELECT troupe.partition_backup(current_setting('t.c'), 'a', 1, 1, 1, 'b', 1, '{5}', ARRAY("   \
     "SELECT epoch FROM troupe.partition WHERE cluster_id = t.id() AND pid = 5));"
@@ -195,7 +195,7 @@ static bool transfer_waits_for_save(void)
 }
 
 /* The claim has found "a" active, and taken no lock of it. Then "a" ends, with a save under way.
- * The function is called directly, as older nodes do: the store would leave the partition out. */
+ * The function is called directly, because the store would leave the partition out. */
 static bool eviction_overtakes_claim(void)
 {
     char url[CONTRACT_URL_BYTES], claim[256];
@@ -309,18 +309,18 @@ static bool eviction_waits_for_pair(void)
     return waited;
 }
 
-static bool an_old_nodes_claim_waits_for_the_backup(void)
+static bool a_claim_waits_for_the_backup(void)
 {
-    sql(A_PAIRS_5 EVICT_A);
-    return sql("SELECT max(r_pid) FROM troupe.partition_claim(current_setting('t.c'), 'b', 1, "
-               "'{5}')") == -1;
+    sql(A_PAIRS_5 EVICT_A B_CLAIMS_5);
+    return sql("SELECT count(*) FROM troupe.partition"
+               " WHERE cluster_id = t.id() AND pid = 5 AND owner = 'a'") == 1;
 }
 
 /* The row that the rescue makes is not there yet to be locked. */
 static bool purge_waits_for_rescue(void)
 {
     struct contract_request q;
-    sql("BEGIN; SELECT FROM troupe.save_rescued(current_setting('t.c'), 'a', 1, '{f}', '{5}', "
+    sql("BEGIN; SELECT FROM troupe.rescue_rows(current_setting('t.c'), 'a', 1, '{f}', '{5}', "
         "'{k}',"
         " '{y}', ARRAY(SELECT epoch" ROW_X "), '{1}', '{f}', '{s}', '{d}', '{p}', '{0}', '{0}',"
         " '{0}', '{0}', '{0}', false)");
@@ -365,8 +365,8 @@ static const struct {
      "p_takeovers + 1 + 0 * ("},
     {eviction_waits_for_pair, "a pair locks no lease", "AND state = 0 FOR SHARE;",
      "AND state = 0;"},
-    {an_old_nodes_claim_waits_for_the_backup, "old nodes are impatient", "p_pids, false) c",
-     "p_pids, true) c"},
+    {a_claim_waits_for_the_backup, "every claim is impatient", "WHERE NOT p_impatient",
+     "WHERE false"},
     {purge_waits_for_rescue, "a rescue takes no lock",
      "PERFORM troupe.rescue_lock(p_cluster, p_name, p_generation, true);", ""},
 };
@@ -490,7 +490,7 @@ static void the_lease_of_another_run_does_not_count(void **state)
 
 static void mutate(const char *text, const char *instead)
 {
-    const char *all = store_postgres_migrations_functions, *at = strstr(all, text);
+    const char *all = store_postgres_functions, *at = strstr(all, text);
     size_t bytes = strlen(all) + strlen(instead) + 1;
     char *mutant = malloc(bytes);
     assert_true(at != NULL && mutant != NULL);
@@ -506,7 +506,7 @@ static void mutants_are_caught(void **state)
         begin(CONTRACT_DEADLINE_MS);
         mutate(STORIES[i].text, STORIES[i].instead);
         bool held = STORIES[i].story();
-        sql(store_postgres_migrations_functions);
+        sql(store_postgres_functions);
         if (held)
             fail_msg("not caught: %s", STORIES[i].mutant);
         end();
@@ -766,8 +766,7 @@ static void recover_leaves_no_backup(void **state)
     end();
 }
 
-/* Else a node would take partitions from those of the last release, and could load or save nothing.
- */
+/* Otherwise a node would take partitions from other nodes, and could load or save nothing. */
 static void no_run_begins_without_what_loads_and_saves_need(void **state)
 {
     static const char *const STEPS[][2] = {

@@ -1,4 +1,4 @@
-"""troupe.change_keepers against the triggers of `troupe map use`, on a real server, without a node: each order of a writer and
+"""troupe.move_keepers against the triggers of `troupe map use`, on a real server, without a node: each order of a writer and
 a move, and the mutants that must be caught. The application has the role `old`, without any right in the store.
 
     keeper_sql.py BUILD [--measure]      --measure: prints what a trigger and a move cost, instead"""
@@ -28,11 +28,11 @@ CREATE FUNCTION look(p_ids int[]) RETURNS void LANGUAGE sql AS $$
     FROM troupe.read_tables('troupe', 'venue', array_fill(0, ARRAY[cardinality(p_ids)]), p_ids::text[]::bytea[]) r WHERE r.o_ord > 0
     ON CONFLICT (id) DO UPDATE SET was = excluded.was $$;
 CREATE FUNCTION move(p_ids int[], p_take boolean, p_version bigint, p_epoch bigint DEFAULT 5) RETURNS text LANGUAGE sql AS $$
-    SELECT array_to_string(troupe.change_keepers('troupe', 'n', 1, array_agg(NOT p_take), array_agg(0), array_agg('venue'::text),
+    SELECT array_to_string((troupe.move_keepers('troupe', 'n', 1, array_agg(NOT p_take), array_agg(0), array_agg('venue'::text),
         array_agg(id::text::bytea ORDER BY id), array_agg(p_epoch), array_agg(p_version), array_agg(NOT p_take),
         array_agg(coalesce(was, '') ORDER BY id), array_agg(''::bytea), '{}', '{}', '{}', '{}', '{}',
         (SELECT max(revision) FROM troupe.map), p_take, array_agg(coalesce(was, '') ORDER BY id), array_agg(p_version - 1),
-        array_agg(false), array_agg(false)), '')
+        array_agg(false), array_agg(false), '{}', '{}')).o_ends, '')
     FROM unnest(p_ids) id LEFT JOIN public.seen USING (id) $$;
 """
 RESET = """TRUNCATE troupe.entity, troupe.behind, troupe.changed, troupe.wrote; UPDATE troupe.keeper SET keeper = 'tables';

@@ -186,13 +186,13 @@ def pruned_entries_conflict_only_if_rows_may_be_newer(t):
 
 def an_upgrade_records_installed_maps(t):
     adopt(t, "upgraded")
-    folder = os.path.join(ROOT, "storage", "migrations")
+    folder = os.path.join(ROOT, "storage")
     if t.postgres:
         t.sql("UPDATE troupe.map SET definitions = NULL, definitions_revision = NULL, upgraded = DEFAULT WHERE kind = 'upgraded';"
-              + read(folder + "/postgres/functions_maps_schema.sql"))
+              + read(folder + "/schema/postgres/functions_maps_schema.sql"))
     else:
         t.sql("UPDATE troupe_map SET definitions = NULL, upgraded = 1 WHERE kind = 'upgraded';"
-              + re.findall(r"WITH maps AS .*?;", read(folder + "/sqlite/0013_map_checks.sql"), re.DOTALL)[0])
+              + re.findall(r"WITH maps AS .*?;", read(folder + "/migrations/sqlite/0013_map_checks.sql"), re.DOTALL)[0])
     put(t, "upgraded/1", "5")
     wait("the map still works", lambda: price(t, "upgraded") == 5)
     has(t.troupe("map", codes=(0, 1)), "upgraded was installed by an earlier release", "troupe map use upgraded.sql")
@@ -207,7 +207,7 @@ def a_write_sees_the_migration_that_it_waited_for(t):
     adopt(t, "raced")
     locks = "SELECT 1 FROM pg_locks WHERE relation = 'raced'::regclass AND "
     out = """SELECT o_why FROM troupe.out_try((SELECT id FROM troupe.cluster_meta), '{raced}', '{1}', 60000, '{raced}', '{1}', '{9}',
-             '{f}', ARRAY['{"note": "a", "price": "3.5"}'::bytea])"""
+             '{f}', ARRAY['{"note": "a", "price": "3.5"}'::bytea], true)"""
     with subprocess.Popen(t.psql(), stdin=subprocess.PIPE, text=True) as migration:
         print("BEGIN; ALTER TABLE raced ALTER price TYPE numeric(12,4);", file=migration.stdin, flush=True)
         wait("the migration has its lock", lambda: t.sql(locks + "granted AND mode = 'AccessExclusiveLock'"))

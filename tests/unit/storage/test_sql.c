@@ -14,7 +14,7 @@
 
 extern const struct store_migration store_postgres_migrations[];
 extern const size_t store_postgres_migrations_n;
-extern const char store_postgres_migrations_functions[];
+extern const char store_postgres_schema[], store_postgres_functions[];
 
 static void assert_plain(const char *name, const char *sql)
 {
@@ -29,7 +29,8 @@ static void the_schema_is_plain(void **state)
     (void)state;
     for (size_t i = 0; i < store_postgres_migrations_n; i++)
         assert_plain(store_postgres_migrations[i].name, store_postgres_migrations[i].sql);
-    assert_plain("functions", store_postgres_migrations_functions);
+    assert_plain("schema", store_postgres_schema);
+    assert_plain("functions", store_postgres_functions);
 }
 
 static void statements_are_plain(void **state)

@@ -114,7 +114,7 @@ static int registers(struct contract_store *s, struct contract_request *q, uint6
 
 static void rows_tell_of_outages(void **state)
 {
-    static const uint32_t outages[] = {0, 12000, UINT32_MAX - 1, STORE_OUTAGE_UNKNOWN};
+    static const uint32_t outages[] = {0, 12000, UINT32_MAX - 1, UINT32_MAX};
     struct contract_store s;
     struct contract_request q;
     bed_open(&s, *state);

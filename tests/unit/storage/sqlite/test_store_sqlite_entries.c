@@ -1,4 +1,4 @@
-/* Collections in SQLite: the view, the file's version, and the query plans. */
+/* Collections in SQLite: the view, reaping, and the query plans. */
 #include <sqlite3.h>
 
 #include "storage/sqlite/statements.h"
@@ -12,17 +12,12 @@ static void assert_value(const char *url, const char *sql, const char *expected)
     assert_string_equal(value, expected);
 }
 
-static void save_sample(struct contract_store *s, const struct contract_bed *bed,
-                        const char *version_sql)
+static void save_sample(struct contract_store *s, const struct contract_bed *bed)
 {
     bed_open(s, bed);
     contract_must_register(s, "a", 7);
     uint64_t epoch = contract_must_claim(s, "a", 1, 5);
-    assert_int_equal(contract_must_save(s, "a", 1, contract_row(5, "plain", epoch, 1, "s")), 1);
-    assert_value(bed->url, version_sql, "13");
-    assert_value(bed->url, "SELECT schema_version FROM cluster_meta", "13");
     contract_save_sample(s, epoch, "x");
-    assert_value(bed->url, version_sql, "14");
 }
 
 static void the_view_shows_live_entries_in_an_applications_file(void **state)
@@ -30,7 +25,7 @@ static void the_view_shows_live_entries_in_an_applications_file(void **state)
     const struct contract_bed *bed = *state;
     struct contract_store s;
     sqlite_fixture_exec(bed->url, "CREATE TABLE entry (a); CREATE TABLE collection (a)");
-    save_sample(&s, bed, "SELECT version FROM troupe_schema");
+    save_sample(&s, bed);
     contract_close(&s);
     sqlite_fixture_exec(bed->url, "ALTER TABLE entry RENAME TO entries");
     assert_value(bed->url, "PRAGMA user_version", "0");
@@ -49,7 +44,7 @@ static void large_values_end_a_reap_early(void **state)
     const struct contract_bed *bed = *state;
     struct contract_store s;
     struct contract_request q;
-    save_sample(&s, bed, "PRAGMA user_version");
+    save_sample(&s, bed);
     sqlite_fixture_exec(bed->url, "UPDATE troupe_entry SET value = zeroblob(16 << 20)"
                                   " WHERE number = 2 AND value = CAST('old' AS BLOB)");
     contract_init(&q, STORE_REAP);

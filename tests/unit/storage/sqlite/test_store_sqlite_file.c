@@ -221,32 +221,10 @@ static void migrations_are_shown_before_they_are_done(void **state)
     char errmsg[STORE_ERRMSG_BYTES];
     struct lines dry = {""}, wet = {""}, again = {""}, none = {""};
     assert_int_equal(store_migrate(bed->url, true, take_line, &dry, errmsg), 0);
-    assert_string_equal(dry.text, "0001_tables: would be applied\n"
-                                  "0002_many_nodes: would be applied\n"
-                                  "0003_saved_at: would be applied\n"
-                                  "0004_outages: would be applied\n"
-                                  "0005_blames: would be applied\n"
-                                  "0006_plans: would be applied\n"
-                                  "0007_incarnations: would be applied\n"
-                                  "0008_whole: would be applied\n"
-                                  "0009_purge_marks: would be applied\n"
-                                  "0010_maps: would be applied\n"
-                                  "0011_keepers: would be applied\n"
-                                  "0012_backups: would be applied\n"
-                                  "0013_map_checks: would be applied\n"
-                                  "0014_collections: would be applied\n"
-                                  "0015_indexes: would be applied\nnothing was changed\n");
+    assert_string_equal(dry.text, "version 16: would be applied\nnothing was changed\n");
     assert_int_equal(access(sqlite_fixture_path(bed->url), F_OK), -1);
     assert_int_equal(store_migrate(bed->url, false, take_line, &wet, errmsg), 0);
-    assert_string_equal(wet.text, "0001_tables: applied\n0002_many_nodes: applied\n"
-                                  "0003_saved_at: applied\n0004_outages: applied\n"
-                                  "0005_blames: applied\n0006_plans: applied\n"
-                                  "0007_incarnations: applied\n0008_whole: applied\n"
-                                  "0009_purge_marks: applied\n0010_maps: applied\n"
-                                  "0011_keepers: applied\n0012_backups: applied\n"
-                                  "0013_map_checks: applied\n0014_collections: applied\n"
-                                  "0015_indexes: applied\n"
-                                  "the schema is up to date\n");
+    assert_string_equal(wet.text, "version 16: applied\nthe schema is up to date\n");
     assert_int_equal(store_migrate(bed->url, false, take_line, &again, errmsg), 0);
     assert_string_equal(again.text, "the schema is up to date\n");
     assert_int_equal(store_migrate(bed->url, true, take_line, &none, errmsg), 0);
@@ -283,9 +261,10 @@ static void a_file_of_the_first_version_is_brought_up_to_date(void **state)
     struct contract_bed *bed = *state;
     struct contract_store s;
     struct contract_request q;
+    uint64_t run = 3 + STORE_RENUMBERED;
     make_first_version(bed->url);
     open_raw(&s, bed->url);
-    assert_int_equal(contract_renew(&s, &q, "a", 3), 0);
+    assert_int_equal(contract_renew(&s, &q, "a", run), 0);
     contract_free(&q);
     assert_int_equal(contract_owners(&s, &q), 0);
     assert_string_equal(q.r.u.owners.nodes[0].gossip, "");
@@ -294,47 +273,9 @@ static void a_file_of_the_first_version_is_brought_up_to_date(void **state)
     assert_true(contract_must_load(&s, &q, 5, "x"));
     contract_free(&q);
     assert_recent(&s, 5, 0);
-    assert_int_equal(contract_must_save(&s, "a", 3, contract_row(5, "x", 4, 2, "new")), 1);
+    assert_int_equal(contract_must_save(&s, "a", run, contract_row(5, "x", 4, 2, "new")), 1);
     assert_recent(&s, 5, 1);
-    sqlite_fixture_exec(bed->url, "INSERT INTO entity (cluster_id, pid, kind, id, epoch, version,"
-                                  " deleted, state, dedup) VALUES (1, 5, 'k', 'y', 4, 1, 0, x'41',"
-                                  " x'')"); /* by a program that is still running */
-    assert_recent(&s, 5, 1);
-    contract_must_claim(&s, "a", 3, 6);
-    contract_close(&s);
-}
-
-/* The save of a program that knows schema 5, word for word, which still has the file open. */
-static void a_program_without_plans_leaves_them_alone(void **state)
-{
-    static const store_pid five = 5;
-    struct contract_bed *bed = *state;
-    struct contract_store s;
-    struct contract_request q;
-    open_raw(&s, bed->url);
-    contract_must_register(&s, "a", 1);
-    assert_int_equal(contract_must_claim(&s, "a", 1, 5), 1);
-    struct store_row row = contract_row(5, "x", 1, 1, "A");
-    row.plans = troupe_bytes_of("plans");
-    row.wake = (struct store_wake){.changed = true, .due_ms = 9, .sends_n = 1};
-    assert_int_equal(contract_must_save(&s, "a", 1, row), 1);
-    sqlite_fixture_exec(
-        bed->url,
-        "INSERT INTO entity (cluster_id, pid, kind, id, epoch, version, deleted, state, dedup,"
-        " saved_at) VALUES (1, 5, 'k', 'x', 1, 2, 0, x'42', x'', 0)"
-        " ON CONFLICT (cluster_id, pid, kind, id) DO UPDATE SET epoch = excluded.epoch,"
-        " version = excluded.version, deleted = excluded.deleted, state = excluded.state,"
-        " dedup = excluded.dedup, saved_at = excluded.saved_at"
-        " WHERE (excluded.epoch, excluded.version) >= (entity.epoch, entity.version)");
-    assert_true(contract_must_load(&s, &q, 5, "x"));
-    assert_int_equal(q.r.u.load.rows[0].version, 2);
-    assert_true(troupe_bytes_equal(q.r.u.load.rows[0].plans, troupe_bytes_of("plans")));
-    contract_free(&q);
-    contract_init(&q, STORE_WAKES);
-    q.r.u.wakes = (struct store_wakes){.pids = &five, .pids_n = 1, .until_ms = 9, .rows_max = 10};
-    assert_int_equal(contract_do(&s, &q), 0);
-    assert_int_equal(q.r.u.wakes.rows_n, 1);
-    contract_free(&q);
+    contract_must_claim(&s, "a", run, 6);
     contract_close(&s);
 }
 
@@ -746,7 +687,6 @@ int main(void)
         FILE_TEST(a_newer_schema_is_left_alone),
         FILE_TEST(migrations_are_shown_before_they_are_done),
         FILE_TEST(a_file_of_the_first_version_is_brought_up_to_date),
-        FILE_TEST(a_program_without_plans_leaves_them_alone),
         FILE_TEST(a_locked_file_is_busy_but_can_be_read),
         FILE_TEST(renewals_get_through_a_stream_of_saves),
         FILE_TEST(damage_is_told_and_a_backup_is_taken_up),

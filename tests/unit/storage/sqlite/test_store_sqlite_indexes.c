@@ -2,7 +2,6 @@
 #include <sqlite3.h>
 
 #include "storage/sqlite/statements.h"
-#include "tests/unit/storage/contract/entries_rig.h"
 #include "tests/unit/storage/contract/indexes_rig.h"
 #include "tests/unit/storage/sqlite/sqlite_fixture.h"
 
@@ -15,27 +14,24 @@ static const char *version(const struct contract_bed *bed)
     return value;
 }
 
-static void add_and_remove_an_index(const struct contract_bed *bed, const char *version_without)
+/* Files that say 13 or 14 may have the tables of later steps. */
+static void the_version_is_found_by_the_tables(void **state)
 {
-    assert_string_equal(version(bed), version_without);
-    index_rig_change(&rig, (struct store_index_change){RIG_INDEX, STORE_INDEX_BUILD, 1});
-    assert_string_equal(version(bed), "15");
-    index_rig_change(&rig, (struct store_index_change){RIG_INDEX, STORE_INDEX_REMOVE, 0});
-    assert_string_equal(version(bed), version_without);
-}
-
-static void only_a_registered_index_keeps_older_programs_out(void **state)
-{
+    static const char *const FILES[] = {
+        "PRAGMA user_version = 13", "PRAGMA user_version = 14", "PRAGMA user_version = 15",
+        ("PRAGMA user_version = 13; DROP TABLE troupe_index_row; DROP TABLE troupe_index_state;"
+         "DROP TABLE troupe_index_change")};
     const struct contract_bed *bed = *state;
     bed_open(&rig.store, bed);
+    for (size_t i = 0; i < sizeof FILES / sizeof FILES[0]; i++) {
+        contract_close(&rig.store);
+        sqlite_fixture_exec(bed->url, "ALTER TABLE node_lease DROP COLUMN protocol");
+        sqlite_fixture_exec(bed->url, FILES[i]);
+        bed_open(&rig.store, bed);
+        assert_string_equal(version(bed), "16");
+    }
     index_rig_start(&rig);
-    add_and_remove_an_index(bed, "13");
-    contract_save_sample(&rig.store, rig.epoch, "x");
-    contract_close(&rig.store);
-    sqlite_fixture_exec(bed->url, "DROP TABLE troupe_index_row; DROP TABLE troupe_index_state;"
-                                  "DROP TABLE troupe_index_change");
-    bed_open(&rig.store, bed);
-    add_and_remove_an_index(bed, "14");
+    index_rig_change(&rig, (struct store_index_change){RIG_INDEX, STORE_INDEX_BUILD, 1});
     index_rig_close(&rig);
 }
 
@@ -88,7 +84,7 @@ static void a_cursor_skips_equal_keys(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(only_a_registered_index_keeps_older_programs_out),
+        TEST(the_version_is_found_by_the_tables),
         TEST(too_many_tags_count_as_all),
         TEST(a_cursor_skips_equal_keys),
     };

@@ -79,24 +79,6 @@ BEGIN
     OPEN v_cursor NO SCROLL FOR SELECT troupe.save_index($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12);
 END $$;
 
--- Refuses a rescue that concerns an index but will not call save_index: 0.4 can find the trail of a later version.
--- An envelope begins with the byte 200, and its flag 2 announces an index set (common/base/section.h).
-CREATE OR REPLACE FUNCTION troupe.index_check_rescue(
-    p_cluster_id int, p_pids int[], p_kinds text[], p_ids bytea[], p_versions bigint[], p_dedups bytea[]) RETURNS void
-LANGUAGE plpgsql AS $$
-BEGIN
-    IF EXISTS (SELECT FROM pg_cursors WHERE name = 'troupe_save_index') THEN
-        RETURN;
-    END IF;
-    PERFORM FROM unnest(p_pids, p_kinds, p_ids, p_versions, p_dedups) r (pid, kind, id, version, dedup)
-    WHERE r.version >= 0 AND (encode(substr(r.dedup, 1, 2), 'hex') IN ('c802', 'c803') OR EXISTS (
-        SELECT FROM troupe.index_row q WHERE (q.cluster_id, q.pid, q.kind, q.id) = (p_cluster_id, r.pid, r.kind, r.id) OFFSET 0));
-    IF FOUND THEN
-        RAISE 'this version of Troupe cannot recover an entity with indexes: start the node with 0.5 or later'
-        USING ERRCODE = 'check_violation';
-    END IF;
-END $$;
-
 -- Deletes an entity's index rows, and logs their tags.
 CREATE OR REPLACE FUNCTION troupe.index_rows_drop(p_cluster_id int, p_pid int, p_kind text, p_id bytea) RETURNS void
 LANGUAGE plpgsql SET enable_seqscan = off SET plan_cache_mode = force_generic_plan SET jit = off AS $$

@@ -74,7 +74,7 @@ BEGIN
     END IF;
 END $$;
 
--- For maps of earlier releases, records the tables and columns whose names are words of their statements.
+-- For maps that were installed before schema 19, records the tables and columns whose names are words of their statements.
 WITH code AS (
     SELECT m.id, ARRAY(
         SELECT coalesce(w[1], lower(w[2]))

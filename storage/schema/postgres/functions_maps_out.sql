@@ -83,14 +83,6 @@ BEGIN
     END IF;
 END $$;
 
--- A save that began under schema 18 can still call these two after the migration. They must not change the keeper.
-CREATE OR REPLACE FUNCTION troupe.out_keep(p_cluster_id int, p_kind text, p_ids bytea[], p_purged bytea[]) RETURNS void
-LANGUAGE sql AS $$ SELECT troupe.out_forget(p_cluster_id, p_kind, p_purged) $$;
-
-CREATE OR REPLACE FUNCTION troupe.out_keep_behind(
-    p_cluster_id int, p_group int[], p_kinds text[], p_ids bytea[], p_deleted boolean[]) RETURNS void
-LANGUAGE plpgsql AS $$ BEGIN END $$;
-
 -- One attempt, in a subtransaction: the maps of p_maps for a group, which may be empty. o_code NULL: it is written.
 -- Constraints are deferred for the attempt and checked at its end, where a refusal can still be caught.
 -- Without p_finishes they stay deferred, and a later attempt must check them.
@@ -146,12 +138,6 @@ EXCEPTION WHEN OTHERS OR query_canceled OR assert_failure THEN
         p_cluster_id, v_kind, SQLSTATE, SQLERRM, v_detail, split_part(v_context, 'troupe.out_try', 1),
         CASE WHEN o_table <> '' THEN format('%I.%I', v_schema, o_table) END);
 END $$;
-
--- A save that began under schema 20 can still call this after the migration.
-CREATE OR REPLACE FUNCTION troupe.out_try(
-    p_cluster_id int, p_maps text[], p_group int[], p_lock_ms int, p_kinds text[], p_ids bytea[],
-    p_versions bigint[], p_deleted boolean[], p_json bytea[], OUT o_code text, OUT o_table text, OUT o_why text)
-LANGUAGE sql AS $$ SELECT * FROM troupe.out_try($1, $2, $3, $4, $5, $6, $7, $8, $9, true) $$;
 
 -- Whether an error says that a key's type cannot hold this id, or a piece of it. No row has such an id.
 CREATE OR REPLACE FUNCTION troupe.out_is_no_key(p_id bytea, p_code text, p_why text) RETURNS boolean

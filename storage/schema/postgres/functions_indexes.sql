@@ -14,10 +14,10 @@ END $$;
 
 -- QUERY. Each page has a row without a key, whose o_number has the bits 1 (incomplete) and 2 (stale). Its rows follow,
 -- with one more than its limit. A page begins beyond (p_keys, p_ids), and ends at p_ends. The end is no row
--- comparison, because that would not stop the scan among equal keys. Nodes of schema 26 pass p_bytes, which is ignored.
+-- comparison, because that would not stop the scan among equal keys.
 CREATE OR REPLACE FUNCTION troupe.index_query(
-    p_cluster text, p_numbers bigint[], p_keys bytea[], p_ids bytea[], p_ends bytea[], p_reverse boolean[], p_limits int[],
-    p_bytes int[] DEFAULT NULL) RETURNS TABLE (o_number bigint, o_key bytea, o_id bytea, o_value bytea)
+    p_cluster text, p_numbers bigint[], p_keys bytea[], p_ids bytea[], p_ends bytea[], p_reverse boolean[], p_limits int[])
+RETURNS TABLE (o_number bigint, o_key bytea, o_id bytea, o_value bytea)
 LANGUAGE plpgsql STABLE
 SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off SET enable_indexscan = on
 SET plan_cache_mode = force_generic_plan SET jit = off AS $$

@@ -98,7 +98,7 @@ END $$;
 -- A row with version -1 is left out.
 -- Answers as the statements of a save do: -1, the number of rows applied, and which tables these are; then the
 -- partitions that are the run's; then, with 2^30 for a pid, the places of locked rows and who has them.
-CREATE OR REPLACE FUNCTION troupe.save_rescued(
+CREATE OR REPLACE FUNCTION troupe.rescue_rows(
     p_cluster text, p_name text, p_generation bigint, p_stored boolean[],
     p_pids int[], p_kinds text[], p_ids bytea[], p_epochs bigint[], p_versions bigint[], p_deleted boolean[],
     p_states bytea[], p_dedups bytea[], p_plans bytea[], p_due_ms bigint[], p_reminders int[], p_sends int[],
@@ -115,7 +115,6 @@ DECLARE
     v_written int[];
 BEGIN
     SELECT id, tableoid::bigint INTO v_cluster, r_tables FROM troupe.cluster_meta WHERE name = p_cluster;
-    PERFORM troupe.index_check_rescue(v_cluster, p_pids, p_kinds, p_ids, p_versions, p_dedups);
     PERFORM troupe.run_share(troupe.run_key(p_cluster, p_name, p_generation), NOT p_around);
     PERFORM troupe.rescue_lock(p_cluster, p_name, p_generation, true);
     v_holders := troupe.rescue_lock_rows(v_cluster, p_around, p_pids, p_kinds, p_ids);

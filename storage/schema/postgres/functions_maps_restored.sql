@@ -52,7 +52,7 @@ BEGIN
         v_before := troupe.rows_json(p_map.id, p_ids);
         SELECT t.o_code, t.o_why INTO v_code, o_why FROM troupe.out_try(
             p_map.cluster_id, ARRAY[p_map.kind], ARRAY(SELECT generate_series(1, v_n)), 100,
-            array_fill(p_map.kind, ARRAY[v_n]), p_ids, array_fill(1::bigint, ARRAY[v_n]), p_deleted, p_json) t;
+            array_fill(p_map.kind, ARRAY[v_n]), p_ids, array_fill(1::bigint, ARRAY[v_n]), p_deleted, p_json, true) t;
         IF v_code IS NULL THEN
             o_differ := ARRAY(
                 SELECT CASE WHEN k.before = '' OR k.after = '' THEN k.before <> k.after

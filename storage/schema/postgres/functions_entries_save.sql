@@ -114,15 +114,6 @@ BEGIN
     END IF;
 END $$;
 
--- A save that began under schema 20 can still call this after the migration.
-CREATE OR REPLACE FUNCTION troupe.save_entries(
-    p_cluster text, p_rescue boolean, p_around boolean, r_places int[], r_pids int[], r_kinds text[], r_ids bytea[],
-    c_rows int[], c_numbers bigint[], c_names bytea[], c_hidden boolean[], c_bases bigint[], c_heads bigint[], c_lows bigint[],
-    e_collections int[], e_removed boolean[], e_versions bigint[], e_keys bytea[], e_values bytea[]) RETURNS void
-LANGUAGE sql AS $$
-    SELECT troupe.save_entries($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, NULL)
-$$;
-
 -- Keeps the arguments in a cursor: `MOVE troupe_save_entries` calls save_entries with them.
 CREATE OR REPLACE FUNCTION troupe.save_entries_later(
     text, boolean, boolean, int[], int[], text[], bytea[], int[], bigint[], bytea[], boolean[], bigint[], bigint[], bigint[],

@@ -195,8 +195,8 @@ BEGIN
             -- A statement of its own, which sees the rows of each writer that had one of these keepers.
             v_ends := troupe.keeper_compare(v_ends, p_cluster, v_kind, p_pids, p_ids, p_was);
             v_hold := troupe.map_hold_reason(v_cluster, v_kind);
-            IF v_hold IS NOT NULL THEN  -- nodes that cannot ask for `verify` do not know the end 5
-                v_ends := array_replace(v_ends, NULL, CASE WHEN p_verify = '{}' THEN 1 ELSE 5 END);
+            IF v_hold IS NOT NULL THEN
+                v_ends := array_replace(v_ends, NULL, 5);
                 o_found := array_fill(v_hold, ARRAY[cardinality(v_ends)]);
             ELSIF v_map.writes AND true = ANY (p_verify) THEN
                 SELECT * INTO v_ends, o_found FROM troupe.verify_take(v_ends, v_cluster, v_kind, p_ids, p_verify, p_json);
@@ -235,16 +235,3 @@ BEGIN
             o_ends := array_replace(v_fenced, NULL, 1);
     END;
 END $$;
-
--- For nodes of schema version 18 and older, which cannot ask for `verify`.
-CREATE OR REPLACE FUNCTION troupe.change_keepers(
-    p_cluster text, p_name text, p_generation bigint, p_stored boolean[],
-    p_pids int[], p_kinds text[], p_ids bytea[], p_epochs bigint[], p_versions bigint[], p_deleted boolean[],
-    p_states bytea[], p_dedups bytea[], p_plans bytea[], p_due_ms bigint[], p_reminders int[], p_sends int[],
-    p_parked int[], p_revision bigint, p_to_troupe boolean, p_was bytea[], p_saved bigint[], p_discard boolean[],
-    p_behind boolean[]) RETURNS int[]
-LANGUAGE sql AS $$
-    SELECT o_ends FROM troupe.move_keepers(
-        $1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23,
-        '{}', '{}')
-$$;

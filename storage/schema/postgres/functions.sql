@@ -1,7 +1,6 @@
--- The functions of the schema troupe, each as it is now. They are made anew with the last step, in its
--- transaction. To change one, change it here, and add a step (0010_...sql), which may have nothing but a
--- comment. Nodes of the last release go on while the new ones come, and call what they know: so what has
--- other parameters gets a second function, and the former calls that one.
+-- The functions of the schema troupe. They are created after schema.sql, or replaced after the last step of a migration,
+-- in the same transaction. To change one, change it here and add a step to storage/migrations/postgres, which may hold
+-- only a comment. Nodes of the same protocol keep running during a migration, so the signatures that they call must stay.
 --
 -- Inside a function of READ COMMITTED each statement sees what is committed when it begins, which a
 -- single statement with its one snapshot does not.
@@ -61,12 +60,12 @@ END $$;
 
 -- outcome 0: registered as o_generation; 1: the name is held by the run in h_*; 2: another number of partitions;
 -- 3: there is no such cluster, and p_create is false. p_known: the generation that the caller had before;
--- p_floor: see cluster_turn.
+-- p_floor: see cluster_turn. p_protocol: the caller's CLUSTER_PROTOCOL; nodes that send none get the refusal, too.
 CREATE OR REPLACE FUNCTION troupe.node_register(
     p_cluster text, p_partitions int, p_name text, p_incarnation bigint, p_addr text, p_gossip text,
     p_proof text, p_ttl_ms bigint, p_outage_ms bigint, p_draining boolean, p_supersede boolean,
     p_generation bigint, p_renew_seq bigint, p_former_gone boolean,
-    p_create boolean, p_floor bigint, p_known bigint,
+    p_create boolean, p_floor bigint, p_known bigint, p_protocol int DEFAULT NULL,
     OUT outcome int, OUT o_generation bigint, OUT o_uid text, OUT o_partitions int,
     OUT h_generation bigint, OUT h_incarnation bigint, OUT h_addr text, OUT h_proof text,
     OUT h_renew_seq bigint, OUT h_ttl_ms bigint, OUT h_expired boolean, OUT h_age_ms bigint,
@@ -76,7 +75,14 @@ LANGUAGE plpgsql AS $$
 DECLARE
     c troupe.cluster_meta%ROWTYPE;
     l troupe.node_lease%ROWTYPE;
+    v_protocol CONSTANT int := 6;
 BEGIN
+    -- With this error code (42883), a node of any release prints the message and exits.
+    IF p_protocol IS DISTINCT FROM v_protocol THEN
+        RAISE undefined_function USING MESSAGE = format(
+            'this node speaks protocol %s, but the database is for protocol %s. To upgrade: stop all nodes, migrate, start',
+            coalesce(p_protocol::text, '5 or earlier'), v_protocol);
+    END IF;
     -- One registration of a cluster at a time: the first one makes it.
     PERFORM pg_advisory_xact_lock(hashtext('troupe.cluster'), hashtext(p_cluster));
     SELECT * INTO c FROM troupe.cluster_meta WHERE name = p_cluster;
@@ -143,74 +149,14 @@ BEGIN
     END IF;
     INSERT INTO troupe.node_lease (
         cluster_id, name, generation, incarnation, addr, gossip, proof, renew_seq, ttl_ms, outage_ms,
-        draining, joined, seen, state, renewed_at)
+        draining, joined, seen, state, renewed_at, protocol)
     VALUES (c.id, p_name, o_generation, p_incarnation, p_addr, p_gossip, p_proof, 0, p_ttl_ms,
-            p_outage_ms, p_draining, o_joined, 0, 0, clock_timestamp())
+            p_outage_ms, p_draining, o_joined, 0, 0, clock_timestamp(), p_protocol)
     ON CONFLICT (cluster_id, name) DO UPDATE
     SET generation = excluded.generation, incarnation = excluded.incarnation, addr = excluded.addr,
         gossip = excluded.gossip, proof = excluded.proof, renew_seq = 0, ttl_ms = excluded.ttl_ms,
         outage_ms = excluded.outage_ms, draining = excluded.draining, joined = excluded.joined, seen = 0,
-        state = 0, renewed_at = excluded.renewed_at;
-END $$;
-
--- For nodes of 0.1.0, which know nothing of incarnations.
-CREATE OR REPLACE FUNCTION troupe.node_register(
-    p_cluster text, p_partitions int, p_name text, p_incarnation bigint, p_addr text, p_gossip text,
-    p_proof text, p_ttl_ms bigint, p_outage_ms bigint, p_draining boolean, p_supersede boolean,
-    p_generation bigint, p_renew_seq bigint, p_former_gone boolean,
-    OUT outcome int, OUT o_generation bigint, OUT o_uid text, OUT o_partitions int,
-    OUT h_generation bigint, OUT h_incarnation bigint, OUT h_addr text, OUT h_proof text,
-    OUT h_renew_seq bigint, OUT h_ttl_ms bigint, OUT h_expired boolean, OUT h_age_ms bigint,
-    OUT h_gossip text, OUT h_outage_ms bigint, OUT h_draining boolean, OUT o_joined bigint)
-LANGUAGE plpgsql AS $$
-BEGIN
-    SELECT n.outcome, n.o_generation, n.o_uid, n.o_partitions, n.h_generation, n.h_incarnation, n.h_addr,
-           n.h_proof, n.h_renew_seq, n.h_ttl_ms, n.h_expired, n.h_age_ms, n.h_gossip, n.h_outage_ms,
-           n.h_draining, n.o_joined
-    INTO outcome, o_generation, o_uid, o_partitions, h_generation, h_incarnation, h_addr,
-         h_proof, h_renew_seq, h_ttl_ms, h_expired, h_age_ms, h_gossip, h_outage_ms, h_draining, o_joined
-    FROM troupe.node_register(p_cluster, p_partitions, p_name, p_incarnation, p_addr, p_gossip, p_proof,
-                              p_ttl_ms, p_outage_ms, p_draining, p_supersede, p_generation, p_renew_seq,
-                              p_former_gone, true, 0, 0) n;
-END $$;
-
--- Before 0.1.0: without outage_ms and draining ...
-CREATE OR REPLACE FUNCTION troupe.node_register(
-    p_cluster text, p_partitions int, p_name text, p_incarnation bigint, p_addr text, p_gossip text,
-    p_proof text, p_ttl_ms bigint, p_supersede boolean, p_generation bigint, p_renew_seq bigint,
-    OUT outcome int, OUT o_generation bigint, OUT o_uid text, OUT o_partitions int,
-    OUT h_generation bigint, OUT h_incarnation bigint, OUT h_addr text, OUT h_proof text,
-    OUT h_renew_seq bigint, OUT h_ttl_ms bigint, OUT h_expired boolean, OUT h_age_ms bigint,
-    OUT h_gossip text)
-LANGUAGE plpgsql AS $$
-BEGIN
-    -- Nodes that call this form do not read the cluster's kinds, by which later ones keep out themselves.
-    IF EXISTS (SELECT FROM troupe.map m JOIN troupe.cluster_meta c ON c.id = m.cluster_id WHERE c.name = p_cluster) THEN
-        RAISE EXCEPTION 'the cluster uses a map, which needs a newer troupe-node';
-    END IF;
-    SELECT n.outcome, n.o_generation, n.o_uid, n.o_partitions, n.h_generation, n.h_incarnation, n.h_addr,
-           n.h_proof, n.h_renew_seq, n.h_ttl_ms, n.h_expired, n.h_age_ms, n.h_gossip
-    INTO outcome, o_generation, o_uid, o_partitions, h_generation, h_incarnation, h_addr,
-         h_proof, h_renew_seq, h_ttl_ms, h_expired, h_age_ms, h_gossip
-    FROM troupe.node_register(p_cluster, p_partitions, p_name, p_incarnation, p_addr, p_gossip, p_proof,
-                              p_ttl_ms, NULL::bigint, false, p_supersede, p_generation, p_renew_seq, false) n;
-END $$;
-
--- ... and without an address for gossip.
-CREATE OR REPLACE FUNCTION troupe.node_register(
-    p_cluster text, p_partitions int, p_name text, p_incarnation bigint, p_addr text, p_proof text,
-    p_ttl_ms bigint, p_supersede boolean, p_generation bigint, p_renew_seq bigint,
-    OUT outcome int, OUT o_generation bigint, OUT o_uid text, OUT o_partitions int,
-    OUT h_generation bigint, OUT h_incarnation bigint, OUT h_addr text, OUT h_proof text,
-    OUT h_renew_seq bigint, OUT h_ttl_ms bigint, OUT h_expired boolean, OUT h_age_ms bigint)
-LANGUAGE plpgsql AS $$
-BEGIN
-    SELECT n.outcome, n.o_generation, n.o_uid, n.o_partitions, n.h_generation, n.h_incarnation, n.h_addr,
-           n.h_proof, n.h_renew_seq, n.h_ttl_ms, n.h_expired, n.h_age_ms
-    INTO outcome, o_generation, o_uid, o_partitions, h_generation, h_incarnation, h_addr,
-         h_proof, h_renew_seq, h_ttl_ms, h_expired, h_age_ms
-    FROM troupe.node_register(p_cluster, p_partitions, p_name, p_incarnation, p_addr, ''::text, p_proof,
-                              p_ttl_ms, p_supersede, p_generation, p_renew_seq) n;
+        state = 0, renewed_at = excluded.renewed_at, protocol = excluded.protocol;
 END $$;
 
 -- 0: the evictor itself is not active any more; 1: not evicted; 2: the target's run is dead, or has left.
@@ -245,14 +191,6 @@ BEGIN
       AND (generation = p_target_generation OR p_why = 2 AND p_target_generation = 0);
     RETURN CASE WHEN FOUND THEN 2 ELSE 1 END;
 END $$;
-
--- Before 0.1.0: only who is silent is evicted.
-CREATE OR REPLACE FUNCTION troupe.node_evict(
-    p_cluster text, p_name text, p_generation bigint, p_target text, p_target_generation bigint,
-    p_renew_seq bigint) RETURNS int
-LANGUAGE sql AS $$
-    SELECT troupe.node_evict(p_cluster, p_name, p_generation, p_target, p_target_generation, p_renew_seq, 0)
-$$;
 
 -- 0: the node itself is not active any more; 1: refused, for nobody would be left; 2: done.
 CREATE OR REPLACE FUNCTION troupe.node_drain(p_cluster text, p_name text, p_generation bigint, p_drain boolean)
@@ -423,14 +361,6 @@ BEGIN
     ORDER BY 1;
 END $$;
 
--- For nodes that know nothing of backups: they wait, too, as for a partition that is still owned.
-CREATE OR REPLACE FUNCTION troupe.partition_claim(p_cluster text, p_name text, p_generation bigint, p_pids int[])
-RETURNS TABLE (r_pid int, r_epoch bigint, r_epoch_prev bigint)
-LANGUAGE sql AS $$
-    SELECT c.r_pid, c.r_epoch, c.r_epoch_prev FROM troupe.partition_claim(p_cluster, p_name, p_generation, p_pids, false) c
-    WHERE c.r_backup IS NULL OR c.r_lost ORDER BY 1
-$$;
-
 -- No row when the giver itself is not active any more; a row with pid -1 first when it is.
 CREATE OR REPLACE FUNCTION troupe.partition_transfer(
     p_cluster text, p_name text, p_generation bigint, p_to text, p_to_generation bigint, p_cause int,
@@ -449,7 +379,7 @@ BEGIN
     IF troupe.run_takeovers(v_cluster, p_name, p_generation) IS NULL THEN
         RETURN;
     END IF;
-    -- A save without the run's lock, as of an earlier release, holds its partitions FOR SHARE, and is waited for here.
+    -- A save without the run's lock holds its partitions FOR SHARE, and is waited for here.
     PERFORM FROM troupe.partition
     WHERE cluster_id = v_cluster AND pid = ANY (p_pids) ORDER BY pid FOR NO KEY UPDATE;
     -- Whoever evicts one of the two, and either's own leave, waits until this transaction is over, or
