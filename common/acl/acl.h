@@ -57,10 +57,6 @@ bool acl_is_empty(const struct acl *acl);
  * are; n = 0: nothing is known of them. *next is 0 at first. False: there is no more. */
 bool acl_lint(const struct acl *acl, const struct acl_method *methods, size_t n, size_t *next,
               char text[ACL_ERRMSG_BYTES]);
-/* Finds the next rule of the file whose wildcard also allows `$get`, and writes its line number and
- * text. Such a rule may be intended, so it is no finding of acl_lint. *next is 0 at first. False:
- * there is no more. */
-bool acl_next_notice(const struct acl *acl, size_t *next, char text[ACL_ERRMSG_BYTES]);
 /* Frees the rules. NULL is fine. */
 void acl_close(struct acl *acl);
 

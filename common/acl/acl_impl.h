@@ -18,15 +18,14 @@ struct acl_rule {
     bool names_ids;  /* the rule is not for all ids */
     bool reads;      /* only for methods that change nothing: "@read" */
     bool by_policy;  /* only for the requests that a policy decides: "@policy" */
-    bool is_strict;  /* in a file of version 2: a wildcard allows no built-in method but $view */
     bool is_implied; /* a built-in role's `$query`, which a `deny` for entities withdraws */
     const char *role, *kind, *id, *method; /* patterns; in acl.text, as are all texts */
 };
 
-/* The rules that differ from the first one in nothing but roles and ids. */
+/* The rules that differ from the first one in nothing but roles and ids. Built-in rules share no
+ * group with those of the file, because their wildcards match more. */
 struct acl_group {
     struct acl_rule first;
-    uint32_t line;  /* of its first rule that is not ready-made */
     uint64_t roles; /* of all its rules */
     struct acl_patterns ids;
 };
@@ -76,7 +75,6 @@ struct acl {
      */
     uint64_t bypass_all, bypass_some, bypass_denied;
     bool expects_claims, expects_logins;
-    bool is_strict; /* the file starts with `version 2` */
     const char *roles[ACL_ROLES_MAX];
     size_t roles_n;
     uint64_t bound;    /* roles that somebody has */

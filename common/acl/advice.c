@@ -1,15 +1,11 @@
-/* Advice about wildcards: which rule a denied caller lacks, and which rules open more than their
- * author may expect. */
+/* Finds the rule that a caller lacks when a wildcard does not allow a built-in method. */
 #include <stdio.h>
-#include <string.h>
 
 #include "common/acl/acl_impl.h"
 #include "common/base/built_in.h"
 #include "common/base/name.h"
 
 enum { ID_SHOWN_BYTES = 80, KIND_SHOWN_BYTES = 64 };
-
-/* ---- missing rules ---- */
 
 /* Returns whether the rule's patterns match, regardless of what wildcards leave out. */
 static bool patterns_match(const struct acl_rule *r, const struct acl_call *call)
@@ -54,42 +50,6 @@ bool acl_suggest_rule(const struct acl *acl, const char *caller, const struct ac
             write_rule(g, acl->roles[__builtin_ctzll(roles)], caller, call, method, text);
             return true;
         }
-    }
-    return false;
-}
-
-/* ---- rules that imply $get ---- */
-
-/* Returns whether a `deny` takes the method from the rule's role, for all of its entities. */
-static bool is_taken_back(const struct acl *acl, const struct acl_rule *r,
-                          struct troupe_bytes method)
-{
-    struct troupe_bytes kind = troupe_bytes_of(r->kind);
-    struct acl_search search = acl__search(kind, method);
-    for (const struct acl_group *g; (g = acl__search_next(acl, &search)) != NULL;)
-        if (g->first.denies && !g->first.names_ids && (r->roles & ~g->roles) == 0 &&
-            acl__is_for(&g->first, kind, method))
-            return true;
-    return false;
-}
-
-static bool implies_get(const struct acl *acl, const struct acl_rule *r)
-{
-    struct troupe_bytes get = troupe_bytes_of(method_built_in(METHOD_GET)->name);
-    return r->line > 0 && r->kind[0] != '$' && acl__is_wildcard_grant(r) &&
-           acl__is_for(r, troupe_bytes_of(r->kind), get) && !is_taken_back(acl, r, get);
-}
-
-bool acl_next_notice(const struct acl *acl, size_t *next, char text[ACL_ERRMSG_BYTES])
-{
-    while (*next < acl->rules_n) {
-        const struct acl_rule *r = &acl->rules[(*next)++];
-        if (!implies_get(acl, r))
-            continue;
-        snprintf(text, ACL_ERRMSG_BYTES, "line %u: allow %.40s %.40s %.60s%s%.40s",
-                 (unsigned)r->line, r->role, r->kind, r->names_ids ? r->id : "",
-                 r->names_ids ? " " : "", r->method);
-        return true;
     }
     return false;
 }

@@ -32,8 +32,8 @@ static uint32_t find_own(const struct acl *acl, const struct acl_rule *r, uint32
     for (; i != ACL_NONE; i = acl__table_next(&acl->groups_table, i)) {
         const struct acl_rule *like = &acl->groups[i].first;
         if (like->denies == r->denies && like->names_ids == r->names_ids &&
-            like->is_strict == r->is_strict && like->is_implied == r->is_implied &&
-            strcmp(like->kind, r->kind) == 0 && strcmp(like->method, r->method) == 0)
+            (like->line == 0) == (r->line == 0) && strcmp(like->kind, r->kind) == 0 &&
+            strcmp(like->method, r->method) == 0)
             break;
     }
     return i;
@@ -55,7 +55,6 @@ bool acl__group_rule(struct acl *acl, struct acl_rule *r)
     }
     struct acl_group *g = &acl->groups[r->group];
     g->roles |= r->roles;
-    g->line = g->line == 0 ? r->line : g->line;
     return !r->names_ids || acl__patterns_add(&g->ids, r->id, r->roles);
 }
 
@@ -77,13 +76,14 @@ bool acl__is_wildcard_grant(const struct acl_rule *r)
     return !r->denies && !r->by_policy && r->method[0] != '$';
 }
 
-/* Returns whether a rule has to name the method in order to allow it. */
+/* Returns whether a rule has to name the method in order to allow it. In the file, a wildcard
+ * allows no built-in method but $view. */
 static bool must_be_named(const struct acl_rule *r, struct troupe_bytes method)
 {
     if (method.len == 0 || method.data[0] != '$')
         return false;
     int built_in = built_in_named(method);
-    return r->is_strict ? built_in != METHOD_VIEW : method_has(built_in, BUILT_IN_OPERATES);
+    return r->line > 0 ? built_in != METHOD_VIEW : method_has(built_in, BUILT_IN_OPERATES);
 }
 
 /* Returns the method whose rules apply. $output shows what watchers receive anyway. */

@@ -259,7 +259,7 @@ static bool is_token_for_nothing(const struct lint *d, const struct acl_token *t
 /* Kind and method are the same for a whole group, and are looked at for its first line. */
 static bool is_rule_doubtful(const struct lint *d, const struct acl_rule *r)
 {
-    bool first = d->acl->groups[r->group].line == r->line;
+    bool first = d->acl->groups[r->group].first.line == r->line;
     return r->line > 0 &&
            (is_for_nobody(d, r) || (first && (is_for_no_kind(d, r) || is_for_no_method(d, r))) ||
             is_id_with_kind(d, r) || is_id_of_other_language(d, r) || is_bypass_for_all(d, r));

@@ -219,7 +219,6 @@ static int take_rule(struct parser *p)
     rule.names_ids = strcmp(rule.id, "*") != 0;
     rule.reads = strcmp(rule.method, "@read") == 0;
     rule.by_policy = strcmp(rule.method, ACL_POLICY) == 0;
-    rule.is_strict = acl->is_strict;
     rule.is_implied = p->line == 0 && strcmp(rule.method, QUERY_METHOD) == 0;
     int rc = take_role(p, rule.role, &rule.roles);
     if (rc == 0)
@@ -296,9 +295,12 @@ static int take_version(struct parser *p, bool is_first)
         return fail(p, p->words[0], "the version must come before all other statements");
     if (p->words_n != 2)
         return fail(p, p->words_n < 2 ? NULL : p->words[2], "expected: version 2");
-    if (strcmp(p->words[1], "1") != 0 && strcmp(p->words[1], "2") != 0)
-        return fail(p, p->words[1], "unknown version '%.20s': expected 1 or 2", p->words[1]);
-    p->acl->is_strict = strcmp(p->words[1], "2") == 0;
+    if (strcmp(p->words[1], "1") == 0)
+        return fail(p, p->words[1],
+                    "version 1 is not supported: remove this line, and allow $get, $plans and "
+                    "$transaction by name where clients need them");
+    if (strcmp(p->words[1], "2") != 0)
+        return fail(p, p->words[1], "unknown version '%.20s': expected 2", p->words[1]);
     return 0;
 }
 

@@ -7,7 +7,7 @@
 #include "common/acl/queries.h"
 #include "common/base/name.h"
 
-#define DEFAULT_RULES "version 2\n" ACL_POLICY_RULES("app") "bind operate %s uid:%u\n"
+#define DEFAULT_RULES ACL_POLICY_RULES("app") "bind operate %s uid:%u\n"
 
 static int open_default(struct acl **acl, bool secret_operates, unsigned uid,
                         char errmsg[ACL_ERRMSG_BYTES])

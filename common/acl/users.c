@@ -11,7 +11,7 @@
  * Roles that are withheld in this way still deny what they deny.
  *
  * A JWT or impersonated user is an *end user* in each role that comes only through `*`, `jwt:*` or
- * `@anybody`, and in a file of version 2 in every custom role that is not mighty. So is any caller
+ * `@anybody`, and in every custom role that is not mighty. So is any caller
  * in a rule with `${sub}`. Wildcards allow end users less: see decide.c. */
 #include <string.h>
 
@@ -136,7 +136,7 @@ static struct acl_standing own_standing(const struct acl *acl, const char *calle
     if (strcmp(caller, ACL_SECRET) == 0)
         has.roles |= acl->secret_roles;
     /* With logins, an anonymous caller may be a user who has left out the token. */
-    if ((acl->expects_logins || acl->is_strict) && strcmp(caller, ACL_ANYBODY) == 0)
+    if (strcmp(caller, ACL_ANYBODY) == 0)
         has.end_user = has.roles & ~acl->mighty & ~(acl->expects_logins ? 0 : acl->ready_made);
     return has;
 }
@@ -158,8 +158,7 @@ struct acl_standing acl_standing(const struct acl *acl, const char *caller, enum
                         (way == ACL_SIGNED ? all_claimed(acl, claimed) : 0);
     struct acl_standing has = {.roles = common | personal, .end_user = common & ~personal};
     has.withheld = (plain | acl->all_users | vouched | acl->all_signed) & ~has.roles;
-    if (acl->is_strict)
-        has.end_user |= has.roles & ~acl->ready_made & ~acl->mighty;
+    has.end_user |= has.roles & ~acl->ready_made & ~acl->mighty;
     return has;
 }
 

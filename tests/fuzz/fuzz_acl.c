@@ -45,8 +45,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         INVARIANT(acl_explain(acl, caller, &has, &call, &why) == by_table);
     }
     acl_suggest_rule(acl, caller, &has, &call, built_in_named(call.method), errmsg);
-    for (size_t next = 0; acl_next_notice(acl, &next, errmsg);)
-        INVARIANT(errmsg[0] != '\0');
     acl_close(acl);
     return 0;
 }

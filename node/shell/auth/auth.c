@@ -116,11 +116,6 @@ const char *auth_lint(const struct auth *g)
     return g->warnings;
 }
 
-bool auth_next_notice(const struct auth *g, size_t *next, char text[ACL_ERRMSG_BYTES])
-{
-    return acl_next_notice(g->rules->acl, next, text);
-}
-
 unsigned auth_version(const struct auth *g)
 {
     return atomic_load(&g->version);

@@ -51,8 +51,6 @@ int auth_reload(struct auth *auth, bool *changed, char errmsg[AUTH_ERRMSG_BYTES]
 /* Returns which lines are probably not what was meant, though they are in force; "": none. For the
  * thread that reloads. */
 const char *auth_lint(const struct auth *auth);
-/* Calls acl_next_notice for the rules in force. For the thread that reloads. */
-bool auth_next_notice(const struct auth *auth, size_t *next, char text[ACL_ERRMSG_BYTES]);
 
 struct auth_keys_news {
     bool changed;                    /* other keys are in force than at the last auth_reload_keys */

@@ -207,29 +207,6 @@ static void look_at_warnings(struct security *s, char notice[RUNTIME_SECURITY_BY
         add(notice, text);
 }
 
-/* Notices go only to the log: the rules may be intended, so the node is not unhealthy. */
-static void log_notices(struct security *s)
-{
-    enum { LISTED_BYTES = LOG_LINE_BYTES_MAX / 2 };
-    char rule[ACL_ERRMSG_BYTES], rules[LISTED_BYTES + 2 * ACL_ERRMSG_BYTES];
-    size_t next = 0, len = 0, unlisted = 0;
-    while (auth_next_notice(s->auth, &next, rule)) {
-        if (len < LISTED_BYTES)
-            len += (size_t)snprintf(rules + len, sizeof rules - len, "%s%s", len == 0 ? "" : "; ",
-                                    rule);
-        else
-            unlisted++;
-    }
-    if (unlisted > 0)
-        snprintf(rules + len, sizeof rules - len, "; and %zu more (see troupe acl check)",
-                 unlisted);
-    if (len > 0)
-        log_line(LOG_LEVEL_WARN,
-                 "wildcards in the ACL also allow $get, which returns an entity's whole state",
-                 "rules", rules, NULL);
-    s->notices_logged = true;
-}
-
 static void look_at_rules(struct security *s, bool asked, char notice[RUNTIME_SECURITY_BYTES])
 {
     bool changed;
@@ -240,8 +217,6 @@ static void look_at_rules(struct security *s, bool asked, char notice[RUNTIME_SE
     s->changed |= changed;
     if (changed)
         log_line(LOG_LEVEL_INFO, "reloaded the ACL", NULL);
-    if (changed || !s->notices_logged)
-        log_notices(s);
     look_at_warnings(s, notice);
     memcpy(s->bad_rules, errmsg, sizeof s->bad_rules);
     reject(s, "ACL", errmsg);

@@ -25,9 +25,8 @@ struct security {
     char bad_rules[AUTH_ERRMSG_BYTES], bad_keys[AUTH_ERRMSG_BYTES];
     bool keys_changed;                /* since the last look */
     char warnings[AUTH_ERRMSG_BYTES]; /* about the rules, as they were logged */
-    bool notices_logged;
-    int web_error;              /* the errno of the folder `web` at the last look */
-    char bad[TLS_ERRMSG_BYTES]; /* a file that could not be read again; "" = all are good */
+    int web_error;                    /* the errno of the folder `web` at the last look */
+    char bad[TLS_ERRMSG_BYTES];       /* a file that could not be read again; "" = all are good */
     bool changed;       /* by the last look: who is connected already is to be looked at again */
     uint64_t warned_ns; /* when it was last logged that the node is open; 0 = not yet */
     int64_t days_told;  /* of those that the certificates had left when that was logged */

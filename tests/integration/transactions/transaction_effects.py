@@ -20,7 +20,9 @@ bind operate admin
 bind impersonate admin
 bind guest ann
 allow guest starter * *
+allow guest starter $transaction
 allow guest gate @read
+allow guest * $get
 """
 EFFECTS = ("cast", "reminder", "send", "task", "timer")
 

@@ -12,9 +12,8 @@
 
 static const char about[] =
     "Checks whether the ACL allows a call, and shows the deciding rule. Without a caller,\n"
-    "validates the file, warns about suspicious lines, and lists the wildcards that also\n"
-    "allow `$get`. The command does not contact a node, so it cannot know which methods\n"
-    "are read-only, or what a kind's policy allows.\n"
+    "validates the file and warns about suspicious lines. The command does not contact a\n"
+    "node, so it cannot know which methods are read-only, or what a kind's policy allows.\n"
     "\n"
     "CALLER is a user (alice), a JWT user (jwt:ann), a local process (uid:1000), a node\n"
     "(node:n1), `@secret` (a client with only the cluster secret) or `@anybody`.\n"
@@ -137,18 +136,6 @@ static int read_asker(struct asker *who, const char *word)
     return 0;
 }
 
-static void list_notices(const struct acl *acl, const char *path)
-{
-    char text[ACL_ERRMSG_BYTES];
-    size_t next = 0, n = 0;
-    for (; acl_next_notice(acl, &next, text); n++)
-        printf("%s: %s also allows $get\n", path, text);
-    if (n > 0)
-        printf("%s: $get returns an entity's whole state. To allow it only by name, start the file "
-               "with: version 2\n",
-               path);
-}
-
 /* Of kinds and methods only a node knows, which tells about them in its log and `troupe status`. */
 static void list_warnings(const struct acl *acl, const char *path)
 {
@@ -189,7 +176,6 @@ static int check(const char *path, struct asker *who, char **words, int n)
     } else {
         if (who->roles != NULL)
             acl_expect_claims(acl);
-        list_notices(acl, path);
         list_warnings(acl, path);
     }
     acl_close(acl);

@@ -1,4 +1,4 @@
-/* Tests access to each built-in method, by role and by wildcard, and the versions of the file. */
+/* Tests access to each built-in method, by role and by wildcard, and the version line. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -35,7 +35,7 @@ static const struct column COLUMNS[] = {
     {.rules = "bind observe ann"},
     {.rules = "bind operate ann"},
     {.rules = "bind impersonate ann"},
-    /* g-n: `*` for callers who are not end users */
+    /* g-n: `*` for backends, and for custom roles that are bound by name or claim */
     {.rules = STAR "bind r ann"},
     {.rules = STAR "bind r *"},
     {.rules = STAR "bind r @anybody", .caller = ACL_ANYBODY},
@@ -65,7 +65,7 @@ static const struct column COLUMNS[] = {
     {.rules = "bind operate @anybody", .caller = ACL_ANYBODY, .has_logins = true},
 };
 
-/* Per column, Y: the ACL allows the method in both versions of the file; 1: only in version 1.
+/* Per column, Y: the ACL allows the method, with or without the line `version 2`.
  * The node refuses $later, $task, $roles and $index from all clients, whatever the ACL says. */
 static const char *const ROWS[][2] = {
     /*                abcdef ghijklmn opqrstuvwxy zABC D */
@@ -77,15 +77,15 @@ static const char *const ROWS[][2] = {
     {"$clear_history", "....Y. ........ ........... ..Y. Y"},
     {"$view",        "YYY.Y. YYYYYYYY YYYYYYYYYYY Y.Y. Y"},
     {"$output",      "YYY.Y. YYYYYYYY YYYYYYYYYYY Y.Y. Y"},
-    {"$get",         ".YY.Y. 111Y111Y 1111111Y11Y 1.Y. Y"},
-    {"$plans",       "..Y.Y. 111Y111Y ........... ..Y. Y"},
-    {"$later",       "..Y.Y. 111Y111Y 1111111Y11Y ..Y. Y"},
-    {"$task",        "..Y.Y. 111Y111Y 1111111Y11Y ..Y. Y"},
-    {"$roles",       "..Y.Y. 111Y111Y 1111111Y11Y .1Y. Y"},
-    {"$index",       "..Y.Y. 111Y111Y 1111111Y11Y ..Y. Y"},
+    {"$get",         ".YY.Y. ...Y...Y .......Y..Y ..Y. Y"},
+    {"$plans",       "..Y.Y. ...Y...Y ........... ..Y. Y"},
+    {"$later",       "..Y.Y. ...Y...Y .......Y..Y ..Y. Y"},
+    {"$task",        "..Y.Y. ...Y...Y .......Y..Y ..Y. Y"},
+    {"$roles",       "..Y.Y. ...Y...Y .......Y..Y ..Y. Y"},
+    {"$index",       "..Y.Y. ...Y...Y .......Y..Y ..Y. Y"},
     {"$query",       ".YY.Y. ...Y...Y .......Y..Y .... Y"},
     /* The row says who may put the writing method `book` into a transaction. */
-    {"$transaction", "..Y.Y. YY1Y111Y ........... ..Y. Y"},
+    {"$transaction", "..Y.Y. YY.Y...Y ........... ..Y. Y"},
 };
 /* clang-format on */
 
@@ -141,9 +141,9 @@ static void each_built_in_method_has_its_callers(void **state)
         const char *name = method_built_in(built_in)->name, *cell = row_of(name);
         for (size_t c = 0; c < sizeof COLUMNS / sizeof COLUMNS[0]; c++, cell++) {
             cell += *cell == ' ';
-            bool in_1 = allows("", &COLUMNS[c], built_in);
-            bool in_2 = allows("version 2\n", &COLUMNS[c], built_in);
-            char found = in_1 && in_2 ? 'Y' : in_1 ? '1' : in_2 ? '2' : '.';
+            bool is_allowed = allows("", &COLUMNS[c], built_in);
+            assert_int_equal(allows("version 2\n", &COLUMNS[c], built_in), is_allowed);
+            char found = is_allowed ? 'Y' : '.';
             if (found != *cell)
                 fail_msg("%s, column %zu: %c instead of %c, with\n%s", name, c, found, *cell,
                          COLUMNS[c].rules);
@@ -163,7 +163,7 @@ static void a_rule_that_names_the_method_grants_it(void **state)
         snprintf(rules, sizeof rules, "bind r *\nallow r venue ${sub} %s",
                  method_built_in(named[i])->name);
         const struct column column = {.rules = rules, .way = ACL_SIGNED};
-        assert_true(allows("", &column, named[i]) && allows("version 2\n", &column, named[i]));
+        assert_true(allows("", &column, named[i]));
     }
 }
 
@@ -283,7 +283,7 @@ static void a_query_rule_must_name_its_index(void **state)
     }
 }
 
-static void version_2_keeps_the_methods_of_kinds_and_of_the_node(void **state)
+static void a_wildcard_allows_the_methods_of_kinds_and_of_the_node(void **state)
 {
     (void)state;
     static const char *const calls[][2] = {
@@ -305,10 +305,11 @@ static void a_wrong_version_line_is_an_error(void **state)
     static const char *const cases[][2] = {
         {"version", "line 1, column 8: expected: version 2"},
         {"version 2 x", "column 11: expected: version 2"},
-        {"version 3", "unknown version '3': expected 1 or 2"},
+        {"version 3", "unknown version '3': expected 2"},
+        {"version 1", "column 9: version 1 is not supported: remove this line, and allow $get"},
         {"Version 2", "'Version' is not one of allow, deny, bind, token, version"},
         {"bind read ann\nversion 2", "line 2, column 1: the version must come before"},
-        {"version 1\nversion 2", "line 2, column 1: the version must come before"},
+        {"version 2\nversion 2", "line 2, column 1: the version must come before"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct acl *acl;
@@ -316,28 +317,6 @@ static void a_wrong_version_line_is_an_error(void **state)
         assert_int_equal(acl_open(&acl, troupe_bytes_of(cases[i][0]), errmsg), TROUPE_EINVAL);
         if (strstr(errmsg, cases[i][1]) == NULL)
             fail_msg("%s", errmsg);
-    }
-}
-
-static void notices_name_the_rules_that_imply_get(void **state)
-{
-    (void)state;
-    static const char *const cases[][2] = {
-        {"allow r venue @read\nallow r venue book\nallow r u* ${sub} *",
-         "line 1: allow r venue @read;line 3: allow r u* ${sub} *;"},
-        {"allow r venue *\ndeny s venue $get\ndeny r venue 1 $get", "line 1: allow r venue *;"},
-        {"allow r * *\ndeny r venue $get", "line 1: allow r * *;"},
-        {"allow r venue *\ndeny * * $get", ""},
-        {"version 2\nallow r venue @read\nallow r user *", ""},
-        {"bind read *\nallow r venue $get\nallow r $topic *\nallow r venue get*", ""},
-    };
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        char text[ACL_ERRMSG_BYTES], all[4 * ACL_ERRMSG_BYTES] = "";
-        struct acl *acl = open_acl("", cases[i][0]);
-        for (size_t next = 0, len = 0; acl_next_notice(acl, &next, text);)
-            len += (size_t)snprintf(all + len, sizeof all - len, "%s;", text);
-        assert_string_equal(all, cases[i][1]);
-        acl_close(acl);
     }
 }
 
@@ -365,9 +344,8 @@ int main(void)
         cmocka_unit_test(a_built_in_role_cannot_list_hidden_entities),
         cmocka_unit_test(the_denial_of_a_withheld_role_prevents_listing),
         cmocka_unit_test(a_query_rule_must_name_its_index),
-        cmocka_unit_test(version_2_keeps_the_methods_of_kinds_and_of_the_node),
+        cmocka_unit_test(a_wildcard_allows_the_methods_of_kinds_and_of_the_node),
         cmocka_unit_test(a_wrong_version_line_is_an_error),
-        cmocka_unit_test(notices_name_the_rules_that_imply_get),
         cmocka_unit_test(only_a_full_bypass_covers_queries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

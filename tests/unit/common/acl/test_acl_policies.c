@@ -115,7 +115,6 @@ static void mistakes_are_reported(void **state)
         acl = open_acl(cases[i][0]);
         assert_string_equal(acl_lint(acl, METHODS, METHODS_N, &(size_t){0}, text) ? text : "",
                             cases[i][1]);
-        assert_false(acl_next_notice(acl, &(size_t){0}, text));
         acl_close(acl);
     }
     assert_int_equal(acl_open(&acl, troupe_bytes_of("deny r org @policy"), text), TROUPE_EINVAL);
