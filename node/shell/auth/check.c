@@ -9,8 +9,7 @@
 
 /* ---- decisions ---- */
 
-/* Leaves to the owner what depends on a kind that this node does not have. But an owner of an
- * earlier version would withhold no roles. */
+/* Leaves to the owner what depends on a kind that this node does not have. */
 enum acl_verdict auth__decide(const struct auth_session *s, const struct acl_call *call)
 {
     const struct auth_caller *c = s->caller;
@@ -19,7 +18,7 @@ enum acl_verdict auth__decide(const struct auth_session *s, const struct acl_cal
     enum acl_verdict verdict = acl_decide(s->rules->acl, c->name, &c->has, call);
     if (verdict == ACL_BY_POLICY && auth__lacks_policy(s, call->kind))
         return ACL_DENIED;
-    return verdict == ACL_DEPENDS && c->has.withheld != 0 ? ACL_DENIED : verdict;
+    return verdict;
 }
 
 /* `@policy` counts only if the call gets its mark. */

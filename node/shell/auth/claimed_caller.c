@@ -48,7 +48,7 @@ const char *auth_take_claimed_caller(struct rpc_request *rpc, bool from_peer)
                          ? TROUPE_PROOF_SECRET
                          : TROUPE_PROOF_NONE;
     else if (rpc->proof == TROUPE_PROOF_NONE || rpc->proof > TROUPE_PROOF_UNKNOWN)
-        rpc->proof = TROUPE_PROOF_UNKNOWN;
+        return "the request has an invalid caller proof";
     return NULL;
 }
 

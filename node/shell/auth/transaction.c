@@ -76,7 +76,6 @@ static bool authorize_part(const struct auth_session *s, struct runtime_request 
     /* The participant's node enforces this, because its code may differ. */
     if (!may_write || !grant.if_write)
         r->calls[i].must_read |= (uint16_t)(1u << k);
-    r->calls[i].owner_must_check |= !may_write && method == NULL;
     return true;
 }
 

@@ -208,10 +208,9 @@ const struct config_option CONFIG_OPTIONS[] = {
     {"entities-max", CONFIG_COUNT, AT(entities_max), "0", 0, UINT64_MAX / 2, NULL,
      "limit on the number of entities in memory; above it, the least recently used are saved and "
      "unloaded (0: no limit)"},
-    {"backlog-max", CONFIG_SIZE, AT(backlog_max), "64MiB", 0, UINT64_C(256) << 20, NULL,
+    {"backlog-max", CONFIG_SIZE, AT(backlog_max), "64MiB", 1, UINT64_C(256) << 20, NULL,
      "limit on one entity's pending messages, reminders and tasks, at most 256MiB; a quarter of "
-     "memory-max applies if that is less. 0 keeps the limits and the storage format of version "
-     "0.4, so that a rollback stays possible"},
+     "memory-max applies if that is less"},
     {"warm-entities", CONFIG_COUNT, AT(warm_entities), "100000", 0, UINT64_MAX / 2, NULL,
      "maximum number of recently used entities to preload in the background after a failover (0: "
      "none)"},

@@ -339,7 +339,7 @@ static void a_transaction_needs_the_right_to_each_call(void **state)
         {.name = ACL_ANYBODY, .caller = "bob", .from_peer = true},
     };
     use_rules(
-        "allow user * ${sub} *\nallow user * @read\ndeny user venue vip *\n"
+        "allow user * ${sub} *\nallow user * @read\nallow user * $get\ndeny user venue vip *\n"
         "allow user * $transaction\nbind user bob\nbind write alice\nbind impersonate alice\n");
     for (size_t w = 0; w < sizeof ways / sizeof ways[0]; w++) {
         for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -377,24 +377,21 @@ static void an_end_user_needs_consent_for_each_writing_call(void **state)
     static const struct {
         const char *calls, *denied;
         uint16_t must_read;
-        bool owner_must_check;
     } cases[] = {
         {"venue/1/book",
          "ann may not call book of venue/1 (roles: user) in a transaction, which could undo the "
          "call. If that is harmless, declare "
          "the method as \"transaction\", or add the ACL rule: allow user venue $transaction",
-         0, false},
-        {"venue/open/book venue/2/swap venue/3/book", "book of venue/3 ", 0, false},
-        {"venue/1/seats venue/2/book", "book of venue/2 ", 0, false},
-        {"venue/open/book venue/2/swap", NULL, 0, false},
-        {"venue/1/$get venue/2/seats venue/3/swap", NULL, 2, false},
-        {"venue/1/swap wallet/1/unknown", NULL, 2, true},
-        {"venue/1/swap venue/closed/swap", "ann may not call $transaction of venue/closed ", 0,
-         false},
-        {"venue/1/seats venue/closed/$get", "ann may not call $transaction of venue/closed ", 0,
-         false},
+         0},
+        {"venue/open/book venue/2/swap venue/3/book", "book of venue/3 ", 0},
+        {"venue/1/seats venue/2/book", "book of venue/2 ", 0},
+        {"venue/open/book venue/2/swap", NULL, 0},
+        {"venue/1/$get venue/2/seats venue/3/swap", NULL, 2},
+        {"venue/1/swap wallet/1/unknown", NULL, 2},
+        {"venue/1/swap venue/closed/swap", "ann may not call $transaction of venue/closed ", 0},
+        {"venue/1/seats venue/closed/$get", "ann may not call $transaction of venue/closed ", 0},
     };
-    use_rules("bind user *\nbind impersonate alice\nallow user * *\n"
+    use_rules("bind user *\nbind impersonate alice\nallow user * *\nallow user * $get\n"
               "allow user venue open $transaction\ndeny user venue closed $transaction\n");
     assert_string_equal(auth_lint(auth), "");
     for (size_t w = 0; w < sizeof as_ann / sizeof as_ann[0]; w++) {
@@ -407,7 +404,6 @@ static void an_end_user_needs_consent_for_each_writing_call(void **state)
             }
             assert_int_equal(status, TROUPE_OK);
             assert_int_equal(checked.must_read, cases[i].must_read);
-            assert_int_equal(checked.owner_must_check, cases[i].owner_must_check);
         }
     }
 }
@@ -418,7 +414,7 @@ static void backends_need_no_rule_for_transactions_but_can_be_denied(void **stat
     use_rules("allow shop venue book\nbind shop bob\nbind write alice\n");
     assert_int_equal(transact(as_bob, "venue/1/book venue/2/book"), TROUPE_OK);
     assert_int_equal(transact(as_alice, "venue/1/book wallet/1/take"), TROUPE_OK);
-    assert_false(checked.must_read != 0 || checked.owner_must_check);
+    assert_int_equal(checked.must_read, 0);
     use_rules("allow user venue $transaction\ndeny write wallet $transaction\nbind user bob\nbind "
               "write alice\n");
     assert_int_equal(transact(as_bob, "venue/1/book"), TROUPE_PERMISSION_DENIED);

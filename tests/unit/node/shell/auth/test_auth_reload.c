@@ -211,14 +211,6 @@ static void a_withheld_role_denies_however_it_is_bound(void **state)
     DENIED("shop", for_user("hal"), "venue", "$get");
 }
 
-/* An owner of an earlier version would give the name all of its roles. */
-static void no_doubt_about_a_namesake_is_left_to_the_owner(void **state)
-{
-    (void)state;
-    ALLOWED("shop", for_user("ann"), "elsewhere", "perhaps_reads");
-    DENIED("shop", for_user("olga"), "elsewhere", "perhaps_reads");
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -231,7 +223,6 @@ int main(void)
         TEST(new_rules_hold_for_who_was_impersonated_last),
         TEST(a_user_gets_nothing_of_his_servers_token),
         TEST(a_withheld_role_denies_however_it_is_bound),
-        TEST(no_doubt_about_a_namesake_is_left_to_the_owner),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -256,8 +256,9 @@ static void only_nodes_are_believed(void **state)
     sent.roles.len = 0;
     assert_int_equal(look("node:n2", sent, "venue", "1", "book"), TROUPE_PERMISSION_DENIED);
     sent.proof = TROUPE_PROOF_NONE;
+    assert_int_equal(look("node:n2", sent, "venue", "1", "book"), TROUPE_INVALID_ARGUMENT);
+    sent.proof = TROUPE_PROOF_TOKEN;
     assert_int_equal(look("node:n2", sent, "venue", "1", "book"), TROUPE_OK);
-    assert_int_equal(rpc.proof, TROUPE_PROOF_UNKNOWN);
     sent.claims = troupe_bytes_of("[");
     assert_int_equal(look("node:n2", sent, "venue", "1", "book"), TROUPE_INVALID_ARGUMENT);
 }

@@ -388,7 +388,7 @@ static void sizes_have_a_unit_or_are_large(void **state)
     take("--backlog-max 1000K", "");
     take("--backlog-max 256M", "");
     assert_int_equal(config.backlog_max, 256 << 20);
-    take("--backlog-max 0", "");
+    refuse("--backlog-max 0", "backlog-max: 0 is out of range: expected 1B to 256MiB");
     refuse("--backlog-max 257M", "backlog-max");
 }
 
