@@ -27,7 +27,6 @@ file(GLOB_RECURSE chart CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/deploy/he
 embed(embedded_chart deploy/helm/troupe ${chart})
 embed(embedded_messages docs/reference log-messages.md)
 embed(embedded_metrics docs/reference metrics.md)
-embed(embedded_former_messages tools/cli/admin former_messages.tsv)
 
 add_executable(troupe_cli main.c)
 target_link_libraries(troupe_cli PRIVATE troupe_os troupe_revision troupe_cli_parts)

@@ -52,34 +52,6 @@ struct catalogue_entry catalogue_find_cause(const char *name)
     return (struct catalogue_entry){0};
 }
 
-/* A row of former_messages.tsv. */
-struct rewording {
-    struct catalogue_text former, current;
-};
-
-/* Advances to the next row; from a zeroed one, to the first after the header. */
-static bool next_rewording(struct rewording *row)
-{
-    const char *at = row->current.at == NULL ? embedded_former_messages[0].text : row->current.at;
-    row->former = between(&at, "\n", "\t");
-    row->current = between(&at, "\t", "\n");
-    return row->former.at != NULL && row->current.at != NULL;
-}
-
-static bool is_same(struct catalogue_text a, struct catalogue_text b)
-{
-    return a.len == b.len && memcmp(a.at, b.at, a.len) == 0;
-}
-
-static struct catalogue_entry entry_of(const struct rewording *row)
-{
-    struct catalogue_entry entry = {.by_former = true};
-    while (catalogue_next(&entry))
-        if (is_same(entry.message, row->current))
-            return entry;
-    return (struct catalogue_entry){0};
-}
-
 /* ---- lines of the log ---- */
 
 /* Returns where the value of a JSON field begins; NULL: there is no such field. Programs that have
@@ -157,28 +129,14 @@ struct catalogue_entry catalogue_find(const char *message)
             most = literal;
         }
     }
-    for (struct rewording row = {0}; next_rewording(&row);) {
-        if (matches(row.former.at, row.former.len, message, &literal) && literal > most) {
-            best = entry_of(&row);
-            most = literal;
-        }
-    }
     return best;
-}
-
-static bool contains(struct catalogue_text text, const char *words)
-{
-    size_t len = strlen(words);
-    for (size_t i = 0; i + len <= text.len; i++)
-        if (strncasecmp(text.at + i, words, len) == 0)
-            return true;
-    return false;
 }
 
 bool catalogue_has(const struct catalogue_entry *entry, const char *words)
 {
-    for (struct rewording row = {0}; next_rewording(&row);)
-        if (is_same(row.current, entry->message) && contains(row.former, words))
+    size_t len = strlen(words);
+    for (size_t i = 0; i + len <= entry->message.len; i++)
+        if (strncasecmp(entry->message.at + i, words, len) == 0)
             return true;
-    return contains(entry->message, words);
+    return false;
 }

@@ -1,5 +1,4 @@
-/* The catalogue of log messages (docs/reference/log-messages.md): finds the entry for a log line.
- * former_messages.tsv maps the wording of earlier releases to the current entries. */
+/* Finds a log line's entry in the catalogue of log messages (docs/reference/log-messages.md). */
 #ifndef TROUPE_TOOLS_CLI_ADMIN_CATALOGUE_H
 #define TROUPE_TOOLS_CLI_ADMIN_CATALOGUE_H
 
@@ -16,7 +15,6 @@ struct catalogue_text {
 
 struct catalogue_entry {
     struct catalogue_text message, means, todo;
-    bool by_former; /* catalogue_find matched a former wording */
 };
 
 /* Goes to the next entry, from a zeroed one to the first. False when there is none left. */
@@ -26,15 +24,14 @@ bool catalogue_next(struct catalogue_entry *entry);
  * False when line is no line of a node's log. loud: it is a warning or an error. */
 bool catalogue_message(const char *line, char message[CATALOGUE_TEXT_BYTES], bool *loud);
 
-/* Finds the entry of a message as this or an earlier release logged it; zeroed if there is none.
- * "…" in an entry matches anything. */
+/* Finds the entry of a message; zeroed if there is none. "…" in an entry matches anything. */
 struct catalogue_entry catalogue_find(const char *message);
 
 /* Finds a cause of trouble by its name, such as store_away, in the table of
  * docs/reference/metrics.md; zeroed if there is none. */
 struct catalogue_entry catalogue_find_cause(const char *name);
 
-/* Whether the entry's message or a former wording of it contains the words, ignoring case. */
+/* Whether the entry's message contains the words, ignoring case. */
 bool catalogue_has(const struct catalogue_entry *entry, const char *words);
 
 #endif

@@ -13,8 +13,8 @@ enum { ENTRIES_MAX = 1024, WORDS_MAX = 512, LINE_WIDTH = 100 };
 static const char about[] =
     "Explain a warning or error from a node's log, and what to do about it. TEXT is a log line\n"
     "or part of its message, or a cause of trouble such as store_away. With -, read a log (logfmt\n"
-    "or JSON) from standard input and explain each distinct warning and error. Also recognizes\n"
-    "messages of earlier releases. Does not connect to a node.\n"
+    "or JSON) from standard input and explain each distinct warning and error. Does not connect\n"
+    "to a node.\n"
     "\n"
     "  troupe explain 'the store cannot be reached'\n"
     "  journalctl -u troupe-node | troupe explain -";
@@ -47,8 +47,8 @@ static int unknown(const char *message)
 {
     fflush(stdout);
     fprintf(stderr,
-            "troupe explain: no entry for \"%s\": only warnings and errors of nodes up to this "
-            "version are covered\n",
+            "troupe explain: no entry for \"%s\": only warnings and errors of this version are "
+            "covered. For the log of another version, use that version's troupe command\n",
             message);
     return EXIT_ANSWERED;
 }
@@ -119,8 +119,7 @@ static int explain_words(const char *words)
     char message[CATALOGUE_TEXT_BYTES];
     bool loud, is_line = catalogue_message(words, message, &loud);
     struct catalogue_entry entry = catalogue_find(is_line ? message : words);
-    /* A former message as short as "gossip" must not hide the other entries with that word. */
-    if (!is_line && (entry.message.at == NULL || entry.by_former) && print_containing(words))
+    if (!is_line && entry.message.at == NULL && print_containing(words))
         return EXIT_OK;
     if (entry.message.at == NULL)
         entry = catalogue_find_cause(words);

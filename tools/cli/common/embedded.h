@@ -14,8 +14,6 @@ extern const struct embedded_file embedded_react[];      /* apps/new-kind/react 
 extern const struct embedded_file embedded_messages[];   /* docs/reference/log-messages.md alone */
 extern const struct embedded_file embedded_metrics[];    /* docs/reference/metrics.md alone */
 
-/* tools/cli/admin/former_messages.tsv alone */
-extern const struct embedded_file embedded_former_messages[];
 /* The templates of `troupe init-deploy`, and the Helm chart. */
 extern const struct embedded_file embedded_deploy[], embedded_chart[];
 

@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "tools/cli/admin/catalogue.h"
-#include "tools/cli/common/embedded.h"
 
 static void is_explained_as(const char *line, const char *expected)
 {
@@ -79,38 +78,10 @@ static void each_entry_is_found_by_its_own_message(void **state)
     for (; catalogue_next(&entry); n++) {
         struct catalogue_entry found =
             find_filled(entry.message.at, entry.message.at + entry.message.len);
-        assert_false(found.by_former);
         assert_ptr_equal(found.message.at, entry.message.at);
         assert_true(entry.means.len > 0 && entry.todo.len > 0);
     }
     assert_true(n > 100);
-}
-
-static void each_former_wording_finds_its_current_entry(void **state)
-{
-    (void)state;
-    size_t n = 0;
-    for (const char *row = strchr(embedded_former_messages[0].text, '\n') + 1; *row != '\0'; n++) {
-        const char *tab = row + strcspn(row, "\t"), *end = row + strcspn(row, "\n");
-        struct catalogue_entry found = find_filled(row, tab);
-        assert_true(found.by_former);
-        assert_int_equal(found.message.len, end - tab - 1);
-        assert_memory_equal(found.message.at, tab + 1, found.message.len);
-        row = end + 1;
-    }
-    assert_true(n > 100);
-    assert_null(catalogue_find("former").message.at); /* the header is not a row */
-}
-
-static void lines_and_words_of_earlier_releases(void **state)
-{
-    (void)state;
-    is_explained_as("ts=T level=warn msg=store text=\"postgres: a connection has ended: reset\"",
-                    "postgres: connection closed: …");
-    is_explained_as("ts=T level=error msg=kinds why=x", "cannot load the kinds");
-    struct catalogue_entry entry = catalogue_find("evicted a node: its lease expired");
-    assert_true(catalogue_has(&entry, "lease RAN out"));
-    assert_false(catalogue_has(&entry, "known to have ended"));
 }
 
 static void words_are_found_in_any_case(void **state)
@@ -128,8 +99,6 @@ int main(void)
         cmocka_unit_test(blanks_in_json_make_no_difference),
         cmocka_unit_test(lines_that_need_no_explanation),
         cmocka_unit_test(each_entry_is_found_by_its_own_message),
-        cmocka_unit_test(each_former_wording_finds_its_current_entry),
-        cmocka_unit_test(lines_and_words_of_earlier_releases),
         cmocka_unit_test(words_are_found_in_any_case),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
