@@ -49,6 +49,9 @@ def map_and_code_must_fit(t: Tables) -> None:
     early = write("early.sql", MAP.replace("->>'name'", "->>'title'"))
     said = t.troupe("map", "use", early, codes=(4,))
     expect(said, "'title'" in said and t.troupe("map", "--print", "band").strip() == MAP.strip())
+    said = t.troupe("map", "use", early, "--node", f"ipc://{t.work}/none", codes=(1,))
+    expect(said, "could not be compared" in said and "--accept-fields" in said)
+    expect("the map is unchanged", t.troupe("map", "--print", "band").strip() == MAP.strip())
 
     write("app.py", CODE.replace("name", "title").replace("(Entity)", '(Entity, renamed={"title": "name"})'))
     t.troupe("reload", "--check")  # the state keeps the old name
@@ -60,6 +63,8 @@ def map_and_code_must_fit(t: Tables) -> None:
     expect("a map that reads both fits", "field_mapped" not in t.troupe("reload", "--check", "--json", codes=(0, 1)))
     t.troupe("map", "use", early, codes=(4,))
     t.troupe("map", "use", early, "--accept-fields")
+    t.stop("n1")
+    t.troupe("map", "use", "band.sql")  # there is no running code to compare with
 
 
 def main() -> None:

@@ -205,7 +205,17 @@ static bool fits_code(struct before_use *use, const Troupe__Rpc__Methods *code, 
                    path, code->node);
 }
 
-static bool fits_node(struct before_use *use, struct connection *connection,
+static int refuse_uncompared(struct before_use *use, const char *why)
+{
+    db_fail(&use->session->db,
+            "nothing was changed: the map reads additional fields, and could not be compared with "
+            "the running code: %s. Check --node and `troupe status`. If the states have every "
+            "field that `out` reads, add --accept-fields",
+            why);
+    return map_failed(use->session, NULL);
+}
+
+static int check_node(struct before_use *use, struct connection *connection,
                       const Troupe__Rpc__KindNode *node)
 {
     struct view why;
@@ -215,36 +225,35 @@ static bool fits_node(struct before_use *use, struct connection *connection,
     ProtobufCMessage *code =
         view_call_node(connection->client, node->node, "methods", &request.base,
                        &troupe__rpc__methods__descriptor, REACH_MS, &why);
-    if (code == NULL) {
-        fprintf(stderr, "Warning: the map was not compared with the code on node %s: %s\n",
-                node->node, why.message);
-        use->is_unverified = true;
-        return true;
-    }
+    if (code == NULL)
+        return refuse_uncompared(
+            use, db_printf(&use->session->db, "node %s: %s", node->node, why.message));
     bool fits = fits_code(use, (const void *)code, node->version);
     protobuf_c_message_free_unpacked(code, NULL);
-    return fits;
+    if (fits)
+        return EXIT_OK;
+    map_failed(use->session, NULL);
+    return EXIT_DISAGREED;
 }
 
 static int check_fields(struct connection *connection, void *data)
 {
     struct before_use *use = data;
+    struct db *db = &use->session->db;
     struct view view;
-    bool is_reached = reach(use, connection, &view), fits = true;
-    use->is_unverified = !is_reached;
-    if (!is_reached) /* earlier releases needed only the database for this command */
-        fprintf(stderr, "Warning: the map was not compared with the running code: %s\n",
-                use->session->db.error);
-    for (size_t i = 0; is_reached && i < view.kinds->n_kinds; i++) {
+    int code = reach(use, connection, &view)
+                   ? EXIT_OK
+                   : refuse_uncompared(use, db_printf(db, "%s", db->error));
+    for (size_t i = 0; code == EXIT_OK && i < view.kinds->n_kinds; i++) {
         const Troupe__Rpc__Kind *kind = view.kinds->kinds[i];
-        for (size_t k = 0; strcmp(kind->name, use->map->kind) == 0 && k < kind->n_nodes; k++)
-            fits = fits && (!kind->nodes[k]->has || fits_node(use, connection, kind->nodes[k]));
+        if (strcmp(kind->name, use->map->kind) != 0)
+            continue;
+        for (size_t k = 0; code == EXIT_OK && k < kind->n_nodes; k++)
+            if (kind->nodes[k]->has || kind->nodes[k]->untold)
+                code = check_node(use, connection, kind->nodes[k]);
     }
     view_close(&view);
-    if (fits)
-        return EXIT_OK;
-    map_failed(use->session, NULL);
-    return EXIT_DISAGREED;
+    return code;
 }
 
 /* Refuses to replace a map by one that reads additional fields which the running code lacks. A node
@@ -264,8 +273,8 @@ static int guard_fields(struct before_use *use)
         return EXIT_OK;
     if (!nodes_count(use->session, &nodes_n))
         return map_failed(use->session, NULL);
-    use->is_unverified = true;
-    return nodes_n == 0 || use->accepts_fields ? EXIT_OK : with_node(use, check_fields);
+    use->is_unverified = nodes_n == 0 || use->accepts_fields;
+    return use->is_unverified ? EXIT_OK : with_node(use, check_fields);
 }
 
 static int check_all(struct before_use *use)
