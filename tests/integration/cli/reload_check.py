@@ -197,7 +197,6 @@ def check_tasks_and_schedules():
         node.write(FILE, WITH_TASKS)
         node.write("other.py", ELSEWHERE.replace("elsewhere", "renamed"))
         expect(check(node, 1), {"task_gone account.elsewhere": 1})
-        troupe(node, 0, "kinds", "forget", "$tasks", "--yes")
 
 
 def check_javascript_tasks():

@@ -26,7 +26,7 @@ struct fake {
     enum fake_action action;
     Troupe__Rpc__Kinds kinds;
     Troupe__Rpc__Methods methods;
-    bool is_old; /* does not know what kinds there are, nor methods */
+    bool lacks_methods; /* answers only status, members and ring */
     uint8_t packed[METHODS][PACKED_BYTES];
 };
 
@@ -53,7 +53,7 @@ static void one_call(struct fake *f, const struct rpc_call *call, struct rpc_res
     };
     result->status = TROUPE_UNIMPLEMENTED;
     result->message = troupe_bytes_of("$node has no such method");
-    for (int i = 0; i < (f->is_old ? 3 : METHODS); i++) {
+    for (int i = 0; i < (f->lacks_methods ? 3 : METHODS); i++) {
         if (!troupe_bytes_equal(call->method, troupe_bytes_of(answers[i].method)))
             continue;
         if (protobuf_c_message_get_packed_size(answers[i].answer) > PACKED_BYTES)
@@ -247,7 +247,6 @@ static void have_venues(struct fixture *f, struct venues *v)
         k->entities = 1000 * (i + 1);
         k->nodes = &v->node_at;
         k->n_nodes = 1;
-        f->fakes[i].kinds.counts = true;
         f->fakes[i].kinds.kinds = &v->kind_at[i];
         f->fakes[i].kinds.n_kinds = 1;
     }
@@ -260,18 +259,14 @@ static void entities_are_counted_on_all_nodes(void **state)
     have_venues(f, &venues);
     assert_int_equal(RUN(f, "kinds"), 0);
     expect_output(f, "venue  open        0        9     6,000  node-1");
-    f->fakes[1].is_old = true;
+    f->fakes[1].lacks_methods = true;
     stop_node(f, 2);
     assert_int_equal(RUN(f, "kinds", "--timeout=300ms"), 0);
     expect_output(f, "venue  open        0        9     1,000  node-1");
-    expect_output(f, "the entities on node-2 are not counted: it is too old to report them");
+    expect_output(f, "the entities on node-2 are not counted: the node does not support");
     expect_output(f, "the entities on node-3 are not counted: it did not reply");
     assert_int_equal(RUN(f, "kinds", "--json", "--timeout=300ms"), 0);
     expect_output(f, "\"not_counted\":[\"node-2\",\"node-3\"]");
-    f->fakes[1].is_old = false;
-    f->fakes[0].kinds.counts = f->fakes[1].kinds.counts = false; /* as before there were counts */
-    assert_int_equal(RUN(f, "kinds", "--timeout=300ms"), 0);
-    expect_output(f, "venue  open        0        -         -  node-1");
 }
 
 static void a_kind_that_another_node_holds_back_is_shown(void **state)
@@ -287,13 +282,13 @@ static void a_kind_that_another_node_holds_back_is_shown(void **state)
     expect_output(f, "\"refused\":[{\"kind\":\"venue\",\"node\":\"node-3\",\"why\":\"16 of");
 }
 
-static void a_report_notes_nodes_that_are_old_or_away(void **state)
+static void a_report_notes_nodes_that_refuse_or_are_away(void **state)
 {
     struct fixture *f = *state;
-    f->fakes[1].is_old = true;
+    f->fakes[1].lacks_methods = true;
     stop_node(f, 2);
     assert_int_equal(RUN(f, "report", "-", "--timeout=2s"), 0);
-    expect_output(f, "\"kinds\": \"node-2 is too old for this");
+    expect_output(f, "\"kinds\": \"the node does not support");
     expect_output(f, "missing from node-2: log, settings, kinds,");
     expect_output(f, "missing from node-3: all (");
 }
@@ -341,7 +336,7 @@ static void types_are_written(void **state)
     book.name = cli_text("book");
     book.text = cli_text("Books a seat.");
     assert_int_equal(RUN(f, "types", "--typescript"), 1);
-    expect_output(f, "is too old for this");
+    expect_output(f, "cannot decode the kind's types");
     all->types = cli_text("{}");
     book.request_schema = cli_text("{\"type\":\"object\",\"properties\":{\"seat\":{\"type\":"
                                    "\"integer\"}},\"required\":[\"seat\"]}");
@@ -357,7 +352,7 @@ static void types_are_written(void **state)
 }
 
 /* Whatever the command, and in words for people: not those of the node. */
-static void what_an_old_node_lacks_is_explained(void **state)
+static void an_unsupported_request_is_explained(void **state)
 {
     static const char *const commands[][4] = {
         {"kinds"},
@@ -374,21 +369,15 @@ static void what_an_old_node_lacks_is_explained(void **state)
         {"evict", "--yes", "node-2"},
     };
     struct fixture *f = *state;
-    for (unsigned i = 0; i < NODES; i++) {
-        f->fakes[i].is_old = true;
-        for (unsigned k = 0; k < NODES; k++)
-            f->fakes[i].cluster.status[k].version = cli_text("0.0.9");
-    }
+    for (unsigned i = 0; i < NODES; i++)
+        f->fakes[i].lacks_methods = true;
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
         const char *words[5] = {0};
         memcpy(words, commands[i], sizeof commands[i]);
         assert_int_equal(run_cli(f, words), 1);
-        expect_output(f, " is too old for this command: it runs version 0.0.9, and ");
+        expect_output(f, "use the troupe command of the node's version");
         assert_false(proc_has_line(&f->cli, "$node"));
     }
-    f->fakes[0].cluster.status[0].version = cli_text("1000.0.0");
-    assert_int_equal(RUN(f, "methods", "venue"), 1);
-    expect_output(f, "node-1 runs version 1000.0.0, which no longer supports this request");
 }
 
 /* ---- watching ---- */
@@ -439,10 +428,10 @@ int main(void)
         WITH_NODES(members_and_ring_are_shown),
         WITH_NODES(entities_are_counted_on_all_nodes),
         WITH_NODES(a_kind_that_another_node_holds_back_is_shown),
-        WITH_NODES(a_report_notes_nodes_that_are_old_or_away),
+        WITH_NODES(a_report_notes_nodes_that_refuse_or_are_away),
         WITH_NODES(methods_are_shown_as_commands),
         WITH_NODES(types_are_written),
-        WITH_NODES(what_an_old_node_lacks_is_explained),
+        WITH_NODES(an_unsupported_request_is_explained),
         WITH_NODES(a_watch_goes_on_with_another_node),
         WITH_NODES(a_watched_status_ends_with_its_last_verdict),
     };

@@ -11,7 +11,7 @@ import re
 import subprocess
 import sys
 
-from tables_fixture import Refused, expect, read, tables, wait, write
+from tables_fixture import expect, read, tables, wait, write
 
 BOOK = "INSERT INTO app.bookings (venue_id, user_id, starts_at) VALUES (%d, %d, '2099-02-%02d 19:00+00');"
 KEEP = "UPDATE troupe.keeper SET keeper = '%s' WHERE kind = '%s' AND id = '%s';"
@@ -220,19 +220,10 @@ def drop_waits_aside_and_leaves_nothing():
         (SELECT count(*) FROM troupe.changed), (SELECT kinds LIKE '%$map%' FROM troupe.cluster_meta)"""), "0|0|0|0|f")
 
 
-def old_nodes_are_named():
+def a_node_that_does_not_confirm_is_named():
     t.stop("n1")
-    t.sql("UPDATE troupe.node_lease SET state = 0, kinds = '', renew_seq = 9, renewed_at = now(), ttl_ms = 600000")
-    has(ann("use", t.map("user"), codes=(1,)), "node n1 runs a version that would ignore maps")
-    t.sql("UPDATE troupe.node_lease SET kinds = generation || ';+,user:1'")
-    has(ann("use", t.map("user"), codes=(1,)), "no running node supports maps")
-    t.sql("UPDATE troupe.node_lease SET kinds = generation || ';+maps,user:1'")
+    t.sql("UPDATE troupe.node_lease SET state = 0, kinds = generation || ';user:1', renewed_at = now(), ttl_ms = 600000")
     has(ann("use", t.map("user"), "--timeout", "100ms", codes=(3,)), "node n1 has not confirmed")
-    try:  # as a node of 0.1 registers
-        t.sql("SELECT troupe.node_register('troupe', 4096, 'old', 1, '', '', '', 1000, false, 0, 0)")
-        has("it has registered", "a refusal")
-    except Refused as why:
-        has(str(why), "needs a newer troupe-node")
 
 
 with tables(sys.argv[1], "postgres") as t:
@@ -255,5 +246,5 @@ with tables(sys.argv[1], "postgres") as t:
     odd_tables()
     migrations_and_dumps_go_on()
     drop_waits_aside_and_leaves_nothing()
-    old_nodes_are_named()
+    a_node_that_does_not_confirm_is_named()
     expect("no crash", "the node died" not in read("n1.log"))

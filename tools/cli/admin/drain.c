@@ -107,8 +107,8 @@ static int find_node(struct drain *d, struct troupe_client *client)
     struct view view;
     int rc;
     view_ask(client, VIEW_STATUS | VIEW_MEMBERS, d->common.timeout_ms, &view);
-    if (view.code != TROUPE_OK || view.too_old) {
-        rc = view_show_refusal(&view, d->common.json, stdout, stderr);
+    if (view.code != TROUPE_OK) {
+        rc = view_show_error(&view, d->common.json, stdout, stderr);
     } else {
         const Troupe__Rpc__Member *m = view_find(view.members, d->name);
         rc = m == NULL ? refuse_name(d, view.members) : open_node(d, m);

@@ -100,13 +100,11 @@ static void count_in(Troupe__Rpc__Kinds *all, const Troupe__Rpc__Kinds *other)
         if (k->methods == 0)
             k->methods = theirs->methods;
     }
-    all->counts = true;
 }
 
 static bool has_counted(const struct survey *s, size_t i)
 {
-    const Troupe__Rpc__Kinds *kinds = survey_of(s, i)->kinds;
-    return kinds != NULL && kinds->counts;
+    return survey_of(s, i)->kinds != NULL;
 }
 
 static void count_all(struct survey *s)
@@ -126,13 +124,8 @@ static void show_row(struct table *table, const struct survey *s, const Troupe__
     table_cell(table, "%s", k->name);
     table_cell(table, "%s", is_held(s, k->name) ? "refused" : k->open ? "open" : "waiting");
     table_number(table, k->version);
-    if (s->first.kinds->counts) {
-        table_number(table, k->methods);
-        table_number(table, k->entities);
-    } else {
-        table_cell(table, "-");
-        table_cell(table, "-");
-    }
+    table_number(table, k->methods);
+    table_number(table, k->entities);
     table_cell(table, "%s", having[0] == '\0' ? "-" : having);
     table_cell(table, "%s", lacking);
 }
@@ -158,9 +151,8 @@ static void show(const struct survey *s)
     }
     for (size_t i = 0; i < s->view.nodes_n; i++)
         if (!has_counted(s, i))
-            printf("the entities on %s are not counted: it %s\n", s->nodes[i].name,
-                   survey_of(s, i)->code != TROUPE_OK ? "did not reply"
-                                                      : "is too old to report them");
+            printf("the entities on %s are not counted: %s\n", s->nodes[i].name,
+                   survey_of(s, i)->answered ? survey_of(s, i)->message : "it did not reply");
     if (all->n_kinds == 0)
         printf("no node has a kind: start the nodes with --worker COMMAND or --kinds FILE.so\n");
 }
@@ -201,8 +193,8 @@ static int list(struct connection *connection)
         survey_make_parts(&survey, connection->client, common->node,
                           VIEW_STATUS | VIEW_MEMBERS | VIEW_KINDS, VIEW_KINDS, common->timeout_ms);
     int rc;
-    if (!made || survey.first.kinds == NULL) {
-        rc = view_show_refusal(&survey.first, common->json, stdout, stderr);
+    if (!made) {
+        rc = view_show_error(&survey.first, common->json, stdout, stderr);
     } else {
         count_all(&survey);
         if (common->json)
@@ -222,18 +214,6 @@ static bool has_agreed(const char *name)
         usage_error("kinds", "cannot ask for confirmation without a terminal: use --yes");
         return false;
     }
-    if (strcmp(name, "$tasks") == 0)
-        return ask_back("kinds",
-                        "Nodes older than 0.4 will take partitions, but cannot load entities that "
-                        "still have tasks or calendar schedules. Continue?") == OPTIONS_GO_ON;
-    if (strcmp(name, "$backlog") == 0)
-        return ask_back("kinds",
-                        "Nodes older than 0.5 will take partitions, but cannot load entities that "
-                        "still have a backlog or many idempotency keys. Continue?") ==
-               OPTIONS_GO_ON;
-    if (strcmp(name, "$history") == 0)
-        return ask_back("kinds", "Nodes older than 0.5 will take partitions, but cannot load "
-                                 "entities that still have a history. Continue?") == OPTIONS_GO_ON;
     if (strncmp(name, "$access.", strlen("$access.")) == 0)
         return ask_back("kinds", "Only the ACL will protect this kind, and without an ACL every "
                                  "client can use it. Continue?") == OPTIONS_GO_ON;
@@ -241,11 +221,6 @@ static bool has_agreed(const char *name)
         return ask_back("kinds", "This can change the keys of the kind's calls, so a retry of an "
                                  "earlier call can run twice. Have its clients stopped, with no "
                                  "retries pending?") == OPTIONS_GO_ON;
-    if (strcmp(name, "$entries") == 0)
-        return ask_back("kinds",
-                        "Nodes older than 0.4 will take partitions, but cannot load entities that "
-                        "have ever had tables or logs, unless you purged them. Continue?") ==
-               OPTIONS_GO_ON;
     snprintf(question, sizeof question,
              "Nodes without kind %.80s will take partitions. Its entities stay in the store but "
              "will be unreachable. Forget it?",
@@ -263,13 +238,9 @@ static int forget(struct connection *connection, char *name)
                   connection->common->timeout_ms, &view);
     if (message == NULL)
         return view_show_error(&view, connection->common->json, stdout, stderr);
-    const Troupe__Rpc__Kind *k = find_kind((const Troupe__Rpc__Kinds *)(const void *)message, name);
-    bool is_still_open = k != NULL && k->open; /* nodes before 0.5 report a conflict this way */
     protobuf_c_message_free_unpacked(message, NULL);
     list(connection);
-    if (is_still_open)
-        fprintf(stderr, "troupe kinds: a node changed the list concurrently; try again\n");
-    return is_still_open ? EXIT_ANSWERED : EXIT_OK;
+    return EXIT_OK;
 }
 
 static int run(struct connection *connection, void *name)

@@ -1,5 +1,4 @@
-/* See reload_node.h. The outcome comes from $node's `last_reload`. Nodes before 0.4 report it only
- * in their log, which also serves callers whom the ACL does not allow that method. */
+/* See reload_node.h. The outcome comes from $node's `last_reload`. */
 #include "tools/cli/admin/reload_node.h"
 
 #include <string.h>
@@ -10,14 +9,12 @@
 
 enum {
     POLL_MS = 100,
-    SILENCE_MS = 30000,   /* for a node that shows no sign of the reload */
-    LOG_WAIT_MS = 120000, /* the node itself waits for worker-wait, 30 s by default */
+    SILENCE_MS = 30000, /* for a node that shows no sign of the reload */
 };
 
 struct source {
     struct troupe_client *client;
     uint32_t timeout_ms;
-    double after; /* the last line of the log that has been read */
 };
 
 static void note_why(struct reload *r, const char *why)
@@ -25,63 +22,6 @@ static void note_why(struct reload *r, const char *why)
     if (r->why[0] == '\0')
         snprintf(r->why, sizeof r->why, "%s", why);
 }
-
-/* ---- from the log ---- */
-
-static const char *field(const Troupe__Rpc__LogLine *line, const char *key)
-{
-    for (size_t i = 0; i < line->n_fields; i++)
-        if (strcmp(line->fields[i]->key, key) == 0)
-            return line->fields[i]->value;
-    return "";
-}
-
-static void take_line(struct reload *r, const Troupe__Rpc__LogLine *line)
-{
-    if (strcmp(line->message, "a new worker takes over") == 0)
-        r->taken++;
-    else if (strcmp(line->message, "a new worker has not come as far as to take over: the old one "
-                                   "goes on") == 0)
-        r->kept++;
-    else if (strcmp(line->message, "a worker is refused") == 0)
-        note_why(r, field(line, "why"));
-    else if (strcmp(line->message, "a worker is ended: it has said no hello") == 0)
-        note_why(r, "it did not send its hello message");
-    else if (strcmp(line->message, "a worker has ended") == 0)
-        note_why(r, field(line, "said_last"));
-}
-
-/* Reads the new lines, or finds the log's end if r is NULL. Returns whether the node answered. */
-static bool read_log(struct source *from, struct reload *r)
-{
-    struct view view;
-    Troupe__Rpc__LogRequest request = TROUPE__RPC__LOG_REQUEST__INIT;
-    request.after = from->after;
-    request.level = (char *)(uintptr_t) "info";
-    request.limit = r == NULL ? 1 : 0;
-    ProtobufCMessage *message = view_call(from->client, "log", &request.base,
-                                          &troupe__rpc__log__descriptor, from->timeout_ms, &view);
-    if (message == NULL)
-        return false;
-    const Troupe__Rpc__Log *log = (const void *)message;
-    for (size_t i = 0; r != NULL && i < log->n_lines; i++)
-        take_line(r, log->lines[i]);
-    from->after = log->next;
-    protobuf_c_message_free_unpacked(message, NULL);
-    return true;
-}
-
-static void follow_log(struct source *from, struct reload *r)
-{
-    uint64_t until_ms = now_ms() + LOG_WAIT_MS;
-    r->is_known = true;
-    while (r->is_known && r->taken + r->kept < r->workers && now_ms() < until_ms) {
-        pause_ms(POLL_MS);
-        r->is_known = read_log(from, r);
-    }
-}
-
-/* ---- from last_reload ---- */
 
 static bool is_over(const Troupe__Rpc__LastReload *last, uint32_t number)
 {
@@ -115,15 +55,20 @@ static void follow(const struct source *from, struct reload *r, uint32_t number)
 {
     struct view view = {0};
     uint64_t until_ms = now_ms() + SILENCE_MS;
+    bool was_allowed = false;
     while (!r->is_known && !r->is_denied && now_ms() < until_ms) {
         pause_ms(POLL_MS);
         ProtobufCMessage *message =
             view_call(from->client, "last_reload", NULL, &troupe__rpc__last_reload__descriptor,
                       from->timeout_ms, &view);
         const Troupe__Rpc__LastReload *last = (const void *)message;
-        r->is_denied = last == NULL && view.code == TROUPE_PERMISSION_DENIED;
+        /* The ACL denies an anonymous caller as UNAUTHENTICATED. After an answer, that status
+         * means that a token has expired. */
+        r->is_denied = view.code == TROUPE_PERMISSION_DENIED ||
+                       (view.code == TROUPE_UNAUTHENTICATED && !was_allowed);
         if (last == NULL)
             continue;
+        was_allowed = true;
         if (strcmp(last->node, r->node) == 0 && last->requested >= number) {
             until_ms = now_ms() + SILENCE_MS;
             if (is_over(last, number))
@@ -152,7 +97,6 @@ bool reload_node(struct troupe_client *client, uint32_t timeout_ms, struct reloa
 {
     struct source from = {.client = client, .timeout_ms = timeout_ms};
     *r = (struct reload){0};
-    bool has_log = read_log(&from, NULL);
     read_code(&from, r->previous_code);
     ProtobufCMessage *message =
         view_call(client, "reload", NULL, &troupe__rpc__reload__descriptor, timeout_ms, error);
@@ -164,12 +108,8 @@ bool reload_node(struct troupe_client *client, uint32_t timeout_ms, struct reloa
     r->workers = told->workers;
     if (told->number != 0)
         follow(&from, r, told->number);
-    else if (has_log || r->workers == 0)
-        follow_log(&from, r);
     else
-        r->is_denied = true;
-    if (r->is_denied && has_log && r->workers > 0)
-        follow_log(&from, r);
+        r->is_known = r->workers == 0;
     protobuf_c_message_free_unpacked(message, NULL);
     if (r->is_known)
         read_code(&from, r->code);
@@ -218,8 +158,8 @@ static void print_failure(const struct reload *r)
 static void print_success(const struct reload *r)
 {
     if (!r->is_known)
-        printf("%s reloaded its files and is starting new workers; its log shows when they take "
-               "over\n",
+        printf("%s reloaded its files and is starting new workers; to wait for the outcome, the "
+               "ACL must allow `$node last_reload`\n",
                r->node);
     else if (r->workers == 0)
         printf("%s reloaded its files\n", r->node);

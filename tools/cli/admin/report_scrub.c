@@ -1,4 +1,4 @@
-/* See report_scrub.h. This is done here and not by the nodes, so that it holds for older ones. */
+/* See report_scrub.h. */
 #include "tools/cli/admin/report_scrub.h"
 
 #include <string.h>

@@ -38,14 +38,14 @@ static void release(struct collected *c)
     free(c->per_s_of);
 }
 
-/* Asks all nodes. False: the first did not answer, or not with what we need. */
+/* Asks all nodes. Returns false if the first did not answer. */
 static bool collect(struct collected *c, struct watch *w, struct troupe_client *client,
                     unsigned first_parts)
 {
     *c = (struct collected){0};
     bool made = survey_make_parts(&c->survey, client, w->common.node, first_parts | VIEW_TRANSFERS,
                                   VIEW_STATUS | VIEW_TRANSFERS, w->common.timeout_ms);
-    if (!made || c->survey.first.too_old)
+    if (!made)
         return false;
     size_t n = c->survey.view.nodes_n;
     c->all = calloc(n + 1, sizeof *c->all);
@@ -127,7 +127,7 @@ static int look_transfers(struct watch *watch, struct troupe_client *client, FIL
     }
     int rc = EXIT_OK;
     if (!made)
-        rc = view_show_refusal(&c.survey.first, watch->common.json, out, errors);
+        rc = view_show_error(&c.survey.first, watch->common.json, out, errors);
     else if (watch->common.json)
         view_print_json(out, transfers_json(&c.view));
     else
@@ -145,9 +145,8 @@ int command_transfers(int argc, char **argv)
         "\n"
         "Example:\n"
         "  troupe transfers --watch";
-    static const char epilogue[] =
-        "Exit codes: 0 success, or Ctrl-C with --watch; 1 error reply, or the node is too old;\n"
-        "2 usage error; 3 no reply.";
+    static const char epilogue[] = "Exit codes: 0 success, or Ctrl-C with --watch; 1 error reply;\n"
+                                   "2 usage error; 3 no reply.";
     struct pace pace = {0};
     struct watch watch = {
         .usage = {.command = "transfers", .about = about, .epilogue = epilogue},
@@ -171,7 +170,7 @@ static int look_plan(struct watch *watch, struct troupe_client *client, FILE *ou
     struct collected c;
     int rc = EXIT_OK;
     if (!collect(&c, watch, client, VIEW_STATUS | VIEW_MEMBERS | VIEW_RING))
-        rc = view_show_refusal(&c.survey.first, watch->common.json, out, errors);
+        rc = view_show_error(&c.survey.first, watch->common.json, out, errors);
     else if (watch->common.json)
         view_print_json(out, plan_json(&c.view, c.survey.first.ring));
     else
@@ -190,8 +189,7 @@ int command_rebalance(int argc, char **argv)
         "Example:\n"
         "  troupe rebalance --plan";
     static const char epilogue[] =
-        "Exit codes: 0 success; 1 error reply, or the node is too old; 2 usage error; 3 no\n"
-        "reply.";
+        "Exit codes: 0 success; 1 error reply; 2 usage error; 3 no reply.";
     bool plan = false;
     struct watch watch = {
         .usage = {.command = "rebalance",

@@ -23,9 +23,8 @@ static const char about[] =
     "  troupe check";
 
 static const char epilogue[] =
-    "Exit codes: 0 no differences; 1 error reply, the node is too old, or only store\n"
-    "operations fail; 2 usage error; 3 no reply from some or all nodes; 4 differences\n"
-    "found.";
+    "Exit codes: 0 no differences; 1 error reply, or only store operations fail; 2 usage\n"
+    "error; 3 no reply from some or all nodes; 4 differences found.";
 
 /* A look at all nodes. */
 struct look {
@@ -41,15 +40,14 @@ static void look_close(struct look *l)
     arena_close(&l->arena);
 }
 
-/* Asks all nodes. False: the first did not answer, or not with what we need. */
+/* Asks all nodes. Returns false if the first did not answer. */
 static bool look_make(struct look *l, struct troupe_client *client, const struct common *common)
 {
     const unsigned parts = VIEW_STATUS | VIEW_MEMBERS | VIEW_RING;
     *l = (struct look){0};
     arena_init(&l->arena, 0, 0);
     if (!survey_make_parts(&l->survey, client, common->node, parts | VIEW_OWNERS, parts,
-                           common->timeout_ms) ||
-        l->survey.first.too_old)
+                           common->timeout_ms))
         return false;
     size_t n = l->survey.view.nodes_n;
     l->nodes = arena_calloc(&l->arena, n + 1, sizeof *l->nodes);
@@ -177,7 +175,7 @@ static int look(struct watch *watch, struct troupe_client *client, FILE *out, FI
             compare_persist(&first.found, &second.found);
     }
     int rc = made ? judge_and_show(shown, common->json, out, errors)
-                  : view_show_refusal(&shown->survey.first, common->json, out, errors);
+                  : view_show_error(&shown->survey.first, common->json, out, errors);
     look_close(&first);
     if (again)
         look_close(&second);

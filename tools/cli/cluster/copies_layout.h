@@ -1,5 +1,5 @@
-/* The lines of `troupe status` about trails and backups. Nodes of earlier versions tell nothing of
- * them, and get no line. */
+/* The lines of `troupe status` about trails and backups. The limited status that end users get
+ * has neither. */
 #ifndef TROUPE_TOOLS_CLI_CLUSTER_COPIES_LAYOUT_H
 #define TROUPE_TOOLS_CLI_CLUSTER_COPIES_LAYOUT_H
 

@@ -57,7 +57,6 @@ static void read_status(struct history_pages *h, struct troupe_bytes name,
         h->newest = number_of(value);
     h->has_collections |= is(name, "has_collections") && is(value, "true");
     h->is_off |= is(name, "recording") && is(value, "\"off\"");
-    h->is_waiting |= is(name, "recording") && is(value, "\"waiting\"");
 }
 
 static bool read_page(struct history_pages *h)

@@ -16,7 +16,7 @@ struct history_pages {
     /* From the first page. `state` is valid until history_pages_next, and empty without one. */
     struct troupe_bytes state;
     uint64_t newest;
-    bool is_off, is_waiting, has_collections;
+    bool is_off, has_collections;
 
     /* The current record. */
     struct troupe_bytes text;

@@ -122,11 +122,6 @@ static uint64_t owners_hash(const Troupe__Rpc__NodeStatus *s)
     return s->owners_hash;
 }
 
-static bool is_too_old(const struct cluster_node *n)
-{
-    return n->status != NULL && n->status->members_live == 0;
-}
-
 /* Whether an operator has drained it, and it is well otherwise. */
 static bool is_drained(const struct cluster_node *n)
 {
@@ -136,7 +131,7 @@ static bool is_drained(const struct cluster_node *n)
 /* A node that comes or goes need not know everything. */
 static bool is_asked_for_its_view(const struct cluster_node *n)
 {
-    return n->status != NULL && !is_too_old(n) && strcmp(n->state, "joining") != 0 &&
+    return n->status != NULL && strcmp(n->state, "joining") != 0 &&
            (strcmp(n->status->state, "serving") == 0 || is_drained(n) ||
             strcmp(n->status->state, "suspended") == 0);
 }
@@ -348,55 +343,6 @@ static void pass_on(struct review *c, const char *name, const Troupe__Rpc__Troub
     }
 }
 
-/* Puts the fields of a node that does not diagnose itself into words. Versions that do need nothing
- * here, whatever causes they add. */
-static void judge_earlier_version(struct review *c, const struct cluster_node *n)
-{
-    char time[DURATION_TEXT_BYTES], number[OUTPUT_NUMBER_BYTES];
-    const Troupe__Rpc__NodeStatus *s = n->status;
-    if (is_drained(n))
-        note(c,
-             "%s: drained by an operator, %" PRIu32
-             " partitions left; undo with `troupe drain --cancel %s`",
-             n->name, s->partitions_owned, n->name);
-    else if (strcmp(s->state, "serving") != 0)
-        critical(c, "%s: not serving; it is %s", n->name, s->state);
-    for (size_t i = 0; i < s->n_waits; i++)
-        if (s->waits[i]->partitions == 0)
-            reason(c,
-                   "%s: waiting for an earlier run with the same name at %s, which may be alive, "
-                   "for at most %s: stop it or, if it is permanently gone, run `troupe evict %s`",
-                   n->name, s->waits[i]->address, duration_text(s->waits[i]->left_ms, time),
-                   n->name);
-    if (s->lacks[0] != '\0')
-        reason(c, "%s: it takes no partitions: %s; see `troupe kinds`", n->name, s->lacks);
-    for (size_t i = 0; i < s->n_kinds_closed; i++)
-        reason(c,
-               "%s: kind %s is not open because it is missing on other nodes: see `troupe kinds`",
-               n->name, s->kinds_closed[i]);
-    for (size_t i = 0; i < s->n_kinds_held; i++)
-        critical(c, "%s: it rejects calls to kind %s", n->name, s->kinds_held[i]);
-    for (size_t i = 0; i < s->n_store_troubles; i++)
-        critical(c, "%s: %s is failing (for %s): %s", n->name, s->store_troubles[i]->doing,
-                 duration_text(s->store_troubles[i]->for_ms, time), s->store_troubles[i]->why);
-    if (!s->store_ok && s->n_store_troubles == 0)
-        critical(c, "%s: it cannot use its store: %s", n->name,
-                 s->store_error[0] == '\0' ? "no answer" : s->store_error);
-    for (size_t i = 0; i < s->n_strains; i++)
-        reason(c, "%s: %s", n->name, s->strains[i]);
-    if (s->crowded[0] != '\0')
-        note(c, "%s: %s is hot: up to %s calls were queued for it", n->name, s->crowded,
-             output_number(s->mailbox_highest, number));
-    if (s->security[0] != '\0')
-        note(c, "%s: %s", n->name, s->security);
-    if (s->entities_quarantined != 0)
-        note(c,
-             "%s: %" PRIu64
-             " %s in quarantine because of crashes or invalid rows: see `troupe quarantine`",
-             n->name, s->entities_quarantined,
-             s->entities_quarantined == 1 ? "entity is" : "entities are");
-}
-
 static void judge_answer(struct review *c, const struct cluster_node *n)
 {
     const Troupe__Rpc__NodeStatus *s = n->status;
@@ -412,8 +358,6 @@ static void judge_answer(struct review *c, const struct cluster_node *n)
     c->trouble = NULL;
     if (s->version[0] == '\0' && s->store[0] == '\0') /* end users get only the node's identity */
         reason(c, "%s: it is %s; checking its health needs the role observe", n->name, s->state);
-    else if (!s->diagnoses)
-        judge_earlier_version(c, n);
 }
 
 /* Most reasons name the address themselves. */
@@ -426,8 +370,7 @@ static void judge_silence(struct review *c, const struct cluster_node *n)
                n->suspect ? ", and the others suspect it" : "", n->why);
 }
 
-/* Judges what the others take the node for. A node without a lease is DRAINING for them: no state
- * says it, and versions before have no other word. */
+/* Judges what the others take the node for. */
 static void judge_state(struct review *c, const struct cluster_node *n)
 {
     const char *own = n->status == NULL ? "" : n->status->state;
@@ -540,18 +483,6 @@ static void note_the_gone(struct review *c)
     }
 }
 
-static void note_the_old(struct review *c)
-{
-    for (size_t i = 0; i < c->view->nodes_n; i++) {
-        c->node = c->view->nodes[i].name;
-        if (is_too_old(&c->view->nodes[i]))
-            note(c,
-                 "%s: version %s does not report cluster status, so only this node was checked; "
-                 "upgrade it",
-                 c->view->nodes[i].name, c->view->nodes[i].status->version);
-    }
-}
-
 void judge(const struct cluster_view *view, struct arena *arena, struct verdict *verdict)
 {
     struct review c = {.view = view, .arena = arena, .verdict = verdict};
@@ -564,5 +495,4 @@ void judge(const struct cluster_view *view, struct arena *arena, struct verdict 
     judge_missing(&c);
     note_the_gone(&c);
     note_deaths(&c);
-    note_the_old(&c);
 }

@@ -21,7 +21,7 @@ struct cluster_node {
 
 struct cluster_view {
     const Troupe__Rpc__NodeStatus *asked; /* the node that was asked first */
-    const Troupe__Rpc__Members *members;  /* its view; NULL: too old to tell */
+    const Troupe__Rpc__Members *members;  /* its view; NULL: not requested */
     const Troupe__Rpc__Ring *ring;        /* likewise */
     const Troupe__Rpc__Owners *store;     /* what the store says; NULL: it could not be asked */
     const struct cluster_node *nodes;
@@ -46,7 +46,7 @@ struct verdict {
     const char *critical;
 };
 
-/* Counts by the ring, or, if the node that was asked is too old to tell it, by its own word. */
+/* Counts by the ring, or without one by the status of the node that was asked. */
 struct ring_counts judge_partitions(const struct cluster_view *view);
 /* The texts are in the arena. */
 void judge(const struct cluster_view *view, struct arena *arena, struct verdict *verdict);

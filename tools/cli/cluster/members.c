@@ -16,7 +16,7 @@ static const char about[] =
 static const char epilogue[] =
     "With --watch, the command switches to another member if the node becomes unreachable.\n"
     "\n"
-    "Exit codes: 0 success, or Ctrl-C with --watch; 1 error reply, or the node is too old;\n"
+    "Exit codes: 0 success, or Ctrl-C with --watch; 1 error reply;\n"
     "2 usage error; 3 no reply.";
 
 static int look(struct watch *watch, struct troupe_client *client, FILE *out, FILE *errors)

@@ -16,7 +16,7 @@ bool protection_ask(struct troupe_client *client, const char *kind, uint32_t tim
                             timeout_ms, why);
     *is_protected = false;
     if (reply == NULL)
-        return why->answered && why->code == TROUPE_UNIMPLEMENTED;
+        return false;
     *is_protected = strcmp(((Troupe__Rpc__Access *)reply)->protection, "none") != 0;
     troupe__rpc__access__free_unpacked(reply, NULL);
     return true;

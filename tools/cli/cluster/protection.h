@@ -4,8 +4,7 @@
 
 #include "tools/cli/cluster/view.h"
 
-/* Returns false if the node does not say, with the error in `why`. A node before 0.5 protects no
- * kind. */
+/* Returns false if the node does not say, with the error in `why`. */
 bool protection_ask(struct troupe_client *client, const char *kind, uint32_t timeout_ms,
                     bool *is_protected, struct view *why);
 

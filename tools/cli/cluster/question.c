@@ -51,26 +51,16 @@ static void hand_over(const struct asking *a, size_t i)
     protobuf_c_message_free_unpacked(answer->message, NULL);
 }
 
-static bool has_answers(const struct asking *a)
-{
-    for (size_t i = 0; i < a->survey.view.nodes_n; i++)
-        if (a->answers[i].message != NULL)
-            return true;
-    return false;
-}
-
-/* During an upgrade it is chance whether the first node knows the method, so that is no refusal. */
 static int ask_listed(struct asking *a, struct troupe_client *client)
 {
     const struct survey *s = &a->survey;
     size_t first = survey_first(s);
-    const struct view *told = &a->answers[first].view;
     bool all = !a->question->one;
     ask_node(a, first, client);
-    if (all && (told->code == TROUPE_OK || told->code == TROUPE_UNIMPLEMENTED))
+    if (a->answers[first].message == NULL)
+        return view_show_error(&a->answers[first].view, a->common->json, stdout, stderr);
+    if (all)
         survey_visit_others(s, a->common->timeout_ms, a, ask_node);
-    if (!has_answers(a))
-        return view_show_error(told, a->common->json, stdout, stderr);
     hand_over(a, first);
     for (size_t i = 0; all && i < s->view.nodes_n; i++)
         if (i != first)

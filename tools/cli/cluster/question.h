@@ -19,8 +19,8 @@ struct question {
 };
 
 /* Asks the connection's node and, unless that refuses, the members that it lists. Returns EXIT_OK
- * if some node has answered, or else the exit code after showing the error. Nodes that are away,
- * too old or refuse are named on stderr, but not with --json, and added to the array `failed` as
+ * if that node has answered, or else the exit code after showing the error. Members that are away
+ * or refuse are named on stderr, but not with --json, and added to the array `failed` as
  * {"node", "why"}; that may be NULL. */
 int question_ask(const struct question *question, struct connection *connection, json_t *failed);
 

@@ -14,9 +14,8 @@ static const char about[] =
     "  troupe ring\n"
     "  troupe ring --partitions";
 
-static const char epilogue[] =
-    "Exit codes: 0 success, or Ctrl-C with --watch; 1 error reply, or the node is too old;\n"
-    "2 usage error; 3 no reply.";
+static const char epilogue[] = "Exit codes: 0 success, or Ctrl-C with --watch; 1 error reply;\n"
+                               "2 usage error; 3 no reply.";
 
 struct ring_options {
     bool partitions;

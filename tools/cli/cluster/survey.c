@@ -87,7 +87,7 @@ static void ask_parts(void *data, size_t i, struct troupe_client *client)
 
 /* ---- the first ---- */
 
-/* A node whose version does not know of members is all we see. */
+/* Lists only the first node, because its members were not requested or not received. */
 static void list_one(struct survey *s, const char *address)
 {
     const Troupe__Rpc__NodeStatus *status = s->first.status;

@@ -22,7 +22,7 @@ static void show_node(struct table *table, const struct cluster_node *node)
     const Troupe__Rpc__NodeTopics *t = node->status == NULL ? NULL : node->status->topics;
     table_cell(table, "%s", node->name);
     if (t == NULL) {
-        table_cell(table, "%s", node->status == NULL ? "no answer" : "node too old");
+        table_cell(table, "%s", node->status == NULL ? "no answer" : "no data");
         return;
     }
     const uint64_t figures[] = {t->known, t->owned, t->watched, t->published_per_s};

@@ -10,6 +10,10 @@
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/terminal.h"
 
+/* Replaces the node's list of its methods, which means nothing to whoever has typed a command. */
+static const char unsupported[] = "the node does not support this request: use the troupe command "
+                                  "of the node's version; this is version " TROUPE_VERSION;
+
 static void fail(struct view *view, enum troupe_status code, bool answered, const char *message,
                  size_t len)
 {
@@ -17,7 +21,11 @@ static void fail(struct view *view, enum troupe_status code, bool answered, cons
         return;
     view->code = code;
     view->answered = answered;
-    snprintf(view->message, sizeof view->message, "%.*s", (int)(len < 300 ? len : 300), message);
+    if (code == TROUPE_UNIMPLEMENTED && answered)
+        snprintf(view->message, sizeof view->message, "%s", unsupported);
+    else
+        snprintf(view->message, sizeof view->message, "%.*s", (int)(len < 300 ? len : 300),
+                 message);
     terminal_clean(view->message);
 }
 
@@ -132,9 +140,7 @@ static uint32_t flags_of(const char *method)
 static void read_result(struct view *view, const struct part *part,
                         const struct troupe_call_result *result)
 {
-    if (result->status == TROUPE_UNIMPLEMENTED && part->part != VIEW_STATUS)
-        view->too_old = true;
-    else if (result->status != TROUPE_OK)
+    if (result->status != TROUPE_OK)
         fail(view, result->status, result->answered, (const char *)result->message.data,
              result->message.len);
     else if (!unpack(view, part, result->payload))
@@ -196,50 +202,6 @@ void view_close(struct view *view)
     *view = (struct view){0};
 }
 
-/* ---- nodes that are too old ---- */
-
-int view_compare_versions(const char *a, const char *b)
-{
-    size_t n = strcspn(a, "-");
-    if (n == strcspn(b, "-") && memcmp(a, b, n) == 0)
-        return (a[n] == '\0') - (b[n] == '\0');
-    return strverscmp(a, b);
-}
-
-/* The method that it lacks came at the latest with the version that this command is of. Builds of
- * one version differ, too, until it is released. */
-static void describe_too_old(const Troupe__Rpc__NodeStatus *s, char text[VIEW_MESSAGE_BYTES])
-{
-    const char *name = s == NULL ? "the node" : s->name;
-    const char *version = s == NULL ? "unknown" : s->version;
-    int order = s == NULL ? -1 : view_compare_versions(version, TROUPE_VERSION);
-    if (order > 0)
-        snprintf(text, VIEW_MESSAGE_BYTES,
-                 "%.80s runs version %.40s, which no longer supports this request: use the troupe "
-                 "command of that version; this is version " TROUPE_VERSION,
-                 name, version);
-    else if (order == 0)
-        snprintf(text, VIEW_MESSAGE_BYTES,
-                 "%.80s is too old for this command: it runs an earlier build of version %.40s. "
-                 "Upgrade it, or choose another node with --node",
-                 name, version);
-    else
-        snprintf(text, VIEW_MESSAGE_BYTES,
-                 "%.80s is too old for this command: it runs version %.40s, and " TROUPE_VERSION
-                 " is needed. Upgrade it, or choose another node with --node",
-                 name, version);
-    terminal_clean(text);
-}
-
-/* The node's own words name methods, which mean nothing to whoever has typed a command. */
-static void explain_too_old(struct troupe_client *client, uint32_t timeout_ms, struct view *view)
-{
-    struct view asked;
-    view_ask(client, VIEW_STATUS, timeout_ms, &asked);
-    describe_too_old(asked.status, view->message);
-    view_close(&asked);
-}
-
 static int send_call(struct troupe_batch *batch, const char *node, const char *method,
                      const ProtobufCMessage *payload, uint32_t timeout_ms)
 {
@@ -286,8 +248,6 @@ ProtobufCMessage *view_call_node(struct troupe_client *client, const char *node,
             fail(view, TROUPE_INTERNAL, true, unreadable, sizeof unreadable - 1);
     }
     troupe_batch_free(batch);
-    if (view->code == TROUPE_UNIMPLEMENTED && view->answered)
-        explain_too_old(client, timeout_ms, view);
     return message;
 }
 
@@ -332,20 +292,6 @@ int view_refuse(enum troupe_status code, const char *text, bool json)
     snprintf(view.message, sizeof view.message, "%s", text);
     terminal_clean(view.message);
     return view_show_error(&view, json, stdout, stderr);
-}
-
-int view_show_too_old(const struct view *view, bool json, FILE *out, FILE *errors)
-{
-    struct view old = {.code = TROUPE_UNIMPLEMENTED, .answered = true};
-    describe_too_old(view->status, old.message);
-    return view_show_error(&old, json, out, errors);
-}
-
-int view_show_refusal(const struct view *view, bool json, FILE *out, FILE *errors)
-{
-    return view->code != TROUPE_OK || view->status == NULL
-               ? view_show_error(view, json, out, errors)
-               : view_show_too_old(view, json, out, errors);
 }
 
 json_t *view_json(const ProtobufCMessage *message)

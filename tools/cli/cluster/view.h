@@ -28,8 +28,7 @@ struct view {
     Troupe__Rpc__Transfers *transfers;
     Troupe__Rpc__Owners *owners;
     Troupe__Rpc__Kinds *kinds;
-    bool too_old; /* of a version that does not know one of the parts; the others are there */
-    /* Of the first part that failed for another reason; code is TROUPE_OK if none did. */
+    /* Of the first part that failed; code is TROUPE_OK if none did. */
     enum troupe_status code;
     bool answered;
     char message[VIEW_MESSAGE_BYTES];
@@ -41,8 +40,7 @@ void view_ask(struct troupe_client *client, unsigned parts, uint32_t timeout_ms,
 void view_ask_at(const char *address, unsigned parts, uint32_t timeout_ms, struct view *view);
 void view_close(struct view *view);
 /* Makes one call with a payload. Returns the answer, which the caller frees with
- * protobuf_c_message_free_unpacked; or NULL, and `view` (which has nothing else) tells why: of a
- * node that does not know the method, that it is too old. */
+ * protobuf_c_message_free_unpacked; or NULL, and `view` (which has nothing else) tells why. */
 ProtobufCMessage *view_call(struct troupe_client *client, const char *method,
                             const ProtobufCMessage *payload,
                             const ProtobufCMessageDescriptor *answer, uint32_t timeout_ms,
@@ -71,19 +69,11 @@ const Troupe__Rpc__Member *view_find(const Troupe__Rpc__Members *members, const 
 int view_show_error(const struct view *view, bool json, FILE *out, FILE *errors);
 /* Shows an error as if a node had answered with it. */
 int view_refuse(enum troupe_status code, const char *text, bool json);
-/* "node-1 is of version 0.1.0, and …": what to do about a node that does not know what it is asked.
- */
-int view_show_too_old(const struct view *view, bool json, FILE *out, FILE *errors);
-/* Shows whichever of the two keeps `view` from being shown. */
-int view_show_refusal(const struct view *view, bool json, FILE *out, FILE *errors);
 /* The JSON form of a message, with all its fields; NULL: it could not be made. */
 json_t *view_json(const ProtobufCMessage *message);
 /* A string; messages of nodes need not be UTF-8, nor whole. */
 json_t *view_text_json(const char *text);
 /* Prints it on one line, and frees it. */
 void view_print_json(FILE *out, json_t *json);
-
-/* Orders two versions of Troupe, with a result like strcmp's: 0.4.0 < 0.5.0-dev < 0.5.0. */
-int view_compare_versions(const char *a, const char *b);
 
 #endif

@@ -51,8 +51,8 @@ int watch_ask(struct watch *w, struct troupe_client *client, unsigned parts, str
               FILE *out, FILE *errors)
 {
     view_ask(client, parts, w->common.timeout_ms, view);
-    if (view->code != TROUPE_OK || view->too_old)
-        return view_show_refusal(view, w->common.json, out, errors);
+    if (view->code != TROUPE_OK)
+        return view_show_error(view, w->common.json, out, errors);
     watch_learn(w, view->members);
     return EXIT_OK;
 }

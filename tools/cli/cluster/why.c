@@ -17,9 +17,7 @@ static const char about[] =
     "  troupe why venue/42\n"
     "  troupe why --partition 7";
 
-static const char epilogue[] =
-    "Exit codes: 0 success; 1 error reply, or the node is too old; 2 usage error; 3 no\n"
-    "reply.";
+static const char epilogue[] = "Exit codes: 0 success; 1 error reply; 2 usage error; 3 no reply.";
 
 struct asked {
     struct common common;
@@ -96,8 +94,6 @@ static int run(struct connection *connection, void *data)
     view_ask(connection->client, VIEW_STATUS | VIEW_RING, a->common.timeout_ms, &view);
     if (view.code != TROUPE_OK)
         rc = view_show_error(&view, a->common.json, stdout, stderr);
-    else if (view.too_old)
-        rc = view_show_too_old(&view, a->common.json, stdout, stderr);
     else
         rc = show(a, connection->client, &view);
     view_close(&view);

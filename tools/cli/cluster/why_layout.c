@@ -118,7 +118,7 @@ static void print_owner(FILE *out, const struct why *w)
     putc('\n', out);
 }
 
-/* Prints nothing if the store, or a node of an earlier version, does not tell. */
+/* Prints nothing if the store could not be asked. */
 static void print_backup(FILE *out, const struct why *w)
 {
     char text[TEXT_BYTES];
@@ -137,7 +137,7 @@ static void print_backup(FILE *out, const struct why *w)
     fprintf(out, "backup       %s\n", text);
 }
 
-/* The history is kept beside the owners: a program of an older version changes these alone. */
+/* The history and the owners are read separately, so they can differ. */
 static void print_gap(FILE *out, const struct why *w)
 {
     char text[TEXT_BYTES];

@@ -187,7 +187,7 @@ static bool put_if_deleted(void *data, const char *kind, const Troupe__Rpc__Expo
 static int finish_pending(struct export *x, int rc)
 {
     bool more;
-    if (rc == EXIT_OK && x->all.pending)
+    if (rc == EXIT_OK)
         rc = pending_fetch_senders(&x->all, &more, &x->pending, put_if_deleted);
     int error = pending_file_close(&x->pending);
     return rc == EXIT_OK && error != 0 ? fail(PENDING_FILE, strerror(error)) : rc;
@@ -256,34 +256,6 @@ static void tell(struct export *x)
         printf("  %s\n", left_out[i]);
 }
 
-/* A node from before policies does not know reserved ids. Only such a node lists the cluster's
- * "$access.KIND" entries as kinds. Returns the exit code. */
-static int check_policies(const struct inventory *all)
-{
-    static const char prefix[] = "$access.";
-    char why[CSV_WHY_BYTES] = "";
-    struct view view;
-    view_ask(all->client, VIEW_KINDS, all->common->timeout_ms, &view);
-    for (size_t i = 0; view.kinds != NULL && i < view.kinds->n_kinds; i++) {
-        const Troupe__Rpc__Kind *k = view.kinds->kinds[i];
-        if (strncmp(k->name, prefix, sizeof prefix - 1) != 0)
-            continue;
-        for (size_t n = 1; n < k->n_nodes; n++) /* the first node is the one that answered */
-            if (k->nodes[n]->has && !k->nodes[0]->has)
-                csv_refuse(why,
-                           "node %s lacks the policy of %s, and may omit reserved ids: export from "
-                           "node %s",
-                           view.kinds->node, k->name + sizeof prefix - 1, k->nodes[n]->node);
-    }
-    int rc = EXIT_OK;
-    if (view.code != TROUPE_OK && !view.answered)
-        rc = view_show_error(&view, all->common->json, stdout, stderr);
-    else if (why[0] != '\0')
-        rc = view_refuse(TROUPE_FAILED_PRECONDITION, why, all->common->json);
-    view_close(&view);
-    return rc;
-}
-
 int export_all(struct connection *connection, const char *folder, bool fresh)
 {
     char why[CSV_WHY_BYTES];
@@ -298,8 +270,6 @@ int export_all(struct connection *connection, const char *folder, bool fresh)
                        .manifest.folder = folder,
                        .fresh = fresh};
     int rc = make_folder(folder);
-    if (rc == EXIT_OK)
-        rc = check_policies(&x.all);
     if (rc != EXIT_OK)
         return rc;
     if (fresh && !fresh_save(x.all.client, x.all.common->timeout_ms, &view))

@@ -100,7 +100,6 @@ int export_fetch(struct inventory *all, Troupe__Rpc__ListedEntity *const *listed
             save_changes(all);
             continue;
         }
-        all->pending = page->pending;
         for (size_t i = 0; i < page->n_entities && wanted; i++) {
             rc = complete_pending(all, request.kind, page->entities[i]);
             wanted = rc == EXIT_OK && take(data, page->entities[i]);

@@ -17,8 +17,8 @@ struct inventory {
     bool deleted;     /* tombstones that are so old, instead */
     uint64_t older_ms;
     bool with_reserved; /* also lists deleted entities whose ids may be reserved */
-    bool pending;   /* export_fetch also gets reminders and messages; cleared if the node cannot */
-    bool must_save; /* export_fetch has the nodes save once, when it first finds collections */
+    bool pending;       /* export_fetch also gets reminders and messages */
+    bool must_save;     /* export_fetch has the nodes save once, when it first finds collections */
 
     /* Where it stands: behind this entity, or at the beginning of the partition. */
     char after_kind[INVENTORY_KIND_BYTES];

@@ -191,7 +191,7 @@ static char *text_of(const struct manifest *m)
 {
     char time[DURATION_TEXT_BYTES];
     json_t *kinds = json_array();
-    int format = FORMAT_STATES; /* earlier versions can import this format */
+    int format = FORMAT_STATES; /* the lowest format that describes the contents */
     for (const struct manifest_kind *k = m->kinds; k != NULL && k < m->kinds + m->kinds_n; k++) {
         json_t *entries = k->entries > 0 ? json_integer((json_int_t)k->entries) : NULL;
         int needed = k->is_reserved ? FORMAT_RESERVED : k->entries > 0 ? FORMAT_ENTRIES : format;

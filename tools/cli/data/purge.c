@@ -129,7 +129,7 @@ int purge_write_record(const struct purge_order *p, struct troupe_client *client
              p->entry.kind);
     view_ask(client, VIEW_KINDS, p->common.timeout_ms, &view);
     if (view.kinds == NULL)
-        rc = view_show_refusal(&view, p->common.json, stdout, stderr);
+        rc = view_show_error(&view, p->common.json, stdout, stderr);
     else if (!inventory_has_kind(view.kinds, p->entry.kind))
         rc = view_refuse(TROUPE_NOT_FOUND, text, p->common.json);
     else if ((rc = purge_check_kind(p, view.kinds, p->entry.kind)) == EXIT_OK)

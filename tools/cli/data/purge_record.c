@@ -23,7 +23,7 @@ enum { LINE_BYTES = 6 * INVENTORY_ID_BYTES + 256 };
 
 /* ---- reading ---- */
 
-/* Parses the time that `append` writes. Earlier releases omitted the milliseconds, so the end of
+/* Parses the time that `append` writes. Some stored records have no milliseconds, so the end of
  * that second counts. Returns 0 for any other text. */
 static uint64_t read_time_ms(const char *text)
 {

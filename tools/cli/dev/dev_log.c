@@ -61,7 +61,7 @@ static void show_text(const char *text)
     putchar('\n');
 }
 
-/* A late line of an older SDK has no entity. */
+/* A worker may log a line without naming an entity. */
 static void show_entity(const json_t *line)
 {
     char entity[DEV_TEXT_BYTES];

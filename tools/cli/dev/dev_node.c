@@ -57,8 +57,7 @@ bool dev_node_find_ports(struct dev_node *n)
     return !o->inspect || n->inspect_port != 0;
 }
 
-/* Returns the worker's command with its debugger. The terminal's name is a variable, which older
- * SDKs ignore. */
+/* Returns the worker's command with its debugger. */
 static const char *worker_command(const struct dev_node *n)
 {
     static char command[PROJECT_COMMAND_BYTES + 64];

@@ -88,9 +88,7 @@ static int add_kind(struct connection *connection, char *name, const char *node,
         json_array_append_new(json_object_get(all, "kinds"), describe(kind));
         json_object_update_missing(json_object_get(all, "types"), types);
     } else {
-        view_ask(connection->client, VIEW_STATUS, common->timeout_ms, &view);
-        rc = view_show_too_old(&view, common->json, stdout, stderr);
-        view_close(&view);
+        rc = view_refuse(TROUPE_INTERNAL, "cannot decode the kind's types", common->json);
     }
     json_decref(types);
     protobuf_c_message_free_unpacked(message, NULL);
@@ -155,7 +153,7 @@ static int run(struct connection *connection, void *data)
     struct view view;
     view_ask(connection->client, VIEW_STATUS | VIEW_KINDS, common->timeout_ms, &view);
     json_t *all = json_pack("{s:[], s:{}}", "kinds", "types");
-    int rc = view.kinds == NULL ? view_show_refusal(&view, common->json, stdout, stderr)
+    int rc = view.kinds == NULL ? view_show_error(&view, common->json, stdout, stderr)
                                 : add_kinds(connection, view.kinds, all);
     if (rc == EXIT_OK)
         rc = write_out(all, data, common->json);

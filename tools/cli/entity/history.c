@@ -57,8 +57,6 @@ static void show_notes(const struct history_pages *h)
         fputs("There are older records: use --limit 0 for all\n", stderr);
     if (h->is_off)
         fputs("Changes are not recorded: " HOW_TO_KEEP "\n", stderr);
-    if (h->is_waiting)
-        fputs("Changes are not recorded until all nodes are upgraded\n", stderr);
 }
 
 static int list(struct history_pages *h)

@@ -41,13 +41,6 @@ static bool read_file(const char *command, FILE *file, const char *name, char **
     return !ferror(file);
 }
 
-/* Editors of Windows put a byte-order mark before JSON, where it is not allowed. */
-static struct troupe_bytes without_mark(const char *text, size_t len)
-{
-    size_t mark = len >= 3 && memcmp(text, TEXT_MARK, 3) == 0 ? 3 : 0;
-    return troupe_bytes(text + mark, len - mark);
-}
-
 bool payload_find(const char *command, const char *argument, char **owned,
                   struct troupe_bytes *payload)
 {
@@ -56,7 +49,7 @@ bool payload_find(const char *command, const char *argument, char **owned,
     if (strcmp(argument, "-") == 0) {
         if (!read_file(command, stdin, "standard input", owned, &len))
             return false;
-        *payload = without_mark(*owned, len);
+        *payload = text_skip_mark(troupe_bytes(*owned, len));
         return true;
     }
     if (argument[0] != '@') {
@@ -70,7 +63,7 @@ bool payload_find(const char *command, const char *argument, char **owned,
     }
     bool ok = read_file(command, file, argument + 1, owned, &len);
     fclose(file);
-    *payload = without_mark(*owned, len);
+    *payload = text_skip_mark(troupe_bytes(*owned, len));
     return ok;
 }
 

@@ -22,7 +22,6 @@ struct order {
     char *entity;        /* NULL: all that have any */
     const char *message; /* the id of the only message to change; NULL: all */
     bool reminders, retry, drop;
-    bool wants_all; /* every page is needed, also without --json */
     uint32_t changed, entities;
 };
 
@@ -40,7 +39,7 @@ static Troupe__Rpc__Plans *ask_entity(struct order *o, struct connection *connec
     request.drop = o->drop;
     request.message = pack_text(o->message == NULL ? "" : o->message);
     request.quiet = o->entity == NULL;
-    struct plan_pages pages = {connection, kind, id, !o->common.json && !o->wants_all, NULL};
+    struct plan_pages pages = {connection, kind, id, !o->common.json, NULL};
     Troupe__Rpc__Plans *plans = plan_pages_fetch(&pages, &request);
     const struct troupe_call_result *r = pages.result;
     *rc = r == NULL ? EXIT_USAGE : (int)output_exit_code(r);
@@ -51,25 +50,6 @@ static Troupe__Rpc__Plans *ask_entity(struct order *o, struct connection *connec
     else if (plans == NULL)
         *rc = view_refuse(TROUPE_INTERNAL, "cannot decode the reply", o->common.json);
     return plans;
-}
-
-/* Checks that the message exists, since an older node would ignore the id and change all messages.
- * Returns the exit code. */
-static int find_message(const struct order *o, struct connection *connection,
-                        struct troupe_bytes kind, struct troupe_bytes id)
-{
-    int rc;
-    struct order look = {.common = o->common, .entity = o->entity, .wants_all = true};
-    Troupe__Rpc__Plans *plans = ask_entity(&look, connection, kind, id, &rc);
-    if (plans == NULL)
-        return rc;
-    bool found = false;
-    for (size_t i = 0; i < plans->n_messages; i++)
-        found |= strcmp(plans->messages[i]->id, o->message) == 0;
-    troupe__rpc__plans__free_unpacked(plans, NULL);
-    if (found)
-        return EXIT_OK;
-    return view_refuse(TROUPE_NOT_FOUND, "the outbox has no message with this ID", o->common.json);
 }
 
 static json_t *plans_json(const Troupe__Rpc__Plans *plans)
@@ -88,9 +68,6 @@ static int show_entity(struct order *o, struct connection *connection)
     int rc;
     if (!parse_entity(connection->command, o->entity, &kind, &id))
         return EXIT_USAGE;
-    rc = o->message == NULL ? EXIT_OK : find_message(o, connection, kind, id);
-    if (rc != EXIT_OK)
-        return rc;
     Troupe__Rpc__Plans *plans = ask_entity(o, connection, kind, id, &rc);
     if (plans == NULL)
         return rc;
@@ -102,7 +79,8 @@ static int show_entity(struct order *o, struct connection *connection)
         plans_show_messages(plans, wall_ms(), stdout);
     bool idle = (o->retry || o->drop) && plans->changed == 0;
     if (idle && !o->common.json)
-        fprintf(stderr, "%s has no %s items\n", o->entity, o->retry ? "failed" : "parked");
+        fprintf(stderr, "%s has no %s %s\n", o->entity, o->retry ? "failed" : "parked",
+                o->message == NULL ? "items" : "message with this ID");
     troupe__rpc__plans__free_unpacked(plans, NULL);
     return idle ? EXIT_ANSWERED : EXIT_OK;
 }
@@ -146,19 +124,6 @@ static int order_page(struct order *o, struct connection *connection,
     return worst;
 }
 
-/* Returns whether the page begins after the cursor. Older nodes always send the first page. */
-static bool continues(const Troupe__Rpc__Planned *page, const Troupe__Rpc__PlannedEntity *after)
-{
-    if (page->n_entities == 0)
-        return true;
-    const Troupe__Rpc__PlannedEntity *first = page->entities[0];
-    size_t common = first->id.len < after->id.len ? first->id.len : after->id.len;
-    int order = strcmp(first->kind, after->kind);
-    if (order == 0 && common > 0)
-        order = memcmp(first->id.data, after->id.data, common);
-    return order > 0 || (order == 0 && first->id.len > after->id.len);
-}
-
 static int order_all(struct order *o, struct connection *connection)
 {
     int worst = EXIT_OK;
@@ -171,10 +136,6 @@ static int order_all(struct order *o, struct connection *connection)
         more = page->more && page->n_entities > 0;
         const Troupe__Rpc__PlannedEntity *last = more ? page->entities[page->n_entities - 1] : NULL;
         Troupe__Rpc__Planned *next = more ? list(o, connection, last, &rc) : NULL;
-        if (next != NULL && !continues(next, last)) {
-            troupe__rpc__planned__free_unpacked(next, NULL);
-            next = NULL;
-        }
         worst = rc > worst ? rc : worst;
         troupe__rpc__planned__free_unpacked(page, NULL);
         page = next;

@@ -2,7 +2,7 @@
  *
  * Each node reports the tasks in its memory, and the store supplies the rest. A change always
  * lists first and then names each task by its key. It thus never reaches a newer task of the same
- * name, or a node without tasks, which would apply the request to reminders and messages. */
+ * name. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,7 +42,6 @@ struct order {
     bool cancel, retry, yes;
     uint32_t limit;
     struct task_list list;
-    bool postponed; /* some node has postponed tasks; before 0.5, their wake times were later */
     json_t *failed; /* nodes and entities whose requests failed */
 };
 
@@ -93,10 +92,8 @@ static void take_node(void *data, const char *node, const ProtobufCMessage *mess
     (void)node;
     struct order *o = data;
     const Troupe__Rpc__Tasks *reply = (const void *)message;
-    for (size_t i = 0; i < reply->n_names; i++) {
-        o->postponed |= reply->names[i]->postponed > 0;
+    for (size_t i = 0; i < reply->n_names; i++)
         task_list_add_stats(&o->list, reply->names[i]);
-    }
     task_list_add(&o->list, reply->tasks, reply->n_tasks);
 }
 
@@ -107,7 +104,6 @@ static void list_saved(struct order *o, struct connection *connection)
     Troupe__Rpc__SavedTasks *page = NULL;
     Troupe__Rpc__SavedTasksRequest first = TROUPE__RPC__SAVED_TASKS_REQUEST__INIT;
     first.parked = o->list.phase != NULL && strcmp(o->list.phase, "parked") == 0;
-    first.postponed = !first.parked && (o->postponed || o->cancel);
     do {
         void *next = view_call(connection->client, "saved_tasks",
                                page == NULL ? &first.base : &page->next->base,
@@ -188,8 +184,7 @@ static bool share_entity(const Troupe__Rpc__PlannedTask *a, const Troupe__Rpc__P
                                                                troupe_bytes(b->id.data, b->id.len));
 }
 
-/* Changes task `from` of the list, and further ones of its entity. Returns where to continue. An
- * older node knows only `task`, and changes that one. */
+/* Changes task `from` of the list, and further ones of its entity. Returns where to continue. */
 static size_t change_some(struct order *o, struct connection *connection, size_t from,
                           uint32_t *changed, struct view *view)
 {
@@ -201,7 +196,6 @@ static size_t change_some(struct order *o, struct connection *connection, size_t
     request.tasks = request.quiet = true;
     request.retry = o->retry;
     request.drop = o->cancel;
-    request.task = t->key;
     request.keys = keys;
     for (; end < o->list.all.n_tasks && request.n_keys < KEYS_MAX && share_entity(t, all[end]);
          end++) {
@@ -211,11 +205,12 @@ static size_t change_some(struct order *o, struct connection *connection, size_t
     }
     Troupe__Rpc__Plans *plans = call_entity(connection, troupe_bytes_of(t->kind),
                                             troupe_bytes(t->id.data, t->id.len), &request, view);
-    if (plans == NULL) {
+    if (plans == NULL || plans->keys_done == 0) {
         note_failure(o, "entity", t->entity, view->message);
+        troupe__rpc__plans__free_unpacked(plans, NULL);
         return end;
     }
-    size_t done_n = plans->keys_done == 0 ? 1 : plans->keys_done;
+    size_t done_n = plans->keys_done;
     *changed += plans->changed;
     troupe__rpc__plans__free_unpacked(plans, NULL);
     return done_n < request.n_keys ? places[done_n] : end;

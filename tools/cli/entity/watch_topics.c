@@ -127,7 +127,7 @@ static int meet_all(struct connection *connection)
     if (view.members != NULL)
         watch_learn(&known, view.members);
     else if (view.code != TROUPE_PERMISSION_DENIED)
-        rc = view_show_refusal(&view, known.common.json, stdout, stderr);
+        rc = view_show_error(&view, known.common.json, stdout, stderr);
     view_close(&view);
     if (rc != EXIT_OK)
         return rc;

@@ -284,15 +284,12 @@ static int sample_all(struct sampling *s, struct connection *connection)
     for (size_t i = 0; rc == EXIT_OK && i < s->view.kinds->n_kinds; i++)
         if (json_object_get(s->foreign, s->view.kinds->kinds[i]->name) == NULL)
             rc = sample_kind(s, s->view.kinds->kinds[i]->name);
-    if (!s->all.pending || more)
+    if (more)
         precheck_report_add(
             &c->report,
             (struct precheck_finding){
                 .problem = "not_checked",
-                .details =
-                    s->all.pending
-                        ? "some messages, because more than 1,000 entities have pending ones"
-                        : "reminders and messages, because the node is too old to list them"});
+                .details = "some messages, because more than 1,000 entities have pending ones"});
     return rc;
 }
 
@@ -331,7 +328,7 @@ int precheck_cluster(struct connection *connection, void *check)
     int rc;
     view_ask(connection->client, VIEW_STATUS | VIEW_KINDS, c->common.timeout_ms, &s.view);
     if (s.view.status == NULL || s.view.kinds == NULL) {
-        rc = view_show_refusal(&s.view, c->common.json, stdout, stderr);
+        rc = view_show_error(&s.view, c->common.json, stdout, stderr);
     } else {
         rc = start_workers(connection, c);
         if (rc == EXIT_OK && !c->has_failed)

@@ -132,7 +132,7 @@ static const char *check_lines(struct reading *r, struct line_reader *reader)
         if (result == LINE_INTERRUPTED)
             continue;
         if (result != LINE_OK)
-            return result == LINE_TOO_LONG ? "the line is longer than 16 MiB" : strerror(errno);
+            return result == LINE_TOO_LONG ? "the line is longer than 16 MiB" : reader->text.why;
         struct json_scan blank = json_scan(text);
         struct line line = {0};
         if (json_scan_is_done(&blank))

@@ -80,7 +80,7 @@ void precheck_indexes(struct precheck *c, struct troupe_client *client)
     struct view why;
     Troupe__Rpc__Indexes *all = (void *)view_call(
         client, "indexes", NULL, &troupe__rpc__indexes__descriptor, c->common.timeout_ms, &why);
-    if (all == NULL && why.code != TROUPE_UNIMPLEMENTED)
+    if (all == NULL)
         precheck_report_add(&c->report, (struct precheck_finding){.problem = "not_checked",
                                                                   .details = why.message});
     for (size_t i = 0; all != NULL && i < all->n_indexes; i++)

@@ -36,21 +36,12 @@ static bool has_collection(const Troupe__Rpc__Methods *kind, const char *name)
     return false;
 }
 
-/* A node that does not list its maps refuses every field that becomes a collection. */
-static void compare_collections(struct comparison *c, bool lists_maps)
+static void compare_collections(struct comparison *c)
 {
     const char *name;
-    json_t *schema =
-        json_loads(c->deployed->state_schema, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
-    for (size_t i = 0; (name = collection_at(c, i)) != NULL; i++) {
-        if (has_collection(c->deployed, name))
-            continue;
-        if (strcmp(c->deployed->map_direction, "in") == 0)
+    for (size_t i = 0; (name = collection_at(c, i)) != NULL; i++)
+        if (!has_collection(c->deployed, name) && strcmp(c->deployed->map_direction, "in") == 0)
             report(c, "map_has_in", name);
-        else if (!lists_maps && json_object_get(json_object_get(schema, "properties"), name))
-            report(c, "field_mapped", name);
-    }
-    json_decref(schema);
 }
 
 static bool find_new_suspects(struct comparison *c, const struct map_read *reads,
@@ -116,7 +107,7 @@ static void compare(struct comparison *c, const Troupe__Rpc__Maps *maps, const c
     const char *source = source_of(maps, c->deployed->kind);
     if (c->deployed->map_direction[0] == '\0')
         return;
-    compare_collections(c, maps != NULL);
+    compare_collections(c);
     const json_t *index = json_array_get(json_object_get(c->declared, "indexes"), 0);
     if (index != NULL && strcmp(c->deployed->map_direction, "in") == 0)
         report(c, "map_has_in", json_string_value(json_object_get(index, "name")));

@@ -147,15 +147,13 @@ static void check_entity(const struct scan *s, const Troupe__Rpc__PlannedTask *o
     if (has_data)
         json_object_set_new_nocheck(s->owners, name, json_true());
     else
-        precheck_report_add(
-            &s->check->report,
-            (struct precheck_finding){
-                .problem = "not_checked",
-                .kind = of->kind,
-                .member = of->name,
-                .details =
-                    "the task's input, because its entity does not respond or its node is too old",
-                .entity = of->entity});
+        precheck_report_add(&s->check->report,
+                            (struct precheck_finding){
+                                .problem = "not_checked",
+                                .kind = of->kind,
+                                .member = of->name,
+                                .details = "the task's input, because its entity does not respond",
+                                .entity = of->entity});
     troupe__rpc__plans__free_unpacked(plans, NULL);
 }
 
@@ -190,7 +188,6 @@ static bool scan_store(const struct scan *s, struct view *why)
 {
     Troupe__Rpc__SavedTasks *page = NULL;
     Troupe__Rpc__SavedTasksRequest first = TROUPE__RPC__SAVED_TASKS_REQUEST__INIT;
-    first.postponed = true;
     do {
         void *next = view_call(
             s->connection->client, "saved_tasks", page == NULL ? &first.base : &page->next->base,
@@ -227,7 +224,7 @@ int precheck_tasks(struct precheck *c, struct connection *connection, json_t *re
     json_decref(s.sampled);
     if (!is_read && !why.answered)
         return view_show_error(&why, c->common.json, stdout, stderr);
-    if (!is_read && !why.too_old) /* a node that cannot list tasks has none */
+    if (!is_read)
         precheck_report_add(&c->report, (struct precheck_finding){.problem = "not_checked",
                                                                   .kind = "tasks",
                                                                   .details = why.message});

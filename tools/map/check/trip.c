@@ -184,8 +184,8 @@ static int take_verdict(struct check *c, struct check_entity *e,
         troupe__rpc__import__free_unpacked(reply, NULL);
         return EXIT_OK;
     }
-    if (!result->answered || status == TROUPE_UNAVAILABLE || status == TROUPE_UNIMPLEMENTED ||
-        status == TROUPE_PERMISSION_DENIED || status == TROUPE_UNAUTHENTICATED) {
+    if (!result->answered || status == TROUPE_UNAVAILABLE || status == TROUPE_PERMISSION_DENIED ||
+        status == TROUPE_UNAUTHENTICATED) {
         progress_wipe(&c->progress);
         output_result(result, c->connection->common->json);
         return (int)output_exit_code(result);

@@ -241,7 +241,7 @@ static int check_node(struct map_session *s, struct troupe_client *client,
     int code = EXIT_OK;
     view_ask(client, VIEW_STATUS, common->timeout_ms, &view);
     if (view.status == NULL)
-        code = view_show_refusal(&view, common->json, stdout, stderr);
+        code = view_show_error(&view, common->json, stdout, stderr);
     else if (!keepers_is_cluster(s, view.status->cluster_uid))
         code = usage_error(s->command,
                            "the node at %s does not belong to this store's cluster \"%s\": check "

@@ -446,7 +446,7 @@ static int run(struct connection *connection, void *data)
     view_ask(connection->client, VIEW_STATUS | VIEW_KINDS, d->common.timeout_ms, &d->view);
     int rc = d->view.status != NULL && d->view.kinds != NULL
                  ? print_all(d)
-                 : view_show_refusal(&d->view, d->common.json, stdout, stderr);
+                 : view_show_error(&d->view, d->common.json, stdout, stderr);
     view_close(&d->view);
     return rc;
 }

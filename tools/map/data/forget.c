@@ -131,7 +131,7 @@ static int run_with_database(struct map_session *session, void *data)
     view_ask(f->connection->client, VIEW_STATUS | VIEW_KINDS, f->order.common.timeout_ms, &view);
     int rc = view.status != NULL && view.kinds != NULL
                  ? run_with_view(f, &view)
-                 : view_show_refusal(&view, f->order.common.json, stdout, stderr);
+                 : view_show_error(&view, f->order.common.json, stdout, stderr);
     view_close(&view);
     refers_close(&f->refers);
     return rc;

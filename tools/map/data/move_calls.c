@@ -15,7 +15,6 @@ enum { PAUSE_MS_MIN = 10, PAUSE_MS_MAX = 320 };
 
 static const char TAKEN_AGAIN[] = "calls or messages have taken it again: stop them, or give back "
                                   "their senders, too";
-static const char TOO_OLD[] = "its node is too old to transfer write ownership: upgrade it";
 
 /* ---- finding ---- */
 
@@ -109,7 +108,7 @@ static bool take_result(void *data, uint64_t place, const struct troupe_call_res
         troupe__rpc__keeper__free_unpacked(reply, NULL);
     } else {
         e->end = passes(result->status) ? MOVE_BUSY : MOVE_REFUSED;
-        e->why = result->status == TROUPE_UNIMPLEMENTED ? TOO_OLD : keep_why(m, result->message);
+        e->why = keep_why(m, result->message);
     }
     return e->end != MOVE_BUSY;
 }

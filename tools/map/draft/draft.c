@@ -99,8 +99,8 @@ static int run(struct connection *connection, void *data)
                                d->kind),
                            wanted->json);
     return view_refuse(TROUPE_FAILED_PRECONDITION,
-                       SQL("the kind %s declares no state fields, or its node is too old; a C kind "
-                           "needs the descriptor `state`",
+                       SQL("the kind %s declares no state fields; a C kind needs the "
+                           "descriptor `state`",
                            d->kind),
                        wanted->json);
 }

@@ -35,7 +35,7 @@ static int ask(struct connection *connection, struct arena *arena, const char *k
     struct view all, view;
     view_ask(connection->client, VIEW_STATUS | VIEW_KINDS, common->timeout_ms, &all);
     if (all.kinds == NULL) {
-        int code = view_show_refusal(&all, common->json, stdout, stderr);
+        int code = view_show_error(&all, common->json, stdout, stderr);
         view_close(&all);
         return code;
     }

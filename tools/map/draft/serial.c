@@ -1,5 +1,5 @@
 /* Writes the SQL that gives new list entries their keys, where the child table generates the key.
- * storage/migrations/postgres/functions_maps_keys.sql explains the functions that the SQL calls. */
+ * storage/schema/postgres/functions_maps_keys.sql explains the functions that the SQL calls. */
 #include "proto/json/text.h"
 #include "tools/map/draft/draft.h"
 

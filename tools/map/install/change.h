@@ -60,8 +60,6 @@ bool nodes_announce_change(struct map_session *session, const char *kind);
 bool nodes_review_indexes(struct map_session *session, const struct sqlmap *map, bool locked);
 /* Counts the nodes that run. */
 bool nodes_count(struct map_session *session, size_t *n);
-/* Checks that the nodes which run can live with a map. */
-bool nodes_check(struct map_session *session);
 /* Returns whether the cluster has the kind, or the database does not tell; else *meant is one with
  * a name like it, or NULL. */
 bool nodes_have_kind(struct map_session *session, const char *kind, const char **meant);

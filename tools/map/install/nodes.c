@@ -1,6 +1,5 @@
 /* How nodes learn of a map: by "$map.KIND:REVISION" in the cluster's list of kinds. Each confirms
- * it by the same entry in its lease row, which is "GENERATION;+maps,…" if its program knows maps.
- * See node/kinds/kinds.h. */
+ * it by the same entry in its lease row, which is "GENERATION;LIST". See node/kinds/kinds.h. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,7 +8,7 @@
 #include "tools/cli/common/now.h"
 #include "tools/map/install/change.h"
 
-enum { NODE_NAME, NODE_GENERATION, NODE_RENEWALS, NODE_KINDS, NODE_OWNS };
+enum { NODE_NAME, NODE_GENERATION, NODE_KINDS };
 enum { LOOK_EVERY_MS = 50, NAMES_MAX = 256 };
 
 /* ---- lists ---- */
@@ -119,8 +118,7 @@ bool nodes_have_kind(struct map_session *s, const char *kind, const char **meant
 static bool read_nodes(struct map_session *s, struct db_rows *rows)
 {
 #define NODES(schema, holds)                                                                       \
-    "SELECT l.name, l.generation, l.renew_seq, l.kinds, (SELECT count(*) FROM " schema             \
-    "\"partition\" p WHERE p.cluster_id = l.cluster_id AND p.owner = l.name) FROM " schema         \
+    "SELECT l.name, l.generation, l.kinds FROM " schema                                            \
     "node_lease l WHERE l.cluster_id = $1 AND l.state = 0 AND " holds " ORDER BY l.name"
     return db_query(
         &s->db,
@@ -139,11 +137,6 @@ static const char *told_by(const struct db_rows *rows, size_t i)
                                                                                           : NULL;
 }
 
-static bool knows_maps(const char *told)
-{
-    return strncmp(told, "+maps", strlen("+maps")) == 0;
-}
-
 bool nodes_count(struct map_session *s, size_t *n)
 {
     struct db_rows rows;
@@ -154,37 +147,10 @@ bool nodes_count(struct map_session *s, size_t *n)
     return true;
 }
 
-bool nodes_check(struct map_session *s)
-{
-    struct db_rows rows;
-    if (!read_nodes(s, &rows))
-        return false;
-    size_t old_n = 0;
-    bool ok = true;
-    for (size_t i = 0; ok && i < rows.n; i++) {
-        const char *told = told_by(&rows, i);
-        old_n += told != NULL && !knows_maps(told);
-        /* Other programs tell with their first renewals. */
-        if (told == NULL && db_number(&rows, i, NODE_RENEWALS) > 3)
-            ok = db_fail(&s->db, "node %s runs a version that would ignore maps: upgrade it first",
-                         db_cell(&rows, i, NODE_NAME));
-    }
-    if (ok && old_n > 0 && old_n == rows.n)
-        ok = db_fail(
-            &s->db,
-            "no running node supports maps, so none would claim partitions: upgrade them first");
-    db_rows_free(&rows);
-    return ok;
-}
-
 static bool is_awaited(const struct db_rows *rows, size_t i, const char *kind, uint32_t revision)
 {
     const char *told = told_by(rows, i);
-    if (told == NULL)
-        return true;
-    if (knows_maps(told))
-        return revision_in(told, kind) != revision;
-    return revision != 0 && db_number(rows, i, NODE_OWNS) > 0;
+    return told == NULL || revision_in(told, kind) != revision;
 }
 
 /* before, what: the words around the name of a node that is late. */

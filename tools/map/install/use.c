@@ -20,7 +20,8 @@ static const char about[] =
     "their rows are rejected. Test the file with `troupe map check` first.\n\n"
     "The command asks a node, and exits with code 4 if the first map with `in` and `out`\n"
     "would overwrite rows with saved states, or if a changed map reads a field that the\n"
-    "running code lacks.";
+    "running code lacks. If it cannot compare a changed map with the code of every running\n"
+    "node, it exits with code 1.";
 
 static const char epilogue[] =
     "If privileges are missing, prints the GRANT statements to run. The command is safe\n"
@@ -176,7 +177,7 @@ static int run(struct map_session *s, void *data)
     uint64_t behind_n = 0;
     if (!map_read(s, use->path, &use->map))
         return EXIT_USAGE;
-    if (!change_open(s, true) || !nodes_check(s) || !review_collections(s, &use->map) ||
+    if (!change_open(s, true) || !review_collections(s, &use->map) ||
         !nodes_review_indexes(s, &use->map, false))
         return map_failed(s, use->path);
     int code = protect_rows(s, use);

@@ -254,7 +254,7 @@ static void bad_load_lines_are_explained(void **state)
         {"{\"entity\": \"v/1\", \"method\": \"x\", \"paylaod\": {}}", "did you mean \"payload\""},
         {"{\"entity\": \"v/1\", \"method\": \"x\", \"zebra\": {}}", "expected entity"},
         {"{\"entity\": \"v/1\", \"entity\": \"v/2\", \"method\": \"x\"}", "duplicate"},
-        {"{\"entity\": \"v/\xe9\"}", "save the file as UTF-8"},
+        {"{\"entity\": \"v/\xe9\"}", "not UTF-8: pass --encoding"},
         {"[", "jq -c"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -335,7 +335,7 @@ static void one_call(struct world *w, const struct rpc_call *call, struct rpc_re
         result->payload = pack_release(w, call->payload);
     } else if (troupe_bytes_equal(call->method, troupe_bytes_of("members")) ||
                troupe_bytes_equal(call->method, troupe_bytes_of("ring"))) {
-        result->status = TROUPE_UNIMPLEMENTED; /* as before there were clusters */
+        result->status = TROUPE_UNIMPLEMENTED;
         result->message = troupe_bytes_of("$node has no such method; it has status");
     } else if (troupe_bytes_equal(call->method, troupe_bytes_of("count"))) {
         char id[16] = "", number[16] = "";
@@ -586,7 +586,7 @@ static void status_tells_how_the_node_is(void **state)
     f->world.status.entities_resident = 135233;
     f->world.status.partitions = f->world.status.partitions_owned = 4096;
     f->world.status.persist_lag_ms = 1250;
-    assert_int_equal(RUN(f, command_status, "status"), EXIT_OK);
+    assert_int_equal(RUN(f, command_status, "status", "--one"), EXIT_OK);
     assert_non_null(strstr(f->out, "node-1: serving"));
     assert_non_null(strstr(f->out, "user, venue"));
     assert_non_null(strstr(f->out, "4,096 of 4,096 owned"));
@@ -595,13 +595,18 @@ static void status_tells_how_the_node_is(void **state)
     assert_non_null(strstr(f->out, "verdict      HEALTHY\n"));
     f->world.status.store_ok = false;
     f->world.status.store_error = error;
-    assert_int_equal(RUN(f, command_status, "status"), EXIT_ANSWERED);
+    char text[] = "it cannot use its store: disk full";
+    Troupe__Rpc__Trouble trouble = TROUPE__RPC__TROUBLE__INIT, *troubles[] = {&trouble};
+    trouble.text = text;
+    f->world.status.troubles = troubles;
+    f->world.status.n_troubles = 1;
+    assert_int_equal(RUN(f, command_status, "status", "--one"), EXIT_ANSWERED);
     assert_non_null(strstr(f->out, "NOT USABLE: disk full"));
     assert_non_null(strstr(f->out, "verdict      DEGRADED\n             node-1: it cannot use "
                                    "its store: disk full\n"));
     f->world.status.store_ok = true;
     f->world.status.state = suspended;
-    assert_int_equal(RUN(f, command_status, "status", "--json"), EXIT_ANSWERED);
+    assert_int_equal(RUN(f, command_status, "status", "--one", "--json"), EXIT_ANSWERED);
     json_t *json = json_loads(f->out, 0, NULL);
     assert_string_equal(json_string_value(json_object_get(json, "verdict")), "DEGRADED");
     json_t *status = json_object_get(json_array_get(json_object_get(json, "nodes"), 0), "status");
@@ -610,37 +615,15 @@ static void status_tells_how_the_node_is(void **state)
     json_decref(json);
 }
 
-static void an_old_node_is_told_from_a_new_one(void **state)
+static void an_unsupported_request_names_the_remedy(void **state)
 {
     struct fixture *f = *state;
-    char name[] = "node-1", version[] = "0.0.9", serving[] = "serving";
-    f->world.status.name = name;
-    f->world.status.version = version;
-    f->world.status.state = serving;
-    f->world.status.store_ok = true;
     assert_int_equal(RUN(f, command_members, "members"), EXIT_ANSWERED);
     assert_string_equal(f->out, "");
-    assert_non_null(
-        strstr(f->err, "node-1 is too old for this command: it runs version 0.0.9, and "));
+    assert_non_null(strstr(f->err, "use the troupe command of the node's version"));
     assert_int_equal(RUN(f, command_ring, "ring", "--json"), EXIT_ANSWERED);
     assert_non_null(
-        strstr(f->out, "{\"status\":\"UNIMPLEMENTED\",\"message\":\"node-1 is too old"));
-    assert_int_equal(RUN(f, command_status, "status"), EXIT_OK);
-    assert_non_null(strstr(f->out, "note         node-1: version 0.0.9 does not report"));
-}
-
-static void a_development_version_precedes_its_release(void **state)
-{
-    static const char *const versions[] = {"0.4.0", "0.5.0-dev",  "0.5.0",      "0.5.1-dev",
-                                           "0.5.1", "0.5.10-dev", "0.10.0-dev", "1.0.0"};
-    enum { N = sizeof versions / sizeof versions[0] };
-    for (int i = 0; i < N; i++) {
-        for (int j = 0; j < N; j++) {
-            int order = view_compare_versions(versions[i], versions[j]);
-            assert_int_equal(order < 0, i < j);
-            assert_int_equal(order > 0, i > j);
-        }
-    }
+        strstr(f->out, "{\"status\":\"UNIMPLEMENTED\",\"message\":\"the node does not"));
 }
 
 /* ---- load ---- */
@@ -960,8 +943,7 @@ int main(void)
         WITH_NODE(errors_have_their_exit_codes),
         WITH_NODE(an_owner_is_worth_a_try_only_if_it_has_not_answered),
         WITH_NODE(status_tells_how_the_node_is),
-        WITH_NODE(an_old_node_is_told_from_a_new_one),
-        cmocka_unit_test(a_development_version_precedes_its_release),
+        WITH_NODE(an_unsupported_request_names_the_remedy),
         WITH_NODE(what_is_held_back_is_shown_and_released),
         WITH_NODE(load_makes_every_call_in_order),
         WITH_NODE(load_repeats_what_found_no_room_in_order),

@@ -71,6 +71,18 @@ static void show_and_fail(const char *part)
     fail_msg("no \"%s\" in:\n%s", part, text);
 }
 
+/* Makes node i report one trouble about itself. */
+static void report(unsigned i, const char *level, const char *text)
+{
+    static Troupe__Rpc__Trouble troubles[CLI_NODES_MAX], *lists[CLI_NODES_MAX];
+    troupe__rpc__trouble__init(&troubles[i]);
+    troubles[i].level = cli_text(level);
+    troubles[i].text = cli_text(text);
+    lists[i] = &troubles[i];
+    cluster.status[i].troubles = &lists[i];
+    cluster.status[i].n_troubles = 1;
+}
+
 /* The one reason, or NULL for none. */
 static void expect(enum exit_code code, const char *reason)
 {
@@ -97,7 +109,7 @@ static void a_limited_status_names_the_missing_role(void **state)
     (void)state;
     make(1);
     cluster.status[0].version = cluster.status[0].store = cli_text("");
-    cluster.status[0].store_ok = cluster.status[0].diagnoses = false;
+    cluster.status[0].store_ok = false;
     expect(DEGRADED, "checking its health needs the role observe");
 }
 
@@ -123,14 +135,9 @@ static void a_suspect_that_answers_degrades(void **state)
 static void a_node_that_does_not_serve_degrades(void **state)
 {
     (void)state;
-    cluster.status[1].state = cli_text("suspended");
-    expect(DEGRADED, "node-2: not serving; it is suspended");
-    cluster.status[1].state = cli_text("serving");
-    cluster.status[1].store_ok = false;
-    expect(DEGRADED, "node-2: it cannot use its store: no answer");
-    cluster.status[1].store_error = cli_text("disk full\033[2J");
+    report(1, "critical", "it cannot use its store: disk full\033[2J");
     expect(DEGRADED, "node-2: it cannot use its store: disk full?[2J");
-    cluster.status[1].store_ok = true;
+    cluster.status[1].n_troubles = 0;
     nodes[1].state = "draining";
     expect(DEGRADED, "node-2: it is draining");
 
@@ -143,40 +150,19 @@ static void a_node_that_does_not_serve_degrades(void **state)
     free(text);
 }
 
-/* Nobody drains it; versions before call it that. */
 static void a_node_without_a_lease_does_not_drain(void **state)
 {
-    static const char *const names[] = {"draining", "suspended"};
     (void)state;
+    nodes[1].state = "suspended";
     cluster.status[1].state = cli_text("suspended");
-    for (int i = 0; i < 2; i++) {
-        nodes[1].state = names[i];
-        expect(DEGRADED, "node-2: not serving; it is suspended");
-    }
+    report(1, "critical", "not serving; it is suspended");
+    expect(DEGRADED, "node-2: not serving; it is suspended");
+    cluster.status[1].n_troubles = 0;
     cluster.status[1].state = cli_text("serving");
     expect(DEGRADED, "node-2: it is recovering its partitions after losing its lease");
     cluster.status[1].state = cli_text("starting");
     judge(&view, &arena, &verdict);
     assert_true(is_among(verdict.reasons, verdict.reasons_n, "node-2: it has no lease"));
-}
-
-/* One reason for each kind of request that does not work, and for how long. */
-static void a_store_that_does_not_do_everything_degrades(void **state)
-{
-    (void)state;
-    Troupe__Rpc__StoreTrouble saves = TROUPE__RPC__STORE_TROUBLE__INIT,
-                              *troubles[] = {&saves, &saves};
-    saves.doing = cli_text("saving entities");
-    saves.why = cli_text("disk full");
-    saves.for_ms = 17200;
-    cluster.status[1].store_ok = false;
-    cluster.status[1].store_error = saves.why;
-    cluster.status[1].store_troubles = troubles;
-    cluster.status[1].n_store_troubles = 1;
-    expect(DEGRADED, "node-2: saving entities is failing (for 17.2 s): disk full");
-    cluster.status[1].n_store_troubles = 2;
-    judge(&view, &arena, &verdict);
-    assert_int_equal(verdict.reasons_n, 2);
 }
 
 static void partitions_that_are_not_in_place_degrade(void **state)
@@ -214,21 +200,6 @@ static void partitions_that_nobody_serves_degrade(void **state)
     assert_false(verdict.is_critical);
 }
 
-static void a_node_under_strain_degrades(void **state)
-{
-    (void)state;
-    char *strain = cli_text("commits take 120 ms on average");
-    cluster.status[1].strains = &strain;
-    cluster.status[1].n_strains = 1;
-    expect(DEGRADED, "node-2: commits take 120 ms on average");
-    cluster.status[1].n_strains = 0;
-    cluster.status[1].mailbox_highest = 5000;
-    cluster.status[1].crowded = cli_text("venue/42");
-    expect(HEALTHY, NULL);
-    assert_true(
-        is_among(verdict.notes, verdict.notes_n, "node-2: venue/42 is hot: up to 5,000 calls"));
-}
-
 static void parked_messages_are_noted_once(void **state)
 {
     (void)state;
@@ -246,8 +217,7 @@ static void parked_messages_are_noted_once(void **state)
     assert_int_equal(verdict.notes_n, 1);
 }
 
-/* For an unknown cause, the level decides, and the fields of earlier versions are not told
- * a second time. */
+/* For an unknown cause, the level decides. */
 static void the_words_of_a_node_are_passed_on(void **state)
 {
     (void)state;
@@ -256,7 +226,6 @@ static void the_words_of_a_node_are_passed_on(void **state)
     trouble.title = cli_text("It rains");
     trouble.advice = cli_text("Fetch a bucket.");
     trouble.avoid = cli_text("Do not climb up.");
-    cluster.status[1].diagnoses = true;
     cluster.status[1].store_ok = false;
     cluster.status[1].troubles = troubles;
     cluster.status[1].n_troubles = 1;
@@ -270,7 +239,6 @@ static void the_words_of_a_node_are_passed_on(void **state)
     trouble.of_cluster = true;
     expect(HEALTHY, NULL);
     trouble.of_cluster = false;
-    cluster.status[2].diagnoses = true;
     cluster.status[2].troubles = troubles;
     cluster.status[2].n_troubles = 1;
     judge(&view, &arena, &verdict);
@@ -311,7 +279,7 @@ static void nodes_that_do_not_agree_are_worst(void **state)
     make(4);
     cluster.status[0].members_hash = 99;
     expect(DISAGREED, "on who is a member: node-1 / node-2, node-3, node-4; compare");
-    cluster.status[1].store_ok = false; /* something else as well: the exit code stays */
+    report(1, "degraded", "it is slow"); /* something else as well: the exit code stays */
     judge(&view, &arena, &verdict);
     assert_int_equal(verdict.code, DISAGREED);
     assert_int_equal(verdict.reasons_n, 2);
@@ -326,12 +294,8 @@ static void only_settled_nodes_have_a_say(void **state)
     expect(DEGRADED, "node-3: it is joining");
     nodes[2].state = "active";
     cluster.status[2].state = cli_text("starting");
+    report(2, "critical", "not serving; it is starting");
     expect(DEGRADED, "node-3: not serving; it is starting");
-    cluster.status[2].state = cli_text("serving");
-    cluster.status[2].members_live = 0;
-    cluster.status[2].version = cli_text("0.1.0");
-    expect(HEALTHY, NULL);
-    assert_true(is_among(verdict.notes, verdict.notes_n, "node-3: version 0.1.0 does not"));
 }
 
 static void who_is_waited_for_is_named(void **state)
@@ -349,9 +313,6 @@ static void who_is_waited_for_is_named(void **state)
         "1,365 partitions wait for node-9, which is unresponsive but may still serve them without "
         "the store, for at most 2 min 5 s: restart it or, if it is permanently gone, run `troupe "
         "evict node-9`");
-    waiting.partitions = 0;
-    expect(DEGRADED,
-           "node-1: waiting for an earlier run with the same name at 10.0.0.9:7700, which may");
 }
 
 /* By the store's word: whoever died is missed until it is back, or given up. */
@@ -411,15 +372,6 @@ static void the_missing_degrade(void **state)
     expect(DEGRADED, "Do not kill its guardian");
 }
 
-static void a_kind_that_is_held_back_is_no_health(void **state)
-{
-    (void)state;
-    char *held = cli_text("venue: 16 of its entities have crashed");
-    cluster.status[1].kinds_held = &held;
-    cluster.status[1].n_kinds_held = 1;
-    expect(DEGRADED, "node-2: it rejects calls to kind venue: 16 of its entities have crashed");
-}
-
 static void the_dead_are_noted_only(void **state)
 {
     (void)state;
@@ -435,12 +387,6 @@ static void the_dead_are_noted_only(void **state)
     cluster.member[2].state = cli_text("left");
     expect(HEALTHY, NULL);
     assert_true(is_among(verdict.notes, verdict.notes_n, "node-3: it was stopped 3 min 12 s ago"));
-    cluster.status[1].entities_quarantined = 3;
-    expect(HEALTHY, NULL);
-    assert_true(is_among(verdict.notes, verdict.notes_n, "node-2: 3 entities are in quarantine"));
-    cluster.status[1].entities_quarantined = 1;
-    expect(HEALTHY, NULL);
-    assert_true(is_among(verdict.notes, verdict.notes_n, "node-2: 1 entity is in quarantine"));
 }
 
 /* More disagreement than anybody wants to read is cut short, not cut off. */
@@ -464,7 +410,8 @@ static void a_cluster_is_a_table(void **state)
     nodes[1].suspect = true;
     nodes[1].why = "connection refused";
     cluster.status[2].store_ok = false;
-    cluster.status[2].revision = cli_text(""); /* of an older version */
+    report(2, "critical", "it cannot use its store: no answer");
+    cluster.status[2].revision = cli_text("");
     judge(&view, &arena, &verdict);
     CLI_TEXT(text, cluster_layout(out, &view, &verdict));
     assert_string_equal(
@@ -523,7 +470,7 @@ static void plugins_get_one_line(void **state)
     nodes[1].status = NULL;
     nodes[1].why = "a|b\nc";
     assert_plugin(NAGIOS_WARNING, "TROUPE WARNING - node-2: no answer at 10.0.0.2:7700: a/b");
-    cluster.status[2].store_ok = false; /* the graver one is shown */
+    report(2, "critical", "it cannot use its store: no answer"); /* the graver one is shown */
     assert_plugin(NAGIOS_CRITICAL, "TROUPE CRITICAL - node-3: it cannot use its store: no answer "
                                    "(and 1 more: troupe status) | ");
     char *text = NULL;
@@ -573,10 +520,8 @@ int main(void)
         JUDGED(a_suspect_that_answers_degrades),
         JUDGED(a_node_that_does_not_serve_degrades),
         JUDGED(a_node_without_a_lease_does_not_drain),
-        JUDGED(a_store_that_does_not_do_everything_degrades),
         JUDGED(partitions_that_are_not_in_place_degrade),
         JUDGED(partitions_that_nobody_serves_degrade),
-        JUDGED(a_node_under_strain_degrades),
         JUDGED(the_words_of_a_node_are_passed_on),
         JUDGED(parked_messages_are_noted_once),
         JUDGED(fewer_nodes_than_expected_degrade),
@@ -587,7 +532,6 @@ int main(void)
         JUDGED(who_is_waited_for_is_named),
         JUDGED(the_missing_degrade),
         JUDGED(the_dead_are_noted_only),
-        JUDGED(a_kind_that_is_held_back_is_no_health),
         JUDGED(many_groups_are_cut_short),
         JUDGED(a_cluster_is_a_table),
         JUDGED(a_lone_node_is_shown_in_full),

@@ -314,7 +314,7 @@ static void trails_and_backups_have_their_lines(void **state)
     Troupe__Rpc__CopiesPeer peer = TROUPE__RPC__COPIES_PEER__INIT, *peers = &peer;
     char name[] = "n1", other[] = "n2";
     status.name = name;
-    assert_copies_say(&status, "", ""); /* of an earlier version */
+    assert_copies_say(&status, "", ""); /* as an end user gets it */
     status.copies = &copies;
     assert_copies_say(
         &status, "trail        none; unsaved changes are lost if the process is killed\n",
@@ -345,7 +345,7 @@ static void transactions_are_summed_over_nodes(void **state)
     Troupe__Rpc__NodeTransactions one = TROUPE__RPC__NODE_TRANSACTIONS__INIT, sum = one;
     char *text = NULL;
     transactions_add(&sum, NULL);
-    transactions_add(&sum, &status); /* of an earlier version */
+    transactions_add(&sum, &status); /* as an end user gets it */
     CLI_TEXT(text, transactions_layout(out, &sum));
     assert_string_equal(text, "");
     free(text);

@@ -27,7 +27,6 @@ static void make(unsigned n)
 {
     cli_cluster_make(&cluster, n);
     for (unsigned i = 0; i < n; i++) {
-        cluster.status[i].diagnoses = true;
         nodes[i] = (struct cluster_node){.name = cluster.names[i],
                                          .address = cluster.addresses[i],
                                          .state = "active",

@@ -178,7 +178,6 @@ static void a_history_is_told_in_words(void **state)
     free(text);
 }
 
-/* A program of an older version changes owners without a history. */
 static void a_history_that_lacks_changes_is_told(void **state)
 {
     (void)state;
@@ -541,6 +540,11 @@ static void a_drained_node_is_healthy(void **state)
     cluster.status[1].state = cli_text("draining");
     judge(&view, &arena, &verdict);
     assert_int_equal(verdict.code, EXIT_ANSWERED); /* it stops */
+    Troupe__Rpc__Trouble drained = TROUPE__RPC__TROUBLE__INIT, *troubles[] = {&drained};
+    drained.level = cli_text("note");
+    drained.text = cli_text("drained by an operator, 16 partitions left");
+    cluster.status[1].troubles = troubles;
+    cluster.status[1].n_troubles = 1;
     cluster.status[1].drain_asked = true;
     judge(&view, &arena, &verdict);
     assert_int_equal(verdict.code, EXIT_OK);
