@@ -115,7 +115,7 @@ test(
     const answering = new Promise((resolve) => (answer = resolve));
     await page.route(/\/v1\/.*\/status(\?|$)/, async (route) => {
       await answering;
-      await route.fulfill({ json: { name: "any", diagnoses: true, troubles: [away] } }).catch(() => {}); // the page may have given up
+      await route.fulfill({ json: { name: "any", troubles: [away] } }).catch(() => {}); // the page may have given up
     });
     await page.goto(`${first.url}/#/cluster`);
     await page.getByText("health unknown").waitFor();

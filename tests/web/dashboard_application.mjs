@@ -167,12 +167,10 @@ test("a_sender_is_marked_even_if_its_record_omits_the_message", look("", "operat
   }
 }));
 
-test("an_older_node_is_named", look("", "operate", async (page) => {
-  const json = { title: "UNIMPLEMENTED", detail: "no such method" };
-  await page.route(/web-2\/failures|\/note\/n1\/.*history/, (route) => route.fulfill({ status: 501, contentType: "application/problem+json", json }));
+test("a_node_whose_failures_are_missing_is_named", look("", "operate", async (page) => {
+  const json = { title: "UNAVAILABLE", detail: "the node cannot be reached" };
+  await page.route(/web-2\/failures/, (route) => route.fulfill({ status: 503, contentType: "application/problem+json", json }));
   await page.getByText("The failures of web-2 are missing").waitFor();
-  await page.goto(`${nodes[0].url}/#/entity/note/n1?read=1`);
-  await page.getByText("runs an older version").waitFor();
 }));
 
 test("an_observer_sees_counts_only", look("", "observe", async (page) => {

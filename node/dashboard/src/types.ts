@@ -3,11 +3,6 @@
 
 export type Big = string | number;
 
-export interface StoreTrouble {
-  doing?: string;
-  why?: string;
-  for_ms?: Big;
-}
 export interface NodeTrouble {
   cause?: string;
   subject?: string;
@@ -17,12 +12,6 @@ export interface NodeTrouble {
   advice?: string;
   avoid?: string;
   of_cluster?: boolean;
-}
-export interface Waiting {
-  node?: string;
-  address?: string;
-  partitions?: number;
-  left_ms?: Big;
 }
 export interface NodeTopics {
   known?: Big;
@@ -52,14 +41,7 @@ export interface NodeStatus {
   machine?: string;
   kinds?: string[];
   store?: string;
-  store_ok?: boolean;
-  store_error?: string;
-  store_troubles?: StoreTrouble[];
   troubles?: NodeTrouble[];
-  diagnoses?: boolean;
-  strains?: string[];
-  mailbox_highest?: Big;
-  crowded?: string;
   lease_age_ms?: Big;
   partitions?: number;
   partitions_owned?: number;
@@ -69,18 +51,10 @@ export interface NodeStatus {
   members_suspect?: number;
   ring_hash?: Big;
   owners_hash?: Big;
-  drain_asked?: boolean;
-  lacks?: string;
-  kinds_closed?: string[];
-  kinds_held?: string[];
-  security?: string;
-  waits?: Waiting[];
   topics?: NodeTopics;
-  /** Nodes of earlier versions have none. */
   copies?: NodeCopies | null;
   entities_resident?: Big;
   entities_dirty?: Big;
-  entities_quarantined?: Big;
   memory_bytes?: Big;
   calls?: Big;
   calls_per_s?: Big;

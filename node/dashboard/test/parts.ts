@@ -140,7 +140,7 @@ const members = { members: [member("n1"), member("n2")], partitions: 16 };
 
 /** Returns the boxes as text. more: of the status of each node that answers. */
 function boxes(...more: Partial<NodeStatus>[]): string[] {
-  const well = { state: "serving", store_ok: true, partitions_owned: 8, diagnoses: true };
+  const well = { state: "serving", partitions_owned: 8 };
   const statuses = new Map(more.map((one, at) => [`n${at + 1}`, { name: `n${at + 1}`, ...well, ...one }]));
   return troublesOf(members, statuses, ["n1", "n2"]).map(
     (box) => `${box.lead.title}: ${[...box.lines].map(([text, nodes]) => [...nodes, text].join(" ")).join("; ")}`,
@@ -163,15 +163,6 @@ test("one cause is one box, the worst first", () => {
 test("the page adds only what no node can tell", () => {
   assert.match(boxes({}, { partitions_owned: 5 }).join(), /The nodes own 13 of 16 partitions in total/);
   assert.deepEqual(boxes({}), ["A node is not responding: n2 does not report its status"]);
-  assert.deepEqual(boxes({ strains: ["slow"] }, {}), []);
-});
-
-test("a node of an earlier version is heard", () => {
-  assert.deepEqual(boxes({ diagnoses: false }, {}), []);
-  assert.deepEqual(boxes({ diagnoses: false, strains: ["slow"], store_ok: false, store_error: "away" }, {}), [
-    "Database requests are failing: n1 away",
-    "A node is unhealthy: n1 slow",
-  ]);
 });
 
 test("task statistics add up over nodes", () => {

@@ -7,7 +7,7 @@ import { Table, type Column } from "./table";
 const BACKUPS_LISTED = 8;
 
 function trailOf({ copies }: NodeStatus) {
-  if (!num(copies?.trail_bytes_max)) return <Tag tone="warn">{copies ? "none" : "none in this version"}</Tag>;
+  if (!num(copies?.trail_bytes_max)) return <Tag tone="warn">none</Tag>;
   return `${bytes(copies?.trail_bytes)} of ${bytes(copies?.trail_bytes_max)}`;
 }
 

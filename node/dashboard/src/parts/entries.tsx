@@ -125,12 +125,12 @@ function Pages({ ask, collection }: { ask: Ask; collection: Collection }) {
   );
 }
 
-/** Lists the collections. There are none if the entity does not exist, or if its node is too old to know `$entries`. */
+/** Lists the collections. There are none if the entity does not exist. */
 async function list(ask: Ask): Promise<Collection[]> {
   try {
     return (await ask<{ collections: Collection[] }>({})).collections;
   } catch (error) {
-    if (error instanceof Refused && ["NOT_FOUND", "UNIMPLEMENTED"].includes(error.status)) return [];
+    if (error instanceof Refused && error.status === "NOT_FOUND") return [];
     throw error;
   }
 }

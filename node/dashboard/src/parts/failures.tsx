@@ -21,12 +21,12 @@ export function useFailures(request: { key?: string; examples?: number }) {
   const cluster = useCluster();
   const nodes = cluster.node ? [cluster.node] : cluster.nodes;
   const read = async (hasExamples: boolean): Promise<Report> => {
-    let all = new Map<string, Failures>();
+    let all: Map<string, Failures>;
     try {
       all = await fromAll(nodes, (node) => askNode(node, hasExamples ? "failures" : "failure_counts", request));
     } catch (error) {
       if (hasExamples && hasStatus(error, "PERMISSION_DENIED")) return read(false);
-      if (!hasStatus(error, "UNIMPLEMENTED")) throw error;
+      throw error;
     }
     return {
       failures: mergeGroups(all, "failures"),
@@ -43,9 +43,7 @@ export function Omissions({ report }: { report: Report }) {
   return (
     <>
       {report.missing.length > 0 && (
-        <p class="notice warn">
-          The failures of {shortList(report.missing)} are missing: no answer, or an older version.
-        </p>
+        <p class="notice warn">The failures of {shortList(report.missing)} are missing: no answer.</p>
       )}
       {!report.hasExamples && report.failures.length + report.refusals.length > 0 && (
         <p class="soft">Examples and error messages need the role operate.</p>

@@ -47,7 +47,6 @@ type Props = { history: ReturnType<typeof useHistory> };
 function whyUnread({ isWanted, page: { error } }: Props["history"]): string | undefined {
   if (!isWanted) return "Read the state to see the history too.";
   if (hasStatus(error, "PERMISSION_DENIED")) return "Reading history needs the role operate.";
-  if (hasStatus(error, "UNIMPLEMENTED")) return "The entity's node runs an older version, which has no history.";
   return hasStatus(error, "NOT_FOUND") ? error?.message : undefined;
 }
 
@@ -111,9 +110,6 @@ export function History({ history }: Props) {
         )}
       </header>
       {hasControls && <Filter history={history} />}
-      {page.data?.recording === "waiting" && (
-        <p class="notice warn">Recording starts when all nodes run a version that has history.</p>
-      )}
       {why ? (
         <Empty>{why}</Empty>
       ) : (

@@ -1,6 +1,6 @@
 // Troubles, in the nodes' own words: one box for one cause, however many nodes tell of it.
 import { isLive } from "../cluster";
-import { count, num, plural, shortList } from "../format";
+import { count, shortList } from "../format";
 import type { Members, NodeStatus, NodeTrouble } from "../types";
 
 const LINES_SHOWN = 4;
@@ -16,31 +16,6 @@ export interface Box {
 /** A level of a later version counts as degraded. */
 const rank = (trouble: NodeTrouble): number => Math.abs(LEVELS.indexOf(trouble.level ?? ""));
 export const toneOf = ({ lead }: Box) => (lead.level === "critical" ? "bad" : "warn");
-
-/** Passes on the fields of a node that does not diagnose itself, without judging what they mean. */
-function ofEarlierVersion(status: NodeStatus): NodeTrouble[] {
-  const tell = (cause: string, level: string, title: string, texts: (string | false | undefined)[]) =>
-    texts.flatMap((text) => (text ? [{ cause, level, title, text, advice: "Run `troupe status` for details." }] : []));
-  return [
-    ...tell("store_fails", "critical", "Database requests are failing", [
-      status.store_ok !== true && (status.store_error || "no answer"),
-    ]),
-    ...tell("earlier", "critical", "Calls are refused", [
-      status.state === "suspended" && "it is suspended",
-      ...(status.kinds_held ?? []),
-    ]),
-    ...tell("earlier_degraded", "degraded", "A node is unhealthy", [
-      ...(status.strains ?? []),
-      ...(status.waits ?? []).map((wait) => `it waits for ${wait.node}`),
-      ...(status.kinds_closed ?? []).map((kind) => `kind ${kind} is not open`),
-      status.lacks,
-      status.security,
-      status.crowded && `${status.crowded} is hot`,
-      status.drain_asked && "it is drained",
-      num(status.entities_quarantined) > 0 && "entities are in quarantine",
-    ]),
-  ];
-}
 
 /** Nodes notice one cause at different moments, and so may name it differently. */
 function keyOf(trouble: NodeTrouble): string {
@@ -68,7 +43,7 @@ function boxesOf(told: [node: string, trouble: NodeTrouble][]): Box[] {
 }
 
 const toldBy = (status: NodeStatus): [string, NodeTrouble][] =>
-  (status.diagnoses ? (status.troubles ?? []) : ofEarlierVersion(status)).map((trouble) => [status.name, trouble]);
+  (status.troubles ?? []).map((trouble) => [status.name, trouble]);
 
 /** Returns whether a node reports more than a note about itself. */
 export const hasProblem = (status: NodeStatus | undefined): boolean =>
@@ -109,11 +84,6 @@ function seenFromHere(members: Members, statuses: Map<string, NodeStatus>, asked
       `${name} does not report its status`,
       "Run `troupe status` to query it directly.",
     );
-  if ([...statuses.values()].some((status) => status.diagnoses)) return found;
-  if (members.unowned)
-    see("critical", "Partitions have no owner", `No node owns ${plural(members.unowned, "partition")}`, "Wait.");
-  for (const member of members.members ?? [])
-    if (member.state === "dead") see("degraded", "A node has died", `${member.name} has died`, "Start it again.");
   return found;
 }
 
