@@ -1,4 +1,4 @@
-/* The payload of $transaction, and the prefix of a participant's refusal. */
+/* The payload of $transaction. */
 #include "proto/transaction.h"
 
 #include <setjmp.h>
@@ -102,35 +102,12 @@ static void calls_in_the_field_for_users_are_seen(void **state)
     assert_int_equal(t.calls_n, 3);
 }
 
-static void the_refusing_entity_is_found(void **state)
-{
-    (void)state;
-    static const struct {
-        const char *message, *entity;
-    } cases[] = {
-        {"wallet/ann refused the transaction: too little", "wallet/ann"},
-        {"wallet/a b/c refused the transaction: ", "wallet/a b/c"},
-        {"a/1 refused the transaction: b/2 refused the transaction: no", "a/1"},
-        {"sorry, wallet/ann refused the transaction: no", ""},
-        {"the bank refused the transaction: no", ""},
-        {"wallet/ann has too little", ""},
-        {"", ""},
-    };
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
-        assert_true(troupe_bytes_equal(
-            cause_of((struct rpc_error){.status = TROUPE_ABORTED,
-                                        .text = troupe_bytes_of(cases[i].message)})
-                .refused_by,
-            troupe_bytes_of(cases[i].entity)));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(packed_calls_are_read_back),
         cmocka_unit_test(malformed_transactions_are_refused),
         cmocka_unit_test(calls_in_the_field_for_users_are_seen),
-        cmocka_unit_test(the_refusing_entity_is_found),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

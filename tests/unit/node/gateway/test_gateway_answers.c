@@ -80,18 +80,20 @@ static void an_unknown_outcome_is_retryable_with_a_key(void **state)
 {
     (void)state;
     static const struct {
-        const char *key, *message;
+        const char *key;
+        enum troupe_reason reason;
         unsigned http;
     } cases[] = {
-        {"k", "the effect may be lost. Retry with the same request id", 503},
-        {"", "the effect may be lost. Retry with the same request id", 500},
-        {"k", "the reply was lost. Read the state before trying again", 500},
+        {"k", TROUPE_REASON_RETRY_SAME_ID, 503},
+        {"", TROUPE_REASON_RETRY_SAME_ID, 500},
+        {"k", TROUPE_REASON_NODE, 500},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct gateway_request request = fixture_request("GET", "/v1/state/shop/1");
         request.idempotency_key = troupe_bytes_of(cases[i].key);
         struct rpc_result result = {.status = TROUPE_UNKNOWN,
-                                    .message = troupe_bytes_of(cases[i].message)};
+                                    .message = troupe_bytes_of("the effect may be lost"),
+                                    .cause = cause_plain(cases[i].reason, TROUPE_MAY_HAVE_RUN)};
         struct rpc_reply reply = {.results = &result, .results_n = 1};
         struct gateway_response r;
         gateway_answer(&fixture, &fixture_arena, fixture_route(&request, GATEWAY_CALL), &reply, &r);

@@ -155,11 +155,15 @@ static void a_refusal_names_its_entity_in_any_call(void **state)
     struct rpc_result result = {
         .status = TROUPE_FAILED_PRECONDITION,
         .message = troupe_bytes_of("wallet/\"ann\" refused the transaction: too little")};
+    const struct troupe_cause cause = {.reason = TROUPE_REASON_NODE,
+                                       .execution = TROUPE_MAY_HAVE_RUN,
+                                       .refused_by = troupe_bytes_of("wallet/\"ann\"")};
+    result.cause = cause_encode(&fixture_arena, &cause, result.message);
     const struct rpc_reply reply = {.results = &result, .results_n = 1};
     struct gateway_response r;
     gateway_answer(&fixture, &fixture_arena, route, &reply, &r);
     fixture_expect_problem(&r, 400, ",\"refused_by\":\"wallet/\\\"ann\\\"\"}");
-    result.message = troupe_bytes_of("too little");
+    result.cause = MAY_HAVE_RUN(NODE); /* the text alone names nobody */
     gateway_answer(&fixture, &fixture_arena, route, &reply, &r);
     assert_null(strstr(fixture_text(r.body), "refused_by"));
 }

@@ -149,6 +149,26 @@ static void a_refusal_names_its_entity(void **state)
     assert_int_equal(result->payload.len, 0);
 }
 
+static void the_refusing_entity_is_found(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *message, *entity;
+    } cases[] = {
+        {"wallet/ann refused the transaction: too little", "wallet/ann"},
+        {"wallet/a b/c refused the transaction: ", "wallet/a b/c"},
+        {"a/1 refused the transaction: b/2 refused the transaction: no", "a/1"},
+        {"sorry, wallet/ann refused the transaction: no", ""},
+        {"the bank refused the transaction: no", ""},
+        {"wallet/ann has too little", ""},
+        {"", ""},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+        assert_true(
+            troupe_bytes_equal(troupe_transaction_refused_by(troupe_bytes_of(cases[i].message)),
+                               troupe_bytes_of(cases[i].entity)));
+}
+
 static void a_reply_with_too_few_results_is_an_error(void **state)
 {
     (void)state;
@@ -178,6 +198,7 @@ int main(void)
         TEST(each_call_gets_its_reply),
         TEST(an_aborted_transaction_is_retried_with_its_id),
         TEST(a_refusal_names_its_entity),
+        cmocka_unit_test(the_refusing_entity_is_found),
         TEST(a_reply_with_too_few_results_is_an_error),
         TEST(an_incomplete_transaction_is_not_sent),
     };
