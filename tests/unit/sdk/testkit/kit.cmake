@@ -2,11 +2,6 @@
 foreach(name test_kit test_kit_unchecked test_kit_mistakes test_kit_moves test_kit_tags)
   troupe_test(${name} LABELS unit SOURCES ${name}.c probe.c LIBS counter_kind troupe_test_kit)
 endforeach()
-troupe_library(kit_row_limits SOURCES ${CMAKE_CURRENT_LIST_DIR}/row_limits.c)
-target_include_directories(kit_row_limits PRIVATE
-  $<TARGET_PROPERTY:troupe_kit,INCLUDE_DIRECTORIES>)
-add_dependencies(kit_row_limits troupe_kit) # for the generated headers
-target_link_libraries(test_kit_tags PRIVATE kit_row_limits)
 troupe_test(test_kit_topics LABELS unit SOURCES test_kit_topics.c ${CMAKE_SOURCE_DIR}/tests/sim/fixtures/board.c
   LIBS troupe_test_kit)
 target_include_directories(test_kit_topics PRIVATE ${CMAKE_SOURCE_DIR})

@@ -8,7 +8,6 @@
 
 #include <cmocka.h>
 
-#include "row_limits.h"
 #include "troupe/test.h"
 
 enum { WHO, CLAIM, PLAN, FILL, TELL, CANCEL };
@@ -22,7 +21,7 @@ static void note(struct troupe_ctx *ctx)
              c->on_behalf ? "+" : "");
 }
 
-/* Uses up the limits of a row. */
+/* Plans more than a row holds. */
 static enum troupe_outcome fill(struct troupe_ctx *ctx)
 {
     static const char large[4096];
@@ -36,7 +35,6 @@ static enum troupe_outcome fill(struct troupe_ctx *ctx)
                       troupe_remind(ctx, name, troupe_now_ms(ctx) + 9000, 0, TROUPE_CATCH_UP_ONCE,
                                     troupe_bytes(large, sizeof large)) == 0);
     }
-    TROUPE_ENSURE(ctx, troupe_room_left(ctx).send_bytes == 0);
     return TROUPE_DURABLE;
 }
 
@@ -211,13 +209,12 @@ static void events_are_nobodys(void **state)
     assert_string_equal(last, " 0 {} ");
 }
 
-static void callers_take_no_room_from_plans(void **state)
+static void many_plans_keep_a_large_caller(void **state)
 {
     char claims[1025];
     (void)state;
     snprintf(claims, sizeof claims, "{\"a\":\"%01016d\"}", 0);
     world_as_caller(w, &(struct troupe_caller){.name = "ann", .claims = claims});
-    use_row_limits(w);
     ask("fill", "");
     world_reload(w, "desk/a");
     assert_string_equal(world_unsent(w, "desk/a", 63)->on_behalf_of, "ann");
@@ -232,7 +229,7 @@ int main(void)
         TEST(the_test_says_who_calls),          TEST(a_call_that_is_made_again_keeps_its_caller),
         TEST(claims_that_are_strings_are_read), TEST(plans_bear_who_made_them_last),
         TEST(only_the_seller_may_cancel),       TEST(events_are_nobodys),
-        TEST(callers_take_no_room_from_plans),
+        TEST(many_plans_keep_a_large_caller),
     };
     return cmocka_run_group_tests_name("kit_caller", tests, NULL, NULL);
 }

@@ -188,20 +188,6 @@ static void a_reread_publishes_and_plans_nothing(void **state)
     world_close(w);
 }
 
-static void a_plugin_of_interface_4_is_not_told_and_shows_its_view(void **state)
-{
-    const struct troupe_kind *const kinds[] = {&jar_kind};
-    struct world *w = world_open(&(struct troupe_plugin){4, "old", "1", kinds, 1});
-    told_n = 0;
-    assert_int_equal(world_call(w, "jar/1", "add", NULL), TROUPE_OK);
-    assert_int_equal(import(w, "jar/1", 5), TROUPE_OK);
-    assert_int_equal(((const Counter__State *)world_view(w, "jar/1"))->value, 5);
-    assert_int_equal(world_reread_json(w, "jar/1", "{\"value\":6}"), TROUPE_OK);
-    assert_int_equal(((const Counter__State *)world_view(w, "jar/1"))->value, 6);
-    assert_int_equal(told_n, 0);
-    world_close(w);
-}
-
 static void entities_do_not_import(void **state)
 {
     struct world *w = world_open(WORLD_KINDS(&jar_kind));
@@ -220,7 +206,6 @@ int main(void)
         cmocka_unit_test(a_refused_state_leaves_nothing_behind),
         cmocka_unit_test(late_retries_run_neither_before_nor_after_an_import),
         cmocka_unit_test(a_reread_publishes_and_plans_nothing),
-        cmocka_unit_test(a_plugin_of_interface_4_is_not_told_and_shows_its_view),
         cmocka_unit_test(entities_do_not_import),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

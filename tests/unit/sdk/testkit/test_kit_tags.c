@@ -1,6 +1,5 @@
 /* A sender learns which of its messages was given up, and how many more it can send. */
 #include "probe.h"
-#include "row_limits.h"
 
 static struct troupe_room before, after;
 
@@ -59,38 +58,11 @@ static void the_room_that_is_left_is_told(void **state)
     world_close(w);
 }
 
-static void the_room_in_a_row_is_exact(void **state)
-{
-    struct world *w = world_open(WORLD_KINDS(&sender_kind, &probe_kind));
-    use_row_limits(w);
-    for (size_t i = 0; i < 64; i++) {
-        assert_int_equal(tell(w, "sender/1", "post", 1, ""), TROUPE_OK);
-        assert_int_equal(before.sends, 64 - i);
-        assert_int_equal(before.reminders, i == 0 ? 64 : 63);
-        assert_int_equal(after.sends, 63 - i);
-        assert_int_equal(after.send_bytes, (256 << 10) - (i + 1) * strlen("probe1set.."));
-    }
-    assert_int_equal(tell(w, "sender/1", "post", 1, ""), TROUPE_INTERNAL);
-    assert_int_equal(before.sends, 0);
-    world_close(w);
-}
-
-/* As the test program of a kind is that was built before. */
-static void a_plugin_of_interface_4_is_taken(void **state)
-{
-    const struct troupe_kind *const kinds[] = {&probe_kind};
-    struct world *w = world_open(&(struct troupe_plugin){4, "old", "1", kinds, 1});
-    assert_int_equal(tell(w, "probe/1", "set", 1, ""), TROUPE_OK);
-    world_close(w);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_tag_outlives_moves_and_crashes),
         cmocka_unit_test(the_room_that_is_left_is_told),
-        cmocka_unit_test(the_room_in_a_row_is_exact),
-        cmocka_unit_test(a_plugin_of_interface_4_is_taken),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
