@@ -125,9 +125,7 @@ static size_t blank_len(const char *at)
 {
     if (strncmp(at, "\xc2\xa0", 2) == 0)
         return 2;
-    struct troupe_bytes text = troupe_bytes_of(at);
-    size_t mark_len = text.len - text_skip_mark(text).len;
-    return mark_len > 0 ? mark_len : strspn(at, " \t\r\n");
+    return strncmp(at, TEXT_MARK, 3) == 0 ? 3 : strspn(at, " \t\r\n");
 }
 
 /* Keeps only the spaces that separate fields. Returns NULL, or what is wrong. */

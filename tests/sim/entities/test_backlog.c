@@ -328,6 +328,16 @@ static void nothing_runs_until_all_plans_are_read(void **state)
     assert_int_equal(entity__plans(resident("a"))->reminders_n, 2501);
 }
 
+static void only_plans_in_entries_set_the_mark(void **state)
+{
+    start_calm(1);
+    order("a", "remind", (struct mill_order){.count = 1, .delay_ms = HOUR_MS});
+    assert_false(kinds_has_mark(entities(0)->kinds, MARK_BACKLOG));
+    order("a", "remind", (struct mill_order){.count = 500, .delay_ms = HOUR_MS});
+    restart();
+    assert_true(kinds_have_opened(entities(0)->kinds, troupe_bytes_of("$backlog")));
+}
+
 /* The overlay retains a 64th of `memory-max`, which is less than what the standby lacks. */
 static void a_failover_loses_no_plans(void **state)
 {
@@ -603,6 +613,7 @@ int main(void)
         TEST(plans_survive_moves_and_return_to_the_row),
         TEST(plans_near_the_size_of_a_row_stay_in_entries),
         TEST(nothing_runs_until_all_plans_are_read),
+        TEST(only_plans_in_entries_set_the_mark),
         TEST(a_failover_loses_no_plans),
         TEST(a_slowed_entity_serves_all_its_callers),
         TEST(a_slowed_entity_serves_reads_and_saves_little_credit),
