@@ -17,7 +17,7 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g") # no NDEBUG: invariants stay on
 
-add_compile_definitions(_GNU_SOURCE TROUPE_STRICT)
+add_compile_definitions(_GNU_SOURCE)
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla
   -Wpointer-arith -Wcast-qual -Wwrite-strings -Wno-unused-parameter -fno-common)
 # A method of a kind may leave out the fields that it does not need; gcc agrees.

@@ -7,8 +7,7 @@ const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST] = {
     ROW(METHOD_IMPORT) = {.name = "$import",
                           .flags = BUILT_IN_OPERATES | BUILT_IN_CHANGES | BUILT_IN_DURABLE |
                                    BUILT_IN_VISITS | BUILT_IN_BEFORE_START,
-                          .operators_do = "import",
-                          .too_old = "import states. Upgrade all nodes, and import again"},
+                          .operators_do = "import"},
     ROW(METHOD_PURGE) = {.name = "$purge",
                          .flags = BUILT_IN_OPERATES | BUILT_IN_CHANGES | BUILT_IN_NO_STATE,
                          .operators_do = "purge"},
@@ -19,9 +18,7 @@ const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST] = {
     ROW(METHOD_KEEPER) = {.name = "$keeper",
                           .flags = BUILT_IN_OPERATES | BUILT_IN_MOVES | BUILT_IN_VISITS |
                                    BUILT_IN_IDEMPOTENT,
-                          .operators_do = "take and give back",
-                          .too_old =
-                              "take entities or give them back. Upgrade all nodes, and try again"},
+                          .operators_do = "take and give back"},
     ROW(METHOD_TASK) = {.name = "$task",
                         .flags = BUILT_IN_NODES_ONLY | BUILT_IN_OVERTAKES | BUILT_IN_IDEMPOTENT |
                                  BUILT_IN_BEFORE_START},
@@ -30,8 +27,7 @@ const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST] = {
                            .flags = BUILT_IN_OPERATES | BUILT_IN_IDEMPOTENT | BUILT_IN_VISITS,
                            .operators_do = "list the entries of"},
     ROW(METHOD_TRANSACTION) = {.name = "$transaction",
-                               .flags = BUILT_IN_HAS_CALLS | BUILT_IN_NOT_FOR_END_USERS,
-                               .too_old = "run transactions. Upgrade all nodes, and try again"},
+                               .flags = BUILT_IN_HAS_CALLS | BUILT_IN_NOT_FOR_END_USERS},
     ROW(METHOD_INDEX) = {.name = "$index",
                          .flags = BUILT_IN_NODES_ONLY | BUILT_IN_IDEMPOTENT | BUILT_IN_VISITS |
                                   BUILT_IN_BEFORE_START},

@@ -77,7 +77,6 @@ struct built_in {
     const char *name;
     unsigned flags;           /* of enum built_in_flag */
     const char *operators_do; /* with BUILT_IN_OPERATES: completes "only operators … entities" */
-    const char *too_old; /* completes "the node is too old to …"; NULL: its own error stands */
 };
 
 extern const struct built_in built_ins[BUILT_IN_END - BUILT_IN_FIRST];

@@ -16,7 +16,7 @@
     X(UID, 4, "uid")                   /* the OS user of a local process */                        \
     X(SECRET, 5, "secret")             /* the cluster secret; identifies no user */                \
     X(IMPERSONATED, 6, "impersonated") /* asserted with the impersonate role */                    \
-    X(UNKNOWN, 7, "unknown")           /* an older node did not report the method */
+    X(UNKNOWN, 7, "unknown")           /* a stored caller that records no method */
 
 enum troupe_proof {
 #define TROUPE_X(name, number, word) TROUPE_PROOF_##name = number,

@@ -34,9 +34,7 @@ extern "C" {
 #define TROUPE_API __attribute__((visibility("default")))
 
 /* Marks functions that can fail, so the compiler warns about ignored results. Cast to void to
- * ignore one deliberately. To keep older sources building, -Wunused-result stays a warning under
- * -Werror. Define TROUPE_STRICT to follow the compiler flags, or define TROUPE_RESULT as empty to
- * disable the warning. */
+ * ignore one deliberately, or define TROUPE_RESULT as empty to disable the warning. */
 #ifndef TROUPE_RESULT
 #if defined(__clang__)
 #define TROUPE_RESULT __attribute__((warn_unused_result))
@@ -47,14 +45,10 @@ extern "C" {
 #else
 #define TROUPE_RESULT __attribute__((warn_unused_result))
 #endif
-#ifndef TROUPE_STRICT
-#pragma GCC diagnostic warning "-Wunused-result"
-#endif
 #endif
 
-/* The interface version of this header. Nodes also load plugins built for versions back to
- * TROUPE_ENTITY_ABI_OLDEST, and do not read fields added since. */
-enum { TROUPE_ENTITY_ABI = 12, TROUPE_ENTITY_ABI_OLDEST = 1 };
+/* The interface version of this header. A node refuses plugins that were built for another. */
+enum { TROUPE_ENTITY_ABI = 12 };
 
 struct troupe_ctx; /* the current call; valid until the callback returns */
 
@@ -71,7 +65,7 @@ enum troupe_outcome {
     TROUPE_DELETE = 3,
     /* The state changed in memory only, as for a typing indicator. The change moves with the entity
      * and is included in any later save. It is lost in a crash or when the idle entity is unloaded.
-     * Since interface 4. */
+     */
     TROUPE_TRANSIENT = 4,
     /* A flag to OR with an outcome: save, then stop. The next use restarts the entity. */
     TROUPE_STOP = 16,
@@ -97,36 +91,35 @@ TROUPE_RESULT TROUPE_API int troupe_buffer_add_message(struct troupe_buffer *buf
 enum troupe_info_type {
     TROUPE_INFO_TIMER, /* a timer fired: tag, or name and payload */
     TROUPE_INFO_REPLY, /* the reply to troupe_call: tag, status, payload, kind, id, method */
-    /* A reminder is due: name, due_ms, missed, payload. See troupe_remind. Since interface 4. */
+    /* A reminder is due: name, due_ms, missed, payload. See troupe_remind. */
     TROUPE_INFO_REMINDER,
     /* A durable send was dropped or parked: status, payload (the error message), kind, id, method,
-     * tag, request, cause. See troupe_send and troupe_send_tagged. Since interface 4. */
+     * tag, request, cause. See troupe_send and troupe_send_tagged. */
     TROUPE_INFO_SENT,
     TROUPE_INFO_EVENT, /* an event of a topic (troupe_subscribe): name, payload, missed */
     /* `start` has loaded a state from troupe import or troupe take. Earlier reminders and timers
      * are removed. payload is the previous saved state, or empty. The callback can schedule
      * reminders, set the view and change the state in the same commit, but cannot send or publish.
      * troupe_fail or a crash rejects the state and leaves the entity unchanged. Also called for dry
-     * runs and comparisons, which are rolled back. Since interface 6. */
+     * runs and comparisons, which are rolled back. */
     TROUPE_INFO_TAKEN,
     /* The entity's rows changed in the tables that are its system of record, and `start` has
      * reloaded the state (a new state if the rows were deleted). payload is the previous saved
      * state, or empty. The callback can set the view and publish, but cannot schedule reminders or
-     * send. Since interface 6. */
+     * send. */
     TROUPE_INFO_REREAD,
     /* A task has ended: name, label, key, output, status (TROUPE_CANCELLED only if it was
-       cancelled), and payload (the result as JSON, or the error message). See troupe_task_start.
-       Since interface 7. */
+       cancelled), and payload (the result as JSON, or the error message). See troupe_task_start. */
     TROUPE_INFO_TASK,
     /* The users who watch the entity have changed: watchers, watchers_n, partial. Only for kinds
-       that set `wants_watchers`. Since interface 7. */
+       that set `wants_watchers`. */
     TROUPE_INFO_WATCHERS,
     /* The result of troupe_entries_read or troupe_entry_get: tag, name, status, entries, entries_n,
-     * truncated. Unless the status is OK, payload is the error message. Since interface 8. */
+     * truncated. Unless the status is OK, payload is the error message. */
     TROUPE_INFO_ENTRIES,
 };
 
-/* An entry of a table or log. Since interface 8. */
+/* An entry of a table or log. */
 struct troupe_entry {
     struct troupe_bytes key, value;
     uint64_t seq;     /* the sequence number in a log; 0 in a table */
@@ -141,8 +134,6 @@ struct troupe_info {
      * the published event. */
     struct troupe_bytes payload;
 
-    /* ---- since interface 4 ---- */
-
     const char *name; /* a timer's name ("" if it has a tag), or an event's topic */
     /* For replies: the target of the call, to distinguish late replies from different methods. */
     const char *kind;
@@ -154,8 +145,6 @@ struct troupe_info {
      * as for the first event after `start` resubscribes. */
     uint64_t missed;
 
-    /* ---- since interface 7 ---- */
-
     const char *label, *key;    /* for tasks */
     struct troupe_bytes output; /* for tasks: the emitted items, as a JSON array */
     /* For TROUPE_INFO_WATCHERS: the users' names, sorted. While `partial` is set, a user who is not
@@ -164,13 +153,9 @@ struct troupe_info {
     size_t watchers_n;
     bool partial;
 
-    /* ---- since interface 8 ---- */
-
     const struct troupe_entry *entries; /* for TROUPE_INFO_ENTRIES, in the order requested */
     size_t entries_n;
     bool truncated; /* the read ended early, because the next value would exceed 4 MiB in total */
-
-    /* ---- since interface 10 ---- */
 
     struct troupe_cause cause;   /* for a failed reply, send or task */
     struct troupe_bytes request; /* for TROUPE_INFO_SENT: the message's payload */
@@ -185,14 +170,14 @@ enum troupe_method_flags {
      * down and the write queue is full. */
     TROUPE_METHOD_DURABLE = 2,
     /* Disables request IDs, so retries run again. Use it where repeats are harmless and the IDs
-     * would need more memory than the state. Since interface 4. */
+     * would need more memory than the state. */
     TROUPE_METHOD_NO_IDS = 4,
     /* Only entities and their tasks may call the method. Clients get PERMISSION_DENIED, even
-       without an ACL. Since interface 7. */
+       without an ACL. */
     TROUPE_METHOD_INTERNAL = 8,
     /* Each call runs as a transaction. The method may use troupe_also, its change is always
      * durable, and a constraint of a mapped table can refuse the call. The node serializes the
-     * state before each call, so that it can roll the call back. Since interface 9. */
+     * state before each call, so that it can roll the call back. */
     TROUPE_METHOD_TRANSACTION = 16,
 };
 
@@ -205,7 +190,7 @@ struct troupe_method {
     unsigned flags; /* enum troupe_method_flags */
     /* Handles calls and casts, given the entity's state and the unpacked request. Requires the
      * `request` descriptor. A malformed payload is rejected with INVALID_ARGUMENT before the
-     * handler runs. If NULL, the kind's `call` and `cast` handle the method. Since interface 4. */
+     * handler runs. If NULL, the kind's `call` and `cast` handle the method. */
     enum troupe_outcome (*handle)(struct troupe_ctx *ctx, void *state, const void *request);
 };
 
@@ -221,7 +206,7 @@ struct troupe_kind_options {
      * docs/guarantees.md. */
     uint32_t request_window_ms;
     /* The maximum number of recent request IDs per entity; 0 = as many as fit in 16 MiB. See also
-     * TROUPE_METHOD_NO_IDS. Since interface 4. */
+     * TROUPE_METHOD_NO_IDS. */
     uint32_t request_ids_max;
 };
 
@@ -230,21 +215,21 @@ enum troupe_escalate {
     TROUPE_ESCALATE_NODE = 1, /* save everything and exit with code 70 */
 };
 
-/* A table or log that each entity of a kind has. Since interface 8. */
+/* A table or log that each entity of a kind has. */
 struct troupe_collection {
     const char *name; /* 1 to 63 bytes of UTF-8 */
     bool is_log;
     const ProtobufCMessageDescriptor *value; /* the type of the values; NULL: opaque bytes */
 };
 
-/* Allows a method to the callers that have one of the roles. Since interface 11. */
+/* Allows a method to the callers that have one of the roles. */
 struct troupe_rule {
     const char *method;
     const char *roles; /* separated by spaces, such as "owner staff @self" */
 };
 
 /* Decides what clients may do with an entity. Whatever is not listed is denied. The built-in roles
- * are @anybody, @user and @self. See docs/reference/policies.md. Since interface 11. */
+ * are @anybody, @user and @self. See docs/reference/policies.md. */
 struct troupe_policy {
     /* Gives the roles of troupe_caller(ctx), with troupe_role_add and troupe_parent_set. The result
      * may depend only on the state, the id and the caller. Never runs for a caller without a name.
@@ -257,7 +242,7 @@ struct troupe_policy {
 };
 
 /* A sorted list of a kind's entities that clients can query. See docs/guides/queries.md. Changing
- * `by` or `order` makes a new index. Since interface 12. */
+ * `by` or `order` makes a new index. */
 struct troupe_index {
     const char *name;  /* [a-z][a-z0-9_]*, at most 63 */
     const char *by;    /* names what the rows are grouped by; NULL: there is one group */
@@ -288,7 +273,7 @@ struct troupe_kind {
      * - save replaces the node's serialization;
      * - stop runs before the node frees the message;
      * - memory reports memory used in addition to the message.
-     * Unknown fields are preserved. Since interface 4. */
+     * Unknown fields are preserved. */
     bool state_is_message;
     struct troupe_kind_options options;
 
@@ -313,7 +298,7 @@ struct troupe_kind {
     /* Estimates the state's heap usage in bytes. If NULL, the saved size is used. */
     size_t (*memory)(const void *state);
 
-    /* ---- since interface 2; docs/reference/c-kinds.md ---- */
+    /* ---- state versions; docs/reference/c-kinds.md ---- */
 
     /* The version of the saved format; 0 = unversioned. Increase it when older code would misread
      * the state or drop unknown fields. It is stored with each state. A node never reads or
@@ -330,7 +315,7 @@ struct troupe_kind {
                    struct troupe_buffer *out);
     uint32_t save_as_oldest;
 
-    /* ---- since interface 3: the circuit breaker; docs/reference/c-kinds.md ---- */
+    /* ---- the circuit breaker; docs/reference/c-kinds.md ---- */
 
     /* The action to take when breaker_entities (0 = 16) distinct entities of the kind, and 1% of
      * those in memory, crash within breaker_window_ms (0 = 10,000). */
@@ -338,32 +323,20 @@ struct troupe_kind {
     uint32_t breaker_entities;
     uint32_t breaker_window_ms;
 
-    /* ---- since interface 4 ---- */
-
     /* The types of the events on an entity's own topic and of its view. They let clients read both
      * as JSON. NULL: opaque bytes. */
     const ProtobufCMessageDescriptor *events;
     const ProtobufCMessageDescriptor *view;
 
-    /* ---- since interface 7 ---- */
-
     bool wants_watchers; /* `info` receives TROUPE_INFO_WATCHERS */
-
-    /* ---- since interface 8 ---- */
 
     const struct troupe_collection *collections; /* at most 16 */
     size_t collections_n;
 
-    /* ---- since interface 9 ---- */
-
     /* `info` runs as a transaction for reminders and the outcomes of tasks: see troupe_also. */
     bool reminders_are_transactions;
 
-    /* ---- since interface 11 ---- */
-
     const struct troupe_policy *policy; /* NULL: only the ACL decides */
-
-    /* ---- since interface 12 ---- */
 
     const struct troupe_index *indexes; /* at most 8 */
     size_t indexes_n;
@@ -402,7 +375,7 @@ TROUPE_API enum troupe_outcome troupe_fail(struct troupe_ctx *ctx, enum troupe_s
                                            const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Like troupe_fail, with the application's own code and JSON data in cause->code and cause->data.
- * To pass on the error of another call, give &info->cause instead. Since interface 10. */
+ * To pass on the error of another call, give &info->cause instead. */
 TROUPE_API enum troupe_outcome troupe_fail_with(struct troupe_ctx *ctx, enum troupe_status status,
                                                 const struct troupe_cause *cause,
                                                 const char *format, ...)
@@ -417,21 +390,20 @@ TROUPE_API void *troupe_scratch(struct troupe_ctx *ctx, size_t size);
 /* Like troupe_scratch, for n elements. Also returns NULL if n * size is too large. */
 TROUPE_API void *troupe_scratch_array(struct troupe_ctx *ctx, size_t n, size_t size);
 
-/* ---- caller identity (since interface 6) ---- */
+/* ---- caller identity ---- */
 
 /* Returns the caller: never NULL, and valid until the callback returns. The name is "" for an
  * anonymous caller, as on a node without an ACL.
  *
  * Calls, casts, durable sends and reminders inherit the callback's caller, with on_behalf set. So
- * do TROUPE_INFO_REPLY and TROUPE_INFO_SENT. Timers, events, start, save, stop and anything routed
- * through a node older than interface 6 are anonymous. Never treat an anonymous caller as
- * privileged. */
+ * do TROUPE_INFO_REPLY and TROUPE_INFO_SENT. Timers, events, start, save and stop are anonymous.
+ * Never treat an anonymous caller as privileged. */
 TROUPE_API const struct troupe_caller *troupe_caller(struct troupe_ctx *ctx);
 /* Returns a string claim of the caller, such as "email", valid until the callback returns. Returns
  * NULL if the claim is missing or not a string, or if out of memory. */
 TROUPE_API const char *troupe_claim(struct troupe_ctx *ctx, const char *name);
 
-/* ---- roles (since interface 11); only for troupe_policy.roles ---- */
+/* ---- roles; only for troupe_policy.roles ---- */
 
 /* Gives the caller a role. Ignores NULL, and any name that a rule could not contain. More than 32
  * roles deny the caller. */
@@ -440,7 +412,7 @@ TROUPE_API void troupe_role_add(struct troupe_ctx *ctx, const char *role);
  * id gives none. */
 TROUPE_API void troupe_parent_set(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id);
 
-/* ---- index rows (since interface 12); only for troupe_index.rows ---- */
+/* ---- index rows; only for troupe_index.rows ---- */
 
 /* Values of different types sort in this order. */
 enum troupe_order_type {
@@ -466,7 +438,7 @@ TROUPE_API void troupe_index_add(struct troupe_ctx *ctx, struct troupe_bytes gro
                                  const struct troupe_order *order, size_t order_n,
                                  const char *json);
 
-/* ---- deferred replies (since interface 4) ---- */
+/* ---- deferred replies ---- */
 
 /* Defers the reply, so a later callback of this entity can use troupe_reply_to or troupe_fail_to.
  * Returns a call number that is valid only for this entity and may be stored in its state. Calling
@@ -489,12 +461,12 @@ TROUPE_API int troupe_reply_message_to(struct troupe_ctx *ctx, uint64_t later,
 /* Like troupe_reply_to, but rejects the call with an error status and message. */
 TROUPE_API int troupe_fail_to(struct troupe_ctx *ctx, uint64_t later, enum troupe_status status,
                               const char *format, ...) __attribute__((format(printf, 4, 5)));
-/* Like troupe_fail_to, with a cause as in troupe_fail_with. Since interface 10. */
+/* Like troupe_fail_to, with a cause as in troupe_fail_with. */
 TROUPE_API int troupe_fail_to_with(struct troupe_ctx *ctx, uint64_t later,
                                    enum troupe_status status, const struct troupe_cause *cause,
                                    const char *format, ...) __attribute__((format(printf, 5, 6)));
 
-/* ---- changing a state that is a message (since interface 4) ---- */
+/* ---- changing a state that is a message ---- */
 
 /* Replaces a string field with a copy of `text`. Returns TROUPE_ENOMEM, leaving the field
  * unchanged, if out of memory.
@@ -538,17 +510,17 @@ TROUPE_RESULT TROUPE_API int troupe_call(struct troupe_ctx *ctx, const char *kin
                                          struct troupe_bytes id, const char *method,
                                          struct troupe_bytes payload, uint32_t timeout_ms,
                                          uint64_t tag);
-/* Like troupe_cast, with a string ID and a protobuf message (NULL = empty). Since interface 4. */
+/* Like troupe_cast, with a string ID and a protobuf message (NULL = empty). */
 TROUPE_RESULT TROUPE_API int troupe_cast_message(struct troupe_ctx *ctx, const char *kind,
                                                  const char *id, const char *method,
                                                  const ProtobufCMessage *message);
-/* Like troupe_call, with a string ID and a protobuf message (NULL = empty). Since interface 4. */
+/* Like troupe_call, with a string ID and a protobuf message (NULL = empty). */
 TROUPE_RESULT TROUPE_API int troupe_call_message(struct troupe_ctx *ctx, const char *kind,
                                                  const char *id, const char *method,
                                                  const ProtobufCMessage *message,
                                                  uint32_t timeout_ms, uint64_t tag);
 /* Unpacks a reply or timer payload in `info`, into memory that is freed when the callback returns.
- * Returns NULL if the status is not OK or the payload is malformed. Since interface 4. */
+ * Returns NULL if the status is not OK or the payload is malformed. */
 TROUPE_API void *troupe_info_message(struct troupe_ctx *ctx, const struct troupe_info *info,
                                      const ProtobufCMessageDescriptor *descriptor);
 /* Calls info(TROUPE_INFO_TIMER, tag) once, after delay_ms. Reusing a tag reschedules the timer.
@@ -560,13 +532,13 @@ TROUPE_RESULT TROUPE_API int troupe_timer_set(struct troupe_ctx *ctx, uint64_t t
 /* Cancels the timer with this tag. */
 TROUPE_API void troupe_timer_cancel(struct troupe_ctx *ctx, uint64_t tag);
 /* Like troupe_timer_set, with a name of 1 to 320 bytes. The payload, up to 4 KiB, is passed to
- * `info`. Since interface 4. */
+ * `info`. */
 TROUPE_RESULT TROUPE_API int troupe_timer_set_named(struct troupe_ctx *ctx, const char *name,
                                                     uint64_t delay_ms, struct troupe_bytes payload);
 /* Cancels the timer with this name. */
 TROUPE_API void troupe_timer_cancel_named(struct troupe_ctx *ctx, const char *name);
 
-/* ---- transactions (since interface 9) ---- */
+/* ---- transactions ---- */
 
 /* Adds a call to this callback's transaction: the changes of both take effect in one commit, or not
  * at all. The other method runs after this callback has returned, and may add further calls. If it
@@ -586,7 +558,7 @@ TROUPE_RESULT TROUPE_API int troupe_also_message(struct troupe_ctx *ctx, const c
                                                  const char *id, const char *method,
                                                  const ProtobufCMessage *message);
 
-/* ---- reminders and durable sends (since interface 4) ---- */
+/* ---- reminders and durable sends ---- */
 
 /* Reminders and pending sends are saved with the state. A callback that creates or cancels one is
  * treated as returning TROUPE_DURABLE. The exception is a call that uses troupe_fail and returns
@@ -626,8 +598,7 @@ TROUPE_RESULT TROUPE_API int troupe_remind_message(struct troupe_ctx *ctx, const
                                                    const ProtobufCMessage *message);
 /* Like troupe_remind, but repeats on a five-field cron schedule such as "0 7 * * 1", in an IANA
  * time zone such as "Europe/Berlin" (NULL = UTC). Also fails with TROUPE_EINVAL for an invalid
- * schedule or an unknown zone, and with TROUPE_EVERSION while the cluster has nodes older than 0.4.
- * Since interface 7. */
+ * schedule or an unknown zone. */
 TROUPE_RESULT TROUPE_API int troupe_remind_cron(struct troupe_ctx *ctx, const char *name,
                                                 const char *cron, const char *zone,
                                                 enum troupe_catch_up catch_up,
@@ -668,13 +639,12 @@ TROUPE_RESULT TROUPE_API int troupe_send_message(struct troupe_ctx *ctx, const c
                                                  uint64_t delay_ms);
 
 /* Like troupe_send, with a tag that is saved with the message and identifies it in
- * TROUPE_INFO_SENT. Use a non-zero tag: 0 is reported for untagged messages, and if the sender has
- * since run on a node older than interface 5. Since interface 5. */
+ * TROUPE_INFO_SENT. Use a non-zero tag: 0 is reported for untagged messages. */
 TROUPE_RESULT TROUPE_API int troupe_send_tagged(struct troupe_ctx *ctx, const char *kind,
                                                 struct troupe_bytes id, const char *method,
                                                 struct troupe_bytes payload, uint64_t delay_ms,
                                                 uint64_t tag);
-/* Like troupe_send_tagged, with a string ID and a protobuf message. Since interface 5. */
+/* Like troupe_send_tagged, with a string ID and a protobuf message. */
 TROUPE_RESULT TROUPE_API int troupe_send_message_tagged(struct troupe_ctx *ctx, const char *kind,
                                                         const char *id, const char *method,
                                                         const ProtobufCMessage *message,
@@ -686,11 +656,10 @@ struct troupe_room {
     size_t reminders;
 };
 
-/* Returns how many more sends and reminders this callback can certainly create. More may fit.
- * Since interface 5. */
+/* Returns how many more sends and reminders this callback can certainly create. More may fit. */
 TROUPE_API struct troupe_room troupe_room_left(const struct troupe_ctx *ctx);
 
-/* ---- topics and views (since interface 4; docs/guides/events.md) ---- */
+/* ---- topics and views (docs/guides/events.md) ---- */
 
 /* A topic name is 1 to 255 bytes of UTF-8. Each entity has its own topic, KIND:ID, such as
  * venue:42. Subscribers receive events in order, or a gap notification. Events without subscribers
@@ -737,7 +706,7 @@ TROUPE_RESULT TROUPE_API int troupe_view_set(struct troupe_ctx *ctx, struct trou
 TROUPE_RESULT TROUPE_API int troupe_view_set_message(struct troupe_ctx *ctx,
                                                      const ProtobufCMessage *message);
 
-/* ---- tasks (since interface 7) ---- */
+/* ---- tasks ---- */
 
 /* Starts a task that a worker declares (docs/guides/tasks.md). Like a reminder, the task is saved
  * in this callback's commit. Its outcome reaches `info` exactly once, as TROUPE_INFO_TASK. The task
@@ -745,8 +714,7 @@ TROUPE_RESULT TROUPE_API int troupe_view_set_message(struct troupe_ctx *ctx,
  *
  * Errors, which change nothing: TROUPE_EINVAL (invalid name, label over 255 bytes, not allowed in
  * this callback), TROUPE_EBUSY (the name and label are in use), TROUPE_ELIMIT (input over 256 KiB,
- * or the backlog is full), TROUPE_EVERSION (the cluster has nodes
- * older than 0.4), TROUPE_ENOMEM. */
+ * or the backlog is full), TROUPE_ENOMEM. */
 TROUPE_RESULT TROUPE_API int troupe_task_start(struct troupe_ctx *ctx, const char *task,
                                                const char *label, const ProtobufCMessage *input);
 /* Cancels the task, if it exists, and frees its name and label. TROUPE_INFO_TASK still arrives,
@@ -757,7 +725,7 @@ TROUPE_API void troupe_task_cancel(struct troupe_ctx *ctx, const char *task, con
 TROUPE_API void *troupe_task_result(struct troupe_ctx *ctx, const struct troupe_info *info,
                                     const ProtobufCMessageDescriptor *descriptor);
 
-/* ---- tables and logs (since interface 8; docs/guides/collections.md) ---- */
+/* ---- tables and logs (docs/guides/collections.md) ---- */
 
 /* A collection's entries are saved atomically with the state, but need not fit in memory. A table's
  * keys are up to 512 bytes of UTF-8, ordered bytewise. A log's keys are sequence numbers from 1.
@@ -768,8 +736,7 @@ TROUPE_API void *troupe_task_result(struct troupe_ctx *ctx, const struct troupe_
  *
  * Errors of writes, which change nothing: TROUPE_EINVAL (undeclared name, invalid key, a value of
  * another type, not allowed in this callback), TROUPE_ELIMIT (key over 512 bytes, value over 1 MiB,
- * or 8 MiB of unsaved changes), TROUPE_EVERSION (a node of the cluster lacks collections),
- * TROUPE_ENOMEM. */
+ * or 8 MiB of unsaved changes), TROUPE_ENOMEM. */
 
 /* Sets the entry with this key to a copy of the value. */
 TROUPE_RESULT TROUPE_API int troupe_entry_put(struct troupe_ctx *ctx, const char *name,
@@ -826,11 +793,11 @@ TROUPE_API uint64_t troupe_now_ms(const struct troupe_ctx *ctx);
 TROUPE_API uint64_t troupe_random(struct troupe_ctx *ctx);
 /* Returns the entity's ID. */
 TROUPE_API struct troupe_bytes troupe_self_id(const struct troupe_ctx *ctx);
-/* Returns the entity's ID as a string, valid until the callback returns. Since interface 4. */
+/* Returns the entity's ID as a string, valid until the callback returns. */
 TROUPE_API const char *troupe_self_id_text(struct troupe_ctx *ctx);
 /* Returns the version in which this kind's states are currently written: state_version, or an older
  * one while some nodes require it. Reject changes that the older format cannot represent with
- * UNAVAILABLE, because the next save would lose them. Since interface 2. */
+ * UNAVAILABLE, because the next save would lose them. */
 TROUPE_API uint32_t troupe_state_version(const struct troupe_ctx *ctx);
 
 enum troupe_log_level { TROUPE_LOG_DEBUG, TROUPE_LOG_INFO, TROUPE_LOG_WARN, TROUPE_LOG_ERROR };

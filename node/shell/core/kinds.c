@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/shell/core/kinds_old.h"
 #include "troupe/error.h"
 
 /* Where the file is: the name as it is, or the first place that has it. */
@@ -31,21 +30,6 @@ static void locate(const char *name, char path[PATH_MAX])
             return;
         }
     }
-}
-
-/* The next kind, in the form that the present header gives it. */
-static int take_kind(struct kinds *kinds, const struct troupe_plugin *plugin, size_t i)
-{
-    int rc = 0;
-    kinds->all[kinds->n] = plugin->kinds[i];
-    if (plugin->abi < KINDS_PRESENT_ABI && plugin->kinds[i] != NULL) {
-        kinds->all[kinds->n] = &kinds->converted[kinds->n];
-        rc = kinds_old_convert(plugin, i, &kinds->converted[kinds->n]);
-    }
-    kinds->versions[kinds->n] = plugin->version;
-    kinds->interfaces[kinds->n] = plugin->abi;
-    kinds->n += rc == 0;
-    return rc;
 }
 
 static int fail_full(char errmsg[KINDS_ERRMSG_BYTES])
@@ -81,21 +65,18 @@ static int load_one(struct kinds *kinds, const char *name, char errmsg[KINDS_ERR
                  "%.300s exports no troupe_plugin: it is not a Troupe plugin", path);
         return TROUPE_EINVAL;
     }
-    if (plugin->abi < TROUPE_ENTITY_ABI_OLDEST || plugin->abi > TROUPE_ENTITY_ABI) {
+    if (plugin->abi != TROUPE_ENTITY_ABI) {
         snprintf(errmsg, KINDS_ERRMSG_BYTES,
-                 "%.300s was built for interface %u, but this node supports %d to %d: rebuild it",
-                 path, plugin->abi, TROUPE_ENTITY_ABI_OLDEST, TROUPE_ENTITY_ABI);
+                 "%.300s was built for interface %u, but this node supports only %d: rebuild it",
+                 path, plugin->abi, TROUPE_ENTITY_ABI);
         return TROUPE_EVERSION;
     }
     for (size_t i = 0; i < plugin->kinds_n; i++) {
         if (kinds->n == KINDS_LOADED_MAX)
             return fail_full(errmsg);
         kinds->objects[kinds->n] = object;
-        int rc = take_kind(kinds, plugin, i);
-        if (rc != 0) {
-            snprintf(errmsg, KINDS_ERRMSG_BYTES, "%s", troupe_error_text(rc));
-            return rc;
-        }
+        kinds->versions[kinds->n] = plugin->version;
+        kinds->all[kinds->n++] = plugin->kinds[i];
     }
     return 0;
 }
@@ -133,8 +114,8 @@ static int load_item(struct kinds *kinds, char *item, char errmsg[KINDS_ERRMSG_B
     struct troupe_kind named = *kinds->all[at];
     snprintf(kinds->names[at], sizeof kinds->names[at], "%s", item);
     named.name = kinds->names[at];
-    kinds->converted[at] = named;
-    kinds->all[at] = &kinds->converted[at];
+    kinds->renamed[at] = named;
+    kinds->all[at] = &kinds->renamed[at];
     return 0;
 }
 
@@ -163,7 +144,6 @@ int kinds_add_worker(struct kinds *kinds, const struct worker_hello *hello,
         if (kinds->n == KINDS_LOADED_MAX)
             return fail_full(errmsg);
         kinds->versions[kinds->n] = hello->code;
-        kinds->interfaces[kinds->n] = TROUPE_ENTITY_ABI;
         kinds->all[kinds->n++] = &hello->kinds[i].kind;
     }
     return 0;

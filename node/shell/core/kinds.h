@@ -11,11 +11,10 @@ enum { KINDS_LOADED_MAX = 250, KINDS_ERRMSG_BYTES = 512 };
 struct kinds {
     const struct troupe_kind *all[KINDS_LOADED_MAX];
     const char *versions[KINDS_LOADED_MAX]; /* of their plug-ins */
-    uint32_t interfaces[KINDS_LOADED_MAX];  /* by which each was compiled */
     void *objects[KINDS_LOADED_MAX];        /* the plug-ins, for dlsym */
     size_t n;
-    /* Of plug-ins with an older interface, and of kinds that got another name. */
-    struct troupe_kind converted[KINDS_LOADED_MAX];
+    /* Copies of the kinds that were loaded under another name. */
+    struct troupe_kind renamed[KINDS_LOADED_MAX];
     char names[KINDS_LOADED_MAX][NAME_KIND_BYTES_MAX + 1];
 };
 

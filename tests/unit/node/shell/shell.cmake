@@ -11,14 +11,7 @@ troupe_test(test_scope LABELS unit SOURCES test_scope.c LIBS shell_libraries tro
 target_link_options(test_scope PRIVATE LINKER:--wrap=if_nametoindex)
 troupe_test_options(test_node_expiry test_shell_cluster LABELS threads)
 
-# Plug-ins of older interfaces are taken.
-foreach(abi 1 2 3)
-  add_library(old_plugin_${abi} MODULE ${CMAKE_CURRENT_LIST_DIR}/old_plugin.c)
-  target_include_directories(old_plugin_${abi} PRIVATE ${PROJECT_SOURCE_DIR}/include)
-  target_compile_definitions(old_plugin_${abi} PRIVATE OLD_ABI=${abi})
-  target_compile_options(old_plugin_${abi} PRIVATE -fno-sanitize=all)
-  target_link_options(old_plugin_${abi} PRIVATE -fno-sanitize=all)
-  add_dependencies(test_kinds_load old_plugin_${abi})
-  target_compile_definitions(test_kinds_load PRIVATE
-    OLD_PLUGIN_${abi}="$<TARGET_FILE:old_plugin_${abi}>")
-endforeach()
+# A plug-in that claims another interface.
+add_library(stale_plugin MODULE ${CMAKE_CURRENT_LIST_DIR}/stale_plugin.c)
+target_include_directories(stale_plugin PRIVATE ${PROJECT_SOURCE_DIR}/include)
+troupe_test_paths(test_kinds_load TEST_STALE_PLUGIN stale_plugin)
