@@ -156,28 +156,3 @@ const struct troupe_kind unique_kind = {.name = "unique",
                                         .state = &unique__claim__descriptor,
                                         .state_is_message = true,
                                         .info = on_info};
-
-static enum troupe_outcome on_nickname_claim(struct troupe_ctx *ctx, void *state,
-                                             const void *request)
-{
-    return give(ctx, state, ((const Unique__OwnerRequest *)request)->owner, 0);
-}
-
-static enum troupe_outcome on_nickname_release(struct troupe_ctx *ctx, void *state,
-                                               const void *request)
-{
-    (void)ctx;
-    return take_from(state, ((const Unique__OwnerRequest *)request)->owner);
-}
-
-static const struct troupe_method nickname_methods[] = {
-    {"claim", TAKES(owner), TROUPE_METHOD_DURABLE, on_nickname_claim},
-    {"release", TAKES(owner), TROUPE_METHOD_DURABLE, on_nickname_release},
-};
-
-const struct troupe_kind nickname_kind = {.name = "nickname",
-                                          .methods = nickname_methods,
-                                          .methods_n = 2,
-                                          .state = &unique__claim__descriptor,
-                                          .state_is_message = true,
-                                          .info = on_info};

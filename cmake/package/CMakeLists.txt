@@ -41,5 +41,5 @@ install(TARGETS troupe-sim RUNTIME COMPONENT dev)
 
 # All that is installed, and no tests.
 add_custom_target(product)
-add_dependencies(product manual troupe-node troupe-map troupe_cli troupe_shared troupe_shared_0 troupe_test_kit troupe-sim troupe_world troupe-chaos
-  gigbook unique counter limiter chat nickname saga checkout tables typescript)
+add_dependencies(product manual troupe-node troupe-map troupe_cli troupe_shared troupe_test_kit troupe-sim troupe_world troupe-chaos
+  gigbook unique counter limiter chat saga checkout tables typescript)

@@ -16,7 +16,7 @@ from node_launcher import Node  # noqa: E402
 from ports import free_address  # noqa: E402
 from installed_tree import fail, run  # noqa: E402
 
-KINDS = "gigbook.so,counter.so,chat.so,tables.so,nickname.so,limiter.so"
+KINDS = "gigbook.so,counter.so,chat.so,tables.so,nickname=unique.so,limiter.so"
 SKIPPED = 77
 WORKER = "%s -m troupe %s/tests/integration/indexes/query_app.py" % (sys.executable, SOURCE)
 

@@ -122,6 +122,19 @@ static void a_claim_lapses_before_its_reminder_comes(void **state)
     assert_string_equal(owner(w), "user/8");
 }
 
+/* States of the kind `nickname` have only an owner, and ids in any spelling. */
+static void a_stored_nickname_is_a_confirmed_claim(void **state)
+{
+    static const char by_8[] = "{\"owner\": \"user/8\"}";
+    struct world *w = *state;
+    world_put_state(w, "unique/Ann", 0, troupe_bytes_of("\n\6user/7"));
+    world_advance(w, 11 * 60 * 1000);
+    assert_int_equal(world_call_json(w, "unique/Ann", "claim", by_8), TROUPE_ALREADY_EXISTS);
+    assert_int_equal(world_call_json(w, "unique/Ann", "release", "{\"owner\": \"user/7\"}"),
+                     TROUPE_OK);
+    assert_null(world_state(w, "unique/Ann"));
+}
+
 static void only_the_purged_owner_is_forgotten(void **state)
 {
     struct world *w = *state;
@@ -184,6 +197,7 @@ int main(void)
         IN_WORLD(a_late_confirmation_gets_the_value_if_it_is_free),
         IN_WORLD(an_imported_claim_lapses_too),
         IN_WORLD(a_claim_lapses_before_its_reminder_comes),
+        IN_WORLD(a_stored_nickname_is_a_confirmed_claim),
         IN_WORLD(only_the_purged_owner_is_forgotten),
         IN_WORLD(mistakes_are_refused),
         cmocka_unit_test(spellings_become_one),

@@ -1,2 +1,1 @@
 troupe_test(test_unique LABELS unit SOURCES test_unique.c LIBS unique_kind troupe_test_kit)
-troupe_test(test_nickname LABELS unit SOURCES test_nickname.c LIBS unique_kind troupe_test_kit)
