@@ -82,23 +82,6 @@ static struct zone_file *read_in(const char *folder, const char *name, char path
     }
 }
 
-/* Reads the zone of which the folder's tzdata.zi makes the name a link. Debian 13 has no files for
- * former names such as Asia/Calcutta, which browsers still report. */
-static struct zone_file *read_linked(const char *folder, const char *name, char path[PATH_MAX])
-{
-    char line[256], target[NAME_BYTES_MAX + 1], link[NAME_BYTES_MAX + 1];
-    bool found = false;
-    snprintf(path, PATH_MAX, "%s/tzdata.zi", folder);
-    FILE *file = fopen(path, "re");
-    if (file == NULL)
-        return NULL;
-    while (!found && fgets(line, sizeof line, file) != NULL)
-        found = line[0] == 'L' && sscanf(line, "L %63s %63s", target, link) == 2 &&
-                strcasecmp(link, name) == 0;
-    fclose(file);
-    return found && is_zone_name(target) ? read_in(folder, target, path) : NULL;
-}
-
 /* Returns the folder that tools/bundle fills, or NULL. */
 static const char *bundled_folder(char path[PATH_MAX])
 {
@@ -117,8 +100,8 @@ static struct zone_file *read_zone(const char *name, char path[PATH_MAX])
     const char *const folders[] = {getenv("TZDIR"), "/usr/share/zoneinfo", bundled_folder(bundled)};
     struct zone_file *z = NULL;
     for (size_t i = 0; z == NULL && i < sizeof folders / sizeof folders[0]; i++) {
-        if (folders[i] != NULL && (z = read_in(folders[i], name, path)) == NULL)
-            z = read_linked(folders[i], name, path);
+        if (folders[i] != NULL)
+            z = read_in(folders[i], name, path);
     }
     if (z != NULL)
         snprintf(z->name, sizeof z->name, "%s", name);

@@ -2,7 +2,8 @@
  * cached, so a program without calendar schedules reads nothing.
  *
  * The folders are searched in this order: $TZDIR, /usr/share/zoneinfo, and the copy in the
- * relocatable packages. A name without a file is looked up among the links in tzdata.zi. */
+ * relocatable packages. Former names such as Asia/Calcutta are files too; Debian 13 has them in
+ * tzdata-legacy. */
 #ifndef TROUPE_COMMON_OS_ZONES_H
 #define TROUPE_COMMON_OS_ZONES_H
 

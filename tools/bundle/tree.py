@@ -71,13 +71,12 @@ def add_zones(tree: Path) -> Path:
     original = SYSTEM_ZONES / "Etc/UTC"
     if not original.is_file():
         sys.exit("package: tzdata is missing; run tools/setup --for package")
+    if not (SYSTEM_ZONES / "Asia/Calcutta").is_file():  # stored schedules may use former names
+        sys.exit("package: tzdata-legacy is missing; run tools/setup --for package")
     for name in zoneinfo.available_timezones() - {"localtime"}:
         if (SYSTEM_ZONES / name).is_file():
             (tree / ZONES / name).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(SYSTEM_ZONES / name, tree / ZONES / name)
-    links = SYSTEM_ZONES / "tzdata.zi"  # for former names, which may have no file
-    if links.is_file():
-        shutil.copyfile(links, tree / ZONES / links.name)
     return original.resolve()
 
 

@@ -15,14 +15,14 @@ enum { OS_RELEASE_BYTES_MAX = 64 << 10, WORDS_MAX = 48 };
 
 #define LIBRARIES                                                                                  \
     "libnng1 libpq5 libsqlite3-0 libprotobuf-c1 libjansson4 libcjose0 libxxhash0 libwslay1 \\\n"   \
-    "    zlib1g tzdata "
+    "    libmd0 zlib1g tzdata "
 
 static const struct {
     const char *name, *line, *libraries;
 } releases[] = {
     {"bookworm", "VERSION_CODENAME=bookworm\n", LIBRARIES "libuv1 libssl3 libcurl4 libmimalloc2.0"},
     {"trixie", "VERSION_CODENAME=trixie\n",
-     LIBRARIES "libuv1t64 libssl3t64 libcurl4t64 libmimalloc3"},
+     LIBRARIES "libuv1t64 libssl3t64 libcurl4t64 libmimalloc3 tzdata-legacy"},
 };
 
 static bool has(const struct archive *a, const char *name)

@@ -39,6 +39,8 @@ static const char from_pyproject[] = "RUN python3 -c 'import sys, tomllib; proje
                                      "    print(*project.get(\"dependencies\", []), sep=\"\\n\")' "
                                      "<pyproject.toml >requirements.txt\n";
 
+/* tzdata is the SDK's dependency. It has its own command, because a list with hashes allows no
+ * other package. */
 static const char with_pip[] =
     "# Troupe's packages come from the archive, never from a registry.\n"
     "ENV PYTHONPATH=/opt/troupe/share/troupe/python\n"
@@ -47,6 +49,7 @@ static const char with_pip[] =
     "\\\n"
     " && printf '%s<0\\n' troupe troupe-py troupe-server >/tmp/never.txt \\\n"
     " && pip install --no-cache-dir -r requirements.txt -c /tmp/never.txt \\\n"
+    " && pip install --no-cache-dir tzdata \\\n"
     " && chmod -R a+rX .\n";
 
 static bool exists(const char *name)

@@ -63,27 +63,12 @@ static void a_reload_reads_changed_files(void **state)
     zones_close(&zones);
 }
 
-static void a_link_needs_no_file(void **state)
+/* Browsers report such names, so stored schedules have them. */
+static void a_former_name_is_found(void **state)
 {
-    char folder[1024], zone[1100], links[1100], found[PATH_MAX];
-    struct zones zones = {0};
-    const char *tmp = getenv("TMPDIR");
-    snprintf(folder, sizeof folder, "%s/zones-XXXXXX", tmp == NULL ? "/tmp" : tmp);
-    assert_non_null(mkdtemp(folder));
-    snprintf(zone, sizeof zone, "%s/Atlantis", folder);
-    snprintf(links, sizeof links, "%s/tzdata.zi", folder);
-    setenv("TZDIR", folder, 1);
-    write_file(zone, "TZif1");
-    write_file(links, "# version\nZ Atlantis 0 - A\nL Atlantis Sea/Mu\nL Gone Sea/Ys\n");
-    assert_int_equal(zones_find(&zones, "sea/MU").len, 5);
-    assert_int_equal(zones_find(&zones, "Sea/M").len, 0);
-    assert_int_equal(zones_find(&zones, "Sea/Ys").len, 0);
-    assert_true(zones_path("Sea/Mu", found));
-    assert_string_equal(found, zone);
-    unlink(zone);
-    unlink(links);
-    rmdir(folder);
-    zones_close(&zones);
+    char path[PATH_MAX];
+    assert_true(zones_path("asia/calcutta", path));
+    assert_non_null(strstr(path, "/Asia/Calcutta"));
 }
 
 int main(void)
@@ -91,7 +76,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_zone_names_are_found),
         cmocka_unit_test(a_reload_reads_changed_files),
-        cmocka_unit_test(a_link_needs_no_file),
+        cmocka_unit_test(a_former_name_is_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
