@@ -31,6 +31,13 @@ static unsigned line_at(const char *text, const char *at)
     return line;
 }
 
+struct troupe_bytes text_skip_mark(struct troupe_bytes text)
+{
+    const size_t n = sizeof TEXT_MARK - 1;
+    bool is_marked = text.len >= n && memcmp(text.data, TEXT_MARK, n) == 0;
+    return is_marked ? troupe_bytes(text.data + n, text.len - n) : text;
+}
+
 bool text_clean(char *text, size_t *len, char why[TEXT_WHY_BYTES])
 {
     if (*len >= 2 && (memcmp(text, "\xFF\xFE", 2) == 0 || memcmp(text, "\xFE\xFF", 2) == 0)) {
@@ -38,10 +45,9 @@ bool text_clean(char *text, size_t *len, char why[TEXT_WHY_BYTES])
                  "the file is UTF-16, which Windows calls Unicode: save it as UTF-8");
         return false;
     }
-    size_t mark = *len >= 3 && memcmp(text, TEXT_MARK, 3) == 0 ? 3 : 0;
-    if (mark > 0)
-        memmove(text, text + mark, *len - mark);
-    *len = make_lines(text, *len - mark);
+    struct troupe_bytes rest = text_skip_mark(troupe_bytes(text, *len));
+    memmove(text, rest.data, rest.len);
+    *len = make_lines(text, rest.len);
     text[*len] = '\0';
     const char *zero = memchr(text, '\0', *len);
     if (zero != NULL)

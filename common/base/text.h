@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "troupe/bytes.h"
+
 enum { TEXT_WHY_BYTES = 160 };
 
 /* For what is refused because of its encoding. Old files of Windows have one byte for a letter with
@@ -16,6 +18,9 @@ enum { TEXT_WHY_BYTES = 160 };
 
 /* The byte-order mark that Windows writes before UTF-8. */
 #define TEXT_MARK "\xEF\xBB\xBF"
+
+/* Returns the text without the UTF-8 byte-order mark at its start, if it has one. */
+struct troupe_bytes text_skip_mark(struct troupe_bytes text);
 
 /* Makes plain lines of what a file has, in place: without a byte-order mark, and each line ends
  * with

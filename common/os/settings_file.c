@@ -1,7 +1,4 @@
-/* See settings_file.h.
- *
- * A '#' behind a value was a part of it once, and so were quotation marks. A file whose name has
- * come about that way is still meant by the line that has made it. */
+/* See settings_file.h. */
 #include "common/os/settings_file.h"
 
 #include <stdio.h>
@@ -15,6 +12,8 @@
 #include "troupe/error.h"
 
 enum { FILE_BYTES_MAX = 1 << 20 };
+
+static const char SQLITE[] = "sqlite:";
 
 struct reader {
     settings_take_fn *take;
@@ -67,11 +66,14 @@ static char *unquote(char *value)
     return begin + text_quote(begin);
 }
 
+static bool is_sqlite(const char *value)
+{
+    return strncmp(value, SQLITE, sizeof SQLITE - 1) == 0;
+}
+
 bool settings_is_file(const char *value)
 {
-    static const char scheme[] = "sqlite:";
-    size_t skipped = strncmp(value, scheme, sizeof scheme - 1) == 0 ? sizeof scheme - 1 : 0;
-    return access(value + skipped, F_OK) == 0;
+    return access(value + (is_sqlite(value) ? sizeof SQLITE - 1 : 0), F_OK) == 0;
 }
 
 static int take_value(struct reader *r, struct settings_line *line, char *text)
@@ -85,8 +87,11 @@ static int take_value(struct reader *r, struct settings_line *line, char *text)
     line->value = quoted != NULL ? quoted : text_trim(value);
     line->cut = cut_comment(text, ';');
     line->command = text_trim(text);
-    if (strcmp(line->value, line->command) != 0 && settings_is_file(line->command))
-        line->value = line->command;
+    /* A store can have the line's comment in its name. An empty one must not take its place. */
+    if (is_sqlite(line->command) && strcmp(line->value, line->command) != 0 &&
+        settings_is_file(line->command))
+        return fail(r, "a file exists whose name includes this line's comment: put the value in "
+                       "quotes, with the comment if that file is the store");
     if (!utf8_is_valid(troupe_bytes_of(line->value)) && !settings_is_file(line->value))
         return fail(r, "the value is " TEXT_NOT_UTF8);
     return r->take(r->data, line, r->why);

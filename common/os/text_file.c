@@ -44,8 +44,7 @@ static int read_all(int fd, size_t most, char **text, size_t *len)
     }
 }
 
-int text_file_read_marked(const char *path, size_t most, char **text, bool *marked,
-                          char errmsg[TEXT_FILE_ERRMSG_BYTES])
+int text_file_read(const char *path, size_t most, char **text, char errmsg[TEXT_FILE_ERRMSG_BYTES])
 {
     char why[TEXT_WHY_BYTES];
     size_t len = 0;
@@ -54,7 +53,6 @@ int text_file_read_marked(const char *path, size_t most, char **text, bool *mark
     int rc = fd < 0 ? errno : read_all(fd, most, text, &len);
     if (fd >= 0)
         close(fd);
-    *marked = len >= 3 && memcmp(*text, TEXT_MARK, 3) == 0;
     if (rc != 0)
         fail(errmsg, path, strerror(rc));
     else if (len > most)
@@ -67,12 +65,6 @@ int text_file_read_marked(const char *path, size_t most, char **text, bool *mark
     free(*text);
     *text = NULL;
     return rc == ENOMEM ? TROUPE_ENOMEM : TROUPE_EINVAL;
-}
-
-int text_file_read(const char *path, size_t most, char **text, char errmsg[TEXT_FILE_ERRMSG_BYTES])
-{
-    bool marked;
-    return text_file_read_marked(path, most, text, &marked, errmsg);
 }
 
 int text_file_check_private(const char *path, char errmsg[TEXT_FILE_ERRMSG_BYTES])

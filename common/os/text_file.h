@@ -12,9 +12,6 @@ enum { TEXT_FILE_ERRMSG_BYTES = 512 };
  * has a zero behind its last byte, and is the caller's to free. Returns 0, TROUPE_EINVAL or
  * TROUPE_ENOMEM, and errmsg has the file, the line if there is one, and what is wrong. */
 int text_file_read(const char *path, size_t most, char **text, char errmsg[TEXT_FILE_ERRMSG_BYTES]);
-/* The same for who has to know whether there was a byte-order mark. */
-int text_file_read_marked(const char *path, size_t most, char **text, bool *marked,
-                          char errmsg[TEXT_FILE_ERRMSG_BYTES]);
 /* Checks that not everybody on this machine can read the file. Returns as text_file_read. */
 int text_file_check_private(const char *path, char errmsg[TEXT_FILE_ERRMSG_BYTES]);
 

@@ -30,7 +30,7 @@ struct tls_keys {
     char cluster[TLS_NAME_BYTES];
     bool anonymous, has_certificate, has_ca;
     const char *unverified; /* why the CA does not verify our own certificate, or NULL; static */
-    struct tls_secret secrets[2 * TLS_SECRETS_MAX]; /* each in two forms: secret.c */
+    struct tls_secret secrets[TLS_SECRETS_MAX];
     size_t secrets_n;
     int64_t certificate_ends_s, ca_ends_s; /* INT64_MAX: there is none */
 };

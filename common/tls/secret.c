@@ -31,24 +31,13 @@ static void add_secret(struct tls_keys *keys, const char *secret, size_t len)
         snprintf(s->id + 2 * i, 3, "%02x", id[i]);
 }
 
-/* A byte-order mark was a part of the first secret once. Whose file has it still shows that secret,
- * so that older programs with the same file know him, and everybody takes each secret in both
- * forms. */
-static void add_both(struct tls_keys *keys, const char *secret, size_t len, bool marked)
-{
-    char text[sizeof TEXT_MARK + TLS_SECRET_BYTES_MAX] = TEXT_MARK;
-    size_t mark = sizeof TEXT_MARK - 1;
-    memcpy(text + mark, secret, len);
-    add_secret(keys, text + (marked ? 0 : mark), len + (marked ? mark : 0));
-    add_secret(keys, text + (marked ? mark : 0), len + (marked ? 0 : mark));
-    OPENSSL_cleanse(text, sizeof text);
-}
-
 /* An empty line and a comment are no secrets, even if they are indented. */
-static int take_line(struct tls_keys *keys, char *line, bool marked, const char *path,
-                     unsigned number, char errmsg[TLS_ERRMSG_BYTES])
+static int take_line(struct tls_keys *keys, char *line, const char *path, unsigned number,
+                     char errmsg[TLS_ERRMSG_BYTES])
 {
-    size_t len = strlen(line);
+    /* A mark also gets into a variable or a later line, by `cat`. */
+    size_t len = text_skip_mark(troupe_bytes_of(line)).len;
+    line += strlen(line) - len;
     while (len > 0 && (line[len - 1] == ' ' || line[len - 1] == '\t'))
         len--;
     if (*text_skip(line) == '\0' || *text_skip(line) == '#')
@@ -58,9 +47,9 @@ static int take_line(struct tls_keys *keys, char *line, bool marked, const char 
             errmsg,
             "%.200s: line %u has %zu characters, but a secret needs %d to %d: openssl rand -hex 32",
             path, number, len, TLS_SECRET_BYTES_MIN, TLS_SECRET_BYTES_MAX - 1);
-    if (keys->secrets_n == (size_t)2 * TLS_SECRETS_MAX)
+    if (keys->secrets_n == TLS_SECRETS_MAX)
         return tls__fail(errmsg, "%.200s: more than %d secrets", path, TLS_SECRETS_MAX);
-    add_both(keys, line, len, marked);
+    add_secret(keys, line, len);
     return 0;
 }
 
@@ -76,23 +65,23 @@ static int read_variable(char **text, char errmsg[TLS_ERRMSG_BYTES])
     return 0;
 }
 
-static int read_file(const char *path, char **text, bool *marked, char errmsg[TLS_ERRMSG_BYTES])
+static int read_file(const char *path, char **text, char errmsg[TLS_ERRMSG_BYTES])
 {
     int rc = text_file_check_private(path, errmsg);
-    return rc != 0 ? rc : text_file_read_marked(path, FILE_BYTES_MAX, text, marked, errmsg);
+    return rc != 0 ? rc : text_file_read(path, FILE_BYTES_MAX, text, errmsg);
 }
 
 int tls__read_secrets(struct tls_keys *keys, const char *path, char errmsg[TLS_ERRMSG_BYTES])
 {
     char *text, *rest, *line;
-    bool marked = false, in_variable = strcmp(path, TLS_SECRET_IN_VARIABLE) == 0;
-    int rc = in_variable ? read_variable(&text, errmsg) : read_file(path, &text, &marked, errmsg);
+    bool in_variable = strcmp(path, TLS_SECRET_IN_VARIABLE) == 0;
+    int rc = in_variable ? read_variable(&text, errmsg) : read_file(path, &text, errmsg);
     if (rc != 0)
         return rc;
     size_t len = strlen(text);
     rest = text;
     for (unsigned number = 1; rc == 0 && (line = strsep(&rest, "\n")) != NULL; number++)
-        rc = take_line(keys, line, marked && number == 1, path, number, errmsg);
+        rc = take_line(keys, line, path, number, errmsg);
     OPENSSL_cleanse(text, len);
     free(text);
     if (rc == 0 && keys->secrets_n == 0 && in_variable)

@@ -104,27 +104,29 @@ static void what_is_wrong_has_its_line(void **state)
     assert_string_equal(errmsg, ".: Is a directory");
 }
 
-/* Earlier versions have made files whose names have the comment in them: nobody's data may go. */
-static void files_that_are_there_are_meant(void **state)
+static void a_store_named_with_its_comment_needs_quotes(void **state)
 {
     char all[SETTINGS_ERRMSG_BYTES];
-    static const char text[] = "store = sqlite:x.db # ours\nweb = s\xFC"
-                               "d\n";
     (void)state;
     write_file("x.db # ours", "");
-    write_file("s\xFC"
-               "d",
-               "");
-    assert_int_equal(read_text(text, all), 0);
-    assert_string_equal(all, "[]store=sqlite:x.db # ours;[]web=s\xFC"
-                             "d;");
-    assert_int_equal(unlink("x.db # ours"), 0);
-    assert_int_equal(read_text(text, all), 0);
-    assert_string_equal(all, "[]store=sqlite:x.db;[]web=s\xFC"
-                             "d;");
-    assert_int_equal(unlink("s\xFC"
-                            "d"),
+    assert_int_equal(read_text("store = sqlite:x.db # ours\n", all), TROUPE_EINVAL);
+    assert_non_null(strstr(errmsg, "put the value in quotes"));
+    assert_int_equal(read_text("a = \"sqlite:x.db # ours\"\nb = \"sqlite:x.db\" # ours\n"
+                               "c = x.db # ours\n",
+                               all),
                      0);
+    assert_string_equal(all, "[]a=sqlite:x.db # ours;[]b=sqlite:x.db;[]c=x.db;");
+    assert_int_equal(unlink("x.db # ours"), 0);
+}
+
+static void a_file_name_need_not_be_utf8(void **state)
+{
+    char all[SETTINGS_ERRMSG_BYTES];
+    (void)state;
+    write_file("s\374d", "");
+    assert_int_equal(read_text("web = s\374d\n", all), 0);
+    assert_string_equal(all, "[]web=s\374d;");
+    assert_int_equal(unlink("s\374d"), 0);
 }
 
 static int set_up(void **state)
@@ -145,7 +147,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_means_what_it_shows),
         cmocka_unit_test(what_is_wrong_has_its_line),
-        cmocka_unit_test(files_that_are_there_are_meant),
+        cmocka_unit_test(a_store_named_with_its_comment_needs_quotes),
+        cmocka_unit_test(a_file_name_need_not_be_utf8),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
