@@ -79,12 +79,12 @@ def forms(t):
     place = t.get("venue/f1")["place"]
     same((place["name"], place["latitude"], place["population"]), ('Café, "Blue"', 48.5, 12000))
     german = 'ID;Place Name;place_latitude;PLACE.POPULATION;\r\nf1;"Café, ""Blue""";48,5;12.000;\r\n;;;;\r\n\r\nf2;Hall;-2,125;7;\r\n'
-    for form in (plain.replace("\n", "\r"), "\ufeff" + plain.rstrip(), plain.encode("utf-16"), plain.encode("utf-16-be"), german,
+    for form in (plain.replace("\n", "\r"), "\ufeff" + plain.rstrip(), german,
                  'Our "best" venues\nas of today;;\n\n' + german, "sep=:\n" + german.replace(";", ":"), german + german.split("\n")[0],
                  'id\tplace.name\tplace.latitude\tplace.population\nf1\tCafé, "Blue"\t48.5\t12,000\t\nf2\tHall\t-2.125\t7.0\t\n',
                  'id, place.name, place.latitude, place.population\nf1, "Café, ""Blue""", 48.5, 12 000\nf2, Hall, -2.125, 7\n'):
         same((form, counts(t, "venue", write("f.csv", form))), (form, (0, 2, 0, 0)))
-    says(t.troupe("import", "venue", write("f.csv", plain.encode("cp1252")), codes=(2,)), "line 2", "--encoding windows-1252")
+    says(t.troupe("import", "venue", write("f.csv", plain.encode("cp1252")), codes=(2,)), "line 2 is not UTF-8: pass --encoding")
     same(counts(t, "venue", "f.csv", "--encoding", "windows-1252"), (0, 2, 0, 0))
 
 
@@ -187,7 +187,8 @@ def against_python(t):
             csv.writer(line, **dialect).writerow(row)
             text += line.getvalue().removesuffix("\r\n") + ("\n", "\r\n", "\r")[n % 3]
         wanted |= {row["id"]: (row["text"], row["other"]) for row in csv.DictReader(io.StringIO(text, newline=""), **dialect)}
-        same(counts(t, "thing", write("r.csv", text.encode(rng.choice(("utf-8", "utf-8-sig", "utf-16"))))), (40, 0, 0, 0))
+        encoding = rng.choice(("utf-8", "utf-8-sig", "utf-16"))
+        same(counts(t, "thing", write("r.csv", text.encode(encoding)), "--encoding", encoding.removesuffix("-sig")), (40, 0, 0, 0))
     states = exported(t, "thing")
     for name, texts in wanted.items():
         same((states[name]["text"], states[name]["other"]), texts)

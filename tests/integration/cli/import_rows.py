@@ -25,6 +25,28 @@ class Item(Entity):
         self.name = name
 """
 NUMBERS = ("--id", "1", "--set", "name=2")
+MARK = "\ufeff"
+WIDE = ("utf-16-le", "utf-16-be", "utf-32-le", "utf-32-be")
+# How a file is saved, its byte-order mark, --encoding, and a part of the refusal if there is one.
+ENCODINGS = [
+    ("utf-8", "", "", ""),
+    ("utf-8", MARK, "", ""),
+    ("utf-8", MARK, "utf8", ""),
+    ("cp1252", "", "windows-1252", ""),
+    *((wide, MARK, wide[:6], "") for wide in WIDE),
+    *((wide, mark, wide[:6] + wide[7:], "") for wide in WIDE for mark in ("", MARK)),
+    *((wide, mark, "", "pass --encoding") for wide in WIDE for mark in ("", MARK)),
+    *((wide, mark, "windows-1252", "another --encoding") for wide in WIDE for mark in ("", MARK)),
+    *(("utf-8", MARK, name, "omit --encoding") for name in ("windows-1252", "utf-16")),
+    *(("utf-16-le", mark, "utf-16be", "--encoding utf-16le") for mark in ("", MARK)),
+    *(("utf-16-be", mark, "utf-16le", "--encoding utf-16be") for mark in ("", MARK)),
+    ("utf-16-be", "", "utf-16", "--encoding utf-16be"),
+    ("utf-16-le", MARK, "utf-32", "another --encoding"),
+    ("utf-32-le", MARK, "utf-16", "another --encoding"),
+    ("utf-32-le", MARK, "utf-32be", "another --encoding"),
+    ("utf-32-be", "", "utf-32", "another --encoding"),
+    ("utf-8", "", "klingon", "--encoding klingon is unknown"),
+]
 
 
 def names(t: Tables) -> dict[str, str | None]:
@@ -131,10 +153,32 @@ def json_lines(t: Tables) -> None:
         expect(name, ("doubled" in t.troupe("load", "-", stdin=call(name))) == warns)
     for encoding in ("utf-16", "utf-16-be"):
         name = encoding + "😀€" * 40000
-        t.troupe("load", write("in", (call("a") + call(name)).encode(encoding)))
+        file = write("in", (call("a") + call(name)).encode(encoding))
+        t.troupe("load", file, "--encoding", encoding.replace("-be", "be"))
         expect(encoding, t.get("item/j")["name"] == name)
-    out = t.troupe("load", write("in", (call("a") * 2).encode("utf-16")[:-5]), codes=(1,))
-    expect(out, "invalid UTF-16" in out and "after line 1" in out)
+    file = write("in", (call("a") * 2).encode("utf-16")[:-5])
+    out = t.troupe("load", file, "--encoding", "utf-16", codes=(1,))
+    expect(out, "is not utf-16" in out and "after line 1" in out)
+    file = write("in", (call("é") + call("b")).encode("cp1252"))
+    out = t.troupe("load", file, codes=(1,))
+    expect(out, "not UTF-8: pass --encoding" in out and t.get("item/j")["name"] == "b")
+
+
+def encodings(t: Tables) -> None:
+    """Both commands read a file correctly, or refuse it before they write anything."""
+    for row, (saved_as, mark, encoding, refusal) in enumerate(ENCODINGS):
+        name, options = f"é€ {row}", ("--encoding", encoding) if encoding else ()
+        call = {"entity": "item/e", "method": "rename", "payload": {"name": f"load {name}"}}
+        for command, text in (
+            (("import", "item", "--replace"), f"id,name\r\ne,import {name}\r\n"),
+            (("load",), json.dumps(call, ensure_ascii=False) + "\r\n"),
+        ):
+            before = t.get("item/e")["name"] if refusal else None
+            file = write("in", (mark + text).encode(saved_as))
+            out = t.troupe(*command, file, *options, codes=(2 if refusal else 0,))
+            wanted = before if refusal else f"{command[0]} {name}"
+            expect(f"{name}: {out}", refusal in out and t.get("item/e")["name"] == wanted)
+    gives(t, "id,name\ne,א".encode("cp1255"), {"e": "א"}, "--encoding", "cp1255")
 
 
 def streaming(t: Tables) -> None:
@@ -145,7 +189,8 @@ def streaming(t: Tables) -> None:
         text = "id,name,x\r\n1,a,".ljust((256 << 10) - cut - 2, "x") + "\r\n" + row + "3\r\n"
         expect("the line number", "line 5" in says(t, text, 1, "2 unchanged", "--skip", "x"))
     name = "😀€" * 90000
-    gives(t, f'id,name\n1,"{name}"\n2,b'.encode("utf-16"), {"1": name, "2": "b"})
+    wide = f'id,name\n1,"{name}"\n2,b'.encode("utf-16")
+    gives(t, wide, {"1": name, "2": "b"}, "--encoding", "utf-16")
     gives(t, f'\n{{"id": 2, "state": {{"name": "{name}"}}}}', {"2": name})
 
 
@@ -174,7 +219,7 @@ def memory(t: Tables) -> None:
 
 def main() -> None:
     parts = [headers, stray_lines, copy_text, copy_null, skipped_count, unquoted_errors]
-    parts += [against_postgres, json_lines, streaming, memory]
+    parts += [against_postgres, json_lines, encodings, streaming, memory]
     with tables(sys.argv[1], "postgres") as t:
         app = Path(write("app.py", APP)).resolve()
         worker = f"PYTHONPATH={SDK} exec {sys.executable} -B -m troupe {app}"

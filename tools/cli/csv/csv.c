@@ -167,9 +167,9 @@ static const char *read_cell(struct parser *csv, struct arena *arena, struct csv
 static bool parse_record(struct parser *csv, struct arena *arena, struct csv_record *r)
 {
     /* Concatenated files have byte-order marks in later lines. */
-    if (csv->format != CSV_FORMAT_COPY && csv->end - csv->at >= 3 &&
-        memcmp(csv->at, TEXT_MARK, 3) == 0)
-        csv->at += 3;
+    struct troupe_bytes rest = troupe_bytes(csv->at, (size_t)(csv->end - csv->at));
+    if (csv->format != CSV_FORMAT_COPY)
+        csv->at += rest.len - text_skip_mark(rest).len;
     const char *from = csv->at;
     for (;; csv->at++) {
         r->broken = r->n == CSV_CELLS_MAX ? "a line can have at most 2,048 cells"

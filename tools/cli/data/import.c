@@ -14,6 +14,7 @@
 #include "inventory.pb-c.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/common/text_reader.h"
 #include "tools/cli/data/import_errors.h"
 #include "tools/cli/data/import_folder.h"
 #include "tools/cli/data/import_group.h"
@@ -145,15 +146,14 @@ static void show_text(const struct import *im, const struct load_counts *c)
         fprintf(stderr, "Skipped %s title or header line%s.\n",
                 output_number(skipped_lines(im), number), output_s(skipped_lines(im)));
     load_report_show_statuses(c);
-    if (c->by_status[TROUPE_UNIMPLEMENTED] > 0)
-        fprintf(stderr, "Nodes of an older version cannot import: upgrade all of them first.\n");
     if (refused > 0 && im->run.errors_path != NULL)
         fprintf(stderr,
-                "%s lists the rejected records and the reasons: fix that file and import it%s.\n",
+                "%s lists the rejected records and the reasons: fix that file and import it%s%s.\n",
                 im->run.errors_path,
                 im->sheet != NULL && im->sheet->rows.format == CSV_FORMAT_COPY
                     ? " with --format copy"
-                    : "");
+                    : "",
+                im->encoding != NULL ? ", without --encoding" : "");
 }
 
 /* ---- calls ---- */
@@ -358,8 +358,9 @@ static int run_file(struct import *im)
     arena_init(&im->arena, CHUNK_BYTES, 0);
     import_seen_init(&im->seen);
     import_errors_init(&im->errors);
+    const char *encoding = im->encoding != NULL ? im->encoding : TEXT_READER_DEFAULT;
     /* All of a pipe is read first: it may come from the file that --errors will empty. */
-    bool is_read = import_input_open(&im->input, fd, im->encoding, why);
+    bool is_read = import_input_open(&im->input, fd, im->listed != NULL ? NULL : encoding, why);
     int rc = is_read ? load_run_open(&im->run, fd) : refuse_file(im, why);
     if (is_read)
         rc = load_run_close(&im->run, rc == 0 ? run_input(im) : rc);
@@ -516,8 +517,7 @@ int command_import(int argc, char **argv)
         TEXT_OPTION("zone", &im.zone, "ZONE", "default time zone: UTC, +01:00, Europe/Paris"),
         TEXT_OPTION("null", &im.wishes.null, "TEXT",
                     "treat cells with this text as missing values"),
-        TEXT_OPTION("encoding", &im.encoding, "NAME",
-                    "file encoding if not UTF-8 or UTF-16, such as windows-1252"),
+        TEXT_OPTION("encoding", &im.encoding, "NAME", TEXT_READER_HELP),
         NUMBER_OPTION("batch", &im.run.batch_calls, 1, 4096, "N",
                       "states per batch (default 1,024)"),
         NUMBER_OPTION("in-flight", &im.run.in_flight, 1, STREAMS_MAX, "N",

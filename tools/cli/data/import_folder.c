@@ -118,7 +118,7 @@ static int check_kinds(struct connection *connection, void *data)
     bool json = connection->common->json;
     struct view view;
     view_ask(connection->client, VIEW_KINDS, connection->common->timeout_ms, &view);
-    int rc = view.kinds != NULL ? EXIT_OK : view_show_refusal(&view, json, stdout, stderr);
+    int rc = view.kinds != NULL ? EXIT_OK : view_show_error(&view, json, stdout, stderr);
     for (size_t i = 0; view.kinds != NULL && i < m->kinds_n; i++) {
         const struct manifest_kind *k = &m->kinds[i];
         if (inventory_has_kind(view.kinds, k->kind))

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <iconv.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,13 +11,7 @@
 
 #include "common/base/text.h"
 #include "common/base/utf8.h"
-
-enum { CHUNK_BYTES = 64 << 10 };
-
-static bool begins(struct troupe_bytes text, const char *with)
-{
-    return text.len >= strlen(with) && memcmp(text.data, with, strlen(with)) == 0;
-}
+#include "tools/cli/common/text_reader.h"
 
 void import_input_close(struct import_input *in)
 {
@@ -100,64 +93,29 @@ bool import_input_replace(struct import_input *in, FILE *copy, bool is_written,
     return take_copy(in, copy, ok, why);
 }
 
-static bool read_all(struct import_input *in, int fd, char why[CSV_WHY_BYTES])
+static bool read_all(struct import_input *in, struct text_reader *reader, char why[CSV_WHY_BYTES])
 {
-    char chunk[CHUNK_BYTES];
-    ssize_t n;
-    if (fstat(fd, &in->opened) == 0 && S_ISREG(in->opened.st_mode) && in->opened.st_size > 0 &&
-        lseek(fd, 0, SEEK_CUR) == 0) {
+    uint8_t text[TEXT_READER_BYTES];
+    int fd = reader->fd;
+    bool in_place = !reader->converts && fstat(fd, &in->opened) == 0 &&
+                    S_ISREG(in->opened.st_mode) && in->opened.st_size > 0 &&
+                    lseek(fd, 0, SEEK_CUR) == 0;
+    ssize_t n = text_reader_read(reader, text); /* checks the start of the file */
+    if (n < 0)
+        return csv_refuse(why, "%s", reader->why);
+    if (in_place) {
         in->source = (struct csv_source){.fd = fd, .size = (uint64_t)in->opened.st_size};
         return true;
     }
     FILE *copy = import_input_new_copy(why);
     if (copy == NULL)
         return false;
-    while ((n = read(fd, chunk, sizeof chunk)) > 0)
-        if (fwrite(chunk, 1, (size_t)n, copy) != (size_t)n)
-            break;
-    return take_copy(in, copy, n >= 0 || csv_refuse(why, "%s", strerror(errno)), why);
+    while (n > 0 && fwrite(text, 1, (size_t)n, copy) == (size_t)n)
+        n = text_reader_read(reader, text);
+    return take_copy(in, copy, n >= 0 || csv_refuse(why, "%s", reader->why), why);
 }
 
-/* ---- encodings ---- */
-
-/* Returns the encoding that the first bytes show; NULL: they show none but UTF-8. */
-static const char *shown_encoding(struct troupe_bytes text)
-{
-    if (text.len < 4)
-        return NULL;
-    if (memcmp(text.data, "\xFF\xFE\0\0", 4) == 0)
-        return "UTF-32LE";
-    if (begins(text, "\xFF\xFE") || (text.data[0] != 0 && text.data[1] == 0 && text.data[3] == 0))
-        return "UTF-16LE";
-    if (begins(text, "\xFE\xFF") || (text.data[0] == 0 && text.data[1] != 0 && text.data[2] == 0))
-        return "UTF-16BE";
-    return NULL;
-}
-
-static bool convert(struct import_input *in, const char *encoding, char why[CSV_WHY_BYTES])
-{
-    char chunk[CHUNK_BYTES];
-    iconv_t converter = iconv_open("UTF-8", encoding);
-    if ((intptr_t)converter == -1)
-        return csv_refuse(why, "unknown encoding %.60s: see `iconv --list`", encoding);
-    FILE *copy = import_input_new_copy(why);
-    bool ok = copy != NULL;
-    for (uint64_t offset = 0; ok && offset < in->source.size;) {
-        struct troupe_bytes text = csv_source_read(&in->source, offset, MB_LEN_MAX);
-        char *from = (char *)(uintptr_t)text.data, *to = chunk;
-        size_t left = text.len, room = sizeof chunk;
-        /* A character that the buffer has cut is converted in the next round. */
-        bool stuck = iconv(converter, &from, &left, &to, &room) == (size_t)-1 && left == text.len;
-        offset += text.len - left;
-        ok = stuck ? csv_refuse(why, "byte %llu is not %.60s", (unsigned long long)offset + 1,
-                                encoding)
-                   : check_source(in, why);
-        fwrite(chunk, 1, sizeof chunk - room, copy);
-    }
-    iconv_close(converter);
-    in->marked = true;
-    return copy != NULL && take_copy(in, copy, ok, why);
-}
+/* ---- text ---- */
 
 static bool is_text(struct csv at)
 {
@@ -175,36 +133,43 @@ static bool is_text(struct csv at)
 }
 
 /* Names the first line that is no text. */
-static bool refuse_line(struct csv at, char why[CSV_WHY_BYTES])
+static bool refuse_line(struct csv at, const char *advice, char why[CSV_WHY_BYTES])
 {
     struct troupe_bytes line;
     for (unsigned long long number = 1; csv_next_line(&at, &line); number++) {
         if (memchr(line.data, 0, line.len) != NULL)
-            return csv_refuse(why, "line %llu has a zero byte: this is not a text file", number);
+            return csv_refuse(why, "line %llu has a zero byte: if this is a text file, %s", number,
+                              advice);
         if (!utf8_is_valid(line))
-            return csv_refuse(why, "line %llu is %s, or use --encoding windows-1252", number,
-                              TEXT_NOT_UTF8);
+            return csv_refuse(why, "line %llu is not UTF-8: %s", number, advice);
     }
-    return csv_refuse(why, "the file is %s", TEXT_NOT_UTF8);
+    return csv_refuse(why, "the file is not UTF-8: %s", advice);
+}
+
+/* Moves the start of the text behind a byte-order mark. Returns false if there is none. */
+static bool skip_mark(struct csv *at)
+{
+    struct troupe_bytes text = csv_source_read(at->source, at->offset, sizeof TEXT_MARK - 1);
+    size_t skipped = text.len - text_skip_mark(text).len;
+    at->offset += skipped;
+    return skipped > 0;
 }
 
 bool import_input_open(struct import_input *in, int fd, const char *encoding,
                        char why[CSV_WHY_BYTES])
 {
+    struct text_reader reader;
     *in = (struct import_input){.text = {.source = &in->source, .line = 1}};
-    if (!read_all(in, fd, why))
+    text_reader_init(&reader, fd);
+    if (encoding != NULL && !text_reader_set_encoding(&reader, encoding))
+        return csv_refuse(why, "%s", reader.why);
+    bool is_read = read_all(in, &reader, why);
+    const char *advice = text_reader_advice(&reader);
+    in->marked = reader.converts;
+    text_reader_close(&reader);
+    if (!is_read)
         return false;
-    struct troupe_bytes start = csv_source_read(&in->source, 0, 4);
-    if (begins(start, "PK\3\4") || begins(start, "\xD0\xCF\x11\xE0"))
-        return csv_refuse(why, "this is a workbook, or an archive: save the sheet as CSV (UTF-8)");
-    if (begins(start, "\x1F\x8B"))
-        return csv_refuse(why, "the file is compressed: zcat FILE | troupe import KIND -");
-    /* A mark is believed, so that --encoding does no harm to a file of refused rows. */
-    if (shown_encoding(start) != NULL || begins(start, TEXT_MARK))
-        encoding = shown_encoding(start);
-    if (encoding != NULL && !convert(in, encoding, why))
-        return false;
-    for (; begins(csv_source_read(&in->source, in->text.offset, 3), TEXT_MARK); in->marked = true)
-        in->text.offset += 3;
-    return is_text(in->text) ? check_source(in, why) : refuse_line(in->text, why);
+    while (skip_mark(&in->text))
+        in->marked = true;
+    return is_text(in->text) ? check_source(in, why) : refuse_line(in->text, advice, why);
 }

@@ -16,8 +16,9 @@ struct import_input {
     struct stat opened;
 };
 
-/* Reads to the end. encoding: as iconv names it; NULL: UTF-8, or UTF-16 where that shows. False
- * with why; import_input_close after either. The input must not move, and fd must stay open. */
+/* Reads to the end. encoding: the value of --encoding; NULL: UTF-8, and there is no such option.
+ * False with why; import_input_close after either. The input must not move, and fd must stay open.
+ */
 bool import_input_open(struct import_input *input, int fd, const char *encoding,
                        char why[CSV_WHY_BYTES]);
 /* Returns why what was read may not be the whole file, or NULL. */

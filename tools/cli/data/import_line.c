@@ -45,8 +45,7 @@ static struct troupe_bytes behind(struct troupe_bytes text, size_t n)
 /* `cat` brings byte-order marks to other lines than the first. */
 static struct troupe_bytes without_blanks(struct troupe_bytes line)
 {
-    if (line.len >= 3 && memcmp(line.data, TEXT_MARK, 3) == 0)
-        line = behind(line, 3);
+    line = text_skip_mark(line);
     while (line.len > 0 && (line.data[0] == ' ' || line.data[0] == '\t'))
         line = behind(line, 1);
     return line;

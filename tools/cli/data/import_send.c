@@ -105,11 +105,8 @@ static struct troupe_bytes next_request(struct pass *p, bool cancels)
     request.count_dropped = true;
     request.dry_run = p->dry_run;
     request.reserve = state->is_reserved;
-    if (request.reserve)
-        request.state_version_1 = UINT32_MAX;
     if (p->record->has_collections) {
         request.entries = &part;
-        request.state_version_1 = UINT32_MAX;
         part.upload = p->has_upload ? &p->upload : NULL;
         part.more = cancels;
         if (!cancels && !read_part(p, &part))

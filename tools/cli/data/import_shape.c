@@ -47,7 +47,7 @@ int import_shape_ask(struct troupe_client *client, const struct common *common, 
     *schema = json_loads(methods->state_schema, 0, NULL);
     snprintf(why, sizeof why,
              "%s reports no fields for %s, so CSV cannot be read: the kind has a custom state "
-             "format (import lines with \"state_base64\"), or the node is too old",
+             "format (import lines with \"state_base64\")",
              methods->node, kind);
     troupe__rpc__methods__free_unpacked(methods, NULL);
     return *schema != NULL ? 0 : view_refuse(TROUPE_FAILED_PRECONDITION, why, common->json);

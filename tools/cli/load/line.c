@@ -6,13 +6,13 @@
 #include <string.h>
 
 #include "common/base/name.h"
-#include "common/base/text.h"
 #include "common/base/utf8.h"
 #include "proto/json/number.h"
 #include "proto/json/scan.h"
 #include "proto/transaction.h"
 #include "tools/cli/common/near.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/common/text_reader.h"
 
 /* The keys that an object may have. */
 struct shape {
@@ -205,10 +205,9 @@ bool load_line_parse(struct load_line *line, struct troupe_bytes text, enum trou
     if (text.len > 0 && text.data[0] == '[')
         wrong(why, "%s", "a line must be a JSON object; convert an array with `jq -c '.[]' FILE`");
     else if (text.len > 1 && memchr(text.data, 0, text.len) != NULL)
-        wrong(why, "%s",
-              "zero bytes: the file is UTF-16, as PowerShell writes it: save it as UTF-8");
+        wrong(why, "%s", "the line has zero bytes: " TEXT_READER_ADVICE);
     else if (line->json == NULL && !utf8_is_valid(text))
-        wrong(why, "%s", TEXT_NOT_UTF8);
+        wrong(why, "%s", "not UTF-8: " TEXT_READER_ADVICE);
     else if (line->json == NULL && load_line_is_of_copy(text))
         wrong(why, "%s", LOAD_LINE_OF_COPY);
     else if (line->json == NULL)

@@ -1,35 +1,29 @@
-/* Reads lines of bounded length from a file, however large. UTF-16 is converted to UTF-8. */
+/* Reads lines of bounded length from a file, however large. */
 #ifndef TROUPE_TOOLS_CLI_LOAD_LINE_READER_H
 #define TROUPE_TOOLS_CLI_LOAD_LINE_READER_H
 
-#include <iconv.h>
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "tools/cli/common/text_reader.h"
 #include "troupe/bytes.h"
 
 enum { LINE_BYTES_MAX = 16 << 20 };
 
 struct line_reader {
-    int fd;
+    struct text_reader text; /* reads UTF-8, unless the caller sets another encoding */
     uint8_t *buffer;
     size_t begin, end, capacity;
     bool at_end;
     uint64_t number;     /* of the line read last, from 1 */
-    uint64_t read_bytes; /* from the file so far */
-
-    bool knows_encoding, is_utf16;
-    iconv_t converter;
-    char pending[4]; /* the start of a UTF-16 character that a read has cut */
-    size_t pending_bytes;
-    bool is_invalid; /* the next bytes are not UTF-16 */
+    uint64_t read_bytes; /* of the file, up to that line; a converted file is read ahead */
 };
 
 enum line_result {
     LINE_OK,
     LINE_END,         /* no more lines */
     LINE_TOO_LONG,    /* over LINE_BYTES_MAX; skipped */
-    LINE_ERROR,       /* errno tells */
+    LINE_ERROR,       /* text.why tells */
     LINE_INTERRUPTED, /* a signal came while it waited for input */
 };
 

@@ -40,6 +40,7 @@ struct load {
     struct load_run run;
     int ack;
     bool strict;
+    const char *encoding;
     struct line_reader reader;
     struct load_backslashes backslashes;
 };
@@ -74,7 +75,7 @@ static bool input_pauses(const struct line_reader *reader)
     size_t have = reader->end - reader->begin;
     if (reader->at_end || (have > 0 && memchr(reader->buffer + reader->begin, '\n', have) != NULL))
         return false;
-    struct pollfd ready = {.fd = reader->fd, .events = POLLIN};
+    struct pollfd ready = {.fd = reader->text.fd, .events = POLLIN};
     return poll(&ready, 1, 0) == 0;
 }
 
@@ -95,14 +96,15 @@ static int run_lines(struct load *l, const char *path)
         if (result == LINE_END || result == LINE_INTERRUPTED)
             break;
         if (result == LINE_ERROR) {
-            fprintf(stderr, "troupe load: %s: %s\n", path,
-                    errno == EILSEQ ? "invalid UTF-16" : strerror(errno));
+            bool is_refused = errno == EILSEQ && l->run.line == 0;
+            fprintf(stderr, "troupe load: %s: %s\n", path, l->reader.text.why);
+            if (is_refused)
+                return EXIT_USAGE;
             fprintf(stderr, "Stopped after line %" PRIu64 ".\n", l->run.line);
             return EXIT_ANSWERED;
         }
         l->run.line = l->reader.number;
-        l->run.read_bytes =
-            l->reader.read_bytes - (l->reader.is_utf16 ? 0 : l->reader.end - l->reader.begin);
+        l->run.read_bytes = l->reader.read_bytes;
         if (result == LINE_TOO_LONG)
             load_report_malformed(&l->run.report, l->run.line, "longer than 16 MiB");
         else
@@ -119,9 +121,9 @@ static int run(struct load *l, const char *path, int fd)
     int rc = load_run_begin(&l->run);
     if (rc != 0)
         return rc;
-    line_reader_init(&l->reader, fd);
     rc = load_run_end(&l->run, run_lines(l, path));
-    line_reader_close(&l->reader);
+    if (rc == EXIT_USAGE) /* nothing was sent */
+        return rc;
     load_report_finish(&l->run.report, l->run.seconds, l->run.common.json);
     load_backslashes_warn(&l->backslashes);
     rc = load_run_exit_code(&l->run, rc);
@@ -139,10 +141,17 @@ static int open_files(struct load *l, const char *path)
         fprintf(stderr, "troupe load: %s: %s\n", path, strerror(errno));
         return EXIT_USAGE;
     }
-    int rc = load_run_open(&l->run, fd);
-    if (rc == 0)
-        rc = run(l, is_stdin ? "standard input" : path, fd);
-    rc = load_run_close(&l->run, rc);
+    int rc;
+    line_reader_init(&l->reader, fd);
+    if (text_reader_set_encoding(&l->reader.text, l->encoding)) {
+        rc = load_run_open(&l->run, fd);
+        if (rc == 0)
+            rc = run(l, is_stdin ? "standard input" : path, fd);
+        rc = load_run_close(&l->run, rc);
+    } else {
+        rc = usage_error("load", "%s", l->reader.text.why);
+    }
+    line_reader_close(&l->reader);
     if (!is_stdin)
         close(fd);
     return rc;
@@ -155,7 +164,8 @@ int command_load(int argc, char **argv)
                              .common.timeout_ms = LOAD_TIMEOUT_MS,
                              .batch_calls = DEFAULT_BATCH,
                              .in_flight = DEFAULT_IN_FLIGHT,
-                             .flags = TROUPE_CALL_JSON}};
+                             .flags = TROUPE_CALL_JSON},
+                     .encoding = TEXT_READER_DEFAULT};
     char *arguments[1];
     int n;
     const struct option options[] = {
@@ -171,6 +181,7 @@ int command_load(int argc, char **argv)
         TEXT_OPTION("replies", &l.run.replies_path, "FILE",
                     "write all replies to FILE as JSON Lines, in order of\n"
                     "arrival, with their input line numbers"),
+        TEXT_OPTION("encoding", &l.encoding, "NAME", TEXT_READER_HELP),
         FLAG_OPTION("strict", &l.strict, "stop at the first malformed line"),
         {0},
     };

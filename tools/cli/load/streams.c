@@ -97,8 +97,8 @@ static bool found_no_room(const struct troupe_batch *batch, size_t call)
            batch->calls[call].kind.data[0] != '$';
 }
 
-/* Nodes refuse the calls behind a refused one, too. Older ones do not, and calls that are forwarded
- * may come to the owner in two requests. */
+/* Nodes refuse the calls behind a refused one, too. But calls that are forwarded may
+ * come to the owner in two requests. */
 static bool is_overtaken(const struct parcel *p, size_t call)
 {
     for (size_t i = call + 1; i < p->batch->calls_n; i++)
