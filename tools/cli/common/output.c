@@ -3,9 +3,12 @@
 
 #include <inttypes.h>
 #include <jansson.h>
+#include <locale.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include "proto/json/base64.h"
 #include "proto/transaction.h"
@@ -231,12 +234,29 @@ void output_call(FILE *file, const char *kind, const char *id, const char *metho
     putc('\'', file);
 }
 
-/* Every byte that does not continue a character begins one. */
+static locale_t utf8_locale;
+
+static void open_utf8_locale(void)
+{
+    utf8_locale = newlocale(LC_CTYPE_MASK, "C.UTF-8", (locale_t)0);
+}
+
+/* Adds up wcwidth, because wcswidth has no result for a text with one unprintable character. */
 size_t output_width(const char *text, size_t len)
 {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, open_utf8_locale);
+    locale_t before = uselocale(utf8_locale);
     size_t width = 0;
-    for (size_t i = 0; i < len; i++)
-        width += ((unsigned char)text[i] & 0xc0) != 0x80;
+    for (size_t at = 0; at < len;) {
+        wchar_t c;
+        size_t n = mbrtowc(&c, text + at, len - at, &(mbstate_t){0});
+        bool is_valid = n > 0 && n <= len - at;
+        int columns = is_valid ? wcwidth(c) : -1;
+        width += columns < 0 ? 1 : (size_t)columns;
+        at += is_valid ? n : 1;
+    }
+    uselocale(before);
     return width;
 }
 

@@ -37,7 +37,7 @@ enum exit_code output_exit_code(const struct troupe_call_result *result);
 void output_call(FILE *file, const char *kind, const char *id, const char *method,
                  const char *request);
 
-/* How many characters of UTF-8 there are. */
+/* Returns how many terminal columns the UTF-8 takes. Anything unprintable counts as one. */
 size_t output_width(const char *text, size_t len);
 
 /* "1,234,567" */
