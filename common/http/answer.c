@@ -25,6 +25,8 @@ static const char *reason(unsigned status)
         return "OK";
     case 204:
         return "No Content";
+    case 206:
+        return "Partial Content";
     case 308:
         return "Permanent Redirect";
     case 304:
@@ -43,6 +45,8 @@ static const char *reason(unsigned status)
         return "Conflict";
     case 415:
         return "Unsupported Media Type";
+    case 416:
+        return "Range Not Satisfiable";
     case 429:
         return "Too Many Requests";
     case 500:

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/http/range.h"
 #include "node/dashboard/assets.h"
 #include "node/shell/web/web_impl.h"
 
@@ -93,6 +94,24 @@ static void spare_body(const struct web_call *c, struct gateway_response *r)
     }
 }
 
+/* Cuts the body to the range that the request asks for, if any. */
+static void select_range(struct web_call *c, struct gateway_response *r)
+{
+    struct troupe_bytes etag = troupe_bytes(NULL, 0);
+    for (size_t i = 0; i < r->fields_n; i++)
+        if (strcmp(r->fields[i].name, "ETag") == 0)
+            etag = r->fields[i].value;
+    struct http_range range = http_range_of(c->http, r->body.len, etag);
+    const char *header =
+        range.status == 200 ? NULL : arena_printf(&c->arena, "%s", range.content_range);
+    if (header != NULL) {
+        add(r, "Content-Range", header);
+        r->status = range.status;
+        r->body = troupe_bytes(r->body.data + range.first, range.len);
+    }
+    add(r, "Accept-Ranges", "bytes");
+}
+
 static bool find_asset(struct web_call *c)
 {
     struct gateway_response *r = &c->route.response;
@@ -117,6 +136,8 @@ static void send_found(struct web_call *c)
     add(r, "Cache-Control", "no-cache");
     add(r, "X-Content-Type-Options", "nosniff");
     spare_body(c, r);
+    if (r->status == 200)
+        select_range(c, r);
     web__finish(c, r);
 }
 

@@ -218,6 +218,12 @@ static void pages_come_from_their_folder_only(void **state)
     snprintf(request, sizeof request, "GET /app/ HTTP/1.1\r\n" HOST "If-None-Match: %.*s\r\n\r\n",
              (int)strcspn(tag + 6, "\r"), tag + 6);
     answers(request, 304, "");
+    assert_non_null(strstr(h.head, "Accept-Ranges: bytes"));
+    h = http_ask(web, "GET /app/ HTTP/1.1\r\n" HOST "Range: bytes=4-7\r\n\r\n");
+    assert_int_equal(h.status, 206);
+    assert_non_null(strstr(h.head, "Content-Range: bytes 4-7/13"));
+    assert_string_equal(h.body, "gigs");
+    answers("GET /app/ HTTP/1.1\r\n" HOST "Range: bytes=13-\r\n\r\n", 416, "");
     static const char *const elsewhere[] = {"../secret.txt",
                                             "%2e%2e/secret.txt",
                                             "..%2fsecret.txt",

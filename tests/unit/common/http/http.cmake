@@ -1,4 +1,4 @@
-foreach(name test_http_head test_http_body test_http_proxies test_http_slots)
+foreach(name test_http_head test_http_body test_http_proxies test_http_range test_http_slots)
   troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS troupe_http)
 endforeach()
 foreach(name test_http_backlog test_http_server test_http_streams)
