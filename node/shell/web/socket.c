@@ -71,12 +71,14 @@ static void answer(struct web_stream *s, struct web_call *c)
 {
     struct troupe_bytes text =
         gateway_socket_reply(&s->web->gateway, &c->arena, &c->said, &c->job.request.reply);
-    if (text.len > 0 && web__has_room(s->web, text.len))
+    if (text.len > 0 && web__has_room(s->web, text.len)) {
         http_socket_reply(s->http, text);
-    else
-        refuse(s, c,
-               &(struct rpc_reply){.status = TROUPE_RESOURCE_EXHAUSTED,
-                                   .message = troupe_bytes_of(WEB_NO_ROOM)});
+        return;
+    }
+    /* A reply without results would promise that the call has not started. */
+    struct rpc_result result = {0};
+    rpc_result_set_error(&result, node_error(TROUPE_RESOURCE_EXHAUSTED, WEB_NO_ROOM));
+    refuse(s, c, &(struct rpc_reply){.results = &result, .results_n = 1});
 }
 
 static void on_called(struct web_job *e)

@@ -86,6 +86,8 @@ def main():
                 fail("the socket does not go on")
         if not refused[1] or any(p["title"] != "RESOURCE_EXHAUSTED" or "rpc-memory-max" not in p["detail"] for p in sum(refused, [])):
             fail("what there is no memory for is refused as %r" % refused)
+        if any(p["detail"].startswith("executed") and p["execution"] != "MAY_HAVE_RUN" for p in sum(refused, [])):
+            fail("an executed call is reported as not started: %r" % refused)
     print("refused: %d and %d of %d" % (len(refused[0]), len(refused[1]), CALLS))
 
 
