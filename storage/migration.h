@@ -10,7 +10,6 @@
 #ifndef TROUPE_STORAGE_MIGRATION_H
 #define TROUPE_STORAGE_MIGRATION_H
 
-#include "cluster/protocol.h"
 #include "storage/store.h"
 
 struct store_migration {
@@ -19,9 +18,10 @@ struct store_migration {
     const char *sql;  /* any number of statements */
 };
 
-/* The first schema versions of CLUSTER_PROTOCOL. */
+/* The protocol that this program registers with, and its first schema versions. The store cannot
+ * include cluster/protocol.h, so node/membership/rows.c checks that the numbers are equal. */
+#define MIGRATION_PROTOCOL 6
 enum { MIGRATION_PROTOCOL_POSTGRES = 30, MIGRATION_PROTOCOL_SQLITE = 16 };
-_Static_assert(CLUSTER_PROTOCOL == 6, "a new protocol needs a step on both stores: see README.md");
 
 /* An active lease is recent for its TTL after a renewal, but at most this long. The TTL of a node
  * that is alone is minutes, although it renews every second. */

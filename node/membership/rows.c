@@ -8,8 +8,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "cluster/protocol.h"
 #include "node/membership/links.h"
 #include "node/membership/membership_impl.h"
+#include "storage/migration.h"
+
+_Static_assert(CLUSTER_PROTOCOL == MIGRATION_PROTOCOL,
+               "a new protocol needs a migration on both stores: see storage/README.md");
 
 static const char PEER[] = " peer=", WEIGHT[] = " weight=", ZONE[] = " zone=";
 static const char ISOLATED[] = " isolated";

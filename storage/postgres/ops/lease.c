@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cluster/protocol.h"
 #include "storage/copy.h"
+#include "storage/migration.h"
 #include "storage/postgres/ops/indexes.h"
 #include "storage/postgres/postgres.h"
 
@@ -72,7 +72,7 @@ void pg_register_params(const struct pg_store *s, const struct store_request *r,
     pg_restored_params(s, r, p);
     pg_add_death(s, p, reg->former);
     pg_add_int8(p, reg->former == NULL ? 0 : reg->former->generation);
-    pg_add_int4(p, CLUSTER_PROTOCOL);
+    pg_add_int4(p, MIGRATION_PROTOCOL);
 }
 
 int pg_register_result(const struct pg_store *s, struct store_request *r, const PGresult *result)

@@ -202,7 +202,7 @@ static int put_node(struct sqlite_connection *c, struct store_request *r, uint64
                                      VALUE(reg->ttl_ms), VALUE(sqlite__now_ms()),
                                      VALUE(reg->gossip), VALUE(reg->outage_ms),
                                      VALUE(reg->draining), VALUE(reg->joined), VALUE(seen),
-                                     VALUE((uint64_t)CLUSTER_PROTOCOL)),
+                                     VALUE((uint64_t)MIGRATION_PROTOCOL)),
                        NULL);
 }
 
