@@ -16,6 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "cluster/protocol.h"
 #include "proto/gossip.h"
 #include "proto/peer_method.h"
 #include "tests/integration/fixtures/cluster_fixture.h"
@@ -72,6 +73,7 @@ static void add_call(size_t port, const char *uid, const char *kind, const char 
                             .payload = payload};
     struct rpc_request request = {.timeout_ms = 100,
                                   .cluster_uid = troupe_bytes_of(port == 0 ? "" : uid),
+                                  .protocol = port == 0 ? 0 : CLUSTER_PROTOCOL,
                                   .calls = &call,
                                   .calls_n = 1};
     assert_true(rpc_request_size(&request) + REQUEST_ID_BYTES <= sizeof bytes);
