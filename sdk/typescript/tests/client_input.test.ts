@@ -113,7 +113,7 @@ test("files as editors save them", () => {
   const shown = (text: string) => new Keys({ ...files, secret: write("secret", text) }).tls?.pskCallback?.(null);
   for (const text of [`\ufeff${word}\r\n`, `\xa0${word}\xa0for alice`, `${word}\u200b\rmore`])
     assert.equal(new Keys({ ...files, token: write("token", text) }).token, word);
-  for (const text of [`\ufeff# ours\r${word}\r`, `  # ${word}\n\xa0\n${word} \r\n`])
+  for (const text of [`\ufeff${word}\n`, `\ufeff# ours\r${word}\r`, `  # ${word}\n\xa0\n${word} \r\n`])
     assert.deepEqual(shown(text), shown(word));
 });
 

@@ -120,7 +120,11 @@ class Files(unittest.TestCase):
         for text in (f"\ufeff{word}\r\n", f"\xa0{word}\xa0for alice", f"{word}\u200b\rmore"):
             files = keys.KeyFiles(token=str(self.write("token", text)))
             self.assertEqual(keys.Keys(files).token, word.encode())
-        for text in (f"\ufeff# ours\r{word}\r", f"  # {word}\n\xa0\n{word} \r\n"):
+        for text in (
+            f"\ufeff{word}\n",
+            f"\ufeff# ours\r{word}\r",
+            f"  # {word}\n\xa0\n{word} \r\n",
+        ):
             secret = keys._read_secret(str(self.write("secret", text)))  # TLS needs Python 3.13
             self.assertEqual(secret, word.encode())
 

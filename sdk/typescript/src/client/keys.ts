@@ -158,7 +158,7 @@ function pskOptions(secret: Buffer): ConnectionOptions {
 /** Returns the first secret of the file, which is the one to show. */
 function readSecret(path: string): Buffer {
   for (const [i, line] of readLines(path).entries()) {
-    const secret = line.toString("latin1").replace(/[ \t]+$/, ""); // nodes take it with a byte-order mark and without
+    const secret = line.toString("latin1").replace(/^\xef\xbb\xbf|[ \t]+$/g, ""); // a byte-order mark, and whitespace
     if (/^(#|$)/.test(firstWord(line))) continue;
     if (secret.length < SECRET_BYTES_MIN || secret.length > SECRET_BYTES_MAX)
       fault(

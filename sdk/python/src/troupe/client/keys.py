@@ -17,6 +17,7 @@ import socket
 import ssl
 import stat
 import time
+from codecs import BOM_UTF8
 from collections.abc import Awaitable, Callable
 from typing import NamedTuple, cast
 
@@ -183,7 +184,7 @@ def _use_secret(context: ssl.SSLContext, path: str) -> None:
 def _read_secret(path: str) -> bytes:
     """Return the first secret of the file, which is the one to show."""
     for number, line in enumerate(_read_lines(path), 1):
-        secret = line.rstrip(b" \t")  # nodes take it with a byte-order mark and without
+        secret = line.removeprefix(BOM_UTF8).rstrip(b" \t")
         if _first_word(line)[:1] in ("", "#"):
             continue
         if not _SECRET_BYTES_MIN <= len(secret) <= _SECRET_BYTES_MAX:
