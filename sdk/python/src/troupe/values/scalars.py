@@ -12,8 +12,6 @@ from decimal import Decimal
 from typing import TypeVar
 from zoneinfo import ZoneInfo
 
-from .zones import zone_named
-
 T = TypeVar("T", date, datetime, time)
 
 EXPONENT_MAX = 999_999  # of decimals, as in Python's default context
@@ -49,7 +47,7 @@ def read_datetime(kind: type[datetime], stored: bool, text: str) -> datetime:
         return read_iso(kind, text)
     plain, _, name = text[:-1].partition("[")
     try:
-        zone = zone_named(name.removeprefix("!"))
+        zone = ZoneInfo(name.removeprefix("!"))
     except (KeyError, OSError, ImportError):
         raise ValueError(f"unknown time zone {name}") from None
     moment = read_iso(kind, plain)
