@@ -11,7 +11,7 @@ foreach(test ${tests})
   cmake_path(GET test STEM module)
   cmake_path(GET test PARENT_PATH folder)
   string(REPLACE test_ python_ name ${module})
-  add_test(NAME ${name} COMMAND ${TROUPE_PYTHON3} reporter.py ${module} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/tests)
+  troupe_add_test(NAME ${name} COMMAND ${TROUPE_PYTHON3} reporter.py ${module} WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/tests)
   set_tests_properties(${name} PROPERTIES LABELS sdk SKIP_RETURN_CODE 77
     ENVIRONMENT "PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR}/src:${folder};PYTHONDONTWRITEBYTECODE=1"
     ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
@@ -19,7 +19,8 @@ endforeach()
 troupe_test_options(python_client_cluster python_client_hosts python_command python_frames python_round_trip
   python_worker COST 50)
 troupe_test_options(python_client python_task_worker python_worker_hangs COST 20)
-troupe_test_options(python_client_cluster python_client_hosts python_command LABELS extended)
+troupe_test_options(python_client_cluster python_client_hosts python_command python_fastapi python_frames
+  python_round_trip python_stray_code python_task_worker python_worker python_worker_hangs LABELS extended)
 
 # The tests write no bytecode, so each of their processes would compile the package again. Python compares these files
 # with their sources by hash, and never runs a stale one.

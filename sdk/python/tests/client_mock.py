@@ -49,7 +49,7 @@ class Told:
     owner: tuple[str, str, str] | None = None
     """Name, address, and the cluster's uid. Mocks are called "mock", of the cluster "uid"."""
     cause: dict[int, int | bytes] = field(default_factory=dict)
-    """By the numbers of its fields. An older node has none."""
+    """By the numbers of its fields."""
 
     def pack(self) -> bytes:
         payload = json.dumps(self.value).encode() if self.payload is None else self.payload

@@ -92,8 +92,12 @@ class Node:
         self.input = self.link.makefile("rb")
         self.hello = self.receive("hello")
         if welcome:
-            about = {"node": "n1", "cluster": "test", "ping_ms": 1000, "state_max": 4 << 20}
-            self.send({"welcome": about})
+            self.welcome()
+
+    def welcome(self, *features: str) -> None:
+        """Send the welcome. Of a node's features, it lists only these and the one that is required."""
+        about = {"node": "n1", "cluster": "test", "ping_ms": 1000, "state_max": 4 << 20}
+        self.send({"welcome": {**about, "features": ["history", *features]}})
 
     def close(self) -> None:
         """End the connection, upon which the worker ends."""
@@ -178,10 +182,12 @@ class Node:
         (result,) = self.run(entity, self.request(method, **request))
         if result[0] in ("refused", "failed"):
             raise Refused(*result[1:])
+        if result[0] == "unfit":  # as a node answers if no other code takes the call
+            raise Refused("INVALID_ARGUMENT", result[1])
         return result[1]
 
     def _do(self, entity: str, result: list[Any]) -> None:
-        if result[0] in ("refused", "failed"):
+        if result[0] in ("refused", "failed", "unfit"):
             return
         self.keep, _, state, self.effects = result
         if self.keep == "delete":

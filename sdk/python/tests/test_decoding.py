@@ -1,4 +1,4 @@
-"""Frames of older and newer nodes decode to the same named values."""
+"""Frames with fewer or more elements decode to the same named values."""
 
 import json
 import unittest

@@ -9,8 +9,7 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 
-from children import wait
-from node import PATIENCE, SOURCE, Node, Refused
+from node import SOURCE, Node, Refused
 
 EXAMPLES = Path(__file__).parent.parent / "examples"
 ENVIRONMENT = {**os.environ, "PYTHONPATH": str(SOURCE)}
@@ -44,9 +43,7 @@ class Examples(unittest.TestCase):
             self.assertEqual(["seat 7 was not paid"], node.call("guest/ann", "news"))
 
     def test_chat(self) -> None:
-        with closing(Node(EXAMPLES / "chat.py", welcome=False)) as node:
-            node.accept(welcome=False)
-            node.send({"welcome": {"features": ["entries"]}})
+        with closing(Node(EXAMPLES / "chat.py")) as node:
             self.assertEqual(1, node.call("chat/lobby", "say", name="ann", text="hello"))
             line = {"name": "ann", "text": "hello"}
             event = {"seq": 1, "value": line}
@@ -54,11 +51,6 @@ class Examples(unittest.TestCase):
             with self.assertRaisesRegex(Refused, "INVALID_ARGUMENT.*1 to 1,000"):
                 node.call("chat/lobby", "say", name="ann", text="")
             self.assertEqual({}, node.states["chat/lobby"])
-
-    def test_the_chat_needs_a_node_with_collections(self) -> None:
-        with closing(Node(EXAMPLES / "chat.py")) as node:
-            self.assertEqual(1, node.process.wait(PATIENCE))
-            wait("the message", lambda: '"entries"; upgrade the node to Troupe 0.4' in node.printed)
 
     def test_billing(self) -> None:
         command = [sys.executable, "-m", "unittest"]

@@ -1,4 +1,4 @@
-"""A worker that needs a feature of the node."""
+"""A worker serves only a node that has the features of 0.5."""
 
 import tempfile
 import unittest
@@ -9,8 +9,7 @@ from children import wait
 from node import PATIENCE, Node
 
 APP = """
-from troupe import Entity, features, read
-features.need("view", "A.view")
+from troupe import Entity, read
 class A(Entity):
     @read
     async def one(self) -> int: return 1
@@ -24,16 +23,18 @@ class Features(unittest.TestCase):
         self.file = Path(folder.name, "app.py")
         self.file.write_text(APP)
 
-    def test_serves_a_node_with_the_feature(self) -> None:
+    def test_serves_a_node_with_an_unknown_feature(self) -> None:
         with closing(Node(self.file, welcome=False)) as node:
             node.accept(welcome=False)
-            node.send({"welcome": {"features": ["view", "unknown"]}})
+            node.welcome("unknown")
             self.assertEqual(1, node.call("a/1", "one"))
 
     def test_exits_and_names_the_version(self) -> None:
-        with closing(Node(self.file, "--reconnect")) as node:
+        with closing(Node(self.file, "--reconnect", welcome=False)) as node:
+            node.accept(welcome=False)
+            node.send({"welcome": {"features": ["view", "tasks", "transactions"]}})
             self.assertEqual(1, node.process.wait(PATIENCE))
-            wait("the message", lambda: "upgrade the node to Troupe 0.4" in node.printed)
+            wait("the message", lambda: "needs Troupe 0.5 or later" in node.printed)
 
 
 if __name__ == "__main__":

@@ -31,11 +31,12 @@ class Frames(unittest.TestCase):
 
     def results(self, text, *errands):
         self.send({"do": errands}, text)
-        return [[r[:2] for r in results] for _, results in self.node.gather("done", len(errands))]
+        return [[r[:2] for r in done[1]] for done in self.node.gather("done", len(errands))]
 
     def test_only_the_call_with_the_number_is_refused(self):
         node, refused, good = self.node, ["refused", "INVALID_ARGUMENT"], ["durable", 1]
-        for text in (DIGITS, "-1e999"):
+        unfit = ["unfit", "v: the number is too large for a float"]
+        for text, bad in (DIGITS, refused), ("-1e999", unfit):
             event = ["event", "topic", ["?"], 1, 1, {}]
             calls = [node.request("put", v=v) for v in (1, "?", 1)]
             scale = node.request("scale", v="?")
@@ -47,7 +48,7 @@ class Frames(unittest.TestCase):
                 imported,
                 node.errand(4, "odd/d", event),
             )
-            self.assertEqual([good, refused, good, refused], first)
+            self.assertEqual([good, bad, good, bad], first)
             self.assertEqual([[good], [refused]], [second, third])
             self.assertIn(fourth[0][0], ("refused", "failed"))
 

@@ -102,10 +102,6 @@ class Rooms(unittest.TestCase):
                 self.assertEqual(heads, self.heads("pay pay pay"))
             self.assertEqual(2 * len(heads.split()), ran.call_count)
 
-    def test_a_result_that_an_older_node_has_no_space_for_is_reported_as_omitted(self) -> None:
-        with patch("troupe.errands.SURELY_FITS", 50):
-            self.assertEqual("durable omitted", self.heads("pay pay pay", done_bytes=0))
-
     def test_a_world_runs_a_repeatable_method_twice(self) -> None:
         with World(Till) as world:
             world(Till, "a").pay()

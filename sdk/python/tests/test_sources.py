@@ -53,7 +53,7 @@ class Sources(unittest.TestCase):
         with closing(Node(self.folder / "app.py", welcome=False)) as node:
             node.accept(welcome=False)
             self.write(2)
-            node.send({"welcome": {"features": ["stale"]}})
+            node.welcome("stale")
             self.assertEqual([True], node.receive("stale"))
             (self.folder / "part.py").write_text("N = 1\n")
             self.assertEqual([False], node.receive("stale"))

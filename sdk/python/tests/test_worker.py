@@ -39,7 +39,7 @@ class Calls(unittest.TestCase):
 
     def test_what_does_not_end_well_changes_nothing(self) -> None:
         ends = {
-            "refuse": ["refused", "ABORTED", "no"],
+            "refuse": ["refused", "ABORTED", "no", {}],
             "raise": "ValueError: this is spoilt (",
             "file": r"FileNotFoundError: no \udc80.txt (",
             "exit": "SystemExit: 3 (",
@@ -68,12 +68,12 @@ class Calls(unittest.TestCase):
                 names = [item["name"] for item in after[2]["items"]]
                 self.assertEqual(["ink", "cap"], names[-2:])
                 self.assertNotIn("spoilt", str(after[2]))
-        self.assertTrue(all(text.encode() for *_, text in self.node.logs))  # is UTF-8
+        self.assertTrue(all(text.encode() for _, _, text, *_ in self.node.logs))  # is UTF-8
 
     def test_a_failure_is_logged_with_the_authors_frames_only(self) -> None:
         with self.assertRaises(Refused):
             self.node.call("box/a", "spoil", how="raise")
-        ((errand, level, text),) = self.node.logs
+        ((errand, level, text, _),) = self.node.logs
         self.assertEqual((1, "error"), (errand, level))
         self.assertIn("Box.spoil failed", text)
         self.assertIn('raise ValueError("this is\\nspoilt")', text)
@@ -84,7 +84,7 @@ class Calls(unittest.TestCase):
         self.assertEqual([["read", 103, None, []]] * 2, results[:2])
         self.assertEqual(4, results[2][1])
         self.assertEqual(2, len(results[2][2]["items"]))
-        ((_, level, text),) = self.node.logs  # once, and not for each call
+        ((_, level, text, _),) = self.node.logs  # once, and not for each call
         self.assertEqual("error", level)
         self.assertRegex(
             text, r"Box\.peek is @read but changed `count`, `items`.* \(\S*trouble\.py:\d+\)$"
@@ -130,13 +130,13 @@ class Calls(unittest.TestCase):
         for request, text in requests.items():
             with self.subTest(request):
                 result = self.node.run("box/a", self.request("put", **dict(request)))
-                self.assertEqual([["refused", "INVALID_ARGUMENT", text]], result)
+                self.assertEqual([["unfit", text]], result)
         for other in ("[]", '"pen"', "0", "false"):
             wanted = f'{other} is not an object such as {{"name":"name","n":1}}'
             with self.subTest(other):
                 call: list[Any] = ["call", "put", json.loads(other), self.node.now_ms, 1, {}]
                 result = self.node.run("box/a", call)
-                self.assertEqual([["refused", "INVALID_ARGUMENT", wanted]], result)
+                self.assertEqual([["unfit", wanted]], result)
         with self.assertRaisesRegex(Refused, "UNIMPLEMENTED.*Box.due has no decorator"):
             self.node.call("box/a", "due", why="x")
 
@@ -171,7 +171,7 @@ class Effects(unittest.TestCase):
                 ["subscribe", "weather"],
                 ["unsubscribe", "traffic"],
                 ["answer", 5, {"name": "late", "n": 1}],
-                ["refuse", 6, "NOT_FOUND", "gone"],
+                ["refuse", 6, "NOT_FOUND", "gone", {}],
                 ["stop"],
                 ["view", 0],
             ],
@@ -285,7 +285,7 @@ class Waiting(unittest.TestCase):
         self.node.send({"do": [self.node.errand(8, "slow/a", self.request("count_of", box="b"))]})
         ((n, *_), _) = self.node.gather("call", 2)
         self.node.send({"answer": [[n, "NOT_FOUND", "no box"]]})
-        self.assertEqual([[8, [["refused", "NOT_FOUND", "no box"]]]], self.node.receive("done"))
+        self.assertEqual([[8, [["refused", "NOT_FOUND", "no box", {}]]]], self.node.receive("done"))
 
     def test_time_limits(self) -> None:
         for entity, method in {
@@ -318,7 +318,7 @@ class Waiting(unittest.TestCase):
         def done() -> list[int]:
             return [number for number, _ in node.receive("done")]
 
-        node.send({"welcome": {"features": ["decline"]}})
+        node.welcome("decline")
         for n, entity, method in ((1, "plain/a", "wait_for"), (11, "slow/a", "compute")):
             with self.subTest(method):
                 file = Path(node.folder.name, method)
@@ -410,7 +410,7 @@ class Life(unittest.TestCase):
         with closing(Node(TROUBLE)) as node:
             node.call("plain/a", "talk")
             said = [[1, "info", "printed"], [1, "info", "told 0"], [1, "warn", "warned"]]
-            self.assertEqual(said, node.logs)
+            self.assertEqual(said, [line[:3] for line in node.logs])
             wait("the output", lambda: "from a thread\n" in node.printed)
 
     def test_pings_and_messages_of_newer_nodes(self) -> None:

@@ -10,8 +10,7 @@ from datetime import datetime, tzinfo
 from hashlib import blake2b
 from typing import TYPE_CHECKING, Any, Literal, ParamSpec, TypeVar, cast, overload
 
-from . import features, limits
-from .added import added, prefer_mixins
+from . import limits
 from .callers import Caller
 from .calls import Calls, NamedCalls, address
 from .durations import Duration, milliseconds
@@ -28,6 +27,7 @@ from .methods import Method
 from .participants import add_participant, check_may_ask, check_no_transaction
 from .policy.api import Policy
 from .refusals import write_refusal
+from .shared_names import no_default
 from .tasks.definition import TaskFunction
 from .tasks.effects import cancel_effect, start_effect
 from .tasks.outcome import Outcome
@@ -120,9 +120,6 @@ class Entity:
         mailbox_max: int | None = None,
         request_window: Duration | None = None,
         request_ids_max: int | None = None,
-        on_watch: str = "",
-        on_unwatch: str = "",
-        upgrade_entry: str = "",
         access: Policy | None = None,
         indexes: Mapping[str, Index | None] | None = None,
         history: KeptHistory | None = None,
@@ -139,9 +136,6 @@ class Entity:
         :param mailbox_max: how many calls may wait for one entity [65535]
         :param request_window: how long replies are remembered for retries [10 minutes]
         :param request_ids_max: how many of them are remembered
-        :param on_watch: the method to use as this hook, if the hook's own name is taken
-        :param on_unwatch: the same for :meth:`on_unwatch`
-        :param upgrade_entry: the same for :meth:`upgrade_entry`
         :param access: the policy, which decides what clients may do [that of the base class]
         :param indexes: the sorted lists that clients can query, by name; ``None`` removes an
             inherited one
@@ -149,8 +143,6 @@ class Entity:
         """
         super().__init_subclass__()
         unhide_types(cls)
-        prefer_mixins(cls, Entity)
-        hooks = {"on_watch": on_watch, "on_unwatch": on_unwatch}
         limits = {
             "idle_timeout_ms": None if idle is None else milliseconds(idle),
             "persist_interval_ms": None
@@ -171,8 +163,6 @@ class Entity:
             renamed=renamed,
             events=events,
             limits={name: limit for name, limit in limits.items() if limit is not None},
-            presence={hook: name for hook, name in hooks.items() if name},
-            upgrade_entry=upgrade_entry,
             indexes=indexes,
         )
 
@@ -306,7 +296,7 @@ class Entity:
     def also(self, kind: type[E], id: str) -> type[E]: ...
     @overload
     def also(self, kind: str, id: str) -> Any: ...
-    @added
+    @no_default
     def also(self, kind: type[Entity] | str, id: str) -> Any:
         """Call another entity in one transaction with this call: both take effect, or neither.
 
@@ -408,7 +398,6 @@ class Entity:
     def __schedule(
         self, method: Any, catch_up: str, label: str, args: tuple[Any, ...], named: dict[str, Any]
     ) -> None:
-        features.use("schedules", "remind(cron=…)")
         cron, zone = named["cron"], named.get("zone", "UTC")
         if not isinstance(cron, str) or not isinstance(zone, (str, tzinfo)):
             raise TypeError('expected strings, such as cron="0 7 * * 1", zone="Europe/Berlin"')
@@ -491,7 +480,7 @@ class Entity:
         label: str = "",
         **kwargs: object,
     ) -> None: ...
-    @added
+    @no_default
     def start_task(
         self, task: Any, /, done: Any = None, label: str = "", *args: Any, **kwargs: Any
     ) -> None:
@@ -508,7 +497,6 @@ class Entity:
         turn = self._turn
         turn.effects.append(start_effect(turn.kind, self, task, done, label, args, kwargs))
 
-    @added
     def cancel_task(self, task: TaskFunction[..., Any] | str, label: str = "") -> None:
         """Cancel a task, if it has not ended. Its ``done`` method still gets the outcome."""
         self._turn.effects.append(cancel_effect(task, label))
@@ -566,7 +554,7 @@ class Entity:
         """Reject a deferred call."""
         turn = self._turn
         check_no_transaction(turn, "refuse")
-        error = write_refusal(why, turn.host.features, turn.method.title)
+        error = write_refusal(why, turn.method.title)
         turn.effects.append(f'["refuse",{write(number)},{error}]')
 
     # ---- the entity's life ----
@@ -604,11 +592,9 @@ class Entity:
     def on_event(self, topic: str, event: Any) -> None:
         """Run for each event of a topic that the entity subscribes to."""
 
-    @added
     def on_watch(self, user: str) -> Awaitable[None] | None:
         """Run when a user begins to watch this entity, however many connections they open."""
 
-    @added
     def on_unwatch(self, user: str) -> Awaitable[None] | None:
         """Run a few seconds after a user's last watch of this entity has ended."""
 
@@ -637,7 +623,6 @@ class Entity:
         del version
         return state
 
-    @added
     @classmethod
     def upgrade_entry(cls, name: str, value: Any, version: int) -> Any:
         """Convert the JSON value of an older entry of the collection ``name``, on each read."""
@@ -663,7 +648,7 @@ def _ask_nobody(*_: Any) -> Any:
     raise RuntimeError("`ask` is not available in an entity created with `new`; use a World")
 
 
-_NOBODY = Host(_ask_nobody, {"causes"})
+_NOBODY = Host(_ask_nobody)
 _kinds: dict[type[Entity], Kind] = {}
 
 

@@ -25,19 +25,15 @@ from .values.jsontext import write
 # Waits for what an async method returns.
 Wait: TypeAlias = Callable[[Turn, Awaitable[Any]], Awaitable[Any]]
 
-_OMITTED = '["omitted"]'  # instead of a result that does not fit; the node sends the call again
 _ERRORS = ('["refused"', '["failed"', '["unfit"', '["denied"')
 
 
 def _add_last(turn: Turn, results: list[str], result: str, room: Room | None) -> None:
-    """Add the result that fills the frame. An older node has no space for it behind others."""
-    if not results or (room and room.fits_any_result):
+    """Add the result that fills the frame. Behind others, it has space only if there is a room."""
+    if not results or room:
         results.append(result)
-        return
-    if turn.notes:
+    elif turn.notes:
         turn.notes.pop(len(results), None)
-    if room:
-        results.append(_OMITTED)
 
 
 def _answer(turn: Turn, results: str) -> str:

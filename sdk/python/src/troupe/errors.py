@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cached_property
 from typing import Any, ClassVar
 
-from .causes import FAULT, Cause, cause_from_text
+from .causes import FAULT, MAY_HAVE_RUN, Cause
 
 _FIELDS = frozenset(("code", "data", "application_message", "reason", "error_id"))
 
@@ -18,7 +18,7 @@ class Refused(Exception):
     For ``Unavailable``, ``DeadlineExceeded`` and ``Unknown``, a client's ``text`` states whether
     the call may have been executed.
 
-    These attributes are ``None`` where they do not apply, or an older node has not sent them:
+    These attributes are ``None`` where they do not apply:
 
     - ``code`` and ``data``: the application's own. A caller gets the data as plain JSON values.
     - ``application_message``: the handler's own sentence, without the node's additions.
@@ -49,7 +49,7 @@ class Refused(Exception):
                 "APPLICATION", application_message=self.text, code=code, data=data
             )
 
-    # Declared attributes would conflict with those of older subclasses, also for type checkers.
+    # Declared attributes would conflict with those of subclasses, also for type checkers.
     def __getattr__(self, name: str) -> Any:
         """Return a field that the subclass does not define."""
         if name not in _FIELDS:
@@ -180,7 +180,7 @@ class PastLimit(ResourceExhausted, TypeError):
 def refused(status: str, text: str, cause: Cause | None = None) -> Refused:
     """Return the exception for a received error. A status of a newer node is a plain ``Refused``."""
     error = BY_STATUS.get(status, Refused)(text)
-    error.__troupe_cause__ = cause if cause and cause.reason else cause_from_text(status, text)
+    error.__troupe_cause__ = cause if cause and cause.reason else MAY_HAVE_RUN
     error.__troupe_received__ = bool(cause and cause.reason)
     return error
 

@@ -6,12 +6,12 @@ from collections.abc import Callable, Mapping
 from dataclasses import MISSING
 from typing import Annotated, Any, ClassVar, Final, TypeAlias, get_args, get_origin
 
-from .added import ADDED_NAMES
 from .entries.declared import Declared
 from .entries.handles import CollectionField, Log, Table
 from .faults import Mistake
 from .limits import COLLECTION_NAME_BYTES_MAX, COLLECTIONS_MAX
 from .renames import stored_names
+from .shared_names import SHARED_FIELDS
 from .values.classes import Makers, hints_of, maker_of_default
 from .values.compiled import identity_test_of, maker_of, writer_of
 from .values.conversions import Use
@@ -65,7 +65,7 @@ class Fields:
         for name, hint in self.annotations.items():
             if name in base.__annotations__ or origin_of(hint) in (ClassVar, Final):
                 continue
-            if hasattr(base, name) and name not in ADDED_NAMES:
+            if hasattr(base, name) and name not in SHARED_FIELDS:
                 raise mistake("is reserved by Entity: rename it", name)
             if origin_of(hint) in (Table, Log):
                 self._add_collection(name, hint)

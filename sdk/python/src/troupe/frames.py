@@ -1,6 +1,6 @@
 """Decodes the frames of the worker protocol (docs/reference/worker-protocol.md) into named values.
 
-No other module knows a frame's positions or keys. Trailing elements that an older node omits get
+No other module knows a frame's positions or keys. Trailing elements that the node omits get
 defaults, and those that a newer node adds are ignored.
 
 Errands and their calls are on the path of every call. They have no ``__init__``, which would cost
@@ -58,7 +58,7 @@ def _copy_claims(claims: Any) -> Any:
 
 
 def cause_of(told: _Object | None) -> Cause | None:
-    """Decode the cause of an error. Older nodes send none."""
+    """Decode the cause of an error, if it has one."""
     if not told or "reason" not in told:
         return None
     own: _Object = told.get("application") or _NOTHING
@@ -204,7 +204,7 @@ class ErrandCall:
 
     def watchers(self) -> Watchers:
         """Return what a ``watchers`` call reports."""
-        return Watchers(self.request["users"], self.request["partial"], self.request.get("table"))
+        return Watchers(self.request["users"], self.request["partial"], self.request["table"])
 
 
 class FailedSend(NamedTuple):
@@ -215,7 +215,7 @@ class FailedSend(NamedTuple):
     method: str
     status: str
     text: str
-    request: Any  # empty on an older node
+    request: Any
     code: str | None
     data: Any
 
@@ -225,8 +225,7 @@ class Watchers(NamedTuple):
 
     users: list[str]
     partial: bool  # others may be watching too
-    # The keys of the hidden table, or False if the list belongs in the state. None: an older node.
-    table: list[str] | bool | None
+    table: list[str] | bool  # the keys of the hidden table, or False if the list is in the state
 
 
 class Bounds(NamedTuple):
@@ -248,7 +247,7 @@ class Errand:
     again: bool  # this node is repeating the errand
     calls: list[ErrandCall]
     logs: Mapping[str, Bounds] | None  # None: the entity has no entries
-    room: dict[str, Any] | None  # for room.py; None for one call, and on older nodes
+    room: dict[str, Any] | None  # for room.py; None for one call
 
 
 def errands_of(body: list[list[Any]]) -> list[Errand]:
@@ -468,6 +467,11 @@ class Welcome(NamedTuple):
     """The node accepts the worker."""
 
     features: frozenset[str]
+
+    @property
+    def is_too_old(self) -> bool:
+        """Whether the node is older than 0.5, which has every feature that this package uses."""
+        return "history" not in self.features
 
 
 class Unwelcome(NamedTuple):

@@ -13,7 +13,6 @@ from types import FunctionType
 from typing import Any
 
 from . import presence
-from .added import ADDED_NAMES
 from .checking import checker_of
 from .decorators import terms_of
 from .entries.declared import is_entry_upgrader
@@ -27,6 +26,7 @@ from .limits import NAME
 from .methods import Method, no_answer
 from .policy.rules import Rules, check_placement
 from .shared import SharedData
+from .shared_names import SHARED_METHODS, check_mixins
 from .tasks.definition import TaskFunction
 from .tasks.outcome import receiver_of
 from .values.compiled import answerer_of
@@ -61,8 +61,6 @@ class Options:
     renamed: Mapping[str, str] | None
     events: Any
     limits: Mapping[str, int]  # as the protocol has them
-    presence: Mapping[str, str]  # other names for the presence hooks
-    upgrade_entry: str  # another name for this hook, or ""
     indexes: Mapping[str, Index | None] | None
 
 
@@ -74,7 +72,7 @@ def snake(name: str) -> str:
 def _signature(cls: type[Any], name: str) -> str:
     """Return how a method is defined, without its hints and its optional parameters."""
     static = inspect.getattr_static(cls, name)
-    function: Any = getattr(static, "__func__", static)  # of a classmethod, or of `added`
+    function: Any = getattr(static, "__func__", static)  # of a classmethod
     names = list(inspect.signature(function).parameters)
     while name == "on_given_up" and names and names[-1] in (*_GIVEN_UP_OPTIONS, "args", "kwargs"):
         names.pop()
@@ -103,6 +101,7 @@ class Kind:
             self.events = hint_of(self.options.events or Any, open=True)
         except Unsuitable as why:
             raise self.mistake(f"has events that are not JSON serializable: {why}") from None
+        check_mixins(cls, base, self.mistake)
         check_placement(cls, self.mistake)
         check_index_placement(cls, self.mistake)
         self.fields = Fields(cls, base, self.mistake)
@@ -127,10 +126,10 @@ class Kind:
             *(self.mistake(f"has ambiguous events: {w}") for w in warnings_of(self.events)),
         ]
         self.hooks = {name: self._hook(name) for name in _HOOKS if self._is_hook(name)}
-        self.presence = self._presence_hooks()
+        self.presence = [name for name in presence.HOOKS if self._is_hook(name)]
         # Even the default `upgrade` moves lists and dicts into collections.
         self.upgrades = "upgrade" in self.hooks or bool(self.collections and self.options.version)
-        upgrade_entry = self._entry_upgrader() if self.collections else None
+        upgrade_entry = self._entry_upgrader()
         for collection in self.collections.values():
             collection.upgrade = upgrade_entry
         self.start = self.hooks.get("on_start") or self._hook("on_start")
@@ -180,43 +179,25 @@ class Kind:
         hook, wrong = self._hook(name), ""
         if _signature(self.cls, name) != wanted:
             wrong = f"must be `{wanted}`, as in Entity"
-        elif hook.waits and name in ADDED_NAMES and name not in presence.HOOKS:
+        elif hook.waits and name in SHARED_METHODS:
             wrong = f"cannot be async: {_HOLDS_UP}"
-        if wrong and name not in ADDED_NAMES:
+        if wrong and name not in SHARED_METHODS:
             raise hook.mistake(wrong)
-        if wrong:  # the class may be older than the hook
+        if wrong:  # the method is the author's own
             self.warnings.append(hook.mistake(f"is not called by Troupe: as a hook it {wrong}"))
         return not wrong
 
-    def _presence_hooks(self) -> dict[str, str]:
-        """Return the method's name for each presence hook that the class has. Raises Mistake."""
-        names: dict[str, str] = {}
-        for cls in reversed(self.cls.__mro__):
-            if options := vars(cls).get("__troupe_options__"):
-                names |= options.presence
-        for hook in presence.HOOKS:
-            if hook in names and not self.has(names[hook]):
-                raise self.mistake(f"has {hook}={names[hook]!r}, but no method of that name")
-            if hook not in names and hook not in self.fields.members and self._is_hook(hook):
-                names[hook] = hook
-        return names
-
     def _entry_upgrader(self) -> Any:
         """Return the class's ``upgrade_entry``, or None. Raises Mistake."""
-        options = (vars(cls).get("__troupe_options__") for cls in self.cls.__mro__)
-        chosen = next((o.upgrade_entry for o in options if o and o.upgrade_entry), "")
-        name = chosen or "upgrade_entry"
-        member = inspect.getattr_static(self.cls, name, None)
-        if is_entry_upgrader(member):
-            return getattr(self.cls, name)
-        wrong = f"must be `@classmethod def {name}(cls, name, value, version)`"
-        if chosen:
-            raise self.mistake(wrong, name)
-        if (self.has(name) or isinstance(member, staticmethod)) and name not in self.methods:
-            self.warnings.append(
-                self.mistake(f"is not called by Troupe: as a hook it {wrong}", name)
+        name = "upgrade_entry"
+        member = inspect.getattr_static(self.cls, name)
+        if member is vars(self.base)[name]:
+            return None
+        if not is_entry_upgrader(member):
+            raise self.mistake(
+                f"must be `@classmethod def {name}(cls, name, value, version)`", name
             )
-        return None
+        return self.cls.upgrade_entry
 
     def _hook(self, name: str) -> Method:
         """Return a hook's name and place, for messages. Its arguments need not be JSON."""
@@ -245,15 +226,15 @@ class Kind:
     def _look_at_methods(self) -> dict[str, Method]:
         methods: dict[str, Method] = {}
         for name in dir(self.cls):
-            is_old_hook = name in _HOOKS and name not in ADDED_NAMES
-            if name.startswith("_") or is_old_hook or not self._is_decorated(name):
+            is_hook = name in _HOOKS and name not in SHARED_METHODS
+            if name.startswith("_") or is_hook or not self._is_decorated(name):
                 continue
             method = self._method(name, getattr(self.cls, name), open=False)
             if isinstance(inspect.getattr_static(self.cls, name), (staticmethod, classmethod)):
                 raise method.mistake(f"must be an instance method: write `def {name}(self, …)`")
             if terms_of(method.function) is None:
                 raise method.mistake("needs a decorator, like the method that it overrides")
-            if hasattr(self.base, name) and name not in ADDED_NAMES:
+            if hasattr(self.base, name) and name not in SHARED_METHODS:
                 raise method.mistake("is reserved by Entity: rename it")
             if not NAME.fullmatch(name):
                 raise method.mistake(f"is not a valid method name: use `{snake(name)}`")

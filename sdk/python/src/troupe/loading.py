@@ -12,7 +12,6 @@ from typing import Any
 
 from .entity import Entity, kind_of
 from .faults import Mistake, authors_line, short
-from .features import need
 from .kinds import Kind
 from .observing.api import Layer, Middleware, created, layers_of
 from .policy.rules import parent_warnings
@@ -47,22 +46,6 @@ def load(names: list[str], *, strict: bool = False) -> Application:
     """Return what files and modules define or import. Raises Mistake."""
     values = [value for name in names for value in _globals(name)]
     kinds = _kinds(values, strict)
-    for kind in kinds.values():
-        if kind.policy is not None:
-            need("access", f"the policy of {kind.cls.__name__}")
-        if kind.history is not None:
-            need("history", f"the history of {kind.cls.__name__}")
-        for index in kind.indexes.values():
-            need("indexes", index.title)
-        for collection in kind.collections.values():
-            need("entries", collection.title)
-        for hook in kind.presence.values():
-            need("watchers", f"{kind.cls.__name__}.{hook}")
-        for method in kind.methods.values():
-            if method.terms.internal:
-                need("internal", method.title)
-            if method.terms.transaction:
-                need("transactions", method.title)
     tasks: dict[str, TaskFunction[..., Any]] = {}
     for task in defined:
         other = tasks.setdefault(task.name, task)
@@ -70,7 +53,6 @@ def load(names: list[str], *, strict: bool = False) -> Application:
             raise task.mistake(f'is also defined in {other.where}; set `name="…"` for one of them')
         task.check()
         task.strict = strict
-        need("tasks", f"the task {task.name}")
     if not kinds and not tasks:
         raise Mistake("found only middleware: add a file with kinds or tasks", " ".join(names))
     return Application(kinds, tasks, layers_of(values))

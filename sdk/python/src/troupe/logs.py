@@ -6,7 +6,7 @@ import logging
 import os
 import sys
 import threading
-from collections.abc import Container, Generator
+from collections.abc import Generator
 from contextlib import contextmanager
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
@@ -56,10 +56,8 @@ class Speaker(NamedTuple):
         return True
 
 
-def write_context(info: CallInfo, features: Container[str]) -> str:
-    """Return the context of a line as a further element, or "" for an older node."""
-    if "traces" not in features:
-        return ""
+def write_context(info: CallInfo) -> str:
+    """Return the context of a line as a further element."""
     ids = {"trace_id": info.trace_id, "span_id": info.span_id} if info.trace else {}
     return "," + write({"entity": info.entity, "method": info.method, **ids})
 
@@ -97,7 +95,7 @@ class NodeLog(logging.Handler):
         if os.getpid() != self._connection.pid:
             return None
         if turn := current_turn():
-            context = write_context(turn.info, turn.host.features)
+            context = write_context(turn.info)
             return Speaker(self._connection, turn.errand.number, context, _Call(turn, turn.call))
         attempt = current_attempt.get()
         return attempt.speaker() if attempt else None

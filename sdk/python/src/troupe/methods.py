@@ -204,7 +204,10 @@ class Method:
     def read_reply(self, reply: Any) -> Any:
         """Return what the method has returned, out of its JSON value."""
         if self._reply_has_floats:
-            check_finite(reply)
+            try:
+                check_finite(reply)
+            except Misfit as misfit:  # would tell the node that the asking handler has not run
+                raise InvalidArgument(misfit.text) from None
         try:
             return self.reply.read(reply)
         except Misfit as misfit:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from . import features, limits
+from . import limits
 from .calls import address
 from .errors import FailedPrecondition, InvalidArgument, ResourceExhausted
 from .fields import WATCHERS
@@ -13,7 +13,6 @@ _DEFERRING = {"later": '["later"', "answer": '["answer"', "refuse": '["refuse"'}
 
 def add_participant(turn: Turn, kind: str, id: str, method: str, request: str) -> None:
     """Add another entity's call to the current call's transaction."""
-    features.use("transactions", "`also`")
     _check_place(turn)
     name = f"{kind}/{id}"
     if name in turn.participants or (kind == turn.kind.name and id == turn.id):

@@ -44,12 +44,10 @@ def _write_table(turn: Turn, before: set[str], after: set[str]) -> None:
 
 
 def _changes(
-    turn: Turn, users: list[str], partial: bool, table: list[str] | bool | None
+    turn: Turn, users: list[str], partial: bool, table: list[str] | bool
 ) -> list[tuple[str, str]] | None:
     """Store the new list. Returns the hooks to call with their users, or None if it is the same."""
     saved = turn.watchers
-    if saved is True and table is None:  # an older node does not read the table
-        return None
     in_table = set(table) if isinstance(table, list) else None
     before = set(saved if isinstance(saved, list) else ()).union(in_table or ())
     after = before.union(users) if partial else set(users)
@@ -59,7 +57,7 @@ def _changes(
         _write_table(turn, in_table, after)
     _store(turn, sorted(after) if in_table is None or not after else True)
     return [
-        (turn.kind.presence[hook], user)
+        (hook, user)
         for hook, changed in (("on_unwatch", before - after), ("on_watch", after - before))
         if hook in turn.kind.presence
         for user in sorted(changed)
@@ -100,11 +98,10 @@ def _check(entity: Any) -> Any:
 
 def updater_of(kind: Kind) -> Method:
     """Return the method that handles a ``watchers`` call."""
-    names = list(kind.presence.values())
-    for name in names:
+    for name in kind.presence:
         if inspect.iscoroutinefunction(getattr(kind.cls, name)):
             return kind.adapter(name, _update_async)
-    return kind.adapter(names[0], _update)
+    return kind.adapter(kind.presence[0], _update)
 
 
 def reminder_of(kind: Kind) -> Method:

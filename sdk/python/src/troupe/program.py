@@ -13,10 +13,9 @@ from threading import Lock, Thread
 from typing import NamedTuple
 
 from .connection import Connection, connect
-from .features import NodeTooOld
 from .loading import Application
 from .observing.tracing import flush_spans
-from .session import Session, TurnedAway
+from .session import NodeTooOld, Session, TurnedAway
 from .sources import Sources
 from .succession import Succession
 from .tasks.combined import CombinedWorker

@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import logging
-from collections.abc import Container
-from functools import cache
 from typing import Any
 
 from .causes import Cause
@@ -18,16 +15,12 @@ _DATA_CHARACTERS_MAX = (
 )  # bounds the frame; the node enforces the real limit, which is lower
 
 
-def write_refusal(why: Refused, features: Container[str], title: str) -> str:
+def write_refusal(why: Refused, title: str) -> str:
     """Return the elements of an error that the method or task ``title`` has raised.
 
     Raises TypeError if its data has no JSON form.
     """
     head, cause = f"{write(why.status)},{write_line(why.text)}", why.__troupe_cause__
-    if "causes" not in features:
-        if cause.code is not None or cause.data is not None:
-            _warn_of_old_node()
-        return head
     members = {"application": _application(cause, title, with_message=why.__troupe_received__)}
     if why.__troupe_received__:
         members |= _passed_on(cause)
@@ -71,10 +64,3 @@ def _object(members: dict[str, str | None]) -> str | None:
     """Return an object of the members that have a JSON text, or None if there are none."""
     given = ",".join(f'"{name}":{text}' for name, text in members.items() if text is not None)
     return f"{{{given}}}" if given else None
-
-
-@cache
-def _warn_of_old_node() -> None:
-    logging.getLogger("troupe").warning(
-        "this node cannot deliver the `code` and `data` of a refusal; upgrade the node"
-    )

@@ -12,7 +12,6 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from . import limits
-from .connection import FRAME_MAX
 
 _NAME_BYTES_MAX = 255  # of an id or a topic
 _LETTER_BYTES = 128  # counted for each cast and event, besides its size
@@ -41,11 +40,6 @@ class Room:
         self._left = amounts
         self.small: int = amounts["state"] // 4  # a result of so many characters fits
         self.is_used_up = False  # the node might refuse the last call
-
-    @property
-    def fits_any_result(self) -> bool:
-        """Tell whether the largest result fits behind a frame's worth of earlier ones."""
-        return bool(self._left.get("done_bytes", 0) >= 2 * FRAME_MAX)
 
     def holds(self, result: str) -> bool:
         """Tell whether the node accepts the state in a result."""

@@ -12,7 +12,6 @@ from typing import Any
 from .connection import WAKE_S, Connection
 from .debugging import pauses
 from .errors import BadValue
-from .features import adopt
 from .frames import Answer, Answers, Leave, Message, Ping, Reload, Unwelcome, Welcome, decode
 from .indexes.query import Query
 from .methods import Method
@@ -20,6 +19,7 @@ from .observing.api import Layer
 from .turn import SURELY_FITS
 from .values.jsontext import write
 
+TOO_OLD = "this SDK needs Troupe 0.5 or later: upgrade the node and the `troupe` command"
 _CALL_TIMEOUT_MS_MAX = 3_600_000
 
 
@@ -46,13 +46,17 @@ class TurnedAway(Exception):
     """The node does not want this worker."""
 
 
+class NodeTooOld(Exception):
+    """The node lacks parts of the worker protocol that this package uses."""
+
+
 class Session(ABC):
     """The worker's side of one connection."""
 
     def __init__(self, hello: Mapping[str, Any], node: Connection) -> None:
         """Prepare a session that begins with this ``hello``."""
         self.node = node
-        self.features = frozenset[str]()  # of the node, known from its welcome
+        self.features = frozenset[str]()  # `troupe reload --check` has fewer than a node
         self.layers: tuple[Layer, ...] = ()  # the application's middleware
         self.on_welcome: Callable[[], None] = lambda: None
         self.on_reload: Callable[[float], None] = lambda _: None  # gets the timeout in seconds
@@ -129,7 +133,8 @@ class Session(ABC):
         elif isinstance(message, Leave):
             self.is_dismissed = True
         elif isinstance(message, Welcome):
-            adopt(message.features)
+            if message.is_too_old:
+                raise NodeTooOld(TOO_OLD)
             self.features = message.features
             self._welcomed()
         elif isinstance(message, Reload):

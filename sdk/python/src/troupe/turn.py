@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import logging
 from asyncio import CancelledError
-from collections.abc import Awaitable, Callable, Container, Generator
+from collections.abc import Awaitable, Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from copy import copy
 from dataclasses import dataclass, field
@@ -109,7 +109,6 @@ class Host:
     """The services of the node on which turns run."""
 
     ask: Ask
-    features: Container[str] = ()
     layers: tuple[Layer, ...] = ()
     observes: bool = False  # there is middleware or a tracer provider
     cancelled: set[int] = field(default_factory=set[int])  # errands that are still unwinding
@@ -647,7 +646,7 @@ class Turn:
             )
             return self.failed(why)
         self.entity, self.participants = None, ()
-        if isinstance(why, Misfit) and self.call.type == "call" and "unfit" in self.host.features:
+        if isinstance(why, Misfit) and self.call.type == "call":
             result = f'["unfit",{write_line(why.text)}]'
         else:
             try:
@@ -661,7 +660,7 @@ class Turn:
         return result
 
     def _refusal(self, why: Refused) -> str:
-        return f'["refused",{write_refusal(why, self.host.features, self.method.title)}]'
+        return f'["refused",{write_refusal(why, self.method.title)}]'
 
     def failed(self, why: BaseException) -> str:
         """Return the result of a call whose method has a fault."""
@@ -682,7 +681,7 @@ class Turn:
         span = self.observation.span if self.observation and self.observation.is_alone else None
         if error and self.call.type == "watchers":
             span = None  # the failed hook has caused none of the result's effects
-        if "traces" in self.host.features and (note := write_note(span, error)):
+        if note := write_note(span, error):
             self.notes, index = self.notes or {}, self.errand.calls.index(self.call)
             if error or index not in self.notes:
                 self.notes[index] = note

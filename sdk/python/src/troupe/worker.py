@@ -19,7 +19,7 @@ from typing import Any
 from .connection import Closed, Connection
 from .declining import Starts
 from .errands import Errands
-from .frames import Cancel, Declined, Do, Errand, Message, Page, Ping, Welcome, page_of
+from .frames import Cancel, Declined, Do, Errand, Message, Page, Ping, page_of
 from .kinds import Kind
 from .late import look_for_late_writes
 from .logs import send_unfinished, to_node, unfinished
@@ -86,8 +86,6 @@ class Worker(Session):
         super().handle(message)
         if isinstance(message, Ping):
             self._look_at_constants()
-        elif isinstance(message, Welcome):
-            self.errands.host.features = self.features
         elif isinstance(message, Declined):
             self._starts.confirm()
         elif isinstance(message, Cancel):
@@ -212,7 +210,7 @@ class Worker(Session):
         key = f"{turn.call.random}.{turn.questions}"  # the same if this handler runs again
         members, future = self.question(turn.errand.number, key, to, method, request, timeout_ms)
         place = turn.place()
-        if turn.observation and turn.observation.span and "traces" in turn.host.features:
+        if turn.observation and turn.observation.span:
             members += f',{write(place)},"{turn.observation.span}"'
         elif place is not None:
             members += f",{place}"

@@ -22,7 +22,7 @@ from client_cluster import Cluster, needs_nodes
 from client_mock import Asked, MockNode, Told
 
 from troupe import errors
-from troupe.client import AsyncClient, Client, Unanswered, renewal, rpc
+from troupe.client import AsyncClient, Client, Unanswered, renewal
 from troupe.client.keys import check_token
 from troupe.client.rpc import Status
 
@@ -76,7 +76,6 @@ class WithMocks(unittest.IsolatedAsyncioTestCase):
             names: list[Any] = ["", None, "x" * 256, "\ud800"]
             for name in names:
                 self.assertRaises(errors.InvalidArgument, troupe.as_user, name)
-        self.assertIn("too old", rpc.read_reply(b"", 1, for_user=True)[0].message)
 
     async def test_calls_that_are_refused_together_share_one_renewal_once(self) -> None:
         numbers = itertools.count(1)

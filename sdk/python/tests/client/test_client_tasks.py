@@ -94,7 +94,7 @@ class Watches(unittest.IsolatedAsyncioTestCase):
             await topics.publish("chat:a:b", "8")
             self.assertEqual([None, "unknown"], [await shown(watch) for _ in range(2)])
 
-            snapshot = Told(status=Status.UNIMPLEMENTED)
+            snapshot = Told(status=Status.NOT_FOUND)
             await topics.publish("chat:a:b", "9")
             self.assertEqual(9, await shown(troupe.watch("chat:a:b", after="5", tasks=True)))
             snapshot = Told(status=Status.PERMISSION_DENIED)

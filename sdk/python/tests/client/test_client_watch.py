@@ -116,9 +116,7 @@ class Watches(unittest.IsolatedAsyncioTestCase):
             await self.topics.publish("$query/42", "7")
             self.assertEqual([news.event for news in await take(watch, 1)], [7])
 
-    async def test_a_live_query_reports_an_older_node_and_a_waiting_one(self) -> None:
-        with self.assertRaises(errors.Unimplemented):
-            await asyncio.wait_for(anext(self.troupe.watch_query("gig", "all")), 60)
+    async def test_a_live_query_reports_why_it_waits(self) -> None:
         self.topics.why_waiting = b"building"
         give_up = mock.Mock(side_effect=LookupError)
         async with self.troupe.watch_query("gig", "all", on_waiting=give_up) as pages:

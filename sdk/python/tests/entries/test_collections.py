@@ -6,7 +6,6 @@ import json
 import re
 import sys
 import unittest
-from dataclasses import dataclass
 from datetime import date
 from pathlib import Path
 from typing import Any
@@ -58,7 +57,7 @@ class Diary(Entity, version=1, renamed={"texts": "notes"}):
 
     @classmethod
     def upgrade_entry(cls, name: str, value: Any, version: int) -> Any:
-        return f"{value} of {version}" if name == "texts" else value
+        return f"{value} of {version}" if name == "texts" and isinstance(value, int) else value
 
 
 def kind(hints: dict[str, Any], members: Any = None, **options: Any) -> Any:
@@ -179,7 +178,7 @@ class Classes(unittest.TestCase):
             ("state", "", {"notes": ["a"]}, 1, "state_invalid notes .*now a collection"),
             ("state", "", {"notes": [], "texts": ["a"], "days": []}, 0, "^$"),
             ("state", "", {"notes": ["a"], "texts": ["A"]}, 0, "state_invalid texts .*old name"),
-            ("state", "", {"notes": [1]}, 0, "state_invalid notes .*entry 1: 1 is not a string"),
+            ("state", "", {"notes": [1.5]}, 0, "state_invalid notes .*entry 1: 1.5 is not a str"),
             ("state", "", {"notes": ["x" * 10**6] * 9}, 0, "state_invalid notes .*8 MiB"),
             ("state", "", {"days": {"k" * 513: []}}, 0, "state_invalid days .*512"),
         ):
@@ -187,19 +186,26 @@ class Classes(unittest.TestCase):
             findings = self.result(None, "check", "$check", request)[1]
             self.assertRegex("".join(map(" ".join, findings)), expected)
 
-    def test_upgrade_entry_can_have_another_name(self) -> None:
-        members = {"convert": staticmethod(lambda name, value, version: value + 1)}
-        hints = {"a": Log[int], "upgrade_entry": int}
-        cls = dataclass(kind(hints, members, version=1, upgrade_entry="convert"))
-        decode = kind_of(cls).collections["a"].decode
+    def test_upgrade_entry_can_be_a_static_method(self) -> None:
+        members = {"upgrade_entry": staticmethod(lambda name, value, version: value + 1)}
+        decode = kind_of(kind({"a": Log[int]}, members, version=1)).collections["a"].decode
         self.assertEqual([6, 5], [decode(1, 5, version) for version in (0, 1)])
+
+    def test_an_upgrade_entry_of_another_form_is_refused(self) -> None:
+        for hints in {"a": Log[int]}, {}:
+            for member in (
+                7,
+                staticmethod(lambda value: value),
+                lambda self, name, value, version: 1,
+            ):
+                cls = kind(hints, {"upgrade_entry": member})
+                self.assertRaisesRegex(Mistake, "@classmethod def upgrade_entry", kind_of, cls)
 
     def test_invalid_declarations(self) -> None:
         for cls, text in (
             (kind({"a": list[Log[int]]}), "whole type of an entity's field"),
             (kind({"a": Log[int]}, {"a": [1]}), "remove its default"),
             (kind({f"a{i}": Table for i in range(17)}), "16 collections"),
-            (kind({"a": Log}, upgrade_entry="b"), "@classmethod def b"),
         ):
             self.assertRaisesRegex(Mistake, text, kind_of, cls)
         self.assertRaisesRegex(TypeError, "as a field", Log[int])

@@ -167,7 +167,7 @@ class MergedReads(unittest.TestCase):
     def test_an_outage_reaches_the_caller(self) -> None:
         self.read.side_effect = Unavailable("down")
         self.assertEqual(
-            [["refused", "UNAVAILABLE", "down"]], self.invoke(lambda b: b.table.has(""))
+            [["refused", "UNAVAILABLE", "down", {}]], self.invoke(lambda b: b.table.has(""))
         )
 
     def test_abandoned_work_cannot_affect_the_next_call(self) -> None:
@@ -192,7 +192,7 @@ class MergedReads(unittest.TestCase):
             self.assertRaisesRegex(RuntimeError, "after its call ended", task.result)
 
     def test_batches_and_failed_hooks_count_correctly(self) -> None:
-        watch = ("watchers", "", {"users": ["ann", "bad", "cat"], "partial": False})
+        watch = ("watchers", "", {"users": ["ann", "bad", "cat"], "partial": False, "table": False})
         errand = self.errand(watch, *[("call", "push", None)] * 2)
         with self.assertLogs("troupe"), patch("troupe.batches.perf_counter", return_value=0):
             results = json.loads(self.errands.run(errand))[1]

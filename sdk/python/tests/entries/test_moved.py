@@ -79,14 +79,17 @@ class Moved(unittest.TestCase):
             self.assertEqual([700, 1200], moved([7, 12], of_paid(cents), old=old, **states))
             self.assertEqual([300], moved([3], of_paid(cents), old=old, **states))
 
-    def test_a_move_to_version_1_converts_nothing_and_says_so(self) -> None:
+    def test_a_conversion_from_version_0_is_refused_until_the_author_names_the_format(self) -> None:
         def entry(n: int, version: int, _: str) -> int:
             return n * 100 if version < 1 else n
 
-        with self.assertLogs("troupe", "WARNING"):
-            self.assertEqual([12], moved([12], entry, version=1))
-        self.assertEqual([12], moved([12], entry))
-        self.assertEqual([1200], moved(entries_of_version(0, [12]), entry, version=1))
+        for version in (1, 2):
+            self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], entry, version=version)
+            self.assertEqual([1200], moved(entries_of_version(0, [12]), entry, version=version))
+            self.assertEqual([12], moved(entries_of_version(1, [12]), entry, version=version))
+        self.assertRaisesRegex(Misfit, "cannot tell", moved, [12], lambda n, *_: n * 100, version=1)
+        self.assertEqual([12], moved([12], lambda n, *_: n, version=1))
+        self.assertEqual([12], moved([12], entry, old=1))
 
     def test_built_items_are_converted_if_only_that_makes_sense(self) -> None:
         self.assertEqual([{"n": 12, "a": 0}], moved(WRAPPED, lambda item, *_: {**item, "a": 0}))

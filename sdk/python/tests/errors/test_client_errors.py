@@ -38,6 +38,7 @@ from troupe import (
     Unanswered,
     Unavailable,
 )
+from troupe.causes import Cause
 from troupe.client.idempotency import id_of_key
 from troupe.client.rpc import SEQUENCE_COUNTER_BITS, Status
 from troupe.errors import BY_STATUS
@@ -142,16 +143,13 @@ class WithAMock(unittest.IsolatedAsyncioTestCase):
         error, _ = await self.fail_with(Told(status=Status.FAILED_PRECONDITION, cause={1: 11}))
         self.assertEqual("CONSTRAINT", error.reason)
 
-    async def test_the_reasons_of_an_older_node(self) -> None:
-        for status, text, reason in (
-            (Status.NOT_FOUND, "no", "NODE"),
-            (Status.NOT_FOUND, "this request id is below the client's", "NODE"),
-            (Status.OUT_OF_RANGE, "this request id is below the client's", "REQUEST_ID_RANGE"),
-            (Status.OUT_OF_RANGE, "not executed: the request id shows that", "REQUEST_ID_RANGE"),
-            (Status.OUT_OF_RANGE, "no such request id", "NODE"),
+    async def test_the_text_of_an_error_without_a_cause_has_no_meaning(self) -> None:
+        for status, text in (
+            (Status.OUT_OF_RANGE, "not executed: the request id shows that"),
+            (Status.NOT_FOUND, "gig/g refused the transaction: no"),
         ):
             error, _ = await self.fail_with(Told(status=status, message=text))
-            self.assertEqual(reason, error.reason, text)
+            self.assertEqual(Cause("NODE", "MAY_HAVE_RUN"), error.__troupe_cause__, text)
 
     async def test_the_applications_refusal_is_the_cause_of_an_unknown_outcome(self) -> None:
         full = Told(status=Status.RESOURCE_EXHAUSTED, message="full", cause={1: 1, 5: b"full"})
@@ -299,8 +297,7 @@ class WithANode(unittest.TestCase):
                 await gig.throw(status, text, 1)
             except Refused as error:
                 self.assertEqual(text, error.application_message)
-                shown = text.replace("executed", "finished") if text.startswith("not ex") else text
-                self.assertTrue(error.text.startswith(shown), error.text)
+                self.assertTrue(error.text.startswith(text), error.text)
                 seen = [type(error), error.reason, error.code, error.refused_by]
             return [*seen, await gig.count()]
 

@@ -7,7 +7,6 @@ import unittest
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
-from unittest.mock import Mock
 
 from refusing import DATA, Declined, Fan, Gig, sold_out
 
@@ -22,8 +21,6 @@ from troupe import (
     durable,
 )
 from troupe.causes import Cause
-from troupe.entity import kind_of
-from troupe.errands import Errands
 from troupe.errors import refused
 from troupe.frames import errands_of, task_end_of
 from troupe.refusals import write_refusal
@@ -63,11 +60,11 @@ class Errors(unittest.TestCase):
         self.assertEqual((None, 7), (Computed("no").code, Computed("no").data))
         self.assertFalse(hasattr(Refused(), "other"))
 
-    def test_only_an_error_without_a_reason_is_judged_by_its_text(self) -> None:
+    def test_no_error_is_judged_by_its_text(self) -> None:
         text = "a/1 refused the transaction: no"
         self.assertIsNone(Refused(text).refused_by)
         self.assertIsNone(refused("NOT_FOUND", text, Cause("APPLICATION")).refused_by)
-        self.assertEqual("a/1", refused("NOT_FOUND", text).refused_by)
+        self.assertIsNone(refused("NOT_FOUND", text).refused_by)
 
 
 class Waiter(Entity):
@@ -90,7 +87,7 @@ class Waiter(Entity):
 class PassedOn(unittest.TestCase):
     def passed_on(self, error: Refused | None) -> Any:
         assert error is not None
-        return json.loads(f"[{write_refusal(error, {'causes'}, 'f')}]")[2]
+        return json.loads(f"[{write_refusal(error, 'f')}]")[2]
 
     def task_error(self, status: str, **extra: Any) -> Refused | None:
         outcome: dict[str, Any] = dict.fromkeys(
@@ -112,7 +109,7 @@ class PassedOn(unittest.TestCase):
         error = self.task_error("INTERNAL", cause={"reason": "APPLICATION", "application": own})
         self.assertEqual(SOLD_OUT, error and fields(error))
 
-    def test_a_reason_that_the_text_gave_is_not_passed_on(self) -> None:
+    def test_a_reason_that_no_node_has_sent_is_not_passed_on(self) -> None:
         for error in (refused("NOT_FOUND", "not executed"), self.task_error("NOT_FOUND")):
             self.assertEqual(("NODE", {}), (error and error.reason, self.passed_on(error)))
 
@@ -129,38 +126,6 @@ class Limits(unittest.TestCase):
     def test_a_method_can_still_catch_a_type_error(self) -> None:
         for value in (json.loads("[" * 101 + "]" * 101), 10**5000):
             self.assertRaises(TypeError, write_outgoing, "x", ANYTHING, value)
-
-
-class OnAnOlderNode(unittest.TestCase):
-    def run_call(self, cls: Any, *call: Any) -> Any:
-        (errand,) = errands_of([[1, "k", "a", None, 0, False, [list(call)]]])
-        return json.loads(Errands({"k": kind_of(cls)}, Mock(), Mock()).run(errand))[1][0]
-
-    def test_a_refusal_leaves_without_its_code_and_with_one_warning(self) -> None:
-        with self.assertLogs("troupe") as logs:
-            for _ in range(2):
-                result = self.run_call(Gig, "call", "book", None, 0, 1, {})
-                self.assertEqual(["refused", "FAILED_PRECONDITION", "sold out"], result)
-        (line,) = logs.output
-        self.assertIn("upgrade the node", line)
-
-    def test_the_hook_for_a_rejected_send_gets_an_empty_request(self) -> None:
-        class Sender(Fan):
-            def on_given_up(  # type: ignore[override]
-                self,
-                kind: str,
-                id: str,
-                method: str,
-                status: str,
-                text: str,
-                request: dict[str, Any],
-                code: str = "none",
-            ) -> None:
-                self.heard = [request, code]
-
-        extra = {"kind": "gig", "id": "g", "status": "NOT_FOUND", "text": "no"}
-        result = self.run_call(Sender, "sent", "book", None, 0, 1, extra)
-        self.assertEqual({"heard": [{}, "none"]}, result[2])
 
 
 class InAWorld(unittest.TestCase):

@@ -308,8 +308,7 @@ class InWorker(unittest.TestCase):
         with patch.dict(os.environ, TROUPE_WORKER_ROLE="kinds"):
             node = Node(__file__, welcome=False)
         self.addCleanup(node.close)
-        node.accept(welcome=False)
-        node.send({"welcome": {"features": ["traces", "tasks", "watchers", "access"]}})
+        node.accept()
         calls = [
             node.request("add", how="throw"),
             node.request("block"),

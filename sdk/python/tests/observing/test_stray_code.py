@@ -77,8 +77,7 @@ class InWorker(unittest.TestCase):
         with patch.dict(os.environ, TROUPE_WORKER_ROLE=role):
             node = Node("app.py", welcome=False)
         self.addCleanup(node.close)
-        node.accept(welcome=False)
-        node.send({"welcome": {"features": ["traces", "tasks", "watchers", "access"]}})
+        node.accept()
         return node
 
     def test_a_file_can_change_the_directory_on_import(self) -> None:
@@ -110,7 +109,10 @@ class InWorker(unittest.TestCase):
     def test_exceptions_in_roles_and_presence_hooks_have_a_note(self) -> None:
         node, caller = self.start(), {"name": "ann", "proof": "jwt"}
         for expected, call in (
-            ("durable", node.request("", "watchers", users=["ann", "bob"], partial=False)),
+            (
+                "durable",
+                node.request("", "watchers", users=["ann", "bob"], partial=False, table=False),
+            ),
             ("denied", [*node.request("use", _extra={"access": True}), caller]),
             ("read", ["roles", "", [caller], 0, 1, {}]),
         ):
@@ -170,7 +172,7 @@ class InWorker(unittest.TestCase):
             self.assertEqual(["info", "error"], [line[1] for line in node.logs])
             self.assertEqual("failed CancelledError", node.logs[0][2])
         wait("the spans fail", lambda: (kinds.printed + tasks.printed).count("None Cancelled") == 2)
-        watchers = kinds.request("", "watchers", users=["ann"], partial=False)
+        watchers = kinds.request("", "watchers", users=["ann"], partial=False, table=False)
         self.assertEqual("durable", kinds.run("stale/1", watchers)[0][0])
 
     def test_a_cancellation_by_the_node_is_no_failure(self) -> None:
@@ -222,7 +224,7 @@ class InWorker(unittest.TestCase):
             (["ann"], ["error"]),
             (["ann", "bob"], ["error"]),
         ):
-            call = node.request("", "watchers", users=users, partial=False)
+            call = node.request("", "watchers", users=users, partial=False, table=False)
             node.send({"do": [node.errand(1, "box/1", call)]})
             ((_, _, *notes),) = node.receive("done")
             self.assertEqual(expected, list(notes[0][0][1]) if notes else [], users)

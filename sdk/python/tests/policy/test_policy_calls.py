@@ -125,7 +125,7 @@ class Calls(unittest.TestCase):
         invalid = call("bob", "give", 7)
         calls = invalid, call("ann", "give", {"to": "bob"}), call("ann", "cancel"), invalid
         self.assertEqual(
-            "denied durable denied refused", self.verdicts(Booking, {"user": "ann"}, *calls)
+            "denied durable denied unfit", self.verdicts(Booking, {"user": "ann"}, *calls)
         )
 
     def test_an_invalid_role_name_causes_one_warning_for_its_kind(self) -> None:
@@ -198,7 +198,7 @@ class Calls(unittest.TestCase):
 
         for each in call("ann", "edit"), roles("ann", "bob"):
             self.assertEqual(
-                [["refused", "UNAVAILABLE", "down"]], self.invoke(Careless, None, each)
+                [["refused", "UNAVAILABLE", "down", {}]], self.invoke(Careless, None, each)
             )
 
     def test_a_returned_built_in_role_matches_no_rule(self) -> None:

@@ -1,16 +1,10 @@
 """How a class declares its policy, and which declarations stop the worker."""
 
-import tempfile
 import unittest
-from contextlib import closing
 from enum import Enum
-from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 from uuid import UUID
-
-from children import wait
-from node import PATIENCE, Node
 
 from troupe import Entity, Policy, Table, durable
 from troupe.entity import kind_of
@@ -92,14 +86,6 @@ class Declaration(unittest.TestCase):
 
         with self.assertRaisesRegex(Mistake, r"Wrong\.access is a policy in the class body"):
             kind_of(Wrong)
-
-    def test_the_worker_exits_on_a_node_without_policies(self) -> None:
-        with tempfile.TemporaryDirectory() as folder:
-            file = Path(folder, "app.py")
-            file.write_text("import troupe as t\nclass A(t.Entity, access=t.Policy()): n: int")
-            with closing(Node(file)) as node:
-                self.assertEqual(1, node.process.wait(PATIENCE))
-                wait("the message", lambda: 'needs the node feature "access"' in node.printed)
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ from troupe.test.world import _name, _terms
 class Room(Entity, version=1):
     seen: list[str]
 
-    def on_watch(self, user: str) -> None:
+    def on_watch(self, user: str) -> Any:
         self.seen.append(f"+{user}")
         self.publish(user)
         assert user != "bad"
@@ -30,8 +30,8 @@ class Room(Entity, version=1):
         return {"seen": list(state)}
 
 
-class Hall(Room, on_watch="arrived"):
-    async def arrived(self, user: str) -> None:
+class Hall(Room):
+    async def on_watch(self, user: str) -> None:
         await asyncio.sleep(0)
         self.seen.append(f"hello {user}")
 
@@ -73,7 +73,9 @@ class Presence(unittest.TestCase):
 
     def test_each_users_hook_has_its_own_key_which_a_repetition_keeps(self) -> None:
         def keys(*users: str) -> Any:
-            return run(Paid, "watchers", {"users": list(users), "partial": True})[2]["seen"]
+            return run(Paid, "watchers", {"users": list(users), "partial": True, "table": False})[
+                2
+            ]["seen"]
 
         bob, cat = keys("bob", "cat")
         self.assertNotEqual(bob, cat)
@@ -89,12 +91,14 @@ class Presence(unittest.TestCase):
             self.assertEqual(["hello ann", "-ann"], world.state(hall).seen)
 
     def test_a_partial_list_removes_nobody(self) -> None:
-        result = run(Room, "watchers", {"users": [], "partial": True})
+        result = run(Room, "watchers", {"users": [], "partial": True, "table": False})
         self.assertEqual(["read", None, None, []], result)
 
     def test_a_failing_hook_affects_only_its_user(self) -> None:
         with self.assertLogs("troupe"):
-            _, _, state, effects = run(Room, "watchers", {"users": ["bad", "cy"], "partial": False})
+            _, _, state, effects = run(
+                Room, "watchers", {"users": ["bad", "cy"], "partial": False, "table": False}
+            )
         self.assertEqual({"seen": ["-ann", "+cy"], "$watchers": ["bad", "cy"]}, state)
         self.assertEqual([["publish", None, "cy"]], effects[1:])
 
@@ -172,10 +176,6 @@ class Table(unittest.TestCase):
         self.assertEqual({"seen": ["-ann", "+cy"], "$watchers": True}, state)
         writes = [effect for effect in effects if effect[0] in ("put", "remove")]
         self.assertEqual([["remove", "$watchers", "ann"], ["put", "$watchers", "cy", True]], writes)
-
-    def test_a_node_that_cannot_read_the_table_announces_nobody(self) -> None:
-        result = run(Room, "watchers", {"users": ["bob"], "partial": False}, table=True)
-        self.assertEqual(["read", None, None, []], result)
 
     def test_removing_the_hooks_removes_the_table(self) -> None:
         result = run(Plain, "reminder", name="$watchers", table=True)

@@ -15,7 +15,6 @@ from children import wait
 from node import PATIENCE, Node
 
 JOBS = Path(__file__).with_name("jobs.py")
-WELCOME = {"welcome": {"features": ["tasks", "internal", "reload", "finishes"]}}
 HEAD = "import asyncio\nfrom troupe import *\n"
 OFFLOADING = """
 import os, time
@@ -48,8 +47,7 @@ def accept(node: Node) -> Node:
     """Welcome the next connection, and return a node that speaks on it."""
     other = copy.copy(node)
     other._waiting, other.logs = deque(), []
-    other.accept(welcome=False)
-    other.send(WELCOME)
+    other.accept()
     return other
 
 
@@ -91,7 +89,8 @@ class TaskWorker(unittest.TestCase):
         self.assertEqual([[n, "first"]], tasks.receive("emit"))
         self.assertEqual([[n, 1]], tasks.receive("checkpoint"))
         tasks.send({"saved": [n]})
-        self.assertEqual([[n, "info", f"waiting for {self.gate}"]], tasks.receive("log"))
+        (line,) = tasks.receive("log")
+        self.assertEqual([n, "info", f"waiting for {self.gate}"], line[:3])
 
     def finish(self, tasks: Node, n: int) -> None:
         self.gate.touch()
@@ -251,19 +250,6 @@ class TaskWorker(unittest.TestCase):
     def ends_with(self, node: Node, text: str) -> None:
         self.assertEqual(1, node.process.wait(PATIENCE))
         wait(text, lambda: text in node.printed)
-
-    def test_an_old_node_lacks_the_features(self) -> None:
-        for feature, text in {
-            "tasks": ASYNC_KIND,
-            "internal": "class A(Entity):\n @read(internal=True)\n def a(self): ...",
-            "watchers": "class A(Entity):\n def on_unwatch(self, user): ...",
-        }.items():
-            node = self.start(self.file(text))
-            node.accept()
-            self.ends_with(node, f'needs the node feature "{feature}"')
-        text = "class A(Entity):\n @durable\n def a(self): self.remind(self.a, cron='* * * * *')"
-        with self.assertRaisesRegex(Exception, "upgrade the node to Troupe 0.4"):
-            self.accept(self.start(self.file(text))).call("a/1", "a")
 
     def test_two_tasks_of_one_name(self) -> None:
         node = self.start(JOBS, self.file("@task\ndef waiting(t): ..."))

@@ -14,8 +14,7 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock, Mock, patch
 
-from children import wait
-from node import PATIENCE, Node, Refused
+from node import Node
 
 from troupe import Entity, NotFound, durable, read, transaction
 from troupe.errands import Errands
@@ -87,7 +86,7 @@ class Effects(unittest.TestCase):
     def check_error(self, one: list[Any], status: str, text: str, kind: str = "shop") -> None:
         (result,) = self.results(one, kind=kind)
         self.assertEqual(status, result[1] if result[0] == "refused" else result[0], result)
-        self.assertIn(text, result[-1])
+        self.assertIn(text, result[2 if result[0] == "refused" else -1])
 
     def test_also_effects_come_first_and_in_order(self) -> None:
         code = f"self.publish(1); {TAKE}; self.publish(2); self.also('counter', 'é').incr(by=2)"
@@ -176,9 +175,9 @@ class Effects(unittest.TestCase):
 
 
 APP = """
-from troupe import Entity, durable, transaction
+from troupe import Entity, durable
 class A(Entity):
-    @{decorator}
+    @durable
     async def pay(self, ask: bool = False) -> None:
         if ask:
             await self.ask(A, "3").pay()
@@ -187,29 +186,15 @@ class A(Entity):
 
 
 class Workers(unittest.TestCase):
-    def node(self, decorator: str, *features: str) -> closing[Node]:
+    def node(self) -> closing[Node]:
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
         file = Path(folder.name, "app.py")
-        file.write_text(APP.format(decorator=decorator))
-        node = Node(file, welcome=False)
-        node.accept(welcome=False)
-        node.send({"welcome": {"features": features}})
-        return closing(node)
-
-    def test_also_on_an_older_node(self) -> None:
-        with self.node("durable") as node, self.assertRaisesRegex(Refused, "upgrade the node"):
-            node.call("a/1", "pay")
-
-    def test_a_declared_transaction_on_an_older_node(self) -> None:
-        with self.node("transaction") as node:
-            self.assertEqual(1, node.process.wait(PATIENCE))
-            wait(
-                "the message", lambda: 'A.pay needs the node feature "transactions"' in node.printed
-            )
+        file.write_text(APP)
+        return closing(Node(file))
 
     def test_also_after_ask_is_left_to_the_node(self) -> None:
-        with self.node("durable", "transactions") as node:
+        with self.node() as node:
             node.send({"do": [node.errand(1, "a/1", node.request("pay", ask=True))]})
             node.send({"answer": [[node.receive("call")[0][0], "OK", None]]})
             (result,) = node.receive("done")[0][1]

@@ -20,7 +20,6 @@ from troupe import (
 )
 from troupe.client import rpc
 from troupe.client.rpc import Status
-from troupe.errors import refused
 
 
 @dataclass
@@ -89,7 +88,9 @@ class Transactions(unittest.IsolatedAsyncioTestCase):
 
     async def test_a_refusal(self) -> None:
         text = "wallet/ann refused the transaction: no funds"
-        self.answers = [Told(status=Status.FAILED_PRECONDITION, message=text)]
+        self.answers = [
+            Told(status=Status.FAILED_PRECONDITION, message=text, cause={1: 1, 3: b"wallet/ann"})
+        ]
         with self.assertRaises(FailedPrecondition) as caught:
             async with self.client.transaction() as t:
                 ticket = t(Venue, "42").book(7)
@@ -131,15 +132,6 @@ class Transactions(unittest.IsolatedAsyncioTestCase):
 
 
 class RefusedBy(unittest.TestCase):
-    def test_texts(self) -> None:
-        for text, entity in {
-            "wallet/a b/é refused the transaction: x\ny": "wallet/a b/é",
-            "a/1 refused the transaction: b/2 refused the transaction: ": "a/1",
-            "not executed: a/1 refused the transaction: no": None,
-            "seat 7 is taken": None,
-        }.items():
-            self.assertEqual(entity, refused("NOT_FOUND", text).refused_by)
-
     def test_a_subclass_keeps_its_own_attribute(self) -> None:
         error = Refused("no")
         error.refused_by = "the bank"

@@ -630,8 +630,8 @@ class Sharing(Case):
                 self.assert_refused("Box.plan has changed", self.run_in, lambda _: items.append(1))
 
 
-class AddedNames(Case):
-    """A class may be older than a member of Entity. Its own member of that name wins."""
+class SharedNames(Case):
+    """A class can have a field `caller`, and its own methods `on_taken` and `on_reread`."""
 
     def test_a_method_that_can_be_called(self):
         for name in ("caller", "on_taken", "on_reread"):
@@ -642,11 +642,9 @@ class AddedNames(Case):
                 self.world.reread(self.box, {"n": 2})
 
     def test_a_field(self):
-        for name in ("caller", "on_taken", "on_reread"):
-            with self.subTest(name):
-                self.start(kind({name: int}))
-                self.world.import_state(self.box, {name: 5})
-                self.assertEqual(5, self.run_in(lambda box, name=name: getattr(box, name)))
+        self.start(kind({"caller": int}))
+        self.world.import_state(self.box, {"caller": 5})
+        self.assertEqual(5, self.run_in(lambda box: box.caller))
 
     def test_an_async_helper(self):
         async def on_taken(self): ...

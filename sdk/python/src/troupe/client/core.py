@@ -235,7 +235,7 @@ class Core:
 
     def _take_reply(self, request: Request, body: bytes) -> None:
         try:
-            results = rpc.read_reply(body, len(request.calls), for_user=bool(request.calls[0].user))
+            results = rpc.read_reply(body, len(request.calls))
         except rpc.Malformed as why:
             for call in request.calls:
                 self._fail(

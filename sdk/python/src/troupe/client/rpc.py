@@ -219,7 +219,7 @@ class Result(NamedTuple):
     """An ``Owner`` as it came, see ``read_owner``; empty if the node that was asked is it."""
     sequence_from: int = 0
     cause: Cause = Cause()
-    """Empty in a success, and from an older node."""
+    """Empty in a success."""
 
     def error(self) -> Refused:
         """Return the exception for a result that is not OK."""
@@ -247,10 +247,9 @@ _REFUSALS = frozenset(
         Status.UNAUTHENTICATED,
     )
 )
-_TOO_OLD = "not executed: this node is too old to support impersonation; upgrade it"
 
 
-def read_reply(message: bytes, calls: int, *, for_user: bool = False) -> list[Result]:
+def read_reply(message: bytes, calls: int) -> list[Result]:
     """Read the results of so many calls. A refusal of the whole request is that of each call."""
     results: list[Result] = []
     status, why = 0, ""
@@ -263,8 +262,6 @@ def read_reply(message: bytes, calls: int, *, for_user: bool = False) -> list[Re
             why = _text(value)
     if status != Status.OK:
         return [Result(status, message=why, cause=NOT_STARTED)] * calls
-    if for_user and not results:
-        return [Result(Status.UNAVAILABLE, message=_TOO_OLD, cause=NOT_STARTED)] * calls
     if len(results) != calls:
         raise Malformed(f"got {len(results)} results for {calls} calls")
     return results
@@ -424,10 +421,6 @@ def _read_news(message: bytes) -> TopicNews:
     if numbers.get(9):
         cause = Cause() if is_query else Cause("FAULT", "MAY_HAVE_RUN")
         fault = Result(numbers[9], message=_text(parts.get(10, b"")), cause=cause)
-    elif is_query and numbers.get(4) and not numbers.get(6) and not parts.get(13):
-        # Only an older node begins without a page and without a reason for waiting.
-        text = "this node has no live queries; upgrade it to Troupe 0.5 or later"
-        fault = Result(Status.UNIMPLEMENTED, message=text)
     return TopicNews(
         topic=topic,
         token=_text(parts.get(2, b"")),

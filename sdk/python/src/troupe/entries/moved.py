@@ -8,10 +8,8 @@ leaves two possibilities, the upgrade fails until the author says.
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from functools import cache
 from typing import Any
 
 from ..values.jsontext import read, write
@@ -54,10 +52,8 @@ def current_values(of: Declared, given: Any, values: list[Any], origin: Origin) 
     if of.upgrade is None:
         return values
     are_saved = _are_saved_items(of, given, values, origin)
-    # Earlier releases of Troupe have moved items to version 1 without the hook, and sleeping
-    # entities must equal those.
-    if are_saved and of.version == 1 and _attempt(of, values, 0) not in (None, values):
-        _warn_unconverted(of.title)
+    if are_saved and origin.version == 0 and _converts_version_0(of, values):
+        raise _unclear(of, origin.version)
     for version in range(max(origin.version, 1), of.version):
         # The hook need not know a version that had no entries, nor values that `upgrade` has built.
         convert = upgrade_all if are_saved and version > origin.version else _attempt
@@ -79,6 +75,17 @@ def current_values(of: Declared, given: Any, values: list[Any], origin: Origin) 
             return converted
         raise _unclear(of, origin.version)
     return values
+
+
+def _converts_version_0(of: Declared, values: list[Any]) -> bool:
+    """Tell whether the hook has a conversion for these values that only version 0 gets.
+
+    It may be meant for the items, or only for entries that version 0 has written.
+    """
+    converted = _attempt(of, values, 0)
+    if converted in (None, values):
+        return False
+    return of.version == 1 or converted != _attempt(of, values, 1)
 
 
 def _ignores_name(
@@ -137,15 +144,6 @@ def _attempt(of: Declared, values: list[Any], version: int) -> list[Any] | None:
     except Exception:  # noqa: BLE001  # the hook is tried on values that may not be meant for it
         return None
     return converted if _fit(of, converted) else None
-
-
-@cache
-def _warn_unconverted(title: str) -> None:
-    logging.getLogger("troupe").warning(
-        "%s: the items of a version 0 state do not pass through `upgrade_entry`. In `upgrade`, return "
-        "entries_of_version(0, items) to convert them, or entries_of_version(1, items) to keep them",
-        title,
-    )
 
 
 def _unclear(of: Declared, version: int) -> Misfit:

@@ -146,7 +146,7 @@ class Attempt:
 
     def _with_note(self, ending: str) -> str:
         note = write_note(self._span, self._error)
-        if not note or "traces" not in self._runner.features:
+        if not note:
             return ending
         return f"{ending},null,{note}" if ending.startswith('"OK"') else f"{ending},{note}"
 
@@ -183,7 +183,7 @@ class Attempt:
     def _write_error(self, why: BaseException) -> str:
         error = why if isinstance(why, Refused) else fault(Internal(self._blame(why)))
         try:
-            ending = write_refusal(error, self._runner.features, self.task.name)
+            ending = write_refusal(error, self.task.name)
         except TypeError as failure:
             return self._write_error(failure.with_traceback(why.__traceback__))
         if self._observation:
@@ -206,7 +206,7 @@ class Attempt:
 
     def speaker(self) -> logs.Speaker | None:
         """Return the speaker for the attempt's log lines, unless the node would ignore them."""
-        node, context = self._runner.node, logs.write_context(self.info, self._runner.features)
+        node, context = self._runner.node, logs.write_context(self.info)
         return None if self.is_over else logs.Speaker(node, self.number, context, self)
 
     # ---- requests of the function ----
@@ -252,7 +252,7 @@ class Attempt:
         self._questions += 1
         key = str(self._questions)  # the node adds the attempt's token
         members, answer = self._runner.question(self.number, key, to, method, request, timeout_ms)
-        if self._span and "traces" in self._runner.features:
+        if self._span:
             members += f',null,"{self._span}"'
         self._runner.post("call", f"[{members}]")
         return await self._track(answer)

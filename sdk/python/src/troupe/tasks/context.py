@@ -9,7 +9,7 @@ from functools import partial
 from threading import Event
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
 
-from .. import features, limits
+from .. import limits
 from ..callers import Caller
 from ..calls import Calls, address
 from ..durations import Duration, milliseconds, seconds
@@ -90,7 +90,6 @@ class TaskContext(Generic[C]):
         return Calls(other, id, leave)
 
     async def _query(self, query: Query, timeout: Duration) -> Page:
-        features.use("indexes", "`query`")
         to = f'"{query.kind}",{write(query.id)}'
         page: Page = await self._attempt.ask(to, query, query.request, milliseconds(timeout))
         return page

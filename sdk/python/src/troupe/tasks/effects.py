@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from .. import features, limits
+from .. import limits
 from ..kinds import Kind
 from ..limits import check_name, check_size
 from ..values.jsontext import code, write
@@ -18,7 +18,6 @@ def _identity(task: Any, label: object) -> str:
     if not isinstance(label, str):
         raise TypeError(f"a task's label must be a str, not {code(label)}")
     name = task if isinstance(task, str) else task.name
-    features.use("tasks", f"the task {name}")
     check_name(label, limits.TASK_LABEL_BYTES_MAX, "the task's label")
     return f"{write(name)},{write(label)}"
 

@@ -133,10 +133,7 @@ class Runner(Session):
     def _start(self, run: Run) -> None:
         def forget(work: asyncio.Task[None]) -> None:
             del self.attempts[run.number]
-            if "finishes" in self.features:
-                attempt.finish('"CANCELLED","the attempt was aborted"')
-            elif self.is_dismissed:
-                self._flush()
+            attempt.finish('"CANCELLED","the attempt was aborted"')
             if not work.cancelled():
                 work.result()  # raises what is not among `faults`
 

@@ -78,8 +78,7 @@ class WorldRunner(Runner):
     @property
     def is_open(self) -> bool:
         """Whether the world waits for some attempt."""
-        finishes = "finishes" in self.features
-        return not all(a.has_finished if finishes else a.is_over for a in self.attempts.values())
+        return not all(attempt.has_finished for attempt in self.attempts.values())
 
     def _exit(self, numbers: list[int]) -> None:
         """Abort and close the attempts of a process that has ended in the world."""

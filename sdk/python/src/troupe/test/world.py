@@ -21,7 +21,6 @@ from ..durations import Duration, milliseconds
 from ..entity import Entity, copy_of, kind_of
 from ..errors import Internal, NotFound, Refused, refused
 from ..faults import Mistake, TookTooLong
-from ..features import why_missing
 from ..fields import WATCHERS
 from ..frames import (
     Answers,
@@ -41,6 +40,7 @@ from ..limits import ENTRIES_READ_MAX
 from ..methods import Method
 from ..observing.api import Layer, Middleware, layers_of
 from ..policy.rules import parent_warnings
+from ..session import TOO_OLD
 from ..tasks.definition import TaskFunction
 from ..values.jsontext import read, write, write_public
 from ..worker import Worker
@@ -271,15 +271,7 @@ class World:
         if isinstance(message, Other):
             self._hear_for_test(message.name, message.body)
         elif isinstance(message, Welcome):
-            features = message.features & {"causes", "finishes", "traces"}  # tasks get no welcome
-            self._hand.errands.host.features = self._runner.features = features
-            kinds = self._kinds.values()
-            if "access" not in message.features and any(kind.policy for kind in kinds):
-                self._answers.append(("refused", why_missing("access", "a policy")))
-            elif "indexes" not in message.features and any(kind.indexes for kind in kinds):
-                self._answers.append(("refused", why_missing("indexes", "an index")))
-            else:
-                self._answers.append(("welcome", None))
+            self._answers.append(("refused", TOO_OLD) if message.is_too_old else ("welcome", None))
         elif isinstance(message, Unwelcome):
             self._answers.append(("refused", message.reason))
         elif isinstance(message, Do) and self._loop is not None:

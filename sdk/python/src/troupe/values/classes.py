@@ -198,7 +198,7 @@ class _Dataclass:
         try:
             value = self.late[name].read(item)
         except Misfit:
-            value = item  # earlier releases have saved these fields without a check
+            value = item  # stored states can have these fields unchecked
         if self.record.open:
             if not self.derived or self.derived.keeps(made, name, value):
                 object.__setattr__(made, name, value)

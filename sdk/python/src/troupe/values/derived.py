@@ -4,7 +4,7 @@ Each instance gets a note of these attributes when it is constructed, copied or 
 an attribute that differs from the note was assigned, and is kept. Any other follows its fields if the
 class reproduces the noted value from the noted fields, which a clock or a changed global prevents.
 
-Loading keeps the stored value, with one exception, because earlier releases stored stale values: a *pure*
+Loading keeps the stored value, with one exception, because stored states can have stale values: a *pure*
 attribute (sources.py) is computed again. If one is assigned after all, the member KEPT records that.
 """
 

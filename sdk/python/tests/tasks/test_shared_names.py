@@ -1,4 +1,4 @@
-"""Classes that already use a name which Entity has gained, and the features behind those names."""
+"""Classes that use a name of Entity, and parameters that are named like those of `remind`."""
 
 import unittest
 from dataclasses import dataclass
@@ -8,9 +8,11 @@ from zoneinfo import ZoneInfo
 
 from troupe import Entity, Internal, Refused, Task, durable, task
 from troupe.entity import kind_of
+from troupe.faults import Mistake
 from troupe.test import World
 
-NAMES = ("start_task", "cancel_task", "on_watch", "on_unwatch", "upgrade_entry", "also")
+NAMES = ("start_task", "also")
+HOOKS = ("on_watch", "on_unwatch", "upgrade_entry")
 
 
 @task
@@ -27,7 +29,7 @@ def kind(members: dict[str, Any], *mixins: type) -> Any:
     return type("Old", (_Base, *mixins), members)
 
 
-class AddedNames(unittest.TestCase):
+class SharedNames(unittest.TestCase):
     def check(self, cls: Any, code: str, expected: object) -> None:
         self.assertNotIn("watchers", kind_of(cls).describe()["handles"])
         with World(cls) as world:
@@ -45,14 +47,34 @@ class AddedNames(unittest.TestCase):
     def test_callable_methods(self) -> None:
         for name in NAMES:
             members = {name: durable(lambda self, user: user)}
-            for cls in kind(members), kind({}, type("Mixin", (), members)):
+            for cls in kind(members), type("Old", (type("Mixin", (), members), _Base), {}):
                 self.assertIn(name, kind_of(cls).methods)
                 self.check(cls, f"self.{name}('ann')", "ann")
 
     def test_plain_methods(self) -> None:
-        with self.assertWarnsRegex(UserWarning, "on_watch is not called by Troupe"):
-            for name in NAMES:
-                self.check(kind({name: lambda self, a, b: a + b}), f"self.{name}(1, 2)", 3)
+        for name in NAMES:
+            self.check(kind({name: lambda self, a, b: a + b}), f"self.{name}(1, 2)", 3)
+
+    def test_other_names_are_reserved(self) -> None:
+        for name in (*HOOKS, "cancel_task", "on_taken", "on_reread"):
+            cls = kind({"__annotations__": {name: int}})
+            self.assertRaisesRegex(Mistake, f"{name} is reserved", kind_of, cls)
+        cls = kind({"cancel_task": durable(lambda self: None)})
+        self.assertRaisesRegex(Mistake, "cancel_task is reserved", kind_of, cls)
+
+    def test_a_callable_method_does_not_become_a_hook(self) -> None:
+        for name in HOOKS:
+            self.assertRaises(Mistake, kind_of, kind({name: durable(lambda self, user: None)}))
+
+    def test_a_helper_with_the_name_of_a_hook_is_refused(self) -> None:
+        for name in HOOKS:
+            cls = kind({name: lambda self, a, b: a + b})
+            self.assertRaisesRegex(Mistake, f"{name} must be", kind_of, cls)
+
+    def test_a_member_that_entity_would_hide_is_refused(self) -> None:
+        for name in (*NAMES, *HOOKS):
+            cls = kind({}, type("Mixin", (), {name: lambda self: None}))
+            self.assertRaisesRegex(Mistake, "list Mixin before Entity", kind_of, cls)
 
 
 class Clock(_Base):
