@@ -16,14 +16,14 @@ file(GLOB tests CONFIGURE_DEPENDS tests/*.test.ts tests/collections/*.test.ts te
   tests/observing/*.test.ts tests/transactions/*.test.ts tests/values/*.test.ts)
 foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)
-  add_test(NAME typescript_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tests/run ${test})
+  troupe_add_test(NAME typescript_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tests/run ${test})
   set_tests_properties(typescript_${name} PROPERTIES LABELS sdk SKIP_RETURN_CODE 77
     ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 endforeach()
 # These start many processes, or make whole projects with npm, tsx and the compiler.
 troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_projects typescript_real
   typescript_errors_node typescript_reload typescript_transaction_node typescript_watchdog typescript_worker
-  LABELS extended)
+  typescript_stray_code typescript_task_worker LABELS extended)
 troupe_test_options(typescript_projects typescript_worker COST 100)
 troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_real COST 40)
 troupe_test_options(typescript_client typescript_frames typescript_reload typescript_round_trip typescript_task_worker
@@ -37,6 +37,6 @@ add_custom_target(sdk_tests COMMAND sh -c "\"$0\" || [ $? = 77 ]" ${CMAKE_CURREN
 add_dependencies(sdk_tests python_bytecode)
 
 # Not every user may create namespaces, so this test is not in the default tier.
-add_test(NAME typescript_pid1 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tests/run
+troupe_add_test(NAME typescript_pid1 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tests/run
   ${CMAKE_CURRENT_SOURCE_DIR}/tests/watchdog/pid1.test.ts)
 set_tests_properties(typescript_pid1 PROPERTIES LABELS integration SKIP_RETURN_CODE 77)

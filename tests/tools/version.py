@@ -15,8 +15,8 @@ ROOT = Path(__file__).resolve().parents[2]
 PHRASES = (b"need version", b"needs version", b"Nodes older than", b"Troupe")
 # The files that say which release introduced a feature or a function.
 INTRODUCED = {
-    "sdk/python/src/troupe/features.py": r'"(\d+\.\d+)"',
-    "sdk/typescript/src/worker/features.ts": r'"(\d+\.\d+)"',
+    "sdk/python/src/troupe/session.py": r"needs Troupe (\d+\.\d+)",
+    "sdk/typescript/src/worker/protocol/session.ts": r"needs Troupe (\d+\.\d+)",
     "debian/libtroupe1.symbols": r"@Base (\S+)",
 }
 

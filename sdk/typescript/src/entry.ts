@@ -2,6 +2,10 @@
 import * as own from "./index.ts";
 import { shared } from "./shared.ts";
 
+// A copy without `keepHistory` would also ignore policies, indexes and middleware.
+if (shared.main !== undefined && !Object.hasOwn(shared.main, "keepHistory"))
+  throw new TypeError("the worker's copy of the package troupe is too old for this bundle; upgrade it to 0.5 or later");
+
 export * from "./index.ts";
 export const Entity = shared.main?.Entity ?? own.Entity;
 export const Refused = shared.main?.Refused ?? own.Refused;

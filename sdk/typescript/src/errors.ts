@@ -89,9 +89,9 @@ export function defined<T extends object>(members: T): Partial<T> {
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined)) as Partial<T>;
 }
 
-/** Returns the error for a node's status, text and cause. An older node sends no cause. */
+/** Returns the error for a node's status, text and cause. */
 export function receivedRefusal(status: Status, text: string, sent?: Cause | null): Refused {
-  const cause = readCause(status, text, sent);
+  const cause = readCause(sent);
   const { reason, application, refused_by: refusedBy, error_id: errorId } = cause;
   const error = new Refused(status, text);
   Object.assign(error, defined({ code: application?.code, data: application?.data, refusedBy, errorId }));

@@ -55,7 +55,7 @@ export class Outputs {
   /** Handles the topic's next update. */
   hear(news: News): void {
     const found = news.event?.$task as Update | undefined;
-    // The node's events have no other member. An older node lets applications publish anything.
+    // The node's events have no other member. An application can publish `$task` behind another one.
     const update = found && Object.keys(news.event).length === 1 ? found : undefined;
     const missed = news.missed < 0 || this.#missed < 0 ? -1 : news.missed + this.#missed;
     this.#token = news.token;
@@ -159,7 +159,7 @@ export class Outputs {
     if (this.#isStale || this.#early.length > 0) this.refresh();
   }
 
-  /** Retries the read. A refusal ends the watch only if items are missing, because older nodes have no `$output`. */
+  /** Retries the read. A refusal ends the watch only if items are missing: an ACL may allow the topic, but not `$output`. */
   #readFailed(error: unknown): void {
     if (this.#isClosed) return;
     if (!(error instanceof Refused && FINAL.has(error.status)))

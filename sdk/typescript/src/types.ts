@@ -2,7 +2,7 @@
 
 import type { StandardSchema } from "./schemas.ts";
 import type { Entity } from "./worker/entity.ts";
-import type { ADDED_NAMES } from "./worker/fields.ts";
+import type { SHARED_NAMES } from "./worker/fields.ts";
 
 /**
  * The durability of a method's changes when the caller receives the reply.
@@ -43,12 +43,12 @@ export interface Terms<Request = any> {
 
 type RequestOf<M> = M extends (...request: infer R) => any ? R[0] : never;
 
-// Members that Entity got after its first release. A class may have methods of these names that others call.
-type AddedName = (typeof ADDED_NAMES)[number];
+// A class may have methods of these names that others call.
+type SharedName = (typeof SHARED_NAMES.method)[number];
 
 // `keyof Entity`, but for those that a class may override: nobody calls these from outside.
 type OwnName<E, M extends keyof E> =
-  M extends Exclude<keyof Entity, AddedName> ? never : E[M] extends (...request: any) => any ? M : never;
+  M extends Exclude<keyof Entity, SharedName> ? never : E[M] extends (...request: any) => any ? M : never;
 
 /**
  * Declares a class's callable methods and their durability:

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { Client as PageClient } from "../src/browser/index.ts";
 import { Client, type ClientOptions, type Watch } from "../src/client/index.ts";
-import { Code, readReply } from "../src/client/rpc.ts";
+import { Code } from "../src/client/rpc.ts";
 import { Refused } from "../src/errors.ts";
 import { renewalTimes } from "../src/renewal.ts";
 import "./browser/globals.ts";
@@ -40,7 +40,6 @@ test("users share a connection, and neither a request nor a key", async (t) => {
   assert.ok(ann === again && ann !== bob);
   assert.equal(node.sockets.size, 1);
   for (const name of ["", undefined, "x".repeat(256), "\ud800"]) assert.throws(() => troupe.asUser(name!), Refused);
-  assert.match(readReply(Buffer.alloc(0), 1, true)[0]!.message, /too old/);
 });
 
 test("calls that are refused together share one renewal, once", async (t) => {

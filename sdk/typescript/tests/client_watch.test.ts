@@ -139,8 +139,7 @@ test("a topic below $query/ without an index is an ordinary topic", async () => 
   assert.deepEqual(eventsOf(await take(watch, 1)), [7]);
 });
 
-test("a live query reports an older node and a waiting one, and ends its poll", async () => {
-  await assert.rejects(troupe.watchQuery("gig", "all").next(), { status: "UNIMPLEMENTED" });
+test("a live query reports why it waits, and ends its poll", async () => {
   topics.whyWaiting = "building";
   const reasons: string[] = [];
   const pages = troupe.watchQuery("gig", "all", { onWaiting: (reason) => reasons.push(reason) });

@@ -15,7 +15,7 @@ function errandOf(calls: unknown[][], ...rest: unknown[]): Errand {
   return message.errands[0]!;
 }
 
-test("elements that an older node omits get defaults", () => {
+test("elements that the node omits get defaults", () => {
   assert.deepEqual(errandOf([CALL]), {
     ...{ number: 7, kind: "counter", id: "a", state: { value: 1 }, version: 3, again: true, logs: undefined },
     calls: [{ ...DECODED, caller: undefined }],

@@ -94,8 +94,8 @@ export class Node {
     return this.process;
   }
 
-  /** Takes the worker's connection, and its hello. */
-  async accept(features?: string[]): Promise<void> {
+  /** Takes the worker's connection, and its hello. By default, the welcome lists only the required feature. */
+  async accept(features = ["history"]): Promise<void> {
     need(this.process, () => this.printed);
     const connection = soon(once(this.#door, "connection"), () => `a connection\n${this.printed}`);
     const [link] = (await connection.finally(() => release(this.process))) as [Socket];
@@ -200,7 +200,7 @@ export class Node {
     const [[, results]] = (await this.receive("done")) as [[number, any[]]];
     for (const [keep, , state] of results) {
       if (keep === "delete") delete this.states[entity];
-      else if (keep !== "refused" && keep !== "failed" && state !== null) this.states[entity] = state;
+      else if (!["refused", "failed", "unfit"].includes(keep) && state !== null) this.states[entity] = state;
     }
     return results;
   }

@@ -100,7 +100,7 @@ describe("bundles that include the package", { concurrency: 2 }, () => {
         assert.deepEqual(node.hello.kinds[0].methods[0].request.properties, { by: { default: 1 } });
         const [, reply, , [reminder, message]] = await node.call("cart/a", "add", { by: 2 });
         assert.deepEqual([reply, reminder[1], message.slice(0, 4)], [2, "lapseAll", ["send", "cart", "b", "miss"]]);
-        assert.deepEqual(await node.call("cart/a", "miss"), ["refused", "NOT_FOUND", "true"]);
+        assert.deepEqual(await node.call("cart/a", "miss"), ["refused", "NOT_FOUND", "true", {}]);
       } finally {
         await node.close();
       }

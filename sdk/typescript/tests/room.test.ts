@@ -100,11 +100,6 @@ test("the result that fills a frame is sent, and no further call runs", () => {
   assert.equal(runs, 0);
 });
 
-test("a result that an older node has no space for is reported as omitted", () => {
-  const { done_bytes: _, ...older } = room();
-  assert.equal(heads("dump dump pay", older), "read omitted");
-});
-
 test("a world runs a repeatable method twice, unless it fails", async () => {
   const world = new World(Till);
   const till = world.get(Till, "a");

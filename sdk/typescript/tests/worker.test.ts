@@ -45,7 +45,7 @@ describe("calls, and what they leave to the calls after them", () => {
   });
 
   const ends: Record<string, RegExp | string[]> = {
-    refuse: ["refused", "ABORTED", "no"],
+    refuse: ["refused", "ABORTED", "no", {}],
     throw: new RegExp(`^RangeError: this is spoilt \\(${at("new RangeError")}\\)$`),
     text: new RegExp(`^"a text" was thrown \\(${at("spoil({ how }")}\\)$`),
     NaN: new RegExp(`^TypeError: Box\\.items\\.0\\.n is NaN, .* \\(${at("spoil({ how }")}\\)$`),
@@ -147,19 +147,16 @@ describe("calls, and what they leave to the calls after them", () => {
 
   test("requests are checked", async () => {
     const wrong = await node.call("box/a", "put", { name: 7 });
-    assert.deepEqual(wrong.slice(0, 2), ["refused", "INVALID_ARGUMENT"]);
-    assert.match(wrong[2], /^name: /);
-    assert.match((await node.call("box/a", "put"))[2], /expected object/);
-    assert.match((await node.call("plain/a", "rename", { name: 7 }))[2], /^name: Invalid type: Expected string/);
-    assert.deepEqual(await node.call("box/a", "spoil"), [
-      "refused",
-      "INVALID_ARGUMENT",
-      "spoil expects an object with how",
-    ]);
+    assert.equal(wrong[0], "unfit");
+    assert.match(wrong[1], /^name: /);
+    assert.match((await node.call("box/a", "put"))[1], /expected object/);
+    assert.match((await node.call("plain/a", "rename", { name: 7 }))[1], /^name: Invalid type: Expected string/);
+    assert.deepEqual(await node.call("box/a", "spoil"), ["unfit", "spoil expects an object with how"]);
     assert.deepEqual(await node.call("box/a", "due", {}), [
       "refused",
       "UNIMPLEMENTED",
       "Box.due is not in `calls`: only the entity itself can call it",
+      {},
     ]);
     assert.match((await node.call("box/a", "nothing"))[2], /^Box has no method nothing; available methods: put, /);
   });
@@ -186,7 +183,7 @@ describe("effects", () => {
       ["subscribe", "weather"],
       ["unsubscribe", "traffic"],
       ["answer", 5, { name: "late" }],
-      ["refuse", 6, "NOT_FOUND", "gone"],
+      ["refuse", 6, "NOT_FOUND", "gone", {}],
       ["stop"],
       ["view", 0],
     ]);
@@ -317,13 +314,14 @@ describe("async methods", () => {
     node.send({ do: [node.errand(8, "slow/a", request("count_of", { box: "b" }))] });
     const [[n]] = await node.receive("call");
     node.send({ answer: [[n, "NOT_FOUND", "no box"]] });
-    assert.deepEqual(await node.receive("done"), [[8, [["refused", "NOT_FOUND", "no box"]]]]);
+    const cause = { reason: "NODE", execution: "MAY_HAVE_RUN", passed_on: true };
+    assert.deepEqual(await node.receive("done"), [[8, [["refused", "NOT_FOUND", "no box", cause]]]]);
   });
 
   test("a method that takes too long", async () => {
     node.logs = [];
     const [late, next, more] = await node.run("slow/b", request("too_slow"), request("quick"), request("is_stopped"));
-    assert.deepEqual(late, ["refused", "DEADLINE_EXCEEDED", "Slow.tooSlow timed out after 0.2 s"]);
+    assert.deepEqual(late, ["refused", "DEADLINE_EXCEEDED", "Slow.tooSlow timed out after 0.2 s", { reason: "FAULT" }]);
     assert.deepEqual(next, ["durable", 1, { steps: 1 }, []]); // nothing that the late one still does has an effect
     assert.deepEqual(more, ["read", false, null, []]);
     await until(
@@ -339,16 +337,18 @@ describe("async methods", () => {
 });
 
 describe("what is printed", () => {
+  const lines = () => node.logs.map((line) => line.slice(0, 3));
+
   test("is in the node's log, with its errand", async () => {
     node.logs = [];
     await node.call("plain/a", "talk");
-    assert.deepEqual(node.logs, [
+    assert.deepEqual(lines(), [
       [1, "info", "printed { n: 0 }"],
       [1, "error", "told"],
     ]);
     node.logs = [];
     await node.call("slow/a", "talk");
-    assert.deepEqual(node.logs, [
+    assert.deepEqual(lines(), [
       [1, "info", "before"],
       [1, "warn", "after 7"],
     ]);
@@ -516,8 +516,9 @@ describe("how workers begin and end", () => {
       await node.accept();
       hanging[5] = true;
       node.send({ do: [hanging] });
-      assert.deepEqual(await node.receive("done"), [
-        [2, [["refused", "DEADLINE_EXCEEDED", "Plain.hang timed out after 1.5 s"]]],
+      assert.deepEqual((await node.receive("done"))[0].slice(0, 2), [
+        2,
+        [["refused", "DEADLINE_EXCEEDED", "Plain.hang timed out after 1.5 s", { reason: "FAULT" }]],
       ]);
       assert.equal((await node.call("plain/b", "add"))[1], 1);
     }, TROUBLE));
@@ -537,7 +538,7 @@ describe("how workers begin and end", () => {
     alone(async (node) => {
       const file = join(node.folder, "go on");
       const add = (n: number) => node.errand(n, `plain/${n}`, node.request("add"));
-      node.send({ welcome: { features: ["decline"] } });
+      node.send({ welcome: { features: ["history", "decline"] } });
       node.send({ do: [node.errand(1, "slow/a", node.request("compute", { file, twice: true })), add(2)] });
       assert.deepEqual([await node.receive("decline"), await node.receive("decline")], [[1], [1]]);
       node.send({ do: [add(3)] }, { declined: [] }, { do: [add(4)] });

@@ -24,7 +24,7 @@ export interface Wanted {
 
 /**
  * `ids`: news come with their own topic's position instead of all topics'. `renew`: the node may ask for a new stream,
- * to check a user's presence. Older nodes ignore both.
+ * to check a user's presence.
  */
 const ACCEPT = "text/event-stream; ids=sparse; renew=true";
 

@@ -53,7 +53,7 @@ export class Topic {
     return this.#watchers.size > 0;
   }
 
-  /** Prepares for a new connection, whose node may be too old to send changed views. */
+  /** Prepares for a new connection, which has to confirm changed views again. */
   reconnect(): void {
     this.hasViews = [...this.#watchers].some(({ views }) => views);
     if (!this.hasViews) this.#digest = undefined;

@@ -1,6 +1,4 @@
 /** The way that a call takes. */
-import { refusesTraceparent } from "../causes.ts";
-import { causeOf } from "../errors.ts";
 import type { Ack } from "../types.ts";
 import type { Answer } from "./answer.ts";
 import type { Attempt } from "./call.ts";
@@ -46,7 +44,6 @@ export class Ways {
   readonly #nodes: Nodes;
   readonly #socket: Socket;
   #requests = 0; // under way
-  #hasOlderNode = false; // a node has refused the `attempt` parameter
 
   constructor(nodes: Nodes) {
     this.#nodes = nodes;
@@ -56,20 +53,17 @@ export class Ways {
   /** Returns the attempts of one call. `isOwnKey` says that this client makes its keys, so it knows which are new. */
   attemptsOf(call: Call | TransactionCalls, isOwnKey: boolean): Attempt {
     let sent: string | undefined;
-    return async (key, ms, signal) => {
+    return (key, ms, signal) => {
       const terms = ms ? { timeout_ms: ms } : {};
-      const isFirst = isOwnKey && key !== sent && !this.#hasOlderNode;
+      const isFirst = isOwnKey && key !== sent;
       sent = key;
-      const answer = await this.#ask(call, key, isFirst ? { ...terms, attempt: 1 } : terms, signal);
-      if (!isFirst || !answer.refused || !causeOf(answer.refused)?.lacksAttempt) return answer;
-      this.#hasOlderNode = true;
-      return this.#ask(call, key, terms, signal);
+      return this.#ask(call, key, isFirst ? { ...terms, attempt: 1 } : terms, signal);
     };
   }
 
   async #ask(call: Call | TransactionCalls, key: string, terms: Terms, signal: AbortSignal): Promise<Answer> {
     const answer = this.#takesSocket(call) && (await this.#socket.ask(call, key, terms, signal));
-    if (answer && !(answer.refused && refusesTraceparent(answer.refused))) return answer;
+    if (answer) return answer;
     this.#requests++;
     try {
       return await ask(this.#nodes, { ...questionOf(call, terms), key, traceparent: call.traceparent }, signal);

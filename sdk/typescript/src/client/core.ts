@@ -194,7 +194,7 @@ export class Core {
   #takeReply(link: Link, calls: Call[], body: Buffer, token: string): void {
     let results: rpc.Result[];
     try {
-      results = rpc.readReply(body, calls.length, calls[0]!.user !== "");
+      results = rpc.readReply(body, calls.length);
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       for (const call of calls)

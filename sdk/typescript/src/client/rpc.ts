@@ -111,7 +111,7 @@ export interface Result {
   /** An `Owner` as it came; empty if the node that was asked is it. */
   owner: Buffer;
   sequenceFrom: bigint;
-  /** Why the call failed, unless the node is too old to say. */
+  /** Why the call failed. */
   cause: Cause | undefined;
 }
 
@@ -140,10 +140,9 @@ export function isRefusal(of: Result): boolean {
 
 const NOT_STARTED: Cause = { reason: "NODE", execution: "NOT_STARTED" };
 const EXECUTIONS = [undefined, "NOT_STARTED", "MAY_HAVE_RUN"] as const;
-const TOO_OLD = "not executed: this node is too old to support impersonation; upgrade it";
 
 /** Reads the results of so many calls. A refusal of the whole request is that of each call. */
-export function readReply(message: Buffer, calls: number, forUser = false): Result[] {
+export function readReply(message: Buffer, calls: number): Result[] {
   const results: Result[] = [];
   let code: number = Code.OK;
   let why = "";
@@ -153,8 +152,6 @@ export function readReply(message: Buffer, calls: number, forUser = false): Resu
     else if (of.field === 3) why = of.text();
   }
   if (code !== Code.OK) return Array.from({ length: calls }, () => result(code, why, NOT_STARTED));
-  if (forUser && results.length === 0)
-    return Array.from({ length: calls }, () => result(Code.UNAVAILABLE, TOO_OLD, NOT_STARTED));
   if (results.length !== calls) throw new Malformed(`got ${results.length} results for ${calls} calls`);
   return results;
 }

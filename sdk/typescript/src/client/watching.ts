@@ -73,11 +73,9 @@ type Taken = Map<string, Watcher[]>;
 const wantSame = (a: Watcher, b: Watcher) =>
   a.token === b.token && a.latest === b.latest && a.viewToken === b.viewToken;
 
-/** Returns the error that ends a topic's watches, if any. An older node takes a query for an ordinary topic. */
-function refusalIn({ topic, fault, faultMessage = "", resync, view, waiting }: TopicNews): Refused | undefined {
+/** Returns the error that ends a topic's watches, if any. */
+function refusalIn({ topic, fault, faultMessage = "" }: TopicNews): Refused | undefined {
   if (fault) return receivedRefusal(statusOf(fault), faultMessage, isQueryTopic(topic) ? undefined : FAULT);
-  if (resync && !view && !waiting && isQueryTopic(topic))
-    return new Refused("UNIMPLEMENTED", "this node has no live queries; upgrade it to Troupe 0.5 or later");
   return undefined;
 }
 

@@ -61,8 +61,6 @@ export type Layers = readonly MiddlewareOptions[];
  * In `middleware(a, b)`, `a` surrounds `b`. Separate exports nest in the order of their creation.
  */
 export function middleware(...parts: (MiddlewareOptions | Middleware)[]): Middleware {
-  if (shared.main !== undefined && !Object.hasOwn(shared.main, "middleware"))
-    throw new TypeError("the worker's copy of the package troupe would ignore middleware; upgrade it to 0.5 or later");
   const layers = parts.flatMap((part) => (isMiddleware(part) ? part[LAYERS] : checked(part)));
   for (const layer of layers) (shared.layers ??= new Set()).add(layer);
   return Object.defineProperty({}, LAYERS, { value: layers }) as Middleware;

@@ -54,9 +54,8 @@ export class Observation {
   }
 
   /** Returns the elements of a `log` line that follow its number. */
-  writeLog(level: string, text: string, features: ReadonlySet<string>): string {
+  writeLog(level: string, text: string): string {
     const line = `"${level}",${writeLine(text)}`;
-    if (!features.has("traces")) return line;
     const { entity, method, traceId, spanId } = this.info;
     return `${line},${JSON.stringify({ entity, method, trace_id: traceId, span_id: spanId })}`;
   }

@@ -1,7 +1,7 @@
 /**
  * Keeps a copy of an entity's view current. A reducer applies each event. Without one, the node pushes changed views.
- * Until it confirms that, each event makes us read the view again. One read is in flight at a time, so replies cannot
- * overtake each other and a burst of events costs few requests.
+ * The view is read after a gap, and after events that cannot be applied to it. One read is in flight at a time, so
+ * replies cannot overtake each other and a burst of events costs few requests.
  */
 import type { Client } from "../browser/client.ts";
 import { pause } from "../browser/pause.ts";
@@ -109,9 +109,11 @@ export class LiveView {
       } catch (error) {
         this.#end(error instanceof Error ? error : new Error(String(error)));
       }
-    } else {
+    } else if (this.#isConnected === undefined) {
       // A watch that joins a running stream first gets an old view and the events since. Do not show that view.
-      if (this.#isConnected === undefined) this.#known = undefined;
+      this.#known = undefined;
+      this.#readAgain();
+    } else if (this.#reduce) {
       this.#readAgain();
     }
     this.#publish();

@@ -13,7 +13,6 @@ import { hasInfinity, write } from "../values.ts";
 import { callerOf } from "../worker/caller.ts";
 import { ASK_TIMEOUT, askStandIn } from "../worker/calls.ts";
 import { oneLine, TookTooLong } from "../worker/faults.ts";
-import { whyMissing } from "../worker/features.ts";
 import { isTooLarge, wholeMs } from "../worker/frames.ts";
 import type { Level } from "../worker/logs.ts";
 import { writeError, writeNote } from "../worker/notes.ts";
@@ -23,8 +22,6 @@ import type { Task, TaskDefinition } from "./task.ts";
 
 /** The worker, as its attempts use it. */
 export interface Runner {
-  /** The node's features. */
-  readonly features: ReadonlySet<string>;
   /** The application's middleware. */
   readonly layers: Layers;
   /** Queues an element of a message. Elements are sent in order. */
@@ -124,10 +121,10 @@ export class Attempt {
   blame(thrown: unknown): string {
     if (isRefusal(thrown) && thrown.status !== "OK") {
       this.observation.end(thrown.status);
-      return writeRefusal(thrown, this.#runner.features);
+      return writeRefusal(thrown);
     }
     this.#fail(thrown);
-    return writeRefusal(new Fault("INTERNAL", oneLine(thrown, this.#run)), this.#runner.features);
+    return writeRefusal(new Fault("INTERNAL", oneLine(thrown, this.#run)));
   }
 
   #fail(thrown: unknown): void {
@@ -138,7 +135,7 @@ export class Attempt {
 
   #withNote(outcome: string): string {
     const note = writeNote(this.observation.span, this.#error);
-    if (note === "" || !this.#runner.features.has("traces")) return outcome;
+    if (note === "") return outcome;
     return `${outcome}${outcome.startsWith('"OK"') ? ",null" : ""},${note}`;
   }
 
@@ -163,7 +160,7 @@ export class Attempt {
   }
 
   log(level: Level, text: string): void {
-    if (this.isRunning) this.#send("log", this.observation.writeLog(level, text, this.#runner.features));
+    if (this.isRunning) this.#send("log", this.observation.writeLog(level, text));
     else process.stderr.write(`task ${this.name} of ${this.entity}: ${text}\n`);
   }
 
@@ -207,7 +204,6 @@ export class Attempt {
     index: string,
     options: QueryOptions & { timeout?: number },
   ): Promise<unknown> {
-    if (!this.#runner.features.has("indexes")) throw new Refused("UNIMPLEMENTED", whyMissing("indexes", "`query`"));
     const query = queryOf(TASK_QUERY, kind, index, options);
     const to = `"${query.kind}",${JSON.stringify(idOf(query))}`;
     const timeout = wholeMs(options.timeout ?? ASK_TIMEOUT, "timeout");

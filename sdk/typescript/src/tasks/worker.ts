@@ -61,7 +61,7 @@ export class TaskWorker extends Session implements Runner {
     const attempt = currentAttempt();
     if (attempt?.isRunning && started === 1 && !hasOtherWork) {
       const outcome = `[${attempt.number},${attempt.blame(thrown)}]`;
-      this.send(this.features.has("finishes") ? "uncaught" : "finish", outcome);
+      this.send("uncaught", outcome);
       attempt.end("the attempt has failed");
     } else {
       process.stderr.write(`uncaught error in a process that runs tasks; its attempts continue\n${whole(thrown)}\n`);
@@ -136,7 +136,7 @@ export class TaskWorker extends Session implements Runner {
   }
 
   ask({ number, observation: { span } }: Attempt, call: string, timeout: number): Promise<unknown> {
-    const context = span !== undefined && this.features.has("traces") ? `,null,"${span}"` : "";
+    const context = span !== undefined ? `,null,"${span}"` : "";
     return this.questions.add(number, (n) => this.send("call", `[${n},${number},"${n}",${call},${timeout}${context}]`));
   }
 
@@ -148,9 +148,8 @@ export class TaskWorker extends Session implements Runner {
     this.questions.drop(number, (_, reject) => reject(reason()));
   }
 
-  finished({ number, isRunning }: Attempt, outcome: string): void {
-    if (this.attempts.delete(number) && (isRunning || this.features.has("finishes")))
-      this.send("finish", `[${number},${outcome}]`);
+  finished({ number }: Attempt, outcome: string): void {
+    if (this.attempts.delete(number)) this.send("finish", `[${number},${outcome}]`);
   }
 }
 

@@ -44,7 +44,6 @@ export class Hand extends Worker {
     if (EXPECTS_ANSWER.has(message.type)) this.#owes = true;
     if (message.type === "do") this.#clock.goOn(Math.max(...message.errands.map(({ calls }) => calls[0]!.now)));
     if (message.type === "wake") this.#clock.goOn(message.now);
-    if (message.type === "welcome") this.tasks.features = message.features;
     if (message.type === "task") this.tasks.receive(message.messages);
     if (message.type === "do" && this.errands.waiting.size === 0) this.#acceptStatics();
     super.hear(message);

@@ -22,7 +22,7 @@ export class WorldTasks extends TaskWorker {
   }
 
   get areRunning(): boolean {
-    return this.features.has("finishes") ? this.attempts.size > 0 : this.isBusy;
+    return this.attempts.size > 0;
   }
 
   /** Declares a task, or replaces its function for later attempts. */

@@ -15,12 +15,12 @@ import type { Caller } from "../worker/caller.ts";
 import { standIn } from "../worker/calls.ts";
 import type { Collection } from "../worker/collections/api.ts";
 import type { EntityClass } from "../worker/entity.ts";
-import { whyMissing } from "../worker/features.ts";
 import type { Kind } from "../worker/kind.ts";
 import { kindOf } from "../worker/kinds.ts";
 import { parentWarnings } from "../worker/policy/parents.ts";
 import { WATCHERS } from "../worker/presence.ts";
 import { decodeEnding, type Message } from "../worker/protocol/messages.ts";
+import { whyTooOld } from "../worker/protocol/session.ts";
 import { strict } from "../worker/strict.ts";
 import { Begun } from "./begun.ts";
 import { allEntries, type Ask, copyEntries } from "./entries.ts";
@@ -205,14 +205,6 @@ export class World extends Opaque {
     for (const [name, task] of named) this.#declare(name, task);
   }
 
-  get #hasPolicy(): boolean {
-    return [...this.#kinds.values()].some(({ policy }) => policy !== undefined);
-  }
-
-  get #hasIndex(): boolean {
-    return [...this.#kinds.values()].some(({ indexes }) => indexes !== undefined);
-  }
-
   // ---- commands ----
 
   /** Waits for the next answer of the world. */
@@ -220,10 +212,8 @@ export class World extends Opaque {
     const answer = new Promise<any>((resolve, reject) => {
       this.#hear = (message) => {
         if (message.type === "result") resolve(message.value);
-        else if (message.type === "welcome" && this.#hasPolicy && !message.features.has("access"))
-          reject(new Error(whyMissing("access", "a policy")));
-        else if (message.type === "welcome" && this.#hasIndex && !message.features.has("indexes"))
-          reject(new Error(whyMissing("indexes", "an index")));
+        else if (message.type === "welcome" && whyTooOld(message.features))
+          reject(new Error(whyTooOld(message.features)));
         else if (message.type === "welcome") resolve(undefined);
         else if (message.type === "error") reject(new Error(message.text));
         else if (message.type === "refused") reject(new Error(`troupe-world: ${message.reason}`));
@@ -504,10 +494,7 @@ export class World extends Opaque {
   // ---- tasks ----
 
   #declare(name: string, task: TaskDefinition): void {
-    this.#last = this.#last.then(() => {
-      if (!this.#hand.features.has("tasks")) throw new Error(whyMissing("tasks", `the task ${name}`));
-      this.#hand.tasks.declare(name, task);
-    });
+    this.#last = this.#last.then(() => this.#hand.tasks.declare(name, task));
   }
 
   /** Replaces a task's function for later attempts, and keeps its options. A name stands for another worker's task. */

@@ -13,6 +13,7 @@ import type { Caller } from "./caller.ts";
 import { askStandIn, requestOf, standIn } from "./calls.ts";
 import { wholeMs } from "./frames.ts";
 import { kindOf } from "./kinds.ts";
+import { writeRefusal } from "./refusals.ts";
 import { type Call, Turn } from "./turn.ts";
 
 /** A class of entities as this package has it. */
@@ -96,12 +97,12 @@ export class Entity {
   /** The state version. Increase it when older code would misread the state. See {@link Entity.upgrade}. Default: 0. */
   static readonly version: number = 0;
   /** The old name of each renamed field, such as `{ funds: "cents" }`. The field is still stored under that name. */
-  static readonly renamed?: unknown;
+  static readonly renamed?: Readonly<Record<string, string>>;
   /**
    * A method `upgradeEntry(name, value, version)` that returns the current form of an entry written by an older
    * `version`. `name` is the table's or log's field. It runs on each read; the saved entry does not change.
    */
-  static readonly upgradeEntry?: unknown;
+  static readonly upgradeEntry?: (name: any, value: any, version: number) => unknown;
   /** The schema of the events that {@link Entity.publish} publishes on the entity's own topic. */
   static readonly events?: StandardSchema<any, any>;
   /** The schema that validates external states. Default: each field must have the type of its initial value. */
@@ -304,7 +305,6 @@ export class Entity {
     const name = planName(this, method, when.label);
     const rest = `${write(when.catchUp ?? "once", "`catchUp`")},${write(request, "the request of a reminder")}`;
     if (when.cron !== undefined) {
-      this.#live.need("schedules", "`cron`");
       this.#live.add(scheduleEffect(name, when, rest));
       return;
     }
@@ -397,7 +397,7 @@ export class Entity {
   refuse(number: number, why: Refused): void {
     this.#live.forbidTransaction("refuse");
     if (this.#live.isByHand) return;
-    this.#live.add(`["refuse",${write(number, "the number of a call")},${this.#live.writeRefusal(why)}]`);
+    this.#live.add(`["refuse",${write(number, "the number of a call")},${writeRefusal(why)}]`);
   }
 
   // ---- the entity's life ----
@@ -481,7 +481,6 @@ export class Entity {
 
 /** Returns the name of a task as JSON. An entity created with `new` starts nothing, so its tasks need no name. */
 function taskName(turn: Turn, task: TaskDefinition | string): string {
-  turn.need("tasks", "a task");
   return turn.isByHand ? "null" : write(nameOf(task), "a task's name");
 }
 

@@ -8,17 +8,13 @@ import { Renames } from "./renames.ts";
 
 export type State = Record<string, unknown>;
 
-/** Members that Entity got after its first release. An author's member of such a name wins. */
-export const ADDED_NAMES = [
-  "caller",
-  "onTaken",
-  "onReread",
-  "startTask",
-  "cancelTask",
-  "onWatch",
-  "onUnwatch",
-  "also",
-] as const;
+const SHARED_BY_BOTH = ["startTask", "cancelTask", "onWatch", "onUnwatch", "also"] as const;
+
+/** The names of Entity that a class may use for a field, or for a callable method (docs/reference/runtimes.md). */
+export const SHARED_NAMES = {
+  field: ["caller", ...SHARED_BY_BOTH],
+  method: ["onTaken", "onReread", ...SHARED_BY_BOTH],
+} as const;
 
 /** The fields of a class, which are an entity's state. */
 export class Fields {
@@ -142,7 +138,7 @@ export class Fields {
 /** Returns whether a stored member that the class does not declare may be assigned to the entity. */
 function canBeField(entity: Entity, name: string): boolean {
   if (!(name in entity)) return name !== WATCHERS;
-  return ADDED_NAMES.some((added) => added === name && added !== "caller" && entity[added] === Entity.prototype[added]);
+  return SHARED_BY_BOTH.some((shared) => shared === name && entity[shared] === Entity.prototype[shared]);
 }
 
 function isObject(value: unknown): value is State {

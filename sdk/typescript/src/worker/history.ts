@@ -1,7 +1,6 @@
 /** The declaration with which a kind asks the node to record its changes. */
 import { checkOptions } from "../options/check.ts";
 import { HISTORY } from "../options/entities.ts";
-import { shared } from "../shared.ts";
 import type { Kind } from "./kind.ts";
 
 const DECLARATION: unique symbol = Symbol.for("troupe.history");
@@ -37,8 +36,6 @@ export interface KeptHistory {
  * A subclass inherits the declaration, unless it has its own.
  */
 export function keepHistory(options: HistoryOptions = {}): KeptHistory {
-  if (shared.main !== undefined && !Object.hasOwn(shared.main, "keepHistory"))
-    throw new TypeError("the worker's copy of the package troupe would keep no history; upgrade it to 0.5 or later");
   checkOptions(HISTORY, options);
   const { changes, days, redact, afterDelete } = options;
   checkCount("changes", changes, CHANGES_MAX);

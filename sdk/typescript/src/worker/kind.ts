@@ -10,7 +10,7 @@ import type { Writes } from "./collections/writes.ts";
 import { mayOutliveCall } from "./ended.ts";
 import type { Entity, EntityClass } from "./entity.ts";
 import { Mistake } from "./faults.ts";
-import { ADDED_NAMES, Fields, type State } from "./fields.ts";
+import { Fields, SHARED_NAMES, type State } from "./fields.ts";
 import { findHistory } from "./history.ts";
 import { type DeclaredIndex, findIndexes } from "./indexes/declared.ts";
 import { jsonSchemaOf } from "./jsonschema.ts";
@@ -89,13 +89,14 @@ export class Kind {
     this.#base = base;
     this.name = kindName(cls);
     this.events = cls.events;
-    this.stateSchema = "~standard" in Object(cls.stateSchema) ? cls.stateSchema : undefined;
+    this.stateSchema = cls.stateSchema;
     if (!NAME.test(this.name)) {
       throw this.mistake(
         `has the invalid kind name "${this.name}": set \`static override kind = "…"\` using lowercase letters, ` +
           "digits and _",
       );
     }
+    this.#checkStatics();
     this.fields = this.#lookAtFields();
     this.#lookAtRenames();
     this.#own.set("$check", checkerOf(this));
@@ -108,8 +109,8 @@ export class Kind {
     this.mayOutliveCall = mayOutliveCall(cls, base, policy?.roles);
     this.view = this.has("view");
     if (this.own("onStart")?.isAsync) throw this.mistake(HOLDS_UP, "onStart");
-    this.#lookAtAddedHook("onTaken", 0);
-    this.#lookAtAddedHook("onReread", 1);
+    this.#lookAtSharedHook("onTaken", 0);
+    this.#lookAtSharedHook("onReread", 1);
     this.watchHook = this.#presenceHook("onWatch", onWatch);
     this.unwatchHook = this.#presenceHook("onUnwatch", onUnwatch);
   }
@@ -117,6 +118,15 @@ export class Kind {
   /** Whether the class wants to know who watches its entities. */
   get hasPresence(): boolean {
     return (this.watchHook ?? this.unwatchHook) !== undefined;
+  }
+
+  #checkStatics(): void {
+    const hook: unknown = this.cls.upgradeEntry;
+    // A function with rest parameters has the length 0.
+    if (hook !== undefined && (typeof hook !== "function" || hook.length === 1 || hook.length > 3))
+      throw this.mistake("has an invalid `upgradeEntry`: expected `static upgradeEntry(name, value, version)`");
+    if (this.stateSchema !== undefined && !("~standard" in Object(this.stateSchema)))
+      throw this.mistake("has an invalid `stateSchema`: expected a Standard Schema, such as one of Zod or Valibot");
   }
 
   #rulesOf(policy: PolicyOptions): Rules {
@@ -129,12 +139,12 @@ export class Kind {
 
   #presenceHook(name: Hook, alias: symbol): Method | undefined {
     if (alias in this.cls.prototype) return this.#describe(name, Reflect.get(this.cls.prototype, alias), {});
-    this.#lookAtAddedHook(name, 1, true);
+    this.#lookAtSharedHook(name, 1, true);
     return this.has(name) ? this.own(name) : undefined;
   }
 
-  /** Notes if a member cannot be meant as the hook of its name. The class may be older than the hook. */
-  #lookAtAddedHook(name: Hook, parameters: number, mayWait = false): void {
+  /** Notes if a member cannot be meant as the hook of its name. It is then the author's own. */
+  #lookAtSharedHook(name: Hook, parameters: number, mayWait = false): void {
     let owner: object = this.cls.prototype;
     while (!Object.hasOwn(owner, name)) owner = Object.getPrototypeOf(owner) as object;
     if (owner === this.#base.prototype) return;
@@ -159,15 +169,15 @@ export class Kind {
     );
   }
 
-  /** Returns whether each entity has something of that name, which a class cannot have. */
-  #isTaken(name: string): boolean {
-    return !ADDED_NAMES.some((added) => added === name) && name in this.#base.prototype;
+  /** Returns whether Entity has a member of that name, which a class cannot have as such a member. */
+  #isTaken(name: string, member: "field" | "method"): boolean {
+    return name in this.#base.prototype && !SHARED_NAMES[member].some((shared) => shared === name);
   }
 
   #lookAtFields(): Fields {
     const made = this.#make();
     for (const name of Object.keys(made)) {
-      if (this.#isTaken(name))
+      if (this.#isTaken(name, "field"))
         throw this.mistake(`has a field ${name}, but that name is reserved by Entity: rename it`);
       if (typeof Reflect.get(made, name) === "function")
         throw this.mistake(`has a function in the field ${name}: use a method instead, \`${name}() { … }\``);
@@ -181,8 +191,7 @@ export class Kind {
   }
 
   #lookAtRenames(): void {
-    const { stored, warnings } = this.fields.renames;
-    this.warnings.push(...warnings.map((text) => this.mistake(text)));
+    const { stored } = this.fields.renames;
     if (stored.size === 0 || this.stateSchema === undefined) return;
     const described = (jsonSchemaOf(this.stateSchema, "input")?.["properties"] ?? {}) as object;
     for (const [field, name] of stored) {
@@ -212,7 +221,7 @@ export class Kind {
           `is ${JSON.stringify(method.terms.keep)} in \`calls\`: expected "durable", "soon", "volatile", "read" or "transaction"`,
           name,
         );
-      if (this.#isTaken(name)) throw this.mistake("is reserved by Entity: rename it", name);
+      if (this.#isTaken(name, "method")) throw this.mistake("is reserved by Entity: rename it", name);
       if (!NAME.test(method.outside))
         throw this.mistake("is not a valid method name: use lowercase letters and digits", name);
       if (this.methods.has(method.outside))

@@ -12,7 +12,6 @@ import { importers, installedApi } from "../tracing/installed.ts";
 import { commentsOf } from "./comments.ts";
 import { exportsOf, settleName } from "./exports.ts";
 import { Mistake, whole } from "./faults.ts";
-import { need } from "./features.ts";
 import { hintFor, placeOfSyntax } from "./hints.ts";
 import type { Kind } from "./kind.ts";
 import { FOREIGN, isForeign, isKind, kindOf } from "./kinds.ts";
@@ -62,7 +61,6 @@ export async function load(files: readonly string[]): Promise<Application> {
   const application = { kinds, tasks: nameTasks(all), layers: layersOf(all.map(([, value]) => value)) };
   if (kinds.size + application.tasks.size === 0)
     throw new Mistake(`${files.join(" ")}: only middleware is exported; add a file with kinds or tasks`);
-  needFeatures(application);
   return application;
 }
 
@@ -72,20 +70,6 @@ export function* setupWarnings(layers: Layers): Iterable<string> {
     yield "some middleware does not run, because none of the worker's files exports it";
   if (registeredProvider() !== undefined && installedApi() === undefined)
     yield "calls get no spans, because @opentelemetry/api cannot be imported; pass it to `traceWith`";
-}
-
-/** Makes the worker exit on a node that would ignore part of the application. */
-function needFeatures({ kinds, tasks }: Application): void {
-  for (const name of tasks.keys()) need("tasks", `the task ${name}`);
-  for (const { cls, policy, history, indexes, methods, fields, watchHook, unwatchHook } of kinds.values()) {
-    if (policy !== undefined) need("access", `the policy of ${cls.name}`);
-    if (history !== undefined) need("history", `the history of ${cls.name}`);
-    for (const { title } of indexes ?? []) need("indexes", title);
-    for (const { title } of fields.collections?.all ?? []) need("entries", title);
-    for (const { terms, title } of methods.values()) if (terms.internal) need("internal", title);
-    for (const { isTransaction, title } of methods.values()) if (isTransaction) need("transactions", title);
-    for (const hook of [watchHook, unwatchHook]) if (hook !== undefined) need("watchers", hook.title);
-  }
 }
 
 async function importFile(file: string): Promise<Record<string, unknown>> {

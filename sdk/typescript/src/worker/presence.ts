@@ -24,8 +24,8 @@ export const onUnwatch: unique symbol = Symbol.for("troupe.onUnwatch");
 interface Watchers {
   users: string[];
   partial: boolean;
-  /** The keys of the hidden table, or `false` if the list belongs in the state. Older nodes omit it. */
-  table?: string[] | false;
+  /** The keys of the hidden table, or `false` if the list belongs in the state. */
+  table: string[] | false;
 }
 
 /** Handles a `watchers` call. */
@@ -36,8 +36,7 @@ export function updatePresence(turn: Turn, { users, partial, table }: Watchers):
   const left = [...before].filter((user) => !after.has(user));
   const came = [...after].filter((user) => !before.has(user));
   const isMoving = (saved === true) !== Array.isArray(table);
-  const isUnknown = saved === true && table === undefined; // an older node does not read the table
-  const isChanged = !isUnknown && (isMoving || left.length + came.length > 0);
+  const isChanged = isMoving || left.length + came.length > 0;
   turn.method = turn.kind.builtIn("onWatch", isChanged ? "durable" : "read");
   if (!isChanged) return undefined;
   if (table) writeTable(turn, new Set(table), after);

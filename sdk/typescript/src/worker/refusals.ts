@@ -3,7 +3,6 @@ import { BadValue } from "../badvalue.ts";
 import type { Cause } from "../causes.ts";
 import { causeOf, givenTo, Refused } from "../errors.ts";
 import { write } from "../values.ts";
-import { whyMissing } from "./features.ts";
 import { LINE_MAX, writeLine } from "./frames.ts";
 
 /** An error whose status and message are meant for the caller. */
@@ -12,22 +11,14 @@ export type Refusal = Refused | BadValue;
 /** A bug that has a status of its own. The node hides its message from end users. */
 export class Fault extends Refused {}
 
-let hasWarned = false;
-
 /** Returns whether a thrown value refuses the call, and is not an unexpected exception. */
 export function isRefusal(thrown: unknown): thrown is Refusal {
   return thrown instanceof Refused || thrown instanceof BadValue;
 }
 
 /** Returns the last elements of a `refused` result, a `refuse` effect or a `finish` message. */
-export function writeRefusal(error: Refusal, features: ReadonlySet<string>): string {
-  const elements = `${writeLine(error.status)},${writeLine(error.message)}`;
-  if (features.has("causes")) return `${elements},${writeCause(error)}`;
-  if (givenTo(error) !== undefined && !hasWarned) {
-    hasWarned = true;
-    console.warn(`troupe: ${whyMissing("causes", "sending the code and data of a refusal")}`);
-  }
-  return elements;
+export function writeRefusal(error: Refusal): string {
+  return `${writeLine(error.status)},${writeLine(error.message)},${writeCause(error)}`;
 }
 
 function writeCause(error: Error): string {

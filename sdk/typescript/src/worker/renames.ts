@@ -12,12 +12,10 @@ export class Renames {
   readonly stored = new Map<string, string>();
   /** The field for each stored name. */
   readonly fields = new Map<string, string>();
-  /** Reports entries without effect. They are not errors, because `renamed` may be the author's own member. */
-  readonly warnings: string[];
 
-  /** Throws a TypeError if the declaration is contradictory. */
+  /** Throws a TypeError if the declaration is malformed or contradictory, or names no field. */
   constructor(cls: Function, fields: readonly string[]) {
-    const declared = new Map(entriesOf(cls));
+    const declared = new Map(entriesOf(cls, cls.name));
     const unused = new Set(declared.keys());
     for (const field of fields) {
       const chain = [field];
@@ -33,7 +31,7 @@ export class Renames {
       this.fields.set(name, field);
       if (name !== field) this.stored.set(field, name);
     }
-    this.warnings = [...unused].map((name) => `has no field ${name}, so it is not renamed: ${FORM}`);
+    for (const name of unused) throw new TypeError(`${cls.name} has no field ${name}: ${FORM}`);
   }
 
   /** Returns the fields of an entity under their stored names. */
@@ -58,12 +56,14 @@ export class Renames {
   }
 }
 
-/** Returns the declared entries, those of base classes first. A `renamed` of any other form is the author's own. */
-function entriesOf(cls: object | null): [string, string][] {
+/** Returns the declared entries, those of base classes first. Throws a TypeError if `renamed` has another form. */
+function entriesOf(cls: object | null, title: string): [string, string][] {
   if (cls === null) return [];
-  const inherited = entriesOf(Object.getPrototypeOf(cls) as object | null);
-  const given: unknown = Object.getOwnPropertyDescriptor(cls, "renamed")?.value;
-  if (typeof given !== "object" || given === null || Symbol.iterator in given) return inherited;
-  const own = Object.entries(given);
-  return own.every(([, name]) => typeof name === "string") ? [...inherited, ...own] : inherited;
+  const inherited = entriesOf(Object.getPrototypeOf(cls) as object | null, title);
+  const given: unknown = Object.hasOwn(cls, "renamed") ? Reflect.get(cls, "renamed") : undefined;
+  if (given === undefined) return inherited;
+  const own = typeof given === "object" && given !== null && !(Symbol.iterator in given) && Object.entries(given);
+  if (!own || own.some(([, name]) => typeof name !== "string"))
+    throw new TypeError(`${title} has an invalid static member: ${FORM}`);
+  return [...inherited, ...own];
 }

@@ -4,7 +4,6 @@
  *
  * Doubt costs only a round trip. So sizes are those of whole effects, and a name with a `\u` escape is uncertain.
  */
-import { FRAME_MAX } from "./frames.ts";
 import type { RoomFrame } from "./protocol/messages.ts";
 
 const MESSAGE_BYTES_MAX = 256 << 10;
@@ -30,7 +29,7 @@ function fits(text: string, most: number): boolean {
   return 3 * text.length <= most || (text.length <= most && Buffer.byteLength(text) <= most);
 }
 
-type Amount = Exclude<keyof RoomFrame, "to" | "done_bytes">;
+type Amount = Exclude<keyof RoomFrame, "to">;
 
 /** The remaining room of an errand. */
 export class Room {
@@ -39,11 +38,6 @@ export class Room {
   /** Takes over the frame, and changes it. */
   constructor(frame: RoomFrame) {
     this.#left = frame;
-  }
-
-  /** Whether the largest result fits behind a frame's worth of earlier ones. */
-  get fitsAnyResult(): boolean {
-    return (this.#left.done_bytes ?? 0) >= 2 * FRAME_MAX;
   }
 
   /** Returns whether the node accepts a state. */

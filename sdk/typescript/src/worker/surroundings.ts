@@ -4,8 +4,6 @@ import type { Turn } from "./turn.ts";
 
 /** The program that runs turns, as these see it. */
 export interface Surroundings {
-  /** The node's features. */
-  readonly features: ReadonlySet<string>;
   /** The application's middleware. */
   readonly layers: Layers;
   /** Calls another entity: who asks, its kind and id as JSON, the method, the request, after how many ms to give up. */
@@ -24,7 +22,6 @@ export interface Surroundings {
 
 /** Has nothing to offer, for entities that are made by hand. */
 export const NOBODY: Surroundings = {
-  features: new Set(),
   layers: [],
   ask: () => Promise.reject(new Error("`ask` is not available in an entity created with `new`; use a World")),
   read: () => Promise.resolve({ entries: [] }),

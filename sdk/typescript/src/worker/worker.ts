@@ -49,7 +49,7 @@ export class Worker extends Session implements Surroundings {
 
   override async run(): Promise<string | undefined> {
     const giveBack = takeConsole(originTurn, (turn, level, text) => {
-      if (turn === currentTurn() || !this.features.has("traces")) this.log(turn, level, text);
+      if (turn === currentTurn()) this.log(turn, level, text);
       else this.node.send(`{"log":[[0,"${level}",${writeLine(text)}]]}`);
     });
     const watchNoMore = this.startWatchdog();
@@ -191,7 +191,7 @@ export class Worker extends Session implements Surroundings {
   ask(turn: Turn, to: string, method: string, request: string, timeout: number): Promise<unknown> {
     const key = `${turn.call.random}.${turn.questions}`; // the same if this handler runs again
     const place = turn.place();
-    const span = this.features.has("traces") ? turn.observation.span : undefined;
+    const { span } = turn.observation;
     const context = span !== undefined ? `,${place ?? null},"${span}"` : place === undefined ? "" : `,${place}`;
     this.flushSoon();
     return this.questions.add(turn.errand, (n) =>
@@ -222,6 +222,6 @@ export class Worker extends Session implements Surroundings {
   }
 
   log(turn: Turn, level: Level, text: string): void {
-    this.node.send(`{"log":[[${turn.errand},${turn.observation.writeLog(level, text, this.features)}]]}`);
+    this.node.send(`{"log":[[${turn.errand},${turn.observation.writeLog(level, text)}]]}`);
   }
 }

@@ -11,6 +11,9 @@ interface Kinds {
   venue: { bookSeat(request: { seat: number }): { number: string }; free(): number[] };
 }
 
+const NOT_STARTED = { reason: "NODE", execution: "NOT_STARTED" };
+const ID_RANGE = { reason: "REQUEST_ID_RANGE", execution: "NOT_STARTED" };
+
 test("a call is a method of its entity", async (t) => {
   const node = await MockNode.start(t);
   node.answer = ({ response, path }) => reply(response, path.includes("free") ? [1, 2] : { number: "7" });
@@ -83,7 +86,7 @@ test("a node that wants to be left in peace is", async (t) => {
   node.answer = ({ response }) => {
     at.push(Date.now());
     if (at.length > 1) reply(response, "there");
-    else refuse(response, 503, "UNAVAILABLE", "not executed: the node starts");
+    else refuse(response, 503, "UNAVAILABLE", "not executed: the node starts", NOT_STARTED);
   };
   assert.equal(await new Client(node.url).call("venue/opera", "free"), "there");
   assert.ok((at[1] ?? 0) - (at[0] ?? 0) >= 990, `it came back after ${String(at)}`);
@@ -103,7 +106,7 @@ test("another node is asked when one dies in the middle of a call", async (t) =>
 test("who gets no answer knows whether anything may have happened", async (t) => {
   const node = await MockNode.start(t);
   const troupe = new Client(node.url, { timeout: 300 });
-  node.answer = ({ response }) => refuse(response, 503, "UNAVAILABLE", "not executed: no node owns it");
+  node.answer = ({ response }) => refuse(response, 503, "UNAVAILABLE", "not executed: no node owns it", NOT_STARTED);
   await assert.rejects(troupe.call("venue/opera", "book"), { name: "Refused", status: "UNAVAILABLE" });
   node.answer = () => {}; // for ever
   await assert.rejects(troupe.call("venue/opera", "book"), new Unanswered("timed out waiting for a reply"));
@@ -162,7 +165,13 @@ test("a page whose clock is wrong learns the time", async (t) => {
   node.answer = ({ key, response }) =>
     Math.abs(timeOf(key) - now()) < 30_000
       ? reply(response, "done")
-      : refuse(response, 400, "OUT_OF_RANGE", "this request id is older than the entity's deduplication window");
+      : refuse(
+          response,
+          400,
+          "OUT_OF_RANGE",
+          "this request id is older than the entity's deduplication window",
+          ID_RANGE,
+        );
   assert.equal(await new Client(node.url).call("venue/opera", "book"), "done");
   assert.equal(node.asked.length, 2);
   t.mock.restoreAll();
@@ -173,11 +182,18 @@ test("a call that may have been done is never made with another key", async (t) 
   const node = await MockNode.start(t);
   node.answer = ({ response }) => {
     if (node.asked.length === 1) response.destroy();
-    else refuse(response, 400, "OUT_OF_RANGE", "this request id is older than the entity's deduplication window");
+    else
+      refuse(
+        response,
+        400,
+        "OUT_OF_RANGE",
+        "this request id is older than the entity's deduplication window",
+        ID_RANGE,
+      );
   };
   await assert.rejects(new Client(node.url).call("venue/opera", "book"), Unanswered);
   assert.equal(node.asked.length, 2);
-  node.answer = ({ response }) => refuse(response, 400, "OUT_OF_RANGE", "this request id is of the future");
+  node.answer = ({ response }) => refuse(response, 400, "OUT_OF_RANGE", "this request id is of the future", ID_RANGE);
   const own = new Client(node.url).call("venue/opera", "book", {}, { key: "order 7" });
   await assert.rejects(own, { name: "Refused", status: "OUT_OF_RANGE" });
   assert.equal(node.asked.length, 3);
@@ -211,7 +227,14 @@ test("where nobody tells the time, keys have none", async (t) => {
   node.answer = ({ key, response }) => {
     response.sendDate = false; // as a browser has it from another origin
     if (key[14] === "4") reply(response, "done");
-    else refuse(response, 400, "OUT_OF_RANGE", "this request id is older than the entity's deduplication window");
+    else
+      refuse(
+        response,
+        400,
+        "OUT_OF_RANGE",
+        "this request id is older than the entity's deduplication window",
+        ID_RANGE,
+      );
   };
   assert.equal(await new Client(node.url).call("venue/opera", "book"), "done");
 });

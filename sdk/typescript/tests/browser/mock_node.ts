@@ -64,7 +64,7 @@ export function reply(response: ServerResponse, value: unknown): void {
   response.writeHead(200, { "Content-Type": "application/json" }).end(JSON.stringify(value));
 }
 
-/** Answers with a problem. Without a cause, it is that of an older node. */
+/** Answers with a problem. */
 export function refuse(response: ServerResponse, status: number, title: string, detail: string, cause = {}): void {
   const headers = { "Content-Type": "application/problem+json", ...(status === 503 && { "Retry-After": "1" }) };
   response.writeHead(status, headers).end(JSON.stringify({ title, detail, status, ...cause }));

@@ -130,7 +130,8 @@ test("a call that is given up in a pause is not made again", async (t) => {
   const call = troupe.call("venue/9", "book", {}, options);
   await until(() => MockSocket.all[0]?.said.length, "a call");
   const [socket] = MockSocket.all;
-  socket?.answer(socket.said[0]!, { problem: { title: "UNAVAILABLE", detail: "not executed: no node owns it" } });
+  const problem = { title: "UNAVAILABLE", detail: "no node owns it", reason: "NODE", execution: "NOT_STARTED" };
+  socket?.answer(socket.said[0]!, { problem });
   await assert.rejects(call, { name: "Refused", status: "UNAVAILABLE" });
   assert.equal(socket?.said.length, 1);
   await free();
@@ -146,32 +147,26 @@ test("where WebSockets do not get through, calls take their turn", async (t) => 
   assert.equal(MockSocket.all.length, 1);
 });
 
-test("a socket marks a first attempt, unless the node is too old for that", async (t) => {
+test("a socket marks a first attempt", async (t) => {
   const { troupe, free } = await busy(t);
   const call = troupe.call("venue/4", "book", {}, { once: true });
   await until(() => MockSocket.all[0]?.said.length === 1, "the call");
   const socket = MockSocket.all[0]!;
-  const problem = { title: "INVALID_ARGUMENT", detail: 'not executed: "attempt" is not allowed' };
-  socket.answer(socket.said[0]!, { problem });
-  await until(() => socket.said.length === 2, "the call without the mark");
-  assert.deepEqual(socket.said[0]!.call, { ...socket.said[1]!.call, attempt: 1 });
-  assert.equal(socket.said[1]!.call.attempt, undefined);
+  assert.equal(socket.said[0]!.call.attempt, 1);
   const application = { message: "sold out", code: "sold_out", data: [1] };
-  socket.answer(socket.said[1]!, { problem: { title: "NOT_FOUND", code: 5, reason: "APPLICATION", application } });
+  socket.answer(socket.said[0]!, { problem: { title: "NOT_FOUND", code: 5, reason: "APPLICATION", application } });
   await assert.rejects(call, { code: "sold_out", data: [1] });
   await free();
 });
 
-test("a call whose traceparent an older node refuses goes over HTTP", async (t) => {
-  const { node, troupe, free } = await busy(t);
+test("a socket sends a call's traceparent", async (t) => {
+  const { troupe, free } = await busy(t);
   const traceparent = `00-${"a".repeat(32)}-${"b".repeat(16)}-01`;
   const call = troupe.call("venue/4", "free", undefined, { traceparent });
   await until(() => MockSocket.all[0]?.said.length, "the call");
   const socket = MockSocket.all[0]!;
   assert.equal(Reflect.get(socket.said[0]!.call, "traceparent"), traceparent);
+  socket.answer(socket.said[0]!, { problem: { title: "INVALID_ARGUMENT", detail: "no" } });
+  await assert.rejects(call, { status: "INVALID_ARGUMENT" });
   await free();
-  const detail = 'not executed: "traceparent" is not allowed inside "call"';
-  socket.answer(socket.said[0]!, { problem: { title: "INVALID_ARGUMENT", detail } });
-  assert.equal(await call, "by HTTP");
-  assert.equal(node.asked[3]!.response.req.headers["traceparent"], traceparent);
 });

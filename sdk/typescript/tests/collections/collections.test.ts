@@ -61,7 +61,6 @@ function invoke(calls: CallFrame[], stored?: Model, cls: EntityClass = Box, stat
   };
   const errands = new Errands(new Map([["k", kindOf(cls)]]), {
     ...NOBODY,
-    features: new Set(["entries"]),
     read: answer,
   });
   return new Promise<string>((resolve) => {
@@ -120,7 +119,7 @@ test("random reads, writes, failures and deletions match a model", async () => {
   for (let i = Number(process.env["TEST_EXAMPLES"] ?? 500); i > 0; i--) {
     for (const [keep, text, , effects = []] of await invoke([call(script), call(script), call(script)], stored)) {
       assert.notEqual(keep, "failed", String(text));
-      for (const effect of effects) apply(stored, effect);
+      if (keep !== "refused") for (const effect of effects) apply(stored, effect);
       if (keep === "delete") stored = empty();
     }
     assert.deepEqual(stored, model);
@@ -139,7 +138,7 @@ test("own writes are copies, and are read without the node", async () => {
     call(({ l }) => l.last(2)),
   ]);
   assert.deepEqual(results[0]!.slice(1, 3), [[[{ seq: 5, value: [1] }], [], 5], { other: null }]);
-  assert.deepEqual(results[1], ["refused", "UNAVAILABLE", "down"]);
+  assert.deepEqual(results[1], ["refused", "UNAVAILABLE", "down", {}]);
 });
 
 test("a read passes deleted pages, and is never cut short", async () => {
@@ -304,9 +303,6 @@ test("the pre-deploy check", async () => {
       return Number(value);
     }
   }
-  class OwnMember extends Box {
-    static override upgradeEntry = (entry: unknown) => [entry];
-  }
   assert.equal(await check("state", "", { l: [1], t: { a: 1 } }), "read,,");
   assert.match(await check("state", "", { l: [1] }, 1), /^failed.*increase `version`/);
   assert.match(await check("state", "", { t: [1] }), /^failed.*a plain object or a Map/);
@@ -314,5 +310,13 @@ test("the pre-deploy check", async () => {
   assert.match(await check("entry", "gone", 1), /collection_gone/);
   assert.match(await check("entry", "n", "1", 1, Converts), /entry_invalid,n/);
   assert.equal(await check("entry", "n", "1", 0, Converts), "read,,");
-  assert.equal(await check("entry", "n", 1, 0, OwnMember), "read,,");
+});
+
+test("an upgradeEntry of another form is refused", () => {
+  for (const hook of [7, (entry: unknown) => entry, (a: 1, b: 2, c: 3, d: 4) => [a, b, c, d]]) {
+    class Other extends Box {
+      static override upgradeEntry: any = hook;
+    }
+    assert.throws(() => kindOf(Other), /invalid `upgradeEntry`/);
+  }
 });

@@ -114,7 +114,7 @@ test("a worker survives a forgotten await, converts entries, and needs the featu
   writeFileSync(join(node.folder, "app.mjs"), APP);
   node.launch([join(node.folder, "app.mjs"), "--reconnect"]);
   t.after(() => node.close());
-  await node.accept(["entries"]);
+  await node.accept();
   assert.deepEqual(node.hello.kinds[0].collections, [{ name: "seen", type: "table" }]);
   assert.match(String(await node.call("a/1", "lose")), /^failed.*A\.lose reads seen: an `await` is missing/);
   node.send({ do: [node.errand(2, "a/1", node.request("look"))] });
@@ -124,8 +124,7 @@ test("a worker survives a forgotten await, converts entries, and needs the featu
   node.send({ answer: [[request[0], "OK", { entries: [["a", 7, 1]] }]] });
   assert.deepEqual((await node.receive("done"))[0][1][0][1], ["seen", 7, 1]);
   node.hangUp();
-  await node.accept();
+  await node.accept([]); // makes the worker exit
   assert.equal(await node.exit(), 1);
   assert.match(node.printed, /A\.seen was used after its call finished/);
-  assert.match(node.printed, /A\.seen needs the node feature "entries"; upgrade the node to Troupe 0\.4/);
 });

@@ -67,12 +67,17 @@ test("so do items that it selects, sorts or takes from another field", () => {
   }
 });
 
-test("a move to version 1 converts nothing, and says so", (t) => {
-  const warn = t.mock.method(console, "warn", () => {});
+test("a conversion from version 0 is refused until the author names the format", () => {
   const entry = (n: number, version: number) => (version < 1 ? n * 100 : n);
-  assert.deepEqual([moved({ version: 1, entry }), moved({ version: 2, entry })], [[12], [12]]);
-  assert.equal(warn.mock.callCount(), 1);
-  assert.deepEqual(moved({ version: 1, entry, upgrade: ({ paid }) => ({ paid: entriesOfVersion(0, paid) }) }), [1200]);
+  const named = (of: number) => (state: any) => ({ paid: entriesOfVersion(of, state.paid) });
+  for (const version of [1, 2]) {
+    assert.throws(() => moved({ version, entry }), /cannot tell/);
+    assert.deepEqual(moved({ version, entry, upgrade: named(0) }), [1200]);
+    assert.deepEqual(moved({ version, entry, upgrade: named(1) }), [12]);
+  }
+  assert.throws(() => moved({ version: 1, entry: (n) => n * 100 }), /cannot tell/);
+  assert.deepEqual(moved({ version: 1, entry: (n) => n }), [12]);
+  assert.deepEqual(moved({ from: 1, entry }), [12]);
 });
 
 test("items that `upgrade` builds are converted if only that makes sense", () => {

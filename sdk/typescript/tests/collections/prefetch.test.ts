@@ -85,7 +85,6 @@ async function invoke(method: string, ...requests: unknown[]) {
   };
   const errands = new Errands(new Map([["k", kindOf(Chat)]]), {
     ...NOBODY,
-    features: new Set(["entries"]),
     read: answer,
   });
   const calls = requests.map((request): CallFrame => ["call", method, request, 0, 1, {}]);
@@ -153,7 +152,7 @@ test("the code after a shared read does not run if its call has failed", async (
 
 test("a worker has a limited number of early reads", () => {
   let reads = 0;
-  const around = { ...NOBODY, features: new Set(["entries"]), read: () => new Promise(() => reads++) };
+  const around = { ...NOBODY, read: () => new Promise(() => reads++) };
   const errands = new Errands(new Map([["k", kindOf(Chat)]]), around);
   const calls = Array.from({ length: 64 }, (_, i): CallFrame => ["call", "say", { id: `k${i}` }, 0, 1, {}]);
   const run = (n: number) => errands.run(decodeErrand([n, "k", `e${n}`, null, 0, false, calls, {}]), () => {});

@@ -1,4 +1,4 @@
-/** A worker that needs a feature of the node. */
+/** A worker serves only a node that has the features of 0.5. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,8 +7,6 @@ import { Node } from "../node.ts";
 
 const APP = `
 import { Entity } from "troupe";
-import { need } from "${new URL("../../dist/worker/features.js", import.meta.url).href}";
-need("view", "A.view");
 export class A extends Entity { static calls = { one: "read" }; one() { return 1; } }`;
 
 async function launch(t: TestContext, ...options: string[]): Promise<Node> {
@@ -20,15 +18,15 @@ async function launch(t: TestContext, ...options: string[]): Promise<Node> {
   return node;
 }
 
-test("serves a node with the feature", async (t) => {
+test("serves a node with an unknown feature", async (t) => {
   const node = await launch(t);
-  await node.accept(["view", "unknown"]);
+  await node.accept(["history", "unknown"]);
   assert.equal((await node.call("a/1", "one"))[1], 1);
 });
 
 test("exits and names the version", async (t) => {
   const node = await launch(t, "--reconnect");
-  await node.accept();
+  await node.accept(["view", "tasks", "transactions"]);
   assert.equal(await node.exit(), 1);
-  assert.match(node.printed, /A\.view needs the node feature "view"; upgrade the node to Troupe 0\.4/);
+  assert.match(node.printed, /needs Troupe 0\.5 or later/);
 });

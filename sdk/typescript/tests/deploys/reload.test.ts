@@ -22,7 +22,7 @@ async function start(t: TestContext, type: string, n: number): Promise<Node> {
   write(node, n);
   node.launch([join(node.folder, "app.ts")]);
   t.after(() => node.close());
-  await node.accept(["stale", "reload"]);
+  await node.accept(["history", "stale"]);
   return node;
 }
 

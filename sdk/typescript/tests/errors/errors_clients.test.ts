@@ -123,8 +123,8 @@ test("the browser client renews its key at most twice", async (t) => {
   );
 });
 
-test("it never does so after a handler has run, or for an older node's other errors", async (t) => {
-  const other = "leave request id 99 is above the last one";
+test("it never does so after a handler has run, or for an error without a cause", async (t) => {
+  const other = "not executed: the request id shows that it is too old";
   const { asked, troupe } = await page(
     t,
     ["ABORTED", "", BUSY],
@@ -165,15 +165,4 @@ test("only the first use of the client's own key is marked", async (t) => {
     asked.map(({ path }) => path.split("?")[1]),
     ["attempt=1", undefined, undefined],
   );
-});
-
-test("an older node that refuses the mark gets the call again, and no further marks", async (t) => {
-  const { asked, troupe } = await page(t, ["INVALID_ARGUMENT", "unknown or duplicate query parameter 'attempt'"]);
-  assert.equal(await troupe.call("a/1", "m", {}, { once: true }), "done");
-  await troupe.call("a/1", "m");
-  assert.deepEqual(
-    asked.map(({ path }) => path.split("?")[1]),
-    ["attempt=1", undefined, undefined],
-  );
-  assert.equal(asked[1]!.key, asked[0]!.key);
 });

@@ -112,7 +112,7 @@ describe("through a node", { skip: lacksNodes }, () => {
         );
         if (error !== undefined) {
           assert.equal(error.applicationMessage, text, entity);
-          assert.ok(error.message.startsWith(text.replace(/^not executed/, "not finished")), error.message);
+          assert.ok(error.message.startsWith(text), error.message);
         }
         return { status, runs: await clients[name].call(entity, "runs"), error: { ...error }, reason: error?.reason };
       };

@@ -7,18 +7,18 @@ import { compiled } from "../support/compiled.ts";
 const APPLICATION = { code: "sold_out", data: { next: { $date: "2031-01-01T00:00:00.000Z" } } };
 const SOLD_OUT = ["refused", "FAILED_PRECONDITION", "sold out"];
 
-async function start(t: TestContext, role: string, ...features: string[]): Promise<Node> {
+async function start(t: TestContext, role: string): Promise<Node> {
   const node = new Node();
   await node.listen();
   node.launch([compiled(new URL("gigs.ts", import.meta.url))], { TROUPE_WORKER_ROLE: role });
   t.after(() => node.close());
-  await node.accept(["tasks", "schedules", ...features]);
+  await node.accept();
   assert.equal(node.hello.causes, true);
   return node;
 }
 
 test("each refusal has a cause", async (t) => {
-  const node = await start(t, "kinds", "causes");
+  const node = await start(t, "kinds");
   assert.deepEqual(await node.call("gig/g", "book"), [...SOLD_OUT, { application: APPLICATION }]);
   assert.deepEqual((await node.call("gig/g", "say_once", { status: "ABORTED", text: "" }))[3], {});
   assert.deepEqual((await node.call("gig/g", "hang"))[3], { reason: "FAULT" });
@@ -50,19 +50,9 @@ test("each refusal has a cause", async (t) => {
 });
 
 test("so has each failure of a task", async (t) => {
-  const node = await start(t, "tasks", "causes");
+  const node = await start(t, "tasks");
   for (const [input, cause] of Object.entries({ own: { application: APPLICATION }, bug: { reason: "FAULT" } })) {
     node.send({ run: [[1, { name: "reserve", input, label: "", key: "k", attempt: 1, kind: "fan", id: "a" }]] });
     assert.deepEqual((await node.receive("finish"))[0][3], cause);
   }
-});
-
-test("an older node gets no cause, and one warning", async (t) => {
-  const node = await start(t, "kinds");
-  for (let i = 0; i < 2; i++) assert.deepEqual(await node.call("gig/g", "book"), SOLD_OUT);
-  assert.equal(node.logs.length, 1);
-  assert.match(node.logs[0]![2], /code and data of a refusal needs the node feature "causes"/);
-  const extra = { kind: "gig", id: "g", status: "NOT_FOUND", text: "no" };
-  const [[, , state]] = await node.run("fan/a", node.request("book", null, "sent", extra));
-  assert.deepEqual(state.news, { ...extra, method: "book" });
 });

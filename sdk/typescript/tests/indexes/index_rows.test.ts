@@ -34,7 +34,7 @@ const only = (group: string) => [[[group], [null], { v: null }]];
 const groups = (n: number, bytes = 0) => Array.from({ length: n }, (_, i) => String(i).padEnd(bytes, "x"));
 
 function invoke(kind: Kind, state: State | null, ...calls: CallFrame[]): any[][] {
-  const errands = new Errands(new Map([["k", kind]]), { ...NOBODY, features: new Set(["entries"]), failed() {} });
+  const errands = new Errands(new Map([["k", kind]]), { ...NOBODY, failed() {} });
   return JSON.parse(errands.run(decodeErrand([1, "k", "7", state, 0, false, calls]), () => {})!)[1];
 }
 
@@ -191,7 +191,8 @@ test("a faulty getter fails a change, but not the loading of the entity or other
   ];
   for (const [code, message] of cases) {
     const kind = declared(`${LIST} l = log(); static a = index(this, { order: "bad" }); get bad() { ${code} }`);
-    assert.match(invoke(kind, {}, set({}))[0]!.at(-1), message);
+    const result = invoke(kind, {}, set({}))[0]!;
+    assert.match(result.at(result[0] === "refused" ? 2 : -1), message);
     for (const [list, why] of rowsOf(kind, {}, hook("upgrade"), hook("index"))) {
       assert.deepEqual([list], only("x"));
       assert.match(why, message);

@@ -276,22 +276,18 @@ test("an async around's late error in a synchronous hook is logged", async (t) =
   assert.match(logged.mock.calls[0]?.arguments[0] ?? "", /middleware failed\n.*late/);
 });
 
-test("batches remain, and only a node with the feature gets notes", () => {
+test("batches remain, and a failure gets a note", () => {
   const calls = ["", "", "", "throw"].map((how, i): CallFrame => ["call", "add", how, 0, 1, { joins: i === 2 }]);
   const seen: CallInfo[] = [];
-  const run = (...features: string[]) => {
-    const around = { ...NOBODY, features: new Set(features), layers: [recording(seen)] };
-    const errand = decodeErrand([1, "box", "1", null, 0, false, calls]);
-    return JSON.parse(new Errands(new Map([["box", kindOf(Box)]]), around).run(errand, () => {})!);
-  };
-  const [, results, [[index, { error }]]] = run("traces");
+  const errands = new Errands(new Map([["box", kindOf(Box)]]), { ...NOBODY, layers: [recording(seen)] });
+  const done = errands.run(decodeErrand([1, "box", "1", null, 0, false, calls]), () => {})!;
+  const [, results, [[index, { error }]]] = JSON.parse(done);
   assert.deepEqual(
     results.map(([verdict]: string[]) => verdict),
     ["durable", "batched", "durable", "failed"],
   );
   assert.deepEqual([seen.length, index, error.class], [4, 3, "RangeError"]);
   assert.match(error.frame, /middleware\.test\.ts:\d+$/);
-  assert.equal(run().length, 2);
 });
 
 test("invalid middleware is refused", () => {

@@ -46,7 +46,7 @@ test("a note has the span of a presence hook only if that is the only one, and h
       if (user === "bad") throw new RangeError("bug");
     }
   }
-  const errands = new Errands(new Map([["room", kindOf(Room)]]), { ...NOBODY, features: new Set(["traces"]) });
+  const errands = new Errands(new Map([["room", kindOf(Room)]]), NOBODY);
   const cases: [users: string[], members: string[]][] = [
     [["ann"], ["span"]],
     [["ann", "bob"], []],

@@ -37,7 +37,7 @@ async function start(t: TestContext, setup = "", role = "kinds", ...options: str
   writeFileSync(join(node.folder, "app.mjs"), APP + setup);
   node.launch([...options, join(node.folder, "app.mjs")], { TROUPE_WORKER_ROLE: role });
   t.after(() => node.close());
-  await node.accept(["traces", "tasks", "finishes", "watchers", "access"]);
+  await node.accept();
   return node;
 }
 
@@ -129,7 +129,7 @@ test("an unfit request does not reach around", async (t) => {
   const setup = `Box.prototype.use = function ({ n }) { return n; };
   export const logging = middleware({ around: (call, next) => (console.log(call.request), next()) });`;
   const node = await start(t, setup);
-  assert.equal((await node.call("box/1", "use", 7))[1], "INVALID_ARGUMENT");
+  assert.equal((await node.call("box/1", "use", 7))[0], "unfit");
   await node.call("box/1", "use", { n: 1 });
   assert.deepEqual(
     node.logs.map(([, , text]) => text),

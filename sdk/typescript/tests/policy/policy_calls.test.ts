@@ -39,8 +39,7 @@ async function invoke(cls: EntityClass, state: State | null, ...calls: CallFrame
     return { entries: key in MEMBERS ? [[key, MEMBERS[key], 0]] : [] };
   };
   const failed = (_: unknown, thrown: unknown) => void faults.push(String(thrown));
-  const features = new Set(["entries", "unfit"]);
-  const errands = new Errands(new Map([["k", kindOf(cls)]]), { ...NOBODY, features, read, failed });
+  const errands = new Errands(new Map([["k", kindOf(cls)]]), { ...NOBODY, read, failed });
   let atOnce: string | undefined;
   const later = new Promise<string>((resolve) => {
     atOnce = errands.run(decodeErrand([1, "k", "7", state, 0, false, calls]), (_, answer) => resolve(answer));
@@ -133,7 +132,7 @@ test("a roles call overlaps its reads, and a failure affects only its caller", a
 test("a failed read is UNAVAILABLE, even if it is caught", async () => {
   const cls = noteWith((note) => note.members.get("down").catch(() => "owner"));
   for (const each of [call("ann", "edit"), roles("ann", "bob")])
-    assert.deepEqual((await invoke(cls, null, each)).results, [["refused", "UNAVAILABLE", "down"]]);
+    assert.deepEqual((await invoke(cls, null, each)).results, [["refused", "UNAVAILABLE", "down", {}]]);
 });
 
 test("a returned built-in role matches no rule", async () => {

@@ -1,13 +1,10 @@
 /** How a class declares its policy, and which declarations stop the worker. */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { runInThisContext } from "node:vm";
 import { type Calls, Entity, policy, table } from "../../src/index.ts";
 import { shared } from "../../src/shared.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
-import { Node } from "../node.ts";
 import { Booking, Org } from "./kinds.ts";
 
 class Base extends Entity {
@@ -120,17 +117,5 @@ test("another copy's policy counts, and refuses an older worker", async (t) => {
   assert.notEqual(declared("static access = policy(this, {})", copy.policy).policy, undefined);
   shared.main = { Entity } as never;
   t.after(() => delete shared.main);
-  assert.throws(() => declared("static access = policy(this, {})"), /would ignore this policy/);
-});
-
-test("the worker exits on a node without policies", async (t) => {
-  const node = new Node();
-  await node.listen();
-  const file = join(node.folder, "app.mjs");
-  writeFileSync(file, 'import * as t from "troupe"; export class A extends t.Entity { static a = t.policy(this, {}) }');
-  node.launch([file]);
-  t.after(() => node.close());
-  await node.accept();
-  assert.equal(await node.exit(), 1);
-  assert.match(node.printed, /the policy of A needs the node feature "access"/);
+  await assert.rejects(import(new URL("../../dist/entry.js?copy", import.meta.url).href), /too old for this bundle/);
 });

@@ -38,14 +38,6 @@ test("changed views replace reads, and reach only the watchers that want them", 
   assert.ok(!node.asked.some(({ path }) => path.startsWith("/v1/view")));
 });
 
-test("on an older node, the view is read after events", async (t) => {
-  const { node, tell, shows } = await start(t);
-  node.stream.break();
-  await until(() => node.streams.length === 2, "another stream");
-  tell("event", { event: 1 });
-  await shows("read");
-});
-
 test("an ended task disappears even if the view stays the same", async (t) => {
   const { store, tell } = await start(t);
   const task = { key: "k", attempt: 1, from: 0, items: [] };

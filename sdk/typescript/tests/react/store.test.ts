@@ -30,10 +30,27 @@ function start(reduce?: Reducer) {
   return { client, store, stop, watches, reads, connect, hear, expect };
 }
 
-test("a burst of events costs two reads, and a late reply does not replace a newer view", async () => {
+/** Starts with a reducer and a view that was read. Events cannot be applied to such a view, so they cause reads. */
+async function startFromRead() {
+  const started = start(() => assert.fail("reduced"));
+  started.connect();
+  started.hear({ missed: -1 });
+  started.reads.pop()!.resolve(0);
+  await started.expect("live", 0);
+  return started;
+}
+
+test("without a reducer, events cause no reads", async () => {
   const { reads, connect, hear, expect } = start();
   connect();
-  hear({ now: 0 }, { event: 1 }, { event: null }, { event: 1 });
+  hear({ now: 0 }, { event: 1 });
+  await expect("live", 0);
+  assert.equal(reads.length, 0);
+});
+
+test("a burst of events costs two reads, and a late reply does not replace a newer view", async () => {
+  const { reads, hear, expect } = await startFromRead();
+  hear({ event: 1 }, { event: null }, { event: 1 });
   reads[0]!.resolve(1);
   await expect("live", 1);
   hear({ now: 9, missed: -1 });
@@ -66,15 +83,14 @@ test("a replayed view is not shown", async () => {
 });
 
 test("a failed read is repeated, unless access is denied", { timeout: 120_000 }, async () => {
-  const { store, reads, connect, hear, expect } = start();
-  connect();
-  hear({ now: 0 }, { event: 1 });
+  const { store, reads, connect, hear, expect } = await startFromRead();
+  hear({ event: 1 });
   reads[0]!.reject(new Unanswered());
   await expect("reconnecting", 0);
   while (reads.length < 2) await sleep(20);
   reads[1]!.reject(new Refused("NOT_FOUND"));
   await expect("live");
-  hear({ now: 2 }, { event: 1 });
+  hear({ now: 2 }, { missed: -1 });
   reads[2]!.reject(new Refused("PERMISSION_DENIED"));
   await expect("failed");
   store.retry();
@@ -126,9 +142,8 @@ test("after a gap without a view, the view is read", async () => {
 });
 
 test("a live subscription ignores retry, and stops reading when it is closed", async () => {
-  const { store, stop, watches, reads, connect, hear } = start();
-  connect();
-  hear({ now: 0 }, { event: 1 }, { event: 1 });
+  const { store, stop, watches, reads, hear } = await startFromRead();
+  hear({ event: 1 }, { event: 1 });
   store.retry();
   stop();
   reads[0]!.resolve(1);
@@ -137,10 +152,9 @@ test("a live subscription ignores retry, and stops reading when it is closed", a
 });
 
 test("output causes no reads, and an ended task stays until the view has its outcome", async () => {
-  const { store, reads, connect, hear, expect } = start();
+  const { store, reads, hear, expect } = await startFromRead();
   const task = { key: "k", output: ["a", "b"] };
-  connect();
-  hear({ now: 0 }, { task: { key: "k", output: ["a"] } }, { task });
+  hear({ task: { key: "k", output: ["a"] } }, { task });
   assert.equal(reads.length, 0);
   hear({ event: "other" }, { event: "done" }, { task: { ...task, ended: "ok" } });
   reads[0]!.resolve(1);

@@ -9,10 +9,10 @@ import { kindOf } from "../../src/worker/kinds.ts";
 import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
 
-function worker(cls: EntityClass, features = ["tasks", "schedules"]) {
+function worker(cls: EntityClass) {
   const timeouts: (() => void)[] = [];
   const after = (_: number, expire: () => void) => (timeouts.push(expire), () => {});
-  const errands = new Errands(new Map([["a", kindOf(cls)]]), { ...NOBODY, features: new Set(features), after });
+  const errands = new Errands(new Map([["a", kindOf(cls)]]), { ...NOBODY, after });
   const run = (state: State | null, type: string, name = "", request: unknown = null, extra = {}) =>
     new Promise<any[]>((resolve) => {
       const done = (_: number, text?: string) => text && resolve(JSON.parse(text)[1][0]);
@@ -63,7 +63,6 @@ test("a long list moves to a table, where only changes are written", async () =>
     ["forget", "$watchers"],
   ];
   assert.deepEqual(await changes(inTable, [], ["ann"]), [{ log: "-ann" }, ...cleared]);
-  assert.deepEqual(await changes(inTable, ["bob"]), [null], "an older node does not read the table");
   const plain = worker(class Plain extends Entity {});
   assert.deepEqual((await plain.run(inTable, "reminder", "$watchers")).slice(2), [{ log: "" }, cleared]);
   assert.deepEqual((await plain.run(null, "check", "$check", { item: "entry", name: "$watchers" }))[1], []);
@@ -240,13 +239,12 @@ class Job extends Entity {
   }
 }
 
-test("cron defaults to UTC, excludes other times, and needs a recent node", async () => {
-  const plan = (when: When, features?: string[]) => worker(Job, features).run(null, "call", "plan", when);
+test("cron defaults to UTC, and excludes other times", async () => {
+  const plan = (when: When) => worker(Job).run(null, "call", "plan", when);
   const cron = "0 7 * * *";
   assert.deepEqual((await plan({ cron }))[3], [["schedule", "repeated", cron, "UTC", "once", null]]);
   assert.match((await plan({ cron, every: 1 }))[1], /cannot be combined/);
   assert.match((await plan({ zone: "UTC", every: 1 }))[1], /only to `cron`/);
-  assert.match((await plan({ cron }, []))[2], /upgrade the node/);
 });
 
 test("again can be set for a single call", async () => {

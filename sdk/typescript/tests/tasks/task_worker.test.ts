@@ -14,13 +14,13 @@ const JOBS = fileURLToPath(new URL("jobs.ts", import.meta.url));
 const OPTIONS = { bundle: true, minify: true, platform: "node", format: "esm", write: false } as const;
 const BUNDLE = buildSync({ ...OPTIONS, entryPoints: [JOBS] }).outputFiles[0]!.text;
 
-async function start(t: TestContext, code: string, features?: string[], role?: string): Promise<Node> {
+async function start(t: TestContext, code: string, role?: string): Promise<Node> {
   const node = new Node();
   await node.listen();
   writeFileSync(join(node.folder, "app.mjs"), code);
   node.launch([join(node.folder, "app.mjs")], { TROUPE_WORKER_ROLE: role });
   t.after(() => node.close());
-  await node.accept(features);
+  await node.accept();
   return node;
 }
 
@@ -30,7 +30,7 @@ function run(node: Node, n: number, name: string, input: unknown = null): void {
 }
 
 test("a minified bundle with only tasks", async (t) => {
-  const node = await start(t, BUNDLE, ["tasks", "finishes"]);
+  const node = await start(t, BUNDLE);
   const echo = { name: "echo", timeout_ms: 5000, attempts: 2, concurrency: 3 };
   assert.deepEqual(node.hello.tasks, [echo, { name: "fail" }, { name: "wait.v2" }]);
   assert.equal(node.hello.kinds, undefined);
@@ -46,7 +46,7 @@ test("a minified bundle with only tasks", async (t) => {
     assert.deepEqual(await node.receive("call"), [[1, 2, "1", "desk", "1", "note", value, 5000]]);
     node.send({ answer: [[1, "OK", value]] });
     assert.deepEqual(await node.receive("finish"), [[2, "OK", [value, "k", 2, "l", "desk/7", "ann"]]]);
-    assert.deepEqual(node.logs, [[2, "warn", "saved 1"]]);
+    assert.deepEqual(node.logs, [[2, "warn", "saved 1", { entity: "desk/7", method: "echo" }]]);
   });
 
   await t.test("an error fails its own attempt", async () => {
@@ -89,7 +89,7 @@ test("a minified bundle with only tasks", async (t) => {
 });
 
 test("an uncaught error fails the only attempt of a process, which exits on request", async (t) => {
-  const node = await start(t, BUNDLE, ["tasks", "finishes"]);
+  const node = await start(t, BUNDLE);
   run(node, 1, "fail", "timer");
   const [[n, status, text]] = await node.receive("uncaught");
   assert.deepEqual([n, status], [1, "INTERNAL"]);
@@ -99,7 +99,7 @@ test("an uncaught error fails the only attempt of a process, which exits on requ
 });
 
 test("an uncaught error fails no attempt in a process that has finished another one", async (t) => {
-  const node = await start(t, BUNDLE, ["tasks", "finishes"]);
+  const node = await start(t, BUNDLE);
   run(node, 1, "fail", "refuse");
   await node.receive("finish");
   run(node, 2, "fail", "timer");
@@ -107,25 +107,10 @@ test("an uncaught error fails no attempt in a process that has finished another 
 });
 
 test("`emit` stops a loop at the limit", async (t) => {
-  const node = await start(t, BUNDLE, ["tasks"]);
+  const node = await start(t, BUNDLE);
   run(node, 1, "fail", "flood");
   assert.deepEqual((await node.receive("finish"))[0].slice(0, 2), [1, "INVALID_ARGUMENT"]);
 });
-
-for (const [feature, code] of Object.entries({
-  tasks: "{}; export const job = task(() => {});",
-  internal: '{ static calls = { add: { keep: "durable", internal: true } }; add() {} }',
-  watchers: "{ onUnwatch() {} }",
-})) {
-  test(`exits on a node without ${feature}`, async (t) => {
-    const node = await start(t, `import { Entity, task } from "troupe"; export class Desk extends Entity ${code}`);
-    assert.equal(await node.exit(), 1);
-    await until(
-      () => node.printed.includes(`needs the node feature "${feature}"`),
-      () => node.printed,
-    );
-  });
-}
 
 test("a spare loads only the deployed files, and in time", async (t) => {
   const forever = "for (;;) await new Promise((resolve) => setTimeout(resolve, 1000));";
@@ -139,7 +124,7 @@ test("a spare loads only the deployed files, and in time", async (t) => {
     writeFileSync(file, BUNDLE);
     node.launch([file, ...options]);
     t.after(() => node.close());
-    await node.accept(["tasks"]);
+    await node.accept();
     writeFileSync(file, BUNDLE + added);
     node.send({ spare: [60_000] });
     await until(() => node.printed.includes(text), text);
@@ -154,9 +139,9 @@ test("only a worker with kinds and tasks and without a role loads its files twic
     writeFileSync(new URL("loaded", import.meta.url), "", { flag: "wx" });`;
   const both = `${kinds} export const job = task(() => {});`;
   assert.equal((await start(t, kinds)).hello.has_tasks, undefined);
-  assert.equal((await start(t, both, ["tasks"], " Kinds")).hello.has_tasks, true);
-  const shared = await start(t, both, ["tasks"]);
-  await shared.accept(["tasks"]);
+  assert.equal((await start(t, both, " Kinds")).hello.has_tasks, true);
+  const shared = await start(t, both);
+  await shared.accept();
   assert.deepEqual([shared.hello.tasks, shared.hello.spares], [[{ name: "job" }], undefined]);
   await until(() => shared.printed.includes("when the variable TROUPE_WORKER_ROLE"), "the warning");
   shared.process.kill("SIGKILL");
@@ -179,14 +164,14 @@ test("a task process that fails after connecting finishes the attempt that is on
     setInterval(() => {
       if (process.env.TROUPE_WORKER_ROLE && existsSync(new URL("fail", import.meta.url))) throw new Error("late");
     }, 50);`;
-  const node = await start(t, code, ["tasks"]);
-  await node.accept(["tasks"]);
+  const node = await start(t, code);
+  await node.accept();
   writeFileSync(join(node.folder, "fail"), "");
   await node.receive("leave");
   run(node, 1, "job");
   assert.equal((await node.receive("finish"))[0][1], "OK");
   node.send({ leave: [] });
-  await node.accept(["tasks"]);
+  await node.accept();
   run(node, 2, "job");
   assert.deepEqual(await node.receive("finish"), [[2, "OK", node.process.pid]]);
   node.process.kill("SIGKILL");

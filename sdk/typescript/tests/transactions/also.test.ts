@@ -1,7 +1,5 @@
 /** The worker's side of `also`, one invocation at a time. */
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 import { type Calls, Entity, notFound } from "../../src/index.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
@@ -10,7 +8,6 @@ import { describe } from "../../src/worker/hello.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
 import { type CallFrame, decodeErrand } from "../../src/worker/protocol/messages.ts";
 import { NOBODY } from "../../src/worker/surroundings.ts";
-import { Node } from "../node.ts";
 
 let handler: (self: Shop) => unknown;
 
@@ -51,12 +48,11 @@ const ALSO = ["also", "shop", "2", "add", null];
 const also = (self: Shop): unknown => self.also(Shop, "2").add();
 
 /** Returns a function that runs an invocation of the entity with the ID 1, and returns its results. */
-function worker(cls: EntityClass = Shop, features = ["transactions"]) {
+function worker(cls: EntityClass = Shop) {
   const asked: string[] = [];
   const faults: unknown[] = [];
   const errands = new Errands(new Map([["a", kindOf(cls)]]), {
     ...NOBODY,
-    features: new Set(features),
     ask: (_, to) => Promise.resolve(asked.push(to)),
     failed: (_, thrown) => faults.push(thrown),
   });
@@ -118,7 +114,7 @@ test("a handler that fails after also leaves no participant behind", async () =>
     throw notFound("no");
   };
   assert.deepEqual(await worker().run(call("run"), call("add")), [
-    ["refused", "NOT_FOUND", "no"],
+    ["refused", "NOT_FOUND", "no", {}],
     ["durable", 1, { n: 1 }, []],
   ]);
 });
@@ -154,12 +150,14 @@ test("a transaction has at most 16 entities, each once", async () => {
     "refused",
     "RESOURCE_EXHAUSTED",
     "Shop.run: a transaction can have at most 16 entities",
+    {},
   ]);
   for (const id of ["1", "2"]) {
     assert.deepEqual(await resultOf((self) => (also(self), self.also("shop", id).add())), [
       "refused",
       "INVALID_ARGUMENT",
       `Shop.run: shop/${id} is already in the transaction; an entity can take part only once`,
+      {},
     ]);
   }
 });
@@ -203,24 +201,6 @@ test("a declared transaction is durable and not batched", async () => {
   for (const { keep, transaction, batch_bytes } of methods.slice(3))
     assert.deepEqual([keep, transaction, batch_bytes], ["durable", true, undefined]);
   assert.equal((await resultOf(also, call("declared")))[0], "durable");
-});
-
-test("on an older node, also fails the call and a declaration stops the worker", async (t) => {
-  handler = also;
-  const [, status, text] = (await worker(Shop, []).run(call("run")))[0]!;
-  assert.equal(status, "UNIMPLEMENTED");
-  assert.match(text, /`also` needs the node feature "transactions"; upgrade the node/);
-
-  const node = new Node();
-  await node.listen();
-  const app = join(node.folder, "app.mjs");
-  const source = 'export class A extends Entity { static calls = { book: "transaction" }; book() {} }';
-  writeFileSync(app, `import { Entity } from "troupe"; ${source}`);
-  node.launch([app]);
-  t.after(() => node.close());
-  await node.accept(["tasks"]);
-  assert.equal(await node.exit(), 1);
-  assert.match(node.printed, /A\.book needs the node feature "transactions"/);
 });
 
 test("an entity created with new ignores also", () => {

@@ -46,7 +46,8 @@ test("a transaction is one call to its first entity, with the key and the user",
 });
 
 test("ABORTED is retried with the same request ID, and a refusal is not", async (t) => {
-  const refusal = { code: Code.FAILED_PRECONDITION, message: REFUSAL };
+  const cause = new Writer().number(1, 1).text(3, "wallet/a/b").finish();
+  const refusal = { code: Code.FAILED_PRECONDITION, message: REFUSAL, cause };
   const { node, troupe } = await connect(t, { code: Code.ABORTED, message: ABORT }, committed("1", "2"), refusal);
   assert.deepEqual(await troupe.transaction(purchase), [1, 2]);
   assert.deepEqual(node.asked[1], node.asked[0]);
@@ -78,10 +79,8 @@ test("invalid transactions are not sent", async (t) => {
   assert.deepEqual([node.asked, gateway.asked], [[], []]);
 });
 
-test("for an older node, refusedBy is set only by the prefix of a refused transaction", () => {
-  assert.equal(receivedRefusal("INTERNAL", `team/a b refused the transaction: ${REFUSAL}`).refusedBy, "team/a b");
-  for (const text of ["no funds", `not executed: ${REFUSAL}`, "the bank refused the transaction: no"])
-    assert.ok(!("refusedBy" in receivedRefusal("INTERNAL", text)), text);
+test("the text of an error does not set refusedBy", () => {
+  assert.ok(!("refusedBy" in receivedRefusal("INTERNAL", REFUSAL)));
 });
 
 test("the browser client posts the calls, and retries ABORTED with the same key", async (t) => {
@@ -104,7 +103,8 @@ test("the browser client posts the calls, and retries ABORTED with the same key"
 test("the browser client reports a refusal, also with a status that it retries", async (t) => {
   const gateway = await Gateway.start(t);
   for (const status of ["FAILED_PRECONDITION", "ABORTED"]) {
-    gateway.answer = ({ response }) => refuse(response, 409, status, REFUSAL);
+    const cause = { reason: "APPLICATION", execution: "MAY_HAVE_RUN", refused_by: "wallet/a/b" };
+    gateway.answer = ({ response }) => refuse(response, 409, status, REFUSAL, cause);
     await assert.rejects(open(t, gateway).transaction(purchase, { once: true }), { status, refusedBy: "wallet/a/b" });
   }
 });

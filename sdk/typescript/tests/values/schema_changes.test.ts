@@ -20,7 +20,7 @@ const JUDGE: CallFrame = ["judge", "", null, 0, 1, {}];
 
 class Account extends Entity {
   static override calls = { add: "durable" } as const;
-  static override renamed: unknown = { funds: "cents" };
+  static override renamed: Record<string, string> = { funds: "cents" };
   funds = 0;
   add() {
     this.funds++;
@@ -45,20 +45,20 @@ test("chains, subclasses and a field called renamed", () => {
   assert.deepEqual(run(Savings, { a: new Set([3]) }, ADD)[2], { cents: 1, a: { $set: [3] }, renamed: true });
 });
 
-function declaring(renamed: unknown): EntityClass {
+function declaring(renamed: any): EntityClass {
   return class Other extends Account {
     static override renamed = renamed;
     a = 0;
   };
 }
 
-test("an author's own static member called renamed has no effect", () => {
-  for (const own of [7, ["a"], () => "a", { a: 1 }, { old: "a" }])
-    assert.deepEqual(run(declaring(own), null, ADD)[2], { cents: 1, a: 0 });
+test("a static member called renamed of another form is refused", () => {
+  for (const own of [7, null, ["a"], new Map([["a", "b"]]), () => "a", { a: 1 }])
+    assert.throws(() => kindOf(declaring(own)), /has an invalid static member/);
 });
 
 test("mistakes", () => {
-  assert.match(kindOf(declaring({ old: "a" })).warnings[0]!.message, /has no field old/);
+  assert.throws(() => kindOf(declaring({ old: "a" })), /has no field old/);
   assert.throws(() => kindOf(declaring({ a: "cents" })), /both be stored/);
   assert.throws(() => kindOf(declaring({ a: "x", x: "y", y: "x" })), /cycle/);
   class Checked extends Account {

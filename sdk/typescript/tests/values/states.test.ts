@@ -139,8 +139,8 @@ describe("states", needs("troupe-world"), () => {
   });
 });
 
-describe("a class that is older than a member of Entity keeps its own", needs("troupe-world"), () => {
-  for (const name of ["caller", "onTaken", "onReread"]) {
+describe("a class can have its own `caller`, `onTaken` and `onReread`", needs("troupe-world"), () => {
+  for (const name of ["onTaken", "onReread"]) {
     test(`a method ${name} that can be called`, async () => {
       class Old extends Entity {
         static override calls = { [name]: "durable" } as const;
@@ -158,18 +158,36 @@ describe("a class that is older than a member of Entity keeps its own", needs("t
       assert.equal(await old[name](), 6);
     });
 
-    test(`a field ${name}`, async () => {
+    test(`but no field ${name}`, () => {
       class Old extends Entity {
         constructor() {
           super();
           Object.defineProperty(this, name, { value: 0, enumerable: true, writable: true });
         }
       }
-      const world = new World(Old);
-      await world.importState(world.get(Old, "a"), { [name]: 5 });
-      assert.equal(Reflect.get(await world.state(world.get(Old, "a")), name), 5);
+      assert.throws(() => new World(Old), /reserved by Entity/);
     });
   }
+
+  test("a field caller", async () => {
+    class Old extends Entity {
+      constructor() {
+        super();
+        Object.defineProperty(this, "caller", { value: 0, enumerable: true, writable: true });
+      }
+    }
+    const world = new World(Old);
+    await world.importState(world.get(Old, "a"), { caller: 5 });
+    assert.equal(Reflect.get(await world.state(world.get(Old, "a")), "caller"), 5);
+  });
+
+  test("but no method caller that can be called", () => {
+    class Old extends Entity {
+      static override calls = { caller: "read" } as const;
+    }
+    Object.defineProperty(Old.prototype, "caller", { value: () => 1 });
+    assert.throws(() => new World(Old), /reserved by Entity/);
+  });
 
   test("an async helper", async () => {
     class Old extends Entity {
@@ -182,9 +200,15 @@ describe("a class that is older than a member of Entity keeps its own", needs("t
     assert.match(String((await warned)[0]), /Old\.onTaken is not called by Troupe: as a hook it cannot be async/);
   });
 
-  test("a helper with other parameters, and a stateSchema of another sort", async () => {
+  test("a stateSchema of another sort is refused", () => {
     class Old extends Entity {
       static override stateSchema: any = { type: "object" };
+    }
+    assert.throws(() => new World(Old), /invalid `stateSchema`/);
+  });
+
+  test("a helper with other parameters", async () => {
+    class Old extends Entity {
       seat = 0;
       override onTaken(seat: number) {
         this.seat = seat + 1;

@@ -34,8 +34,8 @@ test("a worker replaces lone surrogates in refusals, failures and logs", async (
   const node = await Node.start(join(folder, "cut.mjs"));
   t.after(() => node.close());
 
-  assert.deepEqual(await node.call("cut/a", "refuses"), ["refused", "ABORTED", "a\ufffd"]);
-  assert.deepEqual((await node.call("cut/a", "refuses_later"))[3], [["refuse", 7, "ABORTED", "b\ufffd"]]);
+  assert.deepEqual(await node.call("cut/a", "refuses"), ["refused", "ABORTED", "a\ufffd", {}]);
+  assert.deepEqual((await node.call("cut/a", "refuses_later"))[3], [["refuse", 7, "ABORTED", "b\ufffd", {}]]);
   assert.match((await node.call("cut/a", "fails"))[1], /^Error: c\ufffd/);
   await node.call("cut/a", "logs");
   assert.equal(node.logs.at(-1)?.[2], "d\ufffd");

@@ -73,7 +73,6 @@ export class Access implements Host {
 
   allow(entity: Entity, field: CollectionField, use: Use): void {
     const turn = this.#turn.of(entity);
-    turn.need("entries", field.title);
     if (turn.isInIndex)
       throw new TypeError(`the getters of an index cannot use ${field.title}: keep the value in a field`);
     if (use === "next") return;

@@ -112,9 +112,7 @@ export class CollectionField {
 
   /** Whether the class has the hook `upgradeEntry`. */
   get hasUpgrade(): boolean {
-    const hook = this.#owner.upgradeEntry;
-    // A function with one parameter would not get the value, so it is the author's own member.
-    return typeof hook === "function" && hook.length !== 1 && hook.length <= 3;
+    return this.#owner.upgradeEntry !== undefined;
   }
 
   /** Converts a value that `version` wrote to the current format. The hook gets `shownName` as the collection's name. */

@@ -42,8 +42,7 @@ export interface Origin {
 export function currentValues(field: CollectionField, data: unknown, values: unknown[], origin: Origin): unknown[] {
   if (!field.hasUpgrade) return values;
   const areSaved = areSavedItems(field, data, values, origin);
-  // Earlier releases of Troupe have moved items to version 1 without the hook, and sleeping entities must equal those.
-  if (areSaved && field.version === 1 && !areSame(attempt(field, values, 0) ?? values, values)) warnUnconverted(field);
+  if (areSaved && origin.version === 0 && convertsVersion0(field, values)) throw unclear(field, origin.version);
   for (let version = Math.max(origin.version, 1); version < field.version; version++) {
     // The hook need not know a version that had no entries, nor values that `upgrade` has built.
     const mustWork = areSaved && version > origin.version;
@@ -58,6 +57,16 @@ export function currentValues(field: CollectionField, data: unknown, values: unk
     throw unclear(field, origin.version);
   }
   return values;
+}
+
+/**
+ * Returns whether the hook has a conversion for these values that only version 0 gets. It may be meant for the items, or
+ * only for entries that version 0 has written.
+ */
+function convertsVersion0(field: CollectionField, values: unknown[]): boolean {
+  const converted = attempt(field, values, 0) ?? values;
+  if (areSame(converted, values)) return false;
+  return field.version === 1 || !areSame(attempt(field, values, 1), converted);
 }
 
 /**
@@ -119,17 +128,6 @@ function attempt(field: CollectionField, values: unknown[], version: number): un
   } catch {
     return undefined;
   }
-}
-
-const warned = new WeakSet<CollectionField>();
-
-function warnUnconverted(field: CollectionField): void {
-  if (warned.has(field)) return;
-  warned.add(field);
-  console.warn(
-    `${field.title}: the items of a version 0 state do not pass through \`upgradeEntry\`. In \`upgrade\`, return ` +
-      "entriesOfVersion(0, items) to convert them, or entriesOfVersion(1, items) to keep them as they are",
-  );
 }
 
 function unclear({ title, version: current }: CollectionField, version: number): TypeError {

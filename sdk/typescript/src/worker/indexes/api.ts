@@ -1,10 +1,12 @@
 /** The function `index`, with which a class declares a sorted list of its entities. */
-import { shared } from "../../shared.ts";
 import type { Entity } from "../entity.ts";
-import type { ADDED_NAMES } from "../fields.ts";
+import type { SHARED_NAMES } from "../fields.ts";
 
 /** The name of a field or getter of `E`. */
-export type IndexedName<E> = Exclude<keyof E & string, Exclude<keyof Entity, "id" | (typeof ADDED_NAMES)[number]>>;
+export type IndexedName<E> = Exclude<
+  keyof E & string,
+  Exclude<keyof Entity, "id" | (typeof SHARED_NAMES.field)[number]>
+>;
 
 /** The parts of an index. Each name is a field, or a synchronous getter that depends only on the fields and `id`. */
 export interface IndexOptions<Name = string, By = Name, Order = Name | readonly Name[], Field = Name> {
@@ -63,8 +65,6 @@ export function index<
 export function index(owner: unknown, options: unknown = {}): Index {
   if (typeof owner !== "function")
     throw new TypeError("an index needs its class: write `static byCity = index(this, { … })`");
-  if (shared.main !== undefined && !Object.hasOwn(shared.main, "index"))
-    throw new TypeError("the worker's copy of the package troupe would ignore this index; upgrade it to 0.5 or later");
   return Object.defineProperty({}, OPTIONS, { value: options }) as Index;
 }
 

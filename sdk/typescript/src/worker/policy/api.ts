@@ -1,5 +1,4 @@
 /** The function `policy`, with which a class declares what clients may do. */
-import { shared } from "../../shared.ts";
 import type { Calls } from "../../types.ts";
 import type { Caller } from "../caller.ts";
 
@@ -76,8 +75,6 @@ export function policy<K extends { readonly prototype: object }>(
 ): Policy {
   if (typeof owner !== "function")
     throw new TypeError("a policy needs its class: write `static access = policy(this, { … })`");
-  if (shared.main !== undefined && !Object.hasOwn(shared.main, "policy"))
-    throw new TypeError("the worker's copy of the package troupe would ignore this policy; upgrade it to 0.5 or later");
   Object.defineProperty(owner, POLICY_COUNT, { value: policyCount(owner) + 1, configurable: true });
   return Object.defineProperty({}, DEFINITION, { value: { owner, options } }) as Policy;
 }

@@ -1,7 +1,7 @@
 /**
  * Decodes the node's frames into named values. No other module knows the positions in docs/reference/worker-protocol.md.
  *
- * Trailing elements that an older node omits get their defaults. Unknown messages, keys and elements are ignored.
+ * Trailing elements that the node omits get their defaults. Unknown messages, keys and elements are ignored.
  * A number that JavaScript cannot hold, such as 1e999, costs only the call or answer that contains it.
  */
 import type { Cause } from "../../causes.ts";
@@ -37,7 +37,7 @@ export interface Errand {
   readonly calls: readonly ErrandCall[];
   /** The bounds of the entity's logs, if its kind has collections. */
   readonly logs: LogBounds | undefined;
-  /** Absent if there is only one call, and on older nodes. */
+  /** Absent if there is only one call. */
   readonly room: RoomFrame | undefined;
 }
 
@@ -52,8 +52,6 @@ export interface RoomFrame {
   deferred: number;
   letter_bytes: number;
   entry_bytes: number;
-  /** The size of a frame with only this errand's results. Older nodes leave it out. */
-  done_bytes?: number;
   /** Methods that accept any message, as `kind.method`. */
   to: readonly string[];
 }
@@ -313,7 +311,7 @@ export function decodeEnding([status, reply, cause]: [string, any, Cause?]) {
   return { status, reply, cause };
 }
 
-/** Returns the argument of `onGivenUp` for a `sent` call. An older node sends neither the request nor a cause. */
+/** Returns the argument of `onGivenUp` for a `sent` call. */
 export function decodeGivenUp({ name, request: sent, extra }: ErrandCall): GivenUp {
   const { request, cause } = (sent ?? {}) as { request?: unknown; cause?: Cause };
   const { code, data } = cause?.application ?? {};

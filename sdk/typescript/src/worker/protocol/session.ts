@@ -4,7 +4,6 @@ import { receivedRefusal, type Refused } from "../../errors.ts";
 import type { Layers } from "../../middleware/api.ts";
 import type { Connection } from "./connection.ts";
 import { Mistake } from "../faults.ts";
-import { whyTooOld } from "../features.ts";
 import { decodeFrame, type Message } from "./messages.ts";
 
 /** A connection, or the share of one that a world's tasks use. */
@@ -15,21 +14,27 @@ export function writeHello(members: object): string {
   return JSON.stringify({ hello: { protocol: 1, causes: true, ...members } });
 }
 
+/** Returns an error message if the node is older than 0.5, which has every feature that this package uses. */
+export function whyTooOld(features: ReadonlySet<string>): string | undefined {
+  if (features.has("history")) return undefined;
+  return "this SDK needs Troupe 0.5 or later: upgrade the node and the `troupe` command";
+}
+
 export abstract class Session {
-  /** The node's features, known before any work arrives. */
+  /** The node's features, known before any work arrives. `troupe reload --check` has fewer than a node. */
   features: ReadonlySet<string> = new Set();
   /** The application's middleware. */
   layers: Layers = [];
   /** Whether the node has sent `leave`. */
   isDismissed = false;
-  /** Gets the time for which the node lets a worker be silent, in ms. Nodes before 0.5 do not tell it. */
+  /** Gets the time for which the node lets a worker be silent, in ms. `troupe reload --check` has no such limit. */
   onWelcome: (timeout: number | undefined) => void = () => {};
   onReload: (timeout: number) => void = () => {};
   protected readonly node: Channel;
   readonly #hello: object;
   #flushes = false; // soon
   #refused: string | undefined; // why the node does not want this worker
-  #tooOld: string | undefined; // which needed feature the node lacks
+  #tooOld: string | undefined; // why this worker cannot use the node
 
   constructor(hello: object, node: Channel) {
     this.#hello = hello;
