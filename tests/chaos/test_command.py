@@ -68,7 +68,7 @@ def test_usage():
     for options, text in ((["--scenes", "nothing"], "unknown scene 'nothing'"),
                           (["--kills", "0"], "--kills must be"), (["--kills", "9", "--scenes", "sqlite"], "--kills cannot be combined"),
                           (["--hours", "-1"], "--hours must not"), (["--hook", "x"], "requires --cluster"),
-                          (["--cluster", ""], "--cluster takes addresses"), (["--old", "/nowhere"], "no troupe-node in /nowhere"),
+                          (["--cluster", ""], "--cluster takes addresses"),
                           (["--report", "/nowhere/x.html"], "/nowhere/x.html cannot be written")):
         chaos(2, text, *options)
 

@@ -37,8 +37,6 @@ def usage_errors(options):
         (options.kills is not None and options.kills < 1, "--kills must be at least 1"),
         (options.kills and (options.cluster or "kills" not in (options.scenes or "kills").split(",")),
          "--kills cannot be combined with --scenes or --cluster"),
-        (options.old and not os.access(os.path.join(options.old, "troupe-node"), os.X_OK),
-         "--old: there is no troupe-node in %s" % options.old),
         (options.report and (os.path.isdir(options.report) or not os.access(report, os.W_OK)),
          "--report: %s cannot be written" % options.report),
     ]
@@ -65,7 +63,6 @@ def parse(argv):
     add("--calls", default="", help="file of calls that clients send to --kinds (see docs/guides/testing.md)")
     add("--programs", default=None,
         help="directory of troupe-node and the other programs (default: that of troupe-chaos)")
-    add("--old", default=None, help="directory of another release's programs, to test upgrades and rollbacks")
     add("--keep", default=None, help="directory for logs and record.jsonl (default: kept only on failure)")
     add("--report", default=None, help="write an HTML report with a timeline to this file")
     options = parser.parse_args(argv)
@@ -126,7 +123,7 @@ class Run:
     def command(self, scene, seed):
         """What repeats it."""
         words = ["troupe-chaos", "--seed", str(seed)] + ([] if self.options.cluster else ["--scenes", scene.name])
-        for name in ("cluster", "hook", "kinds", "calls", "loads", "faults", "old"):
+        for name in ("cluster", "hook", "kinds", "calls", "loads", "faults"):
             if getattr(self.options, name):
                 words += ["--" + name, "'%s'" % getattr(self.options, name)]
         words += ["--without '%s'" % name for name in self.options.without]
@@ -178,7 +175,7 @@ class Run:
 
     def choose(self, scene, cluster):
         """Of a cluster that runs: its faults name its nodes."""
-        possible = scene.choose(cluster, self.options)
+        possible = scene.choose(cluster)
         chosen = [f for f in possible if self.options.faults in f.name and f.name not in self.options.without]
         if self.options.faults and not chosen:
             self.say("no fault has '%s' in its name; available: %s\n" % (

@@ -95,7 +95,7 @@ def node_faults(cluster, ttl_s):
     ]
 
 
-# ---- clocks and versions ----
+# ---- clocks ----
 
 def clock_faults(cluster):
     """By a few seconds only: reminders are due by the node's clock, so they are late by as much."""
@@ -114,23 +114,6 @@ def clock_faults(cluster):
             one("clock set back", "is set back", lambda d: {"offset_s": -d.uniform(0.5, 5)}),
             one("clock too fast", "is too fast", lambda d: {"drift": d.uniform(0.02, 0.5)}),
             one("clock too slow", "is too slow", lambda d: {"drift": -d.uniform(0.02, 0.5)})]
-
-
-def version_faults(cluster, old):
-    """old: the folder of the programs of another release; None: there is none."""
-    def other(node, _dice):
-        node.stop()
-        node.old = old
-        node.start()
-        return "%s is restarted with the other release" % node.name
-
-    def back(node):
-        node.stop()
-        node.old = None
-        node.start()
-        return "%s is restarted with this release" % node.name
-    return [NodeFault("node of another release", cluster, other, back, seconds=(3, 8),
-                      skip="" if old else "no other release was given (--old)")]
 
 
 # ---- the network ----

@@ -15,7 +15,7 @@ class Node:
         self.name, self.machine, self.programs, self.kinds, self.record = name, machine, programs, kinds, record
         # Each machine is another one, also for the proof that an earlier run has ended.
         self.url, self.options, self.env, self.process = url, list(options), {"TROUPE_POD_UID": machine.namespace}, None
-        self.busy, self.wanted, self.old = False, False, None  # old: programs of another release
+        self.busy, self.wanted = False, False
         self.broken, self.clock, self.was_ready = [], None, False
         self.log, self.log_at = os.path.join(machine.folder, "node.log"), 0
 
@@ -38,20 +38,14 @@ class Node:
             self.process = None
         if self.wanted and self.process is None:
             self.process = self.machine.spawn(
-                [os.path.join(self.old or self.programs, "troupe-node"), "--name", self.name, "--listen", self.address(),
+                [os.path.join(self.programs, "troupe-node"), "--name", self.name, "--listen", self.address(),
                  "--insecure", "on", "--store", self.url, "--ready-file", "ready", "--log-format", "json",
-                 *(["--kinds", ",".join(map(self.plugin, self.kinds))] if self.kinds else []), *self.options], log="node", env=self.env)
+                 *(["--kinds", ",".join(self.kinds)] if self.kinds else []), *self.options], log="node", env=self.env)
             self.record.say("node", node=self.name, event="started", text="")
         if self.is_ready() != self.was_ready:
             self.was_ready = not self.was_ready
             self.record.say("node", node=self.name, event="ready" if self.was_ready else "gone", text="")
         self.read_log()
-
-    def plugin(self, path: str) -> str:
-        """Return the other release's copy of a plugin, if it runs and has one: a node refuses a later plugin ABI."""
-        folders = [os.path.join(self.old, folder) for folder in ("../lib", "../lib/troupe")] if self.old else []
-        copies = (os.path.join(folder, os.path.basename(path)) for folder in folders)
-        return next(filter(os.path.exists, copies), path)
 
     def is_ready(self):
         return self.process is not None and os.path.exists(os.path.join(self.machine.folder, "ready"))

@@ -16,7 +16,7 @@ TTL_S = 5  # of a lease, as nodes have it by default
 
 
 class Scene:
-    """storm_s: how long its storm lasts in the short matrix. choose(cluster, options): its faults. workers: its kinds are in
+    """storm_s: how long its storm lasts in the short matrix. choose(cluster): its faults. workers: its kinds are in
     Python. is_long: it takes some minutes, so it is no part of that matrix, only of runs with --hours. kills: so many
     in that matrix, instead of a storm."""
 
@@ -49,20 +49,20 @@ class Elsewhere:
     def build(self, folder, programs, record, _dice):
         return External(folder, programs[0], self.addresses, record), ""
 
-    def choose(self, _cluster, _options):
+    def choose(self, _cluster):
         return self.faults
 
 
-def everything(cluster, options):
+def everything(cluster):
     return (faults.node_faults(cluster, TTL_S) + faults.network_faults(cluster, TTL_S) + cluster.store.faults() +
-            [faults.rolling_restart(cluster)] + faults.version_faults(cluster, options.old))
+            [faults.rolling_restart(cluster)])
 
 
-def of_kills(cluster, _options):
+def of_kills(cluster):
     return kills.kill_faults(cluster, TTL_S)
 
 
-def of_cuts(cluster, _options):
+def of_cuts(cluster):
     """A node stays away until the others have all its partitions. Back sooner, it would bring from its memory what a backup
     has failed to write."""
     cuts = [f for f in faults.node_faults(cluster, TTL_S) + faults.network_faults(cluster, TTL_S) if f.silences]
@@ -71,22 +71,22 @@ def of_cuts(cluster, _options):
     return cuts
 
 
-def of_clocks(cluster, _options):
+def of_clocks(cluster):
     return faults.clock_faults(cluster) + [f for f in faults.node_faults(cluster, TTL_S) if f.name == "node killed"]
 
 
-def of_one_machine(cluster, _options):
+def of_one_machine(cluster):
     """Nodes that share a file know at once which of them have ended, so that the network counts for less."""
     return cluster.store.faults() + faults.node_faults(cluster, TTL_S)
 
 
-def of_workers(cluster, _options):
+def of_workers(cluster):
     """No network tears a worker from its node."""
     return (cluster.workers.faults(cluster) + faults.node_faults(cluster, TTL_S) + cluster.store.faults() +
             [faults.rolling_restart(cluster)])
 
 
-def of_failovers(cluster, _options):
+def of_failovers(cluster):
     some = ("node and guardian killed", "node cut from the store")
     return cluster.store.faults() + [f for f in faults.node_faults(cluster, TTL_S) + faults.network_faults(cluster, TTL_S)
                                      if f.name in some]
