@@ -9,12 +9,14 @@ troupe_test_paths(test_cluster_contain TEST_CLI troupe_cli TEST_COUNTER counter 
 troupe_test_paths(test_cluster_families TEST_CLI troupe_cli)
 troupe_test_paths(test_cluster_kinds NOTE_1 note_1 NOTE_2 note_2)
 troupe_test_paths(test_cluster_deferred TEST_CLERK clerk)
-troupe_test_paths(test_cluster_versions TEST_NODE troupe-node)
-target_compile_definitions(test_cluster_versions PRIVATE
-  TEST_OLD_RELEASES="${CMAKE_SOURCE_DIR}/build/old-release")
+add_executable(next_node ${CMAKE_SOURCE_DIR}/node/shell/main.c ${CMAKE_CURRENT_LIST_DIR}/next_revision.c)
+get_target_property(node_libraries troupe-node LINK_LIBRARIES)
+target_link_libraries(next_node PRIVATE ${node_libraries})
+set_target_properties(next_node PROPERTIES ENABLE_EXPORTS ON RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+troupe_test_paths(test_cluster_versions TEST_NEXT_NODE next_node)
 troupe_test_options(test_cluster test_cluster_contain test_cluster_crash test_cluster_outage
   LOCKS clusters SLOTS 2 COST 1000)
-troupe_test_options(test_cluster_versions GROUP versions NEEDS old_releases)
+troupe_test_options(test_cluster_versions GROUP versions)
 troupe_test_options(test_cluster_kill COST 100)
 
 troupe_test(test_cluster_failover LABELS integration SOURCES test_cluster_failover.c ../fixtures/tcp_switch.c
@@ -61,7 +63,7 @@ troupe_script_test(joins_and_leaves SCRIPT joins_and_leaves.py ${CMAKE_SOURCE_DI
 troupe_script_test(operations_doc SCRIPT operations_doc.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_test_options(operations_doc COST 100)
 
-add_test(NAME replica_clients COMMAND ${TROUPE_PYTHON3} ${CMAKE_SOURCE_DIR}/sdk/python/tests/reporter.py replica_clients)
+troupe_add_test(NAME replica_clients COMMAND ${TROUPE_PYTHON3} ${CMAKE_SOURCE_DIR}/sdk/python/tests/reporter.py replica_clients)
 set_tests_properties(replica_clients PROPERTIES LABELS integration
   ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/sdk/python/src:${CMAKE_SOURCE_DIR}/sdk/python/tests:${CMAKE_CURRENT_LIST_DIR};PYTHONDONTWRITEBYTECODE=1"
   ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)

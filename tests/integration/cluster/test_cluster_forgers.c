@@ -139,7 +139,7 @@ static void a_name_is_said_to_have_its_last_run(void **state)
     (void)state;
     struct gossip_record last = about_n2(GOSSIP_ACTIVE);
     last.generation = UINT64_MAX;
-    last.meta = forger_meta("127.0.0.1:1", 1);
+    last.meta = forger_meta("127.0.0.1:1");
     tell_all(&last, 1);
     assert_told("ignored gossip about a node that is not in the store", NODES);
     assert_unimpressed();
@@ -149,7 +149,7 @@ static void a_node_is_said_to_be_elsewhere(void **state)
 {
     (void)state;
     struct gossip_record moved = about_n2(GOSSIP_ACTIVE);
-    moved.meta = forger_meta("127.0.0.1:1", 1);
+    moved.meta = forger_meta("127.0.0.1:1");
     moved.incarnation += AHEAD;
     forger_tell(&f, 0, "n3", &moved, 1);
     assert_told("a node address that differs from the store", 1);
@@ -165,7 +165,7 @@ static void a_node_is_made_up_to_get_everything(void **state)
     const struct gossip_record heir = {.name = troupe_bytes_of("heir"),
                                        .generation = 1,
                                        .state = GOSSIP_ACTIVE,
-                                       .meta = forger_meta("127.0.0.1:1", 100)};
+                                       .meta = forger_meta("127.0.0.1:1")};
     tell_all(&heir, 1);
     assert_unimpressed();
     forger_look(&f);
@@ -193,7 +193,7 @@ static void twenty_thousand_nodes_are_made_up(void **state)
             ghosts[k] = (struct gossip_record){.name = troupe_bytes_of(names[k]),
                                                .generation = 1,
                                                .state = GOSSIP_ACTIVE,
-                                               .meta = forger_meta("127.0.0.1:1", 1)};
+                                               .meta = forger_meta("127.0.0.1:1")};
         }
         tell_all(ghosts, GHOSTS_PER_FRAME);
     }

@@ -47,22 +47,13 @@ set_target_properties(troupe_tomorrow PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAK
 troupe_test(test_ids LABELS integration SOURCES test_ids.c LIBS test_node_proc)
 troupe_test_paths(test_ids TEST_CLI troupe_cli TEST_CLI_TOMORROW troupe_tomorrow TEST_SLATE slate)
 
-# A program for each libtroupe that there has been. The test says where the library is.
-add_library(client_0_names SHARED ${CMAKE_CURRENT_LIST_DIR}/client_0_names.c)
-target_link_options(client_0_names PRIVATE -Wl,-soname,libtroupe.so.0)
-set_target_properties(client_0_names PROPERTIES NO_SONAME ON LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_executable(old_program_0 ${CMAKE_CURRENT_LIST_DIR}/old_program.c)
-target_compile_definitions(old_program_0 PRIVATE CLIENT_0)
-target_include_directories(old_program_0 PRIVATE ${PROJECT_SOURCE_DIR}/include)
-target_link_libraries(old_program_0 PRIVATE client_0_names)
-add_executable(old_program_1 ${CMAKE_CURRENT_LIST_DIR}/old_program.c)
-target_link_libraries(old_program_1 PRIVATE troupe_shared)
-set_target_properties(old_program_0 old_program_1 PROPERTIES SKIP_BUILD_RPATH ON
-  RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+# A client program without a search path: the test chooses its libtroupe.
+add_executable(old_program ${CMAKE_CURRENT_LIST_DIR}/old_program.c)
+target_link_libraries(old_program PRIVATE troupe_shared)
+set_target_properties(old_program PROPERTIES SKIP_BUILD_RPATH ON RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 
 troupe_test(test_earlier_mains LABELS integration SOURCES test_earlier_mains.c LIBS test_node_proc test_pg)
-troupe_test_paths(test_earlier_mains TEST_OLD_PROGRAM_0 old_program_0 TEST_OLD_PROGRAM_1 old_program_1)
-add_dependencies(test_earlier_mains troupe_cli troupe_shared_0)
+troupe_test_paths(test_earlier_mains TEST_OLD_PROGRAM old_program)
 target_compile_definitions(test_earlier_mains PRIVATE
   TEST_LIBRARIES="$<TARGET_FILE_DIR:troupe_shared>" TEST_OLD_RELEASES="${PROJECT_SOURCE_DIR}/build/old-release")
 troupe_test_options(test_earlier_mains GROUP versions NEEDS old_releases)

@@ -1,14 +1,8 @@
-/* A program that was built against an earlier header, and knows what there was in version 0.1: it
- * counts up counter/old by 5, reads it, and prints both answers. With CLIENT_0 its options end
- * where they did in that version, and what lies behind them is something else. */
+/* A client program that runs with the libtroupe of the previous release and with the current one.
+ * It adds 5 to counter/old, reads it, and prints both answers. */
 #include <stdio.h>
-#include <string.h>
 
-#ifdef CLIENT_0
-#include "client_0.h"
-#else
 #include <troupe/client.h>
-#endif
 
 static void add(struct troupe_batch *batch, const char *method, const char *json)
 {
@@ -29,15 +23,10 @@ static int print(const struct troupe_batch *batch)
 
 int main(int argc, char **argv)
 {
-    struct {
-        struct troupe_client_options options;
-        char behind[64];
-    } own;
+    struct troupe_client_options options = {.addresses = argv[1], .timeout_ms = 20000};
     struct troupe_client *client;
     char errmsg[256];
-    memset(own.behind, 0xFF, sizeof own.behind);
-    own.options = (struct troupe_client_options){.addresses = argv[1], .timeout_ms = 20000};
-    int rc = troupe_client_open(&client, &own.options, errmsg, sizeof errmsg);
+    int rc = troupe_client_open(&client, &options, errmsg, sizeof errmsg);
     if (rc != 0) {
         printf("%s: %s\n", troupe_error_name(rc), errmsg);
         return 2;

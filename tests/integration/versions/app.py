@@ -119,7 +119,7 @@ if SINCE_0_5:
             self.n += 1
             return self.n
 
-    class Vault(Entity, access=troupe.Policy(roles="roles_of", calls={"add": "owner"}, claim="add")):
+    class Vault(Entity, access=troupe.Policy(roles="roles_of", calls={"claim": "@user", "add": "owner", "end": "owner"})):
         owner: str = ""
         n: int = 0
 
@@ -127,7 +127,19 @@ if SINCE_0_5:
             return "owner" if caller.name == self.owner else None
 
         @durable
-        def add(self) -> int:
+        def claim(self) -> None:
             self.owner = self.owner or self.caller.name
+
+        @durable
+        def add(self) -> int:
             self.n += 1
             return self.n
+
+        @durable
+        def end(self) -> None:
+            self.delete()
+
+    class Slip(Entity, access=troupe.Policy(parent=("vault", "vault"), calls={})):
+        """Makes Vault a parent, whose deleted IDs are reserved."""
+
+        vault: str = ""

@@ -46,7 +46,7 @@ def check_backlogs(site: Site, at: Member) -> None:
 def tools_ignore_backlogs(site: Site) -> None:
     new = start(site)
     fill_backlogs(site, new)
-    assert site.number("SELECT count(*) FROM @entries") == 0
+    assert site.sql("SELECT count(*) FROM @entries") == "0"
     export = site.folder / "export.jsonl"
     for cli in OLD, NEW:
         export.write_text(new.troupe("export", "source", "--fresh", cli=cli))

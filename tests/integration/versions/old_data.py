@@ -26,6 +26,7 @@ Part = Generator[None, Member, None]
 
 RELEASE = sys.argv[2]
 NEW, OLD = current(sys.argv[1]), release(RELEASE)
+ADVICE = "To upgrade: stop all nodes, migrate, start"
 COUNTERS, SENDERS = 300, 600
 # Up to 0.4, these numbers fill a row to its limits. 0.5 stores the larger ones in system collections.
 PLANS, TASKS, KEYS = (300, 100, 3000) if RELEASE >= "0.5" else (64, 40, 3000 if RELEASE >= "0.4" else 500)
@@ -68,7 +69,7 @@ def due_times(at: Member, entity: str) -> dict[str, str]:
 
 def expect_counters(at: Member) -> None:
     for n in range(COUNTERS):
-        assert at.client.get(f"counter/{n}") == {"value": str(n + 1)}, n
+        assert at.state(f"counter/{n}", "value") == str(n + 1), n
 
 
 def receipts(old: Member) -> Part:
@@ -97,22 +98,16 @@ def states(old: Member) -> Part:
 
 
 def plugin_plans(old: Member) -> Part:
-    def is_parked() -> bool:
-        if not count_parked(old, "relay/sender"):
-            old.retry("outbox", "relay/sender")
-        return count_parked(old, "relay/sender") == 1
-
     old.troupe("call", "relay/sender", "fill")
-    wait("a message is parked", is_parked)
     new = yield
 
     def letters(id: str) -> str:
         return new.troupe("call", f"relay/{id}", "read").strip()
 
-    assert (len(new.plans("relay/sender", "messages")), count_parked(new, "relay/sender")) == (27, 1)
+    assert len(new.plans("relay/sender", "messages")) == 26
     yield
     new.retry("outbox", "relay/sender")
-    wait("the messages arrive in order", lambda: (letters("waiting"), letters("parked")) == (string.ascii_lowercase, "p"))
+    wait("the messages arrive in order", lambda: letters("waiting") == string.ascii_lowercase)
     wait("the reminders fire", lambda: "".join(sorted(letters("sender"))) == string.ascii_lowercase)
 
 
@@ -132,7 +127,7 @@ def worker_keys(old: Member) -> Part:
 
 
 def messages(old: Member) -> Part:
-    parked = PLANS if RELEASE >= "0.4" else 0  # 0.3 gives up a rejected message
+    parked = PLANS if RELEASE >= "0.4" else 0  # up to 0.3, parking takes 16 attempts, or about 20 minutes
     old.call("mail", "post", to="parked", count=parked, rejects=True)
     wait("messages are parked", lambda: count_parked(old, "source/mail") == parked)
     old.call("mail", "post", to="waiting", count=PLANS)
@@ -246,19 +241,45 @@ def history(old: Member) -> Part:
 
 
 def policies(old: Member) -> Part:
-    def add(at: Member, user: str, id: str, key: str) -> Any:
+    def call(at: Member, user: str, id: str, method: str, key: str | None = None) -> Any:
         with Client(at.address, timeout=DEADLINE_S, token=TOKENS[user]) as client:
             try:
-                return client.call(f"vault/{id}", "add", key=key)
+                return client.call(f"vault/{id}", method, key=key)
             except PermissionDenied:
                 return "denied"
 
-    assert [add(old, "ann", "kept", key) for key in "aba"] == [1, 2, 1]
-    assert add(old, "ann", "purged", "a") == 1
-    old.troupe("purge", "vault/purged", "--yes")
+    for id, method in ("kept", "claim"), ("deleted", "claim"), ("deleted", "end"):
+        assert call(old, "ann", id, method) is None
+    assert [call(old, "ann", "kept", "add", key) for key in "aba"] == [1, 2, 1]
     new = yield
-    assert [add(new, "ann", "kept", key) for key in "abc"] == [1, 2, 3]
-    assert [add(new, "bob", id, "a") for id in ("kept", "purged")] == ["denied"] * 2
+    assert [call(new, "ann", "kept", "add", key) for key in "abc"] == [1, 2, 3]
+    assert call(new, "bob", "kept", "add", "a") == "denied"
+    assert call(new, "bob", "deleted", "claim") == "denied"
+
+
+def refusals(old: Member) -> Part:
+    """A live old node stops the migration and a new node. After the migration, the old node is refused."""
+    site = old.site
+
+    def expect_refusal(version: Version, text: str, *more: str) -> None:
+        node = site.launch(version, *options(site, version), *more, name="refused")
+        code, log = node.wait(DEADLINE_S), node.read_log()
+        assert code == 3 and text in log, (code, log)
+        node.log.unlink()
+
+    running = f"node 'n1' of cluster 'troupe' is running an earlier version of Troupe; nothing was changed. {ADVICE}"
+    done = site.run(NEW.program("troupe-node"), "migrate")
+    assert done.returncode == 3 and running in done.stderr, done
+    expect_refusal(NEW, running, *(["--migrate", "auto"] if site.database else []))
+    if site.database:
+        expect_refusal(NEW, "Stop all nodes, run: troupe-node migrate")
+    old.client.call("counter/beside", "incr_durable")
+    new = yield
+    if not site.database:
+        expect_refusal(OLD, "newer program")
+    else:  # 0.1 calls a function that is gone, so the database cannot advise it
+        expect_refusal(OLD, ADVICE if RELEASE >= "0.2" else "node_register")
+    assert new.state("counter/beside", "value") == "1"
 
 
 def exports(old: Member) -> Part:
@@ -303,6 +324,7 @@ PARTS: list[tuple[Callable[[Member], Part], str]] = [
     (history, "0.5"),
     (policies, "0.5"),
     (exports, "0.2"),
+    (refusals, "0.1"),
 ]
 
 

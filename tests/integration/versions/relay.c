@@ -6,8 +6,9 @@
 #include <unistd.h>
 
 #include "troupe/entity.h"
+#include "troupe/error.h"
 
-enum { FILL, TAKE, JAM, READ };
+enum { FILL, TAKE, READ };
 enum { LETTERS = 26, AGAIN_MS = 1000 };
 
 struct relay {
@@ -37,15 +38,14 @@ static int remind(struct troupe_ctx *ctx, const char *name, struct troupe_bytes 
 
 static enum troupe_outcome fill(struct troupe_ctx *ctx)
 {
-    struct troupe_bytes waiting = troupe_bytes_of("waiting"), parked = troupe_bytes_of("parked");
+    struct troupe_bytes waiting = troupe_bytes_of("waiting");
     for (int i = 0; i < LETTERS; i++) {
         const char letter[] = {(char)('a' + i), '\0'};
         if (troupe_send(ctx, "relay", waiting, "take", troupe_bytes_of(letter), 0) != 0 ||
             remind(ctx, letter, troupe_bytes_of(letter)) != 0)
             return TROUPE_CRASH;
     }
-    return troupe_send(ctx, "relay", parked, "jam", troupe_bytes_of("p"), 0) == 0 ? TROUPE_DURABLE
-                                                                                  : TROUPE_CRASH;
+    return TROUPE_DURABLE;
 }
 
 static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t method,
@@ -59,7 +59,7 @@ static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t meth
         return TROUPE_UNCHANGED;
     }
     if (is_closed())
-        return troupe_fail(ctx, method == JAM ? TROUPE_INTERNAL : TROUPE_UNAVAILABLE, "closed");
+        return troupe_fail(ctx, TROUPE_UNAVAILABLE, "closed");
     return add(ctx, relay, payload);
 }
 
@@ -102,7 +102,6 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
 static const struct troupe_method methods[] = {
     [FILL] = {.name = "fill"},
     [TAKE] = {.name = "take"},
-    [JAM] = {.name = "jam"},
     [READ] = {.name = "read", .flags = TROUPE_METHOD_READ},
 };
 
