@@ -20,7 +20,7 @@ FROM ${BASE} AS runtime
 # The libraries of docs/install.md, time zones, and certificates for databases that speak TLS.
 RUN apt-get update \
  && apt-get install -y --no-install-recommends ca-certificates libuv1 libnng1 libssl3 libpq5 libsqlite3-0 \
-    libprotobuf-c1 libjansson4 libcjose0 libcurl4 libxxhash0 libwslay1 zlib1g libmimalloc2.0 tzdata \
+    libprotobuf-c1 libjansson4 libcjose0 libcurl4 libmd0 libxxhash0 libwslay1 zlib1g libmimalloc2.0 tzdata \
  && rm -rf /var/lib/apt/lists/* /var/cache/apt/* /var/cache/debconf/* /var/log/*
 COPY --from=build /product /
 COPY deploy/image/sbom /tmp/

@@ -147,7 +147,7 @@ def replace_containers(work, root, image, database):
 
 def python_project(work, packages):
     run(sys.executable, "-m", "venv", f"{work}/venv")
-    run(f"{work}/venv/bin/pip", "install", "--no-index", *map(str, packages.glob("*.whl")))
+    run(f"{work}/venv/bin/pip", "install", *map(str, packages.glob("*.whl")))
     troupe = f"{work}/venv/bin/troupe"
     for name in ("uv.lock", *reversed(PYTHON_LISTS)):
         project = Path(tempfile.mkdtemp(dir=work))

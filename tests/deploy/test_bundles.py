@@ -17,6 +17,7 @@ from pathlib import Path
 
 from booted import WEEK_S, run
 from manifests import ROOT, skip
+from wheels import download_dependencies
 
 SYSTEMS = Path(ROOT, "build/bare")
 USER = 65534
@@ -157,6 +158,7 @@ def main(build: str) -> None:
         packages.chmod(0o755)
         run(f"{ROOT}/tools/package", "--no-setup", "--no-debian", "--build", build, "--out", work)
         check_contents(packages)
+        download_dependencies(work)
         write_npm_settings(packages)
         shutil.copy(Path(__file__).with_name("first-call"), packages)
         for release in ("bookworm", "trixie") if is_old else ("trixie",):

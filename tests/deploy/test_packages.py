@@ -17,6 +17,7 @@ import booted
 from booted import run
 from manifests import ROOT, skip
 from repository import make_repository
+from wheels import download_dependencies
 
 PACKAGES = os.path.join(ROOT, "build/packages")
 BUILD = sys.argv[1]
@@ -65,11 +66,13 @@ def check_upgrade(machine, deb):
 
 
 def check_pip(machine):
-    """In environments of their own, without a network: Debian has the wheels that a build needs."""
+    """In environments of their own, without a network: Debian has the wheels that a build needs, and /srv has the SDK's
+    dependencies."""
     wheel = "/srv/" + os.path.basename(glob.glob(PACKAGES + "/troupe_py-*.whl")[0])
     for name, source in (("wheel", wheel), ("git", "git+file:///srv/troupe.git#subdirectory=sdk/python")):
         machine.run("python3", "-m", "venv", "/srv/" + name)
-        machine.run("env", "PIP_NO_INDEX=1", "PIP_FIND_LINKS=/usr/share/python-wheels", "/srv/%s/bin/pip" % name, "install", source)
+        machine.run("env", "PIP_NO_INDEX=1", "PIP_FIND_LINKS=/usr/share/python-wheels /srv", "/srv/%s/bin/pip" % name,
+                    "install", source)
         machine.run("sh", "/srv/tests/python", "/srv/%s/bin/python" % name)
 
 
@@ -118,6 +121,7 @@ def main():
         shutil.copytree(ROOT + "/debian/tests", root + "/srv/tests")
         for package in glob.glob(PACKAGES + "/*.deb") + glob.glob(PACKAGES + "/troupe_py-*.whl"):
             shutil.copy(package, root + "/srv")
+        download_dependencies(root + "/srv")
         make_repository(root + "/srv/troupe.git")
         booted.fetch(root, ["/srv/" + os.path.basename(deb) for deb in glob.glob(PACKAGES + "/*.deb")] + list(TOOLS))
         with booted.booted(root) as machine:
