@@ -18,6 +18,6 @@ troupe_fuzz(gateway SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_gateway.c
 troupe_fuzz(http SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_http.c LIBS troupe_http)
 troupe_fuzz(jwt SOURCES ${CMAKE_CURRENT_LIST_DIR}/fuzz_jwt.c LIBS troupe_jwt)
 
-add_test(NAME fuzz COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/fuzz --seconds 30)
+troupe_add_test(NAME fuzz COMMAND ${CMAKE_SOURCE_DIR}/tools/dev/fuzz --seconds 30)
 set_tests_properties(fuzz PROPERTIES TIMEOUT 1800)
 troupe_test_options(fuzz GROUP analysis-2 LABELS release SLOTS BUSY COST 1000)

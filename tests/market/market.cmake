@@ -1,8 +1,8 @@
 # The application apps/market: its kinds in a World, its pages under `npm run dev`, and the scenario under faults.
 set(run ${CMAKE_SOURCE_DIR}/tests/web/run)
-add_test(NAME market_kinds COMMAND ${run} ../market/kinds.mjs)
-add_test(NAME market_pages COMMAND ${run} ../market/pages.mjs)
-add_test(NAME market_debugging COMMAND ${run} ../market/debugging.mjs)
+troupe_add_test(NAME market_kinds COMMAND ${run} ../market/kinds.mjs)
+troupe_add_test(NAME market_pages COMMAND ${run} ../market/pages.mjs)
+troupe_add_test(NAME market_debugging COMMAND ${run} ../market/debugging.mjs)
 troupe_script_test(market_scenario SCRIPT scenario.py ${CMAKE_BINARY_DIR} TIMEOUT 600)
 troupe_script_test(market_scenario_long SCRIPT scenario.py ${CMAKE_BINARY_DIR} --seconds 600 TIMEOUT 1200)
 troupe_script_test(market_rush SCRIPT scenario.py ${CMAKE_BINARY_DIR} --script rush.mjs TIMEOUT 900)

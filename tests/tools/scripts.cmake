@@ -1,5 +1,5 @@
 # The scripts behind tools/test, with mocks of the programs that they call. Nothing needs to be built.
-add_test(NAME tools_scripts COMMAND ${CMAKE_CURRENT_LIST_DIR}/scripts.py)
+troupe_add_test(NAME tools_scripts COMMAND ${CMAKE_CURRENT_LIST_DIR}/scripts.py)
 set_tests_properties(tools_scripts PROPERTIES LABELS unit)
 add_custom_target(tools_scripts)
 

@@ -10,7 +10,7 @@ function(troupe_web_test name file)
   if(ARG_DEPENDS)
     add_dependencies(${name} ${ARG_DEPENDS})
   endif()
-  add_test(NAME ${name} COMMAND ${TROUPE_WEB_TESTS}/run ${file})
+  troupe_add_test(NAME ${name} COMMAND ${TROUPE_WEB_TESTS}/run ${file})
   set_tests_properties(${name} PROPERTIES LABELS web TIMEOUT ${ARG_TIMEOUT} SKIP_RETURN_CODE 77
     ENVIRONMENT "TROUPE_BUILD=${CMAKE_BINARY_DIR};TROUPE_PICTURES=${CMAKE_BINARY_DIR}/pictures")
   troupe_test_options(${name} SLOTS 2 COST 500)

@@ -44,7 +44,7 @@ troupe_script_test(installed SCRIPT installed.py ${CMAKE_SOURCE_DIR} ${CMAKE_BIN
 # A program in C++ can include the client's header.
 find_program(TROUPE_CXX NAMES c++ g++ clang++)
 if(TROUPE_CXX)
-  add_test(NAME client_header_cxx
+  troupe_add_test(NAME client_header_cxx
     COMMAND ${TROUPE_CXX} -std=c++17 -Wall -Wextra -Wpedantic -Werror -fsyntax-only
       -I ${CMAKE_SOURCE_DIR}/include -x c++ ${CMAKE_SOURCE_DIR}/include/troupe/client.h)
   set_tests_properties(client_header_cxx PROPERTIES LABELS unit)

@@ -40,7 +40,7 @@ foreach(name test_swim test_membership_sim test_membership_checkers)
 endforeach()
 troupe_test_options(test_membership_sim LABELS expensive COST 100)
 
-add_test(NAME membership_sim_command
+troupe_add_test(NAME membership_sim_command
   COMMAND troupe-membership-sim --experiment crash --nodes 8 --seeds 1..3 --markdown)
 set_tests_properties(membership_sim_command PROPERTIES LABELS sim
   PASS_REGULAR_EXPRESSION "crash .*memberlist.*trace [0-9a-f]+")

@@ -8,8 +8,8 @@ troupe_test(test_gig_index LABELS unit SOURCES test_gig_index.c LIBS troupe_test
 find_program(TROUPE_CXX NAMES c++ g++ clang++)
 set(headers_check -Wall -Wextra -Wpedantic -Werror -fsyntax-only -I${CMAKE_SOURCE_DIR}/include
   ${CMAKE_CURRENT_LIST_DIR}/headers.c)
-add_test(NAME headers_c11 COMMAND ${CMAKE_C_COMPILER} -std=c11 ${headers_check})
-add_test(NAME headers_cpp17 COMMAND ${TROUPE_CXX} -x c++ -std=c++17 ${headers_check})
+troupe_add_test(NAME headers_c11 COMMAND ${CMAKE_C_COMPILER} -std=c11 ${headers_check})
+troupe_add_test(NAME headers_cpp17 COMMAND ${TROUPE_CXX} -x c++ -std=c++17 ${headers_check})
 set_tests_properties(headers_c11 headers_cpp17 PROPERTIES LABELS unit)
 
 # docs/guides/c-plugins.md and docs/reference/c-testing.md are true: their commands work.

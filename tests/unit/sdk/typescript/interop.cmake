@@ -1,8 +1,8 @@
 # Tests of the TypeScript package with other libraries and in other runtimes.
 set(typescript_tests ${PROJECT_SOURCE_DIR}/sdk/typescript/tests)
-add_test(NAME typescript_interop COMMAND ${typescript_tests}/run
+troupe_add_test(NAME typescript_interop COMMAND ${typescript_tests}/run
   ${typescript_tests}/interop/builtins.test.ts ${typescript_tests}/interop/handles.test.ts)
-add_test(NAME typescript_deno_bun COMMAND ${typescript_tests}/run ${typescript_tests}/interop/deno_bun.test.ts)
+troupe_add_test(NAME typescript_deno_bun COMMAND ${typescript_tests}/run ${typescript_tests}/interop/deno_bun.test.ts)
 set_tests_properties(typescript_interop typescript_deno_bun PROPERTIES SKIP_RETURN_CODE 77
   ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
 set_tests_properties(typescript_interop PROPERTIES LABELS sdk)

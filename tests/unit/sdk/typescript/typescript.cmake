@@ -2,7 +2,7 @@
 function(troupe_typescript_test name)
   set(tests ${PROJECT_SOURCE_DIR}/sdk/typescript/tests)
   list(TRANSFORM ARGN PREPEND ${tests}/)
-  add_test(NAME ${name} COMMAND ${tests}/run ${ARGN})
+  troupe_add_test(NAME ${name} COMMAND ${tests}/run ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS sdk SKIP_RETURN_CODE 77)
 endfunction()
 
