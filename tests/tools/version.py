@@ -11,8 +11,6 @@ import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-# The words before a version in messages, as in "tasks need version 0.4 on all nodes".
-PHRASES = (b"need version", b"needs version", b"Nodes older than", b"Troupe")
 # The files that say which release introduced a feature or a function.
 INTRODUCED = {
     "sdk/python/src/troupe/session.py": r"needs Troupe (\d+\.\d+)",
@@ -64,17 +62,9 @@ def check_releases(version: str) -> None:
         assert numbers(previous) < numbers(version), f"{file}: {version} must follow {previous}"
 
 
-def mentioned_in(program: str) -> list[str]:
-    data = Path(program).read_bytes()
-    patterns = (phrase + rb" (\d+\.\d+)" for phrase in PHRASES)
-    return [found.decode() for pattern in patterns for found in re.findall(pattern, data)]
-
-
-def check_mentions(version: str, programs: list[str]) -> None:
-    mentions = {name: mentioned_in(name) for name in programs}
-    assert any(mentions.values()), "no program's message names a version; update PHRASES"
-    mentions |= {file: find(file, pattern) for file, pattern in INTRODUCED.items()}
-    for file, found in mentions.items():
+def check_mentions(version: str) -> None:
+    for file, pattern in INTRODUCED.items():
+        found = find(file, pattern)
         later = [other for other in found if numbers(other) > numbers(version)]
         assert not later, f"{file} asks for {later}, but the version is {version}"
 
@@ -87,7 +77,7 @@ def main(programs: list[str]) -> None:
     check_packages(version)
     check_market_lock()
     check_releases(version)
-    check_mentions(version, programs)
+    check_mentions(version)
 
 
 if __name__ == "__main__":

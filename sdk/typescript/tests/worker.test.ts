@@ -44,7 +44,7 @@ describe("calls, and what they leave to the calls after them", () => {
     assert.deepEqual(node.states["box/a"].items[1], { name: "ink", n: 1 }); // as the schema says
   });
 
-  const ends: Record<string, RegExp | string[]> = {
+  const ends: Record<string, RegExp | unknown[]> = {
     refuse: ["refused", "ABORTED", "no", {}],
     throw: new RegExp(`^RangeError: this is spoilt \\(${at("new RangeError")}\\)$`),
     text: new RegExp(`^"a text" was thrown \\(${at("spoil({ how }")}\\)$`),
