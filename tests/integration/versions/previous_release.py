@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 """Runs the previous release's SDK tests and examples with the current SDKs and programs.
 
-    previous_release.py BUILD RELEASE_FOLDER python|typescript [FILE...]
+    previous_release.py BUILD RELEASE_FOLDER python|typescript [--released-sdk] [FILE...]
 
 A copy of the release's source tree gets the current SDK in place of its own. Its tests, examples, guides and test
-runner stay as they were released. Each FILE is a path below the SDK's tests/; the default is all of them.
+runner stay as they were released, except for WELCOME. Each FILE is a path below the SDK's tests/; the default is all of them.
 
 previous_release_exclusions.txt lists what cannot pass. An excluded case runs and must fail, so that it leaves the list
 when it passes again.
+
+With --released-sdk, the copy keeps its SDK, so the release's clients, pages and workers meet the current node.
+Its exclusions have the language released-python or released-typescript.
 """
 
 import os
@@ -32,6 +35,20 @@ TEST_FILES = {"python": "test_*.py", "typescript": "*.test.ts"}
 CURRENT = {
     "python": ["src"],
     "typescript": ["src", "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json"],
+}
+# The released mock node's welcome lacks the feature by which a worker recognizes 0.5. By language: the mock's file,
+# the line that encodes a message, and a statement that adds the feature before that line.
+WELCOME = {
+    "python": (
+        "node.py",
+        "body = json.dumps(message).encode()",
+        'if "welcome" in message: message["welcome"]["features"] = [*message["welcome"].get("features", ()), "history"]',
+    ),
+    "typescript": (
+        "node.ts",
+        'const body = Buffer.from(typeof message === "string"',
+        'const { welcome } = message as any; if (welcome) welcome.features = [...(welcome.features ?? []), "history"];',
+    ),
 }
 # Test files that run alone, because other programs could delay a transaction past its time limit.
 SERIAL = {"transactions/transaction_node.test.ts"}
@@ -61,16 +78,26 @@ def read_exclusions(language: str) -> dict[str, Exclusion]:
     return exclusions
 
 
-def make_tree(release: Path, tree: Path, language: str) -> Path:
-    """Copy the release with the current SDK, and return the SDK's folder in the copy."""
+def update_mock(sdk: Path) -> None:
+    name, line, statement = WELCOME[sdk.name]
+    mock = sdk / "tests" / name
+    text, count = re.subn(rf"^( +)(?={re.escape(line)})", rf"\1{statement}\n\1", mock.read_text(), flags=re.MULTILINE)
+    assert count == 1, f"{mock} has {count} lines with {line!r}"
+    mock.write_text(text)
+
+
+def make_tree(release: Path, tree: Path, language: str, current_parts: list[str]) -> Path:
+    """Copy the release with these parts of the current SDK, and return the SDK's folder in the copy."""
     shutil.copytree(release, tree, symlinks=True, ignore=lambda folder, _: ["build"] if Path(folder) == release else [])
     sdk, current = tree / "sdk" / language, ROOT / "sdk" / language
-    for part in CURRENT[language]:
+    for part in current_parts:
         if (current / part).is_dir():
             shutil.rmtree(sdk / part, ignore_errors=True)
             shutil.copytree(current / part, sdk / part)
         else:
             shutil.copy(current / part, sdk / part)
+    if current_parts:
+        update_mock(sdk)
     # The tests use the third-party packages that are installed for the current tree.
     if language == "typescript":
         (sdk / "node_modules").symlink_to(current / "node_modules")
@@ -146,12 +173,14 @@ def run_all(build: Path, sdk: Path, files: list[str]) -> Iterator[tuple[str, tup
     yield from ((file, run(build, sdk, file)) for file in files if file in SERIAL)
 
 
-def main(build: Path, release: Path, language: str, chosen: list[str]) -> int:
+def main(build: Path, release: Path, language: str, words: list[str]) -> int:
+    keeps_sdk = words[:1] == ["--released-sdk"]
+    chosen = words[1:] if keeps_sdk else words
     if language == "typescript":
         prepared = subprocess.run([ROOT / "sdk/typescript/tests/support/prepare"], check=False)
         if prepared.returncode != 0:
             return prepared.returncode
-    exclusions = read_exclusions(language)
+    exclusions = read_exclusions(f"released-{language}" if keeps_sdk else language)
     tests = release / "sdk" / language / "tests"
     files = sorted(str(path.relative_to(tests)) for path in tests.rglob(TEST_FILES[language]))
     if not files or not exclusions.keys() <= set(files):
@@ -160,7 +189,7 @@ def main(build: Path, release: Path, language: str, chosen: list[str]) -> int:
     files = chosen or files + ([EXAMPLE_TYPES] if language == "typescript" else [])
     has_failed = False
     with tempfile.TemporaryDirectory() as work:
-        sdk = make_tree(release, Path(work) / "release", language)
+        sdk = make_tree(release, Path(work) / "release", language, [] if keeps_sdk else CURRENT[language])
         for file, (code, output) in run_all(build, sdk, files):
             cases = judge(code, output, exclusions.get(file, Exclusion()))
             has_failed |= any(verdict == "FAILED" for verdict, _ in cases)

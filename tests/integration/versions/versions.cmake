@@ -10,9 +10,21 @@ set_tests_properties(previous_release_typescript PROPERTIES RUN_SERIAL ON)
 set_property(TEST previous_release_typescript APPEND PROPERTY
   ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_SOURCE_DIR}/build/deno-bun/bin)
 
+# The previous release's clients, pages and workers with the current node: those of its tests that start real nodes.
+set(files_python client/test_client_cluster.py client/test_client_people.py errors/test_client_errors.py
+  indexes/test_queries.py tasks/test_task_cluster.py test_caller_cluster.py test_sale.py)
+set(files_typescript caller_cluster.test.ts client_cluster.test.ts client_people.test.ts errors/errors_node.test.ts
+  indexes/query_node.test.ts real.test.ts tasks/task_external.test.ts transactions/transaction_node.test.ts)
+foreach(language python typescript)
+  troupe_script_test(previous_sdk_${language} TIMEOUT 1200 SCRIPT previous_release.py ${CMAKE_BINARY_DIR}
+    ${CMAKE_SOURCE_DIR}/build/old-release/0.5 ${language} --released-sdk ${files_${language}})
+  troupe_test_options(previous_sdk_${language} GROUP versions LABELS release NEEDS old_releases SLOTS BUSY COST 500)
+endforeach()
+set_tests_properties(previous_sdk_typescript PROPERTIES RUN_SERIAL ON)
+
 # The Python SDK's tests of types and values, with a Python that evaluates annotations lazily.
 set(python_tests ${CMAKE_SOURCE_DIR}/sdk/python/tests)
-add_test(NAME newer_python WORKING_DIRECTORY ${python_tests} COMMAND ${CMAKE_SOURCE_DIR}/build/python-3.14/bin/python
+troupe_add_test(NAME newer_python WORKING_DIRECTORY ${python_tests} COMMAND ${CMAKE_SOURCE_DIR}/build/python-3.14/bin/python
   reporter.py test_hidden_types test_hints test_values test_derived test_collections test_entity test_ended test_examples)
 set_tests_properties(newer_python PROPERTIES LABELS integration SKIP_RETURN_CODE 77
   ENVIRONMENT "PYTHONPATH=${python_tests}/../src:${python_tests}/values:${python_tests}/entries;PYTHONDONTWRITEBYTECODE=1"
