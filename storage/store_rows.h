@@ -64,8 +64,7 @@ struct store_row {
     uint16_t group, run; /* TRANSACT only: indexes in its `groups` and `runs` */
     struct troupe_bytes state;
     struct troupe_bytes dedup; /* the envelope: see common/base/section.h */
-    /* Reminders, sends and receipts; opaque to the store, except for conflicts.h. A save by a
-     * program that predates plans leaves the row's plans and its wake row unchanged. */
+    /* Reminders, sends and receipts; opaque to the store, except for conflicts.h. */
     struct troupe_bytes plans;
     struct store_wake wake;   /* not set by LOAD */
     struct store_joint joint; /* not stored, and not set by LOAD */

@@ -58,8 +58,10 @@ struct store_node {
  * in its lease and in its partitions. That fences a run that was only paused. The lease keeps its
  * state and the partitions their epochs, so a takeover follows the usual rules, and crash recovery
  * can write the run's trail under the new generation. No name has this many runs, so a renumbered
- * run cannot be mistaken for a later one. The SQL of the migrations repeats the number. */
-#define STORE_RENUMBERED (UINT64_C(1) << 32)
+ * run cannot be mistaken for a later one. The number must stay below 2^32, the step by which
+ * `recover` raises generations, or it could carry into a generation's timeline. The SQL of the
+ * migrations repeats the number. */
+#define STORE_RENUMBERED (UINT64_C(1) << 31)
 
 /* The report of a run's death, from the run's guardian or from the next run on the guardian's
  * behalf. If the run died in an entity's callback, that entity is blamed: LOAD returns the blame

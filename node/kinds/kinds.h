@@ -256,7 +256,6 @@ struct kinds_row {
     const char *name;
     const char *kinds; /* a list; NULL: the row does not tell */
     struct interface interface;
-    uint64_t generation;
     bool draining;
 };
 

@@ -35,7 +35,6 @@ bool kinds__take_rows(struct kinds_open *o, const struct store_node *others, siz
         rows[i] = (struct kinds_row){
             .name = copy(a, row->name),
             .kinds = kinds == NULL ? NULL : copy(a, kinds),
-            .generation = row->generation,
             .draining = row->draining,
         };
         if (rows[i].name == NULL || (kinds != NULL && rows[i].kinds == NULL))

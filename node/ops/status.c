@@ -383,19 +383,11 @@ void ops__troubles(struct ops *ops, const struct runtime_stats *stats, struct tr
     examine(ops, stats, &status, list);
 }
 
-/* Returns whether commands of versions before `troubles` look for it in `strains`. */
-static bool is_strain(enum cause cause)
-{
-    return cause == CAUSE_KIND_BUSY || cause == CAUSE_MEMORY_SHORT || cause == CAUSE_COMMITS_SLOW ||
-           cause == CAUSE_OVERLOADED || cause == CAUSE_CALLS_SLOW;
-}
-
 static bool list_troubles(const struct troubles *list, Troupe__Rpc__NodeStatus *status)
 {
     Troupe__Rpc__Trouble *all = arena_calloc(list->arena, list->n + 1, sizeof *all);
     status->troubles = arena_calloc(list->arena, list->n + 1, sizeof(Troupe__Rpc__Trouble *));
-    status->strains = arena_calloc(list->arena, list->n + 1, sizeof *status->strains);
-    if (list->failed || all == NULL || status->troubles == NULL || status->strains == NULL)
+    if (list->failed || all == NULL || status->troubles == NULL)
         return false;
     for (size_t i = 0; i < list->n; i++) {
         const struct trouble *t = &list->all[i];
@@ -410,8 +402,6 @@ static bool list_troubles(const struct troubles *list, Troupe__Rpc__NodeStatus *
         all[i].avoid = pack_text(cause->avoid);
         all[i].of_cluster = cause->of_cluster;
         status->troubles[status->n_troubles++] = &all[i];
-        if (is_strain(t->cause))
-            status->strains[status->n_strains++] = all[i].text;
     }
     status->diagnoses = true;
     return true;

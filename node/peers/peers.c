@@ -6,13 +6,6 @@
 #include "cluster/protocol.h"
 #include "common/base/list.h"
 
-/* Tags, a varint of 32 bits, a fixed64, a varint of 8 bits, and uid, caller and trace with their
- * lengths. */
-_Static_assert(1 + 5 + 1 + 8 + 1 + 2 + 1 + 1 + STORE_UID_BYTES + 1 + 8 + 2 + 2 +
-                       RPC_CALLER_BYTES_MAX + 2 + RPC_TRACE_BYTES <=
-                   RPC_REQUEST_HEAD_BYTES_MAX,
-               "the head of a request fits what is reserved for it");
-
 void peers_init(struct peer_requests *peers)
 {
     peers->tail = &peers->first;

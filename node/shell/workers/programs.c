@@ -197,7 +197,7 @@ const char *pool__role_fault(const struct pool_conn *c)
         return NULL;
     return c->runs_tasks ? "the program declares tasks but no kinds; start it with task-worker"
                          : "expected tasks and no kinds, because TROUPE_WORKER_ROLE is 'tasks'; "
-                           "the program's SDK may be too old for tasks";
+                           "the program must follow that variable";
 }
 
 static void settle(struct worker_pool *p)

@@ -6,15 +6,15 @@ ALTER TABLE troupe.node_lease ALTER COLUMN protocol DROP DEFAULT;
 
 -- Fences the runs that have not left, in case one is only paused: STORE_RENUMBERED in storage/store_runs.h. A partition
 -- with a hold keeps its generation, because its run has ended and a crash recovery may still be watching the row.
-UPDATE troupe.partition p SET owner_generation = p.owner_generation + 4294967296
+UPDATE troupe.partition p SET owner_generation = p.owner_generation + 2147483648
 FROM troupe.node_lease l
 WHERE l.cluster_id = p.cluster_id AND l.name = p.owner AND l.state <> 1 AND p.backup_number < 1::bigint << 62;
 
-UPDATE troupe.partition p SET backup_generation = p.backup_generation + 4294967296
+UPDATE troupe.partition p SET backup_generation = p.backup_generation + 2147483648
 FROM troupe.node_lease l WHERE l.cluster_id = p.cluster_id AND l.name = p.backup AND l.state <> 1;
 
 -- With its incarnation, a run that repeats its registration would be told the new generation.
-UPDATE troupe.node_lease SET generation = generation + 4294967296, incarnation = ~incarnation WHERE state <> 1;
+UPDATE troupe.node_lease SET generation = generation + 2147483648, incarnation = ~incarnation WHERE state <> 1;
 
 -- What only nodes of earlier protocols call. Their crash recovery keeps its trail when it misses save_rescued.
 DROP FUNCTION IF EXISTS

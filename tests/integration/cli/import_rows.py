@@ -179,6 +179,9 @@ def encodings(t: Tables) -> None:
             wanted = before if refusal else f"{command[0]} {name}"
             expect(f"{name}: {out}", refusal in out and t.get("item/e")["name"] == wanted)
     gives(t, "id,name\ne,א".encode("cp1255"), {"e": "א"}, "--encoding", "cp1255")
+    for text in ("id,name\ne,é,x\n", '{"id": "e", "stat": {"name": "é"}}\n'):
+        says(t, text.encode("cp1252"), 1, "1 rejected", "--encoding", "cp1252", "--errors", "errors")
+        says(t, read("errors"), 2, "omit --encoding", "--encoding", "cp1252")
 
 
 def streaming(t: Tables) -> None:

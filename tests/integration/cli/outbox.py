@@ -59,7 +59,8 @@ def main() -> None:
         expect("one sender's messages are dropped", outbox(t, "box/c", "--drop")["changed"] == 1)
         first = outbox(t, "box/a")["messages"][0]
         expect("the reason is kept", first["error"] == "the box is locked")
-        t.troupe("outbox", "box/a", "--drop", "--message", "1", "--timeout", "60s", codes=(1,))
+        unknown = t.troupe("outbox", "box/a", "--drop", "--message", "1", "--timeout", "60s", "--json", codes=(1,))
+        expect("an unknown ID is not found", "NOT_FOUND" in unknown)
         expect("one message is retried", outbox(t, "box/a", "--retry", "--message", first["id"])["changed"] == 1)
         expect("the others are retried", outbox(t, "--retry")["changed"] == 2)
         wait("each arrives once", lambda: sorted(t.get("box/target")["got"]) == [0, 1, 2])

@@ -314,9 +314,9 @@ static void status_names_who_keeps_the_node_busy(void **state)
     Troupe__Rpc__NodeStatus *status =
         troupe__rpc__node_status__unpack(NULL, r->payload.len, r->payload.data);
     assert_non_null(status);
-    assert_int_not_equal(status->n_strains, 0);
-    assert_non_null(strstr(status->strains[0], "kind slow keeps it busy"));
-    assert_non_null(strstr(status->strains[0], "slow/0 with 4.0 ms a call"));
+    assert_int_not_equal(status->n_troubles, 0);
+    assert_non_null(strstr(status->troubles[0]->text, "kind slow keeps it busy"));
+    assert_non_null(strstr(status->troubles[0]->text, "slow/0 with 4.0 ms a call"));
     troupe__rpc__node_status__free_unpacked(status, NULL);
 }
 

@@ -53,7 +53,7 @@ const char *text_reader_advice(const struct text_reader *r)
 {
     if (r->encoding == NULL)
         return "save the file as UTF-8";
-    return r->converts ? "pass another --encoding, such as utf-16le, utf-16be or windows-1252"
+    return r->converts ? "pass another --encoding; utf-16, utf-16le and windows-1252 are common"
                        : TEXT_READER_ADVICE;
 }
 

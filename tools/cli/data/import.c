@@ -263,7 +263,7 @@ static int run(struct import *im)
     if (errors != NULL && im->sheet != NULL)
         import_errors_write_rows(&im->errors, im->sheet, im->input.marked, errors);
     else if (errors != NULL)
-        import_errors_write_lines(&im->errors, im->input.text, im->kind, errors);
+        import_errors_write_lines(&im->errors, im->input.text, im->kind, im->input.marked, errors);
     if (cut_short || report_input_error(im)) {
         im->errors.lost = true;
         rc = EXIT_ANSWERED;

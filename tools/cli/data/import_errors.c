@@ -123,14 +123,16 @@ static void put_lines(struct csv at, uint64_t end, const char *why, FILE *file)
 }
 
 void import_errors_write_lines(struct import_errors *e, struct csv lines, const char *kind,
-                               FILE *file)
+                               bool marked, FILE *file)
 {
     char why[CSV_WHY_BYTES];
     struct import_record record;
     struct arena arena;
+    if (e->n == 0)
+        return;
     arena_init(&arena, 0, 0);
-    if (e->n > 0)
-        qsort(e->all, e->n, sizeof *e->all, by_line);
+    qsort(e->all, e->n, sizeof *e->all, by_line);
+    fputs(marked ? TEXT_MARK : "", file);
     for (size_t n = 0; n < e->n && import_record_next(&lines, kind, &arena, &record, why);) {
         const struct import_error wanted = {.line = record.line};
         const struct import_error *found = bsearch(&wanted, e->all, e->n, sizeof *e->all, by_line);

@@ -24,6 +24,6 @@ void import_errors_add(struct import_errors *errors, uint64_t line, const char *
 void import_errors_write_rows(struct import_errors *errors, struct csv_sheet *sheet, bool marked,
                               FILE *file);
 void import_errors_write_lines(struct import_errors *errors, struct csv lines, const char *kind,
-                               FILE *file);
+                               bool marked, FILE *file);
 
 #endif

@@ -71,6 +71,12 @@ static int show_entity(struct order *o, struct connection *connection)
     Troupe__Rpc__Plans *plans = ask_entity(o, connection, kind, id, &rc);
     if (plans == NULL)
         return rc;
+    if (o->message != NULL && plans->changed == 0) {
+        troupe__rpc__plans__free_unpacked(plans, NULL);
+        return view_refuse(TROUPE_NOT_FOUND,
+                           "the outbox has no failed or parked message with this ID",
+                           o->common.json);
+    }
     if (o->common.json)
         view_print_json(stdout, plans_json(plans));
     else if (o->reminders)
@@ -79,8 +85,7 @@ static int show_entity(struct order *o, struct connection *connection)
         plans_show_messages(plans, wall_ms(), stdout);
     bool idle = (o->retry || o->drop) && plans->changed == 0;
     if (idle && !o->common.json)
-        fprintf(stderr, "%s has no %s %s\n", o->entity, o->retry ? "failed" : "parked",
-                o->message == NULL ? "items" : "message with this ID");
+        fprintf(stderr, "%s has no %s items\n", o->entity, o->retry ? "failed" : "parked");
     troupe__rpc__plans__free_unpacked(plans, NULL);
     return idle ? EXIT_ANSWERED : EXIT_OK;
 }

@@ -206,7 +206,7 @@ static size_t change_some(struct order *o, struct connection *connection, size_t
     Troupe__Rpc__Plans *plans = call_entity(connection, troupe_bytes_of(t->kind),
                                             troupe_bytes(t->id.data, t->id.len), &request, view);
     if (plans == NULL || plans->keys_done == 0) {
-        note_failure(o, "entity", t->entity, view->message);
+        note_failure(o, "entity", t->entity, plans == NULL ? view->message : "no task was handled");
         troupe__rpc__plans__free_unpacked(plans, NULL);
         return end;
     }

@@ -627,7 +627,7 @@ def _result_of(elements: list[Any]) -> Result:
     verdict = elements[0]
     if verdict in ("refused", "unfit", "failed"):
         return Result(verdict, elements[2 if verdict == "refused" else 1], [])
-    if verdict in ("omitted", "denied"):
+    if verdict == "denied":
         return Result(verdict, "", [])
     effects = elements[2 if verdict == "batched" else 3]
     return Result(verdict, "", [Effect(*_padded(effect, "", None)) for effect in effects])

@@ -52,9 +52,8 @@ def execute(box: Sandbox, benchmark: Benchmark, rounds: int) -> Figures:
         f"--resident={options.size(benchmark.resident, 2000)}",
         f"--rows={benchmark.rows}",
         f"--dir={box.folder}",
+        "--brief",
     ]
-    if "--brief" in box.run(program, "--help"):  # an older build measures more rows
-        words.append("--brief")
     if benchmark.on_postgres:
         words.append(f"--store={Database(box).url}")
     elif benchmark.name == "durable":  # would otherwise start its own PostgreSQL
