@@ -11,7 +11,7 @@ enum { HTTP_CONTENT_RANGE_BYTES = 72 };
 struct http_range {
     unsigned status;                              /* 200, 206 or 416 */
     size_t first, len;                            /* the part of the body to send */
-    char content_range[HTTP_CONTENT_RANGE_BYTES]; /* that header's value; "" with 200 */
+    char content_range[HTTP_CONTENT_RANGE_BYTES]; /* Content-Range; "" with 200 */
 };
 
 /* Returns the answer to the request's Range and If-Range, for a body with this size and ETag. */

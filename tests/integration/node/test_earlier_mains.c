@@ -110,8 +110,14 @@ static void old_plugin_is_refused(void **state)
 {
     if (!is_built(*state))
         skip();
-    const char *const argv[] = {NODE_PROGRAM, "--listen", "127.0.0.1:0", "--store", "memory:",
-                                "--kinds", built(*state, "lib/counter.so"), NULL};
+    const char *const argv[] = {NODE_PROGRAM,
+                                "--listen",
+                                "127.0.0.1:0",
+                                "--store",
+                                "memory:",
+                                "--kinds",
+                                built(*state, "lib/counter.so"),
+                                NULL};
     proc_start(&other, &(struct proc_options){.argv = argv, .dir = dir});
     assert_int_equal(proc_wait_exit(&other, PROC_TIMEOUT_MS), 6);
     assert_true(proc_has_line(&other, "rebuild it"));
@@ -121,7 +127,8 @@ static void old_plugin_is_refused(void **state)
 static void recover_trail(const char *version, const char *store)
 {
     static char reply[NODE_REPLY_BYTES];
-    start(built(version, "bin/troupe-node"), built(version, "lib/counter.so"), store, "--run-folder=run");
+    start(built(version, "bin/troupe-node"), built(version, "lib/counter.so"), store,
+          "--run-folder=run");
     count(TEST_LIBRARIES, 5);
     assert_int_equal(node_call_once(address, "counter/old", "incr", "", reply), TROUPE_OK);
     proc_close(&node);
@@ -151,22 +158,20 @@ static void trails_reach_databases(void **state)
 
 #define OF_VERSION(test, version)                                                                  \
     {                                                                                              \
-#test ", " version, test, set_up, tear_down, (char[]){version}                             \
+#test ", " version, test, set_up, tear_down, (char[])                                      \
+        {                                                                                          \
+            version                                                                                \
+        }                                                                                          \
     }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        OF_VERSION(previous_programs_work, "0.5"),
-        OF_VERSION(old_plugin_is_refused, "0.1"),
-        OF_VERSION(old_plugin_is_refused, "0.2"),
-        OF_VERSION(old_plugin_is_refused, "0.3"),
-        OF_VERSION(old_plugin_is_refused, "0.4"),
-        OF_VERSION(trails_reach_files, "0.3"),
-        OF_VERSION(trails_reach_files, "0.4"),
-        OF_VERSION(trails_reach_files, "0.5"),
-        OF_VERSION(trails_reach_databases, "0.3"),
-        OF_VERSION(trails_reach_databases, "0.4"),
+        OF_VERSION(previous_programs_work, "0.5"), OF_VERSION(old_plugin_is_refused, "0.1"),
+        OF_VERSION(old_plugin_is_refused, "0.2"),  OF_VERSION(old_plugin_is_refused, "0.3"),
+        OF_VERSION(old_plugin_is_refused, "0.4"),  OF_VERSION(trails_reach_files, "0.3"),
+        OF_VERSION(trails_reach_files, "0.4"),     OF_VERSION(trails_reach_files, "0.5"),
+        OF_VERSION(trails_reach_databases, "0.3"), OF_VERSION(trails_reach_databases, "0.4"),
         OF_VERSION(trails_reach_databases, "0.5"),
     };
     return cmocka_run_group_tests_name("earlier mains", tests, NULL, NULL);

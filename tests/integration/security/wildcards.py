@@ -1,4 +1,4 @@
-"""What an ACL's wildcards allow, with and without the line `version 2`.
+"""Tests what an ACL's wildcards allow, with and without the line `version 2`.
 
 wildcards.py BUILD
 """

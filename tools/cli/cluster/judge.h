@@ -21,7 +21,7 @@ struct cluster_node {
 
 struct cluster_view {
     const Troupe__Rpc__NodeStatus *asked; /* the node that was asked first */
-    const Troupe__Rpc__Members *members;  /* its view; NULL: not requested */
+    const Troupe__Rpc__Members *members;  /* the members that it knows; NULL: not requested */
     const Troupe__Rpc__Ring *ring;        /* likewise */
     const Troupe__Rpc__Owners *store;     /* what the store says; NULL: it could not be asked */
     const struct cluster_node *nodes;
