@@ -16,7 +16,7 @@ enum { NODES = NODES_MAX - 1, IDLE_NODES = NODES };
 enum { NODES = 16, IDLE_NODES = 32 };
 #endif
 
-enum { FEW_NODES = 8 };
+enum { FEW_NODES = 8, MUTANT_SEEDS = 10 };
 
 static struct world w;
 
@@ -89,10 +89,11 @@ static void mutants_of_the_roster_are_caught(void **state)
         {MUTANT_DIGEST_IGNORED, SCALE_FAILOVER, "other active runs than the store"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct world_options options = {.seed = 1, .nodes = FEW_NODES, .mutant = cases[i].mutant};
+        struct world_options options = {.nodes = FEW_NODES, .mutant = cases[i].mutant};
         struct scale_report report;
-        scale_run(&w, &options, 1U << cases[i].step, &report);
-        world_close(&w);
+        /* A failover loses a changed row with only two seeds in three. */
+        for (bool passed = true; passed && ++options.seed <= MUTANT_SEEDS; world_close(&w))
+            passed = scale_run(&w, &options, 1U << cases[i].step, &report);
         if (strstr(w.failure, cases[i].failure) == NULL)
             fail_msg("%s is not caught: '%s'", mutant_names[cases[i].mutant], w.failure);
     }
