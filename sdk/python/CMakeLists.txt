@@ -20,7 +20,8 @@ troupe_test_options(python_client_cluster python_client_hosts python_command pyt
   python_worker COST 50)
 troupe_test_options(python_client python_task_worker python_worker_hangs COST 20)
 troupe_test_options(python_client_cluster python_client_hosts python_command python_fastapi python_frames
-  python_round_trip python_stray_code python_task_worker python_worker python_worker_hangs LABELS extended)
+  python_presence python_round_trip python_stray_code python_task_worker python_worker python_worker_hangs
+  LABELS extended)
 
 # The tests write no bytecode, so each of their processes would compile the package again. Python compares these files
 # with their sources by hash, and never runs a stale one.

@@ -23,7 +23,8 @@ endforeach()
 # These start many processes, or make whole projects with npm, tsx and the compiler.
 troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_projects typescript_real
   typescript_errors_node typescript_reload typescript_transaction_node typescript_watchdog typescript_worker
-  typescript_stray_code typescript_task_worker LABELS extended)
+  typescript_client_people typescript_client_watch typescript_frames typescript_round_trip typescript_stray_code
+  typescript_task_worker LABELS extended)
 troupe_test_options(typescript_projects typescript_worker COST 100)
 troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_real COST 40)
 troupe_test_options(typescript_client typescript_frames typescript_reload typescript_round_trip typescript_task_worker

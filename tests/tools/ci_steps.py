@@ -32,7 +32,7 @@ class Ci(ProjectTest):
 
     def test_the_summary_has_all_times_and_counts(self):
         lines = self.ci()
-        self.assertEqual(self.calls, STEPS)
+        self.assertCountEqual(self.calls, STEPS)
         *stages, counts = lines[lines.index("Summary") + 1 :]
         self.assertEqual((len(stages), counts), (5, "7 passed, 0 failed, 0 skipped"))
         for line in stages:
@@ -47,19 +47,21 @@ class Ci(ProjectTest):
         self.run_script("bash", ".ci/run", TEST_CASES="a", TROUPE_REWRITE="1", ASAN_OPTIONS="detect_leaks=0")
 
     def test_a_failed_step_ends_the_run(self):
-        for number, step in reversed(list(enumerate(STEPS, 1))):
-            self.exits(step.split()[0], 1)
+        for number, started in enumerate([1, 3, 3, 4]):  # steps 1 and 2 run at once
+            name = STEPS[number].split()[0]
+            self.exits(name, 1)
             lines = self.ci(expect=1)
-            self.assertRegex(lines[-3], rf"^stage: {number - 1}\. .* FAILED ")
+            self.assertRegex("\n".join(lines[lines.index("Summary") :]), rf"stage: {number}\. .* FAILED ")
             self.assertIn(", 1 failed", lines[-1])
-            self.assertEqual(self.calls, STEPS[:number])
+            self.assertCountEqual(self.calls, STEPS[:started])
+            self.exits(name, 0)
 
     def test_without_a_bare_system_the_host_runs_both_commands_with_node_18(self):
         self.exits("check-fresh", 3)
         self.node("build/node-18/bin", 18)
         lines = self.ci()
         on_host = ["extra-programs node-18", "quickstart --once", "test", "test --label extended"]
-        self.assertEqual(self.calls[3:], [*on_host, STEPS[3]])
+        self.assertEqual([call for call in self.calls if call not in STEPS[:3]], [*on_host, STEPS[3]])
         self.assertIn("CI=true v18.20.0 ", lines)
         self.assertIn("NOT TESTED ON A BARE DEBIAN", lines[-2])
         for name in "test", "quickstart":

@@ -38,7 +38,7 @@ class Selection(SuitesTest):
     def test_every_test_runs_once_on_each_build_that_applies(self):
         kinds = ["unit", "sim", "fuzz", "sdk", "smoke", "integration", "web", "unknown"]
         pairs = list(itertools.product(kinds, ["plain", "expensive", "threads"])) + [("integration", "sanitized")]
-        pairs += [("sdk", "extended"), ("unit", "extended")]
+        pairs += [("sim", "sanitized"), ("sdk", "extended"), ("unit", "extended")]
         tests = [f"{kind}_{label} LABELS {kind} {label}" for kind, label in pairs]
         self.define([*tests, "soak GROUP soak LABELS sim", "image GROUP packages LABELS integration release"])
         release = [f"build/release: {kind}_{label}" for kind, label in pairs]
@@ -48,9 +48,9 @@ class Selection(SuitesTest):
         self.assertCountEqual(self.tools_test("--all", "--list"), release + sanitized + slow)
 
         default, ci = self.tools_test("--list"), self.tools_test("--ci", "--no-default", "--list")
-        self.assertCountEqual(default, release[:15])
-        self.assertCountEqual([line for line in ci if "release" in line], release[15:-2])
-        for line in "ci: unit_plain", "ci: sim_plain", "ci: integration_sanitized", "tsan: unit_threads":
+        self.assertCountEqual(default, [*release[:15], release[-3]])
+        self.assertCountEqual([line for line in ci if "release" in line], release[15:-3])
+        for line in "ci: unit_plain", "ci: sim_sanitized", "ci: integration_sanitized", "tsan: unit_threads":
             self.assertIn(f"build/{line}", ci)
 
     def test_a_slow_test_that_no_suite_selects_is_refused(self):

@@ -21,3 +21,4 @@ troupe_add_test(NAME sim_kinds_command
     $<TARGET_FILE:troupe-sim> $<TARGET_FILE:counter> $<TARGET_FILE:faulty_kind>)
 set_tests_properties(sim_kinds_command PROPERTIES LABELS sim)
 troupe_test_options(sim_kinds_command LABELS expensive extended COST 100)
+troupe_test_options(cluster_sim_command LABELS sanitized)

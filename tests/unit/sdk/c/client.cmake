@@ -22,3 +22,4 @@ target_link_options(test_reach PRIVATE LINKER:--wrap=getaddrinfo,--wrap=freeaddr
 troupe_test_options(test_client_parts test_client test_client_faults test_client_ids test_client_people
   test_client_transaction test_client_ring test_client_call test_client_watch LABELS threads)
 troupe_test_options(test_client_routes LABELS threads COST 100)
+troupe_test_options(test_client_faults COST 20)

@@ -12,3 +12,4 @@ troupe_test(test_cli_terminal LABELS unit SOURCES test_cli_terminal.c LIBS troup
 troupe_test(test_cli_report_scrub LABELS unit SOURCES test_cli_report_scrub.c LIBS troupe_cli_parts)
 troupe_test(test_cli_transaction LABELS unit SOURCES test_cli_transaction.c LIBS troupe_cli_parts)
 troupe_test(test_cli_width LABELS unit SOURCES test_cli_width.c LIBS troupe_cli_parts)
+troupe_test_options(test_cli COST 20)
