@@ -1,5 +1,5 @@
 /* A client program that runs with the libtroupe of the previous release and with the current one.
- * It adds 5 to counter/old, reads it, and prints both answers. */
+ * The program adds 5 to counter/old, reads it, and prints both answers. */
 #include <stdio.h>
 
 #include <troupe/client.h>

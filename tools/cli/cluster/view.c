@@ -10,7 +10,7 @@
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/terminal.h"
 
-/* Replaces the node's list of its methods, which means nothing to whoever has typed a command. */
+/* Replaces the node's list of its methods, which means nothing to a user of the command. */
 static const char unsupported[] = "the node does not support this request: use the troupe command "
                                   "of the node's version; this is version " TROUPE_VERSION;
 

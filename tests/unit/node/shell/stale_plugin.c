@@ -1,4 +1,4 @@
-/* A plug-in that was built for the interface before the current one. */
+/* A plugin that was built for the interface before the current one. */
 #include "troupe/entity.h"
 
 const struct troupe_plugin *troupe_plugin(void)

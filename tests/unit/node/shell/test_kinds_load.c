@@ -1,4 +1,4 @@
-/* A plug-in loads only if it was built for the node's interface. */
+/* A plugin loads only if it was built for the node's interface. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
