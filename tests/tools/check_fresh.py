@@ -30,6 +30,8 @@ class CheckFresh(ProjectTest):
         for name in "debootstrap", "unshare", "chroot", "findmnt", "cp", "apt-get", "apt-config", "npm", "python3":
             self.mock(f"bin/{name}")
         self.mock("bin/mknod")
+        self.mock("bin/micromamba")
+        self.mock("bin/gcc", "echo ~/gcc/lib/gcc/target/16/include")
         self.mock("bin/wget")
         self.mock("bin/id", "echo 0")
         self.mock("bin/setpriv", SETPRIV)
@@ -69,7 +71,7 @@ class CheckFresh(ProjectTest):
         self.mock("bin/ldd", "echo /lib/libc.so.6")
         for words, count in ([], 0), (["--compiler-cache"], 3):
             self.check_fresh(*words)
-            for text in f" {self.home}/compiled ", " CMAKE_C_COMPILER_LAUNCHER=/opt/ccache/launcher ":
+            for text in f" {self.home}/compiled {self.home}/gcc ", " CMAKE_C_COMPILER_LAUNCHER=/opt/ccache/launcher ":
                 self.assertEqual(sum(text in call for call in self.calls), count, text)
 
     def test_an_interrupted_run_removes_its_system(self):
@@ -106,6 +108,9 @@ class CheckFresh(ProjectTest):
         self.assertIn("debootstrap failed", self.check_fresh(expect=1)[-1])
         self.exits("wget", 4)
         self.assertIn("cannot be reached", self.check_fresh(expect=3)[-1])
+
+    def test_without_micromamba_it_is_a_skip(self):
+        self.assertIn("micromamba is missing", self.check_fresh(HOST_PATH="/nowhere", expect=3)[-1])
 
     def test_a_file_system_that_cannot_hold_a_system_is_a_skip(self):
         for option in "nodev", "nosuid", "noexec":

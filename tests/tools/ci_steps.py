@@ -17,15 +17,11 @@ class Ci(ProjectTest):
     def setUp(self):
         super().setUp()
         self.copy(".ci/run", "tools/dev/stage.sh")
-        for name in "setup", "check", "quickstart", "dev/extra-programs":
+        for name in "setup", "check", "quickstart":
             self.mock(f"tools/{name}")
         self.mock("tools/dev/check-fresh", "echo 5 passed, 0 failed, 0 skipped")
-        self.mock("tools/test", 'echo "CI=$CI $(node) $*"; echo 2 passed, 0 failed, 0 skipped')
-        self.node("bin", 20)
+        self.mock("tools/test", 'echo "CI=$CI $*"; echo 2 passed, 0 failed, 0 skipped')
         self.commit()
-
-    def node(self, folder, version):
-        self.write(f"{folder}/node", f"#!/bin/sh\necho v{version}.20.0\n").chmod(0o755)
 
     def ci(self, expect=0):
         return self.run_script("bash", ".ci/run", expect=expect)
@@ -56,13 +52,12 @@ class Ci(ProjectTest):
             self.assertCountEqual(self.calls, STEPS[:started])
             self.exits(name, 0)
 
-    def test_without_a_bare_system_the_host_runs_both_commands_with_node_18(self):
+    def test_without_a_bare_system_the_host_runs_both_commands(self):
         self.exits("check-fresh", 3)
-        self.node("build/node-18/bin", 18)
         lines = self.ci()
-        on_host = ["extra-programs node-18", "quickstart --once", "test", "test --label extended"]
+        on_host = ["quickstart --once", "test", "test --label extended"]
         self.assertEqual([call for call in self.calls if call not in STEPS[:3]], [*on_host, STEPS[3]])
-        self.assertIn("CI=true v18.20.0 ", lines)
+        self.assertIn("CI=true ", lines)
         self.assertIn("NOT TESTED ON A BARE DEBIAN", lines[-2])
         for name in "test", "quickstart":
             self.exits(name, 1)
@@ -72,7 +67,6 @@ class Ci(ProjectTest):
 
     def test_each_tier_on_the_host_can_fail_it(self):
         self.exits("check-fresh", 3)
-        self.node("bin", 18)
         for words in "", "--label extended":
             self.mock("tools/test", f'[ "$*" != "{words}" ] || exit 1')
             self.ci(expect=1)
@@ -81,10 +75,6 @@ class Ci(ProjectTest):
         self.mock("tools/check", 'echo "locale: $LANG$LC_ALL$LC_CTYPE$LC_MESSAGES"')
         lines = self.run_script("bash", ".ci/run", LANG="C", LC_ALL="C", LC_CTYPE="C", LC_MESSAGES="C")
         self.assertIn("locale: C.UTF-8", lines)
-
-    def test_a_newer_node_is_no_substitute(self):
-        self.exits("check-fresh", 3)
-        self.assertIn("Node.js 18 is missing", self.ci(expect=1)[-2])
 
 
 class Check(ProjectTest):

@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -41,7 +42,7 @@ class ProjectTest(unittest.TestCase):
     def run_script(self, *command, expect=0, **variables):
         """Return the output's lines, and set self.calls to those of the mocks."""
         (self.home / "calls").write_text("")
-        path = f"{self.root}/bin:/usr/bin:{os.environ['PATH']}"
+        path = f"{self.root}/bin:{Path(sys.executable).parent}:{os.environ['PATH']}"
         result = subprocess.run(
             command,
             cwd=self.root,

@@ -185,6 +185,7 @@ class Setup(ScriptTest):
         script = (TOOLS / "setup").read_text()
         self.mock("setup", script.replace("/usr/share/llhttp/", "./"))
         self.write("lists", "")
+        self.mock("toolchain", "true")
         self.mock("id", "echo 0")
         self.mock("dpkg-query", "cat installed")
         self.mock(
