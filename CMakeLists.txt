@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 if(NOT CMAKE_CURRENT_SOURCE_DIR STREQUAL CMAKE_SOURCE_DIR) # by add_subdirectory or FetchContent
   message(FATAL_ERROR "Troupe is no subproject: install it, and use find_package(Troupe REQUIRED)")
 endif()

@@ -4,7 +4,15 @@ option(TROUPE_COVERAGE "Instrument for gcov" OFF)
 option(TROUPE_FUZZ "Build the libFuzzer targets (clang only)" OFF)
 set(TROUPE_SANITIZE "" CACHE STRING "Value for -fsanitize=, e.g. address,undefined")
 
-set(CMAKE_C_STANDARD 17)
+if((CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 16) OR
+   (CMAKE_C_COMPILER_ID STREQUAL "Clang" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 22))
+  message(FATAL_ERROR
+    "Troupe needs GCC 16 or clang 22, or newer, but ${CMAKE_C_COMPILER} is version ${CMAKE_C_COMPILER_VERSION}. "
+    "Run tools/setup and put build/toolchain/bin first on the PATH. "
+    "Then configure with --fresh, because a build folder keeps its compiler.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)

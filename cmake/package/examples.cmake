@@ -3,7 +3,7 @@
 #     cmake -G Ninja -B build -S THIS_FOLDER && cmake --build build && ctest --test-dir build
 #
 # A folder is a kind: its .proto and .c files; those that begin with test_ are its test.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(troupe-examples LANGUAGES C)
 if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)

@@ -5,7 +5,7 @@ import unittest
 
 from sample_project import ProjectTest
 
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(sample NONE)
 enable_testing()
 include(cmake/TroupeTests.cmake)

@@ -38,7 +38,7 @@ set_tests_properties(results_warn PROPERTIES LABELS unit)
 
 # Who takes Troupe into another build is told what to do instead.
 set(outer ${CMAKE_BINARY_DIR}/tests/subproject)
-file(WRITE ${outer}/CMakeLists.txt "cmake_minimum_required(VERSION 3.25)
+file(WRITE ${outer}/CMakeLists.txt "cmake_minimum_required(VERSION 4.4)
 project(outer LANGUAGES NONE)
 add_subdirectory(${CMAKE_SOURCE_DIR} troupe)
 ")

@@ -265,6 +265,6 @@ bool every_call_fill(void *data, struct troupe_batch *batch)
 }
 
 #define NOTE_60 "a note of exactly sixty bytes, which is as long as it may be"
-static const uint8_t set_64[64] = "\x08\x01\x12\x3c" NOTE_60;
+__attribute__((nonstring)) static const uint8_t set_64[64] = "\x08\x01\x12\x3c" NOTE_60;
 _Static_assert(sizeof NOTE_60 == 60 + 1, "protobuf: value = 1, then a note of 0x3c bytes");
 const struct troupe_bytes SET_64 = {set_64, sizeof set_64};

@@ -74,7 +74,7 @@ static void read_behind_the_end(void)
 
 static void run_for_ever(void)
 {
-    for (volatile int i = 0;; i++)
+    for (;;)
         continue;
 }
 

@@ -18,7 +18,7 @@ from installed_tree import environment, fail, install, run, running_node
 BUILD, OPTIONS = sys.argv[1], " ".join(sys.argv[2:])
 
 CPP_PROJECT = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(others LANGUAGES CXX)
 enable_testing()
 find_package(Troupe 0.2 REQUIRED)

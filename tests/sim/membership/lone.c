@@ -6,7 +6,7 @@
 
 #include "common/base/invariant.h"
 
-static const uint8_t uid[GOSSIP_UID_BYTES] = "a lone member's.";
+__attribute__((nonstring)) static const uint8_t uid[GOSSIP_UID_BYTES] = "a lone member's.";
 
 static struct troupe_bytes name_of(uint32_t n, char out[LONE_NAME_BYTES])
 {
