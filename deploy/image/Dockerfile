@@ -4,11 +4,16 @@
 # An image with an application's kinds takes two lines more, see docs/operations/kubernetes.md.
 # `--target dev` builds the image for developing applications instead, see docs/install.md.
 ARG BASE=debian:bookworm-slim
-ARG NODEJS=node:22-bookworm-slim
+ARG NODEJS=node:26-bookworm-slim
+ARG PYTHON=python:3.15-slim-bookworm
 
 FROM ${BASE} AS build
 # What `troupe members` shows; the sources here are without their history.
 ARG REVISION=
+# With micromamba, tools/setup installs GCC, CMake and Python, of which Debian has older versions.
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+COPY --from=mambaorg/micromamba:2 /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+ENV PATH=/source/build/toolchain/bin:$PATH
 WORKDIR /source
 COPY . .
 RUN tools/setup --for build \
@@ -45,14 +50,20 @@ COPY tools/dev/node-ready tools/dev/npm-packages tools/dev/
 COPY sdk/typescript sdk/typescript
 RUN sdk/typescript/build /typescript && test -d /typescript
 
+FROM ${PYTHON} AS python
+
 FROM runtime AS dev
 USER root
+# The libraries are those that Node.js and Python need besides the node's.
 RUN apt-get update \
- && apt-get install -y --no-install-recommends curl git libatomic1 python3-venv socat \
+ && apt-get install -y --no-install-recommends curl git socat \
+    libatomic1 libffi8 libgdbm6 libncursesw6 libreadline8 netbase \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --create-home --uid 1000 --shell /bin/bash dev \
  && install -d -o dev -g dev /app /app/.troupe
+COPY --from=python /usr/local /usr/local
 COPY --from=typescript /usr/local /usr/local
+RUN ldconfig && node --version && python3 -c 'import ctypes, readline, sqlite3, ssl'
 COPY --from=typescript /typescript /usr/share/troupe/typescript
 COPY deploy/image/troupe-dev-published /usr/local/bin/
 ENV PYTHONPATH=/usr/share/troupe/python LANG=C.UTF-8

@@ -1,7 +1,7 @@
 """Builds a project's image from the Dockerfile that `troupe init-deploy` writes, with Buildah.
 
 The official base images come from a registry, so substitutes take their place: the Debian of
-image.py with Node.js 22 from tools/dev/extra-programs, or with Debian's Python.
+image.py with Node.js or Python from runtimes.py.
 """
 
 import os
@@ -11,7 +11,7 @@ import tempfile
 from pathlib import Path
 
 from image import WORK, make, make_base, run
-from manifests import ROOT, skip
+from runtimes import find_runtime
 
 # The builds reach npm and PyPI as this machine does.
 BASE = """FROM localhost/troupe-base
@@ -21,8 +21,8 @@ RUNTIMES = {
     "node": """COPY --from=node . /opt/node
 ENV PATH=/opt/node/bin:$PATH NODE_EXTRA_CA_CERTS=/etc/host-ca.crt NPM_CONFIG_REGISTRY={registry}
 """,
-    "python": """RUN apt-get update && apt-get install -y --no-install-recommends python3-venv \\
- && python3 -m venv /opt/python
+    "python": """COPY --from=python . /opt/interpreter
+RUN /opt/interpreter/bin/python3 -m venv /opt/python
 ENV PATH=/opt/python/bin:$PATH PIP_CERT=/etc/host-ca.crt SSL_CERT_FILE=/etc/host-ca.crt
 """,
 }
@@ -30,13 +30,9 @@ ENV PATH=/opt/python/bin:$PATH PIP_CERT=/etc/host-ca.crt SSL_CERT_FILE=/etc/host
 
 def make_runtime(runtime: str) -> str:
     """Build the substitute for the image `node` or `python`, and return its name."""
-    options = []
+    options = ["--build-context", f"{runtime}={find_runtime(runtime)}"]
     registry = ""
     if runtime == "node":
-        node = Path(ROOT, "build/node-22").resolve()
-        if not node.is_dir():
-            skip("Node.js 22 is missing; tools/dev/extra-programs installs it")
-        options = ["--build-context", f"node={node}"]
         registry = run("npm", "config", "get", "registry", "--silent")
     make_base()
     with tempfile.TemporaryDirectory(dir=WORK) as context:

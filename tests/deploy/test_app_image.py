@@ -55,7 +55,7 @@ PYTHON_LISTS = {
     "pyproject.toml": """[project]
 name = "shop"
 version = "1"
-requires-python = ">=3.11"
+requires-python = ">=3.15"
 dependencies = ["six==1.16.0"]
 """,
 }

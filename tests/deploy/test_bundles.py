@@ -2,8 +2,8 @@
 
     test_bundles.py BUILD
 
-A system has either Python or Node.js, and no compiler. The user is not root, and has a network only
-for the project's own `npm install`. The systems stay in build/bare for a week.
+A system has either Python or Node.js in /usr/local, and no compiler. The user is not root, and has a
+network only for the project's own `npm install`. The systems stay in build/bare for a week.
 """
 
 import os
@@ -17,6 +17,7 @@ from pathlib import Path
 
 from booted import WEEK_S, run
 from manifests import ROOT, skip
+from runtimes import find_runtime
 from wheels import download_dependencies
 
 SYSTEMS = Path(ROOT, "build/bare")
@@ -24,22 +25,24 @@ USER = 65534
 SDK_BYTES_MAX = 1_000_000
 # Runs in new namespaces, whose mounts and processes end with it.
 ENTER = f"""
-root=$1 packages=$2 home=$3
-shift 3
+root=$1 packages=$2 home=$3 runtime=$4
+shift 4
 mount -t proc proc "$root/proc"
 mount -t tmpfs tmp "$root/tmp"
 mount -t tmpfs shm "$root/dev/shm"
 mount --bind "$packages" "$root/srv"
 mount --bind "$home" "$root/home"
-chroot --userspec={USER}:{USER} "$root" env -i -C /home HOME=/home PATH=/home/bin:/usr/bin "$@"
+mount --bind -o ro "$runtime" "$root/usr/local"
+chroot --userspec={USER}:{USER} "$root" env -i -C /home HOME=/home \\
+    PATH=/home/bin:/usr/local/bin:/usr/bin "$@"
 """
 # nng's resolver needs an address besides 127.0.0.1.
 LOOPBACK = "ip link set lo up; ip address add 10.1.2.3/32 dev lo"
 ONLINE = "cd shop; npm install --userconfig /srv/npmrc"
 
-# By the Debian package that the system has: each case's steps.
+# By the runtime that the system has: each case's steps.
 CASES = {
-    "python3-venv": {
+    "python": {
         "wheel": [
             "python3 -m venv .venv; .venv/bin/pip install /srv/*.whl",
             ". .venv/bin/activate; troupe new-kind shop --python; troupe-node --version",
@@ -58,7 +61,7 @@ CASES = {
             ! grep '=>' /tmp/ldd | grep -vE '=> /home/|lib(c|m|dl|rt|pthread|resolv)[.]so'""",
         ],
     },
-    "npm": {
+    "node": {
         "npm, global": [
             "npm install --offline --global --prefix /home /srv/troupe-server-*.tgz",
             "troupe new-kind shop --typescript",
@@ -77,17 +80,15 @@ CASES = {
 }
 
 
-def make_system(release: str, package: str) -> Path:
-    root = SYSTEMS / f"{release}-{package}"
+def make_system(release: str) -> Path:
+    root = SYSTEMS / release
     if not root.exists() or time.time() - root.stat().st_mtime > WEEK_S:
         new = f"{root}.new"
         SYSTEMS.mkdir(parents=True, exist_ok=True)
         run("rm", "-rf", "--one-file-system", str(root), new)
-        options = ["--variant=essential", f"--include={package}", "--dpkgopt=force-unsafe-io"]
+        options = ["--variant=essential", "--dpkgopt=force-unsafe-io"]
         run("unshare", "--mount", "mmdebstrap", *options, release, new)
         os.rename(new, root)
-    if package == "npm":  # Debian's npm depends on Python
-        (root / "usr/bin/python3").unlink(missing_ok=True)
     for name in ("etc/hosts", "etc/resolv.conf"):
         shutil.copyfile(Path("/", name), root / name)
     for compiler in ("cc", "gcc", "clang"):
@@ -123,7 +124,7 @@ def check_contents(packages: Path) -> None:
             assert files["share/doc/troupe/" + licenses[Path(name).name]].size > 0, name
 
 
-def run_steps(root: Path, packages: Path, steps: list[str]) -> str:
+def run_steps(root: Path, runtime: Path, packages: Path, steps: list[str]) -> str:
     """Run the steps in an empty home directory. Return how long they took."""
     seconds = []
     before = sum(os.times()[2:4])
@@ -137,7 +138,7 @@ def run_steps(root: Path, packages: Path, steps: list[str]) -> str:
             else:
                 enter += ["--net", "sh", "-ec", LOOPBACK + ENTER]
             start = time.monotonic()
-            run(*enter, "sh", str(root), str(packages), home, "sh", "-ec", step)
+            run(*enter, "sh", str(root), str(packages), home, str(runtime), "sh", "-ec", step)
             seconds.append(time.monotonic() - start)
     cpu = sum(os.times()[2:4]) - before
     parts = " + ".join(f"{each:.1f}" for each in seconds)
@@ -162,10 +163,11 @@ def main(build: str) -> None:
         write_npm_settings(packages)
         shutil.copy(Path(__file__).with_name("first-call"), packages)
         for release in ("bookworm", "trixie") if is_old else ("trixie",):
-            for package, cases in CASES.items():
-                root = make_system(release, package)
+            root = make_system(release)
+            for runtime, cases in CASES.items():
                 for name, steps in cases.items():
-                    print(f"{release}, {name}: {run_steps(root, packages, steps)}", flush=True)
+                    times = run_steps(root, find_runtime(runtime), packages, steps)
+                    print(f"{release}, {name}: {times}", flush=True)
 
 
 if __name__ == "__main__":

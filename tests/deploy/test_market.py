@@ -29,7 +29,7 @@ from manifests import ROOT, find_program
 from postgres_launcher import Postgres
 from service import Pods, service
 
-NAME, SOURCE, NODE = "shop-troupe", Path(ROOT, "apps/market"), f"{ROOT}/build/node-22/bin/node"
+NAME, SOURCE = "shop-troupe", Path(ROOT, "apps/market")
 MARKET, STAND_INS = f"http://{GATEWAY}:8080", f"http://{GATEWAY}:8090"
 PROVIDER_MS = 2000  # slow enough that tasks are always running
 SOON_S = 180
@@ -63,7 +63,7 @@ def stand_ins(work: Path) -> Iterator[dict[str, str]]:
     """Run the stand-ins, and yield the market's variables."""
     file, log = work / "stand-ins.env", work / "stand-ins.log"
     options = ["--market", MARKET, "--host", GATEWAY, "--delay-ms", str(PROVIDER_MS), "--out", file]
-    command = [NODE, "--import", "tsx", "stand-ins/main.ts", *options]
+    command = ["node", "--import", "tsx", "stand-ins/main.ts", *options]
     with log.open("w") as out, Child(command, str(log), cwd=SOURCE, stdout=out, stderr=out) as child:
         try:
             wait_for("the stand-ins run", file.exists, SOON_S)
@@ -130,7 +130,7 @@ def runs_tasks(address: str) -> bool:
 
 
 def release_under_load(plane: ControlPlane, work: Path, pods: Pods) -> None:
-    command = [NODE, f"{ROOT}/tests/market/buyers.mjs", work / "stand-ins.env"]
+    command = ["node", f"{ROOT}/tests/market/buyers.mjs", work / "stand-ins.env"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as buyers:
         try:
             assert buyers.stdout.readline() == "buying\n"

@@ -2,7 +2,7 @@
 """The Debian packages, on a plain Debian in which systemd runs: they install with apt, the service starts and serves, keeps
 its state, runs workers, runs as eight nodes, and cannot do what it need not; a kind is built against libtroupe-dev, one in
 Python runs with the package, the wheel, and what pip makes of a repository, and one for Node.js with Debian's; purge
-leaves nothing.
+leaves nothing. Python, Node.js and CMake come from runtimes.py.
 
     test_packages.py BUILD
 """
@@ -17,13 +17,14 @@ import booted
 from booted import run
 from manifests import ROOT, skip
 from repository import make_repository
+from runtimes import copy_runtimes
 from wheels import download_dependencies
 
 PACKAGES = os.path.join(ROOT, "build/packages")
 BUILD = sys.argv[1]
 EXPOSURE_MAX = 2.5
-TOOLS = ("cmake", "gcc", "git", "libc6-dev", "ninja-build", "nodejs", "pkg-config", "python3-venv", "python3-wheel-whl")
-LEFT = ("/var/lib/troupe", "/run/troupe-node*", "/etc/troupe",
+TOOLS = ("gcc", "git", "libc6-dev", "ninja-build", "pkg-config")
+LEFT = ("/var/lib/troupe", "/run/troupe-node*", "/etc/troupe", "/usr/share/troupe",
         "/etc/systemd/system/multi-user.target.wants/troupe-node.service", "/usr/bin/troupe-node")
 
 
@@ -66,18 +67,17 @@ def check_upgrade(machine, deb):
 
 
 def check_pip(machine):
-    """In environments of their own, without a network: Debian has the wheels that a build needs, and /srv has the SDK's
-    dependencies."""
+    """In environments of their own, without a network: /srv has the wheels that the SDK and its build need."""
     wheel = "/srv/" + os.path.basename(glob.glob(PACKAGES + "/troupe_py-*.whl")[0])
     for name, source in (("wheel", wheel), ("git", "git+file:///srv/troupe.git#subdirectory=sdk/python")):
         machine.run("python3", "-m", "venv", "/srv/" + name)
-        machine.run("env", "PIP_NO_INDEX=1", "PIP_FIND_LINKS=/usr/share/python-wheels /srv", "/srv/%s/bin/pip" % name,
+        machine.run("env", "PIP_NO_INDEX=1", "PIP_FIND_LINKS=/srv", "/srv/%s/bin/pip" % name,
                     "install", source)
         machine.run("sh", "/srv/tests/python", "/srv/%s/bin/python" % name)
 
 
 def check_node(machine, deb):
-    machine.run("apt-get", "install", "-qq", "--no-install-recommends", deb, "nodejs")
+    machine.run("apt-get", "install", "-qq", "--no-install-recommends", deb)
     for name in ("typescript", "typescript-workers"):
         machine.run("sh", "/srv/tests/" + name)
 
@@ -118,10 +118,11 @@ def main():
     with tempfile.TemporaryDirectory(dir=booted.WORK) as work:
         root = work + "/root"
         booted.make_root(root)
+        copy_runtimes(root)
         shutil.copytree(ROOT + "/debian/tests", root + "/srv/tests")
         for package in glob.glob(PACKAGES + "/*.deb") + glob.glob(PACKAGES + "/troupe_py-*.whl"):
             shutil.copy(package, root + "/srv")
-        download_dependencies(root + "/srv")
+        download_dependencies(root + "/srv", for_build=True)
         make_repository(root + "/srv/troupe.git")
         booted.fetch(root, ["/srv/" + os.path.basename(deb) for deb in glob.glob(PACKAGES + "/*.deb")] + list(TOOLS))
         with booted.booted(root) as machine:

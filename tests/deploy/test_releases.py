@@ -16,6 +16,7 @@ import tempfile
 from pathlib import Path
 from typing import Any
 
+from app_image import make_runtime
 from control_plane import ControlPlane, control_plane, programs, wait_for
 from image import WORK, look_around, make, make_image, mounted, settings
 from machines import Kubelet, machines
@@ -26,8 +27,7 @@ from traffic import Traffic
 
 CHANGES = ("kind", "method", "parameter", "rename", "type")
 IMAGES = {"shop:1": (), "shop:2": CHANGES, "shop:3": (*CHANGES, "version")}
-DOCKERFILE = """FROM localhost/troupe-base
-RUN apt-get update && apt-get install -y --no-install-recommends python3
+DOCKERFILE = """FROM localhost/troupe-python
 WORKDIR /srv
 COPY . .
 CMD ["python3", "-B", "-m", "troupe", "--reconnect", "app.py"]
@@ -112,6 +112,7 @@ def main(build: str) -> None:
     with tempfile.TemporaryDirectory(dir=WORK) as work, contextlib.ExitStack() as stack:
         make_image(build, work)
         images = {"troupe:local": (stack.enter_context(mounted("troupe")), settings("troupe"))}
+        make_runtime("python")
         for tag in IMAGES:
             make_worker_image(tag, Path(work, "worker"))
             images[tag] = stack.enter_context(mounted(tag)), settings(tag)

@@ -86,7 +86,7 @@ def write_wheel(bundle: Bundle, out: Path) -> None:
             f"Version: {version}",
             f"Summary: {SUMMARY}",
             f"License: Apache-2.0; for bundled libraries, see troupe_server/{NOTICES}",
-            "Requires-Python: >=3.10",
+            "Requires-Python: >=3.15",
         ],
         "WHEEL": [
             "Wheel-Version: 1.0",

@@ -20,11 +20,11 @@ LOADED_ON_DEMAND = ("libcurl.so.4",)
 GLIBC = re.compile(r"ld-linux|lib(c|m|dl|rt|pthread|resolv|util)\.so")
 
 
-def run(*command: str | Path) -> str:
+def run(*command: str | Path, library_path: str = "") -> str:
     """Return the command's output, or exit if it fails."""
     if shutil.which(command[0]) is None:
         sys.exit(f"package: {command[0]} is missing; run tools/setup --for package on Debian")
-    env = dict(os.environ, LC_ALL="C", DESTDIR="", LD_LIBRARY_PATH="")
+    env = dict(os.environ, LC_ALL="C", DESTDIR="", LD_LIBRARY_PATH=library_path)
     done = subprocess.run(command, env=env, capture_output=True, text=True, check=False)
     if done.returncode != 0:
         sys.exit(f"package: {' '.join(map(str, command))} failed:\n{done.stderr}")
@@ -38,16 +38,19 @@ def binaries(tree: Path) -> list[Path]:
 
 def find_libraries(tree: Path) -> dict[str, Path]:
     """Return the system libraries that the tree needs, directly or indirectly, by soname."""
-    found = {
-        name: Path(run("gcc", f"-print-file-name={name}").strip()) for name in LOADED_ON_DEMAND
-    }
-    listing = run("ldd", *binaries(tree), *(path for path in found.values() if path.is_absolute()))
+    system = Path("/usr/lib", run("dpkg-architecture", "-qDEB_BUILD_MULTIARCH").strip())
+    found = {name: system / name for name in LOADED_ON_DEMAND}
+    present = [path for path in found.values() if path.exists()]
+    # The loader may prefer a newer compiler's copies of libraries such as libgcc_s.
+    listing = run("ldd", *binaries(tree), *present, library_path=str(system))
     for name, path in re.findall(r"^\t(\S+) => (\S+)", listing, re.MULTILINE):
         if not GLIBC.match(name):
             found[name] = Path(path)
     for name, path in found.items():
-        if not path.is_absolute():
+        if not path.is_absolute() or not path.exists():
             sys.exit(f"package: {name} is missing; run tools/setup --for package")
+        if not path.resolve().is_relative_to(system):
+            sys.exit(f"package: {path} is not Debian's; link only libraries in {system}")
     return {name: path.resolve() for name, path in found.items()}
 
 
@@ -73,6 +76,7 @@ def add_zones(tree: Path) -> Path:
         sys.exit("package: tzdata is missing; run tools/setup --for package")
     if not (SYSTEM_ZONES / "Asia/Calcutta").is_file():  # stored schedules may use former names
         sys.exit("package: tzdata-legacy is missing; run tools/setup --for package")
+    zoneinfo.reset_tzpath([SYSTEM_ZONES])  # this Python may have a list of its own
     for name in zoneinfo.available_timezones() - {"localtime"}:
         if (SYSTEM_ZONES / name).is_file():
             (tree / ZONES / name).parent.mkdir(parents=True, exist_ok=True)

@@ -55,8 +55,7 @@ def it_writes_all_files(troupe):
         assert not re.search(r"@\w+@", Path(name).read_text()), name
     dockerfile = Path("Dockerfile").read_text()
     assert '"troupe", "start", "app.py"' in dockerfile and "libnng" not in dockerfile
-    minor = int(re.findall(r"python:3\.(\d+)", dockerfile)[0])
-    assert ("deploy.md#connect-a-backend" in said) == (minor < 13), said
+    assert int(re.findall(r"python:3\.(\d+)", dockerfile)[0]) >= 15, dockerfile
     chart = ROOT / "deploy/helm/troupe"
     for file in (path for path in chart.rglob("*") if path.is_file()):
         assert filecmp.cmp(file, "chart" / file.relative_to(chart), shallow=False), file

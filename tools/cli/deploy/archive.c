@@ -72,19 +72,14 @@ bool archive_find(struct archive *a)
 /* Adds the SDK to tar's arguments. */
 static bool add_sdk(const struct archive *a, const struct project *p, const char ***end)
 {
-    static const char debian_python[] = "lib/python3/dist-packages/troupe";
     const char *sdk =
         p->language == &dev_python ? "share/troupe/python" : "share/troupe/typescript";
-    if (has(a, sdk)) {
-        *(*end)++ = sdk;
-    } else if (p->language == &dev_python && has(a, debian_python)) {
-        *(*end)++ = "--transform=s,^lib/python3/dist-packages,share/troupe/python,";
-        *(*end)++ = debian_python;
-    } else {
+    if (!has(a, sdk)) {
         usage_error("init-deploy", "%s%s is missing. On Debian, install %s", a->prefix, sdk,
                     p->language == &dev_python ? "python3-troupe" : "node-troupe");
         return false;
     }
+    *(*end)++ = sdk;
     return true;
 }
 

@@ -10,12 +10,7 @@
 #include "common/os/text_file.h"
 #include "tools/cli/dev/dev.h"
 
-enum {
-    NODE_MIN = 22,
-    PYTHON_MINOR_MIN = 11,
-    PYTHON_MINOR_WITH_SECRET = 13,
-    FILE_BYTES_MAX = 1 << 20
-};
+enum { NODE_MIN = 26, PYTHON_MINOR_MIN = 15, FILE_BYTES_MAX = 1 << 20 };
 
 static const char with_npm[] =
     "\n# A separate stage keeps .npmrc, which may contain a registry token, out of the image.\n"
@@ -100,7 +95,6 @@ static void choose_python(struct dockerfile *d, const struct archive *a)
     static const char ask[] = "import sys; sys.exit(sys.version_info.minor)";
     int minor = local_version((const char *const[]){"python3", "-c", ask, NULL}, PYTHON_MINOR_MIN);
     snprintf(d->base, sizeof d->base, "python:3.%d-slim-%s", minor, a->debian);
-    d->cannot_use_secret = minor < PYTHON_MINOR_WITH_SECRET;
     const char *list = exists("uv.lock")            ? from_uv
                        : exists("requirements.txt") ? ""
                        : exists("pyproject.toml")   ? from_pyproject

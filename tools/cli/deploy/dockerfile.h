@@ -9,7 +9,6 @@ struct dockerfile {
     const char *probe;
     bool reads_npmrc;        /* a build stage needs the project's .npmrc, and removes it */
     bool copies_env;         /* the author's own .dockerignore does not mention .env */
-    bool cannot_use_secret;  /* the image's Python has no TLS with pre-shared keys */
     const char *unused_lock; /* a lock file that the Dockerfile does not follow, or NULL */
 };
 

@@ -187,9 +187,6 @@ static void print_steps(const struct project *p, const struct dockerfile *d, con
         printf("\nThere is no file %s, so browsers can call only kinds that have a policy. "
                "See docs/guides/authentication.md.\n",
                acl);
-    if (d->cannot_use_secret)
-        printf("\nYour kinds run on this Python, but a separate backend with a troupe.Client needs "
-               "3.13 to use TROUPE_SECRET. See docs/operations/deploy.md#connect-a-backend.\n");
     if (d->copies_env)
         printf("\nAdd .env and your other secrets to .dockerignore, or the image will contain "
                "them.\n");
