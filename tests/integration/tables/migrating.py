@@ -263,8 +263,7 @@ class Story:
 
 
 def main():
-    python = python_with_django()
-    with tables(sys.argv[1], "postgres") as t, Reader(t, python) as reader:
+    with tables(sys.argv[1], "postgres") as t, Reader(t, python_with_django()) as reader:
         with Client(reader.address["127.0.0.1:7700"], timeout=60) as troupe:
             story = Story(t, reader, troupe)
             for step in (story.rows_as_entities, story.new_features, story.one_country_moves, story.all_move,

@@ -9,8 +9,10 @@ import shlex
 import signal
 import subprocess
 import sys
+import sysconfig
 import urllib.parse
 import urllib.request
+import venv
 
 from doc_cluster import blocks
 from ports import free_ports
@@ -22,12 +24,16 @@ BLOCK_S = 4 * DEADLINE_S  # a block has several commands, and `diff` repeats its
 
 
 def python_with_django():
-    """Return an interpreter that has Django and psycopg2. Debian's packages are seen only by Debian's own."""
-    for python in (sys.executable, "/usr/bin/python3"):
-        if os.path.exists(python) and subprocess.run([python, "-c", "import django, psycopg2"], capture_output=True, check=False).returncode == 0:
-            return python
-    print("skipped: no python3 has Django and psycopg2 (tools/setup --for ci installs them)")
-    raise SystemExit(77)
+    """Return an interpreter that has the packages of shop.txt, in a virtual environment below the current folder."""
+    install = [os.path.join(SOURCE, "tools/dev/python-packages"), os.path.join(SOURCE, "tests/integration/tables/shop.txt")]
+    done = subprocess.run(install, env=dict(os.environ, PYTHON=sys.executable), stdout=subprocess.PIPE, text=True, check=False)
+    if done.returncode != 0:
+        print("skipped: cannot download the packages of shop.txt")
+        raise SystemExit(77)
+    folder = os.path.abspath("venv")
+    venv.create(folder, symlinks=True)
+    write(os.path.join(sysconfig.get_path("purelib", "venv", {"base": folder}), "shop.pth"), done.stdout)
+    return os.path.join(folder, "bin", "python3")
 
 
 def without_blanks(text):
