@@ -9,11 +9,10 @@ import subprocess
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 DEADLINE_S = 60
 OUTPUT_SHOWN = 5000  # characters
-T = TypeVar("T")
 
 _needed: dict[Child, Callable[[], str]] = {}
 
@@ -42,7 +41,7 @@ class Child(subprocess.Popen):  # type: ignore[type-arg]
             self.release()
         super().send_signal(sig)
 
-    def wait(self, timeout: float | None = None) -> int:
+    def wait[T](self, timeout: float | None = None) -> int:
         self.release()
         return super().wait(timeout)
 
@@ -54,7 +53,7 @@ def read_if_exists(path: Path) -> str:
     return ""
 
 
-def wait(what: object, condition: Callable[[], T], seconds: float = DEADLINE_S) -> T:
+def wait[T](what: object, condition: Callable[[], T], seconds: float = DEADLINE_S) -> T:
     """Return the first true value of the condition.
 
     Raises AssertionError at the deadline, or as soon as a needed child has exited.

@@ -23,8 +23,8 @@ class Workers:
         self.since = {}  # process: when it was first seen connected
 
     def missing(self):
-        if sys.version_info < (3, 10):
-            return "kinds in Python need Python 3.10"
+        if sys.version_info < (3, 15):
+            return "kinds in Python need Python 3.15"
         if not os.path.isdir(self.package) and importlib.util.find_spec("troupe") is None:
             return "there is no Python package troupe (Debian: python3-troupe)"
         return ""

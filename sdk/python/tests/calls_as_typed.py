@@ -6,9 +6,7 @@ A line with a comment of the kind ``type: ignore`` has to be wrong: strict check
 from __future__ import annotations
 
 import asyncio
-from typing import Any, ClassVar
-
-from typing_extensions import assert_type
+from typing import Any, ClassVar, assert_type
 
 from troupe import (
     AsyncClient,

@@ -11,16 +11,13 @@ import subprocess
 import tempfile
 import unittest
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any, Self
 
 from children import wait
 from node_launcher import Node, print_unstructured_lines
 from ports import free_address
 
 from troupe import Client, Entity, Refused, Unanswered, durable, read, soon
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 needs_nodes = unittest.skipUnless(shutil.which("troupe-node"), "troupe-node is not on the PATH")
 
@@ -118,7 +115,7 @@ class Cluster:
             with Client(address) as client:
                 try:
                     owned = client.call("$node/self", "status")["partitions_owned"]
-                except (Refused, Unanswered):
+                except Refused, Unanswered:
                     return False
                 return 0 < int(owned) < 4096
 

@@ -6,12 +6,9 @@ import asyncio
 import json
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import Any, Self
 
 from troupe.client import rpc
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 HELLO = bytes.fromhex("0053500000310000")
 
@@ -172,7 +169,7 @@ class MockNode:
                 task = asyncio.create_task(self._reply(writer, frame[:4], read_request(frame[4:])))
                 self._tasks.add(task)
                 task.add_done_callback(self._tasks.discard)
-        except (OSError, asyncio.IncompleteReadError):
+        except OSError, asyncio.IncompleteReadError:
             pass
         finally:
             self._writers.discard(writer)

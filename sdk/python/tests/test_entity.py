@@ -2,7 +2,7 @@
 
 import unittest
 from dataclasses import dataclass, field
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import Any, ClassVar, Final
 
 from troupe import Entity, InvalidArgument, durable, volatile
@@ -74,7 +74,7 @@ class Entities(unittest.TestCase):
         cart = Cart(size=3)
         self.assertEqual(2, cart.add("pen", 2))
         self.assertEqual("Cart(lines=['pen', 'pen'], notes={'a': [1]}, size=3)", repr(cart))
-        self.assertLess(abs(cart.now - datetime.now(timezone.utc).timestamp()), 60)
+        self.assertLess(abs(cart.now - datetime.now(UTC).timestamp()), 60)
 
     def test_each_entity_has_its_own_lists(self) -> None:
         Cart().notes["a"].append(2)
@@ -110,7 +110,7 @@ class Entities(unittest.TestCase):
 
     def test_times(self) -> None:
         cart = Cart()
-        noon = datetime(2030, 12, 24, 12, tzinfo=timezone.utc)
+        noon = datetime(2030, 12, 24, 12, tzinfo=UTC)
         cart.remind(cart.nag, at=noon, every=timedelta(days=1), whom="ann")
         self.assertEqual(
             [["remind", "nag", 1924344000000, 86400000, "once", {"whom": "ann"}]], effects(cart)

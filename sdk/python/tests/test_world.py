@@ -7,7 +7,7 @@ import sys
 import unittest
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -272,14 +272,14 @@ class Looking(unittest.TestCase):
         self.assertEqual(7, self.world.wait(waiting))
 
     def test_a_year_is_short(self) -> None:
-        with World(Jar, now=datetime(2030, 1, 1, tzinfo=timezone.utc)) as world:
+        with World(Jar, now=datetime(2030, 1, 1, tzinfo=UTC)) as world:
             jar = world(Jar, "a")
             jar.plan(after=364 * 86400, by=7)
             world.advance(days=363.9)
             self.assertEqual([], jar.all())
             world.advance(days=0.1)
             self.assertEqual([1], jar.all())
-            self.assertEqual(2030, datetime.fromtimestamp(world.now, timezone.utc).year)
+            self.assertEqual(2030, datetime.fromtimestamp(world.now, UTC).year)
 
 
 class Harm(unittest.TestCase):

@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from children import wait
 from deployment import TIMEOUT_S, Deployment, Node, deployed, expect
@@ -26,7 +26,6 @@ NEW_REQUESTS = (
 )
 QUERY = f"timeout_ms={TIMEOUT_S * 1000}"
 Check = Callable[[], None]
-T = TypeVar("T")
 
 held: dict[Node, list[Future[Any]]] = defaultdict(list)
 pool = ThreadPoolExecutor(32)
@@ -86,7 +85,7 @@ def check_idle_option(node: Node) -> None:
     wait("idle orders are unloaded, except the one with a view in use", lambda: loaded() <= 1)
 
 
-def start_held(via: Node, request: Callable[..., T], *args: object, **keywords: object) -> Future[T]:
+def start_held[T](via: Node, request: Callable[..., T], *args: object, **keywords: object) -> Future[T]:
     """Start a request, and wait until the node holds it or has answered it."""
 
     def waiting() -> int:

@@ -22,7 +22,7 @@ from postgres_launcher import SqlError
 from sites import HERE, WORKER, Member, Site, Version, current, new_site, release
 from troupe import Client, PermissionDenied
 
-Part = Generator[None, Member, None]
+Part = Generator[None, Member]
 
 RELEASE = sys.argv[2]
 NEW, OLD = current(sys.argv[1]), release(RELEASE)

@@ -72,7 +72,7 @@ class Site:
         )  # fmt: skip
         return self.stack.enter_context(node)
 
-    def start(self, version: Version, *options: str, name: str = "n1", token: str | None = None) -> "Member":
+    def start(self, version: Version, *options: str, name: str = "n1", token: str | None = None) -> Member:
         return Member(self, version, options, name, token)
 
     def sql(self, statement: str) -> str:

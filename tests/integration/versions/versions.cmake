@@ -22,15 +22,6 @@ foreach(language python typescript)
 endforeach()
 set_tests_properties(previous_sdk_typescript PROPERTIES RUN_SERIAL ON)
 
-# The Python SDK's tests of types and values, with a Python that evaluates annotations lazily.
-set(python_tests ${CMAKE_SOURCE_DIR}/sdk/python/tests)
-troupe_add_test(NAME newer_python WORKING_DIRECTORY ${python_tests} COMMAND ${CMAKE_SOURCE_DIR}/build/python-3.14/bin/python
-  reporter.py test_hidden_types test_hints test_values test_derived test_collections test_entity test_ended test_examples)
-set_tests_properties(newer_python PROPERTIES LABELS integration SKIP_RETURN_CODE 77
-  ENVIRONMENT "PYTHONPATH=${python_tests}/../src:${python_tests}/values:${python_tests}/entries;PYTHONDONTWRITEBYTECODE=1"
-  ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
-troupe_test_options(newer_python GROUP versions LABELS release NEEDS extra_programs)
-
 foreach(store sqlite postgres)
   # Data of each earlier release opens whole. The test's client is that of 0.5.
   foreach(release 0.1 0.2 0.3 0.4 0.5)

@@ -100,12 +100,15 @@ def check_refusals(app, env):
     with tempfile.TemporaryDirectory() as bare:
         os.symlink(os.path.join(BIN, "troupe"), os.path.join(bare, "troupe"))
         os.symlink("/bin/sh", os.path.join(bare, "sh"))
-        if "apt-get install python3" not in refused(dict(env, PATH=bare), None, str(app)):
+        if "install Python 3.15" not in refused(dict(env, PATH=bare), None, str(app)):
             fail("a missing python3 is not explained")
         Path(bare, "python3").write_text("#!/bin/sh\nexit 3\n")
         Path(bare, "python3").chmod(0o755)
         if "python3-troupe" not in refused(dict(env, PATH=bare), None, str(app)):
             fail("a missing package is not explained")
+        Path(bare, "python3").write_text("#!/bin/sh\nexit 4\n")
+        if "3.15 or later is needed" not in refused(dict(env, PATH=bare), None, str(app)):
+            fail("an old python3 is not explained")
     for words, why in ((["no.py"], "No such file"), (["app.c"], "not a TypeScript, JavaScript or Python file"), ([], "an argument is missing")):
         if why not in refused(env, app.parent, *words):
             fail(f"{words} is not explained")

@@ -35,7 +35,7 @@ class Notes:
     versions: set[str] = field(default_factory=set)
     round_trips_ms: dict[float, list[float]] = field(default_factory=dict)  # by delay
 
-    def include(self, other: "Notes") -> None:
+    def include(self, other: Notes) -> None:
         self.versions |= other.versions
         for delay_ms, times in other.round_trips_ms.items():
             self.round_trips_ms.setdefault(delay_ms, []).extend(times)

@@ -14,7 +14,7 @@ static const char look[] =
     "import sys\n"
     "from importlib.util import find_spec\n"
     "found = find_spec('troupe')\n"
-    "sys.exit(4 if sys.version_info < (3, 10) else 0 if found and found.origin else 3)\n";
+    "sys.exit(4 if sys.version_info < (3, 15) else 0 if found and found.origin else 3)\n";
 
 static int look_for_package(void)
 {
@@ -45,9 +45,10 @@ static bool find(const struct project *p)
     if (found == 0)
         return true;
     fprintf(stderr, "troupe %s: %s\n", p->user,
-            found == DEV_MISSING ? "there is no python3 on the PATH. On Debian: "
-                                   "apt-get install python3"
-            : found == TOO_OLD   ? "python3 is too old: version 3.10 or later is needed"
+            found == DEV_MISSING
+                ? "there is no python3 on the PATH: install Python 3.15 or later (docs/install.md)"
+            : found == TOO_OLD
+                ? "python3 is too old: version 3.15 or later is needed (docs/install.md)"
             : found == PACKAGE_MISSING
                 ? "python3 cannot find the troupe package. On Debian, install python3-troupe; or "
                   "install the wheel in your environment (docs/install.md)"

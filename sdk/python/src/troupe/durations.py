@@ -22,5 +22,5 @@ def milliseconds(duration: Duration) -> int:
         return round(seconds(duration) * 1000)
     except TypeError:
         raise TypeError(f"expected seconds or a timedelta, not {code(duration)}") from None
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise BadTime(f"expected a finite number of seconds, not {code(duration)}") from None

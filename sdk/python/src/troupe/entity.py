@@ -8,7 +8,16 @@ from collections.abc import Awaitable, Callable, Coroutine, Mapping
 from dataclasses import field
 from datetime import datetime, tzinfo
 from hashlib import blake2b
-from typing import TYPE_CHECKING, Any, Literal, ParamSpec, TypeVar, cast, overload
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Literal,
+    ParamSpec,
+    TypeVar,
+    cast,
+    dataclass_transform,
+    overload,
+)
 
 from . import limits
 from .callers import Caller
@@ -41,14 +50,6 @@ from .values.untyped import ANYTHING
 
 if TYPE_CHECKING:
     from zoneinfo import ZoneInfo
-
-    from typing_extensions import dataclass_transform
-else:  # in typing since Python 3.11; of use to type checkers only
-
-    def dataclass_transform(**_: Any) -> Callable[[type], type]:
-        """Return the class as it is."""
-        return lambda cls: cls
-
 
 E = TypeVar("E", bound="Entity")
 _T = TypeVar("_T")
@@ -382,7 +383,7 @@ class Entity:
         if isinstance(at, datetime):
             try:
                 due_ms = round(at.timestamp() * 1000)
-            except (ValueError, OverflowError, OSError):
+            except ValueError, OverflowError, OSError:
                 raise BadTime(f"at={at.isoformat()} is out of range") from None
         elif at is not None:
             due_ms = milliseconds(at)

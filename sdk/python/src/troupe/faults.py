@@ -9,7 +9,7 @@ import sysconfig
 import traceback
 from contextlib import suppress
 from types import CodeType
-from typing import Any, cast
+from typing import cast
 
 _HERE = os.path.dirname(os.path.abspath(__file__)) + os.sep
 _OTHERS = tuple(
@@ -88,9 +88,8 @@ def short(file: str) -> str:
 
 def first_leaf(error: BaseException) -> BaseException:
     """Return the first exception inside of nested groups, as from a TaskGroup, or the error itself."""
-    # Python 3.10 has the class only as a package, which anyio uses.
-    while any(cls.__name__ == "BaseExceptionGroup" for cls in type(error).__mro__):
-        error = cast(Any, error).exceptions[0]
+    while isinstance(error, BaseExceptionGroup):
+        error = cast("BaseExceptionGroup[BaseException]", error).exceptions[0]
     return error
 
 

@@ -25,6 +25,7 @@ from .indexes.declared import check_index_placement, find_indexes
 from .limits import NAME
 from .methods import Method, no_answer
 from .policy.rules import Rules, check_placement
+from .reflection import signature_of
 from .shared import SharedData
 from .shared_names import SHARED_METHODS, check_mixins
 from .tasks.definition import TaskFunction
@@ -73,7 +74,7 @@ def _signature(cls: type[Any], name: str) -> str:
     """Return how a method is defined, without its hints and its optional parameters."""
     static = inspect.getattr_static(cls, name)
     function: Any = getattr(static, "__func__", static)  # of a classmethod
-    names = list(inspect.signature(function).parameters)
+    names = list(signature_of(function).parameters)
     while name == "on_given_up" and names and names[-1] in (*_GIVEN_UP_OPTIONS, "args", "kwargs"):
         names.pop()
     decorator = "@classmethod " if isinstance(static, classmethod) else ""

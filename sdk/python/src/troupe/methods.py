@@ -14,6 +14,7 @@ from .durations import milliseconds
 from .errors import InvalidArgument, TooLarge
 from .faults import Mistake, short
 from .fields import warnings_of
+from .reflection import signature_of
 from .values.classes import Makers, hints_of, maker_of_default, with_defaults
 from .values.compiled import caller_of
 from .values.conversions import UNFIT, Use, prepare
@@ -32,7 +33,7 @@ UNCHANGED: Any = object()  # returned by a built-in method that has nothing to s
 
 def type_argument(function: Function, place: int, blame: Callable[[str], Mistake]) -> Hint | None:
     """Return the hint of ``T`` if the parameter at that place has a type such as ``Outcome[T]``."""
-    name = "".join(list(inspect.signature(function).parameters)[place : place + 1])
+    name = "".join(list(signature_of(function).parameters)[place : place + 1])
     try:
         inner = get_args(hints_of(function).get(name))
         return hint_of(inner[0], open=True) if len(inner) == 1 and inner[0] is not Any else None
@@ -102,7 +103,7 @@ class Method:
         required: list[str] = []
         self.places: list[str] = []  # of arguments without a name
         self._defaults: Makers = {}  # of which each call gets a copy
-        for parameter in list(inspect.signature(self.function).parameters.values())[1:]:
+        for parameter in list(signature_of(self.function).parameters.values())[1:]:
             name = parameter.name
             if parameter.kind not in (parameter.POSITIONAL_OR_KEYWORD, parameter.KEYWORD_ONLY):
                 raise self.mistake(f"has {parameter}, but callers pass every argument by name")

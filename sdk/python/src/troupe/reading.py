@@ -45,5 +45,5 @@ def _values(fields: Mapping[str, Any]) -> dict[str, Any]:
 def _value(value: Any) -> Any:
     try:
         return read(write(value))
-    except (TypeError, ValueError, RecursionError):  # only a change can have made that
+    except TypeError, ValueError, RecursionError:  # only a change can have made that
         return code(value)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import inspect
+from annotationlib import Format, get_annotations
 from collections.abc import Callable
 from typing import Any, TypeVar, cast
 
@@ -26,7 +27,7 @@ class _NoDefault:
         self._name = name
 
     def __get__(self, entity: object, owner: type[Any]) -> Any:
-        if entity is None and self._name in inspect.get_annotations(owner):
+        if entity is None and self._name in get_annotations(owner, format=Format.FORWARDREF):
             raise AttributeError(self._name)
         return self.__func__.__get__(entity, owner)
 

@@ -146,7 +146,7 @@ def _await_report(
             line = lines.readline()
         if not line:
             return f"the new worker ended with status {process.wait(timeout)}; see its log"
-    except (TimeoutError, subprocess.TimeoutExpired):
+    except TimeoutError, subprocess.TimeoutExpired:
         return "the new worker did not start within worker-wait"
     why: str | None = json.loads(line)
     return why

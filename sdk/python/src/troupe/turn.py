@@ -80,7 +80,7 @@ def _quickly(text: Callable[[Any], str | None], value: Any) -> str | None:
     """Return a value as JSON, or None if the general way has to find out what is wrong with it."""
     try:
         written = text(value)
-    except (TypeError, ValueError, RecursionError):
+    except TypeError, ValueError, RecursionError:
         return None
     return written if written is not None and is_whole(written) else None
 
@@ -373,7 +373,7 @@ class Turn:
         if self._others is None and not self.effects and not self.ends:  # nearly always
             try:
                 result = method.answer(reply, _NOTHING if method.reads else self.entity.__dict__)
-            except (TypeError, ValueError, RecursionError):
+            except TypeError, ValueError, RecursionError:
                 result = None  # `_end` finds out what is wrong
         if result is None or len(result) > SURELY_FITS:
             return self._end(reply)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import os
-import sys
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from typing import Any
 
@@ -101,7 +100,7 @@ async def in_time(turn: Turn, work: Awaitable[Any]) -> Any:
             raise
         raise TookTooLong from cancelled
     finally:
-        if sys.version_info >= (3, 11) and late:
+        if late:
             task.uncancel()
         if os.getpid() != pid:
             exit_child()

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import signal
-import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -177,10 +176,6 @@ class Keys(WithNodes):
         for path, text in ((secret, "s" * 64), (wrong, "w" * 64)):
             path.write_text(text)
             path.chmod(0o600)
-        if sys.version_info < (3, 13):  # ssl has no pre-shared keys
-            with self.assertRaisesRegex(Exception, "needs Python 3.13"):
-                Client("127.0.0.1:1", cluster_secret_file=secret)
-            return
         cluster = self.cluster(1, "--cluster-secret-file", "secret", folder=self.folder)
         with Client(cluster.address, cluster_secret_file=secret) as client:
             self.assertEqual(client(Counter, "a").incr(), {"value": "1"})

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import math
 import os
-import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -125,12 +124,11 @@ class Files(unittest.TestCase):
             f"\ufeff# ours\r{word}\r",
             f"  # {word}\n\xa0\n{word} \r\n",
         ):
-            secret = keys._read_secret(str(self.write("secret", text)))  # TLS needs Python 3.13
+            secret = keys._read_secret(str(self.write("secret", text)))
             self.assertEqual(secret, word.encode())
 
     def test_a_bad_one_is_named(self) -> None:
         text = self.write("text", "hello\n")
-        secret = self.write("secret", "# ours\n\n" + "a" * 64 + "\n")
         cases: list[tuple[dict[str, Any], str]] = [
             ({"token_file": self.folder / "none"}, "none: No such file"),
             ({"token_file": text}, "text: invalid token on line 1"),
@@ -143,11 +141,8 @@ class Files(unittest.TestCase):
             ({"tls_cert": text, "tls_key": text}, "tls_ca is missing"),
             ({"cluster_secret_file": text}, "text: line 1 has 5 characters, but a secret needs 32"),
             ({"cluster_secret_file": self.write("empty", "#\n")}, "no secret found"),
-            ({"cluster_secret_file": secret}, "needs Python 3.13"),
         ]
         for files, why in cases:
-            if "3.13" in why and sys.version_info >= (3, 13):
-                continue
             with self.subTest(why), self.assertRaisesRegex(ValueError, why):
                 Client("n1", **files)
 

@@ -88,7 +88,7 @@ class Topics:
             left = end - asyncio.get_running_loop().time()
             try:
                 await asyncio.wait_for(self.changed.wait(), left)
-            except (TimeoutError, asyncio.TimeoutError):
+            except TimeoutError:
                 break
         return Told(payload=b"".join(rpc.put_bytes(1, news) for news in told))
 

@@ -55,7 +55,6 @@ class Statuses(unittest.TestCase):
 
 
 @needs_nodes
-@unittest.skipIf(sys.version_info < (3, 11), "FastAPI needs Python 3.11")
 class Shop(unittest.TestCase):
     def setUp(self) -> None:
         stack = contextlib.ExitStack()

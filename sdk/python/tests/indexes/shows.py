@@ -1,6 +1,6 @@
 """The kinds for the tests of queries."""
 
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from decimal import Decimal
 
 from troupe import (
@@ -18,7 +18,7 @@ from troupe import (
 
 
 def day(n: int) -> datetime:
-    return datetime(2030, 1, n, tzinfo=timezone.utc)
+    return datetime(2030, 1, n, tzinfo=UTC)
 
 
 class Club(Entity, access=Policy(roles="roles_of")):

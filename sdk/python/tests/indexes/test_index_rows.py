@@ -6,7 +6,7 @@ import logging
 import unittest
 from collections.abc import Callable
 from dataclasses import field
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from decimal import Decimal
 from http import HTTPStatus
 from typing import Any
@@ -165,7 +165,7 @@ class Rows(unittest.TestCase):
             self.assertIn("a group must be", self.converted(wrong, by="p"))
 
     def test_order_values(self) -> None:
-        day = datetime(1970, 1, 2, tzinfo=timezone.utc)
+        day = datetime(1970, 1, 2, tzinfo=UTC)
         for at in day, day.replace(tzinfo=None), day.date():
             item = self.converted(at, order="p", fields=["p"])
             self.assertEqual([[""], [86_400_000], {"p": at.isoformat()}], item)

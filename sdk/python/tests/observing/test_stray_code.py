@@ -1,7 +1,6 @@
 """Errors and callbacks that no call's result shows, in a real worker process."""
 
 import os
-import sys
 import tempfile
 import unittest
 from pathlib import Path
@@ -199,7 +198,6 @@ class InWorker(unittest.TestCase):
         wait("all spans end", lambda: node.printed.count("span ") == 9)
         self.assertEqual(8, node.printed.count("span CANCELLED"))
 
-    @unittest.skipIf(sys.version_info < (3, 11), "TaskGroup needs Python 3.11")
     def test_an_exception_group_is_named_after_its_first_leaf(self) -> None:
         node = self.start(
             "async def leaf(): raise NotFound('no item')\n"

@@ -11,7 +11,7 @@ import warnings
 from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import suppress
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from typing import Any
 from unittest.mock import Mock, patch
 
@@ -285,7 +285,7 @@ class Calls(unittest.TestCase):
         profile = sys.getprofile()
         reads: list[Callable[[Note], object]] = [
             lambda _: time.time(),
-            lambda _: datetime.now(timezone.utc),
+            lambda _: datetime.now(UTC),
         ]
         for read in reads:
             for cls in (*notes("owner", read), note_with_tasks(read)):

@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import unittest
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any, ClassVar
 
 from troupe import Entity, NotFound, Outcome, Task, Unavailable, durable, task
@@ -63,7 +63,7 @@ class Case(unittest.TestCase):
         User.code = User.start_code = ""
         logging.disable()
         self.addCleanup(logging.disable, logging.NOTSET)
-        self.world = World(User, mail, now=datetime(2030, 7, 1, tzinfo=timezone.utc))
+        self.world = World(User, mail, now=datetime(2030, 7, 1, tzinfo=UTC))
         self.addCleanup(self.world.close)
         self.user = self.world(User, "ann")
 

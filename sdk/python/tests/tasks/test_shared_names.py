@@ -2,7 +2,7 @@
 
 import unittest
 from dataclasses import dataclass
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 from zoneinfo import ZoneInfo
 
@@ -89,7 +89,7 @@ class Clock(_Base):
 
 class Schedules(unittest.TestCase):
     def rings(self, arguments: str) -> list[str]:
-        with World(Clock, now=datetime(2027, 3, 27, tzinfo=timezone.utc)) as world:
+        with World(Clock, now=datetime(2027, 3, 27, tzinfo=UTC)) as world:
             clock = world(Clock, "1")
             clock.run(f"self.remind({arguments})")
             world.advance(hours=40)

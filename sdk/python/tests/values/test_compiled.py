@@ -133,7 +133,7 @@ def written(kind: Any, fields: dict[str, Any]) -> Any:
     entity.__dict__ = fields
     try:
         return json.loads(kind.fields.write(entity, None, {}, Use.STRICT))
-    except (TypeError, ValueError, AttributeError):
+    except TypeError, ValueError, AttributeError:
         return None
 
 
@@ -149,7 +149,7 @@ class Compiled(unittest.TestCase):
                 wanted = written(kind, fields)
                 try:
                     result = kind.methods["do"].answer("done", fields)
-                except (TypeError, ValueError, AttributeError):
+                except TypeError, ValueError, AttributeError:
                     result = None
                 if result is not None and "\ud83c" not in result:  # callers look at that
                     self.assertEqual(["durable", "done", wanted, []], json.loads(result))

@@ -1,7 +1,4 @@
-"""A member with the name of a type does not hide it from the annotations before it.
-
-Only Python 3.14 and later can fail here; the slow group `versions` runs the tests with such a Python.
-"""
+"""A member with the name of a type does not hide it from the annotations before it."""
 
 import unittest
 from dataclasses import dataclass

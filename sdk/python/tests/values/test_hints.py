@@ -5,7 +5,7 @@ import unittest
 from collections import defaultdict
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Annotated, Any, Literal, NamedTuple, NewType, TypedDict
 from uuid import UUID
@@ -62,7 +62,7 @@ class Seat(TypedDict, total=False):
 
 
 Number = NewType("Number", int)
-NOON = datetime(2030, 12, 24, 12, 0, 0, 250_000, tzinfo=timezone.utc)
+NOON = datetime(2030, 12, 24, 12, 0, 0, 250_000, tzinfo=UTC)
 BERLIN = ZoneInfo("Europe/Berlin")
 ID = "7f3b2f6e-58a1-4c1e-9f0a-0d6b1f1f2c11"
 
@@ -113,7 +113,7 @@ SAME: list[tuple[Any, Any, Any]] = [
     (timedelta, timedelta(days=1), "P1D"),
     (timedelta, timedelta(days=1, hours=2, minutes=30, seconds=10.5), "P1DT2H30M10.5S"),
     (timedelta, timedelta(seconds=-10), "-PT10S"),
-    (time, time(18, 0, tzinfo=timezone.utc), "18:00:00+00:00"),
+    (time, time(18, 0, tzinfo=UTC), "18:00:00+00:00"),
     (Pair, Pair(1), [1]),
     (
         datetime,
@@ -130,7 +130,7 @@ SPELLINGS: list[tuple[Any, Any, Any]] = [
     (bytes, "_wA", b"\xff\x00"),
     (bytes, "/w\r\nA=\n", b"\xff\x00"),
     (timedelta, "p1w1dt-2h0,5s", timedelta(days=8, hours=-2, seconds=0.5)),
-    (time, "18:00Z", time(18, tzinfo=timezone.utc)),
+    (time, "18:00Z", time(18, tzinfo=UTC)),
     (datetime, "2030-07-01T10:00:00Z[Europe/Berlin]", datetime(2030, 7, 1, 12, tzinfo=BERLIN)),
     (Pair, {"x": 1}, Pair(1)),
 ]

@@ -6,7 +6,7 @@ import os
 import unittest
 from collections import Counter, namedtuple
 from contextlib import suppress
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
 from typing import Any, Literal, NamedTuple, TypedDict, Union
 from uuid import UUID
@@ -43,9 +43,7 @@ class Level(enum.IntEnum):
 
 
 TEXTS = st.text(max_size=5) | st.sampled_from(["a", "red", "1", "2030-12-24", "PT0S", "YQ=="])
-ZONES = st.sampled_from(
-    [None, timezone.utc, timezone(timedelta(hours=-3.5)), ZoneInfo("Europe/Berlin")]
-)
+ZONES = st.sampled_from([None, UTC, timezone(timedelta(hours=-3.5)), ZoneInfo("Europe/Berlin")])
 CHANGES_OF_CLOCKS = [datetime(2030, 10, 27, 2, 30, fold=1), datetime(2030, 3, 31, 2, 30)]
 KEYS = [
     (int, st.integers()),
@@ -64,7 +62,7 @@ SCALARS = [
     (bool, st.booleans()),
     (type(None), st.none()),
     (float, st.floats(allow_nan=False, allow_infinity=False)),
-    (time, st.times(timezones=st.sampled_from([None, timezone.utc]))),
+    (time, st.times(timezones=st.sampled_from([None, UTC]))),
     (
         datetime,
         st.builds(

@@ -9,7 +9,7 @@ from datetime import datetime, timedelta, tzinfo
 from decimal import Decimal
 from functools import cached_property
 from types import MappingProxyType, SimpleNamespace
-from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple
+from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple, NotRequired, Required
 from unittest import mock
 from uuid import UUID, uuid4
 from zoneinfo import ZoneInfo
@@ -17,7 +17,7 @@ from zoneinfo import ZoneInfo
 import packages  # noqa: F401
 import pydantic
 from annotated_types import Ge, Gt, Interval, Len, MultipleOf, Predicate, Timezone
-from typing_extensions import NotRequired, Required, TypedDict
+from typing_extensions import TypedDict
 
 from troupe import Entity, Internal, InvalidArgument, ResourceExhausted, durable, read
 from troupe.entity import kind_of

@@ -18,7 +18,7 @@ class ColumnType:
     field: str  # the annotation in the kind
     ordinary: Generator  # values that Troupe must accept
     unusual: tuple[str, ...] = ()  # SQL expressions that Troupe must either preserve or refuse
-    wider: "ColumnType | None" = None  # the type after a migration
+    wider: ColumnType | None = None  # the type after a migration
     literal: Callable[[str], str] = quote
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator
-from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
+from typing import Any, Self, TypeVar, Unpack, cast, overload
 
 from ..calls import Calls
 from ..durations import Duration
@@ -32,9 +32,6 @@ from .pages import AsyncQueryWatch, OnWaiting
 from .spans import traced
 from .transactions import AsyncTransaction, Part, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher, Watching
-
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
 
 E = TypeVar("E", bound=Entity)
 

@@ -163,22 +163,11 @@ def _use_certificate(context: ssl.SSLContext, certificate: str, key: str) -> Non
         raise ValueError(f"{certificate}: {why.strerror}") from None
 
 
-_ClientPsk = Callable[[object], tuple[str, bytes]]
-
-
 def _use_secret(context: ssl.SSLContext, path: str) -> None:
     secret = _read_secret(path)
-    set_callback = cast(
-        "Callable[[_ClientPsk], None] | None", getattr(context, "set_psk_client_callback", None)
-    )
-    if set_callback is None:
-        raise ValueError(
-            "a cluster secret needs Python 3.13 or later; upgrade, or use a certificate: troupe cert client NAME"
-            " (see docs/operations/deploy.md#connect-a-backend)"
-        )
     key = hmac.digest(secret, b"troupe 1 key", hashlib.sha256)
     name = hmac.digest(secret, b"troupe 1 id", hashlib.sha256).hex()[:32]
-    set_callback(lambda _hint: (name, key))
+    context.set_psk_client_callback(lambda _hint: (name, key))
 
 
 def _read_secret(path: str) -> bytes:

@@ -69,7 +69,7 @@ class Link(asyncio.Protocol):
         try:
             await asyncio.wait_for(self._connect(tls), CONNECT_S)
             await asyncio.wait_for(self._greeted, CONNECT_S)
-        except (asyncio.TimeoutError, TimeoutError):
+        except TimeoutError:
             self.end("the node did not respond in time")
         except (OSError, RuntimeError) as why:  # RuntimeError: the interpreter is about to end
             self.end(keys.explain(why))

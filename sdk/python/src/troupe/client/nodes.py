@@ -69,7 +69,7 @@ class Nodes:
         self._check: asyncio.Task[None] | None = None
         self._questions: dict[Request, asyncio.Future[bytes]] = {}
         self._timer: asyncio.TimerHandle | None = None
-        self._end_of_loop: AsyncGenerator[None, None] | None = None
+        self._end_of_loop: AsyncGenerator[None] | None = None
         self._closed = False
         self._pause = REDIAL_MIN_S
 
@@ -108,7 +108,7 @@ class Nodes:
         await asyncio.sleep(self._pause * random.uniform(0.5, 1))
         self._pause = min(2 * self._pause, REDIAL_MAX_S)
 
-    async def _close_with_loop(self) -> AsyncGenerator[None, None]:
+    async def _close_with_loop(self) -> AsyncGenerator[None]:
         """Wait for the end of the loop, which closes its generators: nobody needs to close us."""
         try:
             yield
@@ -197,7 +197,7 @@ class Nodes:
             return (
                 rpc.read_status(result.payload) if result.status == Status.OK else rpc.NodeStatus()
             )
-        except (asyncio.TimeoutError, TimeoutError):
+        except TimeoutError:
             if link.heard > now:
                 return rpc.NodeStatus()
             raise LinkError("the node did not respond to a health check") from None

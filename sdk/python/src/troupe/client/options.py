@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from typing import TYPE_CHECKING
+from typing import Self
 
 from ..decorators import Terms
 from ..durations import Duration, seconds
@@ -11,9 +11,6 @@ from . import rpc
 from .address import parse_addresses
 from .call import check_user
 from .keys import SECRET_IN_VARIABLE, KeyFiles, Keys, TokenFunction
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 Path = str | os.PathLike[str]
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import Any, Self, TypeAlias
 
 from ..errors import Refused
 from ..indexes.query import Page, Query
@@ -13,9 +13,6 @@ from .core import Core
 from .options import Uncopied
 from .thread import CoreThread
 from .watching import Heard, News, Sign, Watcher, Watching
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 OnWaiting: TypeAlias = Callable[[str], object] | None
 

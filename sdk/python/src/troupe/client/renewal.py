@@ -36,7 +36,7 @@ def time_left_of(token: bytes) -> float:
         end = float(claims["exp"])
         # The clock may be wrong by hours, so it can only shorten the lifetime: of a cached token.
         spans = (end - time.time(), end - float(claims.get("iat", end)))
-    except (ValueError, LookupError, TypeError, OverflowError):
+    except ValueError, LookupError, TypeError, OverflowError:
         return math.inf
     return min((span for span in spans if span > 0), default=math.inf)
 

@@ -7,7 +7,7 @@ import queue
 import threading
 import weakref
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
+from typing import Any, Self, TypeVar, Unpack, cast, overload
 
 from ..calls import Calls
 from ..durations import Duration
@@ -36,9 +36,6 @@ from .spans import traced
 from .thread import CoreThread
 from .transactions import Part, Transaction, replies_of, transaction_body
 from .watching import Heard, News, Sign, Watcher
-
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
 
 E = TypeVar("E", bound=Entity)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine, Generator
-from typing import TYPE_CHECKING, Any, Generic, Literal, NamedTuple, TypeVar, cast, overload
+from typing import Any, Generic, Literal, NamedTuple, Self, TypeVar, cast, overload
 
 from ..calls import Calls
 from ..decorators import Reply
@@ -14,9 +14,6 @@ from ..methods import Method
 from ..values.jsontext import write
 from . import rpc
 from .call import Call, OnWarning, body_of, head_of, payload_of, state_reader, value_of
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 E = TypeVar("E", bound=Entity)
 T = TypeVar("T")

@@ -9,6 +9,7 @@ from typing import Any
 
 from ..errors import InvalidArgument, ResourceExhausted
 from ..limits import ENTRY_KEY_BYTES_MAX, check_size
+from ..reflection import signature_of
 from ..values.conversions import storage
 from ..values.jsontext import code, is_whole, read, write
 from ..values.records import Hint, Misfit, Schema
@@ -78,7 +79,7 @@ def is_entry_upgrader(member: Any) -> bool:
         return False
     function = member.__get__(None, object)
     try:
-        inspect.signature(function).bind("name", "value", "version")
+        signature_of(function).bind("name", "value", "version")
     except TypeError:
         return False
     return not inspect.iscoroutinefunction(function)

@@ -69,7 +69,7 @@ def current_values(of: Declared, given: Any, values: list[Any], origin: Origin) 
             return values
         if may_be_for_others:
             raise _unclear(of, origin.version)
-        if all(map(_is_part_of, values, converted)):
+        if all(map(_is_part_of, values, converted, strict=False)):
             return converted
         if are_saved and not _ignores_name(of, values, converted, version, origin):
             return converted

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import date, datetime, time, timedelta, timezone
+from datetime import UTC, date, datetime, time, timedelta
 from enum import Enum
 from uuid import UUID
 
@@ -10,7 +10,7 @@ from ..errors import BadValue
 from ..values.jsontext import code, is_whole
 
 _NUMBER_MAX = 2**53 - 1
-_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
 
 
@@ -46,7 +46,7 @@ def order_value(value: object, name: str) -> str | float | None:
     if isinstance(value, date):
         moment = value if isinstance(value, datetime) else datetime.combine(value, time())
         if moment.utcoffset() is None:  # the local zone can differ between machines
-            moment = moment.replace(tzinfo=timezone.utc)
+            moment = moment.replace(tzinfo=UTC)
         return (moment - _EPOCH) // _MILLISECOND
     raise BadValue(
         f"{name} is {code(value)}, but an order value must be None, a bool, a str, a date, "

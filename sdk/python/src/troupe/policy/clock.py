@@ -53,11 +53,7 @@ class _Watch(threading.local):
 
     def __exit__(self, *_: object) -> None:
         self._blocks -= 1
-        if self._blocks > 0:
-            return
-        if hasattr(self._previous, "enable"):  # cProfile, before Python 3.12
-            self._previous.enable()
-        else:
+        if self._blocks == 0:
             sys.setprofile(self._previous if callable(self._previous) else None)
 
     def _on_event(self, frame: FrameType, event: str, function: Any) -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import logging
 from collections.abc import Callable, Iterator, Mapping
 from copy import copy
@@ -12,6 +11,7 @@ from ..callers import Caller
 from ..faults import Mistake
 from ..limits import ID_BYTES_MAX, NAME
 from ..methods import Method
+from ..reflection import signature_of
 from ..values.jsontext import code, is_whole, read, write
 from .api import Policy, RolesOf
 from .futures import watch_futures
@@ -163,7 +163,7 @@ class Rules:
             raise self._mistake(f"`roles` must be the name of a method, not {code(name)}")
         function: Callable[[Any, Caller], Any] = getattr(self._kind.cls, name)
         try:
-            inspect.signature(function).bind(None, None)
+            signature_of(function).bind(None, None)
         except TypeError:
             raise self._mistake(f"expected `def {name}(self, caller)`") from None
         return function

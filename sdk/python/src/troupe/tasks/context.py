@@ -7,7 +7,7 @@ import logging
 from collections.abc import Callable, Coroutine
 from functools import partial
 from threading import Event
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack, cast
 
 from .. import limits
 from ..callers import Caller
@@ -19,15 +19,9 @@ from ..methods import Method
 from ..values.jsontext import write
 
 if TYPE_CHECKING:
-    import typing_extensions
-    from typing_extensions import Unpack
-
     from .attempt import Attempt
 
-    C = typing_extensions.TypeVar("C", default=Any)
-else:  # defaults need Python 3.13
-    C = TypeVar("C")
-
+C = TypeVar("C", default=Any)
 E = TypeVar("E", bound=Entity)
 
 

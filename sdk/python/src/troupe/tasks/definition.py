@@ -11,6 +11,7 @@ from typing import Any, Concatenate, Generic, ParamSpec, Protocol, TypeVar, over
 from ..durations import Duration, milliseconds
 from ..faults import Mistake, short
 from ..methods import Method, type_argument
+from ..reflection import signature_of
 from ..values.jsontext import code
 from ..values.records import Hint, Schema
 from ..values.untyped import ANYTHING
@@ -68,7 +69,7 @@ class TaskFunction(Generic[P, R]):
     @cached_property
     def method(self) -> Method:
         """The parameters and the result. Read late, because hints can name later classes."""
-        first = next(iter(inspect.signature(self.function).parameters.values()), None)
+        first = next(iter(signature_of(self.function).parameters.values()), None)
         if first is None or first.name == "self" or not _may_be_task(first):
             raise self.mistake("must be a function whose first parameter is `t: Task`")
         method = Method("", self.name, self.function, open=False)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, cast
@@ -10,17 +9,14 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, cast
 from ..errors import Refused
 from ..frames import TaskEnd, task_end_of
 from ..methods import Method, type_argument
+from ..reflection import signature_of
 from ..values.records import Hint, Misfit
 from .definition import named
 
 if TYPE_CHECKING:
-    import typing_extensions
-
     from ..kinds import Kind
 
-    R = typing_extensions.TypeVar("R", default=Any)
-else:  # defaults need Python 3.13
-    R = TypeVar("R")
+R = TypeVar("R", default=Any)
 
 
 @dataclass(frozen=True)
@@ -90,7 +86,7 @@ def receiver_of(kind: Kind, name: str) -> Method:
 
     method = kind.adapter(name, receive)
     try:
-        inspect.signature(function).bind(None, None)
+        signature_of(function).bind(None, None)
     except TypeError:
         raise method.mistake(f"must be `def {name}(self, outcome: Outcome)`") from None
     declared = type_argument(function, 1, method.mistake)

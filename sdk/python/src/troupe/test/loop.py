@@ -18,7 +18,7 @@ from collections import deque
 from collections.abc import Callable, Collection, Coroutine, Generator
 from contextlib import contextmanager
 from selectors import SelectorKey
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, TypeVarTuple
 from weakref import WeakKeyDictionary
 
 from ..watchdog import at_breakpoint
@@ -26,8 +26,6 @@ from ..watchdog import at_breakpoint
 if TYPE_CHECKING:
     from concurrent.futures import Executor
     from socket import socket
-
-    from typing_extensions import TypeVarTuple, Unpack
 
     Ts = TypeVarTuple("Ts")
 
@@ -130,7 +128,7 @@ class _SharedLoop(asyncio.SelectorEventLoop):
         return {callback: key.fd for key in keys for callback in key.data if callback is not None}
 
     def run_in_executor(
-        self, executor: Executor | None, func: Callable[[Unpack[Ts]], T], *args: Unpack[Ts]
+        self, executor: Executor | None, func: Callable[[*Ts], T], *args: *Ts
     ) -> asyncio.Future[T]:
         """Run a function in a thread."""
         future = super().run_in_executor(executor, func, *args)

@@ -11,7 +11,7 @@ from contextlib import nullcontext
 from dataclasses import dataclass, field, fields
 from datetime import datetime, timedelta
 from functools import partial
-from typing import TYPE_CHECKING, Any, NoReturn, TypeVar, cast
+from typing import Any, NoReturn, Self, TypeVar, Unpack, cast
 
 from ..callers import Caller
 from ..calls import Calls
@@ -49,9 +49,6 @@ from .loop import WorldLoop, apart
 from .program import Line
 from .tasks import Output, PendingTask, WorldRunner
 from .watchers import QueryWatcher, Watcher
-
-if TYPE_CHECKING:
-    from typing_extensions import Self, Unpack
 
 E = TypeVar("E", bound=Entity)
 T = TypeVar("T")

@@ -1,22 +1,20 @@
 """Keeps a class's members from hiding the types in its annotations.
 
-Since Python 3.14 an annotation is evaluated on first use, in the namespace of the finished class
-(PEP 649). There a method named ``list`` hides the type in ``items: list[str]``. Earlier versions
-evaluate the annotation where it stands.
+An annotation is evaluated on first use, in the namespace of the finished class (PEP 649). There a
+method named ``list`` hides the type in ``items: list[str]``.
 """
 
 from __future__ import annotations
 
 import inspect
-import sys
 from types import CellType, ModuleType
 from typing import Any, get_origin
+
+from ..reflection import global_of
 
 
 def unhide_types(cls: type[Any]) -> None:
     """Let the annotations of a class, its bases and their methods see the types that members hide."""
-    if sys.version_info < (3, 14):
-        return
     for base in cls.__mro__:
         members = [getattr(v, "__func__", v) for v in vars(base).values()]
         for owner in (base, *filter(inspect.isfunction, members)):
@@ -45,7 +43,7 @@ def _unhide(annotate: Any) -> None:
 def _outer(annotate: Any, cells: dict[str, CellType], name: str) -> Any:
     """Return what a name means outside of the class, or None."""
     if name not in cells:
-        return annotate.__globals__.get(name, annotate.__builtins__.get(name))
+        return global_of(annotate, name)
     try:
         return cells[name].cell_contents
     except ValueError:  # the enclosing function has not assigned it yet

@@ -7,7 +7,6 @@ values are the same in JSON and in memory (``native``), so reading one is a test
 from __future__ import annotations
 
 import dataclasses
-import types
 import typing
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -126,7 +125,7 @@ def _look(hint: Any, open: bool) -> Hint:
         return look(hint.__supertype__)
     if hasattr(hint, "__value__"):  # type Seat = int
         return look(hint.__value__)
-    if origin is Union or origin is types.UnionType:
+    if origin is Union:
         choices = list(map(look, inner))
         return union_of(choices, [_cached(choice, False) for choice in inner] if open else choices)
     kind = origin or hint
@@ -138,7 +137,7 @@ def _look(hint: Any, open: bool) -> Hint:
         return list_of(look(inner[0] if inner else Any), tuple)
     if kind is dict:
         return dict_of(*map(look, inner or (str, Any)))
-    if isinstance(hint, str):  # only before Python 3.11
+    if isinstance(hint, str):  # type Seats = list["Seat"]
         raise Unsuitable(f'"{hint}" in quotes; put the whole type around it in quotes')
     if isinstance(hint, typing.TypeVar):
         raise Unsuitable(f"the type variable {hint.__name__}; write a class without one")
@@ -183,6 +182,8 @@ def _instead(kind: type[Any]) -> str:
     """Return what to use for a class that cannot be JSON."""
     if issubclass(kind, Iterable) and kind.__module__.startswith("collections"):
         return "a dict" if issubclass(kind, Mapping) else "a list"
+    if issubclass(kind, frozendict):
+        return "a dict"
     if issubclass(kind, (PurePath, tzinfo)):
         return "a str"
     return "bytes" if kind in (bytearray, memoryview) else "a dataclass"

@@ -113,7 +113,7 @@ def _encoder(default: Callable[[Any], Any]) -> Callable[[Any, int], Iterable[str
             None, default, module.encode_basestring, None, ":", ",", False, False, False
         )
         return quick
-    except (AttributeError, TypeError):  # a Python whose json has no such function
+    except AttributeError, TypeError:  # a Python whose json has no such function
         slow = json.JSONEncoder(
             ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=default
         )
@@ -198,7 +198,7 @@ def code(value: object) -> str:
     """Return a value as messages for authors have it, who know Python."""
     try:
         return _cut(" ".join(repr(value).split()))
-    except (ValueError, RecursionError):  # thousands of digits, or of levels
+    except ValueError, RecursionError:  # thousands of digits, or of levels
         return f"a {type(value).__name__}"
 
 

@@ -60,7 +60,7 @@ def schema_of(adapter: Any) -> Schema | None:
     generator = type("Generator", (base,), {"decimal_schema": decimal_schema})
     try:
         schema: Schema = adapter.json_schema(schema_generator=generator)
-    except (TypeError, RuntimeError):  # PydanticInvalidForJsonSchema
+    except TypeError, RuntimeError:  # PydanticInvalidForJsonSchema
         return None
     whole: Schema = _inline(schema, schema.get("$defs", {}), ())
     return whole

@@ -124,7 +124,7 @@ class Hint:
         """Tell whether a value has the type, and reads back the same."""
         try:
             return self.fits(value)
-        except (TypeError, ValueError):
+        except TypeError, ValueError:
             return False
 
     def text(self, value: Any) -> str | None:
@@ -160,14 +160,14 @@ class Record:
         """Tell whether a dict has all members, no others, and each fits."""
         try:
             return self.test(value) and type(value) is dict
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             return False
 
     def takes(self, value: Any) -> bool:
         """Tell the same of parsed JSON, if the members are native."""
         try:
             return self._test_json(value) and type(value) is dict
-        except (KeyError, TypeError):
+        except KeyError, TypeError:
             return False
 
     def read(self, value: Any) -> dict[str, Any]:
@@ -177,7 +177,7 @@ class Record:
             try:
                 if self._test_json(value) and self.members:
                     return given
-            except (KeyError, TypeError):
+            except KeyError, TypeError:
                 pass  # the loop below finds out what is wrong
         if type(value) is not dict:
             such = f" such as {self.example}" if self.example else ""

@@ -50,7 +50,7 @@ def same(before: Any, after: Any) -> bool:
     if kind is deque and before.maxlen != after.maxlen:
         return False
     if issubclass(kind, (list, tuple, deque)):
-        return len(before) == len(after) and all(map(same, before, after))
+        return len(before) == len(after) and all(map(same, before, after, strict=True))
     if issubclass(kind, (dict, set, frozenset)):
         keys = {key: key for key in after}
         if len(before) != len(after) or not all(k in keys and same(k, keys[k]) for k in before):

@@ -33,8 +33,8 @@ def write_datetime(moment: datetime) -> str:
 
 
 def read_iso(kind: type[T], text: str) -> T:
-    """Read a date or time in ISO 8601. Python 3.10 does not know the Z."""
-    return kind.fromisoformat(text[:-1] + "+00:00" if text[-1:] in ("Z", "z") else text)
+    """Read a date or time in ISO 8601. RFC 3339 allows a lowercase z, which Python refuses."""
+    return kind.fromisoformat(text[:-1] + "Z" if text.endswith("z") else text)
 
 
 def read_datetime(kind: type[datetime], stored: bool, text: str) -> datetime:
@@ -48,7 +48,7 @@ def read_datetime(kind: type[datetime], stored: bool, text: str) -> datetime:
     plain, _, name = text[:-1].partition("[")
     try:
         zone = ZoneInfo(name.removeprefix("!"))
-    except (KeyError, OSError, ImportError):
+    except KeyError, OSError, ImportError:
         raise ValueError(f"unknown time zone {name}") from None
     moment = read_iso(kind, plain)
     if plain[-1] in "Zz":  # RFC 9557: only the instant is known

@@ -6,7 +6,6 @@ No scan can find every assignment, so derived.py checks each verdict at run time
 from __future__ import annotations
 
 import ast
-import builtins
 import inspect
 import math
 import os
@@ -16,6 +15,8 @@ from datetime import timedelta
 from decimal import Decimal
 from pathlib import Path
 from typing import Any, NamedTuple
+
+from ..reflection import global_of
 
 _PURE: tuple[Any, ...] = (
     *(abs, all, any, bool, divmod, enumerate, float, int, len, list, map, max, min, object),
@@ -81,7 +82,7 @@ def _inputs(step: ast.stmt, function: Any, parts: Collection[str]) -> set[str]:
             elif node.attr not in (parts or _PURE_MEMBERS) and node.attr != "__setattr__":
                 found.add("!" if node.attr in _GENERATORS else "?")
         elif isinstance(node, ast.Name) and not _is_self(node) and not _is_target(node):
-            value = function.__globals__.get(node.id, getattr(builtins, node.id, None))
+            value = global_of(function, node.id)
             if node.id in code.co_varnames[: code.co_argcount]:  # an InitVar
                 found.add("!")
             elif node.id in (*variables, *code.co_varnames, *code.co_cellvars):
@@ -111,7 +112,7 @@ def formulas_of(
     """Judge a class with these ``arguments``, whose own fields are ``parts``, and ``late`` fields."""
     try:
         steps = list(_steps(kind, kind.__post_init__))
-    except (OSError, TypeError, ValueError, SyntaxError, RecursionError):  # no source
+    except OSError, TypeError, ValueError, SyntaxError, RecursionError:  # no source
         return Formulas(set(), set(), set(late))
     given = {f".{name}" for name in arguments}
     inputs: dict[str, set[str]] = {}
@@ -154,7 +155,7 @@ def _assigned_in(file: str, kind: type[Any], own: Collection[tuple[str, str]]) -
     """Return the attributes that a file may assign in this class, outside of the ``own`` methods."""
     try:
         module = ast.parse(Path(file).read_bytes())
-    except (OSError, SyntaxError, ValueError):
+    except OSError, SyntaxError, ValueError:
         return {"*"}
     names, found = {base.__name__ for base in kind.__mro__}, set[str]()
     skipped = {method for home, method in own if os.path.realpath(home) == os.path.realpath(file)}

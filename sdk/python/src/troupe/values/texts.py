@@ -37,7 +37,7 @@ def _text_hint(
         if type(value) is str:
             try:
                 return parse(value)
-            except (ValueError, ArithmeticError):
+            except ValueError, ArithmeticError:
                 pass
         raise Misfit(f"{show(value)} is not {name}")
 
