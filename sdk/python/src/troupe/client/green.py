@@ -1,9 +1,9 @@
 """Runs the client's event loop under gevent and eventlet, whose threads are greenlets.
 
 There the loop, its locks and its sockets all cooperate with the application's greenlets. But asyncio
-stores the running loop per operating system thread, so every greenlet would see it: Django would
-refuse database access, and no second loop could start. So that state is swapped whenever the loop's
-greenlet is entered or left.
+stores the running loop and task per operating system thread, so every greenlet would see them: Django
+would refuse database access, and no second loop could run. So that state is swapped whenever the
+loop's greenlet is entered or left.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ import threading
 from collections.abc import Coroutine
 from typing import Any
 
-_outside: dict[object, tuple[Any, Any]] = {}
-"""By a loop's greenlet: the running loop and generator hooks that are swapped out."""
+_outside: dict[object, tuple[Any, Any, Any]] = {}
+"""By a loop's greenlet: the running loop, task and generator hooks that are swapped out."""
 _traced: set[int] = set()  # ids of operating system threads
 
 
@@ -28,10 +28,18 @@ def is_green() -> bool:
     return "greenlet" in sys.modules and not inspect.isbuiltin(_thread.start_new_thread)
 
 
+def _swap_task(task: object) -> object:
+    """Replace the running loop's current task, and return the previous one."""
+    tasks: Any = asyncio.tasks
+    loop: object = asyncio._get_running_loop()
+    return None if loop is None else tasks._swap_current_task(loop, task)
+
+
 def _swap(greenlet: object) -> None:
-    loop, hooks = _outside[greenlet]
-    _outside[greenlet] = asyncio._get_running_loop(), sys.get_asyncgen_hooks()
+    loop, task, hooks = _outside[greenlet]
+    _outside[greenlet] = asyncio._get_running_loop(), _swap_task(None), sys.get_asyncgen_hooks()
     asyncio._set_running_loop(loop)
+    _swap_task(task)
     sys.set_asyncgen_hooks(*hooks)
 
 
@@ -68,7 +76,7 @@ def run(main: Coroutine[Any, Any, None]) -> None:
     greenlets: Any = sys.modules["greenlet"]
     _trace_switches(greenlets)
     this = greenlets.getcurrent()
-    _outside[this] = None, (None, None)
+    _outside[this] = None, None, (None, None)
     _swap(this)
     loop = asyncio.SelectorEventLoop(_selector())
     try:
