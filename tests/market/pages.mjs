@@ -10,7 +10,7 @@ const slow = { timeoutMs: 400_000 };
 let url, dev, olga, zoe;
 
 async function develop() {
-  const command = ["node", "--import", "tsx", "dev.ts", "--port", String(await freePort()), "--set", "worker-wait=3m"];
+  const command = ["node", "dev.ts", "--port", String(await freePort()), "--set", "worker-wait=3m"];
   dev = launch("dev", command, { cwd: copyMarket("market"), variables: { PORT: String(await freePort()) } });
   await dev.until(() => dev.log().includes("call gig/1"), "troupe dev is ready");
   url = /Open the market: (\S+)/.exec(dev.log())[1];

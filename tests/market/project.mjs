@@ -53,7 +53,7 @@ export function launch(name, command, { cwd, variables = {} }) {
 export async function startStandIns(cwd, market, delayMs) {
   const out = path.join(work, "stand-ins.env");
   const options = ["--market", market, "--port", "0", "--delay-ms", String(delayMs), "--out", out];
-  const program = launch("stand-ins", ["node", "--import", "tsx", "stand-ins/main.ts", ...options], { cwd });
+  const program = launch("stand-ins", ["node", "stand-ins/main.ts", ...options], { cwd });
   await program.until(() => fs.existsSync(out), "the stand-ins run");
   return readEnvironment(out);
 }

@@ -17,9 +17,9 @@ function(embed name folder)
 endfunction()
 embed(embedded_kind apps/new-kind .gitignore CMakeLists.txt.in README.md.in sample.c sample.proto test_sample.c)
 embed(embedded_python apps/new-kind/python .gitignore README.md.in app.py test_app.py)
-embed(embedded_typescript apps/new-kind/typescript .gitignore .npmrc README.md.in app.test.ts app.ts package.json.in
+embed(embedded_typescript apps/new-kind/typescript .gitignore README.md.in app.test.ts app.ts package.json.in
   page/index.html page/page.ts tsconfig.json.in)
-embed(embedded_react apps/new-kind/react .gitignore .npmrc README.md.in app.test.ts app.ts dev.js index.html
+embed(embedded_react apps/new-kind/react .gitignore README.md.in app.test.ts app.ts dev.js index.html
   package.json.in src/App.tsx src/Board.tsx src/Login.tsx src/main.tsx src/session.ts src/style.css tsconfig.json.in
   vite.config.ts)
 embed(embedded_deploy deploy/project Dockerfile.in compose.yaml.in dockerignore.in service.in values.yaml.in)

@@ -11,6 +11,7 @@ const strict = {
   "@typescript-eslint/no-unsafe-argument": "off",
   "@typescript-eslint/no-unsafe-assignment": "off",
   "@typescript-eslint/no-unsafe-call": "off",
+  "@typescript-eslint/no-unsafe-in": "off",
   "@typescript-eslint/no-unsafe-member-access": "off",
   "@typescript-eslint/no-unsafe-return": "off",
   // With noUncheckedIndexedAccess, `!` says what the loop around it makes sure of.
@@ -83,6 +84,8 @@ export default defineConfig(
       "@typescript-eslint/no-extraneous-class": "off",
       "@typescript-eslint/no-invalid-void-type": "off",
       "@typescript-eslint/no-unnecessary-type-arguments": "off",
+      "@typescript-eslint/no-unnecessary-type-annotations": "off", // they assert types
+      "@typescript-eslint/no-unsafe-never": "off",
       "@typescript-eslint/no-unused-destructure-type-properties": "off",
       "@typescript-eslint/only-throw-error": "off",
       "@typescript-eslint/require-await": "off",

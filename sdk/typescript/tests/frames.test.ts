@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { until } from "./children.ts";
 import { Cluster, freeAddress, lacksNodes, newFolder } from "./client_cluster.ts";
 import { kinds, Node } from "./node.ts";
@@ -136,7 +136,7 @@ test("through a node, each request is served or refused as invalid", { skip: lac
   try {
     const pid = await call("pid", "{}");
     const seed = Number(process.env["TEST_SEED"] ?? 1);
-    await fc.assert(fc.asyncProperty(texts, check), { seed, numRuns: Number(process.env["TEST_EXAMPLES"] ?? 300) });
+    await fc.assert(fc.property(texts, check), { seed, numRuns: Number(process.env["TEST_EXAMPLES"] ?? 300) });
     assert.deepEqual(await call("pid", "{}"), pid);
   } finally {
     await cluster.stop();

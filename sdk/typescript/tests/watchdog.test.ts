@@ -1,14 +1,13 @@
 /** The worker ends its own process when a handler is stuck past its timeout, and only then. */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { createRequire } from "node:module";
 import { describe, test } from "node:test";
 import { until } from "./children.ts";
 import { start, withWorker } from "./watchdog/worker.ts";
 
 /** A debugger that stays at the first breakpoint for longer than the watchdog allows, and then resumes. */
 const DEBUGGER = `
-  const socket = new (require(process.argv[2]))(process.argv[1]);
+  const socket = new WebSocket(process.argv[1]);
   const send = (id, method) => socket.send(JSON.stringify({ id, method }));
   socket.onopen = () => send(1, "Debugger.enable");
   socket.onmessage = ({ data }) => {
@@ -53,8 +52,7 @@ describe("the watchdog", { concurrency: true }, () => {
     withWorker([process.execPath, "--inspect=127.0.0.1:0"], async (node) => {
       const address = () => /ws:\S+/.exec(node.printed)?.[0];
       await until(address, "the inspector's address");
-      const ws = createRequire(import.meta.url).resolve("ws"); // Node.js 18 has no WebSocket
-      const client = spawn(process.execPath, ["-e", DEBUGGER, address()!, ws]);
+      const client = spawn(process.execPath, ["-e", DEBUGGER, address()!]);
       let said = "";
       client.stdout.on("data", (data) => (said += String(data)));
       try {

@@ -114,10 +114,20 @@ def check_clients(spans: dict[str, Span]) -> None:
     assert runs["no-provider"].parent == GIVEN_SPAN
 
 
+def delay_exports() -> None:
+    """Apply OTEL_BSP_SCHEDULE_DELAY, which the JavaScript SDK ignores, so that only a flush exports spans."""
+    code, options = Path("tracing.ts").read_text(), "{ exporter }"
+    assert code.count(options) == 1, code
+    delayed = "{ exporter, scheduledDelayMillis: Number(process.env.OTEL_BSP_SCHEDULE_DELAY) }"
+    Path("tracing.ts").write_text(code.replace(options, delayed))
+    esbuild("--outdir=.", "tracing.ts")
+
+
 def main() -> None:
     with project() as env, receiver() as url:
         env |= {"OTEL_EXPORTER_OTLP_ENDPOINT": url, "OTEL_BSP_SCHEDULE_DELAY": "600000"}
         if not IS_PYTHON:
+            delay_exports()
             esbuild("bundled.ts", "--bundle", "--keep-names", "--outfile=bundle.cjs")
         with cluster(env) as (address, http):
             arguments = [

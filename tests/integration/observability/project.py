@@ -33,7 +33,7 @@ def install(tool: str, what: Path) -> str:
 
 
 def esbuild(*arguments: str | Path) -> None:
-    options = ["--platform=node", "--target=node18", "--log-level=error"]
+    options = ["--platform=node", "--target=node26", "--log-level=error"]
     subprocess.run([SDK_PACKAGES / ".bin/esbuild", *options, *arguments], check=True)
 
 
@@ -58,7 +58,7 @@ def project() -> Iterator[dict[str, str]]:
             shutil.copy(HERE / "package.json", work)
             os.mkdir("node_modules")
             os.symlink(f"{BUILD}/share/troupe/typescript", "node_modules/troupe")
-            for package in (*HERE.glob("node_modules/@*"), SDK_PACKAGES / "ws"):
+            for package in HERE.glob("node_modules/@*"):
                 os.symlink(package, f"node_modules/{package.name}")
             esbuild("--outdir=.", *Path().glob("*.ts"))
         yield env

@@ -90,6 +90,9 @@ def make_tree(release: Path, tree: Path, language: str, current_parts: list[str]
     """Copy the release with these parts of the current SDK, and return the SDK's folder in the copy."""
     shutil.copytree(release, tree, symlinks=True, ignore=lambda folder, _: ["build"] if Path(folder) == release else [])
     sdk, current = tree / "sdk" / language, ROOT / "sdk" / language
+    if language == "typescript":
+        # The release's lock file counts, because its tests are written for those versions of third-party packages.
+        subprocess.run([ROOT / "tools/dev/npm-packages", sdk], check=True)
     for part in current_parts:
         if (current / part).is_dir():
             shutil.rmtree(sdk / part, ignore_errors=True)
@@ -98,13 +101,12 @@ def make_tree(release: Path, tree: Path, language: str, current_parts: list[str]
             shutil.copy(current / part, sdk / part)
     if current_parts:
         update_mock(sdk)
-    # The tests use the third-party packages that are installed for the current tree.
     if language == "typescript":
-        (sdk / "node_modules").symlink_to(current / "node_modules")
         (tree / "tools/dev/npm-packages").write_text("#!/bin/sh\n")
         shutil.copy(release / "sdk/typescript/tsconfig.json", sdk / "tsconfig.released.json")
         subprocess.run([sdk / "tests/support/prepare"], check=True)
     else:
+        # The tests use the third-party packages that are installed for the current tree.
         (tree / "tools/dev/python-packages").write_text('#!/bin/sh\nexec "$TEST_CURRENT_ROOT/tools/dev/python-packages"\n')
     return sdk
 

@@ -269,7 +269,7 @@ export class World extends Opaque {
     if (own === undefined || own.cls !== (kind as unknown))
       throw new Error(`this world has no ${kind.name}: new World(${kind.name}, …)`);
     const name = `${own.name}/${id}`;
-    const entity: object = standIn(own, id, (_, { outside }, request) =>
+    const entity = standIn(own, id, (_, { outside }, request) =>
       this.#call(name, outside, write(request, "the request"), terms),
     );
     this.#names.set(entity, { name, kind: own, terms });

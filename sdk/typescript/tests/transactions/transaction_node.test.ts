@@ -2,13 +2,11 @@
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { Client, Refused } from "troupe";
 import { Client as BrowserClient } from "troupe/browser";
-import "../browser/globals.ts";
 import { DEADLINE_MS, until } from "../children.ts";
 import { Cluster, freeAddress, lacksNodes, newFolder } from "../client_cluster.ts";
 import { compiled } from "../support/compiled.ts";
@@ -159,14 +157,8 @@ describe("on one node", { skip: lacksNodes }, () => {
 
   test("the browser client runs transactions over HTTP and over a WebSocket", async (t) => {
     const page = new BrowserClient<{ account: typeof Account }>(`http://${http}`, { timeout: DEADLINE_MS });
-    const { WebSocket } = globalThis;
-    const Socket = createRequire(import.meta.url)("ws"); // Node.js has its own only since 22
-    const send = t.mock.method(Socket.prototype, "send");
-    Object.assign(globalThis, { WebSocket: Socket });
-    t.after(() => {
-      page.close();
-      Object.assign(globalThis, { WebSocket });
-    });
+    const send = t.mock.method(WebSocket.prototype, "send");
+    t.after(() => page.close());
     const move = (id: string) =>
       page.transaction((t) => [t("account", id).add({ cents: 60 }), t("account", `${id}/x`).take({ cents: 60 })]);
     const ids = idsOf("b"); // all calls after the third use the WebSocket

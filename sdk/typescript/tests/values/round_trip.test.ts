@@ -1,7 +1,7 @@
 /** Generated values: each reads back the same, or is refused with its place. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Calls, Entity } from "troupe";
 import { World } from "troupe/test";
 import { read, write } from "../../src/values.ts";
@@ -62,12 +62,12 @@ function nested(leaves: fc.Arbitrary<unknown>): fc.Arbitrary<unknown> {
   }).value;
 }
 
-test("values of the supported types survive", () => {
+test("values of the supported types survive", async () => {
   const survives = (value: unknown) => assert.deepEqual(read(write(value, "x")), value);
-  fc.assert(fc.property(nested(keepable), survives), { seed, numRuns });
+  await fc.assert(fc.property(nested(keepable), survives), { seed, numRuns });
 });
 
-test("other values survive or are refused", () => {
+test("other values survive or are refused", async () => {
   const leaves = fc.oneof(
     keepable,
     unkeepable.map((make) => make()),
@@ -82,7 +82,7 @@ test("other values survive or are refused", () => {
     }
     assert.deepEqual(read(text), value);
   };
-  fc.assert(fc.property(nested(leaves), check), { seed, numRuns });
+  await fc.assert(fc.property(nested(leaves), check), { seed, numRuns });
 });
 
 class Box extends Entity {
@@ -125,6 +125,6 @@ test("in states, requests, replies, events, sends and reminders", needs("troupe-
     assert.deepEqual(await a.all(), { ask: value, reminder: value });
     assert.deepEqual(await b.all(), { request: value, send: value, event: value });
   };
-  await fc.assert(fc.asyncProperty(nested(keepable), check), { seed, numRuns: numRuns / 10 });
+  await fc.assert(fc.property(nested(keepable), check), { seed, numRuns: numRuns / 10 });
   await world.close();
 });

@@ -3,14 +3,13 @@ import assert from "node:assert/strict";
 import { trace } from "@opentelemetry/api";
 import { Client } from "troupe";
 import { Client as PageClient } from "troupe/browser";
-import { WebSocket } from "ws";
 
 const [address, route, traceparent, http] = process.argv.slice(2);
 const rpc = new Client(address, { timeout: 30_000 });
 const page = new PageClient(`http://${http}`, { timeout: 30_000 });
 let sockets = 0;
 Object.assign(globalThis, {
-  WebSocket: new Proxy(WebSocket, { construct: (_, [url]) => (sockets++, new WebSocket(url)) }),
+  WebSocket: new Proxy(WebSocket, { construct: (Socket, [url]) => (sockets++, new Socket(url)) }),
 });
 
 function cases(client: Client | PageClient, name: string): (() => Promise<unknown>)[] {

@@ -1,6 +1,7 @@
 // With BENCH_SAMPLING, registers a provider that samples that share of the traces. The exporter only counts.
 import * as api from "@opentelemetry/api";
-import * as sdk from "@opentelemetry/sdk-trace-node";
+import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
+import * as sdk from "@opentelemetry/sdk-trace";
 import { traceWith } from "troupe";
 
 export const exported = { spans: 0 };
@@ -15,7 +16,9 @@ const exporter = {
 
 if (process.env.BENCH_SAMPLING) {
   const root = new sdk.TraceIdRatioBasedSampler(Number(process.env.BENCH_SAMPLING));
-  const spanProcessors = [new sdk.BatchSpanProcessor(exporter, { scheduledDelayMillis: 100 })];
-  new sdk.NodeTracerProvider({ sampler: new sdk.ParentBasedSampler({ root }), spanProcessors }).register();
+  const spanProcessors = [new sdk.BatchSpanProcessor({ exporter, scheduledDelayMillis: 100 })];
+  const sampler = new sdk.ParentBasedSampler({ root });
+  api.context.setGlobalContextManager(new AsyncLocalStorageContextManager());
+  api.trace.setGlobalTracerProvider(new sdk.TracerProvider({ sampler, spanProcessors }));
   traceWith(api);
 }

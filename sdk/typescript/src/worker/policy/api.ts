@@ -73,7 +73,7 @@ export function policy<K extends { readonly prototype: object }>(
   owner: K,
   options: PolicyOptions<K["prototype"], keyof K>,
 ): Policy {
-  if (typeof owner !== "function")
+  if (typeof (owner as unknown) !== "function")
     throw new TypeError("a policy needs its class: write `static access = policy(this, { … })`");
   Object.defineProperty(owner, POLICY_COUNT, { value: policyCount(owner) + 1, configurable: true });
   return Object.defineProperty({}, DEFINITION, { value: { owner, options } }) as Policy;

@@ -175,7 +175,7 @@ function externalName(kind: Kind, name: string): string {
 }
 
 function ruleOf(name: string, given: unknown = []): string[] {
-  return [given].flat().map((role: unknown) => {
+  return [given].flat().map((role) => {
     if (typeof role !== "string") throw new TypeError(`the rule for ${name} must be a role or an array of roles`);
     if (BUILT_IN_ROLES.has(role) || isRoleName(role)) return role;
     const expected = role.startsWith("@")
