@@ -41,7 +41,6 @@ async function install() {
   fs.writeFileSync(file("package.json"), '{"type":"module"}');
   fs.mkdirSync(file("node_modules"));
   fs.symlinkSync(built("share/troupe/typescript"), file("node_modules/troupe"));
-  fs.symlinkSync(source("sdk/typescript/node_modules/tsx"), file("node_modules/tsx"));
   await build({
     entryPoints: [file("page.tsx")], outdir: file("page"), bundle: true, minify: true, jsx: "automatic",
     preserveSymlinks: true, nodePaths: [source("tests/web/node_modules")],

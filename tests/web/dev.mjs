@@ -26,7 +26,6 @@ async function start() {
   cleanup(() => fs.rmSync(work, { recursive: true }));
   shop = path.join(work, "shop");
   execFileSync(troupe, ["new-kind", "shop", "--typescript"], { cwd: work });
-  fs.symlinkSync(path.join(root, "sdk/typescript/node_modules/tsx"), path.join(shop, "node_modules/tsx")); // for Node.js before 22.18
   const dev = spawn(troupe, ["dev", "app.ts"], { cwd: shop, stdio: ["ignore", "pipe", "inherit"] });
   const end = new Promise((resolve) => dev.once("exit", resolve));
   cleanup(() => (dev.kill("SIGINT"), end));

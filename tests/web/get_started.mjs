@@ -18,7 +18,6 @@ function makeProject() {
   cleanup(() => fs.rmSync(folder, { recursive: true }));
   for (const name of ["node_modules", "page"]) fs.mkdirSync(path.join(folder, name));
   fs.symlinkSync(sdk, path.join(folder, "node_modules/troupe"));
-  fs.symlinkSync(path.join(root, "sdk/typescript/node_modules/tsx"), path.join(folder, "node_modules/tsx"));
   fs.writeFileSync(path.join(folder, "package.json"), '{"type":"module"}');
   const guide = fs.readFileSync(path.join(root, "docs/get-started.md"), "utf8");
   for (const [, file, text] of guide.matchAll(/^```\w+ (app\.ts|app\.py|page\/\S+)\n(.*?)^```$/gms)) {

@@ -20,7 +20,7 @@ bool sdks_have_typescript(struct bench *b)
 {
     static const char *const look[] = {
         "/bin/sh", "-c",
-        "exec node -e 'process.exit(parseInt(process.versions.node) < 18 ? 1 : 0)'", NULL};
+        "exec node -e 'process.exit(parseInt(process.versions.node) < 26 ? 1 : 0)'", NULL};
     char log[PATH_MAX];
     if (access(BENCH_TYPESCRIPT, R_OK) != 0)
         return false;

@@ -1,4 +1,4 @@
-/** Checks for lone surrogates, which UTF-8 cannot encode. Node.js 18 lacks the string methods of the same names. */
+/** Checks for lone surrogates, which UTF-8 cannot encode. Firefox before 119 lacks the native string methods. */
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const LONE_SURROGATES = /\p{Surrogate}/gu;

@@ -1,7 +1,7 @@
 /**
  * Measures workers: calls for each second of a worker's own processor time.
  *
- *     node tests/bench.ts          (Node.js 22.18 and later; else: npx tsx tests/bench.ts)
+ *     node tests/bench.ts
  *
  * Beside the worker of this package runs a bare one, which reads errands and answers with the states as they were. So the
  * figures can be compared on any machine.

@@ -1,7 +1,7 @@
 /**
  * How many calls a second the client makes, and what one costs it.
  *
- *     PATH=$PWD/build/release/bin:$PATH npx tsx sdk/typescript/tests/client_bench.ts [SECONDS]
+ *     PATH=$PWD/build/release/bin:$PATH node sdk/typescript/tests/client_bench.ts [SECONDS]
  *
  * Client and node share the machine. The calls are `incr` of 100 counters on one node.
  */

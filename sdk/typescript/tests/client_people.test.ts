@@ -8,7 +8,6 @@ import { Client, type ClientOptions, type Watch } from "../src/client/index.ts";
 import { Code } from "../src/client/rpc.ts";
 import { Refused } from "../src/errors.ts";
 import { renewalTimes } from "../src/renewal.ts";
-import "./browser/globals.ts";
 import { Cluster, freeAddress, lacksNodes, newFolder, troupe as command } from "./client_cluster.ts";
 import { type Asked, MockNode, type Told, until } from "./client_mock.ts";
 import { signed } from "./signed.ts";

@@ -227,7 +227,7 @@ describe("the programs", needs("troupe-node"), () => {
     writeFileSync(join(folder, "package.json"), '{"type":"module"}');
     cpSync(join(root, "../../apps/new-kind/typescript/tsconfig.json.in"), join(folder, "tsconfig.json"));
     mkdirSync(join(folder, "node_modules"));
-    for (const name of ["@types", "@typescript", "esbuild", "tsx", "typescript", "undici-types"]) {
+    for (const name of ["@types", "@typescript", "esbuild", "typescript", "undici-types"]) {
       symlinkSync(join(root, "node_modules", name), join(folder, "node_modules", name));
     }
     symlinkSync(root, join(folder, "node_modules/troupe"));

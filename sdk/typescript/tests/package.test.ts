@@ -11,7 +11,6 @@ import { needs } from "./node.ts";
 const root = fileURLToPath(new URL("..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "troupe-"));
 const app = join(folder, "app");
-const stripsTypes = Boolean((process.features as { typescript?: unknown }).typescript);
 before(() => {
   mkdirSync(app);
   writeFileSync(join(app, "package.json"), '{"type":"module"}');
@@ -35,19 +34,12 @@ function look(program: string): string {
   return `${status} ${stderr}`;
 }
 
-const missing =
-  /^1 troupe: app\.ts: Node\.js \d\S* cannot run TypeScript natively: run npm install --save-dev tsx, or /;
-
 test("without an installation", () => {
-  assert.match(
-    look(join(root, "dist/worker/main.js")),
-    stripsTypes ? /^2 troupe: app\.ts: counter\. To run these kinds/ : missing,
-  );
+  assert.match(look(join(root, "dist/worker/main.js")), /^2 troupe: app\.ts: counter\. To run these kinds/);
 });
 
 test("installed from its archive", () => {
-  // A copy without scripts is packed: npm 9 runs `prepare` despite --ignore-scripts, which would rewrite the files in
-  // dist while other tests read them.
+  // A copy without scripts is packed: `prepare` would rewrite the files in dist while other tests read them.
   const copy = join(folder, "package");
   const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const { name, version } = manifest as { name: string; version: string };
@@ -59,11 +51,6 @@ test("installed from its archive", () => {
   execFileSync("tar", ["xzf", join(folder, `${name}-${version}.tgz`), "--strip-components=1", "-C", installed]);
   for (const file of ["dist/index.d.ts", "dist/test/index.js", "dist/worker/main.js", "src/index.ts"])
     assert.ok(existsSync(join(installed, file)), file);
-  if (!stripsTypes) {
-    assert.match(look(join(installed, "dist/worker/main.js")), missing);
-    for (const each of ["tsx", "esbuild", "@esbuild"])
-      cpSync(join(root, "node_modules", each), join(app, "node_modules", each), { recursive: true });
-  }
   for (const program of [join(installed, "dist/worker/main.js"), join(root, "dist/worker/main.js")]) {
     assert.match(look(program), /^2 troupe: app\.ts: counter\. To run these kinds/);
   }
@@ -77,9 +64,8 @@ test("the files of the README", needs("troupe-world"), () => {
   const words = [...options.split(" "), "--types", "node", "--typeRoots", types, "app.ts", "app.test.ts", "client.ts"];
   const checked = spawnSync(join(root, "node_modules/.bin/tsc"), words, { cwd: app, encoding: "utf8" });
   assert.equal(checked.status, 0, checked.stdout);
-  const loader = stripsTypes ? [] : ["--import", "tsx"];
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined };
-  const tested = spawnSync(process.execPath, [...loader, "--test", "app.test.ts"], { cwd: app, encoding: "utf8", env });
+  const tested = spawnSync(process.execPath, ["--test", "app.test.ts"], { cwd: app, encoding: "utf8", env });
   assert.equal(tested.status, 0, tested.stdout);
   assert.match(tested.stdout, /pass 1\b/);
 });

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import type { BuildOptions } from "esbuild";
 import { needs, Node } from "./node.ts";
-import { Project, stripsTypes } from "./projects.ts";
+import { Project } from "./projects.ts";
 
 const IMPORT = 'import { Entity } from "troupe";\n';
 const REQUIRE = 'const troupe = require("troupe");\n';
@@ -47,12 +47,18 @@ describe("shapes of projects", { concurrency: 2 }, () => {
     assert.match(await new Project(translated).kinds("app.ts"), /^1 [^]*npm install --save-dev tsx/);
   });
 
+  test("a file that Node.js cannot load needs tsx", async () => {
+    const files = { "app.tsx": `${IMPORT} export ${cls("Cart")}` };
+    assert.match(await new Project(files).kinds("app.tsx"), /^1 [^]*npm install --save-dev tsx/);
+    assert.equal(await new Project(files, { tsx: true }).kinds("app.tsx"), "cart");
+  });
+
   test("an installed tsx does not break what Node.js runs by itself", async () => {
     const app = `${IMPORT} const n: number = await Promise.resolve(1); export ${cls("Cart", "n = n;")}`;
     const said = await new Project({ "app.ts": app }, { type: "", tsx: true }).kinds("app.ts");
-    assert.match(said, stripsTypes ? /^cart$/ : /^cart$|write "type": "module"/);
+    assert.equal(said, "cart");
     const bare = new Project({ "app.ts": `${IMPORT} export ${cls("Cart")}` }, { type: "", tsx: true, troupe: false });
-    assert.match(await bare.kinds("app.ts"), stripsTypes ? /^cart$/ : /Cannot find module 'troupe'/);
+    assert.equal(await bare.kinds("app.ts"), "cart");
   });
 
   test("an error that names a file in node_modules is shown", async () => {

@@ -1,5 +1,5 @@
-/** Projects in temporary folders, with the package installed. TEST_NODE names another Node.js to run them with. */
-import { execFile, execFileSync } from "node:child_process";
+/** Projects in temporary folders, with the package installed. */
+import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -14,9 +14,7 @@ for (const each of ["dist", "package.json"])
   cpSync(join(root, each), join(installed, "node_modules/troupe", each), { recursive: true });
 after(() => rmSync(folder, { recursive: true }));
 
-const NODE = process.env["TEST_NODE"] ?? process.execPath;
 const MAIN = join(installed, "node_modules/troupe/dist/worker/main.js");
-export const stripsTypes = execFileSync(NODE, ["-p", "!!process.features.typescript"]).includes("true");
 
 export class Project {
   readonly folder: string;
@@ -48,7 +46,7 @@ export class Project {
   run(words: string[], cwd = this.folder): Promise<string> {
     const env = { PATH: process.env["PATH"], TMPDIR: process.env["TMPDIR"] };
     return new Promise((resolve) => {
-      execFile(NODE, ["--no-warnings", ...words], { cwd, env, timeout: 120_000 }, (error, out, err) =>
+      execFile(process.execPath, ["--no-warnings", ...words], { cwd, env, timeout: 120_000 }, (error, out, err) =>
         resolve(`${error === null ? 0 : error.code} ${out}${err}`.trim()),
       );
     });

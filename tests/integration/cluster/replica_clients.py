@@ -130,21 +130,8 @@ class Replica(unittest.TestCase):
         return told[0]
 
     def typescript(self, part: str, address: str, entity: str) -> str:
-        loader = (TYPESCRIPT / "node_modules/tsx/dist/loader.mjs").as_uri()
         source = (TYPESCRIPT / "src" / part / "index.ts").as_uri()
-        line = [
-            "node",
-            "--import",
-            loader,
-            "--import",
-            (TYPESCRIPT / "tests/browser/globals.ts").as_uri(),
-            "--input-type=module",
-            "-e",
-            SCRIPT,
-            source,
-            address,
-            entity,
-        ]
+        line = ["node", "--input-type=module", "-e", SCRIPT, source, address, entity]
         return subprocess.run(line, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
 
     def clients(self) -> dict[str, Callable[[str], str]]:

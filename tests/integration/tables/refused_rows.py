@@ -18,7 +18,6 @@ from ports import free_address
 from tables_fixture import DEADLINE_S, expect, tables, wait, write
 
 SDK = pathlib.Path(__file__).resolve().parents[3] / "sdk"
-LOADER = SDK / "typescript/node_modules/tsx/dist/loader.mjs"
 WEB = free_address()
 
 KIND = """
@@ -134,10 +133,9 @@ def python_clients_warn(t, warning):
 
 
 def typescript_clients_warn(t, warning):
-    imports = ["--import", LOADER.as_uri(), "--import", (SDK / "typescript/tests/browser/globals.ts").as_uri()]
     for part, address in ("client", t.address["n1"]), ("browser", f"http://{WEB}"):
         source = (SDK / "typescript/src" / part / "index.ts").as_uri()
-        command = ["node", *imports, "--input-type=module", "-e", SCRIPT, source, address]
+        command = ["node", "--input-type=module", "-e", SCRIPT, source, address]
         done = subprocess.run(command, capture_output=True, text=True, check=False)
         expect(done, done.stdout == warning + "\n" and done.stderr.count(warning) == 1)
 
@@ -167,7 +165,7 @@ def replies_warn(t):
 
 
 def main():
-    if not LOADER.exists():
+    if not (SDK / "typescript/node_modules").exists():
         print("skipped: the package for TypeScript is not built (it needs npm)")
         raise SystemExit(77)
     sys.path.insert(0, str(SDK / "python/src"))

@@ -5,7 +5,7 @@ page. Prints how long it took to the first answer, and until a change was live.
 
     dev_typescript.py BUILD
 
-What an author gets by `npm install` comes from sdk/typescript here: the type checker, and tsx for an older Node.js.
+What an author gets by `npm install` comes from sdk/typescript here: the type checker.
 """
 
 import json
@@ -138,18 +138,13 @@ def check_page(dev, shop, address):
             fail("the new page does not come")
 
 
-def runs_typescript():
-    """Whether this Node.js does so by itself."""
-    return subprocess.run(["node", "-e", "process.exit(process.features.typescript ? 0 : 1)"]).returncode == 0
-
-
 def new_kind(work, name, env):
     said = subprocess.run(["troupe", "new-kind", name, "--typescript"], cwd=work, env=env, check=True, text=True,
                           stdout=subprocess.PIPE).stdout
-    if ("    npm install " in said) == runs_typescript():
-        fail(f"new-kind names the wrong steps for this Node.js: {said}")
+    if "    npm install " in said:
+        fail(f"new-kind names a step that is not needed: {said}")
     folder = Path(work, name)
-    for package in ("tsx", "typescript", "@types"):
+    for package in ("typescript", "@types"):
         os.symlink(TOOLS / package, folder / "node_modules" / package)
     os.symlink("../typescript/bin/tsc", folder / "node_modules/.bin/tsc")
     return folder
@@ -172,9 +167,9 @@ def check_refusals(shop, env):
             fail("a missing node is not explained")
     with tempfile.TemporaryDirectory() as old:
         Path(old, "node").write_text("#!/bin/sh\nexec %s -e 'Object.defineProperty(process.versions, \"node\", "
-                                     "{value: \"18.18.2\"}); eval(process.argv[1])' \"$2\" \"$3\"\n" % shutil.which("node"))
+                                     "{value: \"25.9.0\"}); eval(process.argv[1])' \"$2\" \"$3\"\n" % shutil.which("node"))
         Path(old, "node").chmod(0o755)
-        if "this is Node.js 18.18.2; version 18.19 is needed" not in (said := refused(dict(env, PATH=f"{old}:{env['PATH']}"), shop, "app.ts")):
+        if "this is Node.js 25.9.0; version 26 is needed" not in (said := refused(dict(env, PATH=f"{old}:{env['PATH']}"), shop, "app.ts")):
             fail(f"an old node is not explained: {said}")
 
 
@@ -191,9 +186,6 @@ def check_single_file(work, env):
     shutil.copy(BUILD / "bin/troupe", Path(work, "bin"))
     if "install node-troupe" not in refused(dict(env, PATH=f"{work}/bin:{env['PATH']}"), work, "single.mjs"):
         fail("a missing package is not explained")
-    Path(work, "single.ts").write_text(SINGLE)
-    if not runs_typescript() and "`npm install`" not in refused(env, work, "single.ts"):
-        fail("a missing tsx is not explained")
 
 
 def main():

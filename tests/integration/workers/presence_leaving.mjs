@@ -1,9 +1,7 @@
 // Watches two topics as a user, and closes the first watch when a line arrives on stdin.
 // presence_leaving.mjs PACKAGE browser|node ADDRESS TOKEN
-import { webcrypto } from "node:crypto";
 import { pathToFileURL } from "node:url";
 
-globalThis.crypto ??= webcrypto; // Node.js 18
 const [folder, client, address, token] = process.argv.slice(2);
 const { Client } = await import(pathToFileURL(`${folder}/dist/${client === "browser" ? "browser/" : ""}index.js`));
 const troupe = new Client(address, { token });

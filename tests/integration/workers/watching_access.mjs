@@ -1,6 +1,5 @@
 // Watches two clubs for watching_access.py, and prints each update as JSON. Arguments: PACKAGE CLIENT ADDRESS TOKEN
 const [folder, kind, address, token] = process.argv.slice(2);
-globalThis.crypto ??= (await import("node:crypto")).webcrypto;
 const { Client } = await import(`${folder}/dist/${kind === "node" ? "client" : "browser"}/index.js`);
 const { newStore } = await import(`${folder}/dist/react/store.js`);
 const troupe = new Client(address, { token });

@@ -1,9 +1,7 @@
 // Watches a topic with the browser client or the Node.js client, and prints each update as a line of JSON.
 // watching_text.mjs PACKAGE browser|node ADDRESS TOPIC
-import { webcrypto } from "node:crypto";
 import { pathToFileURL } from "node:url";
 
-globalThis.crypto ??= webcrypto; // Node.js 18
 const [folder, client, address, topic] = process.argv.slice(2);
 const { Client } = await import(pathToFileURL(`${folder}/dist/${client === "browser" ? "browser/" : ""}index.js`));
 try {

@@ -219,6 +219,6 @@ int bench_reload(struct bench *b)
         return -1;
     if (sdks_have_typescript(b))
         return measure_language(b, &typescript);
-    bench_say("reload: without TypeScript, as Node.js 18 or %s is missing", BENCH_TYPESCRIPT);
+    bench_say("reload: without TypeScript, as Node.js 26 or %s is missing", BENCH_TYPESCRIPT);
     return 0;
 }

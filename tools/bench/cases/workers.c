@@ -359,7 +359,7 @@ int bench_workers(struct bench *b)
     struct workers w = {.b = b, .languages = sdks_have_typescript(b) ? LANGUAGES : 1};
     cpu_set_t given;
     if (w.languages < LANGUAGES)
-        bench_say("workers: without TypeScript, as Node.js 18 or %s is missing", BENCH_TYPESCRIPT);
+        bench_say("workers: without TypeScript, as Node.js 26 or %s is missing", BENCH_TYPESCRIPT);
     for (size_t i = 0; i < w.languages; i++) {
         commands[2 * i] = languages[i].bare_worker;
         commands[2 * i + 1] = languages[i].worker;

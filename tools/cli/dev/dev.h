@@ -57,12 +57,10 @@ uint64_t dev_plugins_version(const struct option_texts *kinds);
 bool dev_pages_import_client(const char *folder);
 bool dev_has_ending(const char *name, const char *const *endings);
 
-/* ---- dev_python.c, dev_typescript.c ---- */
+/* ---- dev_python.c ---- */
 
 /* Returns whether there is a python3 that does not find the package troupe by itself. */
 bool dev_python_lacks_package(void);
-/* Returns whether there is a node that runs TypeScript only with another package's help. */
-bool dev_node_lacks_typescript(void);
 
 /* ---- dev_run.c ---- */
 

@@ -18,8 +18,8 @@ static const char about[] =
 
 static const char epilogue[] =
     "The command uses the first `node` or `python3` on PATH, and the troupe package from\n"
-    "node_modules, the Python environment or the Troupe installation. Before Node.js 22.18,\n"
-    "run `npm install` to get tsx. `TROUPE_*` node settings in the environment are ignored.\n"
+    "node_modules, the Python environment or the Troupe installation.\n"
+    "`TROUPE_*` node settings in the environment are ignored.\n"
     "\n"
     "Local clients can be any user: use `troupe call --user ann`, or the token dev:ann.\n"
     "Pages on any localhost port may call the node. A `page` directory next to FILE, with\n"

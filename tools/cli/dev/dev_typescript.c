@@ -3,36 +3,21 @@
  * beside the file, or further up. Where there is none, the one counts that has come with this
  * command. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "tools/cli/common/share.h"
 #include "tools/cli/dev/dev.h"
 
-enum { TSX_MISSING = 3, TOO_OLD = 4, LEVELS_MAX = 40 };
+enum { TOO_OLD = 4, LEVELS_MAX = 40 };
 
-/* Tells by the exit code whether this Node.js can run the file. */
+/* Tells by the exit code whether this Node.js is new enough. */
 static const char look[] =
-    "const [[, file, user], [major, minor]] = [process.argv, process.versions.node.split('.')];\n"
-    "if (major < 18 || (major == 18 && minor < 19)) {\n"
-    "  console.error(`troupe ${user}: this is Node.js ${process.versions.node}; version 18.19 is "
-    "needed (22.18 or later recommended): get it from https://nodejs.org`);\n"
+    "if (parseInt(process.versions.node) < 26) {\n"
+    "  console.error(`troupe ${process.argv[1]}: this is Node.js ${process.versions.node}; version "
+    "26 is needed: get it from https://nodejs.org`);\n"
     "  process.exit(4);\n"
-    "}\n"
-    "if (file.endsWith('ts') && !process.features.typescript)\n"
-    "  try { require('module').createRequire(file).resolve('tsx'); } catch {\n"
-    "    console.error(`troupe ${user}: Node.js ${process.versions.node} cannot run TypeScript "
-    "natively. Run \\`npm install\\` in the file's directory to get tsx, or use Node.js 22.18 or "
-    "later`);\n"
-    "    process.exit(3);\n"
-    "  }\n";
-
-bool dev_node_lacks_typescript(void)
-{
-    static const char ask[] = "process.exit(process.features.typescript ? 0 : 3)";
-    return dev_run_to_end((const char *const[]){"node", "-e", ask, NULL}) == TSX_MISSING;
-}
+    "}\n";
 
 /* Writes the path of the package's program NAME. Returns whether there is one. */
 static bool find_program(char path[SHARE_PATH_BYTES], const char *file, const char *name)
@@ -67,18 +52,15 @@ static bool find_package(const struct project *p)
 
 static bool find(const struct project *p)
 {
-    char *path = realpath(p->file, NULL);
-    int found = dev_run_to_end(
-        (const char *const[]){"node", "-e", look, path == NULL ? p->file : path, p->user, NULL});
-    free(path);
+    int found = dev_run_to_end((const char *const[]){"node", "-e", look, p->user, NULL});
     if (found == 0)
         return find_package(p);
     if (found == DEV_MISSING)
         fprintf(stderr,
-                "troupe %s: `node` is not on the PATH. Get Node.js 22.18 or later from "
+                "troupe %s: `node` is not on the PATH. Get Node.js 26 or later from "
                 "https://nodejs.org\n",
                 p->user);
-    else if (found != TSX_MISSING && found != TOO_OLD)
+    else if (found != TOO_OLD)
         fprintf(stderr, "troupe %s: Node.js failed; see above\n", p->user);
     return false;
 }

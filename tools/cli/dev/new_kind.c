@@ -311,8 +311,6 @@ static void print_steps(const char *name, const char *dir, const struct spelling
     const char *steps = language->steps, *at = strstr(steps, "%s");
     printf("Created the kind %s. To %stest and run it:\n\n    cd %s\n", name,
            language == &c ? "build, " : "", dir);
-    if (language == &typescript && dev_node_lacks_typescript())
-        printf("    npm install            # this Node.js version needs tsx to run TypeScript\n");
     if (at == NULL)
         printf("%s", steps);
     else

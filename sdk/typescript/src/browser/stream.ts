@@ -83,8 +83,6 @@ async function refusalFor(nodes: Nodes, address: string, response: Response, ear
 
 async function follow(body: ReadableStream<Uint8Array>, ear: Ear, signal: AbortSignal): Promise<Refused | undefined> {
   const reader = body.getReader();
-  // The fetch of Node.js 18 forgets its signal in a garbage collection, and would leave the connection open.
-  signal.addEventListener("abort", () => void reader.cancel().catch(() => {}), { once: true });
   const parse = newBlockParser();
   for (;;) {
     const { done, value } = await reader.read();

@@ -17,10 +17,10 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { stripTypeScriptTypes } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Mistake } from "../worker/faults.ts";
-import { stripper } from "../worker/typescript.ts";
 import { lostImports, lostScripts } from "./imports.ts";
 
 const [from, to, node] = process.argv.slice(2) as [string, string, string?];
@@ -69,10 +69,19 @@ function filesOf(folder: string): string[] {
   );
 }
 
-async function make(from: string, to: string): Promise<void> {
+/** Returns a module's text without its types. Throws a Mistake. */
+function strip(file: string): string {
+  const text = readFileSync(file, "utf8");
+  try {
+    return stripTypeScriptTypes(text);
+  } catch (error) {
+    throw new Mistake(`${file}: ${(error as Error).message}`);
+  }
+}
+
+function make(from: string, to: string): void {
   const files = filesOf(from);
   const modules = files.filter((name) => /\.m?ts$/.test(name));
-  const strip = modules.length > 0 ? await stripper(join(from, modules[0]!)) : String;
   const imports = Object.fromEntries(
     // `troupe start` also serves the pages at the root.
     modules.flatMap((name) => ["/app", ""].map((root) => [`${root}/${name}`, `${root}/${name}.js`])),
@@ -84,7 +93,7 @@ async function make(from: string, to: string): Promise<void> {
     const [source, target] = [join(from, name), join(to, name)];
     mkdirSync(dirname(target), { recursive: true });
     if (modules.includes(name)) {
-      const code = await strip(readFileSync(source, "utf8"), source);
+      const code = strip(source);
       writeFileSync(`${target}.js`, code);
       problems.push(...lostImports(from, name, code));
     } else if (/\.html?$/.test(name)) {
@@ -137,7 +146,7 @@ async function tell(node: string): Promise<void> {
 const next = `${resolve(to)}.next`;
 try {
   rmSync(next, { recursive: true, force: true });
-  await make(realpathSync(from), next);
+  make(realpathSync(from), next);
   replace(next, to);
   if (node) await tell(node);
 } catch (error) {

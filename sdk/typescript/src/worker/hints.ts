@@ -28,6 +28,7 @@ const HINTS: readonly [RegExp, (found: string) => string][] = [
     () => `Node.js only strips types: write a field and set it in the constructor, or ${USE_TSX}`,
   ],
   [/not supported in strip-only mode/, () => `Node.js only strips types: ${USE_TSX}`],
+  [/Unknown file extension "\.[cm]?tsx?"/, () => USE_TSX],
   [/Cannot use import statement outside a module|Unexpected token 'export'/, () => USE_ESM],
   [/is not defined in ES module scope/, () => 'for CommonJS, write "type": "commonjs" in package.json'],
   [/Top-level await is currently not supported/, () => USE_ESM],

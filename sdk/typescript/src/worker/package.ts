@@ -2,7 +2,7 @@
  * Which copy of this package runs an author's file: the one that the file imports, as classes of another would be strangers
  * to it. A file that finds none gets this one, so that `troupe dev app.ts` works before anything is installed.
  */
-import nodeModule, { createRequire, register } from "node:module";
+import { createRequire, registerHooks } from "node:module";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 
@@ -26,22 +26,14 @@ export function otherWorker(file: string): string | undefined {
     : pathToFileURL(join(dirname(found), "worker", "main.js")).href;
 }
 
-/** Has `import "troupe"` find this package wherever there is none; since Node.js 22.15, `require` too. */
+/** Has `import` and `require` find this package wherever there is none. */
 function offerOwn(): void {
   const places: Record<string, string> = { troupe: own.href, "troupe/test": new URL("./test/index.js", own).href };
-  if ("registerHooks" in (nodeModule as object)) {
-    nodeModule.registerHooks({
-      resolve(name, context, next) {
-        if (!Object.hasOwn(places, name)) return next(name, context);
-        const isRequired = [...context.conditions].includes("require") && name === "troupe";
-        return { url: isRequired ? new URL("./entry.cjs", own).href : places[name]!, shortCircuit: true };
-      },
-    });
-    return;
-  }
-  const hook = `
-    const places = ${JSON.stringify(places)};
-    export const resolve = (name, context, next) => (name in places ? { url: places[name], shortCircuit: true } : next(name, context));`;
-  // eslint-disable-next-line @typescript-eslint/no-deprecated -- Node.js 20 has nothing else
-  register(`data:text/javascript,${encodeURIComponent(hook)}`);
+  registerHooks({
+    resolve(name, context, next) {
+      if (!Object.hasOwn(places, name)) return next(name, context);
+      const isRequired = context.conditions.includes("require") && name === "troupe";
+      return { url: isRequired ? new URL("./entry.cjs", own).href : places[name]!, shortCircuit: true };
+    },
+  });
 }

@@ -1,4 +1,4 @@
-/** `node --import troupe/register --test *.test.ts`: every Node.js that this package supports then runs TypeScript. */
+/** `node --import troupe/register --test *.test.ts`: loads TypeScript as a worker does, with tsx if installed. */
 import { join } from "node:path";
 import "../test/entry.ts"; // for CommonJS files and bundles, which take the package from shared.ts
 import { learnTypeScript } from "./typescript.ts";

@@ -5,7 +5,6 @@ import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
 import { Client, type ClientOptions } from "../../src/browser/index.ts";
 import { DEADLINE_MS } from "../children.ts";
-import "./globals.ts";
 
 /** A call that has come. */
 export interface Asked {

@@ -7,7 +7,6 @@ import { Client, type Refused } from "troupe";
 import { Client as BrowserClient } from "troupe/browser";
 import { World } from "troupe/test";
 import { Code } from "../../src/client/rpc.ts";
-import "../browser/globals.ts";
 import { DEADLINE_MS, until } from "../children.ts";
 import { Cluster, freeAddress, lacksNodes, newFolder } from "../client_cluster.ts";
 import { needs } from "../node.ts";

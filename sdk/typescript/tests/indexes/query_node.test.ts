@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
 import { Client, type Page } from "troupe";
 import { Client as BrowserClient } from "troupe/browser";
-import "../browser/globals.ts";
 import { DEADLINE_MS } from "../children.ts";
 import { Cluster, freeAddress, lacksNodes, newFolder } from "../client_cluster.ts";
 import { compiled } from "../support/compiled.ts";

@@ -24,7 +24,7 @@ function redirectImports(code: string, source: URL): string {
 async function compile(source: URL): Promise<void> {
   const { code } = await transform(readFileSync(source), {
     loader: "ts",
-    target: "node18.19",
+    target: "node26",
     keepNames: true,
     tsconfigRaw: readFileSync(join(PACKAGE, "tsconfig.json"), "utf8"),
     define: { "import.meta.url": JSON.stringify(source) },

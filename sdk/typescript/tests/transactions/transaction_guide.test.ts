@@ -21,7 +21,6 @@ test("the guide's programs do what the guide says", needs("troupe-node"), async 
   for (const [, file, text] of page.matchAll(/^```\w+ (\S+)\n(.*?)^```$/gms)) appendFileSync(join(cwd, file!), text!);
   mkdirSync(join(cwd, "node_modules"));
   symlinkSync(ROOT, join(cwd, "node_modules/troupe"));
-  symlinkSync(join(ROOT, "node_modules/tsx"), join(cwd, "node_modules/tsx"));
   writeFileSync(join(cwd, "package.json"), '{"type":"module"}');
   const worker = "#!/bin/sh\nexec node node_modules/troupe/dist/worker/main.js app.ts profile.ts\n";
   writeFileSync(join(cwd, "worker"), worker, { mode: 0o755 });
