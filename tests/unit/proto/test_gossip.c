@@ -15,6 +15,8 @@
 
 #define BYTES(literal) troupe_bytes(literal, sizeof(literal) - 1)
 #define UID            "0123456789abcdef"
+/* The same for an array that has no room for a terminator. */
+#define UID_CHARS '0', '1', '2', '3', '4', '5', '6', '7', '8', '9', 'a', 'b', 'c', 'd', 'e', 'f'
 
 enum { DIGEST_BYTES = GOSSIP_BUCKETS * 4 };
 
@@ -39,7 +41,7 @@ static struct troupe_bytes some(size_t len)
 /* A header in which every field is there. */
 static struct gossip_frame full_frame(void)
 {
-    return (struct gossip_frame){.uid = UID,
+    return (struct gossip_frame){.uid = {UID_CHARS},
                                  .type = GOSSIP_RECORDS,
                                  .from = some(GOSSIP_NAME_BYTES_MAX),
                                  .from_generation = UINT64_MAX,
@@ -108,7 +110,7 @@ static int decode(struct troupe_bytes bytes, struct gossip_frame *frame)
 static void a_ping_is_these_bytes(void **state)
 {
     (void)state;
-    struct gossip_frame ping = {.uid = UID,
+    struct gossip_frame ping = {.uid = {UID_CHARS},
                                 .type = GOSSIP_PING,
                                 .from = BYTES("a"),
                                 .from_generation = 1,
