@@ -20,14 +20,13 @@ from tls_database import database_with_tls, statements
 
 BUILD, LANGUAGE = os.path.abspath(sys.argv[1]), sys.argv[2]
 HOSTS = ("node-1", "node-2", "node-3")
-TSX = Path(ROOT, "sdk/typescript/node_modules/tsx")
 DEADLINE_S = 540
 
 # Services get none of the administration shell's credentials.
 PRELUDE = r"""
 sudo() { "$@"; }
 ssh() { local HOST=$1; shift; "$@"; }
-npm() { ln -s "$TSX" node_modules/tsx; }
+npm() { :; }
 service() { exec env -i PATH="$PATH" PYTHONPATH="$PYTHONPATH" PYTHONDONTWRITEBYTECODE=1 "$@"; }
 worker() {
     trap 'kill $! || true; exit 0' TERM
@@ -122,10 +121,10 @@ def script(database):
 
 
 def main():
-    if LANGUAGE == "typescript" and not (TSX.exists() and Path(BUILD, "share/troupe/typescript/dist").exists()):
+    if LANGUAGE == "typescript" and not Path(BUILD, "share/troupe/typescript/dist").exists():
         skip("the TypeScript SDK is not built")
     with tempfile.TemporaryDirectory() as work, database_with_tls(work) as database:
-        env = {"PATH": os.pathsep.join((BUILD + "/bin", database.bin, os.environ["PATH"])), "HOME": work, "TSX": str(TSX),
+        env = {"PATH": os.pathsep.join((BUILD + "/bin", database.bin, os.environ["PATH"])), "HOME": work,
                "PYTHONPATH": ROOT + "/sdk/python/src"}
         with subprocess.Popen(["bash", "-eEc", script(database)], cwd=work, env=env, stdin=subprocess.DEVNULL,
                               start_new_session=True) as shell:

@@ -63,7 +63,7 @@ def stand_ins(work: Path) -> Iterator[dict[str, str]]:
     """Run the stand-ins, and yield the market's variables."""
     file, log = work / "stand-ins.env", work / "stand-ins.log"
     options = ["--market", MARKET, "--host", GATEWAY, "--delay-ms", str(PROVIDER_MS), "--out", file]
-    command = ["node", "--import", "tsx", "stand-ins/main.ts", *options]
+    command = ["node", "stand-ins/main.ts", *options]
     with log.open("w") as out, Child(command, str(log), cwd=SOURCE, stdout=out, stderr=out) as child:
         try:
             wait_for("the stand-ins run", file.exists, SOON_S)

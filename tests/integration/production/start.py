@@ -186,7 +186,6 @@ def it_serves_the_project():
 
 def it_converts_typescript_pages():
     run("new-kind", "board", "--typescript")
-    Path("board/node_modules/tsx").symlink_to(ROOT / "sdk/typescript/node_modules/tsx")
     with Started(file="board/app.ts", TROUPE_SECRET=SECRET) as app:
         status, page = app.ready().http("/")
         assert status == 200 and "importmap" in page and "WebSocket" not in page, page
