@@ -3,6 +3,7 @@
 #include "common/base/arena.h"
 
 #include <stdarg.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -126,11 +127,12 @@ void *arena_alloc(struct arena *a, size_t size)
 
 void *arena_calloc(struct arena *a, size_t count, size_t size)
 {
-    if (size != 0 && count > SIZE_MAX / size)
+    size_t bytes;
+    if (ckd_mul(&bytes, count, size))
         return NULL;
-    void *p = arena_alloc(a, count * size);
+    void *p = arena_alloc(a, bytes);
     if (p != NULL)
-        memset(p, 0, count * size);
+        memset(p, 0, bytes);
     return p;
 }
 

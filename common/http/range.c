@@ -1,6 +1,7 @@
 /* See range.h. */
 #include "common/http/range.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -16,8 +17,8 @@ static bool read_number(const uint8_t **at, const uint8_t *end, size_t *number)
 {
     const uint8_t *begin = *at;
     for (*number = 0; *at < end && **at >= '0' && **at <= '9'; (*at)++) {
-        size_t digit = (size_t)(**at - '0');
-        *number = *number > (SIZE_MAX - digit) / 10 ? SIZE_MAX : *number * 10 + digit;
+        if (ckd_mul(number, *number, 10) || ckd_add(number, *number, **at - '0'))
+            *number = SIZE_MAX;
     }
     return *at > begin;
 }

@@ -3,6 +3,7 @@
 #include "proto/json/number.h"
 
 #include <float.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -51,8 +52,8 @@ static bool take_exponent(struct troupe_bytes *text, int64_t *exponent)
 
 static void append_digit(struct json_whole *n, unsigned digit)
 {
-    n->is_huge |= __builtin_mul_overflow(n->magnitude, 10, &n->magnitude) ||
-                  __builtin_add_overflow(n->magnitude, digit, &n->magnitude);
+    n->is_huge |=
+        ckd_mul(&n->magnitude, n->magnitude, 10) || ckd_add(&n->magnitude, n->magnitude, digit);
 }
 
 bool json_number_parse_whole(struct troupe_bytes text, struct json_whole *out)
