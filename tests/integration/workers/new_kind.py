@@ -87,7 +87,7 @@ def build(folder, env):
 def build_and_test(folder, env):
     build(folder, env)
     said = run("ctest", "--test-dir", "build", "--output-on-failure", cwd=folder, env=env)
-    if not re.search(r"100% tests passed, 0 tests failed out of 1\b", said):
+    if not re.search(r"100% tests passed out of 1\b", said):
         fail("ctest says %r" % said)
 
 
