@@ -41,7 +41,7 @@ class Child(subprocess.Popen):  # type: ignore[type-arg]
             self.release()
         super().send_signal(sig)
 
-    def wait[T](self, timeout: float | None = None) -> int:
+    def wait(self, timeout: float | None = None) -> int:
         self.release()
         return super().wait(timeout)
 

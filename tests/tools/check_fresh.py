@@ -11,7 +11,7 @@ from sample_project import ProjectTest
 SETPRIV = """
 until [ "$1" = --debootstrap ] || [ "$1" = --enter ]; do shift; done
 if [ "$1" = --debootstrap ]; then
-    mkdir -p "$4/etc/apt/apt.conf.d" "$4/var/lib/apt/lists" "$4/var/cache/apt"
+    mkdir -p "$4/etc/apt/apt.conf.d" "$4/var/lib/apt/lists" "$4/var/cache/apt" "$4/etc/skel" "$4/root"
     echo bare >"$4/etc/hostname"
 else
     cd "$2/root/troupe" && eval "$INSIDE"

@@ -1,6 +1,13 @@
 """Define entity kinds and call entities."""
 
+import sys
 from typing import TYPE_CHECKING, Any
+
+# pip checks the version, but PYTHONPATH does not, and the imports below would fail with a SyntaxError.
+if sys.hexversion < 0x030F0000:
+    raise ImportError(
+        f"Troupe needs Python 3.15 or later, but {sys.executable} is {sys.version.split()[0]}"
+    )
 
 from .callers import Caller
 from .decorators import durable, read, soon, transaction, volatile
