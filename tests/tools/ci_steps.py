@@ -43,7 +43,7 @@ class Ci(ProjectTest):
         self.run_script("bash", ".ci/run", TEST_CASES="a", TROUPE_REWRITE="1", ASAN_OPTIONS="detect_leaks=0")
 
     def test_a_failed_step_ends_the_run(self):
-        for number, started in enumerate([1, 3, 3, 4]):  # steps 1 and 2 run at once
+        for number, started in enumerate([1, 4, 3, 4]):  # step 1 runs beside the others
             name = STEPS[number].split()[0]
             self.exits(name, 1)
             lines = self.ci(expect=1)

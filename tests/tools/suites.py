@@ -68,7 +68,7 @@ class Passes(SuitesTest):
         self.write("data.txt", "first")
         self.mock("build/ci/a", f'# {self.root}/data.txt\neval "$DURING_TEST"')
         more = "troupe_add_test(NAME a COMMAND ${CMAKE_BINARY_DIR}/a)\ntroupe_test_options(a LABELS unit)\n"
-        self.define(["b LABELS integration"], more)
+        self.define(["other LABELS web", "b LABELS integration"], more)
 
     def runs_a(self, *words, **options):
         lines = self.tools_test(*(words or ["--ci", "--no-default"]), **options)

@@ -31,3 +31,10 @@ quietly() {
     [ $code = 0 ] || printf '%s\n' "$output" | sed -E '/^\[[0-9]+\/[0-9]+\] /d' # without ninja's progress
     return $code
 }
+
+# in_turn PRESET COMMAND...: runs the command when no other script is configuring or building build/PRESET.
+in_turn() {
+    local lock="build/$1.lock"
+    shift
+    mkdir -p build && flock --close "$lock" "$@"
+}
