@@ -147,6 +147,13 @@ function(troupe_test_options)
   endif()
 endfunction()
 
+# troupe_test_dangles(test): for a test of the node's own check for pointers into the stack. The address sanitizer
+# would move those variables off the stack, and report the deliberate mistake first.
+function(troupe_test_dangles test)
+  set_property(TEST ${test} APPEND PROPERTY ENVIRONMENT_MODIFICATION
+    ASAN_OPTIONS=string_append::detect_stack_use_after_return=0)
+endfunction()
+
 # troupe_check_group(test): refuses a slow test that no row of tests/suites.txt selects, because it would never run.
 function(troupe_check_group test)
   get_test_property(${test} LABELS labels)

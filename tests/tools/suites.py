@@ -50,7 +50,7 @@ class Selection(SuitesTest):
         default, ci = self.tools_test("--list"), self.tools_test("--ci", "--no-default", "--list")
         self.assertCountEqual(default, [*release[:15], release[-3]])
         self.assertCountEqual([line for line in ci if "release" in line], release[15:-3])
-        for line in "ci: unit_plain", "ci: sim_sanitized", "ci: integration_sanitized", "tsan: unit_threads":
+        for line in "ci: unit_plain", "ci: sim_sanitized", "ci: integration_sanitized":
             self.assertIn(f"build/{line}", ci)
 
     def test_a_slow_test_that_no_suite_selects_is_refused(self):

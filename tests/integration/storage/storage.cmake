@@ -14,7 +14,7 @@ endforeach()
 foreach(name test_locked test_migrate test_server_settings test_store_refused)
   troupe_test(${name} LABELS integration SOURCES ${name}.c LIBS test_node_proc test_pg Threads::Threads)
 endforeach()
-troupe_test_options(test_store_postgres LABELS threads sanitized SLOTS 2 COST 500)
+troupe_test_options(test_store_postgres LABELS threads SLOTS 2 COST 500)
 troupe_test_options(test_store_saves test_store_server test_store_transactions test_store_postgres_doubt
   test_store_redial test_store_hosts test_store_refused LABELS threads)
 

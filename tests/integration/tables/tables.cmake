@@ -9,7 +9,7 @@ foreach(name map_draft map_lists map_losses map_reach map_reports map_schema map
     troupe_script_test(${name}_${store} SCRIPT ${name}.py ${CMAKE_BINARY_DIR} ${store})
   endforeach()
 endforeach()
-troupe_test_options(migrating SLOTS 2 COST 500)
+troupe_test_options(migrating GROUP deploys SLOTS 2 COST 500)
 
 troupe_script_test(newer_map_schema SCRIPT map_schema.py ${CMAKE_BINARY_DIR} postgres a_virtual_id_is_refused)
 set_property(TEST newer_map_schema APPEND PROPERTY ENVIRONMENT "POSTGRES_PROGRAMS=${CMAKE_SOURCE_DIR}/build/postgres/bin")

@@ -18,3 +18,4 @@ troupe_test(test_savepoint LABELS sim SOURCES test_savepoint.c LIBS sim_nodes Pk
 target_compile_definitions(test_savepoint PRIVATE ENTITY_HEADER="${PROJECT_SOURCE_DIR}/include/troupe/entity.h")
 troupe_test(test_backlog LABELS sim SOURCES test_backlog.c LIBS sim_nodes)
 troupe_test(test_backlog_views LABELS sim SOURCES test_backlog_views.c LIBS sim_nodes)
+troupe_test_dangles(test_dangling)

@@ -7,3 +7,4 @@ troupe_test(test_kit_topics LABELS unit SOURCES test_kit_topics.c ${CMAKE_SOURCE
 target_include_directories(test_kit_topics PRIVATE ${CMAKE_SOURCE_DIR})
 troupe_test(test_kit_dangling LABELS unit SOURCES test_kit_dangling.c LIBS counter_kind troupe_test_kit troupe_test_sample)
 target_include_directories(test_kit_dangling PRIVATE ${CMAKE_SOURCE_DIR})
+troupe_test_dangles(test_kit_dangling)
