@@ -15,7 +15,8 @@ import tempfile
 
 import booted
 from booted import run
-from manifests import ROOT, skip
+from doc_cluster import blocks
+from manifests import ROOT, page, skip
 from repository import make_repository
 from runtimes import copy_runtimes
 from wheels import download_dependencies
@@ -96,6 +97,8 @@ def test(machine):
             for deb in glob.glob(PACKAGES + "/*.deb")}
     install = ("apt-get", "install", "-qq", "--no-install-recommends")
     machine.run(*install, debs["python3-troupe"], debs["troupe"], debs["troupe-node"])
+    (name_sdk,) = (text for _, label, text in blocks(page("../install.md")) if label == "sh pth")
+    machine.run("sh", "-c", name_sdk)
     exposure = check_exposure(machine)
     for name in ("instances", "workers", "project"):
         machine.run("sh", "/srv/tests/" + name)
