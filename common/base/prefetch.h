@@ -11,7 +11,7 @@ enum {
         4 * PREFETCH_LINE_BYTES, /* the processor follows longer ones by itself */
 };
 
-/* Fetches the cache line with that address. The empty asm counts as an effect: gcc 12 drops the
+/* Fetches the cache line with that address. The empty asm counts as an effect: GCC can drop the
  * calls of a function that only reads and prefetches. */
 static inline void prefetch_line(const void *at)
 {

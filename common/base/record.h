@@ -11,7 +11,7 @@
  *
  * A *logged* record does not repeat a large window. Its window is only a header, and the entries
  * follow from a log (node/rescue/window.h): the changes of earlier records, and then its own. The
- * record has these fields before the wake, and programs that predate logs reject its flags:
+ * record has these fields before the wake:
  *
  *   40  u32 length of the earlier changes  48  u32 their place in the trail
  *   44  u32 their CRC32C                   52  u32 length of its own changes, which follow */

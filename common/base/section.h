@@ -2,9 +2,7 @@
  * codec.
  *
  * The row's `dedup` column is an *envelope*: the state's version, the *section*, the index set
- * (index_set.h) and the window of request ids. A program that predates a part finds the column
- * malformed, so it neither reads nor overwrites the row. Without other parts, the column is only
- * the window.
+ * (index_set.h) and the window of request ids. Without other parts, the column is only the window.
  *
  *   envelope    u8 200, u8 flags, u16 0, u32 version, [u32 length, section],
  *               [u32 length, index set], window

@@ -284,7 +284,7 @@ static bool list_store_troubles(const struct ops *ops, struct arena *arena,
         all[i].for_ms = troubles[i].for_ms;
         status->store_troubles[status->n_store_troubles++] = &all[i];
     }
-    if (n > 0 && status->store_error[0] == '\0') /* for tools that know no more than that */
+    if (n > 0 && status->store_error[0] == '\0') /* an unusable store always has an error */
         status->store_error = all[0].why;
     return true;
 }

@@ -88,7 +88,7 @@ static enum verdict judge_reply(const struct entities *es, struct plans *p,
 }
 
 /* An attempt that names a predecessor fails only if its handler says so, after that predecessor has
- * ended. Any other error may be due to the predecessor, or to a node that does not know `after`. */
+ * ended. Any other error may be due to the predecessor. */
 static enum verdict judge(const struct entities *es, struct plans *p, const struct plan_send *s,
                           const struct letter *reply)
 {

@@ -1,4 +1,4 @@
-/** Frames of older and newer nodes decode to the same values. */
+/** Frames with omitted or unknown elements decode to the same values. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeFrame, decodeGivenUp, decodePage, type Errand } from "../src/worker/protocol/messages.ts";

@@ -206,16 +206,16 @@ static json_t *nodes_json(const Troupe__Rpc__Ring *r, const Troupe__Rpc__Members
                           const Troupe__Rpc__Owners *store)
 {
     size_t n;
-    bool is_told = store != NULL && store->n_backup > 0;
     json_t *list = json_array();
     struct node_counts *nodes = count_nodes(r, members, &n);
     for (size_t i = 0; nodes != NULL && i < n; i++)
         json_array_append_new(
-            list, json_pack("{s:s, s:i, s:i, s:i, s:i, s:i, s:o*}", "name", nodes[i].name, "owned",
-                            (int)nodes[i].owned, "proposed", (int)nodes[i].proposed, "to_give",
-                            (int)nodes[i].give, "to_get", (int)nodes[i].get, "backups",
-                            (int)nodes[i].backups, "paired",
-                            is_told ? json_integer(count_paired(store, nodes[i].name)) : NULL));
+            list,
+            json_pack("{s:s, s:i, s:i, s:i, s:i, s:i, s:o*}", "name", nodes[i].name, "owned",
+                      (int)nodes[i].owned, "proposed", (int)nodes[i].proposed, "to_give",
+                      (int)nodes[i].give, "to_get", (int)nodes[i].get, "backups",
+                      (int)nodes[i].backups, "paired",
+                      store != NULL ? json_integer(count_paired(store, nodes[i].name)) : NULL));
     free(nodes);
     return list;
 }

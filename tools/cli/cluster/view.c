@@ -52,11 +52,10 @@ const char *view_backup(const Troupe__Rpc__Owners *o, size_t pid)
 
 static bool owners_are_sound(const Troupe__Rpc__Owners *o)
 {
-    if (o->n_epoch != o->n_owner || o->n_generation != o->n_owner ||
-        (o->n_backup != 0 && o->n_backup != o->n_owner))
+    if (o->n_epoch != o->n_owner || o->n_generation != o->n_owner || o->n_backup != o->n_owner)
         return false;
     for (size_t pid = 0; pid < o->n_owner; pid++)
-        if (o->owner[pid] > o->n_nodes || (o->n_backup != 0 && o->backup[pid] > o->n_nodes))
+        if (o->owner[pid] > o->n_nodes || o->backup[pid] > o->n_nodes)
             return false;
     return true;
 }

@@ -63,8 +63,7 @@ bool nodes_count(struct map_session *session, size_t *n);
 /* Returns whether the cluster has the kind, or the database does not tell; else *meant is one with
  * a name like it, or NULL. */
 bool nodes_have_kind(struct map_session *session, const char *kind, const char **meant);
-/* Waits until each node that runs has confirmed the revision, or owns nothing if it knows no maps.
- * *n: how many run. */
+/* Waits until each running node has confirmed the revision. Sets *n to their number. */
 bool nodes_wait(struct map_session *session, const char *kind, uint32_t revision,
                 uint32_t timeout_ms, size_t *n);
 /* Waits likewise, before a command changes anything. */

@@ -74,7 +74,7 @@ static void both_survive_being_persisted(void **state)
     answer(&d, id_of(1, 1), "done");
     assert_int_equal(dedup_parse(&read, dedup_write(d, &arena), &now), 0);
     expect(read, id_of(1, 1), "done");
-    expect(read, id_of(1, 2), NULL); /* not kept: so a version before says that, too */
+    expect(read, id_of(1, 2), NULL); /* not kept */
     answer(&read, id_of(1, 2), "");
     expect(read, id_of(1, 2), "");
     dedup_free(d);
