@@ -33,13 +33,12 @@ RPC, NODE, LOGIN, SECURE = free_ports(4)
 
 def install_typescript(folder):
     """Does what `npm install` does, without a network."""
-    package, tsx = BUILD / "share/troupe/typescript", SDK / "typescript/node_modules/tsx"
-    if not (shutil.which("node") and (package / "dist").exists() and tsx.exists()):
+    package = BUILD / "share/troupe/typescript"
+    if not (shutil.which("node") and (package / "dist").exists()):
         print("skipped: Node.js or the package for TypeScript is missing")
         sys.exit(77)
     (folder / "node_modules/.bin").mkdir(parents=True)
     (folder / "node_modules/troupe").symlink_to(package)
-    (folder / "node_modules/tsx").symlink_to(tsx)
     (folder / "node_modules/.bin/troupe-worker").symlink_to(package / "dist/worker/main.js")
     (folder / "package.json").write_text('{"type": "module"}')
 
