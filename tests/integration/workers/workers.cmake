@@ -17,4 +17,4 @@ troupe_script_test(dev_debugging SCRIPT dev_debugging.py ${CMAKE_BINARY_DIR} Pdb
 troupe_script_test(dev_debugpy SCRIPT dev_debugging.py ${CMAKE_BINARY_DIR} Debugpy)
 troupe_test_options(dev dev_typescript LOCKS default_port)
 troupe_test_options(dev_debugpy GROUP deploys)
-troupe_test_options(worker_faults GROUP chaos LABELS release)
+troupe_test_options(worker_faults GROUP chaos)
