@@ -156,12 +156,18 @@ def json_lines(t: Tables) -> None:
         file = write("in", (call("a") + call(name)).encode(encoding))
         t.troupe("load", file, "--encoding", encoding.replace("-be", "be"))
         expect(encoding, t.get("item/j")["name"] == name)
-    file = write("in", (call("a") * 2).encode("utf-16")[:-5])
-    out = t.troupe("load", file, "--encoding", "utf-16", codes=(1,))
-    expect(out, "is not utf-16" in out and "after line 1" in out)
-    file = write("in", (call("é") + call("b")).encode("cp1252"))
-    out = t.troupe("load", file, codes=(1,))
-    expect(out, "not UTF-8: pass --encoding" in out and t.get("item/j")["name"] == "b")
+    for text, encoding, error, summary in (
+        ((call("a") * 2).encode("utf-16")[:-5], "utf-16", "is not utf-16", "after line 1"),
+        ((call("é") + call("b")).encode("cp1252"), "utf-8", "not UTF-8: pass --encoding", "1 OK"),
+        ((call("c") + call("é")).encode("cp1252"), "utf-8", "not UTF-8: pass --encoding", "1 OK"),
+    ):
+        before = t.get("item/j")
+        out = t.troupe("load", write("in", text), "--encoding", encoding, codes=(2,))
+        expect(f"a file is refused whole: {out}", error in out and t.get("item/j") == before)
+        with subprocess.Popen(["cat", "in"], stdout=subprocess.PIPE) as cat:
+            pipe = f"/proc/{os.getpid()}/fd/{cat.stdout.fileno()}"
+            out = t.troupe("load", pipe, "--encoding", encoding, codes=(1,))
+        expect(f"a pipe is streamed: {out}", error in out and summary in out)
 
 
 def encodings(t: Tables) -> None:

@@ -91,7 +91,7 @@ static bool check_start(struct text_reader *r, struct troupe_bytes raw, struct t
     /* Zero bytes are valid in most encodings. The two bytes of a mark become up to six. */
     const size_t start = 2 * (size_t)START_BYTES;
     if (memchr(text.data, 0, text.len < start ? text.len : start) != NULL)
-        return fail(r, EILSEQ, "the file is not %.60s text, because it has zero bytes: %s",
+        return fail(r, EILSEQ, "the file is not %.60s text, because it has NUL bytes: %s",
                     r->converts ? r->encoding : TEXT_READER_DEFAULT, text_reader_advice(r));
     if (r->converts && is_swapped(raw, text))
         return fail(r, EILSEQ,

@@ -205,7 +205,7 @@ bool load_line_parse(struct load_line *line, struct troupe_bytes text, enum trou
     if (text.len > 0 && text.data[0] == '[')
         wrong(why, "%s", "a line must be a JSON object; convert an array with `jq -c '.[]' FILE`");
     else if (text.len > 1 && memchr(text.data, 0, text.len) != NULL)
-        wrong(why, "%s", "the line has zero bytes: " TEXT_READER_ADVICE);
+        wrong(why, "%s", "the line has NUL bytes: " TEXT_READER_ADVICE);
     else if (line->json == NULL && !utf8_is_valid(text))
         wrong(why, "%s", "not UTF-8: " TEXT_READER_ADVICE);
     else if (line->json == NULL && load_line_is_of_copy(text))

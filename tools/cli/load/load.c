@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/utf8.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/load/backslashes.h"
 #include "tools/cli/load/line_reader.h"
@@ -113,11 +114,37 @@ static int run_lines(struct load *l, const char *path)
     return rc;
 }
 
-static int run(struct load *l, const char *path, int fd)
+/* Reads a regular file once before any call is sent, so that repeating the command with another
+ * --encoding runs no call twice. Returns 0, or an exit code after saying why. */
+static int check_encoding(struct load *l, const char *path, int fd)
 {
     struct stat file;
-    if (fstat(fd, &file) == 0 && S_ISREG(file.st_mode))
-        l->run.whole_bytes = (uint64_t)file.st_size;
+    if (fstat(fd, &file) != 0 || !S_ISREG(file.st_mode))
+        return 0;
+    l->run.whole_bytes = (uint64_t)file.st_size;
+    off_t start = lseek(fd, 0, SEEK_CUR);
+    struct line_reader reader;
+    struct troupe_bytes line;
+    line_reader_init(&reader, fd);
+    enum line_result result =
+        text_reader_set_encoding(&reader.text, l->encoding) ? LINE_OK : LINE_ERROR;
+    while (result == LINE_OK || result == LINE_TOO_LONG) {
+        result = line_reader_next(&reader, &line);
+        if (result == LINE_OK && !utf8_is_valid(line))
+            break;
+    }
+    if (result == LINE_OK)
+        fprintf(stderr, "troupe load: %s: line %" PRIu64 " is not UTF-8: %s\n", path, reader.number,
+                TEXT_READER_ADVICE);
+    else if (result != LINE_END)
+        fprintf(stderr, "troupe load: %s: %s\n", path, reader.text.why);
+    line_reader_close(&reader);
+    lseek(fd, start, SEEK_SET);
+    return result == LINE_END ? 0 : EXIT_USAGE;
+}
+
+static int run(struct load *l, const char *path)
+{
     int rc = load_run_begin(&l->run);
     if (rc != 0)
         return rc;
@@ -144,9 +171,12 @@ static int open_files(struct load *l, const char *path)
     int rc;
     line_reader_init(&l->reader, fd);
     if (text_reader_set_encoding(&l->reader.text, l->encoding)) {
+        const char *name = is_stdin ? "standard input" : path;
         rc = load_run_open(&l->run, fd);
         if (rc == 0)
-            rc = run(l, is_stdin ? "standard input" : path, fd);
+            rc = check_encoding(l, name, fd);
+        if (rc == 0)
+            rc = run(l, name);
         rc = load_run_close(&l->run, rc);
     } else {
         rc = usage_error("load", "%s", l->reader.text.why);
