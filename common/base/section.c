@@ -229,5 +229,6 @@ struct troupe_bytes section_strip(struct troupe_bytes dedup, struct arena *arena
         to = section_put_collection(to, &s.all[i]);
     }
     parts.section = troupe_bytes(stripped, (size_t)(to - stripped));
+    /* NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): the section is copied */
     return envelope_write(&parts, arena);
 }

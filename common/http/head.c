@@ -198,7 +198,7 @@ unsigned http_head_read(char *text, size_t len, struct http_head *head, const ch
         fail(&r, BAD, "unexpected empty line in the headers");
     const char *space = memchr(text, ' ', len);
     head->method = troupe_bytes(text, space == NULL ? 0 : (size_t)(space - text));
-    if (r.status == 0 && (const char *)r.target.data != space + 1)
+    if (r.status == 0 && (const char *)r.target.data != text + head->method.len + 1)
         fail(&r, BAD, "there is more than one space before the target");
     *why = r.why;
     return r.status;

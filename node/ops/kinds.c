@@ -150,7 +150,7 @@ static bool begin_forget(struct ops *ops, struct message *m, struct store_reques
     else if (registry_is_entry(name))
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
                      "this is an index: use `troupe indexes drop`");
-    else if (name.data[0] == '$' && !protection_is_entry(name))
+    else if (name.len > 0 && name.data[0] == '$' && !protection_is_entry(name))
         request_fail(ops->calls, m, TROUPE_FAILED_PRECONDITION,
                      "%.*s describes stored data and cannot be forgotten: name a kind, "
                      "'$access.KIND' or '$keys.KIND'",

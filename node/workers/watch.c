@@ -155,13 +155,14 @@ static void look_after(struct workers *ws, struct worker *w)
 {
     uint64_t now = ws->fx->now.mono_ns;
     uint64_t time_ns = ws->self->config.worker_timeout_ms * NS_PER_MS;
-    struct errand *r = list_is_empty(&w->out) ? NULL : LIST_ENTRY(w->out.next, struct errand, link);
+    bool is_idle = list_is_empty(&w->out);
+    struct errand *r = is_idle ? NULL : LIST_ENTRY(w->out.next, struct errand, link);
     if (w->debugged) {
         w->first_ns = w->heard_ns = now;
         w->silent_n = w->quiet_n = w->held_n = w->holder = 0;
         return;
     }
-    if (r != NULL && now - w->first_ns > (r->time_ms + LATE_MS) * NS_PER_MS)
+    if (!is_idle && now - w->first_ns > (r->time_ms + LATE_MS) * NS_PER_MS)
         end_late(ws, r);
     look_for_holder(ws, w);
     warn(ws, w);
@@ -169,7 +170,7 @@ static void look_after(struct workers *ws, struct worker *w)
     w->silent_n = silent ? w->silent_n + 1 : 0;
     if (w->tasks != NULL && w->tasks->attempts_n + w->tasks->aborted_n > 0)
         w->first_ns = now;
-    bool lingers = w->leaves && r == NULL && now - w->first_ns > time_ns;
+    bool lingers = w->leaves && is_idle && now - w->first_ns > time_ns;
     if (w->silent_n >= SILENT_MAX)
         workers__end(ws, w, WORKER_END,
                      w->tasks != NULL ? "it is not responding: a task is blocking its event loop"

@@ -304,6 +304,7 @@ static bool take_refers(struct parser *p, struct sql_scan *s)
     struct sql_scan part = sql_scan(begin, s->line, p->map->dialect);
     while (end != NULL && sql_next_code(&part) && part.at < end)
         if (is_name(&part)) {
+            /* NOLINTNEXTLINE(clang-analyzer-core.NullPointerArithm): a name is never NULL */
             table_end = part.at == begin ? NULL : column.at + column.len;
             column = part;
         }

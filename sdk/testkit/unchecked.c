@@ -118,8 +118,10 @@ static bool split(const struct witness *by, struct unchecked *h)
         world__misuse("fork: %s", strerror(errno));
     if (child == 0) {
         int null = open("/dev/null", O_WRONLY);
-        dup2(null, STDOUT_FILENO);
-        dup2(null, STDERR_FILENO);
+        if (null >= 0) {
+            dup2(null, STDOUT_FILENO);
+            dup2(null, STDERR_FILENO);
+        }
         child__begin(by->w, CHILD_MS);
         h->to_parent = fdopen(ends[1], "w");
         return true;

@@ -233,6 +233,7 @@ void errands__failed(void *entities, struct errand *r, enum errand_failure why)
         run_next(es, a, &result);
     if (es->worker_entity == a && deadly && a->e->phase == ENTITY_ACTIVE)
         entity__quarantine(es, a->e, "a call crashed its worker twice");
+    /* NOLINTNEXTLINE(clang-analyzer-core.StackAddressEscape): end_errand clears a->result */
     end_errand(es, a, detached);
 }
 

@@ -17,6 +17,7 @@ static inline struct participant *message_participant(const struct message *m)
 {
     if ((m->transaction & MESSAGE_PARTICIPATES) == 0)
         return NULL;
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullPointerArithm): such a letter has an owner */
     return LIST_ENTRY(((const struct letter *)(const void *)m)->owner, struct participant, owner);
 }
 

@@ -130,7 +130,7 @@ static bool is_taken(int error)
 static int take_locks(int folder, int mark)
 {
     for (uint32_t waited_ms = 0;; waited_ms += LOCK_REST_MS) {
-        bool has_guardian = lockf(mark, F_TLOCK, 0) != 0 && is_taken(errno);
+        bool has_guardian = mark >= 0 && lockf(mark, F_TLOCK, 0) != 0 && is_taken(errno);
         int error = has_guardian ? EWOULDBLOCK : flock(folder, LOCK_EX | LOCK_NB) == 0 ? 0 : errno;
         if (error != EWOULDBLOCK || waited_ms >= (has_guardian ? GUARDIAN_DYING_MS : NODE_DYING_MS))
             return error;

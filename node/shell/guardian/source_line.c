@@ -22,7 +22,9 @@ __attribute__((noreturn)) static void be_addr2line(const char *file, const char 
     signal(SIGALRM, SIG_DFL);
     alarm(wait_s); /* lasts over exec */
     dup2(out, STDOUT_FILENO);
-    dup2(open("/dev/null", O_WRONLY), STDERR_FILENO);
+    int null = open("/dev/null", O_WRONLY);
+    if (null >= 0)
+        dup2(null, STDERR_FILENO);
     execlp("addr2line", "addr2line", "-Cfs", "-e", file, address, (char *)NULL);
     _exit(EXIT_FAILURE);
 }

@@ -103,10 +103,11 @@ static bool is_left_over(const struct sockaddr_un *to)
     if (lstat(to->sun_path, &st) != 0 || !S_ISSOCK(st.st_mode))
         return false;
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return false;
     int rc = connect(fd, (const struct sockaddr *)to, sizeof *to);
     bool refused = rc != 0 && errno == ECONNREFUSED;
-    if (fd >= 0)
-        close(fd);
+    close(fd);
     return refused;
 }
 

@@ -114,8 +114,10 @@ static void be_program(const struct spawner_options *o, const struct order *orde
         _exit(CANNOT_RUN);
     tell(&(struct spawner_news){.number = order->number, .pid = getpid()});
     be_expendable();
-    dup2(files.output, STDOUT_FILENO);
-    dup2(files.output, STDERR_FILENO);
+    if (files.output >= 0) {
+        dup2(files.output, STDOUT_FILENO);
+        dup2(files.output, STDERR_FILENO);
+    }
     enter_directory(o->directory, files.directory);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
@@ -136,7 +138,7 @@ static void start(struct nursery *all, const struct order *order, struct files f
         return;
     }
     static const char why[] = "cannot start: there are too many processes, or too little memory\n";
-    ssize_t n = write(files.output, why, sizeof why - 1);
+    ssize_t n = files.output < 0 ? 0 : write(files.output, why, sizeof why - 1);
     (void)n;
     tell(&(struct spawner_news){.number = order->number, .status = CANNOT_RUN << 8, .ended = true});
 }
@@ -229,7 +231,7 @@ static int forget_owner(int fd)
 {
     int nothing = open("/dev/null", O_RDWR);
     sigset_t news, all;
-    for (int i = 0; i < OWNER_FD; i++)
+    for (int i = 0; nothing >= 0 && i < OWNER_FD; i++)
         dup2(nothing, i);
     if (fd != OWNER_FD)
         dup2(fd, OWNER_FD);

@@ -44,10 +44,11 @@ static bool has_descriptor(pid_t pid, const char *link)
     DIR *folder = opendir(path);
     if (folder == NULL)
         return false;
-    for (const struct dirent *e; !found && (e = readdir(folder)) != NULL;) {
+    int fd = dirfd(folder);
+    for (const struct dirent *e; fd >= 0 && !found && (e = readdir(folder)) != NULL;) {
         char target[LINK_BYTES] = "";
-        found = readlinkat(dirfd(folder), e->d_name, target, sizeof target - 1) > 0 &&
-                strcmp(target, link) == 0;
+        found =
+            readlinkat(fd, e->d_name, target, sizeof target - 1) > 0 && strcmp(target, link) == 0;
     }
     closedir(folder);
     return found;

@@ -194,6 +194,7 @@ static struct troupe_bytes tokens_of(const struct world *w, struct troupe_bytes 
 static void lose_commits(struct world *w, struct watch *watch, bool found,
                          const struct store_row *row)
 {
+    INVARIANT(watch != NULL);
     struct key *key = key_of(w, watch);
     w->stats.commits_lost++;
     excuse_if(w, EXCUSE_COMMITS, true);
