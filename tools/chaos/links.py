@@ -61,6 +61,6 @@ class LinkCut(NetFault):
         return seconds
 
 
-def link_faults(cluster: Cluster, _options: object) -> list[LinkCut]:
+def link_faults(cluster: Cluster) -> list[LinkCut]:
     return [LinkCut("link cut", cluster, 1, True), LinkCut("link cut one way", cluster, 1, False),
             LinkCut("node cut from all peers", cluster, len(cluster.nodes) - 1, True)]

@@ -68,5 +68,5 @@ class Lock(Fault):
         return "the lock is released"
 
 
-def lock_faults(cluster: Cluster, _options: object) -> list[Lock]:
+def lock_faults(cluster: Cluster) -> list[Lock]:
     return [Lock(cluster, target, event) for target in LOCKS for event in EVENTS]
