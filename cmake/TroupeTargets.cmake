@@ -17,7 +17,7 @@ function(troupe_protobuf target)
     get_filename_component(stem ${proto} NAME_WE)
     add_custom_command(OUTPUT ${dir}/${stem}.pb-c.c ${dir}/${stem}.pb-c.h
       COMMAND ${PROTOC_C} --c_out=${dir} -I${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${proto}
-      DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${proto} VERBATIM)
+      DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${proto} DEPENDS_EXPLICIT_ONLY VERBATIM)
     set_source_files_properties(${dir}/${stem}.pb-c.c PROPERTIES COMPILE_OPTIONS "-w")
     target_sources(${target} PRIVATE ${dir}/${stem}.pb-c.c ${dir}/${stem}.pb-c.h)
   endforeach()

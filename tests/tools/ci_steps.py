@@ -84,8 +84,28 @@ class Check(ProjectTest):
         names = ["comments", "prose", "format", "python", "typescript", "purity", "arrows", "lint"]
         self.checks = [f"tools/dev/check-{name}" for name in names]
         self.checks += ["tools/dev/messages", "tools/dev/docs", "tests/tools/links.py", "bin/shellcheck"]
-        for path in [*self.checks, "tools/setup", "bin/cmake", "bin/ninja"]:
+        for path in [*self.checks, "tools/setup", "bin/cmake"]:
             self.mock(path, f"echo output of {path} >&2")
+
+    def test_a_pass_is_remembered_until_a_file_changes_that_the_check_may_read(self):
+        both = ["check-python", "check-typescript"]
+        changes = [("a.c", both), ("a.h", []), ("a.py", both[:1]), ("a.ts", both[1:]), ("a/lock.json", both)]
+        (self.root / "link").symlink_to("tools")
+        self.commit()
+        for text in "untracked", "tracked":
+            for name, expected in changes:
+                self.write(name, text)
+                self.run_script("tools/check")
+                self.assertCountEqual([call for call in self.calls if call in both], expected, name)
+            self.commit()
+
+    def test_neither_a_failure_nor_a_pass_on_changing_files_is_remembered(self):
+        self.exits("check-python", 1)
+        self.mock("tools/dev/check-typescript", "echo changed >a.ts")
+        for _ in range(2):
+            self.write("a.ts", "original")
+            self.run_script("tools/check", expect=1)
+            self.assertLessEqual({"check-python", "check-typescript"}, set(self.calls))
 
     def test_each_finding_is_shown_and_the_other_checks_still_run(self):
         self.run_script("tools/check")
@@ -93,15 +113,15 @@ class Check(ProjectTest):
         for path in self.checks:
             name = path.split("/")[-1]
             self.exits(name, 1)
+            self.write("changed", name)
             self.assertIn(f"output of {path}", self.run_script("tools/check", expect=1))
             self.assertCountEqual(self.calls, everything)
             self.exits(name, 0)
 
-    def test_both_compilers_can_fail_it(self):
+    def test_the_build_can_fail_it(self):
         self.mock("bin/cmake", '[ "$1" != --build ] || exit 1')
         lines = self.run_script("tools/check", expect=1)
-        self.assertEqual(lines[-2:], ["check: FAILED: gcc -Werror", "check: FAILED: clang -Werror"])
-        self.assertRegex("\n".join(self.calls), "--preset clang .*-DTROUPE_WERROR=ON")
+        self.assertEqual(lines[-1], "check: FAILED: gcc -Werror")
 
     def test_an_interrupt_stops_the_checks(self):
         # The script sleeps only after it has started all lanes.

@@ -3,7 +3,7 @@ set(gen ${CMAKE_CURRENT_BINARY_DIR}/gen)
 file(MAKE_DIRECTORY ${gen})
 add_custom_command(OUTPUT ${gen}/gigbook.pb-c.c ${gen}/gigbook.pb-c.h
   COMMAND ${PROTOC_C} --c_out=${gen} -I${CMAKE_SOURCE_DIR}/apps/gigbook ${CMAKE_SOURCE_DIR}/apps/gigbook/gigbook.proto
-  DEPENDS ${CMAKE_SOURCE_DIR}/apps/gigbook/gigbook.proto VERBATIM)
+  DEPENDS ${CMAKE_SOURCE_DIR}/apps/gigbook/gigbook.proto DEPENDS_EXPLICIT_ONLY VERBATIM)
 set_source_files_properties(${gen}/gigbook.pb-c.c PROPERTIES COMPILE_OPTIONS "-w")
 
 # The command `run` compiles these programs itself. The target gives them the project's warnings and clang-tidy.
