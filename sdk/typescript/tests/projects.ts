@@ -12,6 +12,7 @@ const folder = mkdtempSync(join(tmpdir(), "troupe-"));
 const installed = join(folder, "installed");
 for (const each of ["dist", "package.json"])
   cpSync(join(root, each), join(installed, "node_modules/troupe", each), { recursive: true });
+symlinkSync(join(root, "node_modules/typescript"), join(installed, "node_modules/typescript"));
 after(() => rmSync(folder, { recursive: true }));
 
 const MAIN = join(installed, "node_modules/troupe/dist/worker/main.js");

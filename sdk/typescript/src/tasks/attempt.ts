@@ -18,6 +18,7 @@ import type { Level } from "../worker/logs.ts";
 import { writeError, writeNote } from "../worker/notes.ts";
 import type { Run } from "../worker/protocol/messages.ts";
 import { Fault, isRefusal, writeRefusal } from "../worker/refusals.ts";
+import { acceptInput } from "./input.ts";
 import type { Task, TaskDefinition } from "./task.ts";
 
 /** The worker, as its attempts use it. */
@@ -62,7 +63,7 @@ export class Attempt {
   readonly entity: string;
   readonly observation: Observation;
   readonly #order: Run;
-  readonly #run: TaskDefinition["run"];
+  readonly #task: TaskDefinition;
   readonly #runner: Runner;
   readonly #checkpoints: { resolve: () => void; reject: (why: Error) => void }[] = [];
   #aborter: AbortController | undefined; // created on demand, because an abort costs more than a short task
@@ -70,12 +71,12 @@ export class Attempt {
   #emitted = 0;
   #error = ""; // for the note
 
-  constructor(order: Run, run: TaskDefinition["run"], runner: Runner) {
+  constructor(order: Run, task: TaskDefinition, runner: Runner) {
     this.number = order.number;
     this.name = order.name;
     this.entity = order.entity;
     this.#order = order;
-    this.#run = run;
+    this.#task = task;
     this.#runner = runner;
     const { entity, name: method, input, caller, trace, attempt } = order;
     const slash = entity.indexOf("/");
@@ -106,7 +107,9 @@ export class Attempt {
     let outcome: string;
     try {
       if (hasInfinity(input)) throw new Refused("INVALID_ARGUMENT", "a number is too large for JavaScript");
-      const run = () => this.#run.call(undefined, input ?? undefined, this.#context());
+      let argument = acceptInput(this.#task, input ?? undefined);
+      if (argument instanceof Promise) argument = await argument;
+      const run = () => this.#task.run.call(undefined, argument, this.#context());
       const result = await current.run(this, () => this.observation.surround(installedApi(), run));
       outcome = this.isRunning ? `"OK",${this.#writeResult(result)}` : ABORTED;
     } catch (thrown) {
@@ -124,13 +127,13 @@ export class Attempt {
       return writeRefusal(thrown);
     }
     this.#fail(thrown);
-    return writeRefusal(new Fault("INTERNAL", oneLine(thrown, this.#run)));
+    return writeRefusal(new Fault("INTERNAL", oneLine(thrown, this.#task.run)));
   }
 
   #fail(thrown: unknown): void {
     this.#runner.failed(this, thrown);
     this.observation.fail(thrown);
-    this.#error = writeError(thrown, this.#run);
+    this.#error = writeError(thrown, this.#task.run);
   }
 
   #withNote(outcome: string): string {
@@ -243,7 +246,7 @@ export class Attempt {
     } catch (thrown) {
       if (isRefusal(thrown)) throw thrown;
       this.#fail(thrown);
-      throw new Fault("INVALID_ARGUMENT", oneLine(thrown, this.#run));
+      throw new Fault("INVALID_ARGUMENT", oneLine(thrown, this.#task.run));
     }
   }
 

@@ -1,12 +1,16 @@
 /** Tasks as authors declare them: long work that belongs to an entity and does not block it. */
+import util from "node:util";
 import type { Status } from "../errors.ts";
 import { checkOptions } from "../options/check.ts";
 import { TASK } from "../options/entities.ts";
 import type { IndexName, Page, PageOf, QueryArguments, QueryOptions } from "../queries/types.ts";
+import type { StandardSchema } from "../schemas.ts";
+import type { Input as TypedInput } from "../shapes/input.ts";
 import type { InternalProxy, KindClass } from "../types.ts";
 import type { Caller } from "../worker/caller.ts";
 
 const BRAND = Symbol.for("troupe.task"); // recognized by every copy of this package
+const SITE = Symbol.for("troupe.task.site");
 const LIMITS = { timeout: 86_400_000, attempts: 1_000_000, concurrency: 2 ** 32 - 1 };
 
 /** Options of a task. */
@@ -19,6 +23,8 @@ export interface TaskOptions {
   concurrency?: number;
   /** The name in the cluster. Default: the name under which the task is exported. */
   name?: string;
+  /** The schema of the input. It replaces the check that is derived from the type of the function's parameter. */
+  input?: StandardSchema<any, any>;
 }
 
 /** The second parameter of a task's function. `Item` is the type of its output. */
@@ -129,7 +135,19 @@ export function task(first: TaskOptions | TaskDefinition["run"], second?: TaskDe
     throw new TypeError("a task cannot be a generator: use t.emit(item) instead of yield");
   checkOptions(TASK, options);
   for (const [name, max] of Object.entries(LIMITS)) checkLimit(name, Reflect.get(options, name), max);
-  return Object.defineProperty({ name: options.name, options, run }, BRAND, { value: true });
+  if (options.input !== undefined && !("~standard" in Object(options.input)))
+    throw new TypeError("the task option `input` must be a Standard Schema, such as one of Zod or Valibot");
+  const site = (util as Partial<typeof util>).getCallSites?.(2, { sourceMap: false })[1]; // clients also run in Deno and Bun
+  return Object.defineProperties({ name: options.name, options, run }, { [BRAND]: { value: true }, [SITE]: { value: site } });
+}
+
+/** The checks of the tasks that a worker or a World has loaded. `undefined` if a task has a schema, or no types. */
+export const inputs = new WeakMap<TaskDefinition, TypedInput | undefined>();
+
+/** Returns the call of {@link task} that has created a task. Lines and columns start at 0. */
+export function siteOf(task: TaskDefinition): { scriptId: string; lineNumber: number; columnNumber: number } | undefined {
+  const site = Reflect.get(task, SITE) as util.CallSiteObject | undefined;
+  return site && { scriptId: site.scriptId, lineNumber: site.lineNumber - 1, columnNumber: site.columnNumber - 1 };
 }
 
 function checkLimit(name: string, value: number | undefined, max: number): void {

@@ -11,6 +11,8 @@ import { Attempt, currentAttempt, type Runner } from "./attempt.ts";
 import { describeTasks, type Tasks } from "./naming.ts";
 import type { TaskDefinition } from "./task.ts";
 
+const UNKNOWN: TaskDefinition = { name: undefined, options: {}, run: unknownTask };
+
 let started = 0; // attempts in this process
 
 export class TaskWorker extends Session implements Runner {
@@ -78,7 +80,7 @@ export class TaskWorker extends Session implements Runner {
   protected override hear(message: Message): void {
     switch (message.type) {
       case "run":
-        for (const order of message.runs) this.start(order, this.#tasks.get(order.name)?.run ?? unknownTask);
+        for (const order of message.runs) this.start(order, this.#tasks.get(order.name) ?? UNKNOWN);
         break;
       case "saved":
         for (const n of message.numbers) this.attempts.get(n)?.saved();
@@ -113,8 +115,8 @@ export class TaskWorker extends Session implements Runner {
     exitAfterFlush(1);
   }
 
-  protected start(order: Run, run: TaskDefinition["run"]): void {
-    const attempt = new Attempt(order, run, this);
+  protected start(order: Run, task: TaskDefinition): void {
+    const attempt = new Attempt(order, task, this);
     this.attempts.set(attempt.number, attempt);
     if (++started === 1) this.onFirstAttempt();
     void attempt.start();

@@ -11,7 +11,7 @@ import type { Clock } from "./clock.ts";
 import type { Faults } from "./faults.ts";
 
 export class WorldTasks extends TaskWorker {
-  readonly #functions = new Map<string, TaskDefinition["run"]>();
+  readonly #declared = new Map<string, TaskDefinition>();
   readonly #clock: Clock;
   readonly #faults: Faults;
 
@@ -28,8 +28,8 @@ export class WorldTasks extends TaskWorker {
   /** Declares a task, or replaces its function for later attempts. */
   declare(name: string, task: TaskDefinition): void {
     const hello = { finishes: true, overdue: true, tasks: describeTasks(new Map([[name, task]])) };
-    if (!this.#functions.has(name)) this.node.send(writeHello(hello));
-    this.#functions.set(name, task.run);
+    if (!this.#declared.has(name)) this.node.send(writeHello(hello));
+    this.#declared.set(name, task);
   }
 
   /** Handles the content of a `task` frame. */
@@ -46,7 +46,7 @@ export class WorldTasks extends TaskWorker {
   }
 
   protected override start(order: Run): void {
-    this.#clock.within(order.number, () => super.start(order, this.#functions.get(order.name)!));
+    this.#clock.within(order.number, () => super.start(order, this.#declared.get(order.name)!));
   }
 
   /** Reports a failed assertion to the test. Other errors are retried, as in production. */

@@ -7,7 +7,7 @@ import { WHICH_TASK, WORLD, WORLD_CALL, WORLD_CALLER, WORLD_PUT, WORLD_QUERY } f
 import { idOf, otherOptions, queryOf, topicOf } from "../queries/query.ts";
 import type { IndexName, Page, PageOf, QueryArguments, QueryOptions, QueryResult, RowValue } from "../queries/types.ts";
 import { nameOf, nameTasks } from "../tasks/naming.ts";
-import type { TaskDefinition } from "../tasks/task.ts";
+import { inputs, type TaskDefinition } from "../tasks/task.ts";
 import { partsOfTransaction } from "../transaction.ts";
 import type { InternalProxy, KindClass, Transaction, TransactionCall, TransactionResults } from "../types.ts";
 import { write } from "../values.ts";
@@ -22,6 +22,7 @@ import { WATCHERS } from "../worker/presence.ts";
 import { decodeEnding, type Message } from "../worker/protocol/messages.ts";
 import { whyTooOld } from "../worker/protocol/session.ts";
 import { strict } from "../worker/strict.ts";
+import { applyTypes } from "../worker/typing/typing.ts";
 import { Begun } from "./begun.ts";
 import { allEntries, type Ask, copyEntries } from "./entries.ts";
 import { Faults } from "./faults.ts";
@@ -196,6 +197,7 @@ export class World extends Opaque {
     for (const { warnings } of this.#kinds.values()) for (const { message } of warnings) process.emitWarning(message);
     for (const { message } of parentWarnings(this.#kinds)) process.emitWarning(message);
     const named = nameTasks(Object.entries(tasks));
+    applyTypes(this.#kinds.values(), named.values());
     if (middleware !== undefined && !isMiddleware(middleware))
       throw new TypeError("the World option `middleware` expects the result of middleware(…)");
     this.#program = new Program(["--seed", String(seed), ...(now === undefined ? [] : ["--now", String(Number(now))])]);
@@ -500,7 +502,12 @@ export class World extends Opaque {
   /** Replaces a task's function for later attempts, and keeps its options. A name stands for another worker's task. */
   stubTask<T extends TaskDefinition>(task: T | string, run: T["run"]): void {
     const name = nameOf(task);
-    this.#declare(name, { name, options: typeof task === "string" ? {} : task.options, run });
+    const stub = { name, options: typeof task === "string" ? {} : task.options, run };
+    if (typeof task !== "string") {
+      applyTypes([], [task]);
+      inputs.set(stub, inputs.get(task));
+    }
+    this.#declare(name, stub);
   }
 
   /** Returns an entity's tasks, with their output so far. */

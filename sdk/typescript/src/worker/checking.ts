@@ -2,12 +2,15 @@
  * Answers `troupe reload --check`: does a stored state, entry, reminder or message still fit its class? No method runs except
  * `upgrade` and `upgradeEntry`. docs/reference/worker-protocol.md describes the `check` call.
  */
+import { invalidArgument, Refused } from "../errors.ts";
 import { issuesText, validateRequest } from "../schemas.ts";
+import { storedIssues } from "../shapes/conform.ts";
 import { put, read } from "../values.ts";
 import { Writes } from "./collections/writes.ts";
 import type { State } from "./fields.ts";
 import { typeOf } from "./judging.ts";
 import type { Kind, Method } from "./kind.ts";
+import { acceptPlanned } from "./planned.ts";
 import { WATCHERS } from "./presence.ts";
 
 type Finding = [problem: string, member: string, details: string];
@@ -35,16 +38,32 @@ async function checkCall(kind: Kind, { item, name, json }: Request): Promise<Fin
   if (name === WATCHERS) return [];
   const method = item === "reminder" ? kind.own(name) : kind.methods.get(name);
   if (method === undefined) return [[`${item}_gone`, name, ""]];
-  if (json === "" || item === "reminder") return []; // a reminder's request is not validated when it fires
-  const checked = method.terms.request && (await validateRequest(method.terms.request, read(json) ?? undefined));
-  return checked?.issues === undefined ? [] : [["message_invalid", name, issuesText(checked.issues)]];
+  if (json === "") return [];
+  const issues = await issuesOfCall(method, read(json) ?? undefined, item === "reminder");
+  return issues === undefined ? [] : [[`${item}_invalid`, name, issues]];
 }
 
-function checkEntry({ fields }: Kind, { name, json, version }: Request): Finding[] {
+async function issuesOfCall(method: Method, request: unknown, isReminder: boolean): Promise<string | undefined> {
+  if (!isReminder && method.terms.request !== undefined) {
+    const { issues } = await validateRequest(method.terms.request, request);
+    return issues && issuesText(issues);
+  }
+  try {
+    await (isReminder ? acceptPlanned(method, request) : method.input?.accept(request, invalidArgument));
+    return undefined;
+  } catch (error) {
+    if (error instanceof Refused) return error.message;
+    throw error;
+  }
+}
+
+function checkEntry({ fields, types }: Kind, { name, json, version }: Request): Finding[] {
   if (name === WATCHERS) return [];
   const field = fields.collections?.all.find(({ stored }) => stored === name);
   if (field === undefined) return [["collection_gone", name, ""]];
-  const issues = field.issues(field.upgrade(read(json), version));
+  const value = field.upgrade(read(json), version);
+  const shape = types?.entries.get(field.name);
+  const issues = shape === undefined ? field.issues(value) : storedIssues(shape, value);
   return issues === undefined ? [] : [["entry_invalid", name, issues]];
 }
 
@@ -66,8 +85,12 @@ function* checkState(kind: Kind, request: Request): Generator<Finding> {
     if (field === undefined) yield* unread(name, value, fields.renames.stored.get(name));
     else put(known, fields.renames.stored.get(field) ?? field, value);
   }
-  for (const [name, value] of Object.entries(known))
-    yield* compare(name, value, fields.initial[name], stateSchema === undefined);
+  for (const [name, value] of Object.entries(known)) {
+    const shape = stateSchema === undefined ? kind.types?.fields.get(fields.renames.fieldOf(name, known) ?? name) : undefined;
+    const issues = shape && value !== fields.initial[name] ? storedIssues(shape, value) : undefined;
+    if (issues !== undefined) yield ["type_changed", name, issues];
+    yield* compare(name, value, fields.initial[name], stateSchema === undefined && shape === undefined);
+  }
   const checked = stateSchema?.["~standard"].validate(known);
   if (checked instanceof Promise) throw new TypeError("`stateSchema` must be synchronous");
   if (checked?.issues !== undefined) yield ["type_changed", "", issuesText(checked.issues)];

@@ -1,7 +1,7 @@
-/** Doc comments of methods, for `troupe methods` and `/v1/openapi.json`. They are gone when a program runs, so its file is read. */
+/** Reads the doc comments of plain JavaScript methods, for `troupe methods` and `/v1/openapi.json`. */
 
-const METHOD = /\/\*\*((?:(?!\*\/)[^])*)\*\/\s*(?:(?:override|public|async)\s+)*([\w$]+)\s*[(<]/g;
-const NEXT_CLASS = /^(?:export\s+)?(?:default\s+)?(?:abstract\s+)?class\s/m;
+const METHOD = /\/\*\*((?:(?!\*\/)[^])*)\*\/\s*(?:async\s+)?([\w$]+)\s*\(/g;
+const NEXT_CLASS = /^(?:export\s+)?(?:default\s+)?class\s/m;
 
 /** Returns the comments of a class's methods by their names. */
 export function commentsOf(source: string, cls: string): ReadonlyMap<string, string> {

@@ -5,6 +5,7 @@ import type { Refused } from "../errors.ts";
 import { checkOptions, checkOptionsIfObject } from "../options/check.ts";
 import { REMIND, SEND, START_TASK, TIMER, UNDELAYED, WHICH_TASK } from "../options/entities.ts";
 import type { StandardSchema } from "../schemas.ts";
+import { checkInput } from "../tasks/input.ts";
 import { nameOf } from "../tasks/naming.ts";
 import type { StartArguments, StartOptions, TaskDefinition } from "../tasks/task.ts";
 import type { InternalProxy, Keep, KindClass, Receiver, Terms } from "../types.ts";
@@ -270,7 +271,9 @@ export class Entity {
     const { done, label = "" } = options;
     const which = `${taskName(this.#live, task)},${writeText(label, "a label")}`;
     const method = done === undefined ? "null" : planName(this, done);
-    this.#live.add(`["task",${which},${write(input, "the input of a task")},${method}]`);
+    const json = write(input, "the input of a task");
+    checkInput(task, input);
+    this.#live.add(`["task",${which},${json},${method}]`);
   }
 
   /** Cancels a task, if it exists. Its `done` method gets the status `"cancelled"`, unless the task finished first. */
@@ -304,6 +307,7 @@ export class Entity {
     checkOptions(REMIND, when);
     const name = planName(this, method, when.label);
     const rest = `${write(when.catchUp ?? "once", "`catchUp`")},${write(request, "the request of a reminder")}`;
+    checkPlanned(this.#live, method, request);
     if (when.cron !== undefined) {
       this.#live.add(scheduleEffect(name, when, rest));
       return;
@@ -340,7 +344,9 @@ export class Entity {
   startTimer(method: (request: any) => unknown, when: { after: number; label?: string }, request?: unknown): void {
     checkOptions(TIMER, when);
     const name = planName(this, method, when.label);
-    this.#live.add(`["timer",${name},${wholeMs(when.after, "after")},${write(request, "the request of a timer")}]`);
+    const json = write(request, "the request of a timer");
+    checkPlanned(this.#live, method, request);
+    this.#live.add(`["timer",${name},${wholeMs(when.after, "after")},${json}]`);
   }
 
   /** Cancels a timer. */
@@ -494,6 +500,12 @@ function scheduleEffect(name: string, { cron, zone = "UTC", at, after, every }: 
 function writeText(text: unknown, name: string): string {
   if (typeof text !== "string") throw new TypeError(`${name} must be a string`);
   return write(text, name);
+}
+
+/** Throws if a method would refuse the request of a reminder or timer for its type. */
+function checkPlanned(turn: Turn, { name }: Function, request: unknown): void {
+  const method = turn.isByHand ? undefined : turn.kind.own(name);
+  method?.input?.accept(request ?? undefined, (why) => new BadValue(`the request for ${method.title}: ${why}`));
 }
 
 /** Returns the name, as JSON, of a reminder or timer that calls a method of an entity. */

@@ -1,5 +1,7 @@
 /** Describes kinds for a node, as docs/reference/worker-protocol.md has `hello`. */
 import type { StandardSchema } from "../schemas.ts";
+import { jsonSchemaOfShape } from "../shapes/jsonschema.ts";
+import type { Shape } from "../shapes/shape.ts";
 import type { Hook, Kind, Method } from "./kind.ts";
 import { jsonSchemaLike, jsonSchemaOf, withExample } from "./jsonschema.ts";
 import { takesNothing } from "./parameters.ts";
@@ -39,10 +41,10 @@ export function describe(kind: Kind): object {
     },
     methods: [...kind.methods.values()].map((method) => describeMethod(kind, method)),
     state: schemaOf(kind.stateSchema, "input") ?? jsonSchemaLike(kind.fields.initial, true),
-    collections: kind.fields.collections?.all.map(({ stored, type, schema }) => ({
+    collections: kind.fields.collections?.all.map(({ name, stored, type, schema }) => ({
       name: stored,
       type,
-      value: schemaOf(schema, "input"),
+      value: schemaOf(schema, "input") ?? storedSchemaOf(kind.types?.entries.get(name)),
     })),
     policy: kind.policy?.describe(),
     indexes: kind.indexes?.map((index) => index.describe()),
@@ -54,9 +56,10 @@ export function describe(kind: Kind): object {
 const BATCH_BYTES = 2048; // a smaller state costs little to write after each call
 
 function describeMethod(kind: Kind, method: Method): object {
-  const { name, outside, terms, timeout, members, isAsync, isTransaction } = method;
+  const { name, outside, terms, timeout, input, hasTypes, isAsync, isTransaction } = method;
   const isRepeatable = terms.repeatable === true && terms.keep !== "read";
   const batches = isRepeatable && !isAsync && !isTransaction && !kind.isStrict && terms.keep !== "volatile";
+  const ignoresRequest = hasTypes ? input?.isIgnored : takesNothing(Reflect.get(kind.cls.prototype, name) as Function);
   return {
     name: outside,
     keep: terms.keep,
@@ -66,11 +69,23 @@ function describeMethod(kind: Kind, method: Method): object {
     batch_bytes: batches ? BATCH_BYTES : undefined,
     internal: terms.internal ? true : undefined,
     ids: terms.ids,
-    text: terms.text ?? kind.comments.get(name),
-    takes_request: takesNothing(Reflect.get(kind.cls.prototype, name) as Function) ? false : undefined,
-    request: schemaOf(terms.request, "input") ?? (members && withExample(members.schema)),
+    text: terms.text ?? (kind.types?.methods.get(name)?.text || kind.comments.get(name)),
+    takes_request: ignoresRequest ? false : undefined,
+    request: requestSchemaOf(method),
     reply: schemaOf(terms.reply, "output"),
   };
+}
+
+/** If a schema's library offers no JSON Schema, the parameter's type is the best description. */
+function requestSchemaOf({ terms, input, members }: Method): object | undefined {
+  const explicit = schemaOf(terms.request, "input");
+  if (explicit !== undefined) return explicit;
+  const derived = input?.jsonSchema() ?? members?.schema;
+  return derived && withExample(derived);
+}
+
+function storedSchemaOf(shape: Shape | undefined): object | undefined {
+  return shape === undefined || shape.is === "any" ? undefined : withExample(jsonSchemaOfShape(shape, "stored"));
 }
 
 function schemaOf(schema: StandardSchema | undefined, side: "input" | "output"): object | undefined {

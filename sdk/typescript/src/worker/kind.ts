@@ -3,6 +3,7 @@ import { kindName, NAME, snake } from "../names.ts";
 import { checkOptions } from "../options/check.ts";
 import { TERMS } from "../options/entities.ts";
 import { issuesText, type StandardSchema } from "../schemas.ts";
+import type { Input } from "../shapes/input.ts";
 import type { Keep, Terms } from "../types.ts";
 import { write } from "../values.ts";
 import { checkerOf } from "./checking.ts";
@@ -20,6 +21,8 @@ import { findPolicy } from "./policy/find.ts";
 import { Rules } from "./policy/rules.ts";
 import { keepingWatchers, onUnwatch, onWatch } from "./presence.ts";
 import { Statics } from "./statics.ts";
+import { DefaultTypes } from "./typing/defaults.ts";
+import { type KindTypes, typesByClass } from "./typing/types.ts";
 
 const METHODS_MAX = 250;
 const TIMEOUT = 10_000;
@@ -46,8 +49,12 @@ export interface Method {
   suitsBatches: boolean;
   /** Whether `late.ts` has a recent sample of a call. */
   isSampled: boolean;
-  /** The members of a request, as far as the method itself says them. */
-  readonly members: Members | undefined;
+  /** Whether the method is written in TypeScript, and its source was found. */
+  hasTypes: boolean;
+  /** The check that follows from the type of the parameter. */
+  input: Input | undefined;
+  /** The members of a request, if the method has no types and destructures its parameter. */
+  members: Members | undefined;
 }
 
 /** A method that Troupe calls of its own accord, if the class has it. */
@@ -59,8 +66,12 @@ export class Kind {
   readonly name: string;
   /** The methods that others can call, by their names outside. */
   readonly methods = new Map<string, Method>();
-  /** The doc comments of methods, by their names. */
+  /** The doc comments of a JavaScript class's methods, by their names. */
   comments: ReadonlyMap<string, string> = new Map();
+  /** The derived types. Undefined until a worker or a World has loaded the class. */
+  types: KindTypes | undefined;
+  /** The check of the fields, if some requests have no types. */
+  defaultTypes: DefaultTypes | undefined;
   readonly events: StandardSchema | undefined;
   readonly stateSchema: StandardSchema | undefined;
   readonly view: boolean;
@@ -113,6 +124,25 @@ export class Kind {
     this.#lookAtSharedHook("onReread", 1);
     this.watchHook = this.#presenceHook("onWatch", onWatch);
     this.unwatchHook = this.#presenceHook("onUnwatch", onUnwatch);
+    this.useTypes();
+  }
+
+  /** Takes over the class's derived types, if it has them by now. */
+  useTypes(): void {
+    this.types = typesByClass.get(this.cls);
+    if (this.types === undefined) return;
+    for (const method of [...this.methods.values(), ...this.#own.values()]) if (method !== undefined) this.#type(method);
+    if (this.types.isComplete) return;
+    const defaults = Object.entries(this.fields.initial).map(([stored, value]) => [
+      this.fields.renames.fieldOf(stored, this.fields.initial),
+      value,
+    ]);
+    this.defaultTypes = new DefaultTypes(this.cls.name, Object.fromEntries(defaults) as object);
+  }
+
+  #type(method: Method): Method {
+    const types = this.types?.methods.get(method.name);
+    return types === undefined ? method : Object.assign(method, { hasTypes: true, input: types.input, members: undefined });
   }
 
   /** Whether the class wants to know who watches its entities. */
@@ -253,7 +283,7 @@ export class Kind {
 
   #describe(name: string, run: Function, terms: Partial<Terms>): Method {
     const isTransaction = terms.keep === "transaction";
-    return {
+    return this.#type({
       name,
       outside: snake(name),
       title: `${this.cls.name}.${name}`,
@@ -265,8 +295,10 @@ export class Kind {
       hasWaited: false,
       suitsBatches: false,
       isSampled: false,
+      hasTypes: false,
+      input: undefined,
       members: membersOf(run),
-    };
+    });
   }
 
   /** Returns whether the class, and not its base, has one of the methods that Troupe calls. */

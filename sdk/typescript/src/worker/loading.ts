@@ -15,7 +15,11 @@ import { Mistake, whole } from "./faults.ts";
 import { hintFor, placeOfSyntax } from "./hints.ts";
 import type { Kind } from "./kind.ts";
 import { FOREIGN, isForeign, isKind, kindOf } from "./kinds.ts";
+import { loadedScripts } from "./scripts.ts";
 import { learnTypeScript } from "./typescript.ts";
+import type { Export } from "./typing/lookup.ts";
+import { isTypeScript } from "./typing/origins.ts";
+import { applyTypes } from "./typing/typing.ts";
 
 /** The kinds and tasks of a program, by name, and its middleware. */
 export interface Application {
@@ -28,14 +32,16 @@ export interface Application {
 export async function load(files: readonly string[]): Promise<Application> {
   const kinds = new Map<string, Kind>();
   const all: [string, unknown][] = [];
+  const exports = new Map<unknown, Export>();
   shared.main = main;
   importers.push(...files.map((file) => resolve(file)));
   for (const file of files) {
     const exported = exportsOf(await importFile(file), file);
     all.push(...exported);
+    for (const [name, value] of exported) exports.set(value, { file, name });
     const values = exported.map(([, value]) => value);
     const found = values.filter(isKind);
-    const source = readFileSync(file, "utf8");
+    const source = isTypeScript(file) ? "" : readFileSync(file, "utf8");
     if (found.length === 0) {
       if (values.some(isForeign)) throw new Mistake(`${file}: ${FOREIGN}`);
       if (values.some(isTask) || values.some(isMiddleware)) continue;
@@ -61,6 +67,8 @@ export async function load(files: readonly string[]): Promise<Application> {
   const application = { kinds, tasks: nameTasks(all), layers: layersOf(all.map(([, value]) => value)) };
   if (kinds.size + application.tasks.size === 0)
     throw new Mistake(`${files.join(" ")}: only middleware is exported; add a file with kinds or tasks`);
+  loadedScripts(true); // a warning may have listed them before the last file was loaded
+  applyTypes(kinds.values(), application.tasks.values(), exports);
   return application;
 }
 
@@ -75,7 +83,7 @@ export function* setupWarnings(layers: Layers): Iterable<string> {
 async function importFile(file: string): Promise<Record<string, unknown>> {
   const path = resolve(file);
   if (!existsSync(path)) throw new Mistake(`${file}: no such file`);
-  if (/\.[cm]?tsx?$/.test(file)) await learnTypeScript(path);
+  if (isTypeScript(file)) await learnTypeScript(path);
   try {
     return (await import(pathToFileURL(path).href)) as Record<string, unknown>;
   } catch (thrown) {

@@ -16,11 +16,13 @@ import { Program, say } from "./program.ts";
 import { Sources } from "./sources.ts";
 import { strict } from "./strict.ts";
 import { joinSuccession, type Succession } from "./succession.ts";
+import { prepareTypes } from "./typing/lookup.ts";
 
 const ADDRESS = "TROUPE_WORKER_SOCKET";
 const ROLE = "TROUPE_WORKER_ROLE";
 
 const USAGE = `Usage: troupe-worker [--reconnect] [--strict] [--inspect PORT] [--task-load-timeout SECONDS] FILE…
+       troupe-worker --derive FILE…
 
 Runs the kinds and tasks exported by TypeScript or JavaScript files as a worker for a Troupe node.
 
@@ -30,6 +32,7 @@ Runs the kinds and tasks exported by TypeScript or JavaScript files as a worker 
   --task-load-timeout
                 time for each task process of an external worker to load the files (default: 20 s, plus five times
                 the worker's own loading time)
+  --derive      derive the checks from the files' TypeScript types, cache them and exit, without running the files
   --help
 
 Reads the node's address from ${ADDRESS}: a Unix socket path or HOST:PORT.
@@ -69,6 +72,7 @@ async function main(): Promise<number> {
     options: {
       reconnect: { type: "boolean" },
       strict: { type: "boolean" },
+      derive: { type: "boolean" },
       inspect: { type: "string" },
       "task-load-timeout": { type: "string" },
       help: { type: "boolean", short: "h" },
@@ -80,6 +84,10 @@ async function main(): Promise<number> {
   }
   const other = otherWorker(files[0]!);
   if (other !== undefined) await import(other); // which ends this program
+  if (values.derive) {
+    prepareTypes(files);
+    return 0;
+  }
   process.setSourceMapsEnabled(true);
   const role = process.env[ROLE]?.trim().toLowerCase() ?? "";
   if (!["", "kinds", "tasks"].includes(role))

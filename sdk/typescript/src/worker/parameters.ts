@@ -1,6 +1,6 @@
 /**
- * Members of requests, for methods without a schema. Types are gone when a program runs, but names are there:
- * `book({ seat, guest = "ann" })` says as much, to people who call it and to the check that a request is an object at all.
+ * Reads the members of a request from a plain JavaScript method, which has no types: `book({ seat, guest = "ann" })`.
+ * Nodes need the names to delay a call for newer code.
  */
 
 /** The members that a method takes its request apart into. */

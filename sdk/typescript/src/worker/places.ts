@@ -3,12 +3,11 @@
  * the same thread. That takes some milliseconds, so only mistakes and faults are looked up.
  */
 import { findSourceMap } from "node:module";
-import { Session, type Debugger, type Runtime } from "node:inspector";
 import { relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { locate, scriptOf } from "./scripts.ts";
 
 const known = new WeakMap<Function, string>();
-const HANDLE = "__troupe_function__";
 
 /** Returns the file and line where a function or class begins, such as `app.ts:12`, or "" if nobody knows. */
 export function placeOf(about: Function): string {
@@ -21,31 +20,9 @@ export function placeOf(about: Function): string {
 }
 
 function look(about: Function): string {
-  const session = new Session();
-  const scripts = new Map<string, string>();
-  let location: Debugger.Location | undefined;
-  try {
-    session.connect();
-    session.on("Debugger.scriptParsed", ({ params }) => scripts.set(params.scriptId, params.url));
-    session.post("Debugger.enable");
-    Object.defineProperty(globalThis, HANDLE, { value: about, configurable: true });
-    session.post("Runtime.evaluate", { expression: `globalThis.${HANDLE}` }, (_, found) => {
-      session.post("Runtime.getProperties", { objectId: found.result.objectId!, ownProperties: true }, (_, all) => {
-        location = locationAmong(all.internalProperties ?? []);
-      });
-    });
-  } catch {
-    return ""; // a Node.js without its inspector
-  } finally {
-    Reflect.deleteProperty(globalThis, HANDLE);
-    session.disconnect();
-  }
-  const url = scripts.get(location?.scriptId ?? "");
-  return location === undefined || !url ? "" : placeIn(url, location.lineNumber, location.columnNumber ?? 0);
-}
-
-function locationAmong(properties: Runtime.InternalPropertyDescriptor[]): Debugger.Location | undefined {
-  return properties.find(({ name }) => name === "[[FunctionLocation]]")?.value?.value as Debugger.Location | undefined;
+  const location = locate(about);
+  const url = location && scriptOf(location.scriptId)?.url;
+  return url ? placeIn(url, location.lineNumber, location.columnNumber ?? 0) : "";
 }
 
 /** Returns the place in the file that a script was made of. Lines and columns begin with 0. */

@@ -5,10 +5,9 @@
 import { createHash } from "node:crypto";
 import { lstatSync, readFileSync, realpathSync } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
-import { Session } from "node:inspector";
 import { createRequire } from "node:module";
 import { dirname, isAbsolute } from "node:path";
-import { fileURLToPath } from "node:url";
+import { loadedScripts } from "./scripts.ts";
 
 const SHORT_DIGEST = 8; // hex digits, so that those of 7,000 files fit into one environment variable
 
@@ -48,19 +47,10 @@ function shortDigests({ path, digest }: Source): [path: string, content: string]
   return [digestOf(path).slice(0, SHORT_DIGEST), digest.slice(0, SHORT_DIGEST)];
 }
 
-/** Returns the paths of all loaded modules. Only the debugger lists ES modules, whichever loader has compiled them. */
+/** Returns the paths of all loaded modules. */
 function loadedFiles(): string[] {
-  const names = Object.keys(createRequire(import.meta.url).cache);
-  try {
-    const session = new Session();
-    session.connect();
-    session.on("Debugger.scriptParsed", ({ params }) => names.push(params.url));
-    session.post("Debugger.enable");
-    session.disconnect();
-  } catch {
-    // Some runtimes and sandboxes have no debugger.
-  }
-  return names.map((name) => (name.startsWith("file:///") ? fileURLToPath(name) : name)).filter(isAbsolute);
+  const scripts = [...loadedScripts().values()].map(({ path }) => path);
+  return [...Object.keys(createRequire(import.meta.url).cache), ...scripts].filter(isAbsolute);
 }
 
 /** Returns the installed package that a file belongs to, or "". */

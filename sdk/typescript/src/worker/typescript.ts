@@ -33,7 +33,7 @@ function isBetterWithoutTsx(path: string): boolean {
 }
 
 /** Returns the nearest file of that name in the folders above a path. */
-function nearest(path: string, name: string): string | undefined {
+export function nearest(path: string, name: string): string | undefined {
   const folder = dirname(path);
   if (folder === path) return undefined;
   return existsSync(join(folder, name)) ? join(folder, name) : nearest(folder, name);

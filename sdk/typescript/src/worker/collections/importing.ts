@@ -1,19 +1,22 @@
 /** Validates the entries of an import, which come with the `judge` call of their state. */
 import { invalidArgument } from "../../errors.ts";
 import { issuesText } from "../../schemas.ts";
+import { storedIssues } from "../../shapes/conform.ts";
+import type { Shape } from "../../shapes/shape.ts";
 import { read } from "../../values.ts";
 import { typeOf } from "../judging.ts";
+import type { Kind } from "../kind.ts";
 import type { CollectionField, Key } from "./field.ts";
 
 type Imported = [name: string, key: Key, json: string, version: number, isExported: boolean];
 
-/** Throws a refusal that names the first entry that cannot be read or does not match its schema. */
-export function checkEntries(fields: readonly CollectionField[], entries: readonly Imported[]): void {
+/** Throws a refusal that names the first entry that cannot be read or does not match its schema or type. */
+export function checkEntries({ fields, types }: Kind, entries: readonly Imported[]): void {
   for (const [name, key, json, version, isExported] of entries) {
-    const field = fields.find(({ stored }) => stored === name)!;
+    const field = fields.collections!.all.find(({ stored }) => stored === name)!;
     let problem: string | undefined;
     try {
-      problem = problemOf(field, field.upgrade(read(json), version), isExported);
+      problem = problemOf(field, types?.entries.get(field.name), field.upgrade(read(json), version), isExported);
     } catch (error) {
       problem = `cannot be read or upgraded: ${String(error)}`;
     }
@@ -22,7 +25,8 @@ export function checkEntries(fields: readonly CollectionField[], entries: readon
 }
 
 /** An exported entry may have members that its schema does not declare, as it had in the store. */
-function problemOf(field: CollectionField, value: unknown, isExported: boolean): string | undefined {
+function problemOf(field: CollectionField, shape: Shape | undefined, value: unknown, isExported: boolean): string | undefined {
+  if (shape !== undefined) return storedIssues(shape, value, isExported ? "keep" : "refuse");
   const checked = field.schema?.["~standard"].validate(value);
   if (checked === undefined) return undefined;
   if (checked instanceof Promise) throw new TypeError("its schema must be synchronous");

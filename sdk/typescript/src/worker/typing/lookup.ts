@@ -1,0 +1,125 @@
+/** Finds the derived types of classes and tasks: in the cache, or else with one run of the compiler for all of them. */
+import { existsSync, realpathSync } from "node:fs";
+import type { FileTypes, Position, Types } from "../../derive/types.ts";
+import { siteOf, type TaskDefinition } from "../../tasks/task.ts";
+import { Mistake } from "../faults.ts";
+import { loadedScripts, locate, scriptOf } from "../scripts.ts";
+import { nearest } from "../typescript.ts";
+import { dropCache, readCache, writeCache } from "./cache.ts";
+import { runCompiler } from "./compiler.ts";
+import { isTypeScript, type Origin, originAt, originOfModule, originsOf, readScript } from "./origins.ts";
+
+export type Subject = Function | TaskDefinition;
+
+/** The file and the name under which a worker has found a class or a task. */
+export interface Export {
+  file: string;
+  name: string;
+}
+
+/** Derived types. Those of compiled code may lack parts, since a deployment need not have all sources and packages. */
+export interface Found {
+  types: Types;
+  origin: Origin;
+}
+
+const loaded = new Map<string, FileTypes>();
+
+function keyOf({ file, built }: Origin): string {
+  return `${file}\n${built ?? ""}`;
+}
+
+/**
+ * Returns the types of those subjects that come from TypeScript. Throws a Mistake if the compiler fails.
+ *
+ * An export has the exact type, even if a generic function has made the class. Anything else is found by its position.
+ */
+export function findTypes(subjects: ReadonlyMap<Subject, Export | undefined>): Map<Subject, Found> {
+  const found = new Map<Subject, Found>();
+  const search = (originOf: (subject: Subject) => Origin | undefined, pick: Picker): void => {
+    const origins = [...subjects.keys()].flatMap((subject) => {
+      const origin = found.has(subject) ? undefined : originOf(subject);
+      return origin === undefined ? [] : [[subject, origin] as const];
+    });
+    load(origins.map(([, origin]) => origin));
+    for (const [subject, origin] of origins) {
+      const file = loaded.get(keyOf(origin));
+      const types = file && pick(file, subject, origin);
+      if (types?.is === (typeof subject === "function" ? "class" : "task")) found.set(subject, { types, origin });
+    }
+  };
+  const files = new Set([...subjects.values()].flatMap((exported) => exported?.file ?? []));
+  const modules = new Map([...files].map((file) => [file, originOfEntry(file)]));
+  search(
+    (subject) => modules.get(subjects.get(subject)?.file ?? ""),
+    ({ exports }, subject) => exports.get(subjects.get(subject)!.name),
+  );
+  search(originOfSubject, declaredTypes);
+  return found;
+}
+
+/** Has the next search derive a file's types again. */
+export function forgetTypes(origin: Origin): void {
+  loaded.delete(keyOf(origin));
+  dropCache(origin);
+}
+
+/** Fills the cache for a worker's files, without running them. */
+export function prepareTypes(files: readonly string[]): void {
+  const missing = files.find((file) => !existsSync(file));
+  if (missing !== undefined) throw new Mistake(`${missing}: no such file`);
+  const paths = files.map((file) => realpathSync(file));
+  load(paths.flatMap((path) => (isTypeScript(path) ? [{ file: path }] : originsOf(readScript(path)))));
+}
+
+type Picker = (file: FileTypes, subject: Subject, origin: Origin) => Types | undefined;
+
+function originOfEntry(file: string): Origin | undefined {
+  const path = realpathSync(file);
+  if (isTypeScript(path)) return { file: path };
+  return originOfModule([...loadedScripts().values()].find((script) => script.path === path) ?? readScript(path));
+}
+
+function originOfSubject(subject: Subject): Origin | undefined {
+  const location = typeof subject === "function" ? locate(subject) : siteOf(subject);
+  const script = location && scriptOf(location.scriptId);
+  return script && originAt(script, [location.lineNumber, location.columnNumber ?? 0]);
+}
+
+/** Prefers the innermost declaration at the position. A loader may shift positions, so a class's name counts too. */
+function declaredTypes({ declarations, exports }: FileTypes, subject: Subject, { position }: Origin): Types | undefined {
+  const alike = declarations.filter(({ types }) => types.is === (typeof subject === "function" ? "class" : "task"));
+  const name = subject.name ?? "";
+  const names = [name, name.replace(/^_|\$?\d+$/g, "")]; // bundlers make _Cart, Cart2 and Cart$1
+  const named = names.map((each) => alike.filter((it) => it.name === each && each !== "")).find(({ length }) => length);
+  const isHere = ({ start, end }: (typeof alike)[number]) =>
+    position !== undefined && !isBefore(position, start) && isBefore(position, end);
+  const declaration = named?.filter(isHere).at(-1) ?? alike.filter(isHere).at(-1) ?? (named?.length === 1 ? named[0] : undefined);
+  return declaration?.types ?? exports.get(name);
+}
+
+function isBefore([line, column]: Position, [otherLine, otherColumn]: Position): boolean {
+  return line < otherLine || (line === otherLine && column < otherColumn);
+}
+
+/** Puts the types of files into `loaded`. */
+function load(origins: readonly Origin[]): void {
+  const jobs = new Map<string | undefined, Origin[]>();
+  for (const origin of new Map(origins.map((each) => [keyOf(each), each])).values()) {
+    const types = loaded.get(keyOf(origin)) ?? readCache(origin);
+    if (types !== undefined) loaded.set(keyOf(origin), types);
+    else if (existsSync(origin.file) || origin.texts?.()[origin.file] !== undefined) {
+      const config = nearest(origin.file, "tsconfig.json");
+      jobs.set(config, [...(jobs.get(config) ?? []), origin]);
+    }
+  }
+  for (const [config, missing] of jobs) derive(config, missing);
+}
+
+function derive(config: string | undefined, origins: readonly Origin[]): void {
+  const texts = Object.assign({}, ...[...new Set(origins.map(({ texts }) => texts))].map((each) => each?.()));
+  const { files, inputs, began } = runCompiler({ files: origins.map(({ file }) => file), config, texts });
+  const derived = new Map(origins.map((origin, i) => [origin, files[i]!]));
+  for (const [origin, types] of derived) loaded.set(keyOf(origin), types);
+  writeCache(derived, inputs, began);
+}
