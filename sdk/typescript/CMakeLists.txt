@@ -13,7 +13,7 @@ install(DIRECTORY ${package} DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONE
 # Those of pages are in tests/unit/sdk/typescript. tools/dev/check-typescript has the compiler's and ESLint's checks.
 file(GLOB tests CONFIGURE_DEPENDS tests/*.test.ts tests/collections/*.test.ts tests/deploys/*.test.ts
   tests/errors/*.test.ts tests/indexes/*.test.ts tests/policy/*.test.ts tests/tasks/*.test.ts
-  tests/observing/*.test.ts tests/transactions/*.test.ts tests/values/*.test.ts)
+  tests/observing/*.test.ts tests/transactions/*.test.ts tests/typing/*.test.ts tests/values/*.test.ts)
 foreach(test ${tests})
   get_filename_component(name ${test} NAME_WE)
   troupe_add_test(NAME typescript_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tests/run ${test})
@@ -24,7 +24,7 @@ endforeach()
 troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_projects typescript_real
   typescript_errors_node typescript_reload typescript_transaction_node typescript_watchdog typescript_worker
   typescript_client_people typescript_client_watch typescript_frames typescript_round_trip typescript_stray_code
-  typescript_task_worker LABELS extended)
+  typescript_task_worker typescript_typed_builds LABELS extended)
 troupe_test_options(typescript_projects typescript_worker COST 100)
 troupe_test_options(typescript_client_cluster typescript_manual typescript_package typescript_real COST 40)
 troupe_test_options(typescript_client typescript_frames typescript_reload typescript_round_trip typescript_task_worker

@@ -65,11 +65,21 @@ def add_web_pages(folder: Path, source: Path) -> list[str]:
     return sorted(rows)
 
 
+def add_compiler(tree: Path) -> list[str]:
+    """Return the table row of the TypeScript SDK's compiler, which has its own notices."""
+    folder = "share/troupe/typescript/node_modules/typescript"
+    manifest = tree / folder / "package.json"
+    if not manifest.is_file():
+        return []
+    version = json.loads(manifest.read_bytes())["version"]
+    return [f"| typescript | {version} | TypeScript SDK | LICENSE, NOTICE.txt in {folder} | npm |\n"]
+
+
 def write(tree: Path, source: Path, files: dict[str, Path]) -> None:
     """Write THIRD-PARTY.md and the licenses. `files` maps each bundled item to its system file."""
     folder = tree / FOLDER
     shutil.copytree(COMMON_LICENSES, folder / "licenses/common")
     shutil.copyfile(source / "LICENSE", folder / "LICENSE")
     rows = [add_package(folder, *package) for package in sorted(packages_of(files).items())]
-    rows += add_web_pages(folder, source)
+    rows += add_web_pages(folder, source) + add_compiler(tree)
     (folder / "THIRD-PARTY.md").write_text(HEADER + "".join(rows), "utf-8")

@@ -158,9 +158,14 @@ describe("the pieces", needs("troupe-world"), () => {
   });
 
   test("a label can be a number in JavaScript", async () => {
-    const world = new World(Desk);
-    const desk = world.get(Desk, "a");
-    await desk.order({ order: 7 as never });
+    class Numbered extends Desk {
+      override order({ order }: { order: any }) {
+        this.remind(this.clearTyping, { after: 1000, label: order });
+      }
+    }
+    const world = new World(Numbered);
+    const desk = world.get(Numbered, "a");
+    await desk.order({ order: 7 });
     assert.equal((await world.reminders(desk)).length, 1);
   });
 

@@ -1,7 +1,7 @@
 /** The package as authors get it, in a folder of their own. */
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
@@ -49,6 +49,8 @@ test("installed from its archive", () => {
   const installed = join(app, "node_modules", name);
   mkdirSync(installed, { recursive: true });
   execFileSync("tar", ["xzf", join(folder, `${name}-${version}.tgz`), "--strip-components=1", "-C", installed]);
+  for (const dependency of Object.keys(manifest.dependencies as object))
+    symlinkSync(join(root, "node_modules", dependency), join(app, "node_modules", dependency));
   for (const file of ["dist/index.d.ts", "dist/test/index.js", "dist/worker/main.js", "src/index.ts"])
     assert.ok(existsSync(join(installed, file)), file);
   for (const program of [join(installed, "dist/worker/main.js"), join(root, "dist/worker/main.js")]) {

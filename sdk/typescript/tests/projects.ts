@@ -15,7 +15,8 @@ for (const each of ["dist", "package.json"])
 symlinkSync(join(root, "node_modules/typescript"), join(installed, "node_modules/typescript"));
 after(() => rmSync(folder, { recursive: true }));
 
-const MAIN = join(installed, "node_modules/troupe/dist/worker/main.js");
+/** The installed worker's program. */
+export const MAIN = join(installed, "node_modules/troupe/dist/worker/main.js");
 
 export class Project {
   readonly folder: string;
@@ -44,8 +45,8 @@ export class Project {
   }
 
   /** Runs Node.js, and returns its exit code followed by its output. */
-  run(words: string[], cwd = this.folder): Promise<string> {
-    const env = { PATH: process.env["PATH"], TMPDIR: process.env["TMPDIR"] };
+  run(words: string[], cwd = this.folder, variables: NodeJS.ProcessEnv = {}): Promise<string> {
+    const env = { PATH: process.env["PATH"], TMPDIR: process.env["TMPDIR"], ...variables };
     return new Promise((resolve) => {
       execFile(process.execPath, ["--no-warnings", ...words], { cwd, env, timeout: 120_000 }, (error, out, err) =>
         resolve(`${error === null ? 0 : error.code} ${out}${err}`.trim()),

@@ -151,7 +151,7 @@ describe("calls, and what they leave to the calls after them", () => {
     assert.match(wrong[1], /^name: /);
     assert.match((await node.call("box/a", "put"))[1], /expected object/);
     assert.match((await node.call("plain/a", "rename", { name: 7 }))[1], /^name: Invalid type: Expected string/);
-    assert.deepEqual(await node.call("box/a", "spoil"), ["unfit", "spoil expects an object with how"]);
+    assert.deepEqual(await node.call("box/a", "spoil"), ["unfit", "how: missing; expected a string"]);
     assert.deepEqual(await node.call("box/a", "due", {}), [
       "refused",
       "UNIMPLEMENTED",
@@ -392,8 +392,14 @@ describe("how workers begin and end", () => {
     assert.deepEqual(box.methods.map((method: any) => method.name).at(-1), "count_twice");
     assert.equal(box.methods[1].text, "Changes everything, and then does not end well.");
     const [, rename] = plain.methods; // valibot has no JSON Schema without another package
-    assert.deepEqual(rename.request, { type: "object", properties: { name: {} }, examples: [{ name: "name" }] });
-    assert.deepEqual(box.methods[1].request, { type: "object", properties: { how: {} }, examples: [{ how: "how" }] });
+    const derived = (name: string) => ({
+      type: "object",
+      properties: { [name]: { type: "string" } },
+      required: [name],
+      examples: [{ [name]: name }],
+    });
+    assert.deepEqual(rename.request, derived("name"));
+    assert.deepEqual(box.methods[1].request, derived("how"));
     const { request, ...put } = box.methods[0];
     assert.deepEqual(put, {
       name: "put",

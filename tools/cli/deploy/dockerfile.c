@@ -20,10 +20,14 @@ static const char with_npm[] =
     "RUN node /opt/troupe/share/troupe/typescript/dist/dev/relink.js \\\n"
     " && npm install --include=dev --install-links --no-audit --no-fund \\\n"
     " && npm run build --if-present \\\n"
-    " && chmod -R a+rX . && rm -f .npmrc vendor/troupe.tar.gz\n"
-    "\n"
-    "FROM base\n"
-    "COPY --from=build /app .\n";
+    " && rm -f .npmrc vendor/troupe.tar.gz\n";
+
+/* The checks are cached in node_modules. The file's name is quoted as in the template's CMD. */
+#define DERIVE_CHECKS                                                                              \
+    "# Derives the checks of requests from the TypeScript types, so that workers need not.\n"      \
+    "RUN mkdir -p node_modules \\\n"                                                               \
+    " && node /opt/troupe/share/troupe/typescript/dist/worker/main.js --derive \"%s\" \\\n"        \
+    " && chmod -R a+rX .\n"
 
 static const char from_uv[] =
     "RUN pip install --no-cache-dir uv \\\n"
@@ -76,14 +80,15 @@ static int local_version(const char *const *argv, int least)
     return version > least && version != DEV_MISSING ? version : least;
 }
 
-static void choose_node(struct dockerfile *d, const struct archive *a)
+static void choose_node(struct dockerfile *d, const struct project *p, const struct archive *a)
 {
     static const char ask[] = "process.exit(parseInt(process.versions.node))";
     snprintf(d->base, sizeof d->base, "node:%d-%s-slim",
              local_version((const char *const[]){"node", "-e", ask, NULL}, NODE_MIN), a->debian);
     d->reads_npmrc = exists("package.json");
-    snprintf(d->install, sizeof d->install, "%s",
-             d->reads_npmrc ? with_npm : "COPY . .\nRUN chmod -R a+rX .\n");
+    snprintf(d->install, sizeof d->install, "%s" DERIVE_CHECKS "%s",
+             d->reads_npmrc ? with_npm : "COPY . .\n", p->file,
+             d->reads_npmrc ? "\nFROM base\nCOPY --from=build /app .\n" : "");
     d->probe = "node -e \"fetch('http://127.0.0.1:${PORT:-8080}/readyz').then((r) => "
                "process.exit(r.ok ? 0 : 1))\"";
     d->unused_lock =
@@ -122,5 +127,5 @@ void dockerfile_choose(struct dockerfile *d, const struct project *p, const stru
     if (p->language == &dev_python)
         choose_python(d, a);
     else
-        choose_node(d, a);
+        choose_node(d, p, a);
 }

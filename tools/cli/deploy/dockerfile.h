@@ -5,7 +5,7 @@
 #include "tools/cli/deploy/archive.h"
 
 struct dockerfile {
-    char base[64], libraries[512], install[1024];
+    char base[64], libraries[512], install[1024 + PROJECT_PATH_BYTES];
     const char *probe;
     bool reads_npmrc;        /* a build stage needs the project's .npmrc, and removes it */
     bool copies_env;         /* the author's own .dockerignore does not mention .env */

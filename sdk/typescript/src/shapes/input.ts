@@ -16,12 +16,12 @@ export interface Parameter {
 export class Input {
   /** Whether the function has no parameter, and so ignores what it gets. */
   readonly isIgnored: boolean;
-  readonly #shape: Shape;
+  readonly shape: Shape;
   readonly #isOptional: boolean;
   #fits: Predicate | undefined; // compiled on first use
 
   constructor({ shape, optional }: Parameter) {
-    this.#shape = shape;
+    this.shape = shape;
     this.#isOptional = optional;
     this.isIgnored = optional && isNever(shape);
   }
@@ -29,8 +29,8 @@ export class Input {
   /** Returns the argument for a request. If there is none, throws what `refuse` makes of the reason. */
   accept(request: unknown, refuse: (why: string) => Error): unknown {
     if (this.isIgnored) return request;
-    if (request !== undefined && (this.#fits ??= predicateOf(this.#shape))(request)) return request;
-    const argument = request === undefined ? this.#missing() : conform(this.#shape, request);
+    if (request !== undefined && (this.#fits ??= predicateOf(this.shape))(request)) return request;
+    const argument = request === undefined ? this.#missing() : conform(this.shape, request);
     if (argument instanceof Mismatch) throw refuse(issuesText(argument.issues));
     return argument;
   }
@@ -38,14 +38,14 @@ export class Input {
   /** A missing request, such as that of a GET without parameters, may stand for `null` or `{}`. */
   #missing(): unknown {
     if (this.#isOptional) return undefined;
-    if (conform(this.#shape, null) === null) return null;
-    const options = this.#shape.is === "union" ? this.#shape.options : [this.#shape];
-    return conform(this.#shape, options.some(({ is }) => is === "object" || is === "nonNull") ? {} : undefined);
+    if (conform(this.shape, null) === null) return null;
+    const options = this.shape.is === "union" ? this.shape.options : [this.shape];
+    return conform(this.shape, options.some(({ is }) => is === "object" || is === "nonNull") ? {} : undefined);
   }
 
   /** Returns the JSON Schema of the request, or `undefined` if it can be anything. */
   jsonSchema(): Json | undefined {
-    const schema = this.isIgnored ? {} : jsonSchemaOfShape(this.#shape, "request");
+    const schema = this.isIgnored ? {} : jsonSchemaOfShape(this.shape, "request");
     if (Object.keys(schema).length === 0) return undefined;
     const properties = membersOfOptions(schema["anyOf"] ?? []);
     return properties.size === 0 ? schema : { ...schema, properties: Object.fromEntries(properties) };

@@ -18,7 +18,7 @@ export function withExample(schema: Json): Json {
   return { ...schema, examples: schema["examples"] ?? [exampleOf(schema, "")] };
 }
 
-/** Returns the JSON Schema that a field's first value suggests: types are gone when the program runs. */
+/** Returns the JSON Schema that a field's first value suggests. */
 export function jsonSchemaLike(value: unknown, isState = false): Json {
   if (["string", "number", "boolean"].includes(typeof value)) return { type: typeof value };
   if (Array.isArray(value)) return { type: "array" };
@@ -87,6 +87,11 @@ const TEXTS: Readonly<Json> = {
   uuid: "7f3b2f6e-58a1-4c1e-9f0a-0d6b1f1f2c11",
 };
 
+/** Returns whether a schema stands for an object type inside itself, of which no example is known. */
+function isLeftOpen(schema: Json): boolean {
+  return schema["type"] === "object" && Object.keys(schema).length === 1;
+}
+
 /** Returns a value of a JSON Schema. A text in it is the name of its place. */
 function exampleOf(schema: Json, name: string): unknown {
   if ("default" in schema) return schema["default"];
@@ -94,18 +99,17 @@ function exampleOf(schema: Json, name: string): unknown {
   if ("const" in schema) return schema["const"];
   if ("enum" in schema) return schema["enum"][0];
   const choice = schema["anyOf"] ?? schema["oneOf"];
-  if (Array.isArray(choice)) return exampleOf(choice[0], name);
+  if (Array.isArray(choice)) return exampleOf(choice.find((each) => !isLeftOpen(each)) ?? choice[0], name);
   switch (schema["type"]) {
     case "string":
       return TEXTS[schema["format"]] ?? name;
     case "array":
-      return schema["items"]
-        ? [exampleOf(schema["items"], name)]
-        : (schema["prefixItems"] ?? []).map((item: Json) => exampleOf(item, name));
-    case "object":
-      return Object.fromEntries(
-        Object.entries(schema["properties"] ?? {}).map(([key, of]) => [key, exampleOf(of as Json, key)]),
-      );
+      return (schema["prefixItems"] ?? [schema["items"]].filter(Boolean)).map((item: Json) => exampleOf(item, name));
+    case "object": {
+      const members = Object.entries<Json>(schema["properties"] ?? {});
+      const shown = members.filter(([key, of]) => !isLeftOpen(of) || schema["required"]?.includes(key));
+      return Object.fromEntries(shown.map(([key, of]) => [key, exampleOf(of, key)]));
+    }
     case "integer":
     case "number":
       return schema["minimum"] ?? PLAIN[schema["type"]];

@@ -24,7 +24,7 @@ export class Gig extends Entity {
   } satisfies Calls<Gig>;
   count = 0;
 
-  book(_: { seat: number }) {
+  book(_: { seat?: number }) {
     throw failedPrecondition("sold out", FIELDS);
   }
 
@@ -32,7 +32,7 @@ export class Gig extends Entity {
     throw failedPrecondition("sold out", { code: "sold_out", data: "x".repeat(17 << 20) });
   }
 
-  crash(_: { seat: number }) {
+  crash(_: { seat?: number }) {
     throw new RangeError("a bug");
   }
 
@@ -77,7 +77,7 @@ export class Fan extends Entity {
   } satisfies Calls<Fan>;
   news: unknown = null;
 
-  async relay({ to = "g", method }: { to?: string; method: "book" | "crash" }) {
+  async relay({ to = "g", method }: { to?: any; method: "book" | "crash" }) {
     await this.ask(Gig, to)[method]({ seat: 7 });
   }
 
