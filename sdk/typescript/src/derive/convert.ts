@@ -123,7 +123,9 @@ export class Converter {
 
   #string(type: Type): Shape {
     const pattern = this.#patternOf(type);
-    return pattern === undefined ? { is: "string" } : { is: "string", pattern, type: this.#checker.typeToString(type) };
+    if (pattern === undefined) return { is: "string" };
+    const example = type.isTemplateLiteralType() ? type.texts.join("1") : "1"; // a digit fits any placeholder and any case
+    return { is: "string", pattern, type: this.#checker.typeToString(type), example };
   }
 
   #patternOf(type: Type): string | undefined {
@@ -173,7 +175,7 @@ export class Converter {
   /** Recognizes `interface JsonArray extends Array<Json> {}`. */
   #arrayInterface(type: Type, symbol: TypeSymbol | undefined): Shape | undefined {
     if (symbol?.flags !== SymbolFlags.Interface || !this.#checker.isArrayLikeType(type)) return undefined;
-    const shape = this.#begin(type, { is: "array", item: ANY as Shape });
+    const shape = this.#begin(type, { is: "array", item: ANY });
     shape.item = this.shapeOf(type.getNumberIndexType()!);
     return shape;
   }
@@ -201,7 +203,7 @@ export class Converter {
 
   /** Returns `undefined` for a function, and for an object with methods. */
   #object(type: Type): Shape | undefined {
-    const properties = type.getProperties().filter(({ escapedName }) => !/^__[@#]/.test(escapedName as string));
+    const properties = type.getProperties().filter(({ escapedName }) => !/^__[@#]/.test(escapedName));
     if (properties.some(({ flags }) => flags & SymbolFlags.Method)) return undefined;
     if (type.getCallSignatures().length + type.getConstructSignatures().length > 0) return undefined;
     const signatures = type.getIndexInfos().filter(({ keyType }) => !(keyType.flags & TypeFlags.ESSymbolLike));
@@ -231,7 +233,8 @@ export class Converter {
   }
 
   #signature({ keyType, valueType }: IndexInfo): ObjectShape["others"][number] {
-    const primitive = keyType.isIntersectionType() && keyType.getTypes().find(({ flags }) => flags & TypeFlags.Primitive);
+    const primitive =
+      keyType.isIntersectionType() && keyType.getTypes().find(({ flags }) => flags & TypeFlags.Primitive);
     const keys = this.#patternOf(primitive || keyType);
     return { shape: this.shapeOf(valueType), ...(keys !== undefined && { keys }) };
   }

@@ -163,7 +163,8 @@ function withDefaults(shape: Shape, pattern: ObjectBindingPattern): Shape {
   if (shape.is !== "object") return shape;
   const members = shape.members.map((member) => {
     const element = pattern.elements.find(
-      (each) => isBindingElement(each) && !each.dotDotDotToken && textOf(each.propertyName ?? each.name) === member.name,
+      (each) =>
+        isBindingElement(each) && !each.dotDotDotToken && textOf(each.propertyName ?? each.name) === member.name,
     );
     if (element === undefined) return member;
     const { name, initializer } = element;

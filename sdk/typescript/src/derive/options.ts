@@ -5,6 +5,8 @@ import { type API, JsxEmit, ModuleKind, ModuleResolutionKind, ScriptTarget } fro
 
 export type Options = Parameters<API["createProgram"]>[1];
 
+type ProjectOptions = Omit<Options, "baseUrl"> & { baseUrl?: string; pathsBasePath?: string };
+
 /** A program's options, and its files besides those that are asked for. */
 export interface Setup {
   options: Options;
@@ -33,7 +35,7 @@ const FIXED: Options = {
  */
 export function setupsOf(api: API, config: string | undefined): [quick: Setup, complete: Setup] {
   const parsed = config === undefined ? undefined : api.parseConfigFile(config);
-  const project = (parsed?.options ?? {}) as Options & { baseUrl?: string; pathsBasePath?: string };
+  const project = (parsed?.options ?? {}) as ProjectOptions;
   const { rootDirs, typeRoots, types = [], customConditions = [], configFilePath } = project;
   const options = {
     ...FIXED,
@@ -54,13 +56,15 @@ export function setupsOf(api: API, config: string | undefined): [quick: Setup, c
 }
 
 /** Resolves `baseUrl`, which this compiler no longer follows. `troupe` is the copy that runs the code. */
-function pathsOf(project: Options & { baseUrl?: string; pathsBasePath?: string }): Record<string, string[]> {
+function pathsOf(project: ProjectOptions): Record<string, string[]> {
   const { paths = {}, baseUrl, pathsBasePath = "" } = project;
   const extension = import.meta.url.endsWith(".ts") ? ".ts" : ".d.ts";
   const own = fileURLToPath(new URL("..", import.meta.url));
   const all = Object.entries({ ...(baseUrl !== undefined && { "*": ["*"] }), ...paths });
   return {
-    ...Object.fromEntries(all.map(([name, list]) => [name, list.map((path) => resolve(baseUrl ?? pathsBasePath, path))])),
+    ...Object.fromEntries(
+      all.map(([name, list]) => [name, list.map((path) => resolve(baseUrl ?? pathsBasePath, path))]),
+    ),
     troupe: [`${own}index${extension}`],
     "troupe/*": [`${own}*/index${extension}`],
   };

@@ -48,7 +48,11 @@ const COMPARISONS = new Set([
   SyntaxKind.ExclamationEqualsToken,
   SyntaxKind.ExclamationEqualsEqualsToken,
 ]);
-const ASSIGNMENTS = new Set([SyntaxKind.EqualsToken, SyntaxKind.BarBarEqualsToken, SyntaxKind.QuestionQuestionEqualsToken]);
+const ASSIGNMENTS = new Set([
+  SyntaxKind.EqualsToken,
+  SyntaxKind.BarBarEqualsToken,
+  SyntaxKind.QuestionQuestionEqualsToken,
+]);
 const LOGICAL = new Set([SyntaxKind.AmpersandAmpersandToken, SyntaxKind.BarBarToken, SyntaxKind.QuestionQuestionToken]);
 
 export class PromiseFinder {
@@ -86,7 +90,9 @@ export class PromiseFinder {
     return this.#checker.getSymbolAtLocation(names).flatMap((found, i) => {
       const name = names[i]!;
       const { parent } = name;
-      let symbol = isShorthandPropertyAssignment(parent) ? this.#checker.getShorthandAssignmentValueSymbol(parent) : found;
+      let symbol = isShorthandPropertyAssignment(parent)
+        ? this.#checker.getShorthandAssignmentValueSymbol(parent)
+        : found;
       if (symbol !== undefined && symbol.flags & SymbolFlags.Alias) symbol = this.#checker.getAliasedSymbol(symbol);
       if (symbol === undefined) return [];
       const isObject = isPropertyAccessExpression(parent) && parent.expression === name;
@@ -167,7 +173,8 @@ function useOfResult(node: Node): Use | undefined {
   const { parent } = whole;
   if (isIfStatement(parent) || isWhileStatement(parent) || isDoStatement(parent))
     return parent.expression === whole ? "truth" : undefined;
-  if (isConditionalExpression(parent) || isForStatement(parent)) return parent.condition === whole ? "truth" : undefined;
+  if (isConditionalExpression(parent) || isForStatement(parent))
+    return parent.condition === whole ? "truth" : undefined;
   if (isPrefixUnaryExpression(parent)) return parent.operator === SyntaxKind.ExclamationToken ? "truth" : undefined;
   if (isCallExpression(parent))
     return parent.arguments[0] === whole && parent.expression.getText() === "Boolean" ? "truth" : undefined;
@@ -175,7 +182,11 @@ function useOfResult(node: Node): Use | undefined {
   const { kind } = parent.operatorToken;
   if (COMPARISONS.has(kind)) {
     const other = (parent.left === whole ? parent.right : parent.left).getText();
-    return /^(?:null|undefined)$/.test(other) ? "presence" : /^(?:true|false|["'\d].*)$/.test(other) ? "equality" : undefined;
+    return /^(?:null|undefined)$/.test(other)
+      ? "presence"
+      : /^(?:true|false|["'\d].*)$/.test(other)
+        ? "equality"
+        : undefined;
   }
   const tests = [SyntaxKind.AmpersandAmpersandToken, SyntaxKind.BarBarToken, SyntaxKind.AmpersandAmpersandEqualsToken];
   return parent.left === whole && tests.includes(kind) ? "truth" : undefined;
@@ -190,7 +201,9 @@ function passesOn(node: Node): boolean {
 function isResultOf(node: Node, parent: Node): boolean {
   if (isConditionalExpression(parent)) return node === parent.whenTrue || node === parent.whenFalse;
   if (!isBinaryExpression(parent)) return true;
-  return node === parent.right || (node === parent.left && parent.operatorToken.kind === SyntaxKind.QuestionQuestionToken);
+  return (
+    node === parent.right || (node === parent.left && parent.operatorToken.kind === SyntaxKind.QuestionQuestionToken)
+  );
 }
 
 /**

@@ -2,7 +2,9 @@
 import { fileURLToPath } from "node:url";
 import type { Node } from "typescript/ast";
 
-const OWN = ["../../dist/", "../../src/"].map((folder) => fileURLToPath(new URL(folder, import.meta.url)).toLowerCase());
+const OWN = ["../../dist/", "../../src/"].map((folder) =>
+  fileURLToPath(new URL(folder, import.meta.url)).toLowerCase(),
+);
 
 /** Returns whether a file belongs to this package. The compiler lowercases paths where the file system ignores case. */
 export function isOwn(path: string): boolean {

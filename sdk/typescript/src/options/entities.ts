@@ -80,7 +80,13 @@ export const HANDLE_CALL: OptionRules = {
 
 export const TASK: OptionRules<TaskOptions> = {
   title: "task",
-  known: { timeout: TIMEOUT_NAMES, attempts: "retries retry maxretries maxattempts", concurrency: "", name: "id", input: "schema request" },
+  known: {
+    timeout: TIMEOUT_NAMES,
+    attempts: "retries retry maxretries maxattempts",
+    concurrency: "",
+    name: "id",
+    input: "schema request",
+  },
   misplaced: [["done label", "pass it to `startTask`"]],
   isClosed: true,
 };

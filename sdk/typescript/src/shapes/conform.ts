@@ -313,7 +313,11 @@ function typeName(value: unknown): string {
   if (value === null) return "null";
   if (Array.isArray(value)) return `an array of length ${value.length}`;
   if (typeof value === "bigint") return "a bigint";
-  return typeof value !== "object" ? `a ${typeof value}` : isPlainObject(value) ? "an object" : `a ${classNameOf(value)}`;
+  return typeof value !== "object"
+    ? `a ${typeof value}`
+    : isPlainObject(value)
+      ? "an object"
+      : `a ${classNameOf(value)}`;
 }
 
 function expected(shape: Shape, value: unknown, hint = ""): Mismatch {

@@ -54,7 +54,7 @@ class Writer {
       case "boolean":
         return { type: shape.is };
       case "string":
-        return shape.pattern === undefined ? { type: "string" } : { type: "string", pattern: shape.pattern };
+        return { type: "string", ...(shape.pattern && { pattern: shape.pattern, examples: [shape.example] }) };
       case "bigint":
         return { type: "integer" };
       case "date":
@@ -85,9 +85,7 @@ class Writer {
         return { type: "array", items: write(shape.item), ...(isRecursive && { examples: [[]] }) };
       }
       case "map":
-        return shape.key.is === "string"
-          ? { type: "object", additionalProperties: write(shape.item) }
-          : STORED["map"]!;
+        return shape.key.is === "string" ? { type: "object", additionalProperties: write(shape.item) } : STORED["map"]!;
       case "tuple":
         return tuple(shape, write);
       case "object":
@@ -100,7 +98,10 @@ function union(options: Json[]): Json {
   const nulls = options.filter(({ type }) => type === "null");
   const rest = options.filter(({ type }) => type !== "null");
   const isEnum = rest.length > 1 && rest.every((option) => "const" in option && option["type"] === rest[0]!["type"]);
-  const choices = [...(isEnum ? [{ type: rest[0]!["type"], enum: rest.map((option) => option["const"]) }] : rest), ...nulls];
+  const choices = [
+    ...(isEnum ? [{ type: rest[0]!["type"], enum: rest.map((option) => option["const"]) }] : rest),
+    ...nulls,
+  ];
   return choices.length === 1 ? choices[0]! : { anyOf: choices };
 }
 

@@ -107,7 +107,8 @@ class Writer {
     const isTag = ({ shape }: Member) => shape.is === "literal";
     const tests = [...members.filter(isTag), ...members.filter((member) => !isTag(member))].map((member) => {
       const name = JSON.stringify(member.name);
-      const value = member.name in Object.prototype ? `Object.hasOwn(v, ${name}) ? v[${name}] : undefined` : `v[${name}]`;
+      const value =
+        member.name in Object.prototype ? `Object.hasOwn(v, ${name}) ? v[${name}] : undefined` : `v[${name}]`;
       const absent = member.optional ? "" : "else return false;";
       return `x = ${value}; if (x !== undefined) { n++; ${this.#require(member.shape)} } ${absent}`;
     });

@@ -43,7 +43,7 @@ export interface UnsupportedShape {
 /** `nonNull` is the type `{}`. A union without options is `never`. */
 export type Shape =
   | { is: "any" | "nonNull" | "number" | "boolean" | "bigint" | "date" | "bytes" }
-  | { is: "string"; pattern?: string; type?: string }
+  | { is: "string"; pattern?: string; type?: string; example?: string }
   | { is: "literal"; value: Literal }
   | { is: "array" | "set"; item: Shape }
   | { is: "map"; key: Shape; item: Shape }
@@ -59,7 +59,8 @@ export function isNever(shape: Shape): boolean {
 
 /** Returns the shapes directly inside a shape, each with its step in a path. */
 function partsOf(shape: Shape): [step: string, part: Shape][] {
-  const items = (...all: (Shape | undefined)[]) => all.flatMap((part) => (part ? [["[]", part] as [string, Shape]] : []));
+  const items = (...all: (Shape | undefined)[]) =>
+    all.flatMap((part) => (part ? [["[]", part] as [string, Shape]] : []));
   switch (shape.is) {
     case "array":
     case "set":

@@ -138,14 +138,19 @@ export function task(first: TaskOptions | TaskDefinition["run"], second?: TaskDe
   if (options.input !== undefined && !("~standard" in Object(options.input)))
     throw new TypeError("the task option `input` must be a Standard Schema, such as one of Zod or Valibot");
   const site = (util as Partial<typeof util>).getCallSites?.(2, { sourceMap: false })[1]; // clients also run in Deno and Bun
-  return Object.defineProperties({ name: options.name, options, run }, { [BRAND]: { value: true }, [SITE]: { value: site } });
+  return Object.defineProperties(
+    { name: options.name, options, run },
+    { [BRAND]: { value: true }, [SITE]: { value: site } },
+  );
 }
 
 /** The checks of the tasks that a worker or a World has loaded. `undefined` if a task has a schema, or no types. */
 export const inputs = new WeakMap<TaskDefinition, TypedInput | undefined>();
 
 /** Returns the call of {@link task} that has created a task. Lines and columns start at 0. */
-export function siteOf(task: TaskDefinition): { scriptId: string; lineNumber: number; columnNumber: number } | undefined {
+export function siteOf(
+  task: TaskDefinition,
+): { scriptId: string; lineNumber: number; columnNumber: number } | undefined {
   const site = Reflect.get(task, SITE) as util.CallSiteObject | undefined;
   return site && { scriptId: site.scriptId, lineNumber: site.lineNumber - 1, columnNumber: site.columnNumber - 1 };
 }

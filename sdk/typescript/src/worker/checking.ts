@@ -86,7 +86,8 @@ function* checkState(kind: Kind, request: Request): Generator<Finding> {
     else put(known, fields.renames.stored.get(field) ?? field, value);
   }
   for (const [name, value] of Object.entries(known)) {
-    const shape = stateSchema === undefined ? kind.types?.fields.get(fields.renames.fieldOf(name, known) ?? name) : undefined;
+    const shape =
+      stateSchema === undefined ? kind.types?.fields.get(fields.renames.fieldOf(name, known) ?? name) : undefined;
     const issues = shape && value !== fields.initial[name] ? storedIssues(shape, value) : undefined;
     if (issues !== undefined) yield ["type_changed", name, issues];
     yield* compare(name, value, fields.initial[name], stateSchema === undefined && shape === undefined);

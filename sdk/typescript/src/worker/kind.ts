@@ -131,7 +131,8 @@ export class Kind {
   useTypes(): void {
     this.types = typesByClass.get(this.cls);
     if (this.types === undefined) return;
-    for (const method of [...this.methods.values(), ...this.#own.values()]) if (method !== undefined) this.#type(method);
+    for (const method of [...this.methods.values(), ...this.#own.values()])
+      if (method !== undefined) this.#type(method);
     if (this.types.isComplete) return;
     const defaults = Object.entries(this.fields.initial).map(([stored, value]) => [
       this.fields.renames.fieldOf(stored, this.fields.initial),
@@ -142,7 +143,9 @@ export class Kind {
 
   #type(method: Method): Method {
     const types = this.types?.methods.get(method.name);
-    return types === undefined ? method : Object.assign(method, { hasTypes: true, input: types.input, members: undefined });
+    return types === undefined
+      ? method
+      : Object.assign(method, { hasTypes: true, input: types.input, members: undefined });
   }
 
   /** Whether the class wants to know who watches its entities. */

@@ -1,9 +1,10 @@
 /** A kind with a method for each sort of type. Each method returns its argument. */
+/* eslint-disable @typescript-eslint/no-useless-default-assignment, @typescript-eslint/unified-signatures -- under test */
 import { z } from "zod";
 import { type Calls, Entity, log, table, task } from "../../src/index.ts";
 import type { Address, Branded, Json, Tree } from "./imported.ts";
 
-const order = z.object({ item: z.string().brand("item"), n: z.number().optional() });
+export const order = z.object({ item: z.string().brand("item"), n: z.number().optional() });
 declare enum Size {
   Small = "s",
   Large = "l",

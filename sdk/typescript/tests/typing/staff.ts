@@ -1,4 +1,5 @@
 /** Functions that the policies of typed_loading.test.ts call. Some forget an `await`. */
+/* eslint-disable @typescript-eslint/no-misused-promises -- these mistakes are under test */
 import { type Caller, type Policy, policy } from "../../src/index.ts";
 
 export const cache = new Map<string, Promise<boolean>>();

@@ -34,7 +34,14 @@ async function deposit(file: string): Promise<string> {
 
 function build(project: Project, outfile: string, options: BuildOptions): string {
   const common = { bundle: true, platform: "node", format: "esm", logLevel: "error" } as const;
-  buildSync({ ...common, external: ["troupe"], absWorkingDir: project.folder, entryPoints: ["src/app.ts"], outfile, ...options });
+  buildSync({
+    ...common,
+    external: ["troupe"],
+    absWorkingDir: project.folder,
+    entryPoints: ["src/app.ts"],
+    outfile,
+    ...options,
+  });
   return project.path(outfile);
 }
 
@@ -52,7 +59,10 @@ test("a bundle is checked by its sources", async () => {
 
 test("without its sources, a bundle is checked by those in its source map", async () => {
   const inline = WALLET.replace("}: Deposit", "}: { cents: number }");
-  for (const [wallet, outcome] of [[inline, BY_TYPE], [WALLET, BY_DEFAULT]] as const) {
+  for (const [wallet, outcome] of [
+    [inline, BY_TYPE],
+    [WALLET, BY_DEFAULT],
+  ] as const) {
     const project = new Project({ ...FILES, "src/wallet.ts": wallet });
     const bundle = build(project, "out.js", { sourcemap: "inline" });
     rmSync(project.path("src"), { recursive: true });

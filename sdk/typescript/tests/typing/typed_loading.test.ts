@@ -1,4 +1,5 @@
 /** Code that is refused when it loads: types that cannot be checked, and promises that a policy tests. */
+/* eslint-disable @typescript-eslint/no-misused-promises -- these mistakes are under test */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Caller, Entity, policy, table, task } from "../../src/index.ts";
@@ -52,7 +53,7 @@ test("a promise that `roles` tests for truth is refused", () => {
   const options = { roles: (_: unknown, { name }: Caller) => (isStaff(name) ? "staff" : null) };
   const kinds = [
     class extends Entity {
-      // @ts-expect-error As above.
+      // @ts-expect-error The compiler knows this one too.
       static access = policy(this, { roles: (_, { name }) => isStaff(name) && "staff" });
     },
     class extends Entity {
@@ -71,7 +72,7 @@ test("a promise that `roles` tests for truth is refused", () => {
       static access = policy(this, { roles: (_, { name }) => cache.get(name) && "staff" });
     },
     class extends Entity {
-      // @ts-expect-error As above.
+      // @ts-expect-error The compiler knows this one too.
       static access = policy(this, { roles: (_, { name }) => (cache.get(name) ?? isStaff(name)) && "staff" });
     },
     class extends Entity {

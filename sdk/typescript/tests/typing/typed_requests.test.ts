@@ -123,7 +123,8 @@ test("a request is checked against the type of its parameter", async () => {
 });
 
 test("the generated predicate accepts nothing that would be changed or refused", () => {
-  const shapeOf = (cls: EntityClass, method: string): Shape | undefined => kindOf(cls).methods.get(method)!.input?.shape;
+  const shapeOf = (cls: EntityClass, method: string): Shape | undefined =>
+    kindOf(cls).methods.get(method)!.input?.shape;
   const values = REQUESTS.map(([, request]) => request).filter((request) => request !== undefined);
   for (const method of kindOf(Echo).methods.keys()) {
     const shape = shapeOf(Echo, method)!;

@@ -25,7 +25,12 @@ export function checkEntries({ fields, types }: Kind, entries: readonly Imported
 }
 
 /** An exported entry may have members that its schema does not declare, as it had in the store. */
-function problemOf(field: CollectionField, shape: Shape | undefined, value: unknown, isExported: boolean): string | undefined {
+function problemOf(
+  field: CollectionField,
+  shape: Shape | undefined,
+  value: unknown,
+  isExported: boolean,
+): string | undefined {
   if (shape !== undefined) return storedIssues(shape, value, isExported ? "keep" : "refuse");
   const checked = field.schema?.["~standard"].validate(value);
   if (checked === undefined) return undefined;

@@ -99,7 +99,9 @@ function placesOf({ file, built }: Origin): { path: string; isShared: boolean }[
   const name = (from: string) => hash("sha256", paths.map((path) => relative(from, path)).join("\n")).slice(0, 32);
   const shared = { path: join(tmpdir(), `troupe-types-${process.getuid?.() ?? ""}`, name(sep)), isShared: true };
   const modules = nearest(loaded, "node_modules");
-  return modules ? [{ path: join(modules, ".cache", "troupe", name(dirname(modules))), isShared: false }, shared] : [shared];
+  return modules
+    ? [{ path: join(modules, ".cache", "troupe", name(dirname(modules))), isShared: false }, shared]
+    : [shared];
 }
 
 /** Another user who can write to a folder could switch the checks off. */
@@ -122,7 +124,10 @@ function deriverStamp(): string {
     const folder = dirname(DERIVER);
     const modules = readdirSync(folder).filter((name) => /^\w+\.[jt]s$/.test(name));
     const { version, dependencies } = JSON.parse(readFileSync(join(folder, "../../package.json"), "utf8"));
-    deriver = hash("sha256", JSON.stringify([version, dependencies, modules.map((name) => stampOf(join(folder, name)))]));
+    deriver = hash(
+      "sha256",
+      JSON.stringify([version, dependencies, modules.map((name) => stampOf(join(folder, name)))]),
+    );
   }
   return deriver;
 }

@@ -87,14 +87,19 @@ function originOfSubject(subject: Subject): Origin | undefined {
 }
 
 /** Prefers the innermost declaration at the position. A loader may shift positions, so a class's name counts too. */
-function declaredTypes({ declarations, exports }: FileTypes, subject: Subject, { position }: Origin): Types | undefined {
+function declaredTypes(
+  { declarations, exports }: FileTypes,
+  subject: Subject,
+  { position }: Origin,
+): Types | undefined {
   const alike = declarations.filter(({ types }) => types.is === (typeof subject === "function" ? "class" : "task"));
   const name = subject.name ?? "";
   const names = [name, name.replace(/^_|\$?\d+$/g, "")]; // bundlers make _Cart, Cart2 and Cart$1
   const named = names.map((each) => alike.filter((it) => it.name === each && each !== "")).find(({ length }) => length);
   const isHere = ({ start, end }: (typeof alike)[number]) =>
     position !== undefined && !isBefore(position, start) && isBefore(position, end);
-  const declaration = named?.filter(isHere).at(-1) ?? alike.filter(isHere).at(-1) ?? (named?.length === 1 ? named[0] : undefined);
+  const declaration =
+    named?.filter(isHere).at(-1) ?? alike.filter(isHere).at(-1) ?? (named?.length === 1 ? named[0] : undefined);
   return declaration?.types ?? exports.get(name);
 }
 

@@ -125,7 +125,9 @@ function commentedModules(bundle: string, line: number): string[] {
   const names = lines.flatMap((text) => MODULE_COMMENT.exec(text)?.[1] ?? []);
   const folders = names.length === 0 ? [] : [projectOf(bundle), dirname(bundle), process.cwd()];
   const folder = folders.find((each) => names.some((name) => isTypeScript(name) && existsSync(resolve(each, name))));
-  return folder === undefined ? [] : names.map((name) => resolve(folder, name)).map((file) => (existsSync(file) ? file : ""));
+  return folder === undefined
+    ? []
+    : names.map((name) => resolve(folder, name)).map((file) => (existsSync(file) ? file : ""));
 }
 
 /** Returns `src/a/b.ts` or `a/b.ts` for `dist/a/b.js`, or the `b.ts` beside `b.js`, if that exists. */

@@ -66,7 +66,10 @@ function addMethods(kind: Kind, result: KindTypes, found: Found, base: Function 
       const terms = method === undefined ? '{ keep: "durable", internal: true, request: schema }' : '["…", schema]';
       const entry = `${name}: ${terms.replace("…", method?.isTransaction ? "transaction" : (method?.terms.keep ?? ""))}`;
       forgetTypes(found.origin);
-      throw kind.mistake(`has a parameter that cannot be checked: ${problem}, or write \`${entry}\` in \`calls\``, name);
+      throw kind.mistake(
+        `has a parameter that cannot be checked: ${problem}, or write \`${entry}\` in \`calls\``,
+        name,
+      );
     }
     result.methods.set(name, { input: problem === undefined ? new Input(parameter) : undefined, text });
   }
