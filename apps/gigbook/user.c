@@ -136,20 +136,25 @@ enum {
     .request = &gigbook__##name##_request__descriptor,                                             \
     .response = &gigbook__##name##_response__descriptor
 
+/* A state can be large, so each handler checks before it changes anything. */
+#define WRITES TROUPE_METHOD_CHECKS_FIRST
+
 static const struct troupe_method methods[METHODS_N] = {
-    [CREATE] = {.name = "create", MESSAGES(create_user)},
-    [SET_PROFILE] = {.name = "set_profile", MESSAGES(set_profile)},
+    [CREATE] = {.name = "create", MESSAGES(create_user), .flags = WRITES},
+    [SET_PROFILE] = {.name = "set_profile", MESSAGES(set_profile), .flags = WRITES},
     [GET] = {.name = "get", MESSAGES(get_user), .flags = TROUPE_METHOD_READ},
-    [FOLLOW] = {.name = "follow", MESSAGES(follow)},
-    [UNFOLLOW] = {.name = "unfollow", MESSAGES(follow)},
-    [NOTE_FOLLOWING] = {.name = "note_following", MESSAGES(note_following)},
+    [FOLLOW] = {.name = "follow", MESSAGES(follow), .flags = WRITES},
+    [UNFOLLOW] = {.name = "unfollow", MESSAGES(follow), .flags = WRITES},
+    [NOTE_FOLLOWING] = {.name = "note_following", MESSAGES(note_following), .flags = WRITES},
     [FOLLOWERS] = {.name = "followers", MESSAGES(users), .flags = TROUPE_METHOD_READ},
     [FOLLOWING] = {.name = "following", MESSAGES(users), .flags = TROUPE_METHOD_READ},
-    [BOOKED] = {.name = "booked", MESSAGES(booked), .flags = TROUPE_METHOD_DURABLE},
-    [CANCELLED] = {.name = "cancelled", MESSAGES(cancelled), .flags = TROUPE_METHOD_DURABLE},
+    [BOOKED] = {.name = "booked", MESSAGES(booked), .flags = WRITES | TROUPE_METHOD_DURABLE},
+    [CANCELLED] = {.name = "cancelled",
+                   MESSAGES(cancelled),
+                   .flags = WRITES | TROUPE_METHOD_DURABLE},
     [INBOX] = {.name = "inbox", MESSAGES(inbox), .flags = TROUPE_METHOD_READ},
     [BOOKINGS] = {.name = "bookings", MESSAGES(user_bookings), .flags = TROUPE_METHOD_READ},
-    [PRUNE] = {.name = "prune", MESSAGES(prune)},
+    [PRUNE] = {.name = "prune", MESSAGES(prune), .flags = WRITES},
 };
 
 static const handler handlers[METHODS_N] = {
@@ -183,6 +188,7 @@ const struct troupe_kind user_kind = {
     .start = user_start,
     .call = call,
     .info = user_info,
+    .info_checks_first = true,
     .save = user_save,
     .stop = user_stop,
     .memory = user_memory,

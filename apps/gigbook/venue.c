@@ -151,18 +151,23 @@ enum {
     .request = &gigbook__##name##_request__descriptor,                                             \
     .response = &gigbook__##name##_response__descriptor
 
+/* A state can be large, so each handler checks before it changes anything. */
+#define WRITES TROUPE_METHOD_CHECKS_FIRST
+
 static const struct troupe_method methods[METHODS_N] = {
-    [CREATE] = {.name = "create", MESSAGES(create_venue)},
+    [CREATE] = {.name = "create", MESSAGES(create_venue), .flags = WRITES},
     [GET] = {.name = "get", MESSAGES(get_venue), .flags = TROUPE_METHOD_READ},
-    [OPEN_SLOTS] = {.name = "open_slots", MESSAGES(open_slots)},
-    [CLOSE_SLOT] = {.name = "close_slot", MESSAGES(close_slot)},
+    [OPEN_SLOTS] = {.name = "open_slots", MESSAGES(open_slots), .flags = WRITES},
+    [CLOSE_SLOT] = {.name = "close_slot", MESSAGES(close_slot), .flags = WRITES},
     [SLOTS] = {.name = "slots", MESSAGES(slots), .flags = TROUPE_METHOD_READ},
-    [BOOK] = {.name = "book", MESSAGES(book), .flags = TROUPE_METHOD_DURABLE},
-    [CANCEL] = {.name = "cancel", MESSAGES(cancel), .flags = TROUPE_METHOD_DURABLE},
-    [PAY] = {.name = "pay", MESSAGES(pay), .flags = TROUPE_METHOD_DURABLE},
+    [BOOK] = {.name = "book", MESSAGES(book), .flags = WRITES | TROUPE_METHOD_DURABLE},
+    [CANCEL] = {.name = "cancel", MESSAGES(cancel), .flags = WRITES | TROUPE_METHOD_DURABLE},
+    [PAY] = {.name = "pay", MESSAGES(pay), .flags = WRITES | TROUPE_METHOD_DURABLE},
     [BOOKINGS] = {.name = "bookings", MESSAGES(venue_bookings), .flags = TROUPE_METHOD_READ},
-    [PRUNE] = {.name = "prune", MESSAGES(prune)},
-    [FORGET_USER] = {.name = "forget_user", MESSAGES(forget_user), .flags = TROUPE_METHOD_DURABLE},
+    [PRUNE] = {.name = "prune", MESSAGES(prune), .flags = WRITES},
+    [FORGET_USER] = {.name = "forget_user",
+                     MESSAGES(forget_user),
+                     .flags = WRITES | TROUPE_METHOD_DURABLE},
 };
 
 static const handler handlers[METHODS_N] = {
@@ -198,6 +203,7 @@ const struct troupe_kind venue_kind = {
     .start = venue_start,
     .call = call,
     .info = venue_info,
+    .info_checks_first = true,
     .save = venue_save,
     .stop = venue_stop,
     .memory = venue_memory,

@@ -143,11 +143,11 @@ static enum troupe_outcome on_info(struct troupe_ctx *ctx, void *state,
 #define TAKES(request) &unique__##request##_request__descriptor, &unique__claim__descriptor
 
 static const struct troupe_method methods[] = {
-    {"claim", TAKES(claim), TROUPE_METHOD_DURABLE, on_claim},
-    {"confirm", TAKES(owner), TROUPE_METHOD_DURABLE, on_confirm},
-    {"release", TAKES(owner), TROUPE_METHOD_DURABLE, on_release},
+    {"claim", TAKES(claim), TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, on_claim},
+    {"confirm", TAKES(owner), TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, on_confirm},
+    {"release", TAKES(owner), TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, on_release},
     {"owner", TAKES(read), TROUPE_METHOD_READ, on_owner},
-    {"forget", TAKES(forget), TROUPE_METHOD_DURABLE, on_forget},
+    {"forget", TAKES(forget), TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, on_forget},
 };
 
 const struct troupe_kind unique_kind = {.name = "unique",

@@ -54,7 +54,9 @@ struct troupe_ctx; /* the current call; valid until the callback returns */
 
 enum troupe_outcome {
     TROUPE_CRASH = -1,
-    TROUPE_UNCHANGED = 0, /* the state did not change */
+    /* The state did not change. If the call has a request ID and the handler has cast, called or
+     * published, this counts as TROUPE_DURABLE, so that a retry does not repeat it. */
+    TROUPE_UNCHANGED = 0,
     /* The state changed and is saved in a batch within persist_interval_ms. Until then, the change
      * normally survives a process crash, but not a machine failure. */
     TROUPE_DIRTY = 1,
@@ -179,6 +181,9 @@ enum troupe_method_flags {
      * durable, and a constraint of a mapped table can refuse the call. The node serializes the
      * state before each call, so that it can roll the call back. */
     TROUPE_METHOD_TRANSACTION = 16,
+    /* The handler never changes the state before it fails. The node then need not serialize the
+     * state before each call: see troupe_fail. The test kit reports a handler that breaks this. */
+    TROUPE_METHOD_CHECKS_FIRST = 32,
 };
 
 /* A method of a kind. With the descriptors, callers can use JSON; NULL: the payload is opaque
@@ -290,8 +295,9 @@ struct troupe_kind {
     /* Handles the notifications in enum troupe_info_type. May be NULL if the kind uses none. */
     enum troupe_outcome (*info)(struct troupe_ctx *ctx, void *state,
                                 const struct troupe_info *info);
-    /* Serializes the whole state without changing it. Runs in every node turn in which the entity
-     * changed, not only before commits. A non-zero result crashes the entity. */
+    /* Serializes the whole state without changing it. Runs before each callback that may need a
+     * rollback, and in every node turn in which the entity changed, not only before commits. A
+     * non-zero result crashes the entity. */
     int (*save)(struct troupe_ctx *ctx, const void *state, struct troupe_buffer *out);
     /* Frees the memory. The node has saved the state before, unless the entity crashed or moved. */
     void (*stop)(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason reason);
@@ -335,6 +341,8 @@ struct troupe_kind {
 
     /* `info` runs as a transaction for reminders and the outcomes of tasks: see troupe_also. */
     bool reminders_are_transactions;
+    /* `info` never changes the state before it fails: see TROUPE_METHOD_CHECKS_FIRST. */
+    bool info_checks_first;
 
     const struct troupe_policy *policy; /* NULL: only the ACL decides */
 
@@ -369,8 +377,11 @@ TROUPE_API const struct troupe_plugin *troupe_plugin(void);
 TROUPE_API void troupe_reply(struct troupe_ctx *ctx, struct troupe_bytes payload);
 /* Like troupe_reply, with a protobuf message. */
 TROUPE_API void troupe_reply_message(struct troupe_ctx *ctx, const ProtobufCMessage *message);
-/* Rejects the call with an error status and a message for the caller. Does not roll back state
- * changes. Returns TROUPE_UNCHANGED, so a handler can write `return troupe_fail(…)`. */
+/* Rejects the call with an error status and a message for the caller. Returns TROUPE_UNCHANGED, so
+ * a handler can write `return troupe_fail(…)`. The node then rolls back all that the handler has
+ * done: its changes to the state and entries, its messages, events, view, reminders, tasks, timers,
+ * subscriptions and deferred replies. A changed state is rebuilt with `stop` and `start`. The same
+ * holds in `info`. To reject a call and keep its changes, return another outcome. */
 TROUPE_API enum troupe_outcome troupe_fail(struct troupe_ctx *ctx, enum troupe_status status,
                                            const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -561,10 +572,8 @@ TROUPE_RESULT TROUPE_API int troupe_also_message(struct troupe_ctx *ctx, const c
 /* ---- reminders and durable sends ---- */
 
 /* Reminders and pending sends are saved with the state. A callback that creates or cancels one is
- * treated as returning TROUPE_DURABLE. The exception is a call that uses troupe_fail and returns
- * TROUPE_UNCHANGED: its reminder and send operations are discarded. For example, if the second of
- * two sends fails, returning troupe_fail also discards the first. State changes are not rolled
- * back, so make them after the sends or undo them yourself. In start, save and stop, these
+ * treated as returning TROUPE_DURABLE, unless it returns troupe_fail. For example, if the second of
+ * two sends fails, returning troupe_fail also discards the first. In start, save and stop, these
  * functions fail with TROUPE_EINVAL. */
 
 /* How a periodic reminder handles periods missed while the node or store was down. */
@@ -579,9 +588,9 @@ enum troupe_catch_up {
  * name replaces the reminder.
  *
  * The reminder completes or advances in the same commit as the changes made by `info`, so it takes
- * effect exactly once, late if necessary. If `info` crashes, it is retried with backoff starting at
- * 1 s. After 16 attempts the reminder is parked until an operator intervenes (troupe reminders).
- * A repeating reminder continues with its next occurrence instead.
+ * effect exactly once, late if necessary. If `info` crashes or returns troupe_fail, it is retried
+ * with backoff starting at 1 s. After 16 attempts the reminder is parked until an operator
+ * intervenes (troupe reminders). A repeating reminder continues with its next occurrence instead.
  * `info` may reschedule or cancel the reminder. Deleting the entity deletes its reminders.
  *
  * Errors, which change nothing: TROUPE_EINVAL (name not 1 to 320 bytes, period below 1,000 ms,

@@ -13,6 +13,8 @@
  * The world automatically reports these bugs to world.on_mistake:
  *
  * - a handler changes the saved state despite TROUPE_UNCHANGED or TROUPE_METHOD_READ;
+ * - a callback changes the state and then fails, despite TROUPE_METHOD_CHECKS_FIRST or
+ *   info_checks_first;
  * - saving, loading and saving a state again produces different bytes;
  * - an entity sends to an unknown kind or method;
  * - a timer or reply arrives for a kind without `info`;

@@ -179,12 +179,14 @@ static void check_whole(struct troupe_ctx *ctx, struct world *w, const char *wha
 /* ---- after a handler ---- */
 
 void check__changes(struct troupe_ctx *ctx, struct world *w, const char *what, int outcome,
-                    bool reads, const struct troupe_bytes *before)
+                    unsigned flags, const struct troupe_bytes *before)
 {
     struct arena arena;
     struct troupe_bytes after;
     int did = outcome & OUTCOME_MASK;
-    if (outcome < 0)
+    bool reads = (flags & TROUPE_METHOD_READ) != 0;
+    bool fails = did == TROUPE_UNCHANGED && context__has_failed(ctx) && !reads;
+    if (outcome < 0 || (fails && (flags & TROUPE_METHOD_CHECKS_FIRST) == 0))
         return;
     if (reads && did != TROUPE_UNCHANGED)
         world__mistake(w, "%s: %s is a TROUPE_METHOD_READ but reported a change",
@@ -194,8 +196,16 @@ void check__changes(struct troupe_ctx *ctx, struct world *w, const char *what, i
     arena_init(&arena, 0, 0);
     if (check__take(ctx, &arena, &after)) {
         record__of(w, entity__name(ctx->es, ctx->e))->state_bytes = after.len;
-        if (did != TROUPE_UNCHANGED || (ctx->wrote && ctx->status == TROUPE_OK))
+        if (did != TROUPE_UNCHANGED || (ctx->wrote && !context__has_failed(ctx)))
             check_whole(ctx, w, what, &arena, after);
+        else if (fails && !troupe_bytes_equal(*before, after))
+            world__mistake(w,
+                           "%s: %s changed the state from %s to %s and then failed, so the change "
+                           "would stay: check first, or remove %s",
+                           entity__name(ctx->es, ctx->e), what,
+                           show(&arena, ctx->kind->def, *before),
+                           show(&arena, ctx->kind->def, after),
+                           ctx->info == NULL ? "TROUPE_METHOD_CHECKS_FIRST" : "info_checks_first");
         else if (!troupe_bytes_equal(*before, after))
             world__mistake(w,
                            "%s: %s returned TROUPE_UNCHANGED but changed the state from %s to %s: "

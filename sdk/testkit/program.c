@@ -142,7 +142,7 @@ static int search_state(const struct pass *p, struct troupe_ctx *ctx, int outcom
     return TROUPE_CRASH;
 }
 
-static enum troupe_outcome end_handler(struct pass *p, struct troupe_ctx *ctx, bool reads,
+static enum troupe_outcome end_handler(struct pass *p, struct troupe_ctx *ctx, unsigned flags,
                                        enum troupe_outcome outcome)
 {
     struct world_run run = stop_clock(p, outcome);
@@ -153,7 +153,7 @@ static enum troupe_outcome end_handler(struct pass *p, struct troupe_ctx *ctx, b
         if (rpc->client == WORLD_CLIENT)
             calls__ran(p->by->w, rpc->calls[ctx->m->index].sequence, outcome);
     }
-    check__changes(ctx, p->by->w, run.what, outcome, reads, p->seen);
+    check__changes(ctx, p->by->w, run.what, outcome, flags, p->seen);
     arena_close(&p->before_in);
     end(p, ctx, &run);
     return outcome;
@@ -169,7 +169,7 @@ static enum troupe_outcome run_bytes(struct troupe_ctx *ctx, void *state, size_t
     const struct troupe_method *m = &p.real->methods[method];
     start_clock(&p, m->name);
     enum troupe_outcome outcome = (cast ? p.real->cast : p.real->call)(ctx, state, method, own);
-    return end_handler(&p, ctx, (m->flags & TROUPE_METHOD_READ) != 0, outcome);
+    return end_handler(&p, ctx, m->flags, outcome);
 }
 
 static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t method,
@@ -207,7 +207,7 @@ static enum troupe_outcome handle(struct troupe_ctx *ctx, void *state, const voi
     const void *own = own_request(ctx, m);
     start_clock(&p, m->name);
     enum troupe_outcome outcome = m->handle(ctx, state, own);
-    return end_handler(&p, ctx, (m->flags & TROUPE_METHOD_READ) != 0, outcome);
+    return end_handler(&p, ctx, m->flags, outcome);
 }
 
 static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struct troupe_info *from)
@@ -231,7 +231,8 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
         outcome = TROUPE_DIRTY; /* the state is kept whatever it says */
     else if (is_news && ctx->status != TROUPE_OK)
         p.seen = NULL; /* dropped here */
-    return end_handler(&p, ctx, false, outcome);
+    return end_handler(&p, ctx, p.real->info_checks_first ? TROUPE_METHOD_CHECKS_FIRST : 0,
+                       outcome);
 }
 
 /* ---- states ---- */

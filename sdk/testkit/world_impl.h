@@ -430,8 +430,8 @@ bool check__is_due(struct world *w, struct record *r);
 /* The program's mirror. Ends the program if the node would not take its kinds. */
 struct mirror *check__open_mirror(struct world *w, struct program *program);
 void check__close_mirror(struct mirror *mirror);
-/* `what` has returned; the state was `before`, if that was looked at. */
+/* `what` has returned; the state was `before`, if that was looked at. `flags` are its method's. */
 void check__changes(struct troupe_ctx *ctx, struct world *w, const char *what, int outcome,
-                    bool reads, const struct troupe_bytes *before);
+                    unsigned flags, const struct troupe_bytes *before);
 
 #endif

@@ -80,7 +80,8 @@ static const struct troupe_kind order_kind = {.name = "order",
                                               .state_is_message = true};
 
 #define AMOUNT                                                                                     \
-    &checkout__amount_request__descriptor, &checkout__store__descriptor, TROUPE_METHOD_DURABLE
+    &checkout__amount_request__descriptor, &checkout__store__descriptor,                           \
+        TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST
 static const struct troupe_method store_methods[] = {{"add", AMOUNT, add}, {"take", AMOUNT, take}};
 #define STORE(name_)                                                                               \
     {                                                                                              \

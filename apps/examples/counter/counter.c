@@ -128,12 +128,15 @@ static enum troupe_outcome call(struct troupe_ctx *ctx, void *state, size_t meth
 /* ---- the kind and the plug-in ---- */
 
 static const struct troupe_method methods[METHODS_N] = {
-    [INCR] = {"incr", &counter__incr_request__descriptor, &counter__value__descriptor, 0},
+    [INCR] = {"incr", &counter__incr_request__descriptor, &counter__value__descriptor,
+              TROUPE_METHOD_CHECKS_FIRST},
     [INCR_DURABLE] = {"incr_durable", &counter__incr_request__descriptor,
-                      &counter__value__descriptor, TROUPE_METHOD_DURABLE},
+                      &counter__value__descriptor,
+                      TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST},
     [READ] = {"read", &counter__read_request__descriptor, &counter__value__descriptor,
               TROUPE_METHOD_READ},
-    [SET] = {"set", &counter__set_request__descriptor, &counter__value__descriptor, 0},
+    [SET] = {"set", &counter__set_request__descriptor, &counter__value__descriptor,
+             TROUPE_METHOD_CHECKS_FIRST},
 };
 
 static const struct troupe_kind counter = {

@@ -25,8 +25,8 @@ static enum troupe_outcome take(struct troupe_ctx *ctx, void *state, const void 
 }
 
 static const struct troupe_method methods[] = {
-    {"take", &limiter__take_request__descriptor, &limiter__answer__descriptor, TROUPE_METHOD_NO_IDS,
-     take},
+    {"take", &limiter__take_request__descriptor, &limiter__answer__descriptor,
+     TROUPE_METHOD_NO_IDS | TROUPE_METHOD_CHECKS_FIRST, take},
 };
 
 static const struct troupe_kind limiter = {.name = "limiter",

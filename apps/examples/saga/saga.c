@@ -142,9 +142,9 @@ static enum troupe_outcome wait(struct troupe_ctx *ctx, void *state, const void 
 
 #define MESSAGES(request) &saga__##request##__descriptor, &saga__order__descriptor
 static const struct troupe_method order_methods[] = {
-    {"place", MESSAGES(place_request), TROUPE_METHOD_DURABLE, place},
+    {"place", MESSAGES(place_request), TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, place},
     {"wait", MESSAGES(nothing), TROUPE_METHOD_NO_IDS, wait},
-    {"taken", MESSAGES(taken_request), TROUPE_METHOD_DURABLE, taken},
+    {"taken", MESSAGES(taken_request), TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, taken},
 };
 static const struct troupe_kind order_kind = {.name = "order",
                                               .methods = order_methods,
@@ -153,7 +153,9 @@ static const struct troupe_kind order_kind = {.name = "order",
                                               .state_is_message = true,
                                               .info = info};
 
-#define AMOUNT &saga__amount_request__descriptor, &saga__nothing__descriptor, TROUPE_METHOD_DURABLE
+#define AMOUNT                                                                                     \
+    &saga__amount_request__descriptor, &saga__nothing__descriptor,                                 \
+        TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST
 static const struct troupe_method store_methods[] = {{"add", AMOUNT, add}, {"take", AMOUNT, take}};
 #define STORE(name_)                                                                               \
     {                                                                                              \

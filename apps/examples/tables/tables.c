@@ -82,9 +82,9 @@ static enum troupe_outcome take_notice(struct troupe_ctx *ctx, void *state, cons
 
 #define REQUEST &tables__guest_request__descriptor, &tables__table__descriptor
 static const struct troupe_method table_methods[] = {
-    {"reserve", REQUEST, TROUPE_METHOD_DURABLE, reserve},
-    {"seat", REQUEST, TROUPE_METHOD_DURABLE, seat},
-    {"clear", REQUEST, TROUPE_METHOD_DURABLE, clear},
+    {"reserve", REQUEST, TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, reserve},
+    {"seat", REQUEST, TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, seat},
+    {"clear", REQUEST, TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, clear},
 };
 static const struct troupe_kind table = {.name = "table",
                                          .methods = table_methods,
@@ -94,8 +94,8 @@ static const struct troupe_kind table = {.name = "table",
                                          .state_is_message = true};
 
 static const struct troupe_method guest_methods[] = {
-    {"notify", &tables__notice__descriptor, &tables__guest__descriptor, TROUPE_METHOD_DURABLE,
-     take_notice},
+    {"notify", &tables__notice__descriptor, &tables__guest__descriptor,
+     TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, take_notice},
 };
 static const struct troupe_kind guest = {.name = "guest",
                                          .methods = guest_methods,

@@ -144,7 +144,7 @@ int entries__conclude(struct troupe_ctx *ctx, int outcome)
     struct entity_entries *own = entity__entries(ctx->e);
     if (own == NULL)
         return outcome;
-    if (outcome == TROUPE_UNCHANGED && ctx->status != TROUPE_OK) {
+    if (outcome == TROUPE_UNCHANGED && context__has_failed(ctx)) {
         entries__undo(ctx);
         return outcome;
     }

@@ -105,9 +105,9 @@ static inline bool indexing__has_callbacks(const struct kind *k)
 struct index_update *indexing__compute(struct troupe_ctx *ctx, enum old_rows old);
 /* Updates the set after `start`, which may change the state. The next save stores both. */
 void indexing__started(struct troupe_ctx *ctx);
-/* Runs a handler and prepares the set. If an index fails, undoes the handler and fails its call. */
-int indexing__run(struct troupe_ctx *ctx, int (*handler)(struct troupe_ctx *ctx, void *data),
-                  void *data);
+/* Prepares the set after a handler, and returns the outcome to use. If an index fails, fails the
+ * call; the caller must then roll the handler back. */
+int indexing__check_rows(struct troupe_ctx *ctx, int outcome);
 
 /* ---- visit.c: the built-in method $index ---- */
 

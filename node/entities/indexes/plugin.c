@@ -1,7 +1,6 @@
 /* Runs troupe_index.rows, and implements the function that it calls. */
 #include "common/base/utf8.h"
 #include "node/entities/indexes/indexing.h"
-#include "node/entities/rollback/savepoint.h"
 #include "proto/json/scan.h"
 
 static void add_order(struct index_key *key, const struct troupe_order *value)
@@ -83,38 +82,22 @@ void indexing__started(struct troupe_ctx *ctx)
     indexing__distrust(e);
 }
 
-/* `before` is NULL in a transaction, which rolls a failed participant back automatically. */
-static int check_rows(struct troupe_ctx *ctx, int outcome, struct savepoint *before)
+int indexing__check_rows(struct troupe_ctx *ctx, int outcome)
 {
-    if (!indexing__is_needed(ctx, outcome) ||
-        (outcome == TROUPE_UNCHANGED && ctx->status != TROUPE_OK))
+    if (!indexing__is_needed(ctx, outcome))
         return outcome;
     struct index_update *update = indexing__compute(ctx, OLD_ROWS_WRONG);
-    if (update != NULL && update->status == TROUPE_OK) {
+    if (update == NULL)
+        return TROUPE_CRASH;
+    if (update->status == TROUPE_OK) {
         ctx->index_update = update;
         return outcome;
     }
-    if (update == NULL || (before != NULL && savepoint_restore(before, ctx) != 0))
-        return TROUPE_CRASH;
     ctx->undone = true;
-    ctx->payload = troupe_bytes(NULL, 0);
     if (ctx->m == NULL)
         troupe_log(ctx, TROUPE_LOG_ERROR, "%s", update->why);
     return context__fail_as(ctx, update->status,
                             update->status == TROUPE_INTERNAL ? MAY_HAVE_RUN(FAULT)
                                                               : MAY_HAVE_RUN(NODE),
                             "%s. Nothing was changed", update->why);
-}
-
-int indexing__run(struct troupe_ctx *ctx, int (*handler)(struct troupe_ctx *ctx, void *data),
-                  void *data)
-{
-    struct savepoint before;
-    if (ctx->participant != NULL)
-        return check_rows(ctx, handler(ctx, data), NULL);
-    if (savepoint_take(&before, ctx, SAVEPOINT_EFFECTS | SAVEPOINT_STATE) != 0)
-        return TROUPE_CRASH;
-    int outcome = check_rows(ctx, handler(ctx, data), &before);
-    savepoint_release(&before);
-    return outcome;
 }

@@ -56,7 +56,7 @@ int planning__read(struct entities *es, struct entity *e, struct troupe_bytes by
 /* Returns whether the handler has answered that it has done nothing. */
 static bool is_refusal(const struct troupe_ctx *ctx, int outcome)
 {
-    return outcome == TROUPE_UNCHANGED && ctx->m != NULL && ctx->status != TROUPE_OK;
+    return outcome == TROUPE_UNCHANGED && ctx->m != NULL && context__has_failed(ctx);
 }
 
 /* A reminder calls its own entity, so unlike a send or a task it cannot follow a deletion. */

@@ -45,6 +45,14 @@ struct savepoint {
 /* Takes a savepoint of the context's entity. Returns 0, or an error that leaves nothing to release;
  * ctx->crash then has the reason if the kind could not save its state. */
 int savepoint_take(struct savepoint *s, struct troupe_ctx *ctx, unsigned parts);
+/* Takes a savepoint with only SAVEPOINT_EFFECTS of an entity without `extra`, which has no timers,
+ * subscriptions or plans to copy. Such a savepoint is not released. */
+static inline void savepoint_take_bare(struct savepoint *s, const struct troupe_ctx *ctx)
+{
+    s->parts = SAVEPOINT_EFFECTS;
+    s->bytes = ctx->e->bytes;
+    s->effects = (struct undo){.call_id = ctx->es->next_call_id, .planned = ctx->planned};
+}
 /* Returns the entity to the savepoint, at most once. The context's reply stays. After an error, the
  * caller must crash the entity; ctx->crash has the reason.
  *

@@ -93,7 +93,7 @@ struct troupe_ctx {
     uint8_t barred;            /* bits of enum context_bar */
     /* Replies that this callback has deferred, and deferred replies that it has given. */
     struct deferred *deferred_replies;
-    bool undone;    /* nothing of a worker's result was applied: see errands__apply */
+    bool undone;    /* the callback was rolled back, or its worker's result not applied */
     bool planned;   /* the callback has changed the entity's plans */
     bool wrote;     /* the callback has changed the entity's collections */
     bool scratched; /* the callback has asked for scratch memory */
@@ -102,6 +102,12 @@ struct troupe_ctx {
     struct troupe_caller caller; /* filled in on demand, as is caller_room */
     uint8_t caller_room[BEHALF_BYTES_MAX];
 };
+
+/* Returns whether the callback has rejected its call. A deferred reply is no rejection. */
+static inline bool context__has_failed(const struct troupe_ctx *ctx)
+{
+    return ctx->status != TROUPE_OK && ctx->status != (enum troupe_status)DEDUP_OWED;
+}
 
 /* Returns the error with which the callback's call has failed. */
 static inline struct rpc_error context__error(const struct troupe_ctx *ctx)

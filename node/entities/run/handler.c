@@ -17,6 +17,7 @@
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/policy/guard.h"
+#include "node/entities/rollback/atomic.h"
 #include "node/entities/run/dangling.h"
 #include "node/entities/run/results.h"
 #include "node/entities/tables/tables_in.h"
@@ -378,30 +379,24 @@ static int call_handler_with(struct troupe_ctx *ctx, void *payload)
     return call_handler(ctx, ctx->m, *(struct troupe_bytes *)payload);
 }
 
-__attribute__((noinline)) static int run_indexed(struct troupe_ctx *ctx,
-                                                 struct troupe_bytes payload)
-{
-    bool reads = (ctx->kind->def->methods[ctx->m->method].flags & TROUPE_METHOD_READ) != 0;
-    return reads ? call_handler_with(ctx, &payload)
-                 : indexing__run(ctx, call_handler_with, &payload);
-}
-
 static inline int run_callback(struct troupe_ctx *ctx, struct message *m,
                                struct troupe_bytes payload)
 {
-    return indexing__has_callbacks(ctx->kind) ? run_indexed(ctx, payload)
-                                              : call_handler(ctx, m, payload);
+    unsigned flags = ctx->kind->def->methods[m->method].flags;
+    if (ctx->kind->worker != NULL || (flags & TROUPE_METHOD_READ) != 0)
+        return call_handler(ctx, m, payload);
+    return atomic__run(ctx, (flags & TROUPE_METHOD_CHECKS_FIRST) != 0, call_handler_with, &payload);
 }
 
-/* Returns whether the handler changed nothing. It may have sent casts, calls or events, which a
- * retry must not repeat. */
+/* Returns whether the handler changed nothing. */
 static inline bool has_rejected(const struct troupe_ctx *ctx, int outcome)
 {
     if (outcome != TROUPE_UNCHANGED || ctx->e->tabled)
         return false;
-    if (ctx->status != TROUPE_OK) /* a failure undoes sends and reminders */
+    if (context__has_failed(ctx)) /* a failure undoes sends and reminders */
         return true;
-    return !ctx->planned && !ctx->wrote && ctx->deferred_replies == NULL;
+    return !ctx->planned && !ctx->wrote &&
+           (ctx->deferred_replies == NULL || ctx->status != TROUPE_OK);
 }
 
 void handler__run(struct entities *es, struct entity *e, struct message *m, enum entity_input input)
@@ -476,8 +471,9 @@ int handler__call_info(struct troupe_ctx *ctx, struct troupe_info *info)
 {
     ctx->info = info;
     bool is_offer = info->type == TROUPE_INFO_TAKEN || info->type == TROUPE_INFO_REREAD;
-    return indexing__has_callbacks(ctx->kind) && !is_offer ? indexing__run(ctx, call_info, info)
-                                                           : call_info(ctx, info);
+    if (ctx->kind->worker != NULL || is_offer)
+        return call_info(ctx, info);
+    return atomic__run(ctx, ctx->kind->def->info_checks_first, call_info, info);
 }
 
 /* In C, even a denied call runs `start`. Its timers and subscriptions must not bring back a deleted

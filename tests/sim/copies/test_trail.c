@@ -52,6 +52,14 @@ static int open_trails(void **state)
     moody_kind = bag_kind;
     moody_kind.name = "moody";
     moody_kind.save = moody_save;
+    /* So that only records and commits call `save`. */
+    static struct troupe_method methods[32];
+    assert_true(bag_kind.methods_n <= sizeof methods / sizeof methods[0]);
+    for (size_t i = 0; i < bag_kind.methods_n; i++) {
+        methods[i] = bag_kind.methods[i];
+        methods[i].flags |= TROUPE_METHOD_CHECKS_FIRST;
+    }
+    moody_kind.methods = methods;
     inky_kind = diary_kind;
     inky_kind.call = inky_call;
     mood = (struct mood){0};

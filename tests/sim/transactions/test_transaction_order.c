@@ -329,7 +329,7 @@ static void a_cast_that_joins_an_aside_does_not_split_a_commit(void **state)
     t.on_store = count_requests;
     commits_n = 0;
     begin(0, ann, "add 1");
-    assert_reply(call(0, bob, "plain", TEXT("cast %s (log b)", ann)), "100");
+    assert_reply(call(0, bob, "balance", TEXT("cast %s (log b)", ann)), "100");
     assert_reply(run(ann, "add 1"), "103");
     assert_int_equal(commits_n, 1);
 }

@@ -23,8 +23,10 @@ static enum troupe_outcome incr(struct troupe_ctx *ctx, void *state, const void 
     return TROUPE_DIRTY;
 }
 
-static const struct troupe_method typed_methods[] = {
-    {.name = "incr", .request = &counter__incr_request__descriptor, .handle = incr}};
+static const struct troupe_method typed_methods[] = {{.name = "incr",
+                                                      .request = &counter__incr_request__descriptor,
+                                                      .flags = TROUPE_METHOD_CHECKS_FIRST,
+                                                      .handle = incr}};
 
 const struct troupe_kind tally_typed = {
     .name = "tally",
@@ -80,7 +82,8 @@ static void stop(struct troupe_ctx *ctx, void *state, enum troupe_stop_reason re
     free(t);
 }
 
-static const struct troupe_method by_hand_methods[] = {{.name = "incr"}};
+static const struct troupe_method by_hand_methods[] = {
+    {.name = "incr", .flags = TROUPE_METHOD_CHECKS_FIRST}};
 
 const struct troupe_kind tally_by_hand = {
     .name = "tally",

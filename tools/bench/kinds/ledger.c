@@ -85,7 +85,9 @@ static const struct troupe_kind order_kind = {.name = "order",
                                               .state = &saga__order__descriptor,
                                               .state_is_message = true};
 
-#define AMOUNT &saga__amount_request__descriptor, &saga__nothing__descriptor, TROUPE_METHOD_DURABLE
+#define AMOUNT                                                                                     \
+    &saga__amount_request__descriptor, &saga__nothing__descriptor,                                 \
+        TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST
 static const struct troupe_method store_methods[] = {
     {"add", AMOUNT, add},
     {"take", AMOUNT, take},

@@ -38,8 +38,7 @@ static enum troupe_outcome refuse(struct troupe_ctx *ctx, const struct step *ste
     return troupe_fail_with(ctx, TROUPE_ALREADY_EXISTS, &cause, MEMBER_REFUSAL "%s", data);
 }
 
-/* In a transaction, a handler that refuses applies its effects first, and the node must undo them.
- */
+/* A handler that refuses applies its effects first, and the node must undo them. */
 static enum troupe_outcome run(struct troupe_ctx *ctx, struct member_state *kept,
                                struct member_request request, bool new_subscription)
 {
@@ -50,14 +49,12 @@ static enum troupe_outcome run(struct troupe_ctx *ctx, struct member_state *kept
     const struct order *o = step->order;
     combined__check_caller(w, o, troupe_caller(ctx), "the handler");
     traces__check_in_c(ctx, o);
-    if (!step->refuses || o->transaction != NULL) {
-        int rc = apply_effects(ctx, step, true);
-        if (rc == TROUPE_ELIMIT && w->combined->has_relays)
-            return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "`backlog-max` is reached");
-        if (rc != 0 || (rc = apply_effects(ctx, step, false)) != 0)
-            combined__fail(w, o, "an effect fails: %s", troupe_error_text(rc));
-        *kept = step->state;
-    }
+    *kept = step->state;
+    int rc = apply_effects(ctx, step, true);
+    if (rc == TROUPE_ELIMIT && w->combined->has_relays)
+        return troupe_fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "`backlog-max` is reached");
+    if (rc != 0 || (rc = apply_effects(ctx, step, false)) != 0)
+        combined__fail(w, o, "an effect fails: %s", troupe_error_text(rc));
     if (step->refuses)
         return refuse(ctx, step);
     troupe_reply(ctx, troupe_bytes(&step->number, sizeof step->number));

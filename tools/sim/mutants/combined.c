@@ -4,6 +4,8 @@
 #include "node/entities/dedup/archive_impl.h"
 #include "node/entities/dedup/joint.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/format/format.h"
+#include "node/entities/rollback/savepoint.h"
 #include "node/entities/tasks/tasks_impl.h"
 #include "node/membership/links.h"
 #include "proto/peer_method.h"
@@ -83,6 +85,18 @@ WRAP(void, relay_ask, (struct members * m, uint32_t via, struct runtime_peer_req
         peer_method_of(peer->rpc.calls) == PEER_METHOD_PREPARE)
         via = NODE_NONE;
     __real_relay_ask(m, via, peer);
+}
+
+/* ---- errors of C handlers ---- */
+
+WRAP(int, savepoint_restore, (struct savepoint * s, struct troupe_ctx *ctx))
+{
+    bool is_of_callback = (s->parts & SAVEPOINT_RECORDED) == 0;
+    if (is_of_callback && is == MUTANT_ERROR_KEEPS_STATE)
+        s->parts &= ~(unsigned)SAVEPOINT_STATE;
+    if (is_of_callback && is == MUTANT_ERROR_KEEPS_CASTS && (s->parts & SAVEPOINT_STATE) != 0)
+        return ctx->kind->format->restore(s, ctx);
+    return __real_savepoint_restore(s, ctx);
 }
 
 /* ---- tasks ---- */

@@ -148,6 +148,8 @@ enum mutant {
     MUTANT_REJECTION_UNSAVED,  /* the next message leaves before a rejection is committed */
     MUTANT_PLAN_ENTRY_STAYS,   /* the entry of a removed plan stays in the store */
     MUTANT_PLANS_NOT_UNDONE,   /* a rollback keeps the transaction's plans */
+    MUTANT_ERROR_KEEPS_STATE,  /* a C handler's error leaves its change to the state */
+    MUTANT_ERROR_KEEPS_CASTS,  /* a C handler's error leaves its casts and events */
     MUTANT_PLANS_UNREAD,       /* an entity runs without the plans in its entries */
     MUTANT_DELETION_DROPS,     /* a deletion drops the messages in entries */
     MUTANT_EQUAL_REFUSED,      /* a full entity refuses a sender that is as full */

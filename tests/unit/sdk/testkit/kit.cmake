@@ -1,5 +1,5 @@
 # The test kit finds what it says that it finds. The counter lends its messages.
-foreach(name test_kit test_kit_unchecked test_kit_mistakes test_kit_moves test_kit_tags)
+foreach(name test_kit test_kit_unchecked test_kit_mistakes test_kit_moves test_kit_rollback test_kit_tags)
   troupe_test(${name} LABELS unit SOURCES ${name}.c probe.c LIBS counter_kind troupe_test_kit)
 endforeach()
 troupe_test(test_kit_topics LABELS unit SOURCES test_kit_topics.c ${CMAKE_SOURCE_DIR}/tests/sim/fixtures/board.c
