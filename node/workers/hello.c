@@ -334,9 +334,12 @@ static const char *last_name(struct reader *r, const char *path)
     return last;
 }
 
-static struct redaction read_redaction(struct reader *r, const json_t *all)
+/* A path counts as its last name only for what is hidden. */
+static const char *const *read_names(struct reader *r, const json_t *history, const char *key,
+                                     bool has_paths, size_t *count)
 {
     enum { NAMES_MAX = 64, NAME_BYTES_MAX = 255 };
+    const json_t *all = json_object_get(history, key);
     const char **names = arena_calloc(r->arena, 2 * json_array_size(all) + 1, sizeof *names);
     bool is_valid = all == NULL || (json_is_array(all) && json_array_size(all) <= NAMES_MAX);
     bool has_memory = names != NULL;
@@ -349,14 +352,15 @@ static struct redaction read_redaction(struct reader *r, const json_t *all)
         const char *last = name == NULL ? NULL : last_name(r, name);
         has_memory = last != NULL;
         names[n++] = name;
-        if (has_memory && strcmp(name, last) != 0)
+        if (has_memory && has_paths && strcmp(name, last) != 0)
             names[n++] = last;
     }
     if (!is_valid)
-        fail(r, "redact", "expected a list of at most 64 names of 1 to 255 bytes, without commas");
+        fail(r, key, "expected a list of at most 64 names of 1 to 255 bytes, without commas");
     if (!has_memory)
         fail_memory(r);
-    return (struct redaction){names, n};
+    *count = n;
+    return names;
 }
 
 static int read_history(struct reader *r, const json_t *kind, struct worker_kind *k)
@@ -370,7 +374,8 @@ static int read_history(struct reader *r, const json_t *kind, struct worker_kind
         return fail_memory(r);
     history->changes = number(r, from, "changes", CHANGES, CHANGES_MAX);
     history->days = number(r, from, "days", DAYS, DAYS_MAX);
-    history->redact = read_redaction(r, json_object_get(from, "redact"));
+    history->redact.names = read_names(r, from, "redact", true, &history->redact.n);
+    history->redact.shown = read_names(r, from, "requests", false, &history->redact.shown_n);
     history->after_delete = read_switch(r, from, "after_delete", false);
     k->history = history;
     if (history->changes == 0 || history->days == 0)

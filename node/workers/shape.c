@@ -46,6 +46,8 @@ static uint64_t shape_of_history(const struct worker_history *h, uint64_t kind)
     uint64_t seed = worker_hash(kind + numbers, troupe_bytes_of("history")), sum = seed;
     for (size_t i = 0; i < h->redact.n; i++)
         sum += worker_hash(seed, troupe_bytes_of(h->redact.names[i]));
+    for (size_t i = 0; i < h->redact.shown_n; i++)
+        sum += worker_hash(~seed, troupe_bytes_of(h->redact.shown[i]));
     return sum;
 }
 

@@ -1,6 +1,8 @@
 /* See redact.h. */
 #include "proto/history/redact.h"
 
+#include <string.h>
+
 #include "proto/json/scan.h"
 
 /* Returns the next byte that counts, in lower case, or -1 at the end. */
@@ -24,13 +26,36 @@ bool history_same_name(struct troupe_bytes a, struct troupe_bytes b)
     return false;
 }
 
-bool redact_has(const struct redaction *r, struct troupe_bytes name)
+static bool is_listed(const char *const *names, size_t n, struct troupe_bytes name)
 {
-    for (size_t i = 0; i < r->n; i++) {
-        if (history_same_name(troupe_bytes_of(r->names[i]), name))
+    for (size_t i = 0; i < n; i++) {
+        if (history_same_name(troupe_bytes_of(names[i]), name))
             return true;
     }
     return false;
+}
+
+static bool contains(struct troupe_bytes name, const char *word)
+{
+    for (size_t start = 0; start + strlen(word) <= name.len; start++) {
+        const char *rest = word;
+        for (size_t at = start; *rest != '\0' && next_letter(name, &at) == *rest;)
+            rest++;
+        if (*rest == '\0')
+            return true;
+    }
+    return false;
+}
+
+bool redact_has(const struct redaction *r, struct troupe_bytes name)
+{
+    return contains(name, "passw") || contains(name, "secret") || contains(name, "token") ||
+           is_listed(r->names, r->n, name);
+}
+
+bool redact_shows(const struct redaction *r, struct troupe_bytes name)
+{
+    return is_listed(r->shown, r->shown_n, name);
 }
 
 enum redact_place redact_member(const struct redaction *r, struct troupe_bytes name)
@@ -98,4 +123,39 @@ void redact_put(struct json_text *t, const struct redaction *r, enum redact_plac
     struct json_scan s = json_scan(json);
     put_value(t, r, place, &s);
     t->is_full |= s.failed; /* there was no memory for a name */
+}
+
+/* Returns whether an object has only `kind` and `id`, as the request of a forget method has.
+ * `troupe purge` needs those values to find the histories of a user. */
+static bool names_an_entity(struct json_scan s, struct arena *arena)
+{
+    struct troupe_bytes name, value;
+    size_t n = 0;
+    for (; json_scan_member(&s, arena, &name) && json_scan_value(&s, &value); n++) {
+        if (!troupe_bytes_equal(name, troupe_bytes_of("kind")) &&
+            !troupe_bytes_equal(name, troupe_bytes_of("id")))
+            return false;
+    }
+    return n == 2;
+}
+
+void redact_put_request(struct json_text *t, const struct redaction *r, struct troupe_bytes json)
+{
+    struct json_scan s = json_scan(json);
+    struct troupe_bytes name;
+    if (!json_scan_enter(&s, '{')) {
+        json_text_put_literal(t, REDACTED);
+        return;
+    }
+    bool shows_all = names_an_entity(s, t->arena);
+    json_text_put(t, "{", 1);
+    while (json_scan_member(&s, t->arena, &name)) {
+        json_text_put_comma(t);
+        json_text_put_string(t, name);
+        json_text_put(t, ":", 1);
+        bool is_shown = shows_all || redact_shows(r, name);
+        put_value(t, r, is_shown ? redact_member(r, name) : REDACT_SECRET, &s);
+    }
+    json_text_put(t, "}", 1);
+    t->is_full |= s.failed;
 }

@@ -8,8 +8,10 @@
 #define REDACTED      "\"" REDACTED_TEXT "\""
 
 struct redaction {
-    const char *const *names;
+    const char *const *names; /* secret, as is each name that contains passw, secret or token */
     size_t n;
+    const char *const *shown; /* the methods, and members of requests, whose values are recorded */
+    size_t shown_n;
 };
 
 /* The meaning of a value. A TypeScript Map is {"$map": [[key, value], ...]}, and its keys count as
@@ -29,5 +31,9 @@ enum redact_place redact_member(const struct redaction *r, struct troupe_bytes n
 /* Writes the value without blanks, and with REDACTED for each secret. */
 void redact_put(struct json_text *t, const struct redaction *r, enum redact_place place,
                 struct troupe_bytes json);
+/* Returns whether a name is one of `shown`. */
+bool redact_shows(const struct redaction *r, struct troupe_bytes name);
+/* Writes the names of a request's members, and REDACTED for each value that is not shown. */
+void redact_put_request(struct json_text *t, const struct redaction *r, struct troupe_bytes json);
 
 #endif

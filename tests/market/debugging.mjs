@@ -17,7 +17,7 @@ const RELEASE = [
   ["gig", "notFound, policy", "keepHistory, "],
   ["gig", "open: internal", `setPrice: "durable",\n`],
   ["gig", `orderOf: "member"`, `setPrice: "member", `],
-  ["gig", "unlist(): void", `static history = keepHistory();
+  ["gig", "unlist(): void", `static history = keepHistory({ requests: ["cents"] });
     async setPrice({ cents }: { cents: number }) {
       this.cents = cents;
       for (const { value: order } of await this.orders.first(SEATS_MAX)) this.send(Order, order).reprice({ cents });

@@ -52,7 +52,9 @@ static struct troupe_bytes request_of(const struct troupe_ctx *ctx)
     return troupe_bytes(NULL, 0);
 }
 
-static void put_request(struct json_text *t, struct troupe_bytes request, bool is_secret,
+/* `task` is empty unless the request is a task's outcome. */
+static void put_request(struct json_text *t, struct troupe_bytes request,
+                        struct troupe_bytes method, struct troupe_bytes task,
                         const struct redaction *r)
 {
     if (request.len == 0 || troupe_bytes_equal(request, troupe_bytes_of("null")))
@@ -63,7 +65,12 @@ static void put_request(struct json_text *t, struct troupe_bytes request, bool i
         return;
     }
     json_text_put_key(t, "request");
-    redact_put(t, r, is_secret ? REDACT_SECRET : REDACT_PLAIN, request);
+    if (redact_has(r, method) || redact_has(r, task))
+        json_text_put_literal(t, REDACTED);
+    else if (redact_shows(r, method) || redact_shows(r, task))
+        redact_put(t, r, REDACT_PLAIN, request);
+    else
+        redact_put_request(t, r, request);
 }
 
 void history__put_cause(struct json_text *t, struct troupe_ctx *ctx, const struct redaction *r)
@@ -77,9 +84,7 @@ void history__put_cause(struct json_text *t, struct troupe_ctx *ctx, const struc
     put_text(t, "method", troupe_bytes_of(p.method));
     put_text(t, "via", troupe_bytes_of(p.via));
     const char *task = ctx->info == NULL ? "" : ctx->info->method;
-    put_request(t, request_of(ctx),
-                redact_has(r, troupe_bytes_of(p.method)) || redact_has(r, troupe_bytes_of(task)),
-                r);
+    put_request(t, request_of(ctx), troupe_bytes_of(p.method), troupe_bytes_of(task), r);
     put_text(t, "user", troupe_bytes_of(behalf_read(context__behalf(ctx)).name));
     put_text(t, "sender", p.sender);
     if (p.trace.len > 0)

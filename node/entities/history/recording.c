@@ -87,10 +87,8 @@ static void end_record(struct json_text *t, struct worker_entity *a, struct trou
     const struct worker_history *options = a->declared->history;
     struct json_text redacted = {.arena = t->arena};
     char hash[HISTORY_HASH_BYTES];
-    if (options->redact.n > 0) {
-        redact_put(&redacted, &options->redact, REDACT_PLAIN, state);
-        state = troupe_bytes(redacted.data, redacted.len);
-    }
+    redact_put(&redacted, &options->redact, REDACT_PLAIN, state);
+    state = troupe_bytes(redacted.data, redacted.len);
     json_text_put_literal(t, ",\"version\":");
     json_text_put_uint(t, version);
     json_text_put_literal(t, ",\"hash\":\"");

@@ -88,7 +88,7 @@ static void pass_hours(int64_t hours)
 
 static void a_record_names_the_call_and_hides_secrets(void **state)
 {
-    reload(KEEP("'redact':['card','pins','tip']"));
+    reload(KEEP("'requests':['pay','tip'],'redact':['card','pins','tip']"));
     t.traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
     t.caller = &(struct troupe_caller){
         .name = "ann", .proof = TROUPE_PROOF_JWT, .claims = "{}", .through = ""};
@@ -109,6 +109,39 @@ static void a_record_names_the_call_and_hides_secrets(void **state)
     expect(p, TROUPE_OK, "7");
     expect_reply("{}", "'request':'[redacted]'");
     t.caller = NULL;
+}
+
+static void a_request_has_only_the_listed_values(void **state)
+{
+    static const char *const cases[][3] = {
+        {"pay", "{'pin':1,'all':{'a':1}}", "{'pin':'[redacted]','all':'[redacted]'}"},
+        {"pay", "'hunter2'", "'[redacted]'"},
+        {"pay", "[1]", "'[redacted]'"},
+        {"pay", "{'Cents':{'a':1,'api_token':2},'b':3}",
+         "{'Cents':{'a':1,'api_token':'[redacted]'},'b':'[redacted]'}"},
+        {"pay", "{'password':1}", "{'password':'[redacted]'}"},
+        {"pay", "{'kind':'user','id':'7'}", "{'kind':'user','id':'7'}"},
+        {"pay", "{'id':'7'}", "{'id':'[redacted]'}"},
+        {"tip", "{'a':1,'newPassWord':2}", "{'a':1,'newPassWord':'[redacted]'}"},
+    };
+    char text[TEXT_BYTES];
+    reload(KEEP("'requests':['cents','password','tip']"));
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct testcluster_peer *p = begin_with(cases[i][0], cases[i][1]);
+        finish(next_invocation(), i % 2 == 0 ? SET(1) : SET(2));
+        expect(p, TROUPE_OK, "7");
+        snprintf(text, sizeof text, "'request':%s,", cases[i][2]);
+        expect_reply("{'limit':1}", text);
+    }
+}
+
+static void the_usual_names_of_secrets_are_always_redacted(void **state)
+{
+    pay("['durable',7,{'passwd':1,'a':[{'client-Secret':1}],'TOKENS':{'b':1},'pass':1},[]]");
+    expect_reply("{'state':true}",
+                 "'state':{'passwd':'[redacted]','a':[{'client-Secret':'[redacted]'}],"
+                 "'TOKENS':'[redacted]','pass':1}");
+    expect_reply("{}", "{'path':'/TOKENS','after':'[redacted]'}");
 }
 
 static void paths_and_padded_names_are_redacted(void **state)
@@ -414,6 +447,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_record_names_the_call_and_hides_secrets),
         TEST(paths_and_padded_names_are_redacted),
+        TEST(a_request_has_only_the_listed_values),
+        TEST(the_usual_names_of_secrets_are_always_redacted),
         TEST(the_request_of_a_failed_call_is_redacted),
         TEST(the_name_of_a_task_hides_its_outcome),
         TEST(a_large_request_is_omitted),

@@ -18,6 +18,7 @@ void member_declare_history(struct json_text *t, const struct release *release)
             t,
             arena_printf(t->arena,
                          ",\"state_version\":%u,\"history\":{\"changes\":%u,\"days\":%d,"
+                         "\"requests\":[\"soon\",\"durable\",\"transaction\",\"ask\",\"label\"],"
                          "\"redact\":[\"pin\"]}",
                          release->member_version, release->history_changes, MEMBER_HISTORY_DAYS));
 }
@@ -174,7 +175,7 @@ void combined__check_history(struct world *w, struct member *m, const struct sto
     if (m->records_n != (all_n < changes ? all_n : changes) && !w->has_skipped_days)
         world_fail(w, "member/%s keeps %" PRIu64 " of %" PRIu64 " records", m->id, m->records_n,
                    all_n);
-    redact_put(&state, &(struct redaction){secrets, 1}, REDACT_PLAIN,
+    redact_put(&state, &(struct redaction){.names = secrets, .n = 1}, REDACT_PLAIN,
                row->state.len == 0 ? troupe_bytes_of("{}") : row->state);
     history_undo_init(&k.undo, troupe_bytes(state.data, state.len), log.next - 1, 0);
     if ((log.number == 0 || go_back(&k, &log)) && log.low == 1 && k.step != NULL)

@@ -23,12 +23,13 @@ class KeptHistory:
 
     changes: int
     days: int
+    requests: tuple[str, ...]
     redact: tuple[str, ...]
     after_delete: bool
 
 
 def keep_history(
-    *, changes: int = 1000, days: int = 30, redact: Collection[str] = (), after_delete: bool = False
+    *, changes: int = 1000, days: int = 30, requests: Collection[str] = (), redact: Collection[str] = (), after_delete: bool = False
 ) -> KeptHistory:
     """Record who changed a kind's entities, when and how.
 
@@ -39,26 +40,34 @@ def keep_history(
 
     :param changes: how many records each entity keeps
     :param days: for how many days a record is kept
+    :param requests: members of requests whose values are recorded, or methods whose whole
+        request is; of other members, only the name is recorded
     :param redact: names of members, at any depth of requests and states, of methods, or of
-        collections with secret keys; their values are not recorded
+        collections with secret keys; their values are not recorded. Names that contain ``passw``,
+        ``secret`` or ``token`` are always redacted
     :param after_delete: whether the history outlives the entity's deletion
     """
     for name, value, most in (("changes", changes, _CHANGES_MAX), ("days", days, _DAYS_MAX)):
         if type(value) is not int or not 1 <= value <= most:
             raise ValueError(f"keep_history: `{name}` must be an integer from 1 to {most}")
-    is_list = hasattr(redact, "__len__") and not isinstance(redact, str)
-    if not is_list or len(redact) > _NAMES_MAX or not all(map(_is_name, redact)):
-        raise ValueError(
-            f"keep_history: `redact` must list up to {_NAMES_MAX} names of 1 to {_NAME_BYTES_MAX} bytes"
-        )
-    for name in redact:
-        if "," in name:
-            raise ValueError(
-                f"keep_history: {name!r} in `redact` cannot contain a comma; list each name separately"
-            )
+    _check_names("requests", requests)
+    _check_names("redact", redact)
     if type(after_delete) is not bool:
         raise ValueError("keep_history: `after_delete` must be True or False")
-    return KeptHistory(changes, days, tuple(redact), after_delete)
+    return KeptHistory(changes, days, tuple(requests), tuple(redact), after_delete)
+
+
+def _check_names(option: str, names: Collection[str]) -> None:
+    is_list = hasattr(names, "__len__") and not isinstance(names, str)
+    if not is_list or len(names) > _NAMES_MAX or not all(map(_is_name, names)):
+        raise ValueError(
+            f"keep_history: `{option}` must list up to {_NAMES_MAX} names of 1 to {_NAME_BYTES_MAX} bytes"
+        )
+    for name in names:
+        if "," in name:
+            raise ValueError(
+                f"keep_history: {name!r} in `{option}` cannot contain a comma; list each name separately"
+            )
 
 
 def _is_name(name: object) -> bool:

@@ -15,7 +15,12 @@ export interface HistoryOptions {
   readonly changes?: number;
   /** For how many days a record is kept. Default: 30. */
   readonly days?: number;
-  /** Names of members, at any depth of requests and states, of methods, or of collections with secret keys. Their values are not recorded. */
+  /** Members of requests whose values are recorded, or methods whose whole request is. Default: only the members' names. */
+  readonly requests?: readonly string[];
+  /**
+   * Names of members, at any depth of requests and states, of methods, or of collections with secret keys. Their values are not
+   * recorded. Names that contain `passw`, `secret` or `token` are always redacted.
+   */
   readonly redact?: readonly string[];
   /** Whether the history outlives the entity's deletion. Default: `false`. */
   readonly afterDelete?: boolean;
@@ -30,28 +35,33 @@ export interface KeptHistory {
  * Records who changed a kind's entities, when and how. Assign the result to a static field of any name.
  *
  * ```ts
- * static history = keepHistory({ changes: 1000, days: 30, redact: ["card"] });
+ * static history = keepHistory({ changes: 1000, days: 30, requests: ["cents"], redact: ["card"] });
  * ```
  *
  * A subclass inherits the declaration, unless it has its own.
  */
 export function keepHistory(options: HistoryOptions = {}): KeptHistory {
   checkOptions(HISTORY, options);
-  const { changes, days, redact, afterDelete } = options;
+  const { changes, days, requests, redact, afterDelete } = options;
   checkCount("changes", changes, CHANGES_MAX);
   checkCount("days", days, DAYS_MAX);
-  if (redact !== undefined && !(Array.isArray(redact) && redact.length <= NAMES_MAX && redact.every(isName)))
-    throw new TypeError(
-      `keepHistory: \`redact\` must list up to ${NAMES_MAX} names of 1 to ${NAME_BYTES_MAX} bytes, without commas`,
-    );
+  checkNames("requests", requests);
+  checkNames("redact", redact);
   if (afterDelete !== undefined && typeof afterDelete !== "boolean")
     throw new TypeError("keepHistory: `afterDelete` must be true or false");
-  return Object.defineProperty({}, DECLARATION, { value: { changes, days, redact, afterDelete } }) as KeptHistory;
+  return Object.defineProperty({}, DECLARATION, { value: { changes, days, requests, redact, afterDelete } }) as KeptHistory;
 }
 
 function checkCount(name: string, value: number | undefined, max: number): void {
   if (value !== undefined && !(Number.isInteger(value) && value >= 1 && value <= max))
     throw new TypeError(`keepHistory: \`${name}\` must be an integer from 1 to ${max}`);
+}
+
+function checkNames(option: string, names: readonly string[] | undefined): void {
+  if (names !== undefined && !(Array.isArray(names) && names.length <= NAMES_MAX && names.every(isName)))
+    throw new TypeError(
+      `keepHistory: \`${option}\` must list up to ${NAMES_MAX} names of 1 to ${NAME_BYTES_MAX} bytes, without commas`,
+    );
 }
 
 function isName(name: unknown): boolean {
@@ -71,8 +81,8 @@ export function findHistory(kind: Kind, base: object): object | undefined {
     const [found, second] = new Set(values.filter(isHistory));
     if (second !== undefined) throw kind.mistake("uses keepHistory twice in one class: merge the options");
     if (found === undefined) continue;
-    const { changes, days, redact, afterDelete } = found[DECLARATION];
-    return { changes, days, redact: redact && withStoredNames(kind, redact), after_delete: afterDelete };
+    const { changes, days, requests, redact, afterDelete } = found[DECLARATION];
+    return { changes, days, requests, redact: redact && withStoredNames(kind, redact), after_delete: afterDelete };
   }
   return undefined;
 }

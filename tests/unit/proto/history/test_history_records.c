@@ -11,7 +11,8 @@
 #include "proto/history/undo.h"
 
 static struct arena arena;
-static const struct redaction none, secrets = {(const char *[]){"card_number", "pin"}, 2};
+static const struct redaction none,
+    secrets = {.names = (const char *[]){"card_number", "pin"}, .n = 2};
 
 static struct troupe_bytes json(const char *text)
 {
