@@ -119,6 +119,7 @@ struct store_mark {
     /* The maximum of the removed row's version, store_purge.version and an earlier mark's
      * version. */
     uint64_t version;
+    uint64_t at_ms; /* the time of the purge since 1970, by the store's clock */
 };
 
 /* Returns the key under which a mark is stored. `secret` is name_text_hash of the cluster's uid. */

@@ -129,8 +129,9 @@ struct entity_extra {
     uint64_t quarantined_until_ns;
     /* The entity's highest version before a purge: see persist/versions.c. */
     uint64_t purged_version;
-    struct blame *blame;            /* set if quarantined for killing a node's process */
-    struct planning *planning;      /* reminders and durable sends: see plans/planning.h */
+    uint64_t purged_ms;        /* the time of that purge, from the last load: see admin/purge.h */
+    struct blame *blame;       /* set if quarantined for killing a node's process */
+    struct planning *planning; /* reminders and durable sends: see plans/planning.h */
     struct entity_entries *entries; /* collections: see collections/entries.h */
     struct entity_index *index;     /* see indexes/indexing.h; NULL: there has been no set */
     struct announced *announced;    /* see run/announced.h; usually NULL */

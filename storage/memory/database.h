@@ -36,7 +36,7 @@ struct cluster_blame {
 };
 
 struct cluster_mark {
-    uint64_t hash, at_ms;
+    uint64_t hash;
     struct store_mark mark;
 };
 

@@ -6,7 +6,7 @@
 
 static bool counts(const struct cluster_mark *m, uint64_t now_ms)
 {
-    return now_ms < m->at_ms + STORE_MARK_MS;
+    return now_ms < m->mark.at_ms + STORE_MARK_MS;
 }
 
 int marks_leave(struct cluster *c, uint64_t now_ms, struct store_request *r)
@@ -26,7 +26,7 @@ int marks_leave(struct cluster *c, uint64_t now_ms, struct store_request *r)
         if (marks[i].hash != hash && counts(&marks[i], now_ms))
             marks[n++] = marks[i];
     }
-    marks[n] = (struct cluster_mark){hash, now_ms, {purge->epoch, version}};
+    marks[n] = (struct cluster_mark){hash, {purge->epoch, version, now_ms}};
     c->marks = marks;
     c->marks_n = n + 1;
     return 0;

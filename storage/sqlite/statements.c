@@ -306,7 +306,7 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
 
     [SQL_HAS_MARKS] = "SELECT 1 FROM purge_mark WHERE cluster_id = ?1 LIMIT 1",
     [SQL_LOAD_MARK] =
-        "SELECT epoch, version FROM purge_mark WHERE cluster_id = ?1 AND hash = ?2 AND at > ?3",
+        "SELECT epoch, version, at FROM purge_mark WHERE cluster_id = ?1 AND hash = ?2 AND at > ?3",
     [SQL_MARK_COVERS] = "SELECT 1 FROM purge_mark WHERE cluster_id = ?1 AND hash = ?2 AND at > ?3"
                         " AND (epoch, version) >= (?4, ?5)",
     [SQL_PUT_MARK] = "INSERT INTO purge_mark VALUES (?1, ?2, ?3, ?4, ?5) ON CONFLICT"

@@ -257,6 +257,11 @@ static bool may_import(struct import *im)
         r->refuse_children && !r->reserve ? claimable_parent(im->ctx) : NULL;
     if (r->judge_only && !r->dry_run)
         context__fail(im->ctx, TROUPE_INVALID_ARGUMENT, "judge_only needs dry_run");
+    else if (im->ctx->e->purged && im->ctx->e->absent && !r->replace && !r->reserve &&
+             !r->judge_only)
+        context__fail(im->ctx, TROUPE_FAILED_PRECONDITION,
+                      "%s has been purged; use --replace to create it again",
+                      entity__name(im->ctx->es, im->ctx->e));
     else if (parent != NULL)
         context__fail(im->ctx, TROUPE_FAILED_PRECONDITION,
                       "%s inherits roles from %s, and a stranger could claim a missing parent. "

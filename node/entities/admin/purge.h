@@ -17,7 +17,9 @@
  *
  * A message from another entity would recreate the purged entity. So the store keeps a *purge mark*
  * (struct store_mark), which loads return. While a marked entity is absent, such messages are
- * refused. Calls from clients are accepted. */
+ * refused, and so is an import that does not replace. Calls from clients are accepted, unless their
+ * request id is older than the mark: the purge has erased the record of such a call, so its retry
+ * would run again. */
 #ifndef TROUPE_NODE_ENTITIES_ADMIN_PURGE_H
 #define TROUPE_NODE_ENTITIES_ADMIN_PURGE_H
 

@@ -190,6 +190,17 @@ void dedup__remove(struct dedup *d, struct entry *e)
         compact(d);
 }
 
+int dedup_forget_before(struct dedup **d, uint64_t ms, const struct dedup_time *time)
+{
+    int rc = dedup__reserve(d, 0);
+    if (rc != 0)
+        return rc;
+    dedup_follow_clock(*d, time);
+    dedup__raise_horizon(*d, 0, sequence_of_ms(ms < time->now_ms ? ms : time->now_ms));
+    (*d)->newest = max64((*d)->newest, (*d)->horizon);
+    return 0;
+}
+
 /* ---- adding ---- */
 
 void dedup_follow_clock(struct dedup *d, const struct dedup_time *time)

@@ -132,6 +132,9 @@ int dedup_reject(struct dedup **d, const struct dedup_id *id, const struct dedup
 /* Returns whether the id is a key that was rejected less than age_ms ago, and sets *reply if so. */
 bool dedup_was_rejected(struct dedup *d, const struct dedup_id *id, const struct dedup_time *time,
                         uint64_t age_ms, struct dedup_reply *reply);
+/* Raises the horizon to a time, or to now if that is earlier, because the ids from before it have
+ * been erased. Returns 0, or TROUPE_ENOMEM. */
+int dedup_forget_before(struct dedup **d, uint64_t ms, const struct dedup_time *time);
 /* Shifts the entries' times by the clock steps since the last call. Accepts NULL. */
 void dedup_follow_clock(struct dedup *d, const struct dedup_time *time);
 /* Returns how many executed keys were evicted before their time since the last call. */

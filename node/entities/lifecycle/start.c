@@ -163,6 +163,8 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
         snprintf(ctx.crash, sizeof ctx.crash, "its stored deduplication window is malformed");
     else if (row != NULL)
         rc = read_parts(&ctx, row);
+    if (rc == 0 && e->purged && e->extra != NULL)
+        rc = dedup_forget_before(&e->dedup, e->extra->purged_ms, &time);
     if (rc == 0 && !is_new)
         rc = state_version__upgrade(&ctx, version, &saved);
     if (rc == 0) {

@@ -36,8 +36,10 @@ static int fail_entity(struct store_request *r, const struct store_key *key)
 
 static int load_mark(struct store_request *r, const PGresult *result, int row, size_t at)
 {
-    return store__found_mark(
-        r, at, (struct store_mark){pg_get_int(result, row, 1), pg_get_int(result, row, 2)});
+    return store__found_mark(r, at,
+                             (struct store_mark){pg_get_int(result, row, 1),
+                                                 pg_get_int(result, row, 2),
+                                                 pg_get_int(result, row, 6)});
 }
 
 int pg_load_result(const struct pg_store *s, struct store_request *r, const PGresult *result)

@@ -39,7 +39,8 @@ static int load_mark(struct sqlite_connection *c, struct store_request *r, size_
     if (sqlite3_step(s) == SQLITE_ROW)
         rc = store__found_mark(r, i,
                                (struct store_mark){(uint64_t)sqlite3_column_int64(s, 0),
-                                                   (uint64_t)sqlite3_column_int64(s, 1)});
+                                                   (uint64_t)sqlite3_column_int64(s, 1),
+                                                   (uint64_t)sqlite3_column_int64(s, 2)});
     return sqlite3_reset(s) == SQLITE_OK ? rc : sqlite__fail(c, r);
 }
 

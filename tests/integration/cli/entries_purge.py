@@ -88,6 +88,8 @@ def main() -> None:
 
         saved = f"SELECT count(*) FROM {t.own}entity WHERE kind = 'org' AND id = 'b'"
         t.troupe("purge", "org/b", "--record", "purged.jsonl", "--yes")
+        said = t.troupe("import", "org", write("old.jsonl", '{"id": "b", "state": {}}'), codes=(1,))
+        expect(said, "org/b has been purged" in said)
         t.troupe("call", "org/b", "note", '{"value": "a new entity with the same id"}')
         said = t.troupe("purge", "--again", "purged.jsonl", "--yes", codes=(1,))
         expect(said, "org/b is not purged" in said and "--newer" in said and t.sql(saved) == "1")

@@ -309,6 +309,31 @@ static void a_message_does_not_bring_it_back(void **state)
     expect_taken("2", 4, 3);
 }
 
+static void take_once(uint64_t made_ms, enum troupe_status expected)
+{
+    struct ask *a = prepare("diary", "1", "take", 7);
+    a->rpc.client = 1;
+    a->call.sequence = made_ms << RPC_SEQUENCE_COUNTER_BITS;
+    send_off(a);
+    pass_ms(50);
+    assert_status(a, expected);
+}
+
+static void an_old_retry_does_not_bring_it_back(void **state)
+{
+    (void)state;
+    uint64_t first_ms = now_ms();
+    take_once(first_ms, TROUPE_OK);
+    purge("1");
+    pass_ms(50);
+    take_once(first_ms, TROUPE_OUT_OF_RANGE);
+    assert_int_equal(rows(), 0);
+    take_once(now_ms(), TROUPE_OK);
+    pass_ms(HOUR_MS); /* the entity leaves the memory */
+    take_once(first_ms, TROUPE_OUT_OF_RANGE);
+    expect_taken("1", 7, 1);
+}
+
 static void after_30_days_the_name_is_free(void **state)
 {
     (void)state;
@@ -335,6 +360,7 @@ int main(void)
         DIARY_STORY(a_node_stops_with_a_purge_under_way),
         DIARY_STORY(nothing_brings_it_back),
         DIARY_STORY(a_message_does_not_bring_it_back),
+        DIARY_STORY(an_old_retry_does_not_bring_it_back),
         DIARY_STORY(after_30_days_the_name_is_free),
     };
     return cmocka_run_group_tests_name("purge", tests, NULL, NULL);

@@ -490,7 +490,9 @@ int command_import(int argc, char **argv)
     int n;
     const struct option options[] = {
         FLAG_OPTION("dry-run", &im.dry_run, "show what would happen without changing anything"),
-        FLAG_OPTION("replace", &im.replace, "overwrite entities that have a different state"),
+        FLAG_OPTION("replace", &im.replace,
+                    "overwrite entities that have a different state,\n"
+                    "and recreate purged ones"),
         FLAG_OPTION("drop-entries", &im.drop_entries,
                     "with --replace: let an older version's state without\n"
                     "entries delete the entity's collections"),
