@@ -8,6 +8,7 @@
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
 #include "node/entities/run/provenance.h"
+#include "node/entities/tables/tables_in.h"
 
 /* start, save and stop may not. */
 static bool may_plan(const struct troupe_ctx *ctx, enum context_bar what)
@@ -28,7 +29,7 @@ static const char *check_reminder(const struct troupe_ctx *ctx, size_t name_len,
     if (period_ms != 0 && period_ms < PLAN_PERIOD_MS_MIN)
         return "the period must be 0 or at least 1,000 ms";
     return (unsigned)catch_up > TROUPE_CATCH_UP_SKIP ? "catch_up must be a TROUPE_CATCH_UP_… value"
-                                                     : NULL;
+                                                     : tables_in__why_not_plan(ctx);
 }
 
 /* Returns whether the reminder's pending turn stays when it is set again, and adjusts *due_ms.
@@ -190,7 +191,7 @@ int troupe_send_tagged(struct troupe_ctx *ctx, const char *kind, struct troupe_b
     const char *why = check_send(at, id, delay_ms);
     if (!may_plan(ctx, BAR_SEND))
         return api__refuse_here(ctx, function);
-    if (why != NULL)
+    if (why != NULL || (why = tables_in__why_not_plan(ctx)) != NULL)
         return api__refuse(ctx, TROUPE_EINVAL, function, why);
     struct plans *p = planning__plans(ctx->e);
     if (p == NULL)

@@ -1,5 +1,6 @@
 /* See tables_in.h. Here is what such an entity may not be asked, and what takes it first. */
 #include "node/entities/admin/replace.h"
+#include "node/entities/errands/errand.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_in.h"
@@ -206,17 +207,27 @@ bool tables_in__may_tell(const struct entities *es, uint64_t *told_ns)
     return true;
 }
 
+/* Hooks may plan, because they run again when Troupe takes the entity. */
+const char *tables_in__why_not_plan(const struct troupe_ctx *ctx)
+{
+    if (!ctx->e->tabled)
+        return NULL;
+    const struct worker_entity *a = errands__worker_entity(ctx->es, ctx->e);
+    if (a != NULL && a->todo != 0) /* the worker's start hook */
+        return NULL;
+    bool is_hook = ctx->info != NULL ? ctx->info->type == TROUPE_INFO_TAKEN ||
+                                           ctx->info->type == TROUPE_INFO_WATCHERS
+                                     : ctx->m == NULL || method_is_built_in(ctx->m->method);
+    return is_hook ? NULL
+                   : "an entity that SQL tables keep cannot save reminders, messages or tasks: use "
+                     "a method that writes, or `cast`";
+}
+
 int tables_in__conclude(struct troupe_ctx *ctx, int outcome)
 {
-    struct entities *es = ctx->es;
     struct plans *p = entity__plans(ctx->e);
-    if (ctx->planned && p != NULL) {
+    if (ctx->planned && p != NULL)
         plans_undo(p);
-        if (tables_in__may_tell(es, &es->tables_in->kinds[ctx->e->kind].plans_told_ns))
-            log_add(es->fx, RUNTIME_WARN,
-                    "dropped the reminders and durable sends of a table-backed entity", "entity",
-                    entity__name(es, ctx->e), NULL);
-    }
     ctx->planned = false;
     return outcome == TROUPE_TRANSIENT ? outcome : TROUPE_UNCHANGED;
 }

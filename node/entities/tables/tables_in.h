@@ -42,7 +42,7 @@ struct tables_kind {
     uint32_t revision;  /* map revision in the store's last answer; 0: none yet */
     bool writes, takes; /* the map has an `out`; the map says `changes: take` */
     uint32_t notes_n;   /* notes being processed: see in_follow.c */
-    uint64_t failed_told_ns, refused_told_ns, plans_told_ns, slow_told_ns;
+    uint64_t failed_told_ns, refused_told_ns, slow_told_ns;
 };
 
 /* The store's tombstone or purge mark of a table-backed entity. Heap-allocated. */
@@ -143,7 +143,9 @@ bool tables_in__lets_run(const struct entities *es, const struct entity *e,
                          const struct message *m);
 /* Returns whether a $purge must queue at the entity, because its keeper is or may be the tables. */
 bool tables_in__guards(const struct entities *es, const struct message *m);
-/* Undoes the plans made by a table-backed entity's callback. Returns an outcome that saves nothing:
+/* Returns why the callback cannot set a reminder, send a message or start a task, or NULL. */
+const char *tables_in__why_not_plan(const struct troupe_ctx *ctx);
+/* Undoes the plans made by a table-backed entity's hook. Returns an outcome that saves nothing:
  * TROUPE_TRANSIENT if that was the outcome, else TROUPE_UNCHANGED. */
 int tables_in__conclude(struct troupe_ctx *ctx, int outcome);
 /* Limits a log line to one per minute. If it may be logged, sets *told_ns and returns true. */

@@ -2,6 +2,7 @@
 #include "common/base/utf8.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/run/provenance.h"
+#include "node/entities/tables/tables_in.h"
 #include "node/entities/tasks/tasks_impl.h"
 
 bool tasks__may_start(const struct troupe_ctx *ctx)
@@ -26,7 +27,7 @@ static const char *why_invalid(const struct troupe_ctx *ctx, const char *name, c
         return "a task's label is limited to 255 bytes of UTF-8";
     if (strlen(done) > NAME_KIND_BYTES_MAX)
         return "the name of the `done` method is limited to 63 bytes";
-    return NULL;
+    return tables_in__why_not_plan(ctx);
 }
 
 /* Takes ownership of the task, which is NULL if out of memory. */

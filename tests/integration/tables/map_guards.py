@@ -28,6 +28,13 @@ def rows(t: Tables) -> list[str]:
     return t.sql("SELECT id, name FROM bands ORDER BY id").splitlines()
 
 
+def map_without_in_keeps_rows(t: Tables) -> None:
+    blind = write("blind.sql", "-- kind: band\n-- out" + MAP.partition("-- out")[2])
+    for command in "check", "use":
+        said = t.troupe("map", command, blind, codes=(4,))
+        expect(said, "tables that have rows" in said and "bands" in said and "--overwrite" in said)
+
+
 def first_map_keeps_rows(t: Tables) -> None:
     for band, name in ("tried", "test"), ("newer", "New"), ("same", "Same"), ("missing", "Missing"):
         t.troupe("call", f"band/{band}", "rename", json.dumps({"name": name}))  # not saved yet
@@ -73,6 +80,7 @@ def main() -> None:
         t.node("n1", "--partitions", "256", "--worker", f"'{sys.executable}' -m troupe {write('app.py', CODE)}", kinds=None)
         t.sql("CREATE TABLE bands (id text PRIMARY KEY, name text)")
         t.sql("INSERT INTO bands VALUES ('tried', 'Real'), ('newer', 'Old'), ('same', 'Same')")
+        map_without_in_keeps_rows(t)
         first_map_keeps_rows(t)
         map_and_code_must_fit(t)
 

@@ -34,9 +34,11 @@ static enum troupe_outcome leaf_call(struct troupe_ctx *ctx, void *state, size_t
     }
     if (method == SCHEME) { /* says that it only reads */
         TROUPE_ENSURE(ctx, troupe_timer_set(ctx, 1, 1) == 0);
-        TROUPE_ENSURE(ctx, troupe_remind(ctx, "r", 1, 0, TROUPE_CATCH_UP_SKIP, payload) == 0);
+        TROUPE_ENSURE(ctx, troupe_remind(ctx, "r", 1, 0, TROUPE_CATCH_UP_SKIP, payload) ==
+                               TROUPE_EINVAL);
+        TROUPE_ENSURE(ctx, troupe_send(ctx, "leaf", payload, "set", payload, 0) == TROUPE_EINVAL);
     }
-    if (method != SET)
+    if (method == PASS_ON)
         TROUPE_ENSURE(ctx, troupe_send(ctx, "leaf", payload, "set", payload, 0) == 0);
     return TROUPE_DURABLE;
 }

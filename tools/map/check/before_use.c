@@ -95,7 +95,29 @@ static int try_saved(struct map_session *session, void *data)
     return EXIT_DISAGREED;
 }
 
-static int compare_rows(struct before_use *use, struct connection *connection)
+static int try_foreign(struct map_session *session, void *data)
+{
+    struct check *c = data;
+    c->db = &session->db;
+    c->sqlite = c->db->dialect == SQL_SQLITE;
+    struct map_facts former;
+    c->has_maps = true;
+    if (!change_open(session, false) || !change_facts(session, c->map.kind, true, &former) ||
+        !check__find_foreign(c, &former))
+        return map_failed(session, c->path);
+    if (c->counts[TOPIC_FOREIGN] == 0)
+        return EXIT_OK;
+    check__print_topic(c, TOPIC_FOREIGN);
+    db_fail(
+        c->db,
+        "nothing was changed: the map has no `in`, so entities would not start from these rows");
+    map_failed(session, NULL);
+    return EXIT_DISAGREED;
+}
+
+/* Runs a part of `troupe map check` in its own session. */
+static int run_check(struct before_use *use, struct connection *connection,
+                     int (*run)(struct map_session *session, void *data))
 {
     const struct map_session *s = use->session;
     struct check c = {.session = {.command = s->command, .store = s->store, .cluster = s->cluster},
@@ -104,7 +126,7 @@ static int compare_rows(struct before_use *use, struct connection *connection)
                       .map = *use->map};
     arena_init(&c.arena, 0, 0);
     arena_init(&c.page, 0, 0);
-    int code = map_connect(&c.session, try_saved, &c);
+    int code = map_connect(&c.session, run, &c);
     check__close(&c);
     return code;
 }
@@ -121,14 +143,16 @@ static int check_rows(struct connection *connection, void *data)
     /* A state that is only in memory would be saved later, and then overwrite the rows. */
     if (has_kind && !fresh_save(connection->client, use->common.timeout_ms, &why))
         has_kind = db_fail(&use->session->db, "the nodes cannot save: %s", why.message);
-    return has_kind ? compare_rows(use, connection) : check_rows_without_node(use);
+    return has_kind ? run_check(use, connection, try_saved) : check_rows_without_node(use);
 }
 
-/* Refuses a kind's first map with `in` and `out` if saved states would update or delete rows. */
+/* Refuses a map that would begin to update or delete the application's rows. */
 static int guard_rows(struct before_use *use)
 {
     size_t nodes_n;
-    if (use->former.writes || use->map->in.sql == NULL || use->map->out_n == 0)
+    if (use->map->in.sql == NULL)
+        return run_check(use, NULL, try_foreign);
+    if (use->former.writes || use->map->out_n == 0)
         return EXIT_OK;
     if (!nodes_count(use->session, &nodes_n))
         return map_failed(use->session, NULL);

@@ -130,6 +130,8 @@ static bool review_store(struct check *c)
         return false;
     if (former.revision > 0 && !c->accept_types && !review_migrations(c, former.source))
         return false;
+    if (!check__find_foreign(c, &former))
+        return false;
     return former.writes || c->map.in.sql == NULL || c->map.out_n == 0 || find_saved(c);
 }
 

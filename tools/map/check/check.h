@@ -13,6 +13,7 @@
 #include "tools/map/common/query.h"
 #include "tools/map/common/sql_words.h"
 #include "tools/map/draft/shape.h"
+#include "tools/map/install/change.h"
 
 enum { CHECK_SAMPLES = 3, CHECK_PAGE_ENTITIES = 200 };
 
@@ -23,6 +24,7 @@ enum topic {
     TOPIC_TABLE,
     TOPIC_DIFFERENT,
     TOPIC_OVERWRITTEN,
+    TOPIC_FOREIGN,
     TOPIC_UNWATCHED,
     TOPIC_SLOW,
     TOPIC_SHARED,
@@ -123,6 +125,14 @@ int check__report(struct check *c);
 bool check__find_tables(struct check *c);
 bool check__look(struct check *c);
 bool check__plan(struct check *c);
+/* Returns the tables that a stored map writes. */
+struct check_table *check__written_by(struct check *c, const char *source);
+
+/* ---- foreign.c ---- */
+
+/* Notes the tables with rows that a map without `in` would begin to write. `former` has its source.
+ * Runs outside a transaction. */
+bool check__find_foreign(struct check *c, const struct map_facts *former);
 
 /* ---- reach.c ---- */
 

@@ -58,6 +58,16 @@ static void add_written(struct check *c, const struct sqlmap *map, struct check_
     }
 }
 
+struct check_table *check__written_by(struct check *c, const char *source)
+{
+    struct sqlmap *map = catalog_alloc(&c->arena, 1, sizeof *map);
+    struct sqlmap_mistake mistake;
+    struct check_table *all = NULL;
+    if (sqlmap_parse_stored(map, troupe_bytes_of(source), c->db->dialect, &c->arena, &mistake))
+        add_written(c, map, &all);
+    return all;
+}
+
 bool check__find_tables(struct check *c)
 {
     for (size_t i = 0; i < c->map.rows_n; i++)
@@ -169,14 +179,10 @@ static bool is_written(const struct check_table *t, size_t i)
     return t->set[i] || (t->inserted[i] && !catalog_key_has(&t->table->primary, column));
 }
 
-static void look_at_other(struct check *c, const char *source)
+static void look_at_other(struct check *c, const char *kind, const char *source)
 {
-    struct sqlmap *other = catalog_alloc(&c->arena, 1, sizeof *other);
-    struct sqlmap_mistake mistake;
-    struct check_table *theirs = NULL;
-    if (sqlmap_parse_stored(other, troupe_bytes_of(source), c->db->dialect, &c->arena, &mistake))
-        add_written(c, other, &theirs);
-    for (; theirs != NULL; theirs = theirs->next) {
+    for (const struct check_table *theirs = check__written_by(c, source); theirs != NULL;
+         theirs = theirs->next) {
         const char *both = "";
         for (const struct check_table *t = c->tables; t != NULL; t = t->next)
             for (size_t i = 0;
@@ -186,19 +192,19 @@ static void look_at_other(struct check *c, const char *source)
         if (both[0] != '\0')
             note(c, TOPIC_SHARED,
                  TEXT("%s: the map of %s also writes %s. Remove it from one of the maps",
-                      theirs->table->sql, other->kind, both));
+                      theirs->table->sql, kind, both));
     }
 }
 
 static bool look_at_others(struct check *c)
 {
     struct db_rows maps;
-    const char *sql = TEXT("SELECT source FROM %s WHERE cluster_id = $1 AND kind <> $2",
+    const char *sql = TEXT("SELECT kind, source FROM %s WHERE cluster_id = $1 AND kind <> $2",
                            c->sqlite ? "troupe_map" : "troupe.map");
     if (!db_query(c->db, sql, DB_PARAMS(c->session.cluster_id, c->map.kind), &maps))
         return false;
     for (size_t i = 0; i < maps.n; i++)
-        look_at_other(c, db_cell(&maps, i, 0));
+        look_at_other(c, db_cell(&maps, i, 0), db_cell(&maps, i, 1));
     db_rows_free(&maps);
     return true;
 }

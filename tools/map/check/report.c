@@ -16,6 +16,7 @@ static const struct {
     [TOPIC_TABLE] = {"refused_by_table", "rejected by a table"},
     [TOPIC_DIFFERENT] = {"different", "come back different"},
     [TOPIC_OVERWRITTEN] = {"overwritten", "saved states overwrite"},
+    [TOPIC_FOREIGN] = {"filled", "tables that have rows"},
     [TOPIC_UNWATCHED] = {"not_in_rows", "missing in `rows`"},
     [TOPIC_SLOW] = {"slow", "too slow"},
     [TOPIC_SHARED] = {"two_maps", "written by two maps"},
@@ -135,6 +136,9 @@ void check__print_topic(struct check *c, enum topic topic)
         printf("%-*s%s\n", LABEL_WIDTH, "",
                "Troupe owns the entities in the store. To keep their rows, purge them before `map "
                "use`");
+    if (topic == TOPIC_FOREIGN && c->counts[topic] > 0)
+        printf("%-*s%s\n", LABEL_WIDTH, "",
+               "Entities would overwrite them. Add `-- in`, or pass --overwrite to `map use`");
     if (topic == TOPIC_CONSTRAINTS && c->counts[topic] > 0)
         printf("%-*s%s\n", LABEL_WIDTH, "",
                "Or declare the method a transaction: a constraint then refuses the call");

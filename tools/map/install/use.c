@@ -212,7 +212,7 @@ int use_run(int argc, char **argv, use_check_fn *check)
                     "confirm that the file fits changed column types"),
         FLAG_OPTION("accept-fields", &use.accept_fields,
                     "confirm that the states have the fields that `out` reads"),
-        FLAG_OPTION("overwrite", &use.overwrite, "let saved states replace rows that differ"),
+        FLAG_OPTION("overwrite", &use.overwrite, "let states replace rows that exist"),
         TEXT_OPTION("node", &use.node, "ADDRESS", "the node to ask (default: $TROUPE_NODE)"),
         DURATION_OPTION("timeout", &use.timeout_ms, "how long to wait for locks and nodes"),
         {0},
