@@ -58,7 +58,7 @@ struct pool_conn {
     bool is_full;     /* the worker has to read first */
 };
 
-/* The code that a child's task processes have to run. All zero: any, as after a deploy. */
+/* The code that a child's processes have to run. All zero: any, as after a deploy. */
 struct pool_code {
     uint64_t hash;
     uint64_t since_ms; /* when the last accepted process was started, by the wall clock */

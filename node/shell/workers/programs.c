@@ -191,7 +191,7 @@ static bool is_undeployed(const struct pool_conn *c)
 const char *pool__role_fault(const struct pool_conn *c)
 {
     if (c->process != NULL && is_undeployed(c))
-        return "its files differ from the deployed code, so it runs no tasks: "
+        return "its files differ from the deployed code: "
                "run `troupe reload`, or restore the files";
     if (c->process == NULL || c->process->runs_tasks == c->runs_tasks)
         return NULL;

@@ -1,7 +1,7 @@
 /* Supervises the worker processes. Each copy of each command is a child (struct pool_child), and a
  * child has a process. A process that ends is restarted. To load new code, the child starts a
  * second process, which takes over when the core has accepted its worker. Until then the first
- * process keeps serving.
+ * process keeps serving. Any other process has to run the deployed code, or it is refused.
  *
  * A process starts in the directory that worker-directory resolves to at that moment. If a child
  * has no process and that code does not start, the next attempt uses the directory that served
@@ -386,6 +386,21 @@ static void note_directory(struct pool_process *process)
     process->directory = -1;
 }
 
+/* Remembers the code of a welcome worker. A deploy counts for all copies of its command, so that
+ * one whose reload has failed can still catch up. */
+static void note_code(const struct pool_process *process)
+{
+    struct worker_pool *p = process->pool;
+    bool is_deploy = process->deployed.hash == 0 && !process->runs_tasks;
+    for (struct pool_child *child = p->children; child < p->children + p->children_n; child++) {
+        if (child == process->child ||
+            (is_deploy && child->command == process->command && !child->runs_tasks &&
+             child->deployed.hash != 0 && process->generation == p->generation))
+            child->deployed =
+                (struct pool_code){process->conn->code_hash, process->started_wall_ms};
+    }
+}
+
 void pool__welcome(struct pool_process *process)
 {
     struct worker_pool *p = process->pool;
@@ -397,9 +412,8 @@ void pool__welcome(struct pool_process *process)
         return;
     if (!child->follows_kinds)
         note_directory(process);
-    if (child->runs_tasks)
-        child->deployed = (struct pool_code){process->conn->code_hash, process->started_wall_ms};
-    else
+    note_code(process);
+    if (!child->runs_tasks)
         pool__update_tasks(process);
     if (process == (child->next != NULL ? child->next : child->now)) {
         pool__await_tasks(p, child);

@@ -5,9 +5,6 @@
  * processes are retired, before that code can start a task. New tasks stay queued until the next
  * task process has connected. Code that fails to start therefore never affects tasks.
  *
- * A replacement or a spare has to run the code of the first task process since that deploy. The
- * pool refuses other code, and the tasks wait.
- *
  * A retired process exits when its attempts have ended, which can take hours. To bound memory, each
  * child keeps at most RETIRED_MAX of them. */
 #include "node/shell/log/log.h"

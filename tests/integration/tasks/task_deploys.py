@@ -378,6 +378,25 @@ def the_node_refuses_undeployed_task_processes(t: Tables) -> None:
         finish(t, name, 4, attempt=2)
 
 
+def the_node_refuses_an_undeployed_worker(t: Tables) -> None:
+    for n, command in enumerate((PYTHON, JAVASCRIPT)):
+        release(1)
+        start(t, "n1", worker=command)
+        tasks = begin(t, f"a{n}")
+        finish(t, f"a{n}")
+        before = read("n1.log").count("from the deployed code")
+        release(2)
+        spawner = Path(f"/proc/{tasks}/stat").read_text().rpartition(")")[2].split()[1]
+        for pid in Path(f"/proc/{spawner}/task/{spawner}/children").read_text().split():
+            if int(pid) != tasks:
+                os.kill(int(pid), signal.SIGKILL)
+        wait("two refusals", lambda before=before: read("n1.log").count("from the deployed code") >= before + 2)
+        reload(t, 3)
+        begin(t, f"b{n}")
+        finish(t, f"b{n}", 3)
+        assert t.stop("n1") == 0
+
+
 def an_import_of_the_first_start_is_no_change(t: Tables) -> None:
     release(1)
     write("once.py", "")
@@ -516,7 +535,8 @@ TESTS = {
                 files_that_load_only_once_share_a_process, a_reload_can_bring_files_that_load_only_once,
                 the_time_for_loading_can_be_set, one_failed_start_does_not_share_a_process,
                 the_pauses_grow_while_task_processes_die_young, external_task_processes_refuse_undeployed_code,
-                the_node_refuses_undeployed_task_processes, an_import_of_the_first_start_is_no_change,
+                the_node_refuses_undeployed_task_processes, the_node_refuses_an_undeployed_worker,
+                an_import_of_the_first_start_is_no_change,
                 files_that_change_during_the_start_share_a_process, a_replacement_that_hangs_while_loading_is_killed],
     "stops": [a_rolling_restart_restarts_no_task, a_lone_node_serves_beyond_stop_timeout,
               an_aborted_task_resumes_after_the_restart, dev_reloads_and_stops_without_waiting],

@@ -207,15 +207,15 @@ class Program:
 
     def _session(self, address: str, node: Connection) -> Session:
         kinds, tasks, parent = self._app.kinds, self._app.tasks, self._parent
+        about = {**self._about, "changed_ms": self._sources.changed_ms()}
         if self._has_task_process:
-            about = {**self._about, "has_tasks": True}
-            return CombinedWorker(about, kinds, node, partial(self._connect_tasks, address))
+            connect_tasks = partial(self._connect_tasks, address)
+            return CombinedWorker({**about, "has_tasks": True}, kinds, node, connect_tasks)
         if self._role != "tasks" and kinds:
-            return Worker({**self._about, "has_tasks": True} if tasks else self._about, kinds, node)
+            return Worker({**about, "has_tasks": True} if tasks else about, kinds, node)
         is_spare = parent and parent.is_spare
         role = {"spare": True} if is_spare else {"spares": True, "supervised": bool(parent)}
-        changed = {"changed_ms": self._sources.changed_ms()}
-        runner = Runner({**self._about, **role, **changed}, tasks, node)
+        runner = Runner({**about, **role}, tasks, node)
         runner.on_spare = partial(parent.tell, "spare") if parent else self._children.start_spare
         if parent:
             runner.on_first_attempt = partial(parent.tell, "working")
