@@ -28,7 +28,7 @@ static enum troupe_outcome read_text(struct troupe_ctx *ctx, void *state, const 
 
 static enum troupe_outcome erase(struct troupe_ctx *ctx, void *state, const void *request)
 {
-    return TROUPE_DELETE; /* @anybody then no longer admits calls to this ID */
+    return TROUPE_DELETE; /* @user and @anybody then admit no calls to this ID */
 }
 
 static const struct troupe_method methods[] = {
@@ -47,9 +47,9 @@ static int roles(struct troupe_ctx *ctx, const void *state)
     return 0;
 }
 
-/* Clients may call only these methods. To require a login, replace @anybody with @user. */
+/* Clients may call only these methods. @user needs a login, and @anybody does not. */
 static const struct troupe_rule rules[] = {
-    {"write", "@anybody"},
+    {"write", "@user"},
     {"read", "@anybody"},
     {"erase", "author"},
 };

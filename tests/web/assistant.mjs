@@ -36,7 +36,7 @@ const FILL = `seen = table<number>();
 
 async function install() {
   fs.cpSync(source("sdk/typescript/examples/assistant"), cwd, { recursive: true });
-  const code = fs.readFileSync(file("app.ts"), "utf8").replace("static override calls = {", FILL);
+  const code = fs.readFileSync(file("app.ts"), "utf8").replace("static override calls = {", FILL).replace("{ say: \"@self\"", "{ fill: \"@anybody\", say: \"@self\"");
   fs.writeFileSync(file("app.ts"), `import { table } from "troupe";\n${code}`);
   fs.writeFileSync(file("package.json"), '{"type":"module"}');
   fs.mkdirSync(file("node_modules"));
@@ -71,7 +71,7 @@ async function start() {
   const closed = once(dev, "close");
   cleanup(() => (model.close().closeAllConnections(), dev.kill("SIGINT"), closed));
   dev.stdout.on("data", (data) => (output += data));
-  await until(() => output.includes("call chat/1") || dev.exitCode !== null, "troupe dev is ready", PATIENCE_MS);
+  await until(() => output.includes("call chat/") || dev.exitCode !== null, "troupe dev is ready", PATIENCE_MS);
   assert.equal(dev.exitCode, null, output);
   url = `http://127.0.0.1:${httpPort}`;
   pages.push(await open(), await open());
@@ -113,7 +113,7 @@ test("tokens_are_live_and_outlast_a_page_reload_and_new_code", async () => {
 
   const code = fs.readFileSync(file("app.ts"), "utf8");
   fs.writeFileSync(file("app.ts"), code.replace("a message must", "each message must"));
-  const empty = { method: "POST", headers: { "content-type": "application/json" }, body: "{}" };
+  const empty = { method: "POST", headers: { "content-type": "application/json", authorization: "Bearer dev:2" }, body: '{"text": ""}' };
   const refusal = async () => (await fetch(`${url}/v1/call/chat/2/say`, empty)).text();
   await until(async () => (await refusal()).includes("each message must"), "the new code serves", PATIENCE_MS);
   tokens.write(" that doesn’t block");

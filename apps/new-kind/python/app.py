@@ -2,10 +2,10 @@
 
 from troupe import Caller, Entity, InvalidArgument, Policy, durable, read
 
-# Clients may do only what is listed. To require a login, replace @anybody with @user.
+# Clients may do only what is listed. @user is whoever has logged in; @anybody needs no login.
 access = Policy(
     roles="roles_of",
-    calls={"write": "@anybody", "show": "@anybody", "previous": "author"},
+    calls={"write": "@user", "show": "@anybody", "previous": "author"},
 )
 
 

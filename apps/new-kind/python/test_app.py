@@ -11,7 +11,7 @@ from app import Sample
 class SampleTest(unittest.TestCase):
     def test_text_survives_a_crash(self) -> None:
         with World(Sample) as world:
-            one = world(Sample, "1")
+            one = world(Sample, "1", caller="ann")
             self.assertEqual(one.write(text="hello"), 1)
             with self.assertRaises(InvalidArgument):
                 one.write(text="")

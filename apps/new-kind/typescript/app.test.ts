@@ -6,7 +6,7 @@ import { Sample } from "./app.ts";
 
 test("the text survives a crash", async () => {
   const world = new World(Sample);
-  const one = world.get(Sample, "1");
+  const one = world.get(Sample, "1", { caller: "ann" });
   assert.equal(await one.write({ text: "hello" }), 1);
   await assert.rejects(one.write({ text: "" }), /must not be empty/);
   await world.crash(); // restarts the node; saved state survives

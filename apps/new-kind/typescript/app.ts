@@ -5,10 +5,10 @@ export class Sample extends Entity {
   static override kind = "sample";
   // The methods that clients can call. A durable method replies after its change is committed.
   static override calls = { write: "durable", show: "read", previous: "read" } satisfies Calls<Sample>;
-  // Clients may do only what is listed. To require a login, replace @anybody with @user.
+  // Clients may do only what is listed. @user is whoever has logged in; @anybody needs no login.
   static access = policy(this, {
     roles: (entity, caller) => entity.author === caller.name && "author",
-    calls: { write: "@anybody", show: "@anybody", previous: "author" },
+    calls: { write: "@user", show: "@anybody", previous: "author" },
     view: "@anybody",
   });
 

@@ -156,7 +156,10 @@ class Programs(unittest.TestCase):
         self.folder = Path(tempfile.mkdtemp(prefix="troupe-"))
         self.web = free_address()
         options = ("--worker", f"{sys.executable} -m troupe main.py", "--http-listen", self.web)
-        cluster = Cluster(1, *options, folder=self.folder)
+        # `troupe dev` lets local tools read states, which this plain node needs an ACL for.
+        acl = self.folder / "tools.acl"
+        acl.write_text("bind write @anybody\nbind tools @anybody\nallow tools * $bypass\n")
+        cluster = Cluster(1, *options, "--acl", str(acl), folder=self.folder)
         for name, text in {**NAMED, "main.py": WORKER}.items():
             if name.endswith(".py") and not name.startswith("sdk/"):  # not the quoted examples
                 (self.folder / name).write_text(text.replace("127.0.0.1:7700", cluster.address))

@@ -1,8 +1,9 @@
-import { alreadyExists, type Calls, Entity } from "troupe";
+import { alreadyExists, type Calls, Entity, policy } from "troupe";
 
 /** A quantity of goods or money, such as balance/tea or balance/ann. */
 export class Balance extends Entity {
   static override calls = { add: "durable", take: { keep: "durable", internal: true } } satisfies Calls<Balance>;
+  static access = policy(this, {}); // only orders and operators change a balance
   amount = 0;
 
   add({ amount }: { amount: number }) {
@@ -20,6 +21,7 @@ type Step = { from: string; amount: number };
 
 export class Order extends Entity {
   static override calls = { place: "durable", result: { keep: "durable", internal: true } } satisfies Calls<Order>;
+  static access = policy(this, {}); // a request names the price and the account, so no user may place one
   status: "new" | "open" | "confirmed" | "cancelled" = "new";
   todo: Step[] = [];
   done: Step[] = [];

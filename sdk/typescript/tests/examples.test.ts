@@ -10,6 +10,8 @@ import { needs } from "./node.ts";
 
 const read = (file: string) => readFileSync(new URL(file, import.meta.url), "utf8");
 
+const TRUSTED = { trusted: true };
+
 test("README.md shows examples/venue.ts", () => {
   const [, shown] = /^```ts \S+\n(.*?)^```$/ms.exec(read("../../../README.md"))!;
   assert.equal(shown, read("../examples/venue.ts"));
@@ -17,7 +19,7 @@ test("README.md shows examples/venue.ts", () => {
 
 test("the venue books a seat once", needs("troupe-world"), async () => {
   const world = new World(Venue);
-  const opera = world.get(Venue, "opera");
+  const opera = world.get(Venue, "opera", { caller: "ann" });
   assert.deepEqual(await opera.book({ seat: "A7", guest: "ann" }), { seat: "A7", guest: "ann" });
   await world.crash();
   await assert.rejects(opera.book({ seat: "A7", guest: "bob" }), { status: "ALREADY_EXISTS" });
@@ -30,7 +32,7 @@ for (const { name, price, lost, expected } of [
 ]) {
   test(`the saga ${name}`, needs("troupe-world"), async () => {
     const world = new World(Order, Balance);
-    const [order, tea, ann] = [world.get(Order, "17"), world.get(Balance, "tea"), world.get(Balance, "ann")];
+    const [order, tea, ann] = [world.get(Order, "17", TRUSTED), world.get(Balance, "tea", TRUSTED), world.get(Balance, "ann", TRUSTED)];
     await tea.add({ amount: 5 });
     await ann.add({ amount: 50 });
     await world.lose(ann, lost);

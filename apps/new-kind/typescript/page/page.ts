@@ -2,7 +2,8 @@
 import { Client } from "troupe/browser";
 import type { Kinds } from "../app.ts"; // types only: no server code reaches the browser
 
-const troupe = new Client<Kinds>();
+// Only `troupe dev` accepts this token. In production, pass your user's: see docs/guides/authentication.md.
+const troupe = new Client<Kinds>("", { token: "dev:ann" });
 const form = document.querySelector("form")!;
 
 function show(id: string, text: string): void {

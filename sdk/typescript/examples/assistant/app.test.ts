@@ -10,7 +10,7 @@ test("a lost attempt starts over", async () => {
     t.emit(`attempt ${t.attempt}`);
     await sleep(10_000); // virtual time
   });
-  const chat = world.get(Chat, "7");
+  const chat = world.get(Chat, "ann", { caller: "ann" });
   await chat.say({ text: "Hello" });
   await world.loseAttempt(chat, reply);
   await world.advance(60_000);
@@ -19,7 +19,7 @@ test("a lost attempt starts over", async () => {
 
 test("a chat that was saved as an array keeps its messages", async () => {
   const world = new World({ tasks: { reply } }, Chat);
-  const chat = world.get(Chat, "7");
+  const chat = world.get(Chat, "ann", { caller: "ann" });
   const value = { role: "user", content: "Hello" };
   await world.put(chat, { messages: [value] }, { version: 0 });
   assert.deepEqual(await chat.page({}), [{ seq: 1, value }]);

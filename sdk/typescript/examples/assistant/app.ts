@@ -1,5 +1,5 @@
 /** A chat with a language model. A task streams each answer, so the chat can handle "stop" meanwhile. */
-import { type Calls, Entity, invalidArgument, log, type Outcome, type Range, type Task, task } from "troupe";
+import { type Calls, Entity, invalidArgument, log, type Outcome, policy, type Range, type Task, task } from "troupe";
 import { complete, type Message, newest } from "./llm.ts";
 
 export const reply = task({ timeout: 300_000, attempts: 3 }, async (messages: Message[], t: Task<string>) => {
@@ -8,12 +8,14 @@ export const reply = task({ timeout: 300_000, attempts: 3 }, async (messages: Me
 
 export class Chat extends Entity {
   static override calls = { say: "durable", halt: "durable", page: "read" } satisfies Calls<Chat>;
+  // Each user has one chat, whose ID is the user's name.
+  static access = policy(this, { calls: { say: "@self", halt: "@self", page: "@self" }, view: "@self", output: "@self" });
   static override version = 1;
   static override upgrade = (old: { messages: Message[] }) => old; // the array of version 0 becomes the log's entries
   messages = log<Message>();
 
   async say({ text }: { text: string }) {
-    if (typeof text !== "string" || !text.trim() || text.length > 4000)
+    if (!text.trim() || text.length > 4000)
       throw invalidArgument("a message must have 1 to 4000 characters");
     this.add({ role: "user", content: text.trim() });
     this.startTask(reply, newest(await this.messages.last(50)), { done: this.replied });

@@ -1,4 +1,4 @@
-/** Shows a chat's saved messages, followed by the live output of its task. `?chat=NAME` selects the chat. */
+/** Shows a chat's saved messages, followed by the live output of its task. `?chat=NAME` selects the user. */
 import { StrictMode, useRef, useState } from "react";
 import { createRoot } from "react-dom/client";
 import { Client } from "troupe/browser";
@@ -6,7 +6,8 @@ import { useEntity, useLog } from "troupe/react";
 import type { Chat } from "./app.ts";
 import type { Message } from "./llm.ts";
 
-const troupe = new Client<{ chat: typeof Chat }>("", { timeout: 60_000 });
+const user = new URLSearchParams(location.search).get("chat") || "ann";
+const troupe = new Client<{ chat: typeof Chat }>("", { timeout: 60_000, token: `dev:${encodeURIComponent(user)}` });
 
 function Bubble({ role, content, note }: Message) {
   return (
@@ -79,6 +80,6 @@ function Assistant({ id }: { id: string }) {
 
 createRoot(document.querySelector("main")!).render(
   <StrictMode>
-    <Assistant id={new URLSearchParams(location.search).get("chat") || "1"} />
+    <Assistant id={user} />
   </StrictMode>,
 );
