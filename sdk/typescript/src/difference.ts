@@ -1,13 +1,6 @@
 /** Compares a value with what was read back of it. Members that are `undefined` count as missing. */
-import { baseOf, describeConversion } from "./subclasses.ts";
-import { classOf, read } from "./values.ts";
-
-let refusesSubclasses = false;
-
-/** Makes each later comparison in this process throw for an instance of a subclass, whose methods are not stored. */
-export function refuseStoredSubclasses(): void {
-  refusesSubclasses = true;
-}
+import { baseOf } from "./subclasses.ts";
+import { read } from "./values.ts";
 
 /** Throws a TypeError if a value differs from what its JSON `text` is read as. */
 export function checkReadBack(value: unknown, text: string, name: string, what: "state" | "entry"): void {
@@ -19,7 +12,6 @@ export function checkReadBack(value: unknown, text: string, name: string, what: 
 export function difference(before: unknown, after: unknown, path: string): string | undefined {
   if (typeof before !== "object" || before === null || typeof after !== "object" || after === null)
     return Object.is(before, after) ? undefined : path;
-  if (refusesSubclasses && classOf(before) === undefined) throw new TypeError(describeConversion(before, path));
   if (tagOf(before) !== tagOf(after)) return path;
   if (before instanceof Date && Number(before) !== Number(after)) return path;
   if (before instanceof Map || before instanceof Set) {

@@ -1,8 +1,6 @@
 /** Instances of subclasses of `Array`, `Date`, `Map` and `Set`, such as the rows that a database driver returns. */
 
-const WARNINGS_MAX = 100; // a field's name can contain keys that users choose
 const CONVERT = { Array: "[...value]", Date: "new Date(value)", Map: "new Map(value)", Set: "new Set(value)" };
-const warned = new Set<string>();
 
 /** Returns the serializable built-in class that an object belongs to, directly or not. */
 export function baseOf(value: object): keyof typeof CONVERT | undefined {
@@ -15,14 +13,5 @@ export function baseOf(value: object): keyof typeof CONVERT | undefined {
 export function describeConversion(value: object, name: string): string {
   const base = baseOf(value)!;
   const own = (value.constructor as Function | undefined)?.name || "a subclass";
-  return `${name} is an instance of ${own}, which is read back as a plain ${base}: use ${CONVERT[base]}`;
-}
-
-/** Warns once for each field and class. */
-export function warnOfConversion(value: object, name: string): void {
-  const field = /^[^.[]*(?:\.[^\d.[][^.[]*)?/.exec(name)![0]; // without the indexes and keys inside it
-  const key = `${field} ${(value.constructor as Function | undefined)?.name}`;
-  if (warned.has(key) || warned.size === WARNINGS_MAX) return;
-  warned.add(key);
-  console.warn(`troupe: ${describeConversion(value, name)}`);
+  return `${name} is an instance of ${own}, which would be read back as a plain ${base}: use ${CONVERT[base]}`;
 }

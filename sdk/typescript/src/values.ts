@@ -13,15 +13,15 @@
  * The last one has no form of its own, so that other languages, SQL and older workers still see the same object. Nodes pass
  * JSON on as it is. A plain object that looks like one of the forms has one more `$` in JSON.
  *
- * An instance of a subclass of `Array`, `Date`, `Map` or `Set` is converted to that class, with a warning, unless it has
- * members of its own, which would be lost.
+ * An instance of a subclass of `Array`, `Date`, `Map` or `Set` cannot be stored. In a reply or message it is converted to that
+ * class, unless it has members of its own, which would be lost.
  *
  * Members that are `undefined` are left out, and an object that is in two places becomes two equal ones. Keys that are
  * symbols, and what a list has beside its items, are too slow to look for here: strict mode finds them (`difference.ts`).
  */
 import { BadValue } from "./badvalue.ts";
 import { fromBase64, toBase64 } from "./base64.ts";
-import { baseOf, warnOfConversion } from "./subclasses.ts";
+import { baseOf, describeConversion } from "./subclasses.ts";
 import { isWellFormed } from "./unicode.ts";
 
 const DEPTH_MAX = 100; // of objects and lists in each other; a node's frame may have 128
@@ -39,6 +39,18 @@ export function write(value: unknown, name: string): string {
   if (!isPlain(value)) return spell(value, name, []);
   const text = JSON.stringify(value);
   return text.includes("\\ud") ? spell(value, name, []) : text;
+}
+
+let isStoring = false;
+
+/** Like `write`, for a value that its author will read back: a state, an entry or a checkpoint. */
+export function writeStored(value: unknown, name: string): string {
+  isStoring = true;
+  try {
+    return write(value, name);
+  } finally {
+    isStoring = false;
+  }
 }
 
 /**
@@ -139,6 +151,7 @@ function spellMembers(value: object, name: string, around: object[], cls = class
 function spellSubclass(value: object, name: string, around: object[]): string {
   const base = baseOf(value);
   if (base === undefined) throw new TypeError(`${name} is ${described(value)}`);
+  if (isStoring) throw new TypeError(describeConversion(value, name));
   const { toJSON } = value as { toJSON?: unknown };
   const form: unknown = base === "Array" && typeof toJSON === "function" ? toJSON.call(value) : value;
   const items = base === "Array" ? (value as unknown[]).length : 0;
@@ -148,9 +161,7 @@ function spellSubclass(value: object, name: string, around: object[]): string {
       `${name} is an instance of a subclass of ${base}, whose member ${lost[0]} would be lost: use a plain ${base} or object`,
     );
   }
-  const text = form === value ? spellMembers(value, name, around, base) : spell(form, name, around);
-  warnOfConversion(value, name);
-  return text;
+  return form === value ? spellMembers(value, name, around, base) : spell(form, name, around);
 }
 
 /**

@@ -75,13 +75,14 @@ class List extends Entity {
   rows = [{ n: 1 }];
   others: string[] = [];
   leak() {
-    const { items } = this;
+    const items = (this.items = [...this.items]);
     setImmediate(() => items.push("late"));
   }
   async leakLater() {
-    const [row] = this.rows;
+    const row = { n: 1 };
+    this.rows.push(row);
     await Promise.resolve();
-    setImmediate(() => row!.n++);
+    setImmediate(() => row.n++);
   }
   pause(isLong: boolean) {
     this.others.push("in time");
@@ -106,7 +107,7 @@ test("a write through a kept reference is not saved by a later call that sometim
   assert.deepEqual((await invoke(["leak"], ["pause", true])).items, []);
 });
 
-test("a write through a kept reference is reported", async (t) => {
+test("a late write to an object that the call has added is reported", async (t) => {
   const warnings: string[] = [];
   watchLateWrites((text) => warnings.push(text));
   t.after(() => watchLateWrites(undefined));

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import * as fc from "fast-check";
-import { until } from "./children.ts";
 import { Cluster, freeAddress, lacksNodes, newFolder } from "./client_cluster.ts";
 import { kinds, Node } from "./node.ts";
 
@@ -78,13 +77,6 @@ test("the next call of an errand does not change an assigned constant", async ()
 test("a field that is cleared while another is set", async () => {
   for (const request of [{}, { remove: true }])
     assert.match((await node.call("odd/e", "swap", request))[1], /Odd\.anything is undefined/);
-});
-
-test("static data gets a warning only when it changes", async () => {
-  await node.call("odd/a", "widen");
-  node.send({ ping: [] });
-  await until(() => node.printed.includes("Odd.limits has changed"), "the warning");
-  assert.doesNotMatch(node.printed, /Odd\.seen/);
 });
 
 const scalars = fc.oneof(

@@ -96,7 +96,7 @@ def check_code(dev, shop, env):
     dev.wait_for("the new code has taken over")
     change(app, "return this.text;", 'return (this.text += "!");')
     dev.wait_for("the new code has taken over")
-    if 'Shop.show is "read" in `calls` but changed text; ' not in (said := call(write.partition(" write ")[0] + " show", env)):
+    if 'Shop.show is "read" in `calls`, so a change would be lost' not in (said := call(write.partition(" write ")[0] + " show", env)):
         fail(f"a method that is to read only, and writes, says {said}")
     change(app, 'return (this.text += "!");', "return this.text;")
     dev.wait_for("the new code has taken over")

@@ -11,5 +11,6 @@ import type { CallInfo } from "./api.ts";
  * ```
  */
 export function currentCall(): CallInfo | undefined {
-  return (currentTurn() ?? runningAttempt())?.observation.info;
+  const turn = currentTurn();
+  return turn === undefined ? runningAttempt()?.observation.info : turn.info;
 }

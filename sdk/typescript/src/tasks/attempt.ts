@@ -9,7 +9,7 @@ import { idOf, queryOf } from "../queries/query.ts";
 import type { QueryOptions } from "../queries/types.ts";
 import { installedApi } from "../tracing/installed.ts";
 import type { KindClass } from "../types.ts";
-import { hasInfinity, write } from "../values.ts";
+import { hasInfinity, write, writeStored } from "../values.ts";
 import { callerOf } from "../worker/caller.ts";
 import { ASK_TIMEOUT, askStandIn } from "../worker/calls.ts";
 import { oneLine, TookTooLong } from "../worker/faults.ts";
@@ -189,7 +189,7 @@ export class Attempt {
         return signal();
       },
       emit: (item) => this.#emit(item),
-      checkpoint: (value) => this.#checkpoint(this.#write(value, "checkpoint")),
+      checkpoint: (value) => this.#checkpoint(this.#write(value, "checkpoint", writeStored)),
       ask: (kind: KindClass | string, id: string, options?: { timeout?: number }): any =>
         askStandIn(kind, id, options, (...call) => this.#ask(...call)),
       query: (kind: KindClass | string, index: string, options = {}): any => this.#query(kind, index, options),
@@ -232,9 +232,9 @@ export class Attempt {
   }
 
   /** Returns a value as JSON. The node enforces the limits, but an oversized frame would cost every attempt. */
-  #write(value: unknown, what: string): string {
+  #write(value: unknown, what: string, encode = write): string {
     const name = `${this.name}'s ${what}`;
-    const text = write(value, name);
+    const text = encode(value, name);
     if (isTooLarge(text)) throw new Refused("RESOURCE_EXHAUSTED", `${name} is too large: ${text.length >> 20} MiB`);
     return text;
   }

@@ -45,14 +45,8 @@ export class Hand extends Worker {
     if (message.type === "do") this.#clock.goOn(Math.max(...message.errands.map(({ calls }) => calls[0]!.now)));
     if (message.type === "wake") this.#clock.goOn(message.now);
     if (message.type === "task") this.tasks.receive(message.messages);
-    if (message.type === "do" && this.errands.waiting.size === 0) this.#acceptStatics();
     super.hear(message);
     this.#others(message);
-  }
-
-  /** Accepts what the test itself has changed in static members, so that no handler is blamed for it. */
-  #acceptStatics(): void {
-    for (const { statics } of this.errands.kinds.values()) statics.changed();
   }
 
   protected override take(frames: string[]): void {

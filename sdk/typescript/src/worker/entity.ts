@@ -54,6 +54,7 @@ export interface GivenUp {
 }
 
 const LABEL_BYTES_MAX = 255;
+const EARLIEST = Date.UTC(1973, 0);
 
 let next: Turn | undefined; // of the entity that is made next
 
@@ -123,9 +124,19 @@ export class Entity {
 
   get #live(): Turn {
     const turn = this.#turn.of(this);
-    if (turn.isInIndex) throw new TypeError("the getters of an index can only read the fields and `id`");
+    if (turn.isInIndex) throw new TypeError("the getters of an index can only read the fields and `id`: for the caller, use a \"read\" method");
     if (turn.isInRoles)
       throw new TypeError("`roles` can only read its arguments, the fields, the collections and `id`");
+    return turn;
+  }
+
+  /** The turn, for what concerns one caller. */
+  #personal(member: string): Turn {
+    const turn = this.#live;
+    if (turn.isInView)
+      throw new TypeError(
+        `${this.constructor.name}.view cannot use \`${member}\`, because all clients get the same view: use a "read" method`,
+      );
     return turn;
   }
 
@@ -166,15 +177,15 @@ export class Entity {
    * The caller's identity. `this.caller.name` is `""` for an anonymous caller.
    *
    * Messages, `ask` calls and reminders inherit the handler's caller, with `onBehalf` set. Timers, events and `onStart`
-   * have no caller.
+   * have no caller. In `view` and in the getters of an index, this member throws.
    */
   get caller(): Caller {
-    return this.#live.caller();
+    return this.#personal("caller").caller();
   }
 
   /** Details of the current call, such as missed periods, the deadline and the trace. */
   get call(): Call {
-    return this.#live.details(this);
+    return this.#personal("call").details(this);
   }
 
   // ---- other entities ----
@@ -319,7 +330,7 @@ export class Entity {
       if (when.every !== undefined) throw new BadValue("`every` must be at least 1 ms");
       throw new TypeError("missing time: specify { at: … }, { after: … }, { every: … } or { cron: … }");
     }
-    const due = when.at === undefined ? this.now + wholeMs(when.after ?? every, "after") : wholeMs(when.at, "at");
+    const due = when.at === undefined ? this.now + wholeMs(when.after ?? every, "after") : dueTime(when.at);
     const fixed = this.#live.call.type === "start" ? `,${when.at !== undefined}` : "";
     this.#live.add(`["remind",${name},${due},${every},${rest}${fixed}]`);
   }
@@ -468,7 +479,8 @@ export class Entity {
   /**
    * Returns the view, which clients can read without running a method.
    *
-   * Subscribers receive the view first. It is recomputed after each call that changes the state.
+   * Subscribers receive the view first. It is recomputed after each call that changes the state. All clients get the
+   * same view, so it cannot use the caller.
    */
   view(): unknown {
     return undefined;
@@ -488,6 +500,13 @@ export class Entity {
 /** Returns the name of a task as JSON. An entity created with `new` starts nothing, so its tasks need no name. */
 function taskName(turn: Turn, task: TaskDefinition | string): string {
   return turn.isByHand ? "null" : write(nameOf(task), "a task's name");
+}
+
+/** Returns `at` in ms. A time in seconds would be early in 1970, and the reminder would fire at once. */
+function dueTime(at: number | Date): number {
+  const due = wholeMs(at, "at");
+  if (due >= EARLIEST) return due;
+  throw new BadValue(`\`at\` is ${due} ms, which is before 1973: multiply seconds by 1000, or use \`after\` for a delay`);
 }
 
 /** Returns the effect for a reminder with `cron`. `name` and `rest` are JSON. */

@@ -1,6 +1,6 @@
 /** The fields of a class of entities: how a state gets into an entity, and out of it. */
 import { checkReadBack } from "../difference.ts";
-import { isPlain, put, read, write } from "../values.ts";
+import { isPlain, put, read, writeStored } from "../values.ts";
 import { Collections } from "./collections/declared.ts";
 import { Entity } from "./entity.ts";
 import { WATCHERS } from "./presence.ts";
@@ -80,7 +80,7 @@ export class Fields {
     for (const name of this.#objects) {
       const value = fields[name];
       if (typeof value === "object" && value !== null && value !== state?.[this.#stored(name)])
-        fields[name] = read(write(value, `${this.#title}.${name}`));
+        fields[name] = read(writeStored(value, `${this.#title}.${name}`));
     }
     for (const path of this.#bare) {
       const value = path.reduce<unknown>(
@@ -129,7 +129,7 @@ export class Fields {
     );
     if (missing !== undefined)
       throw new TypeError(`${this.#title}.${missing} is undefined and would revert to its default: use null`);
-    const text = write(state, this.#title);
+    const text = writeStored(state, this.#title);
     if (this.verifies) checkReadBack(state, text, this.#title, "state");
     return text;
   }

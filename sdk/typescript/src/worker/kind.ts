@@ -5,7 +5,7 @@ import { TERMS } from "../options/entities.ts";
 import { issuesText, type StandardSchema } from "../schemas.ts";
 import type { Input } from "../shapes/input.ts";
 import type { Keep, Terms } from "../types.ts";
-import { write } from "../values.ts";
+import { writeStored } from "../values.ts";
 import { checkerOf } from "./checking.ts";
 import type { Writes } from "./collections/writes.ts";
 import { mayOutliveCall } from "./ended.ts";
@@ -20,9 +20,9 @@ import type { PolicyOptions } from "./policy/api.ts";
 import { findPolicy } from "./policy/find.ts";
 import { Rules } from "./policy/rules.ts";
 import { keepingWatchers, onUnwatch, onWatch } from "./presence.ts";
-import { Statics } from "./statics.ts";
 import { DefaultTypes } from "./typing/defaults.ts";
 import { type KindTypes, typesByClass } from "./typing/types.ts";
+import { Statics, unsavedField } from "./unsaved.ts";
 
 const METHODS_MAX = 250;
 const TIMEOUT = 10_000;
@@ -88,14 +88,16 @@ export class Kind {
   readonly mayOutliveCall: boolean;
   /** Problems that do not prevent the class from running. */
   readonly warnings: Mistake[] = [];
-  /** Whether calls fail that change a static member, as in tests. */
+  /** Whether the costly checks of `--strict` are on, as in tests. */
   isStrict = false;
+  /** Whether `view` was seen to change a field. */
+  viewChangesState = false;
   readonly #base: EntityClass;
   readonly #own = new Map<string, Method | undefined>();
   readonly #notHooks = new Set<string>(); // members with the name of a hook that are the author's own
 
-  /** Looks at a class of `base`, which is Entity. `change` has the last word on its methods. Throws a Mistake. */
-  constructor(cls: EntityClass, base: EntityClass, change = (method: Method, _: Kind) => method) {
+  /** Looks at a class of `base`, which is Entity. Throws a Mistake. */
+  constructor(cls: EntityClass, base: EntityClass) {
     this.cls = cls;
     this.#base = base;
     this.name = kindName(cls);
@@ -111,8 +113,7 @@ export class Kind {
     this.fields = this.#lookAtFields();
     this.#lookAtRenames();
     this.#own.set("$check", checkerOf(this));
-    this.statics = new Statics(cls, base);
-    this.#lookAtMethods(change);
+    this.#lookAtMethods();
     this.indexes = findIndexes(this, base);
     this.history = findHistory(this, base);
     const policy = findPolicy(this, base);
@@ -124,6 +125,7 @@ export class Kind {
     this.#lookAtSharedHook("onReread", 1);
     this.watchHook = this.#presenceHook("onWatch", onWatch);
     this.unwatchHook = this.#presenceHook("onUnwatch", onUnwatch);
+    this.statics = new Statics(cls, base);
     this.useTypes();
   }
 
@@ -215,6 +217,8 @@ export class Kind {
       if (typeof Reflect.get(made, name) === "function")
         throw this.mistake(`has a function in the field ${name}: use a method instead, \`${name}() { … }\``);
     }
+    const unsaved = unsavedField(made, this.#base);
+    if (unsaved !== undefined) throw this.mistake(unsaved);
     if ("toJSON" in made) throw this.mistake("defines toJSON, which is not supported: the fields are the state");
     try {
       return new Fields(this.cls.name, made);
@@ -243,7 +247,7 @@ export class Kind {
     }
   }
 
-  #lookAtMethods(change: (method: Method, of: Kind) => Method): void {
+  #lookAtMethods(): void {
     for (const [name, given] of Object.entries(this.cls.calls)) {
       const method = this.#method(name, given === undefined ? {} : termsOf(given));
       if (method === undefined || given === undefined)
@@ -259,7 +263,7 @@ export class Kind {
         throw this.mistake("is not a valid method name: use lowercase letters and digits", name);
       if (this.methods.has(method.outside))
         throw this.mistake(`has the same external name as another method: ${method.outside}`, name);
-      this.methods.set(method.outside, change(method, this));
+      this.methods.set(method.outside, method);
       this.#own.set(name, method);
     }
     if (this.methods.size > METHODS_MAX)
@@ -321,7 +325,7 @@ export class Kind {
   upgrade(old: State | null, version: number, writes: Writes | undefined): string {
     const run = () => keepingWatchers(old, (fields) => this.cls.upgrade(fields, version));
     const { collections } = this.fields;
-    return write(
+    return writeStored(
       collections ? collections.migrate(old, version, run, writes!) : run(),
       `${this.cls.name}.upgrade's result`,
     );

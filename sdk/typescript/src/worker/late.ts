@@ -1,8 +1,8 @@
 /**
- * Reports writes through a reference that code has taken from a field, and kept beyond its call. They are not saved.
+ * Reports writes to an object that a call has added to its state, and kept beyond the call. They are not saved.
  *
- * The referenced object cannot be frozen, because it may be a constant of the module. So the worker keeps the fields of a few ended
- * calls, and compares their JSON later.
+ * Such an object cannot be frozen like those that the worker has decoded, because it may be a constant of the module. So the
+ * worker keeps the fields of a few ended calls, and compares their JSON later.
  */
 import { write } from "../values.ts";
 import type { Method } from "./kind.ts";

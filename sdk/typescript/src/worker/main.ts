@@ -1,11 +1,11 @@
 #!/usr/bin/env node
 /** Runs authors' kinds: `troupe-worker app.ts`. A node starts this, and finds it connected. */
 import { parseArgs } from "node:util";
-import { refuseStoredSubclasses } from "../difference.ts";
 import { Parent } from "../tasks/parent.ts";
 import { TaskProcesses } from "../tasks/processes.ts";
 import { exitAfterFlush } from "./exit.ts";
 import { Mistake, UsedTooLate, whole } from "./faults.ts";
+import { explainFrozenWrite } from "./frozen.ts";
 import { InspectedTaskWorker, InspectedWorker, openInspector } from "./inspecting.ts";
 import { watchLateWrites } from "./late.ts";
 import { load, setupWarnings } from "./loading.ts";
@@ -20,6 +20,8 @@ import { prepareTypes } from "./typing/lookup.ts";
 
 const ADDRESS = "TROUPE_WORKER_SOCKET";
 const ROLE = "TROUPE_WORKER_ROLE";
+const LATE_WRITE =
+  "An entity's objects are frozen when its call finishes: await all work in the method, or use a timer or a task";
 
 const USAGE = `Usage: troupe-worker [--reconnect] [--strict] [--inspect PORT] [--task-load-timeout SECONDS] FILE…
        troupe-worker --derive FILE…
@@ -27,7 +29,7 @@ const USAGE = `Usage: troupe-worker [--reconnect] [--strict] [--inspect PORT] [-
 Runs the kinds and tasks exported by TypeScript or JavaScript files as a worker for a Troupe node.
 
   --reconnect   reconnect when the connection closes; for workers not started by a node
-  --strict      enable the checks used in tests: read each state back, and fail calls whose changes would be lost
+  --strict      read each state back and compare it, as tests do
   --inspect     accept a debugger on this loopback port, and disable timeouts; a task process uses the next port
   --task-load-timeout
                 time for each task process of an external worker to load the files (default: 20 s, plus five times
@@ -41,9 +43,10 @@ Reads the node's address from ${ADDRESS}: a Unix socket path or HOST:PORT.
 /** Ends the program for what nobody has caught, as Node.js does; but the error is the last thing said, which the node tells. */
 function giveUp(error: unknown): void {
   if (program?.survives(error)) return;
+  const isLateWrite = explainFrozenWrite(error, LATE_WRITE);
   process.stderr.write(`${whole(error)}\n`);
   if (process.listenerCount("uncaughtException") > 1) return; // an author sees to it
-  if (error instanceof UsedTooLate && !error.isFatal) return;
+  if (isLateWrite || (error instanceof UsedTooLate && !error.isFatal)) return;
   if (program?.resign()) return;
   program?.halt();
   exitAfterFlush(1);
@@ -108,10 +111,7 @@ async function main(): Promise<number> {
     throw new Mistake(
       `${files.join(" ")}: only tasks are exported; add a file with kinds, or use --task-worker instead of --worker`,
     );
-  if (values.strict) {
-    refuseStoredSubclasses();
-    for (const [name, kind] of kinds) kinds.set(name, strict(kind));
-  }
+  if (values.strict) for (const [name, kind] of kinds) kinds.set(name, strict(kind));
   for (const kind of kinds.values()) for (const { message } of kind.warnings) say(`warning: ${message}`);
   for (const { message } of parentWarnings(kinds)) say(`warning: ${message}`);
   for (const text of setupWarnings(layers)) say(`warning: ${text}`);

@@ -34,7 +34,6 @@ export class Worker extends Session implements Surroundings {
   readonly #reads = new Map<number, string>(); // reads of entries that leave with the next flush
   #answers: string[] = []; // to errands; they leave then, too
   #heard = 0; // when the last message came, or `leave` was sent
-  #pings = 0;
   #isBusy = false; // as the node has been told: a handler holds up all others
   #started = 0; // the number of the latest errand that has come up
   #declines = 0; // `decline` messages that the node has not confirmed
@@ -101,10 +100,6 @@ export class Worker extends Session implements Surroundings {
       case "declined":
         this.#declines--;
         break;
-      case "ping":
-        super.hear(message);
-        this.#lookAtStatics();
-        break;
       case "answer":
         this.questions.answer(message.answers, (...error) => this.refusal(...error));
         break;
@@ -116,16 +111,6 @@ export class Worker extends Session implements Surroundings {
         break;
       default:
         super.hear(message);
-    }
-  }
-
-  /** Warns of static members that have changed. Looks at the pings 1, 2, 4, 8 and so on. */
-  #lookAtStatics(): void {
-    const n = ++this.#pings;
-    if ((n & (n - 1)) !== 0) return;
-    for (const kind of this.errands.kinds.values()) {
-      const text = kind.statics.changed();
-      if (text !== undefined) process.stderr.write(`troupe: warning: ${text}\n`);
     }
   }
 

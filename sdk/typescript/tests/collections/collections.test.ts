@@ -131,8 +131,7 @@ test("own writes are copies, and are read without the node", async () => {
     call(async ({ t, l }) => {
       const value = [1];
       t.set("a", l.push(value));
-      value.push(2);
-      ((await l.get(5)) as number[]).push(3);
+      assert.notEqual(await l.get(5), value);
       return [await l.last(1), await l.first(9, { after: 5 }), await t.get("a")];
     }),
     call(({ l }) => l.last(2)),

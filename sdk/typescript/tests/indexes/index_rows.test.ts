@@ -203,9 +203,8 @@ test("a faulty getter fails a change, but not the loading of the entity or other
 test("a getter sees only the saved state, and cannot change it", () => {
   const kind = declared(`
     static a = index(this, { order: ["hidden", "least", "id"] });
-    #hidden = 0;
-    set(to) { super.set(to); this.#hidden++; }
-    get hidden() { return this.#hidden; }
+    set(to) { super.set(to); Object.defineProperty(this, "unsaved", { value: 1, configurable: true }); }
+    get hidden() { return this.unsaved ?? 0; }
     get least() { return this.v.sort()[0]; }`);
   const [sorted, unsorted] = invoke(kind, {}, set({ v: [1, 2] }), set({ v: [2, 1] }));
   assert.deepEqual(sorted![4], [[[""], [0, 1, "7"], {}]]);

@@ -10,12 +10,9 @@ export class Odd extends Entity {
     pid: "read",
     clear: "durable",
     add: "durable",
-    widen: "durable",
     forge: "durable",
     swap: "durable",
   } satisfies Calls<Odd>;
-  static readonly seen = [];
-  static readonly limits = [1];
   anything: unknown = null;
   items: string[] = [];
 
@@ -38,10 +35,6 @@ export class Odd extends Entity {
   add() {
     this.items.push("x");
     return EMPTY.length;
-  }
-
-  widen() {
-    Odd.limits.push(2);
   }
 
   swap({ remove }: { remove?: boolean }) {

@@ -82,10 +82,7 @@ export class Box extends Entity {
     }
   }
 
-  /** Changes something, though it says that it does not. */
   peek() {
-    this.count += 100;
-    this.items.length = 0;
     return this.count;
   }
 

@@ -11,9 +11,6 @@ let running: (user: User) => unknown = () => {};
 
 class User extends Entity {
   static override calls = { run: "durable" } satisfies Calls<User>;
-  static readonly prices = { seat: 5, by: { row: { a: [1] } } };
-  static readonly opening = new Date(0);
-  static readonly flags = new Uint8Array(2);
   static readonly none = Object.freeze([]);
   profile = { ...DEFAULTS };
   index = { tags: Object.create(null) as Record<string, object> };
@@ -97,45 +94,6 @@ describe("states", needs("troupe-world"), () => {
       [(user) => void (user.note = Buffer.from("a")), /User\.note is an instance of Buffer: use new Uint8Array/],
     ];
     for (const [action, why] of cases) await assert.rejects(run("a", action), why);
-  });
-
-  test("a constant must not change", async () => {
-    const { run } = start();
-    await assert.rejects(
-      run("a", () => User.prices.seat++),
-      /User\.prices has changed/,
-    );
-    await run("a", () => {}); // only the call that changed it fails
-    await assert.rejects(
-      run("a", () => User.prices.by.row.a.push(2)),
-      /User\.prices has changed/,
-    );
-  });
-
-  test("a static Date or typed array must not change", async () => {
-    const { run } = start();
-    for (const change of [() => User.opening.setTime(1), () => User.flags.set([1])])
-      await assert.rejects(run("a", change), /User\.(opening|flags) has changed/);
-  });
-
-  test("an empty static member is an error only when a handler changes it", async () => {
-    class Cached extends Entity {
-      static override calls = { size: "durable", add: "durable" } satisfies Calls<Cached>;
-      static readonly seen = Object.freeze(new Set<string>());
-      static readonly none = [];
-      static readonly options = {};
-      size() {
-        return Cached.seen.size;
-      }
-      add() {
-        Cached.seen.add(this.id);
-      }
-    }
-    const cached = new World(Cached).get(Cached, "a");
-    assert.equal(await cached.size(), 0);
-    Cached.seen.add("by the test");
-    assert.equal(await cached.size(), 1);
-    await assert.rejects(cached.add(), /Cached\.seen has changed, but is shared by all entities.*remove `static`/);
   });
 });
 

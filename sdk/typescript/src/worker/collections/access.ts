@@ -3,7 +3,7 @@ import type { Refused } from "../../errors.ts";
 import type { Entity } from "../entity.ts";
 import { UsedTooLate } from "../faults.ts";
 import { extendChain } from "../policy/run.ts";
-import type { Errand, LogBounds, Page } from "../protocol/messages.ts";
+import type { Errand, LogBounds, Page, Row } from "../protocol/messages.ts";
 import type { Surroundings } from "../surroundings.ts";
 import type { Turn } from "../turn.ts";
 import type { CollectionField } from "./field.ts";
@@ -98,6 +98,15 @@ export class Access implements Host {
       };
       void page.then(resolve, fail).then(() => this.#waiting.delete(reject));
     });
+  }
+
+  /** A `read` method may change its copies, as nobody expects that to be saved. */
+  hold(entity: Entity, field: CollectionField, rows: readonly Row[], values: readonly unknown[]): void {
+    const turn = this.#turn.of(entity);
+    if (turn.isInRoles || turn.method?.terms.keep === "read") return;
+    if (!values.some((value) => typeof value === "object")) return;
+    this.writes.held.read(field, rows.map(({ key }) => key), values);
+    turn.freezeLater(values);
   }
 
   track<T>(field: CollectionField, result: Promise<T>): Promise<T> {

@@ -5,7 +5,7 @@ import { checkOptions, checkRequestAsOptions } from "../../options/check.ts";
 import { RANGE } from "../../options/entities.ts";
 import { issuesText, type StandardSchema } from "../../schemas.ts";
 import { isWellFormed } from "../../unicode.ts";
-import { read, write } from "../../values.ts";
+import { read, write, writeStored } from "../../values.ts";
 import { typeOf } from "../judging.ts";
 import { prefixBounds } from "./prefix.ts";
 
@@ -79,7 +79,9 @@ export class CollectionField {
     const bound = (name: string) =>
       (given[name] ?? null) === null ? null : this.key(given[name], `\`${name}\``, "INVALID_ARGUMENT");
     const [after, before] = [bound("after"), bound("before")];
-    if ((given["prefix"] ?? null) === null) return { after, before };
+    if (!("prefix" in given)) return { after, before };
+    if ((given["prefix"] ?? null) === null)
+      throw invalidArgument(`${this.title}: \`prefix\` is ${String(given["prefix"])}; to read all keys, omit it or use ""`);
     if (this.isLog) throw invalidArgument(`${this.title} is a log: only a table can be read by \`prefix\``);
     const within = prefixBounds(bound("prefix") as string, KEY_BYTES_MAX);
     return { after: tighter(after, within.after, 1), before: tighter(before, within.before, -1) };
@@ -89,7 +91,7 @@ export class CollectionField {
   encode(key: Key, value: unknown, verifies: boolean): string {
     const name = `${this.title}[${JSON.stringify(key)}]`;
     if (value === undefined) throw new TypeError(`${name} is undefined, which cannot be serialized here: use null`);
-    const text = write(value, name);
+    const text = writeStored(value, name);
     const bytes = Buffer.byteLength(text);
     if (bytes > VALUE_BYTES_MAX) throw resourceExhausted(`${name} has ${bytes} bytes; the limit is 1 MiB`);
     const issues = this.issues(value);

@@ -7,7 +7,7 @@ import { WRITE } from "../../options/entities.ts";
 import type { StandardSchema } from "../../schemas.ts";
 import { COLLECTION } from "../../values.ts";
 import { switchRun, tieToRun } from "../policy/run.ts";
-import type { Page } from "../protocol/messages.ts";
+import type { Page, Row } from "../protocol/messages.ts";
 import { CollectionField } from "./field.ts";
 import { readKey, readRange, type Source } from "./reads.ts";
 import { Writes } from "./writes.ts";
@@ -23,6 +23,8 @@ export interface Host {
   allow(entity: object, field: CollectionField, use: Use): void;
   /** Reads from the node. */
   fetch(entity: object, field: CollectionField, query: unknown[]): Page | Promise<Page>;
+  /** Notes the values of rows, which the entity's method is about to get. */
+  hold?(entity: object, field: CollectionField, rows: readonly Row[], values: readonly unknown[]): void;
   /** Returns the promise that the author gets for a read, so that a missing `await` is noticed. */
   track?<T>(field: CollectionField, result: Promise<T>): Promise<T>;
 }
@@ -103,6 +105,11 @@ export class TableHandle {
       overlay: host.writes.overlay(field),
       request: host.request,
       fetch: (...query) => host.fetch(entity, field, query),
+      deliver: (rows) => {
+        const values = rows.map(({ value, version }) => field.upgrade(value, version));
+        host.hold?.(entity, field, rows, values);
+        return values;
+      },
     });
     const tracked = host.track?.(field, result) ?? result;
     // A read may fail before it is awaited, which must not end the process. Its own `then` would count as an `await`.
@@ -112,7 +119,7 @@ export class TableHandle {
 
   get(key: unknown): Promise<any> {
     return this.#read((source) =>
-      readKey(source, key).then((row) => row && source.field.upgrade(row.value, row.version)),
+      readKey(source, key).then((row) => row && source.deliver([row])[0]),
     );
   }
 

@@ -19,6 +19,8 @@ export interface Source {
   readonly request: unknown;
   /** Asks the node, with the arguments that follow the name in a `read` request. */
   readonly fetch: (...query: unknown[]) => Page | Promise<Page>;
+  /** Returns the values of rows as the method gets them. */
+  readonly deliver: (rows: readonly Row[]) => unknown[];
 }
 
 function rowOf({ key, text }: Change): Row | undefined {
@@ -33,7 +35,7 @@ export async function readKey({ field, overlay, fetch }: Source, key: unknown): 
 
 /** Returns the first `n` entries of a range, or with `reverse` the last, in ascending order. */
 export async function readRange(
-  { field, overlay, fetch, request }: Source,
+  { field, overlay, fetch, request, deliver }: Source,
   n: number,
   range: unknown,
   reverse: boolean,
@@ -63,7 +65,7 @@ export async function readRange(
   }
   merge.addOwn();
   if (reverse) merge.rows.reverse();
-  return merge.rows.map(({ key, value, version }) => field.entry(key, field.upgrade(value, version)));
+  return deliver(merge.rows).map((value, i) => field.entry(merge.rows[i]!.key, value));
 }
 
 /** Collects up to `n` entries in reading order. */

@@ -2,6 +2,7 @@
 import { outOfRange, resourceExhausted } from "../../errors.ts";
 import type { LogBounds } from "../protocol/messages.ts";
 import type { CollectionField, Key } from "./field.ts";
+import { HeldEntries } from "./held.ts";
 import { type Change, Overlay } from "./overlay.ts";
 
 const CALL_BYTES_MAX = 8 << 20;
@@ -11,6 +12,8 @@ const SEQ_BYTES = 8;
 export class Writes {
   /** Whether each value is read back and compared. */
   verifies = false;
+  /** The values that the current call has read or written. */
+  readonly held = new HeldEntries();
   readonly #addEffect: ((effect: string) => void) | undefined;
   readonly #overlays = new Map<CollectionField, Overlay>();
   #stored: LogBounds | undefined;
@@ -41,7 +44,9 @@ export class Writes {
       throw outOfRange(
         `${field.title}: expected a sequence number from ${overlay.first} to ${overlay.next}, not ${key}`,
       );
-    this.#change(field, key, field.encode(key, value, this.verifies));
+    const text = field.encode(key, value, this.verifies);
+    this.#change(field, key, text);
+    if (this.#addEffect !== undefined && typeof value === "object" && value !== null) this.held.written(field, key, value, text);
   }
 
   push(field: CollectionField, value: unknown): number {
@@ -59,12 +64,14 @@ export class Writes {
     const overlay = this.overlay(field);
     const { first, next } = overlay;
     overlay.first = Math.max(first, Math.min(Number(field.key(before)), next));
+    this.held.trim(field, overlay.first);
     if (overlay.first > first)
       this.#record(`["trim",${field.storedJson},${overlay.first}]`, () => (overlay.first = first));
   }
 
   clear(field: CollectionField): void {
     const old = this.overlay(field);
+    this.held.clear(field);
     this.#overlays.set(field, new Overlay(field.isLog, false, { first: old.next, next: old.next }));
     this.#record(`["clear",${field.storedJson}]`, () => this.#overlays.set(field, old));
   }
@@ -75,6 +82,7 @@ export class Writes {
     if (this.#addEffect !== undefined) this.#count(field, change, overlay.find(key));
     const target = `${field.storedJson},${JSON.stringify(key)}`;
     this.#record(text === undefined ? `["remove",${target}]` : `["put",${target},${text}]`, overlay.apply(change));
+    this.held.replace(field, key);
   }
 
   /** Counts a change toward the call's limit, or throws. */
@@ -108,12 +116,14 @@ export class Writes {
   /** Undoes the current call's writes since a savepoint. The caller discards their effects. */
   rollBack(savepoint = 0): void {
     while (this.#undo.length > savepoint) this.#undo.pop()!();
+    this.held.forget();
   }
 
   /** Keeps the writes so far, and starts counting for a new call. */
   beginCall(): void {
     this.#undo.length = this.#bytes = 0;
     this.#costs.clear();
+    this.held.forget();
   }
 
   /** Empties all collections and restarts the logs, because the entity was deleted. */
