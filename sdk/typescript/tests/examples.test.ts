@@ -32,7 +32,11 @@ for (const { name, price, lost, expected } of [
 ]) {
   test(`the saga ${name}`, needs("troupe-world"), async () => {
     const world = new World(Order, Balance);
-    const [order, tea, ann] = [world.get(Order, "17", TRUSTED), world.get(Balance, "tea", TRUSTED), world.get(Balance, "ann", TRUSTED)];
+    const [order, tea, ann] = [
+      world.get(Order, "17", TRUSTED),
+      world.get(Balance, "tea", TRUSTED),
+      world.get(Balance, "ann", TRUSTED),
+    ];
     await tea.add({ amount: 5 });
     await ann.add({ amount: 50 });
     await world.lose(ann, lost);

@@ -253,7 +253,11 @@ describe("the programs", needs("troupe-node"), () => {
     writeFileSync(join(folder, "room.ts"), `export { Room } from ${JSON.stringify(kindsSource("manual.ts"))};\n`);
     // `troupe dev` lets local tools read states, which this plain node needs an ACL for.
     writeFileSync(join(folder, "tools.acl"), "bind write @anybody\nbind tools @anybody\nallow tools * $bypass\n");
-    cluster = await Cluster.start(1, ["--acl", "tools.acl", "--kinds", "", "--worker", "./worker", "--http-listen", web].join(" "), folder);
+    cluster = await Cluster.start(
+      1,
+      ["--acl", "tools.acl", "--kinds", "", "--worker", "./worker", "--http-listen", web].join(" "),
+      folder,
+    );
     const said = run(readFileSync(join(folder, "calls"), "utf8").replace("127.0.0.1:7780", web));
     assert.match(said, /\[1,2,3,4,5,6,9,10,/);
     assert.match(said, /"ann"[^]*"bob"/);

@@ -16,7 +16,8 @@ let act: (entity: any) => unknown;
 /** Runs one invocation without strict mode, and returns its results. Each stored entry is `{ n: 1 }`. */
 async function invoke(cls: EntityClass, state: object | null, ...methods: string[]): Promise<any[][]> {
   const calls = methods.map((method): CallFrame => ["call", method, null, 2e12, 1, {}, ANN]);
-  const entries = (query: string) => (query.startsWith('"lines"') ? [1, 2] : ["a", "b"]).map((key) => [key, { n: 1 }, 0]);
+  const entries = (query: string) =>
+    (query.startsWith('"lines"') ? [1, 2] : ["a", "b"]).map((key) => [key, { n: 1 }, 0]);
   const around = { ...NOBODY, read: async (_: unknown, query: string) => ({ entries: entries(query) }) };
   const errands = new Errands(new Map([["k", kindOf(cls)]]), around);
   const errand = decodeErrand([1, "k", "1", read(write(state, "state")), 0, false, calls, { lines: [1, 3] }]);
@@ -62,14 +63,30 @@ class Box extends Entity {
 
 const STATE = { items: [{ n: 2 }, { n: 1 }] }; // the other fields have their defaults
 const INSIDE: ((box: Box) => () => unknown)[] = [
-  ({ items }) => () => items.push({ n: 3 }),
-  ({ items }) => () => items.sort((a, b) => a.n - b.n),
-  ({ items }) => () => items[0]!.n++,
-  ({ items }) => () => Reflect.apply(Array.prototype.pop, items, []),
-  ({ tags }) => () => tags.add("b"),
-  ({ byName }) => () => byName.delete("a"),
-  ({ byName }) => () => byName.get("a")!.n++,
-  ({ since }) => () => since.setFullYear(2030),
+  ({ items }) =>
+    () =>
+      items.push({ n: 3 }),
+  ({ items }) =>
+    () =>
+      items.sort((a, b) => a.n - b.n),
+  ({ items }) =>
+    () =>
+      items[0]!.n++,
+  ({ items }) =>
+    () =>
+      Reflect.apply(Array.prototype.pop, items, []),
+  ({ tags }) =>
+    () =>
+      tags.add("b"),
+  ({ byName }) =>
+    () =>
+      byName.delete("a"),
+  ({ byName }) =>
+    () =>
+      byName.get("a")!.n++,
+  ({ since }) =>
+    () =>
+      since.setFullYear(2030),
 ];
 
 test("a read method cannot change the state", async () => {
@@ -90,7 +107,10 @@ test("a read method cannot change the state", async () => {
 test("a read method can return the state, and sees the writes before it", async () => {
   act = (box: Box) => ((box.items = box.items.filter(() => true)), [box.items.length, box.tags, box.byName, box.since]);
   const results = await invoke(Box, STATE, "look", "look", "add", "look");
-  assert.deepEqual(results.map(([, reply]) => reply?.[0]), [2, 2, undefined, 3]);
+  assert.deepEqual(
+    results.map(([, reply]) => reply?.[0]),
+    [2, 2, undefined, 3],
+  );
   assert.deepEqual(read(JSON.stringify(results[3]![1])).slice(1), [new Set("a"), new Box().byName, new Date(0)]);
   act = (box: Box) => box.items;
   await expect(invoke(Box, STATE, "look", "look", "add"), undefined);
@@ -110,7 +130,15 @@ test("a write after the call throws", async () => {
 });
 
 test("static fields are read-only", async () => {
-  const changes = [() => Box.recent.push({}), () => Object.assign(Box.recent[0]!, { n: 2 }), () => Box.byName.set("a", 1), () => Box.count++, () => Box.seen.add("a"), () => Box.flags.set([1]), () => (Box.recent = [])];
+  const changes = [
+    () => Box.recent.push({}),
+    () => Object.assign(Box.recent[0]!, { n: 2 }),
+    () => Box.byName.set("a", 1),
+    () => Box.count++,
+    () => Box.seen.add("a"),
+    () => Box.flags.set([1]),
+    () => (Box.recent = []),
+  ];
   for (act of changes) await expect(invoke(Box, null, "change"), /static.*module variable/);
   assert.deepEqual([Box.recent, Box.byName.size, Box.count, Box.seen.size, Box.flags[0]], [[{ n: 1 }], 0, 0, 0, 0]);
 });
@@ -119,21 +147,25 @@ test("an entry that is changed in place must be set", async () => {
   const lost = /Box.change changed the entry .* in place.*\.set\(.*or change a copy/;
   const get = async (box: Box) => (await box.rows.get("a"))!;
   const changed = async (box: Box) => Object.assign(await get(box), { n: 2 });
+  const set = (box: Box, key: string, item: { n: number }) => {
+    box.rows.set(key, item);
+    return item;
+  };
   const cases: [(box: Box) => unknown, RegExp?][] = [
     [changed, lost],
     [async (box) => (await box.rows.first(2))[1]!.value.n++, /entry "b" of rows/],
     [async (box) => (await box.lines.last(2))[0]!.value.n++, lost],
     [async (box) => box.rows.set("b", await changed(box)), /entry "a"/],
-    [async (box) => ((item) => (box.rows.set("a", item), item.n++))(await get(box)), lost],
+    [async (box) => set(box, "a", await get(box)).n++, lost],
     [(box) => ((item) => (box.lines.push(item), item.n++))({ n: 1 }), lost],
-    [async (box) => (box.rows.set("a", { n: 5 }), await changed(box)), lost],
+    [async (box) => (set(box, "a", { n: 5 }), await changed(box)), lost],
     [async (box) => box.rows.set("a", await changed(box))],
     [async (box) => box.rows.set("a", { ...(await changed(box)) })],
-    [async (box) => (await changed(box), box.rows.delete("a"))],
-    [async (box) => (await changed(box), box.rows.clear())],
-    [async (box) => (await changed(box), box.delete())],
+    [(box) => changed(box).then(() => box.rows.delete("a"))],
+    [(box) => changed(box).then(() => box.rows.clear())],
+    [(box) => changed(box).then(() => box.delete())],
     [async (box) => ({ ...(await get(box)) }).n++],
-    [async (box) => ((await box.lines.first(2))[0]!.value.n++, box.lines.trim(2))],
+    [(box) => box.lines.first(2).then(([line]) => box.lines.trim(++line!.value.n))],
     [async (box) => ((all) => box.rows.set("b", Object.assign(all[1]!.value, { n: 2 })))(await box.rows.first(2))],
     [(box) => ((row) => ["x", "y"].forEach((key) => box.rows.set(key, Object.assign(row, { key }))))({ n: 1 })],
   ];

@@ -345,7 +345,10 @@ describe("mistakes of the author are shown with their line", needs("troupe-world
     const world = new World(Jar);
     const jar = world.get(Jar, "a");
     await jar.put({ n: 1 });
-    await assert.rejects(jar.spoil(), /Jar\.spoil is "read" in `calls`, so a change would be lost.* \(.*world\.test\.ts:\d+\)/);
+    await assert.rejects(
+      jar.spoil(),
+      /Jar\.spoil is "read" in `calls`, so a change would be lost.* \(.*world\.test\.ts:\d+\)/,
+    );
     assert.deepEqual(await jar.all(), [1]);
   });
 

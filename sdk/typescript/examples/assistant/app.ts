@@ -9,14 +9,17 @@ export const reply = task({ timeout: 300_000, attempts: 3 }, async (messages: Me
 export class Chat extends Entity {
   static override calls = { say: "durable", halt: "durable", page: "read" } satisfies Calls<Chat>;
   // Each user has one chat, whose ID is the user's name.
-  static access = policy(this, { calls: { say: "@self", halt: "@self", page: "@self" }, view: "@self", output: "@self" });
+  static access = policy(this, {
+    calls: { say: "@self", halt: "@self", page: "@self" },
+    view: "@self",
+    output: "@self",
+  });
   static override version = 1;
   static override upgrade = (old: { messages: Message[] }) => old; // the array of version 0 becomes the log's entries
   messages = log<Message>();
 
   async say({ text }: { text: string }) {
-    if (!text.trim() || text.length > 4000)
-      throw invalidArgument("a message must have 1 to 4000 characters");
+    if (!text.trim() || text.length > 4000) throw invalidArgument("a message must have 1 to 4000 characters");
     this.add({ role: "user", content: text.trim() });
     this.startTask(reply, newest(await this.messages.last(50)), { done: this.replied });
   }

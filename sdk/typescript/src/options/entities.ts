@@ -162,7 +162,13 @@ export const INDEX: OptionRules<IndexOptions> = {
 
 export const HISTORY: OptionRules<HistoryOptions> = {
   title: "keepHistory",
-  known: { changes: "limit max records", days: "retention ttl maxage", requests: "request values record", redact: "hide mask omit", afterDelete: "" },
+  known: {
+    changes: "limit max records",
+    days: "retention ttl maxage",
+    requests: "request values record",
+    redact: "hide mask omit",
+    afterDelete: "",
+  },
   isClosed: true,
 };
 

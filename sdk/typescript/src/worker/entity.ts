@@ -124,7 +124,10 @@ export class Entity {
 
   get #live(): Turn {
     const turn = this.#turn.of(this);
-    if (turn.isInIndex) throw new TypeError("the getters of an index can only read the fields and `id`: for the caller, use a \"read\" method");
+    if (turn.isInIndex)
+      throw new TypeError(
+        'the getters of an index can only read the fields and `id`: for the caller, use a "read" method',
+      );
     if (turn.isInRoles)
       throw new TypeError("`roles` can only read its arguments, the fields, the collections and `id`");
     return turn;
@@ -506,7 +509,9 @@ function taskName(turn: Turn, task: TaskDefinition | string): string {
 function dueTime(at: number | Date): number {
   const due = wholeMs(at, "at");
   if (due >= EARLIEST) return due;
-  throw new BadValue(`\`at\` is ${due} ms, which is before 1973: multiply seconds by 1000, or use \`after\` for a delay`);
+  throw new BadValue(
+    `\`at\` is ${due} ms, which is before 1973: multiply seconds by 1000, or use \`after\` for a delay`,
+  );
 }
 
 /** Returns the effect for a reminder with `cron`. `name` and `rest` are JSON. */

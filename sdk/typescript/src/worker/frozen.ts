@@ -32,7 +32,9 @@ export function collect(value: unknown, found: object[], seen?: Set<object>): ob
       if (typeof member === "object") collect(member, found, seen);
     }
   } else if (value instanceof Map || value instanceof Set) {
-    value.forEach((member: unknown, key: unknown) => collect(key, collect(member === key ? null : member, found, seen), seen));
+    value.forEach((member: unknown, key: unknown) =>
+      collect(key, collect(member === key ? null : member, found, seen), seen),
+    );
   }
   return found;
 }
@@ -40,7 +42,10 @@ export function collect(value: unknown, found: object[], seen?: Set<object>): ob
 /** Returns false for objects that manage themselves, such as a client, a schema or a module. */
 function isData(value: object): boolean {
   if (baseOf(value) !== undefined || (ArrayBuffer.isView(value) && isBuiltIn(value))) return true;
-  return !("~standard" in value || Symbol.toStringTag in value || isBuiltIn(value)) && ["Object", ""].includes(classOf(value)!);
+  return (
+    !("~standard" in value || Symbol.toStringTag in value || isBuiltIn(value)) &&
+    ["Object", ""].includes(classOf(value)!)
+  );
 }
 
 /** Freezes the result of `collect`. Returns the bytes among the objects, which cannot be frozen. */
@@ -81,7 +86,8 @@ function guardOf(prototype: object, example: object): object {
     const refuse = (): never => {
       throw new TypeError(`Cannot change a read only ${base}`);
     };
-    guard = Object.create(prototype, { constructor: { value: prototype.constructor } }) as object;
+    guard = Object.create(prototype) as object;
+    Object.defineProperty(guard, "constructor", { value: prototype.constructor }); // for `classOf`
     for (const name of Object.getOwnPropertyNames({ Date, Map, Set, Array }[base].prototype))
       if (MUTATOR.test(name)) Object.defineProperty(guard, name, { value: refuse });
     guards.set(prototype, guard);
@@ -96,6 +102,10 @@ export function explainFrozenWrite(error: unknown, cause: string): boolean {
   if (message.endsWith(cause)) return true;
   // V8 quotes the source of a class whose static field is assigned.
   Reflect.set(error, "message", `${message.replace(/ of function '.*/s, "")}. ${cause}`);
-  Reflect.set(error, "stack", stack?.replace(message, () => error.message));
+  Reflect.set(
+    error,
+    "stack",
+    stack?.replace(message, () => error.message),
+  );
   return true;
 }

@@ -49,7 +49,9 @@ export function keepHistory(options: HistoryOptions = {}): KeptHistory {
   checkNames("redact", redact);
   if (afterDelete !== undefined && typeof afterDelete !== "boolean")
     throw new TypeError("keepHistory: `afterDelete` must be true or false");
-  return Object.defineProperty({}, DECLARATION, { value: { changes, days, requests, redact, afterDelete } }) as KeptHistory;
+  return Object.defineProperty({}, DECLARATION, {
+    value: { changes, days, requests, redact, afterDelete },
+  }) as KeptHistory;
 }
 
 function checkCount(name: string, value: number | undefined, max: number): void {

@@ -240,7 +240,11 @@ export class Program {
     const worker = (this.#worker =
       kinds.size === 0
         ? this.#serveTasks(node)
-        : new this.classes.Worker({ ...this.#about, changed_ms: this.#sources.changedMs, has_tasks: tasks.size > 0 || undefined }, kinds, node));
+        : new this.classes.Worker(
+            { ...this.#about, changed_ms: this.#sources.changedMs, has_tasks: tasks.size > 0 || undefined },
+            kinds,
+            node,
+          ));
     worker.layers = this.#application.layers;
     worker.onReload = (timeout) => void this.#reload(node, timeout);
     worker.onWelcome = (timeout) => {

@@ -50,5 +50,7 @@ export class FieldsBefore {
 
 function isSame(before: unknown, after: unknown): boolean {
   if (Object.is(before, after)) return true;
-  return typeof before === "object" && typeof after === "object" && write(before, "a field") === write(after, "a field");
+  return (
+    typeof before === "object" && typeof after === "object" && write(before, "a field") === write(after, "a field")
+  );
 }

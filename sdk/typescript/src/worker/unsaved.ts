@@ -47,7 +47,9 @@ export class Statics {
 
 /** Returns what is wrong with the first field of a class that cannot be saved, if there is one. `made` is a new entity. */
 export function unsavedField(made: Entity, base: Function): string | undefined {
-  const symbol = Object.getOwnPropertySymbols(made).find((key) => Object.prototype.propertyIsEnumerable.call(made, key));
+  const symbol = Object.getOwnPropertySymbols(made).find((key) =>
+    Object.prototype.propertyIsEnumerable.call(made, key),
+  );
   if (symbol !== undefined) return `has the field ${String(symbol)}, which cannot be saved: give it a name`;
   for (let cls = made.constructor; cls !== base; cls = Object.getPrototypeOf(cls) as Function) {
     const problem = privateField(String(cls));

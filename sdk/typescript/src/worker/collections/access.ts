@@ -105,7 +105,11 @@ export class Access implements Host {
     const turn = this.#turn.of(entity);
     if (turn.isInRoles || turn.method?.terms.keep === "read") return;
     if (!values.some((value) => typeof value === "object")) return;
-    this.writes.held.read(field, rows.map(({ key }) => key), values);
+    this.writes.held.read(
+      field,
+      rows.map(({ key }) => key),
+      values,
+    );
     turn.freezeLater(values);
   }
 

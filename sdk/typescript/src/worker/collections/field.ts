@@ -81,7 +81,9 @@ export class CollectionField {
     const [after, before] = [bound("after"), bound("before")];
     if (!("prefix" in given)) return { after, before };
     if ((given["prefix"] ?? null) === null)
-      throw invalidArgument(`${this.title}: \`prefix\` is ${String(given["prefix"])}; to read all keys, omit it or use ""`);
+      throw invalidArgument(
+        `${this.title}: \`prefix\` is ${String(given["prefix"])}; to read all keys, omit it or use ""`,
+      );
     if (this.isLog) throw invalidArgument(`${this.title} is a log: only a table can be read by \`prefix\``);
     const within = prefixBounds(bound("prefix") as string, KEY_BYTES_MAX);
     return { after: tighter(after, within.after, 1), before: tighter(before, within.before, -1) };

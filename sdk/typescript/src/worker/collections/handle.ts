@@ -118,9 +118,7 @@ export class TableHandle {
   }
 
   get(key: unknown): Promise<any> {
-    return this.#read((source) =>
-      readKey(source, key).then((row) => row && source.deliver([row])[0]),
-    );
+    return this.#read((source) => readKey(source, key).then((row) => row && source.deliver([row])[0]));
   }
 
   has(key: unknown): Promise<boolean> {

@@ -46,7 +46,8 @@ export class Writes {
       );
     const text = field.encode(key, value, this.verifies);
     this.#change(field, key, text);
-    if (this.#addEffect !== undefined && typeof value === "object" && value !== null) this.held.written(field, key, value, text);
+    if (this.#addEffect !== undefined && typeof value === "object" && value !== null)
+      this.held.written(field, key, value, text);
   }
 
   push(field: CollectionField, value: unknown): number {
