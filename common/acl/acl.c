@@ -75,6 +75,8 @@ int acl_open(struct acl **out, struct troupe_bytes file, char errmsg[ACL_ERRMSG_
         memcpy(acl->text + own, file.data, file.len);
     acl->text[own + file.len] = '\0';
     int rc = acl__parse(acl, own, own + file.len, errmsg);
+    if (rc == 0)
+        rc = acl__separate_own_ids(acl, errmsg);
     if (rc != 0) {
         acl_close(acl);
         return rc;
@@ -92,6 +94,7 @@ void acl_close(struct acl *acl)
     acl__groups_close(acl);
     acl__patterns_close(&acl->users);
     acl__patterns_close(&acl->others);
+    acl__patterns_close(&acl->logins);
     acl__patterns_close(&acl->signed_users);
     acl__patterns_close(&acl->claims);
     acl__patterns_close(&acl->token_owners);
@@ -161,6 +164,27 @@ static bool bind_users(struct acl_patterns *some, uint64_t *all, const char *pat
     return true;
 }
 
+/* Returns whether the pattern can match the name of a certificate or an API token. */
+static bool can_match_credential(const char *pattern)
+{
+    char name[ACL_WORD_BYTES];
+    size_t len = 0;
+    for (const char *at = pattern; *at != '\0' && len < sizeof name; at++) {
+        if (*at != '*' || at == pattern)
+            name[len++] = *at == '*' ? 'x' : *at;
+    }
+    return is_name(troupe_bytes(name, len));
+}
+
+static bool bind_plain_name(struct acl *acl, const struct acl_bind *b)
+{
+    bool is_all = b->caller[strspn(b->caller, "*")] == '\0';
+    bool is_login = !can_match_credential(b->caller);
+    acl->for_logins |= is_all || is_login ? b->role : 0;
+    acl->assigned |= is_all || is_login ? 0 : b->role;
+    return bind_users(is_login ? &acl->logins : &acl->users, &acl->all_users, b->caller, b->role);
+}
+
 bool acl__add_bind(struct acl *acl, const struct acl_bind *b)
 {
     struct acl_bind *binds = acl__grow(acl->binds, acl->binds_n, sizeof *binds);
@@ -170,17 +194,22 @@ bool acl__add_bind(struct acl *acl, const struct acl_bind *b)
     binds[acl->binds_n++] = *b;
     acl->bound |= b->role;
     struct troupe_bytes rest = troupe_bytes_of(b->caller);
-    if (strcmp(b->caller, ACL_ANYBODY) == 0)
+    if (strcmp(b->caller, ACL_ANYBODY) == 0) {
         acl->anybody |= b->role;
-    else if (begins(&rest, ACL_CLAIM))
-        return acl__patterns_add(&acl->claims, (const char *)rest.data, b->role);
-    else if (begins(&rest, ACL_JWT))
+        return true;
+    }
+    if (begins(&rest, ACL_JWT)) {
+        acl->for_logins |= b->role;
         return bind_users(&acl->signed_users, &acl->all_signed, (const char *)rest.data, b->role);
-    else if (is_user(b->caller))
-        return bind_users(&acl->users, &acl->all_users, b->caller, b->role);
-    else
-        return acl__patterns_add(&acl->others, b->caller, b->role);
-    return true;
+    }
+    if (begins(&rest, ACL_CLAIM)) {
+        acl->for_logins |= b->role;
+        return acl__patterns_add(&acl->claims, (const char *)rest.data, b->role);
+    }
+    if (is_user(b->caller))
+        return bind_plain_name(acl, b);
+    acl->assigned |= b->role;
+    return acl__patterns_add(&acl->others, b->caller, b->role);
 }
 
 uint64_t acl_roles(const struct acl *acl, const char *caller)
@@ -188,7 +217,8 @@ uint64_t acl_roles(const struct acl *acl, const char *caller)
     struct troupe_bytes name = troupe_bytes_of(caller);
     if (!is_user(caller))
         return acl->anybody | acl__patterns_roles(&acl->others, NULL, name);
-    return acl->anybody | acl->all_users | acl__patterns_roles(&acl->users, NULL, name);
+    return acl->anybody | acl->all_users | acl__patterns_roles(&acl->users, NULL, name) |
+           acl__patterns_roles(&acl->logins, NULL, name);
 }
 
 /* Hashes that people have made up for a trial begin with zeros, so all bytes count. */

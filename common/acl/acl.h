@@ -76,6 +76,11 @@ const char *acl_token_owner(const struct acl *acl, const uint8_t hash[ACL_TOKEN_
     "a user name must be 1 to 255 bytes of UTF-8, without spaces or *, and not start with @, "     \
     "uid:, node:, jwt: or role:"
 
+/* A format that takes the name twice. */
+#define ACL_RESERVED_NAME                                                                          \
+    "the ACL has the name %s for a certificate or an API token, so no login can use it. To give "  \
+    "this user a role, write: bind ROLE jwt:%s"
+
 enum acl_way {
     ACL_HIMSELF, /* by a certificate, a token of the file, and so on */
     ACL_SIGNED,
@@ -86,11 +91,12 @@ struct acl_standing {
     uint64_t roles;
     uint64_t withheld; /* roles of the name that he does not get; their denials hold for him */
     uint64_t end_user; /* roles that the caller has only as an end user: see users.c */
+    bool is_reserved;  /* the name is that of a certificate or a token, so there are no roles */
 };
 
 /* Returns whether a signed token, or somebody who impersonates, may bring that name. */
 bool acl_user_is_valid(struct troupe_bytes name);
-/* Returns the roles that a role of a signed token gives; 0: the file does not know it. */
+/* Returns the roles whose rules or denials a role of a signed token brings; 0: it has no effect. */
 uint64_t acl_claimed(const struct acl *acl, struct troupe_bytes role);
 /* Returns the roles of a caller who comes that way. claimed: the roles of his signed token, with
  * blanks between. */
@@ -102,6 +108,8 @@ bool acl_may_impersonate(const struct acl *acl, uint64_t roles);
 bool acl_is_signed_end_user(const struct acl *acl, const struct acl_standing *has);
 bool acl_is_anonymous_end_user(const struct acl *acl, const struct acl_standing *has,
                                bool from_web);
+/* Returns whether a rule allows anonymous or JWT users anything in the kind. */
+bool acl_admits_users(const struct acl *acl, struct troupe_bytes kind, bool has_policy);
 /* Tells acl_lint that signed tokens bring roles, so that a role needs no bind. */
 void acl_expect_claims(struct acl *acl);
 /* Says that users log in with signed tokens. An anonymous client may then be a user who has left

@@ -6,6 +6,7 @@
 #include "common/acl/patterns.h"
 
 enum { ACL_WORD_BYTES = 256 }; /* of a pattern, with the zero */
+enum { ACL_SEPARATORS_BYTES = 8 };
 
 #define ACL_SUB         "${sub}"
 #define ACL_IMPERSONATE "impersonate"
@@ -28,6 +29,7 @@ struct acl_group {
     struct acl_rule first;
     uint64_t roles; /* of all its rules */
     struct acl_patterns ids;
+    char separators[ACL_SEPARATORS_BYTES]; /* a name with one of these has no `${sub}`: own_ids.c */
 };
 
 struct acl_bind {
@@ -63,7 +65,10 @@ struct acl {
     struct acl_patterns users, others;        /* bound callers; others: uid:, node:, @secret */
     uint64_t anybody;                         /* roles that all have */
     struct acl_patterns signed_users, claims; /* bound as jwt:NAME, and as role:NAME */
+    struct acl_patterns logins; /* bound by plain names that no certificate or token can have */
     struct acl_patterns token_owners;
+    uint64_t for_logins;   /* roles that a bind gives to JWT users */
+    uint64_t assigned;     /* roles that are bound to certificates, tokens or processes */
     uint64_t all_users;    /* roles that are bound to "*"; not in `users` */
     uint64_t all_signed;   /* roles that are bound to "jwt:*"; not in `signed_users` */
     uint64_t ready_made;   /* the built-in roles */
@@ -121,6 +126,11 @@ const struct acl_group *acl__search_next(const struct acl *acl, struct acl_searc
 bool acl__add_bind(struct acl *acl, const struct acl_bind *bind);
 bool acl__add_token(struct acl *acl, const struct acl_token *token);
 
+/* Returns the caller's name, or NULL if the group's `${sub}` must not match it. */
+const char *acl__sub(const struct acl_group *group, const char *caller);
+/* Finds the separators of each group, when all lines have been read. Returns TROUPE_EINVAL if one
+ * user's `${sub}` could match the ids of another. */
+int acl__separate_own_ids(struct acl *acl, char errmsg[ACL_ERRMSG_BYTES]);
 /* Finds which roles have `$bypass`, when all lines have been read. */
 void acl__find_bypasses(struct acl *acl);
 /* Finds which roles are mighty, when all lines have been read. */

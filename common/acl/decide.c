@@ -370,7 +370,8 @@ enum acl_verdict acl_explain(const struct acl *acl, const char *caller,
         const struct acl_rule *rule = &acl->rules[i];
         struct subject who = subject_for(rule, caller, has, not_end_users);
         if ((rule->roles & who.roles) != 0 && acl__is_for(rule, call->kind, call->method) &&
-            (!rule->names_ids || acl__glob(rule->id, who.name, call->id)))
+            (!rule->names_ids ||
+             acl__glob(rule->id, acl__sub(&acl->groups[rule->group], who.name), call->id)))
             weigh(&f, rule, reads);
     }
     const struct acl_group *hiding = apply_implied(acl, has, call->kind, &f);

@@ -68,7 +68,7 @@ void acl__groups_close(struct acl *acl)
 
 uint64_t acl__group_roles(const struct acl_group *g, const char *caller, struct troupe_bytes id)
 {
-    return g->first.names_ids ? acl__patterns_roles(&g->ids, caller, id) : g->roles;
+    return g->first.names_ids ? acl__patterns_roles(&g->ids, acl__sub(g, caller), id) : g->roles;
 }
 
 bool acl__is_wildcard_grant(const struct acl_rule *r)

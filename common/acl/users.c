@@ -2,11 +2,15 @@
  * in their name. They may have chosen their names themselves, so a name that the file has for
  * somebody else must not bring his power:
  *
+ * - A plain name or pattern that a certificate or an API token could have gives a JWT user nothing.
+ * - A name that the file has for a certificate or a token is *reserved*. Policies and `${sub}`
+ * could not tell the two callers apart, so a JWT with it is refused, unless a bind says `jwt:NAME`.
+ * - A server that impersonates is trusted to name any user. If a plain bind gives that name a
+ * mighty role, the user gets only what every user gets.
+ * - A claim gives a role by its name only if the role is the file's own, and is not bound to a
+ *   certificate, a token or a process; a mighty one must not be bound at all. Others need `role:`.
  * - A mighty role, which reaches `$node`, `$purge`, `$import`, `$keeper` or `$bypass`, or
- *   impersonates, comes only by a bind that says `jwt:NAME` or `role:NAME`, or by a claim; and
- *   never to an impersonated user.
- * - A name that has a mighty role is taken, and for signed tokens so is the owner of a `token`
- *   line. Its namesake gets only what every user gets.
+ *   impersonates, comes only by `jwt:NAME` or a claim, and never to an impersonated user.
  *
  * Roles that are withheld in this way still deny what they deny.
  *
@@ -89,8 +93,7 @@ void acl__weigh_roles(struct acl *acl)
             acl->mighty |= acl->rules[i].roles;
     }
     acl->mighty |= acl->impersonate;
-    acl->unclaimable = acl->impersonate | role_named(acl, troupe_bytes_of("observe")) |
-                       role_named(acl, troupe_bytes_of("operate"));
+    acl->unclaimable = acl->ready_made | acl->assigned | (acl->mighty & acl->bound);
 }
 
 void acl_expect_claims(struct acl *acl)
@@ -110,24 +113,35 @@ void acl_let_secret_operate(struct acl *acl)
 
 /* ---- roles ---- */
 
-uint64_t acl_claimed(const struct acl *acl, struct troupe_bytes role)
+/* Adds what one role of a signed token gives, and the file's own role of that name if it is
+ * withheld.
+ */
+static void claim(const struct acl *acl, struct troupe_bytes role, struct acl_standing *has)
 {
     if (!is_word(role))
-        return 0;
-    return (role_named(acl, role) & ~acl->unclaimable) |
-           acl__patterns_roles(&acl->claims, NULL, role);
+        return;
+    uint64_t named = role_named(acl, role);
+    has->roles |= (named & ~acl->unclaimable) | acl__patterns_roles(&acl->claims, NULL, role);
+    has->withheld |= named & ~acl->ready_made & ~acl->impersonate;
 }
 
-static uint64_t all_claimed(const struct acl *acl, struct troupe_bytes names)
+uint64_t acl_claimed(const struct acl *acl, struct troupe_bytes role)
 {
-    uint64_t roles = 0;
+    struct acl_standing has = {};
+    claim(acl, role, &has);
+    return has.roles | has.withheld;
+}
+
+static struct acl_standing all_claimed(const struct acl *acl, struct troupe_bytes names)
+{
+    struct acl_standing has = {};
     for (size_t from = 0, at = 0; from < names.len; at++) {
         if (at < names.len && names.data[at] != ' ')
             continue;
-        roles |= acl_claimed(acl, troupe_bytes(names.data + from, at - from));
+        claim(acl, troupe_bytes(names.data + from, at - from), &has);
         from = at + 1;
     }
-    return roles;
+    return has;
 }
 
 static struct acl_standing own_standing(const struct acl *acl, const char *caller)
@@ -148,16 +162,23 @@ struct acl_standing acl_standing(const struct acl *acl, const char *caller, enum
         return own_standing(acl, caller);
     struct troupe_bytes name = troupe_bytes_of(caller);
     uint64_t plain = acl__patterns_roles(&acl->users, NULL, name);
+    uint64_t login = acl__patterns_roles(&acl->logins, NULL, name);
     uint64_t vouched = acl__patterns_roles(&acl->signed_users, NULL, name);
-    bool taken = (plain & acl->mighty & ~acl->all_users) != 0 ||
-                 (way == ACL_SIGNED && acl__patterns_roles(&acl->token_owners, NULL, name) != 0);
+    if (way == ACL_SIGNED && vouched == 0 && acl_caller_is_valid(name) &&
+        (plain != 0 || acl__patterns_roles(&acl->token_owners, NULL, name) != 0))
+        return (struct acl_standing){.withheld = plain, .is_reserved = true};
+    struct acl_standing claims =
+        all_claimed(acl, way == ACL_SIGNED ? claimed : troupe_bytes(NULL, 0));
     uint64_t grantable = way == ACL_SIGNED ? UINT64_MAX : ~acl->mighty;
     uint64_t common =
         acl->anybody | (acl->all_users & ~acl->mighty) | (acl->all_signed & grantable);
-    uint64_t personal = (taken ? 0 : plain & ~acl->mighty) | (vouched & grantable) |
-                        (way == ACL_SIGNED ? all_claimed(acl, claimed) : 0);
+    uint64_t named = way == ACL_SIGNED ? login : login | plain;
+    bool is_taken = (named & acl->mighty & ~acl->all_users) != 0;
+    uint64_t personal =
+        (is_taken ? 0 : named & ~acl->mighty) | (vouched & grantable) | claims.roles;
     struct acl_standing has = {.roles = common | personal, .end_user = common & ~personal};
-    has.withheld = (plain | acl->all_users | vouched | acl->all_signed) & ~has.roles;
+    has.withheld =
+        (plain | login | acl->all_users | vouched | acl->all_signed | claims.withheld) & ~has.roles;
     has.end_user |= has.roles & ~acl->ready_made & ~acl->mighty;
     return has;
 }
@@ -175,4 +196,15 @@ bool acl_is_signed_end_user(const struct acl *acl, const struct acl_standing *ha
 bool acl_is_anonymous_end_user(const struct acl *acl, const struct acl_standing *has, bool from_web)
 {
     return (has->roles & acl->mighty) == 0 && (from_web || acl->expects_logins);
+}
+
+bool acl_admits_users(const struct acl *acl, struct troupe_bytes kind, bool has_policy)
+{
+    uint64_t roles = acl->anybody | acl->for_logins | (acl->expects_claims ? ~acl->unclaimable : 0);
+    for (const struct acl_group *g = acl->groups; g < acl->groups + acl->groups_table.n; g++) {
+        if (!g->first.denies && (g->roles & roles) != 0 && (has_policy || !g->first.by_policy) &&
+            acl__glob_kind(g->first.kind, kind))
+            return true;
+    }
+    return false;
 }

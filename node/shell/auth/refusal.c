@@ -27,6 +27,12 @@ void auth__refuse_with(const struct auth_session *s, struct runtime_request *r, 
                        const struct acl_call *call, const char *advice)
 {
     char id[ID_SHOWN_BYTES], roles[ROLES_SHOWN_BYTES];
+    if (s->caller->has.is_reserved) {
+        const char *name = s->caller->name;
+        const char *text = arena_printf(r->arena, "not executed: " ACL_RESERVED_NAME, name, name);
+        deny(r, i, TROUPE_PERMISSION_DENIED, text != NULL ? text : AUTH_NO_MEMORY);
+        return;
+    }
     if (advice[0] == '\0' && auth__is_developer(s, s->caller)) {
         deny(r, i, TROUPE_UNAUTHENTICATED,
              "not executed: authentication required. Under `troupe dev`, use "
@@ -49,8 +55,8 @@ void auth__refuse_with(const struct auth_session *s, struct runtime_request *r, 
         (int)(call->kind.len < 64 ? call->kind.len : 64), (const char *)call->kind.data, id,
         roles[0] == '\0' ? "no role" : "roles: ", roles,
         s->caller->has.withheld == 0 ? ""
-                                     : "; other roles of that name are withheld from JWTs and "
-                                       "impersonation: see troupe acl check",
+                                     : "; other roles are withheld from JWTs and impersonation: "
+                                       "see troupe acl check",
         advice);
     deny(r, i, auth__is_unknown(s->caller) ? TROUPE_UNAUTHENTICATED : TROUPE_PERMISSION_DENIED,
          text != NULL ? text : "not executed: the ACL does not allow it");
@@ -64,6 +70,24 @@ static const char *why_not_granted(const struct auth_session *s, const struct ac
                         : "Wildcards do not grant it;";
 }
 
+/* An anonymous caller is told to log in instead, if that could help. */
+static bool is_for_lack_of_policy(const struct auth_session *s, const struct acl_call *call)
+{
+    const struct auth_caller *c = s->caller;
+    return auth__lacks_policy(s, call->kind) &&
+           acl_decide(s->rules->acl, c->name, &c->has, call) == ACL_BY_POLICY &&
+           !(auth__is_unknown(c) && acl_admits_users(s->rules->acl, call->kind, false));
+}
+
+/* Only for a kind with a policy, or a user with a login: the file may be meant for servers. */
+static bool is_closed_by_acl(const struct auth_session *s, const struct acl_call *call)
+{
+    const struct troupe_kind *def = catalog_kind(s->kinds, call->kind);
+    return def != NULL && !acl_admits_users(s->rules->acl, call->kind, true) &&
+           (s->caller->proof == TROUPE_PROOF_JWT ||
+            (auth__is_unknown(s->caller) && def->policy != NULL));
+}
+
 void auth__refuse(const struct auth_session *s, struct runtime_request *r, size_t i,
                   const struct acl_call *call)
 {
@@ -72,9 +96,15 @@ void auth__refuse(const struct auth_session *s, struct runtime_request *r, size_
     if (acl_suggest_rule(s->rules->acl, c->name, &c->has, call, built_in_named(call->method), rule))
         snprintf(advice, sizeof advice, ". %s the ACL needs the rule: %s", why_not_granted(s, call),
                  rule);
-    else if (!auth__is_unknown(c) && auth__lacks_policy(s, call->kind) &&
-             acl_decide(s->rules->acl, c->name, &c->has, call) == ACL_BY_POLICY)
+    else if (is_for_lack_of_policy(s, call))
         snprintf(advice, sizeof advice,
-                 ". The kind has no policy: add or restore one, or add an ACL rule");
+                 ". The kind has no policy: add or restore one, or add an ACL rule%s",
+                 auth__is_unknown(c) && !r->from_web ? ". An operator needs the secret or a token"
+                                                     : "");
+    else if (r->from_web && is_closed_by_acl(s, call))
+        snprintf(advice, sizeof advice,
+                 ". No ACL rule opens the kind to users: add `bind app @anybody` and `allow app * "
+                 "@policy`%s",
+                 auth__lacks_policy(s, call->kind) ? ", and give the kind a policy" : "");
     auth__refuse_with(s, r, i, call, advice);
 }

@@ -128,8 +128,8 @@ const struct config_option CONFIG_OPTIONS[] = {
      "accept an email address as the user name without an email_verified claim; safe only if the "
      "identity provider verifies every address"},
     {"jwt-roles-claim", CONFIG_LIST, AT(jwt_roles_claim), "", 0, 1000, NULL,
-     "JWT claims that list the user's roles, such as groups or realm_access.roles. They can "
-     "grant the built-in roles view, read and write, even under the default ACL (default: none)"},
+     "JWT claims that list the user's roles, such as groups or realm_access.roles. They "
+     "grant a built-in role only through `bind ROLE role:NAME` in the ACL (default: none)"},
     {"jwt-claims", CONFIG_LIST, AT(jwt_claims), "", 0, 1000, NULL,
      "comma-separated JWT claims to pass to handlers, at most 1,024 bytes of JSON per token "
      "(default: none)"},

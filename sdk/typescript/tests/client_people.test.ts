@@ -115,7 +115,7 @@ test("watches of a real node go on while tokens of a few seconds come and go", {
   const [http, tokenFile] = [await freeAddress(), join(folder, "ann.token")];
   command("token key", folder);
   command("token create --role read --for shop", folder);
-  writeFileSync(join(folder, "acl"), "bind impersonate shop\nbind write ann\n", { flag: "a" });
+  writeFileSync(join(folder, "acl"), "bind impersonate shop\nbind write jwt:ann\n", { flag: "a" });
   const options = `--acl acl --jwt-keys jwks.json --jwt-issuer troupe --jwt-audience troupe --http-listen ${http}`;
   const cluster = await Cluster.start(1, options, folder);
   t.after(() => cluster.stop());

@@ -32,9 +32,9 @@ WEB = free_address()
 TIMEOUT_MS = DEADLINE_S * 1000
 LARGEST = str(2**64 - 1)
 RULES = """
-allow user counter ${sub}-* *
+allow user counter ${sub}:* *
 allow user counter @read
-allow user counter ${sub}-* $transaction
+allow user counter ${sub}:* $transaction
 allow user counter own-${sub} *
 deny * counter alone $transaction
 bind user ann
@@ -150,13 +150,13 @@ def a_load_keeps_the_order_of_each_entity() -> None:
 
 def http_and_websockets_commit_once() -> None:
     for _ in range(2):
-        status, reply = over_http(incr("ann-1", "2"), incr("ann-2"), **{"Idempotency-Key": "order-17"})
+        status, reply = over_http(incr("ann:1", "2"), incr("ann:2"), **{"Idempotency-Key": "order-17"})
         expect((status, values(reply)), (200, ["2", "1"]))
-    status, problem = over_http(incr("ann-1"), incr("ann-2", LARGEST))
-    expect((status, problem["title"], problem["refused_by"]), (400, "OUT_OF_RANGE", "counter/ann-2"))
-    expect(values(over_websocket(incr("ann-1"), incr("ann-2"))["reply"]), ["3", "2"])
-    expect(over_websocket(incr("ann-1"), incr("ann-2", LARGEST))["problem"]["refused_by"], "counter/ann-2")
-    expect(read("ann-1", "ann-2"), ["3", "2"])
+    status, problem = over_http(incr("ann:1"), incr("ann:2", LARGEST))
+    expect((status, problem["title"], problem["refused_by"]), (400, "OUT_OF_RANGE", "counter/ann:2"))
+    expect(values(over_websocket(incr("ann:1"), incr("ann:2"))["reply"]), ["3", "2"])
+    expect(over_websocket(incr("ann:1"), incr("ann:2", LARGEST))["problem"]["refused_by"], "counter/ann:2")
+    expect(read("ann:1", "ann:2"), ["3", "2"])
 
 
 def encoded(*ids: str) -> bytes:
@@ -169,24 +169,24 @@ def encoded(*ids: str) -> bytes:
 
 def one_denied_call_refuses_all() -> None:
     denied = "ann may not call incr of counter/bob"
-    troupe("transaction", "counter/ann-3 incr", "counter/bob read", who="ann")
-    troupe("transaction", "counter/ann-3 incr", "counter/bob incr", who="ann", code=1, says=denied)
-    troupe("transaction", "counter/ann-3 incr", "counter/bob incr", "--user", "ann", code=1, says=denied)
-    expect(denied in over_http(incr("ann-3"), incr("bob"))[1]["detail"], True)
-    expect(denied in over_websocket(incr("ann-3"), incr("bob"))["problem"]["detail"], True)
-    troupe("transaction", "counter/ann-3 incr", "counter/ann-frozen incr", who="ann", code=1,
-           says="ann may not call incr of counter/ann-frozen")  # only n2 has this rule
+    troupe("transaction", "counter/ann:3 incr", "counter/bob read", who="ann")
+    troupe("transaction", "counter/ann:3 incr", "counter/bob incr", who="ann", code=1, says=denied)
+    troupe("transaction", "counter/ann:3 incr", "counter/bob incr", "--user", "ann", code=1, says=denied)
+    expect(denied in over_http(incr("ann:3"), incr("bob"))[1]["detail"], True)
+    expect(denied in over_websocket(incr("ann:3"), incr("bob"))["problem"]["detail"], True)
+    troupe("transaction", "counter/ann:3 incr", "counter/ann:frozen incr", who="ann", code=1,
+           says="ann may not call incr of counter/ann:frozen")  # only n2 has this rule
 
     binary = {"Content-Type": "application/protobuf"}
-    expect(denied in post("/v1/call/counter/ann-3/$transaction", encoded("ann-3", "bob"), **binary)[1]["detail"], True)
-    expect(post("/v1/call/counter/bob/$transaction", encoded("ann-3"), **binary)[0], 400)
-    troupe("call", "counter/ann-3", "$transaction", "{}", who="ann", code=1, says="use `troupe transaction`")
-    expect(read("ann-3", "bob", "ann-frozen"), ["1", "0", "0"])
+    expect(denied in post("/v1/call/counter/ann:3/$transaction", encoded("ann:3", "bob"), **binary)[1]["detail"], True)
+    expect(post("/v1/call/counter/bob/$transaction", encoded("ann:3"), **binary)[0], 400)
+    troupe("call", "counter/ann:3", "$transaction", "{}", who="ann", code=1, says="use `troupe transaction`")
+    expect(read("ann:3", "bob", "ann:frozen"), ["1", "0", "0"])
 
     lines = [json.loads(line) for line in Path("n1.audit").read_text().splitlines()]
     of_ann = [(one["msg"], one["entity"], one["transaction"]) for one in lines
-              if one["caller"] == "ann" and one.get("entity") in ("counter/ann-3", "counter/bob") and "transaction" in one]
-    expect(of_ann[:3], [("call", "counter/ann-3", "1/2"), ("refused", "counter/ann-3", "1/2"), ("refused", "counter/bob", "2/2")])
+              if one["caller"] == "ann" and one.get("entity") in ("counter/ann:3", "counter/bob") and "transaction" in one]
+    expect(of_ann[:3], [("call", "counter/ann:3", "1/2"), ("refused", "counter/ann:3", "1/2"), ("refused", "counter/bob", "2/2")])
 
 
 def an_end_user_needs_a_grant() -> None:
@@ -194,15 +194,15 @@ def an_end_user_needs_a_grant() -> None:
         ("own-ann", "incr", "add the ACL rule: allow user counter own-ann $transaction"),
         ("alone", "read", "ann may not call $transaction of counter/alone"),
     ):
-        calls = incr("ann-4"), {"kind": "counter", "id": id, "method": method}
-        troupe("transaction", "counter/ann-4 incr", f"counter/{id} {method}", who="ann", code=1, says=denied)
-        troupe("transaction", "counter/ann-4 incr", f"counter/{id} {method}", "--user", "ann", code=1, says=denied)
+        calls = incr("ann:4"), {"kind": "counter", "id": id, "method": method}
+        troupe("transaction", "counter/ann:4 incr", f"counter/{id} {method}", who="ann", code=1, says=denied)
+        troupe("transaction", "counter/ann:4 incr", f"counter/{id} {method}", "--user", "ann", code=1, says=denied)
         expect(denied in over_http(*calls)[1]["detail"], True)
         expect(denied in over_websocket(*calls)["problem"]["detail"], True)
-    troupe("transaction", "counter/ann-4 incr", "counter/ann-alone incr", who="ann", code=1,
-           says="ann may not call $transaction of counter/ann-alone")  # only n2 has this rule
+    troupe("transaction", "counter/ann:4 incr", "counter/ann:alone incr", who="ann", code=1,
+           says="ann may not call $transaction of counter/ann:alone")  # only n2 has this rule
     troupe("call", "counter/own-ann", "incr", who="ann")
-    expect(read("ann-4", "own-ann"), ["0", "1"])
+    expect(read("ann:4", "own-ann"), ["0", "1"])
 
 
 def main() -> None:
@@ -211,7 +211,7 @@ def main() -> None:
         for role, who in (("operate", "olga"), ("view", "ann")):
             subprocess.run([TROUPE, "token", "create", "--role", role, "--for", who], stdout=subprocess.DEVNULL, check=True)
         rules = RULES + "bind impersonate olga\n"
-        stack.enter_context(node("n2", rules + "deny user counter ann-frozen *\ndeny user counter ann-alone $transaction\n"))
+        stack.enter_context(node("n2", rules + "deny user counter ann:frozen *\ndeny user counter ann:alone $transaction\n"))
         os.environ["TROUPE_NODE"] = stack.enter_context(node("n1", rules, "--http-listen", WEB))
         wait("n1 knows n2", lambda: re.search(r"n2 .*active", troupe("members", code=None)))
         troupe("drain", "n1")

@@ -172,10 +172,10 @@ def claims_name_the_caller_and_his_roles():
         incr(200, "stock", seller, at)
         incr(403, "eve", sign("eve", realm={"roles": ["banned"]}), at)
     ask(403, "/v1/cluster/members", seller)
-    expect("the operator's name", "withheld" in ask(403, "/v1/cluster/members", sign("olga")))
+    expect("the operator's name", "bind ROLE jwt:olga" in ask(403, "/v1/cluster/members", sign("olga")))
     troupe(0, seller, "call", "counter/stock", "incr")
     troupe(0, "", "acl", "check", "jwt:sam", "counter/stock", "incr", "--roles", "x,seller")
-    expect("acl check", "not granted, because users can choose their names: operate" in troupe(1, "", "acl", "check", "jwt:olga", "counter/1", "incr"))
+    expect("acl check", "for a certificate or an API token" in troupe(1, "", "acl", "check", "jwt:olga", "counter/1", "incr"))
     troupe(0, "", "acl", "check", "shop", "counter/ann", "incr", "--user", "ann")
     troupe(1, "", "acl", "check", "olga", "counter/ann", "incr", "--user", "ann")
 

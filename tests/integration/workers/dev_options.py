@@ -174,7 +174,7 @@ class Login(Case):
         self.assertIn("PERMISSION_DENIED", dev.troupe("call", "box/ann", "add", "--user", "bob"))
         self.check_sources(dev)
         with acl.open("a") as file:
-            file.write("bind admin bob\n")
+            file.write("bind admin jwt:bob\n")
         dev.wait_for("the new ACL is in effect")
         self.assertEqual(who(dev, "dev:bob"), "bob|jwt|")
         change(app, "n: int", "m: int", "self.n", "self.m")

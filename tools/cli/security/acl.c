@@ -88,7 +88,9 @@ static int explain(const struct acl *acl, const char *caller, struct acl_standin
     printf("%s\n", verdict_text(verdict, built_in));
     printf("  roles of %s: %s\n  ", caller, roles[0] == '\0' ? "none" : roles);
     acl_roles_text(acl, has.withheld, roles, sizeof roles);
-    if (has.withheld != 0)
+    if (has.is_reserved)
+        printf(ACL_RESERVED_NAME "\n  ", caller, caller);
+    else if (has.withheld != 0)
         printf("not granted, because users can choose their names: %s\n  ", roles);
     print_reason(&why);
     if (verdict != ACL_ALLOWED && acl_suggest_rule(acl, caller, &has, call, built_in, rule)) {

@@ -151,7 +151,7 @@ class WithANode(unittest.TestCase):
         self.command("token key")
         self.command("token create --role read --for shop")
         with (self.folder / "acl").open("a") as acl:
-            acl.write("bind impersonate shop\nbind write ann\n")
+            acl.write("bind impersonate shop\nbind write jwt:ann\n")
         options = "--acl acl --jwt-keys jwks.json --jwt-issuer troupe --jwt-audience troupe"
         self.cluster = Cluster(1, *options.split(), folder=self.folder).__enter__()
         self.addCleanup(self.cluster.__exit__)

@@ -174,7 +174,7 @@ static void patterns(void **state)
         {"a*", "a", true},           {"a**", "a", true},          {"*a", "ba", true},
         {"*-1", "a-2-1", true},      {"a*b*c", "a-b-b-c", true},  {"a*b*c", "a-c-b", false},
         {"a*", "ba", false},         {"a", "ab", false},          {"${sub}", "eve", true},
-        {"${sub}-*", "eve-1", true}, {"${sub}-*", "eve2", false}, {"$x", "$x", true},
+        {"${sub}/*", "eve/1", true}, {"${sub}/*", "eve2", false}, {"$x", "$x", true},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char text[128];

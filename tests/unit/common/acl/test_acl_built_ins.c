@@ -46,7 +46,7 @@ static const struct column COLUMNS[] = {
     {.rules = "bind write role:sales", .way = ACL_SIGNED, .claimed = "sales"},
     /* o-y: `*` for end users */
     {.rules = "allow r venue ${sub} *\nbind r ann"},
-    {.rules = "allow r venue ${sub}* *\nbind r jwt:ann", .way = ACL_SIGNED},
+    {.rules = "allow r venue ${sub} *\nbind r jwt:ann", .way = ACL_SIGNED},
     {.rules = STAR "bind r *", .way = ACL_SIGNED},
     {.rules = STAR "bind r jwt:*", .way = ACL_SIGNED},
     {.rules = STAR "bind r @anybody", .way = ACL_SIGNED},

@@ -99,6 +99,7 @@ static void draw_file(struct dice *dice, struct file *f)
 {
     static const char *const kinds[] = {"venue", "venue", "venue", "v*", "*", "user", "room"};
     static const char *const methods[] = {"book", "book", "*", "*", "@read", "s*", "seats"};
+    static const char *const own_ids[] = {"${sub}", "${sub}", "${sub}/*", "*/${sub}"};
     size_t len = 0;
     f->n = 1 + dice_below(dice, LINES_MAX);
     for (struct line *l = f->lines; l < f->lines + f->n; l++) {
@@ -113,6 +114,8 @@ static void draw_file(struct dice *dice, struct file *f)
             continue;
         }
         draw_word(dice, l->pattern, true, true);
+        if (l->type == ALLOW && strstr(l->pattern, "${sub}") != NULL) /* others may be refused */
+            strcpy(l->pattern, PICK(dice, own_ids));
         len +=
             (size_t)sprintf(f->text + len, "%s %s %s %s %s\n", l->type == DENY ? "deny" : "allow",
                             ROLE_NAMES[l->role], l->kind, l->pattern, l->method);
@@ -138,6 +141,8 @@ static enum acl_verdict check_call(struct dice *dice, const struct file *f, cons
     struct acl_reason why;
     draw_caller(dice, caller, false);
     draw_word(dice, id, false, false);
+    if (dice_below(dice, 8) == 0)
+        strcat(id, "/a");
     const char *const words[] = {PICK(dice, kinds), dice_below(dice, 8) == 0 ? caller : id,
                                  PICK(dice, methods)};
     struct acl_call call = {troupe_bytes_of(words[0]), troupe_bytes_of(words[1]),

@@ -122,7 +122,7 @@ static void mistakes_are_reported(void **state)
                      TROUPE_EINVAL);
 }
 
-static void the_default_rules_have_two_operators_and_accept_claims(void **state)
+static void the_default_rules_have_two_operators_and_accept_no_claims(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {{"@secret", "operate, app"},
@@ -136,7 +136,7 @@ static void the_default_rules_have_two_operators_and_accept_claims(void **state)
         acl_roles_text(acl, acl_roles(acl, cases[i][0]), text, sizeof text);
         assert_string_equal(text, cases[i][1]);
     }
-    assert_int_not_equal(acl_claimed(acl, troupe_bytes_of("write")), 0);
+    assert_int_equal(acl_claimed(acl, troupe_bytes_of("write")), 0);
     assert_int_equal(acl_claimed(acl, troupe_bytes_of("operate")), 0);
     assert_false(acl_lint(acl, METHODS, METHODS_N, &(size_t){0}, text));
     acl_close(acl);
@@ -148,7 +148,7 @@ int main(void)
         cmocka_unit_test(rules_decide_calls_watches_and_bypasses),
         cmocka_unit_test(policy_matches_three_built_in_methods),
         cmocka_unit_test(mistakes_are_reported),
-        cmocka_unit_test(the_default_rules_have_two_operators_and_accept_claims),
+        cmocka_unit_test(the_default_rules_have_two_operators_and_accept_no_claims),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

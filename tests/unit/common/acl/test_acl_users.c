@@ -62,21 +62,26 @@ static void a_chosen_name_brings_no_power(void **state)
         const char *claimed, *roles;
     } cases[] = {
         {"olga", ACL_HIMSELF, "", "write, operate, user"},
-        {"olga", ACL_SIGNED, "", "user"},
+        {"olga", ACL_SIGNED, "", ""},
         {"olga", ACL_IMPERSONATED, "", "user"},
-        {"shop", ACL_SIGNED, "", "user"},
-        {"shop", ACL_IMPERSONATED, "", "user"},
-        {"jan", ACL_SIGNED, "", "user"},
+        {"shop", ACL_SIGNED, "seller", ""},
         {"pat", ACL_IMPERSONATED, "", "user"},
-        {"bob", ACL_SIGNED, "", "user"},
         {"bob", ACL_IMPERSONATED, "", "write, user"},
+        {"bob", ACL_SIGNED, "", ""},
+        {"idle", ACL_SIGNED, "", ""},
+        {"job-1", ACL_HIMSELF, "", "write, user"},
+        {"job-1", ACL_SIGNED, "", ""},
+        {"job-1@example.com", ACL_SIGNED, "", "user"},
+        {"kim", ACL_SIGNED, "", "user, seller"},
+        {"kim", ACL_IMPERSONATED, "", "write, user, seller"},
         {"auth0|1", ACL_SIGNED, "", "user, seller"},
         {"ann@example.org", ACL_IMPERSONATED, "", "user, seller"},
         {"f:1:sue", ACL_SIGNED, "", "operate, user"},
         {"f:1:sue", ACL_IMPERSONATED, "", "user"},
         {"x", ACL_SIGNED, "operate observe impersonate nothing", "user"},
-        {"x", ACL_SIGNED, "read seller", "read, user, seller"},
-        {"x", ACL_SIGNED, "janitor", "user, janitor"},
+        {"x", ACL_SIGNED, "view read write seller", "user, seller"},
+        {"x", ACL_SIGNED, "janitor peek lead", "user"},
+        {"x", ACL_SIGNED, "sales boss", "write, user, lead"},
         {"x", ACL_SIGNED, "/it/sre", "observe, user"},
         {"x", ACL_IMPERSONATED, "seller", "user"},
         {"sre", ACL_SIGNED, "", "user"},
@@ -86,13 +91,15 @@ static void a_chosen_name_brings_no_power(void **state)
                                "bind user *\nbind write olga bob\nbind operate olga jwt:f:1:sue\n"
                                "bind impersonate shop\nbind janitor jan\nbind peek pat\n"
                                "bind seller auth0|1 *@example.org\nbind observe role:/it/*\n"
-                               "token " HASH " bob\n");
+                               "bind write job-* kim role:sales\nbind seller jwt:kim\n"
+                               "allow lead venue $purge\nbind lead role:boss\n"
+                               "token " HASH " bob\ntoken " HASH " idle\n");
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char text[100];
         struct acl_standing has =
             acl_standing(acl, cases[i].name, cases[i].way, troupe_bytes_of(cases[i].claimed));
         acl_roles_text(acl, has.roles, text, sizeof text);
-        if (strcmp(text, cases[i].roles) != 0)
+        if (strcmp(text, cases[i].roles) != 0 || has.is_reserved != (text[0] == '\0'))
             fail_msg("case %zu, %s: %s", i, cases[i].name, text);
     }
     assert_true(acl_may_impersonate(acl, acl_roles(acl, "shop")));
@@ -118,6 +125,61 @@ static void a_withheld_role_denies_its_ids(void **state)
         assert_int_equal(acl_decide(acl, "hal", &has, &call), ACL_ALLOWED);
         call.id = troupe_bytes_of("vip");
         assert_int_equal(acl_decide(acl, "hal", &has, &call), ACL_DENIED);
+        acl_close(acl);
+    }
+}
+
+static void a_claimed_role_denies_even_if_it_is_withheld(void **state)
+{
+    (void)state;
+    struct acl *acl = open_acl("bind write *\ndeny banned * *\nbind banned bob\n");
+    struct acl_standing has = acl_standing(acl, "eve", ACL_SIGNED, troupe_bytes_of("banned"));
+    const struct acl_call call = {troupe_bytes_of("venue"), troupe_bytes_of("1"),
+                                  troupe_bytes_of("book")};
+    assert_int_not_equal(acl_claimed(acl, troupe_bytes_of("banned")), 0);
+    assert_int_equal(acl_decide(acl, "eve", &has, &call), ACL_DENIED);
+    acl_close(acl);
+}
+
+static void no_id_belongs_to_two_users(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *rules, *user, *id; /* no user: the file is refused */
+        bool allowed;
+    } cases[] = {
+        {.rules = "allow r cart ${sub}-* *"},
+        {.rules = "allow r cart ${sub}* *"},
+        {.rules = "allow r cart *.${sub} *"},
+        {.rules = "allow r cart mine/${sub}* $query"},
+        {.rules = "allow r cart ${sub} *\nallow r c* ${sub}-old *"},
+        {.rules = "allow r cart ${sub} add\nallow r cart old-${sub} *"},
+        {"allow r cart ${sub}/* *", "ann", "ann/1", true},
+        {"allow r cart ${sub}/* *", "ann", "ann-marie/1", false},
+        {"allow r cart ${sub}/* *", "ann/x", "ann/x/1", false},
+        {"allow r cart ${sub}:* add\nallow r cart ${sub} *", "ann:1", "ann:1", false},
+        {"allow r cart ${sub} *\nallow r cart old/${sub} *", "old/ann", "old/ann", false},
+        {"allow r cart ${sub}/* *\nallow r cart old-${sub} *", "ann", "old-ann", true},
+        {"allow r note ${sub}/* *\nallow r cart ${sub} *", "a/b", "a/b", true},
+        {"allow r cart a-${sub} *\nallow r cart b-${sub} *", "ann-marie", "a-ann-marie", true},
+        {"allow r cart ${sub}/* *\nallow r cart *\ndeny r cart ${sub}-* *", "a/b", "a/b-1", false},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        char text[128], errmsg[ACL_ERRMSG_BYTES] = "";
+        struct acl *acl;
+        struct acl_reason why;
+        snprintf(text, sizeof text, "bind r *\n%s\n", cases[i].rules);
+        if (cases[i].user == NULL) {
+            assert_int_not_equal(acl_open(&acl, troupe_bytes_of(text), errmsg), 0);
+            assert_non_null(strstr(errmsg, "next to the name, as in ${sub}/"));
+            continue;
+        }
+        acl = open_acl(text);
+        const struct acl_call call = {troupe_bytes_of("cart"), troupe_bytes_of(cases[i].id),
+                                      troupe_bytes_of("add")};
+        struct acl_standing has = acl_standing(acl, cases[i].user, ACL_SIGNED, troupe_bytes_of(""));
+        if ((acl_explain(acl, cases[i].user, &has, &call, &why) == ACL_ALLOWED) != cases[i].allowed)
+            fail_msg("case %zu", i);
         acl_close(acl);
     }
 }
@@ -184,6 +246,8 @@ int main(void)
         cmocka_unit_test(the_longest_name_can_be_bound),
         cmocka_unit_test(a_chosen_name_brings_no_power),
         cmocka_unit_test(a_withheld_role_denies_its_ids),
+        cmocka_unit_test(a_claimed_role_denies_even_if_it_is_withheld),
+        cmocka_unit_test(no_id_belongs_to_two_users),
         cmocka_unit_test(earlier_files_mean_what_they_meant),
         cmocka_unit_test(warnings_know_of_claims_and_impersonation),
         cmocka_unit_test(with_logins_an_anonymous_caller_is_an_end_user_on_any_port),

@@ -16,7 +16,7 @@
 
 #define RULES                                                                                      \
     "bind read *\nbind operate olga\nbind impersonate shop jwt:portal\n"                           \
-    "allow held $node log\ndeny held venue *\nbind held jwt:hal\n"
+    "allow held $node log\ndeny held venue *\nbind held jwt:hal\nbind write role:write\n"
 #define PEER "node:n2"
 
 static const struct troupe_method methods[] = {{.name = "book"}};

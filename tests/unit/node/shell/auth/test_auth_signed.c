@@ -244,7 +244,7 @@ static void a_server_calls_for_users_only(void **state)
 static void only_nodes_are_believed(void **state)
 {
     (void)state;
-    struct rpc_request sent = {.caller = troupe_bytes_of("olga"),
+    struct rpc_request sent = {.caller = troupe_bytes_of("otto"),
                                .proof = TROUPE_PROOF_JWT,
                                .claims = troupe_bytes_of("{}"),
                                .through = troupe_bytes_of("shop"),
@@ -258,6 +258,7 @@ static void only_nodes_are_believed(void **state)
     sent.proof = TROUPE_PROOF_NONE;
     assert_int_equal(look("node:n2", sent, "venue", "1", "book"), TROUPE_INVALID_ARGUMENT);
     sent.proof = TROUPE_PROOF_TOKEN;
+    sent.caller = troupe_bytes_of("olga");
     assert_int_equal(look("node:n2", sent, "venue", "1", "book"), TROUPE_OK);
     sent.claims = troupe_bytes_of("[");
     assert_int_equal(look("node:n2", sent, "venue", "1", "book"), TROUPE_INVALID_ARGUMENT);
