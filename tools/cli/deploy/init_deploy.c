@@ -183,10 +183,9 @@ static void print_steps(const struct project *p, const struct dockerfile *d, con
            "    docker run -p 8080:8080 -e DATABASE_URL -e TROUPE_SECRET %s\n\n"
            "To get a database too, follow the first lines of compose.yaml.\n",
            name, name);
-    if (!project_has(p, "acl", acl))
-        printf("\nThere is no file %s, so browsers can call only kinds that have a policy. "
-               "See docs/guides/authentication.md.\n",
-               acl);
+    if (project_find_acl(p, acl) && acl[0] == '\0')
+        printf("\nThere is no file acl, so browsers can call only kinds that have a policy. "
+               "See docs/guides/authentication.md.\n");
     if (d->copies_env)
         printf("\nAdd .env and your other secrets to .dockerignore, or the image will contain "
                "them.\n");

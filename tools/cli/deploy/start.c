@@ -32,8 +32,9 @@ static const char epilogue[] =
     "  TROUPE_SECRET  shared by nodes and operators; required with PostgreSQL\n"
     "  TROUPE_*       any node setting, such as TROUPE_STOP_BUDGET=25s (default: 8s)\n"
     "\n"
-    "Other callers may do what the kinds' policies allow, unless a file `acl` next to FILE has\n"
-    "other rules. Pages come from `dist` or `page` next to FILE. See docs/operations/deploy.md.\n"
+    "Other callers may do what the kinds' policies allow, unless a file `acl` has other rules.\n"
+    "Pages come from `dist` or `page`. These can be next to FILE, or above it up to the project's\n"
+    "root. See docs/operations/deploy.md.\n"
     "\n"
     "Signals and exit codes are those of troupe-node.";
 
@@ -80,15 +81,18 @@ static const char *anchor(char *path, size_t size)
 }
 
 /* A node without an ACL would let everyone call everything. */
-static void choose_acl(struct start *s)
+static bool choose_acl(struct start *s)
 {
     const char *given = start_given(s, "acl");
     if (given != NULL && given[0] != '\0')
-        return;
-    bool found = project_has(&s->project, "acl", s->acl);
+        return true;
+    if (!project_find_acl(&s->project, s->acl))
+        return false;
+    bool found = s->acl[0] != '\0';
     if (!found)
-        note("users can call only kinds that have a policy, because there is no file ", s->acl);
+        note("users can call only kinds that have a policy, because there is no file ", "acl");
     node_command_add(&s->given, "acl", found ? anchor(s->acl, sizeof s->acl) : ACL_DEFAULT);
+    return true;
 }
 
 /* A container uses its own /tmp, because its other files may be read-only or shared. */
@@ -113,13 +117,24 @@ static bool choose_converted_pages(struct start *s)
     return true;
 }
 
+/* Writes the path of the nearest directory with pages, if there is one. */
+static bool find_pages(const struct project *p, char pages[PROJECT_PATH_BYTES], bool *is_built)
+{
+    for (unsigned levels = 0; levels <= p->depth; levels++) {
+        *is_built = project_has_pages(p, levels, "dist", pages);
+        if (*is_built || project_has_pages(p, levels, "page", pages))
+            return true;
+    }
+    return false;
+}
+
 static bool choose_pages(struct start *s)
 {
     char pages[PROJECT_PATH_BYTES];
     const struct project *p = &s->project;
     if (start_given(s, "web") == NULL) {
-        bool is_built = project_has_pages(p, "dist", pages);
-        if (!is_built && !project_has_pages(p, "page", pages)) {
+        bool is_built;
+        if (!find_pages(p, pages, &is_built)) {
             if (project_has(p, "index.html", pages))
                 note("serving no pages, because dist/index.html is missing. ",
                      "Run `npm run build`");
@@ -129,6 +144,8 @@ static bool choose_pages(struct start *s)
             snprintf(s->web, sizeof s->web, "%s", pages);
         else if (!choose_converted_pages(s) ||
                  !p->language->make_pages(p->file, pages, s->web, NULL))
+            return false;
+        if (!start_check_pages(s->web))
             return false;
         node_command_add(&s->node, "web", anchor(s->web, sizeof s->web));
     }
@@ -147,7 +164,7 @@ static int read_options(struct start *s, int argc, char **argv)
         TEXT_OPTION("volume", &volume, "DIR",
                     "data directory in a container: SQLite is refused unless\n"
                     "a volume is mounted there"),
-        TEXT_OPTION("acl", &acl, "FILE", "access control list (default: acl next to FILE)"),
+        TEXT_OPTION("acl", &acl, "FILE", "access control list (default: the project's file acl)"),
         TEXTS_OPTION("set", &settings, "NAME=VALUE", "a node setting; can be repeated"),
         {0},
     };
@@ -197,9 +214,8 @@ int command_start(int argc, char **argv)
     if (rc != OPTIONS_GO_ON)
         return rc;
     if (!start_choose_store(&s) || !project_find_worker(&s.project, false) ||
-        !start_choose_network(&s) || !choose_pages(&s))
+        !start_choose_network(&s) || !choose_pages(&s) || !choose_acl(&s))
         return EXIT_USAGE;
-    choose_acl(&s);
     if (s.secret_file[0] != '\0')
         note("TROUPE_SECRET is not set. To use the troupe command: export "
              "TROUPE_CLUSTER_SECRET_FILE=",

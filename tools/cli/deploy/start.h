@@ -34,6 +34,9 @@ bool start_read_variable(const char *name, char *value, size_t size);
 bool start_choose_store(struct start *start);
 bool start_is_shared(const struct start *start);
 
+/* start_pages.c: fails if the directory that is to be served has the server's code. */
+bool start_check_pages(const char *folder);
+
 /* start_network.c: the addresses and the node's name. Call it after start_choose_store. */
 bool start_choose_network(struct start *start);
 

@@ -54,7 +54,8 @@ struct dev {
     uint64_t plugins, plugins_seen; /* their versions at the node's start, and at the last look */
     int terminal;                   /* from dev_terminal_open; -1: none */
     bool is_usual;                  /* `troupe call` asks this node if nobody says otherwise */
-    char shown[2 * DEV_TEXT_BYTES];
+    char acl[PROJECT_PATH_BYTES]; /* the project's own; "": there is none, or an option names one */
+    char shown[2 * DEV_TEXT_BYTES + DEV_KINDS_BYTES];
     struct dev_node node;
     struct dev_check check;
 };
@@ -129,9 +130,7 @@ static void print_call(const struct dev *d, FILE *file)
     if (d->pages[0] != '\0')
         fprintf(file, "\n    http://%s/app/", d->node.http);
     fprintf(file, "\n    http://%s/#/entity/%s/1", d->node.http, all->kind);
-    char acl[PROJECT_PATH_BYTES];
-    if (d->options.acl == NULL && access.unprotected[0] != '\0' &&
-        !project_has(&d->project, "acl", acl))
+    if (d->options.acl == NULL && access.unprotected[0] != '\0') /* or else the node names them */
         fprintf(file, "\n\ndev: in production, users cannot call kinds without a policy: %s",
                 access.unprotected);
     protobuf_c_message_free_unpacked(&all->base, NULL);
@@ -429,6 +428,8 @@ static void print_welcome(const struct dev *d)
         printf("memory until then.\n");
     else /* the URL may contain a password */
         printf("the store, as the cluster %s.\n", d->node.cluster);
+    if (d->acl[0] != '\0')
+        printf("The file %s decides who may call what, as in production.\n", d->acl);
     if (!d->options.no_login)
         printf("Local clients can be any user, with --user ann or the token dev:ann.\n");
     if (d->options.inspect)
@@ -438,10 +439,26 @@ static void print_welcome(const struct dev *d)
         printf("To reach this node by default: export TROUPE_NODE=%s\n", d->node.address);
 }
 
-/* The folder `page` beside the file, if it has pages. */
+/* Applies the ACL that `troupe start` would, unless an option names another one or none. */
+static bool choose_acl(struct dev *d)
+{
+    if (d->options.acl == NULL) {
+        if (!project_find_acl(&d->project, d->acl))
+            return false;
+        d->options.acl = d->acl;
+    }
+    if (d->options.acl[0] == '\0')
+        d->options.acl = NULL;
+    return true;
+}
+
+/* The project's nearest folder `page`, if it has pages. */
 static void find_pages(struct dev *d)
 {
-    if (!project_has_pages(&d->project, "page", d->pages)) {
+    unsigned levels = 0;
+    while (levels <= d->project.depth && !project_has_pages(&d->project, levels, "page", d->pages))
+        levels++;
+    if (levels > d->project.depth) {
         d->pages[0] = '\0';
         return;
     }
@@ -488,7 +505,7 @@ int command_dev(int argc, char **argv)
         return EXIT_USAGE;
     snprintf(data, sizeof data, "%s.troupe", d.project.folder);
     d.data = d.options.data == NULL ? data : d.options.data;
-    if (!open_data(&d) || !choose_store(&d) || !dev_node_find_ports(&d.node))
+    if (!choose_acl(&d) || !open_data(&d) || !choose_store(&d) || !dev_node_find_ports(&d.node))
         return EXIT_USAGE;
     d.is_usual = strcmp(options_node(), d.node.address) == 0;
     d.terminal = d.project.language->borrows_terminal ? dev_terminal_open(d.node.terminal) : -1;

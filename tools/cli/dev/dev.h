@@ -126,9 +126,11 @@ bool dev_node_has_ended(struct dev_node *node, int *code);
 
 /* ---- dev_access.c ---- */
 
+enum { DEV_KINDS_BYTES = 16640 }; /* the names of all kinds that a node can have */
+
 struct dev_access {
-    bool needs_user;       /* the given kind has a policy */
-    char unprotected[256]; /* the kinds without a policy, if any other kind has one */
+    bool needs_user;                   /* the given kind has a policy */
+    char unprotected[DEV_KINDS_BYTES]; /* the kinds without a policy */
 };
 
 /* Asks the node which kinds have a policy. A kind without an answer is left out. */

@@ -13,7 +13,7 @@ struct dev_access dev_access_ask(const struct dev_node *node, const char *kind, 
     struct dev_access found = {0};
     struct troupe_client *client;
     struct view view, why;
-    bool has_policies = false, is_protected;
+    bool is_protected;
     if (client_open(&client, node->address, timeout_ms, errmsg, sizeof errmsg) != 0)
         return found;
     view_ask(client, VIEW_STATUS, timeout_ms, &view);
@@ -22,7 +22,6 @@ struct dev_access dev_access_ask(const struct dev_node *node, const char *kind, 
         size_t len = strlen(found.unprotected);
         if (!protection_ask(client, name, timeout_ms, &is_protected, &why))
             continue;
-        has_policies |= is_protected;
         found.needs_user |= is_protected && strcmp(name, kind) == 0;
         if (!is_protected)
             snprintf(found.unprotected + len, sizeof found.unprotected - len, "%s%s",
@@ -30,5 +29,5 @@ struct dev_access dev_access_ask(const struct dev_node *node, const char *kind, 
     }
     view_close(&view);
     troupe_client_close(client);
-    return has_policies ? found : (struct dev_access){0};
+    return found;
 }

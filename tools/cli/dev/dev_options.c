@@ -99,8 +99,8 @@ int dev_options_parse(struct dev_options *o, int argc, char **argv)
                     "postgres://USER@HOST/DATABASE, sqlite:FILE or memory:\n"
                     "(default: SQLite in the data directory)"),
         TEXT_OPTION("acl", &o->acl, "FILE",
-                    "access control list, reloaded when saved; @default has the\nrules of "
-                    "production without a file"),
+                    "access control list, reloaded when saved (default: the\n"
+                    "project's file acl); @default has the rules of production\nwithout a file"),
         TEXTS_OPTION("kinds", &o->kinds, "FILE",
                      "C plugin to load; the node restarts when it is rebuilt.\nCan be repeated"),
         TEXTS_OPTION("set", &settings, "NAME=VALUE", "a node setting; can be repeated"),

@@ -1,5 +1,9 @@
 /* An author's project, as `troupe dev`, `troupe start` and `troupe init-deploy` find it: the file
- * with the kinds, what runs that file, and the pages beside it. */
+ * with the kinds, what runs that file, and the project's ACL and pages.
+ *
+ * Those can be beside the file, or in a directory above it, up to the project's *root*. That is the
+ * nearest directory with a file such as package.json. The current directory takes its place if the
+ * file's path leads down from there, and it has such a file too, or there is none on the way. */
 #ifndef TROUPE_TOOLS_CLI_DEV_PROJECT_H
 #define TROUPE_TOOLS_CLI_DEV_PROJECT_H
 
@@ -15,6 +19,7 @@ struct project {
     const char *file;
     const struct project_language *language;
     char folder[PROJECT_PATH_BYTES];    /* of the file, with a slash; "": the current one */
+    unsigned depth;                     /* how many directories the root is above `folder` */
     char worker[PROJECT_COMMAND_BYTES]; /* the shell command that runs the file */
 };
 
@@ -45,8 +50,11 @@ bool project_find_worker(struct project *project, bool strict);
 int project_open_data(const struct project *project, const char *folder, mode_t mode);
 /* Writes the path of `name` beside the file. Returns whether it exists; says nothing. */
 bool project_has(const struct project *project, const char *name, char path[PROJECT_PATH_BYTES]);
-/* Writes the path of the directory `name` beside the file. Returns whether it has an index.html. */
-bool project_has_pages(const struct project *project, const char *name,
+/* Writes the path of the project's file `acl`, or "" if it has none. Fails if it has two. */
+bool project_find_acl(const struct project *project, char path[PROJECT_PATH_BYTES]);
+/* Returns whether the directory `name`, so many levels above the file's, has an index.html, and
+ * writes its path. */
+bool project_has_pages(const struct project *project, unsigned levels, const char *name,
                        char path[PROJECT_PATH_BYTES]);
 
 #endif
