@@ -32,6 +32,16 @@ uint64_t access_time_of(struct access *a, struct runtime_request *r)
     return r->access_ns;
 }
 
+uint64_t access_time_of_message(struct access *a, struct message *m)
+{
+    if (m->type == MESSAGE_REQUEST)
+        return access_time_of(a, m->request);
+    struct letter *l = letter_of(m);
+    if (l->access_ns == 0)
+        l->access_ns = access_now(a);
+    return l->access_ns;
+}
+
 void access_wake_soon(struct access *a, struct access_waiter *waiter)
 {
     list_remove(&waiter->link);

@@ -68,7 +68,7 @@ struct access_waiter {
 
 struct access_query {
     struct troupe_bytes kind, id; /* the entity */
-    struct troupe_bytes caller;   /* see proto/behalf.h; empty for an anonymous one */
+    struct troupe_bytes caller;   /* see proto/behalf.h; its passed roles replace the cached ones */
     /* A time of access_now. Only answers that were requested later can deny. */
     uint64_t since_ns;
     uint64_t child;               /* the name hash of the entity whose parent this is, or 0 */
@@ -83,6 +83,8 @@ struct access_query {
 uint64_t access_now(struct access *a);
 /* Returns the since_ns that all calls of a request share. */
 uint64_t access_time_of(struct access *a, struct runtime_request *r);
+/* The same for a request's call or a letter. */
+uint64_t access_time_of_message(struct access *a, struct message *m);
 
 /* Checks whether the caller has one of the rule's roles, in the entity or its parents. The caller
  * must have a name. Built-in roles do not count: see rule_decide. */
@@ -102,6 +104,12 @@ void access_wake_soon(struct access *a, struct access_waiter *waiter);
 /* Returns the error for a denied caller. `action` precedes the entity's name, as in "watch". */
 struct rpc_error access_denial(char room[ERROR_TEXT_BYTES], const struct access_query *q,
                                const char *action);
+/* The same if no rule lists the method, or it does not exist: no login could help. */
+struct rpc_error access_unlisted_denial(char room[ERROR_TEXT_BYTES], const struct access_query *q,
+                                        const char *action);
+/* The same for a call that an entity or a task has made for the caller. */
+struct rpc_error access_relayed_denial(char room[ERROR_TEXT_BYTES], const struct access_query *q,
+                                       const char *action);
 
 /* ---- the node's turn ---- */
 

@@ -92,10 +92,19 @@ enum access_verdict access_check_roles(struct access *a, const struct access_que
     struct chain chain = {.hashes = {q->child}, .n = q->child != 0};
     struct troupe_bytes kind = q->kind, id = q->id;
     struct cache_item *too_old = NULL; /* the first entry that cannot deny */
+    struct troupe_bytes caller = behalf_identity(q->caller);
     notice_clock_jump(a);
     while (extend(&chain, kind, id)) {
+        struct passed_roles passed;
+        if (behalf_find_roles(q->caller, kind, id, &passed)) {
+            if (rule_lists_any(rule, (const char *)passed.roles.data))
+                return ACCESS_ALLOWED;
+            kind = passed.parent_kind;
+            id = passed.parent_id;
+            continue;
+        }
         struct subject *s = cache__subject(a, kind, id, !q->only_cached);
-        struct role_entry *e = s == NULL ? NULL : cache__entry(a, s, q->caller, !q->only_cached);
+        struct role_entry *e = s == NULL ? NULL : cache__entry(a, s, caller, !q->only_cached);
         if (e == NULL || !use(a, &e->item))
             return await(a, q, too_old != NULL ? too_old : (struct cache_item *)e);
         if (q->visit != NULL)

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/calls/calls.h"
+#include "node/calls/origin.h"
 
 struct troupe_bytes message_id(const struct message *m)
 {
@@ -32,7 +32,8 @@ struct troupe_bytes message_relayed_behalf(const struct message *m)
 
 bool message_is_on_behalf(const struct message *m)
 {
-    return (m->transaction & MESSAGE_DIRECT) == 0 && message_relayed_behalf(m).len > 0;
+    return (m->transaction & MESSAGE_DIRECT) == 0 &&
+           behalf_is_identified(message_relayed_behalf(m));
 }
 
 enum rpc_via message_via(const struct message *m)
@@ -70,15 +71,25 @@ uint64_t message_random(const struct message *m)
 bool message_has_caller(const struct message *m)
 {
     return (m->type == MESSAGE_REQUEST && behalf_has_caller(m->request->rpc)) ||
-           message_relayed_behalf(m).len > 0;
+           behalf_is_identified(message_relayed_behalf(m));
 }
 
 struct troupe_bytes message_behalf(const struct message *m, uint8_t room[BEHALF_BYTES_MAX])
 {
+    return message_behalf_as(m, m->access, room);
+}
+
+struct troupe_bytes message_behalf_as(const struct message *m, unsigned marks,
+                                      uint8_t room[BEHALF_BYTES_MAX])
+{
     struct troupe_bytes relayed = message_relayed_behalf(m);
     if (relayed.len > 0 || m->type != MESSAGE_REQUEST)
         return relayed;
-    return behalf_write(m->request->rpc, room);
+    const char *bypassed = m->request->bypassed_kinds;
+    struct troupe_bytes identity = behalf_write(m->request->rpc, room);
+    if (!message_is_from_client(m) || (bypassed == NULL && (marks & ACCESS_BYPASS) != 0))
+        return identity;
+    return behalf_bind(room, identity.len, troupe_bytes_of(bypassed));
 }
 
 static struct troupe_bytes append(struct letter *l, size_t *at, struct troupe_bytes bytes)

@@ -15,10 +15,11 @@ int runtime_request_init(struct runtime_request *r, struct arena *arena,
     r->losses_n = 0;
     r->deadline = NULL;
     r->executed = r->from_peer = r->from_web = r->from_entity = r->from_end_user = false;
-    r->speaker = NULL;
+    r->speaker = r->bypassed_kinds = NULL;
     r->origin = r->address = 0;
     r->batch = 0;
     r->caller_left = NULL;
+    r->acl_version = NULL;
     r->arrived_ns = 0;
     list_init(&r->intake_link);
     r->handed_n = 0;

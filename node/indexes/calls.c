@@ -66,11 +66,22 @@ static const struct waiter waiter = {.let_go = let_go, .what = KEPT_FOR_INDEX};
 
 /* ---- attempts ---- */
 
+/* An index without a rule is closed to clients, and open to tasks. */
+static bool is_checked(const struct message *m, const struct query_target *t)
+{
+    if (message_is_from_client(m))
+        return true;
+    if (t->index == NULL)
+        return false;
+    return !rule_is_empty(t->index->roles) && t->kind->def->policy != NULL &&
+           message_has_bound_caller(m, t->kind->name);
+}
+
 static bool authorize(struct query_call *c, const struct query_target *t,
                       struct query_problem *problem)
 {
     uint8_t room[BEHALF_BYTES_MAX];
-    if (!message_is_from_client(c->m))
+    if (!is_checked(c->m, t))
         return true;
     const struct access_query who = {.caller = message_behalf(c->m, room),
                                      .since_ns = access_time_of(c->ix->access, c->m->request),
@@ -96,15 +107,30 @@ static const struct query_range *prepare(struct query_call *c, bool explains,
     return range != NULL && target__is_ready(ix, &t, explains, problem) ? range : NULL;
 }
 
+static struct rpc_error denial(const struct query_call *c, char text[ERROR_TEXT_BYTES])
+{
+    uint8_t room[BEHALF_BYTES_MAX];
+    char reason[ERROR_TEXT_BYTES];
+    bool is_direct = message_is_from_client(c->m);
+    struct rpc_error error =
+        target_denial(c->ix, &c->query, message_behalf(c->m, room), is_direct ? text : reason);
+    if (is_direct)
+        return error;
+    snprintf(text, ERROR_TEXT_BYTES,
+             "%.300s, even through a task. To query with the task's own authority, use an index "
+             "without a rule",
+             reason);
+    return (struct rpc_error){TROUPE_PERMISSION_DENIED, troupe_bytes_of(text), error.cause};
+}
+
 static void refuse(struct query_call *c, const struct query_problem *problem)
 {
     struct calls *calls = c->ix->calls;
     struct message *m = c->m;
-    uint8_t room[BEHALF_BYTES_MAX];
     char text[ERROR_TEXT_BYTES];
     struct rpc_error error =
         problem->status == TROUPE_PERMISSION_DENIED
-            ? target_denial(c->ix, &c->query, message_behalf(m, room), text)
+            ? denial(c, text)
             : error_format(text, problem->status, NOT_STARTED(NODE), "%s", problem->text);
     message_unlink(calls, m);
     request_fail_with(calls, m, error);

@@ -111,7 +111,8 @@ struct kind {
     uint64_t large_told_ns;      /* the same of an entity with a large state */
     uint64_t refusal_told_ns;    /* the same of a function that has refused an entity */
     bool uses_also[METHODS_MAX]; /* by method: a worker has returned `also` for it */
-    bool advised;                /* the log has suggested collections for a large state */
+    bool told_of_rule[METHODS_MAX]; /* by method: the log has warned of a send to it */
+    bool advised;                   /* the log has suggested collections for a large state */
 
     /* Of this part. */
     bool closed_told; /* the log has told that nodes lack it */

@@ -91,6 +91,12 @@ enum rule_verdict rule_decide(const char *rule, struct troupe_bytes caller, stru
     return has_other_roles && caller.len > 0 ? RULE_NEEDS_ROLES : RULE_DENIES;
 }
 
+bool rule_is_empty(const char *rule)
+{
+    struct troupe_bytes role;
+    return !next_role(&rule, &role);
+}
+
 bool rule_lists_any(const char *rule, const char *roles)
 {
     for (struct troupe_bytes role; next_role(&roles, &role);) {

@@ -21,6 +21,8 @@ const char *policy_rule(const struct troupe_policy *policy, const char *method);
 /* Decides a rule as far as the built-in roles can. `caller` is the caller's name, or empty. `id` is
  * the entity's. The rule may be NULL. */
 enum rule_verdict rule_decide(const char *rule, struct troupe_bytes caller, struct troupe_bytes id);
+/* Returns whether the rule is NULL or lists no role, which means the same. */
+bool rule_is_empty(const char *rule);
 /* Returns whether the rule lists one of the roles. */
 bool rule_lists_any(const char *rule, const char *roles);
 /* Returns whether the rule, which may be NULL, has a role that is not built in. */

@@ -18,7 +18,7 @@ static void deny(struct router *router, struct message *m, const struct rpc_call
     snprintf(action, sizeof action, "call %s of", method);
     const struct access_query q = {
         .kind = troupe_bytes_of(kind), .id = call->id, .caller = message_behalf(m, room)};
-    message_refuse_with(router->calls, m, access_denial(text, &q, action));
+    message_refuse_with(router->calls, m, access_unlisted_denial(text, &q, action));
 }
 
 bool route__deny_unknown(struct router *router, struct message *m)

@@ -70,6 +70,7 @@ static void on_serves(void *data, bool serves)
         return;
     }
     n->ready = true;
+    security_look_at_kinds(&n->security);
     log_line(LOG_LEVEL_INFO, "ready", "address", n->bound, "advertised", n->advertised, "name",
              n->config->name, n->web_bound[0] == '\0' ? NULL : "http", n->web_bound, NULL);
     node__write_ready_file(n->config, n->bound);

@@ -75,6 +75,7 @@ void node__look_at_tokens(struct node *n)
         node__look_at_security(n, false);
     if (n->security.auth == NULL)
         return;
+    security_look_at_kinds(&n->security);
     auth_count(n->security.auth, &refused, &checked);
     atomic_store(&n->figures.tokens_refused, refused);
     atomic_store(&n->figures.tokens_checked, checked);

@@ -47,8 +47,10 @@ bool policy__may_read_copy(struct topics *ts, const struct message *m, const str
     uint8_t room[BEHALF_BYTES_MAX];
     bool applies = k->is_protected || (t != NULL && policy__protects(t)) ||
                    (m->access & ACCESS_NEEDS_POLICY) != 0;
-    if (!applies || !message_is_from_client(m))
+    if (!applies)
         return true;
+    if (!message_is_from_client(m)) /* the owner decides */
+        return !message_has_bound_caller(m, k->name);
     const struct access_query q = {
         .kind = k->name, .id = message_id(m), .caller = message_behalf(m, room)};
     return access_check_right(ts->access, &q, ACCESS_VIEW, m->access) == ACCESS_ALLOWED;

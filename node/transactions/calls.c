@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/access/access.h"
 #include "node/kinds/internal.h"
 #include "node/transactions/transactions_impl.h"
 #include "proto/json/json.h"
@@ -149,6 +150,17 @@ static bool has_entity(const struct transaction *t, const struct rpc_call *call,
     return false;
 }
 
+/* Returns access_query.since_ns for a call. All attempts share it, so that a later one can deny. */
+static uint64_t access_time(struct transaction *t)
+{
+    struct access *access = t->ts->entities->access;
+    if (t->m != NULL)
+        return access_time_of_message(access, t->m);
+    int32_t age_ms = (int32_t)(age_clock_ms(t->ts) - t->born_ms);
+    uint64_t time_ns = access_now(access), age_ns = age_ms > 0 ? (uint64_t)age_ms * NS_PER_MS : 0;
+    return age_ns < time_ns ? time_ns - age_ns : 0;
+}
+
 struct part *transaction__add(struct transaction *t, const struct rpc_call *call, bool direct)
 {
     const char *why;
@@ -170,6 +182,7 @@ struct part *transaction__add(struct transaction *t, const struct rpc_call *call
     part->p.coordinator = t->coordinator;
     part->p.is_first = t->parts_n == 0 && t->origin != FROM_PEER;
     part->p.is_direct = direct;
+    part->p.access_ns = access_time(t);
     part->p.is_reader = kinds_is_read(t->ts->kinds, call->kind, call->method);
     part->p.again = t->again;
     part->p.alone = t->alone;

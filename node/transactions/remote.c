@@ -317,7 +317,7 @@ void remote__prepare(struct part *part, uint32_t node, bool last)
     prepare.direct = part->p.is_direct;
     prepare.must_read = part->p.must_read;
     prepare.access = part->p.access;
-    if (part->p.is_direct)
+    if (part->p.is_direct || part->call.behalf.len > 0)
         prepare.access_age_ns = access_now(t->ts->entities->access) - part->p.access_ns;
     prepare.reader = part->p.is_reader;
     prepare.brief = reads__is_brief(part);

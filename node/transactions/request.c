@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/base/built_in.h"
-#include "node/access/access.h"
 #include "node/transactions/transactions_impl.h"
 #include "proto/transaction.h"
 
@@ -58,7 +57,6 @@ static bool add_calls(struct transaction *t)
     struct rpc_transaction inner;
     uint8_t room[BEHALF_BYTES_MAX];
     struct rpc_call outer = m->request->rpc->calls[m->index];
-    outer.behalf = message_behalf(m, room);
     outer.sender_name = message_sender(m);
     bool copied = rpc_call_copy(&t->arena, &outer); /* the request may expire first */
     const char *why = copied ? rpc_transaction_open(&outer, &inner) : NULL;
@@ -71,12 +69,18 @@ static bool add_calls(struct transaction *t)
     for (size_t n = 0; n < inner.calls_n; n++) {
         size_t i = n == 0 ? inner.addressed : n - (n <= inner.addressed);
         const struct rpc_call *from = &inner.calls[i];
+        uint8_t marks = m->inner_access == NULL ? 0 : m->inner_access[i];
+        struct troupe_bytes behalf = arena_copy(&t->arena, message_behalf_as(m, marks, room));
+        if (behalf.data == NULL) {
+            t->error = node_error(TROUPE_RESOURCE_EXHAUSTED, TRANSACTION_NO_MEMORY);
+            return false;
+        }
         const struct rpc_call call = {.kind = from->kind,
                                       .id = from->id,
                                       .method = from->method,
                                       .payload = from->payload,
                                       .format = from->format,
-                                      .behalf = outer.behalf,
+                                      .behalf = behalf,
                                       .sender_name = outer.sender_name};
         struct part *part = transaction__add(t, &call, !m->request->from_entity);
         if (part == NULL)
@@ -84,8 +88,7 @@ static bool add_calls(struct transaction *t)
         part->is_named = true;
         part->position = (uint8_t)i;
         part->p.must_read = (m->must_read >> i & 1) != 0;
-        part->p.access = m->inner_access == NULL ? 0 : m->inner_access[i];
-        part->p.access_ns = access_time_of(t->ts->entities->access, m->request);
+        part->p.access = marks;
         part->p.is_reader = cannot_write(t->ts, m, &inner, i);
         part->p.client = n == 0 ? 0 : m->request->rpc->client;
         part->p.sequence = outer.sequence;

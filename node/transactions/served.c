@@ -193,11 +193,11 @@ static void adopt(struct transaction *t, const Troupe__Peer__Prepare *prepare)
     t->alone = true; /* a batch has one coordinator */
 }
 
-/* Returns when a direct call began, on this node's access clock; else 0. */
+/* Returns when the transaction's call began, on this node's access clock. */
 static uint64_t access_time(const struct transactions *ts, const Troupe__Peer__Prepare *prepare)
 {
     uint64_t time_ns = access_now(ts->entities->access), age_ns = prepare->access_age_ns;
-    return !prepare->direct || age_ns > time_ns ? 0 : time_ns - age_ns;
+    return age_ns > time_ns ? 0 : time_ns - age_ns;
 }
 
 void transactions_prepare(struct transactions *ts, struct message *m)

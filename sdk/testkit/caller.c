@@ -48,8 +48,13 @@ void caller__give(const struct world *w, struct asked *a)
     a->caller.on_behalf = w->p->on_behalf;
     a->is_trusted = w->p->is_trusted;
     a->call.trace = trace_format(&w->p->trace, a->trace);
-    if (a->caller.on_behalf)
-        a->call.behalf = behalf;
+    if (!a->caller.on_behalf)
+        return;
+    uint8_t *room =
+        behalf.len == 0 || a->is_trusted ? NULL : arena_alloc(&a->arena, BEHALF_BYTES_MAX);
+    a->call.behalf = room == NULL ? behalf
+                                  : behalf_bind(memcpy(room, behalf.data, behalf.len), behalf.len,
+                                                troupe_bytes(NULL, 0));
 }
 
 void world_as_caller(struct world *w, const struct troupe_caller *caller)

@@ -28,6 +28,7 @@ foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop en
     stored_indexes_stage index_log_stage indexing__restore indexing__distrust indexing__compose job__step live__outdate_tag
     recorded__restore dedup_call__answer history__note_change history_hash redact_put planning__write
     roster_list roster_stamp roster_merge failover__rows slot_submit
+    access_time_of_message behalf_checked behalf_find_roles guard__checks_relayed
     guard__check participant_call roles__stamp policy__may_read_copy)
   target_link_options(cluster_sim INTERFACE -Wl,--wrap=${wrapped})
 endforeach()

@@ -68,7 +68,7 @@ int troupe_also(struct troupe_ctx *ctx, const char *kind, struct troupe_bytes id
     if (ctx->participant->added_n == ADDED_MAX)
         return refuse(ctx, TROUPE_ELIMIT, TRANSACTION_TOO_LARGE);
     uint8_t sender[SENDER_BYTES_MAX];
-    call.behalf = context__behalf(ctx);
+    call.behalf = context__behalf_with_roles(ctx);
     call.trace = trace_current(ctx->es->fx);
     call.sender_name = provenance__sender(ctx->es, ctx->e, k, sender);
     return add(ctx->participant, call) ? 0

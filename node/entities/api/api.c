@@ -146,9 +146,10 @@ static int send(struct troupe_ctx *ctx, enum message_type type, const char *kind
     uint8_t sender[SENDER_BYTES_MAX];
     bool call = type == MESSAGE_CALL;
     struct troupe_bytes from = call ? troupe_self_id(ctx) : troupe_bytes(NULL, 0);
-    struct letter *l = letter_new_for(
-        ctx->es->calls, type, to, (uint16_t)method, name_hash(k->name, id), id, payload, from,
-        context__behalf(ctx), provenance__sender(ctx->es, ctx->e, k, sender));
+    struct letter *l =
+        letter_new_for(ctx->es->calls, type, to, (uint16_t)method, name_hash(k->name, id), id,
+                       payload, from, call ? context__behalf_with_roles(ctx) : context__behalf(ctx),
+                       provenance__sender(ctx->es, ctx->e, k, sender));
     if (l == NULL)
         return TROUPE_ENOMEM;
     letter_count(ctx->es->calls, l);

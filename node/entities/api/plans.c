@@ -7,6 +7,7 @@
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
+#include "node/entities/policy/guard.h"
 #include "node/entities/run/provenance.h"
 #include "node/entities/tables/tables_in.h"
 
@@ -203,6 +204,7 @@ int troupe_send_tagged(struct troupe_ctx *ctx, const char *kind, struct troupe_b
         return api__refuse(ctx, TROUPE_ELIMIT, function, why);
     rc = plans_send(p, &message, delay_ms, es->fx->now.wall_ms);
     ctx->planned |= rc == 0;
+    guard__note_send(ctx, k, at, id);
     return rc;
 }
 

@@ -10,6 +10,7 @@
 #include "common/base/query_name.h"
 #include "node/entities/copies/copies_impl.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/policy/guard.h"
 #include "node/entities/run/provenance.h"
 #include "node/entities/tasks/attempt.h"
 
@@ -23,6 +24,7 @@ struct question {
     struct attempt *attempt;             /* set instead of worker_entity while a task asks */
     uint64_t asking_call;                /* the `random` of the call that asks; 0: unknown */
     uint64_t place;                      /* of that call in its errand; UINT64_MAX: unknown */
+    struct troupe_bytes roles;           /* JSON in the worker's frame, until `inherit`; or empty */
     char trace[TRACE_BYTES];
     bool sent;
     struct rpc_request rpc;
@@ -96,7 +98,7 @@ static bool read_text(struct json_scan *s, struct arena *arena, struct troupe_by
     return text->data != NULL;
 }
 
-/* Reads the optional index of the asking call, and the optional span after it. */
+/* Reads the optional index of the asking call, and the optional span and roles after it. */
 static void read_origin(struct question *q, struct json_scan *s)
 {
     struct json_scan ahead = *s;
@@ -106,8 +108,15 @@ static void read_origin(struct question *q, struct json_scan *s)
         return;
     q->place = place;
     *s = ahead;
-    if (read_text(&ahead, &q->arena, &span) && rpc_trace_is_valid(span))
-        q->rpc.traceparent = span;
+    if (!json_scan_next(&ahead, ']'))
+        return;
+    if (!json_scan_null(&ahead) && json_scan_string(&ahead, &q->arena, &span) &&
+        rpc_trace_is_valid(span))
+        q->rpc.traceparent = arena_copy(&q->arena, span);
+    if (q->rpc.traceparent.data == NULL)
+        q->rpc.traceparent.len = 0;
+    if (!json_scan_next(&ahead, ']') || !json_scan_value(&ahead, &q->roles))
+        q->roles.len = 0;
 }
 
 /* Names the entity that asks. `trace` applies unless the worker has given a span. */
@@ -122,7 +131,7 @@ static void set_provenance(struct question *q, struct troupe_bytes kind, struct 
         q->rpc.traceparent = trace_format(trace, q->trace);
 }
 
-/* Reads [key, kind, id, method, request, timeout_ms, index, span]. */
+/* Reads [key, kind, id, method, request, timeout_ms, index, span, roles]. */
 static bool read_question(struct question *q, uint64_t asker, struct json_scan *s)
 {
     struct troupe_bytes key, request;
@@ -170,12 +179,15 @@ static bool inherit(struct entities *es, struct question *q)
     struct info_origin origin = {0};
     if (q->place == UINT64_MAX) {
         origin.trace = errands__trace_of(q->worker_entity, q->asking_call);
+        origin.behalf = errands__behalf_of(q->worker_entity, q->asking_call, room);
     } else if (!errands__origin_of(q->worker_entity, q->place, room, &origin)) {
         decline(es, q, TROUPE_CANCELLED, NOT_STARTED(NODE),
                 "the call that made this request has been abandoned");
         return false;
     }
     set_provenance(q, es->kinds->all[e->kind].name, troupe_bytes(e->id, e->id_len), &origin.trace);
+    if (q->roles.len > 0)
+        origin.behalf = guard__pass_roles(q->worker_entity, q->roles, origin.behalf, &q->arena);
     q->call.behalf = arena_copy(&q->arena, origin.behalf);
     if (q->call.behalf.data == NULL)
         answer(es, q, node_error(TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory"));

@@ -79,6 +79,25 @@ bool errands__origin_of(const struct worker_entity *a, uint64_t i, uint8_t room[
     return m != NULL;
 }
 
+struct troupe_bytes errands__behalf_of(const struct worker_entity *a, uint64_t call,
+                                       uint8_t room[BEHALF_BYTES_MAX])
+{
+    const struct list *mailbox = &a->e->mailbox;
+    bool is_alone = a->errand.calls_n == 1 && a->todo == 0;
+    if (errands__is_todo(a, call))
+        return troupe_bytes(NULL, 0);
+    if (a->info != NULL)
+        return a->origin->behalf;
+    for (struct list *l = mailbox->next; l != mailbox; l = l->next) {
+        const struct message *m = LIST_ENTRY(l, struct message, link);
+        if (!errands__is_in_errand(a, m))
+            break;
+        if (is_alone || m->random == call)
+            return message_behalf(m, room);
+    }
+    return behalf_bind(room, 0, troupe_bytes(NULL, 0));
+}
+
 /* ---- traces ---- */
 
 struct call_trace {

@@ -122,6 +122,11 @@ static bool copy_request(struct detached_call *d, const struct message *m)
     if (!rpc_call_copy(&d->arena, &d->call) ||
         runtime_request_init(&d->request, &d->arena, &d->rpc) != 0)
         return false;
+    if (from->bypassed_kinds != NULL) {
+        d->request.bypassed_kinds = arena_printf(&d->arena, "%s", from->bypassed_kinds);
+        if (d->request.bypassed_kinds == NULL)
+            return false;
+    }
     d->request.from_peer = from->from_peer;
     d->request.from_entity = from->from_entity;
     d->request.arrived_ns = from->arrived_ns;

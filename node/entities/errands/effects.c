@@ -12,6 +12,7 @@
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/plans/schedule.h"
+#include "node/entities/policy/guard.h"
 #include "node/entities/tasks/tasks_impl.h"
 #include "proto/json/json.h"
 
@@ -169,7 +170,14 @@ static int run_also(struct reader *r)
         return rc;
     if (errands__has_asked_to_write(r->a))
         locks__spoil(r->ctx, TROUPE_FAILED_PRECONDITION, ERRAND_NO_ASK);
-    return troupe_also(r->ctx, kind, troupe_bytes_of(id), method, payload);
+    struct participant *p = r->ctx->participant;
+    uint32_t at = p->added_n;
+    rc = troupe_also(r->ctx, kind, troupe_bytes_of(id), method, payload);
+    struct json_scan ahead = r->s;
+    struct troupe_bytes roles;
+    if (p->added_n > at && json_scan_next(&ahead, ']') && json_scan_value(&ahead, &roles))
+        p->added[at].behalf = guard__pass_roles(r->a, roles, p->added[at].behalf, p->arena);
+    return rc;
 }
 
 /* ---- time ---- */

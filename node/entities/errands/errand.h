@@ -287,6 +287,8 @@ void errands__forget_offers(struct worker_entity *a);
 bool errands__write(void *entities, struct errand *r, struct json_text *t, uint64_t *time_ms);
 /* Returns the `random` number of the next callback, for a callback without a message. */
 uint64_t errands__number(const struct worker_entity *a);
+/* Returns whether the number is that of a callback in a->todo. */
+bool errands__is_todo(const struct worker_entity *a, uint64_t random);
 /* Returns the message's `random` number, which is the same each time the call runs. */
 uint64_t errands__draw(struct entities *es, struct message *m);
 
@@ -343,6 +345,10 @@ bool errands__same_caller(const struct message *a, const struct message *b);
  * `room`. Returns false if the errand has no such call. */
 bool errands__origin_of(const struct worker_entity *a, uint64_t i, uint8_t room[BEHALF_BYTES_MAX],
                         struct info_origin *origin);
+/* Returns the caller of the errand's call with this `random` number. A worker names no index for an
+ * anonymous caller's call, so a call that is not found counts as one. */
+struct troupe_bytes errands__behalf_of(const struct worker_entity *a, uint64_t call,
+                                       uint8_t room[BEHALF_BYTES_MAX]);
 /* Keeps the trace of a call that is being written, unless memory is short. A call can leave the
  * mailbox while its handler runs, for example when its transaction ends. */
 void errands__keep_trace(struct worker_entity *a, const struct message *m);

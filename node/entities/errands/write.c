@@ -44,6 +44,15 @@ static uint64_t number_of_todo(const struct worker_entity *a, enum worker_type t
 }
 
 /* Timers and reminders bear a number that follows from the call that has set them. */
+bool errands__is_todo(const struct worker_entity *a, uint64_t random)
+{
+    for (unsigned todo = a->todo; todo != 0; todo &= todo - 1) {
+        if (random == number_of_todo(a, (enum worker_type)__builtin_ctz(todo)))
+            return true;
+    }
+    return false;
+}
+
 uint64_t errands__number(const struct worker_entity *a)
 {
     const struct troupe_info *i = a->info;
@@ -330,11 +339,25 @@ static void put_caller(struct writer *w, const struct message *m)
         return;
     }
     struct troupe_bytes behalf = message_behalf(m, room);
-    if (behalf.len == 0)
+    if (!behalf_is_identified(behalf))
         return;
     errands__put_caller(w->t, behalf, message_is_on_behalf(m));
     w->told = m;
     w->told_at = w->n - 1;
+}
+
+/* Asks the worker to pass the caller's roles with the calls that the handler makes. */
+static void ask_for_roles(const struct writer *w, struct troupe_bytes behalf)
+{
+    if (guard__wants_roles(w->es, w->k, behalf))
+        put_flag(w->t, "\"pass_roles\":true");
+}
+
+/* Returns whether later messages have to wait for the result, because this one may go aside. A
+ * worker keeps the order only of one caller's calls, and of durable sends. */
+static bool may_be_overtaken(const struct writer *w, const struct message *m)
+{
+    return w->a->declared->parent != NULL && message_via(m) != RPC_VIA_CALL && !m->sent;
 }
 
 /* Returns the errand's last message from the sender of `m`, or NULL. */
@@ -460,6 +483,11 @@ static void put_messages(struct writer *w)
         if (access == RULE_NEEDS_ROLES) {
             put_flag(w->t, "\"access\":");
             guard__put_access(w->a, m, w->t);
+            is_last |= may_be_overtaken(w, m);
+        }
+        if (w->k->is_protected) {
+            uint8_t room[BEHALF_BYTES_MAX];
+            ask_for_roles(w, message_behalf(m, room));
         }
         end_extra(w->t, again);
         if (message_has_caller(m))
@@ -528,10 +556,11 @@ static void put_found(struct writer *w)
         w->a->transaction_call = random;
         put_flag(w->t, "\"transaction\":true");
     }
+    ask_for_roles(w, w->a->origin->behalf);
     bool again = is_info_again(w->a);
     w->a->first_runs |= again ? 0 : UINT64_C(1) << (w->n - 1);
     end_extra(w->t, again);
-    if (w->a->origin->behalf.len > 0)
+    if (behalf_is_identified(w->a->origin->behalf))
         errands__put_caller(w->t, w->a->origin->behalf, true);
     end_call(w->t);
 }

@@ -5,11 +5,15 @@
  * Other callers may overtake such a message, but the *later calls* of its source may not: those of
  * the same request, or, if an entity has sent it, the calls and casts of all entities. They join
  * its *aside* when their turn comes, without running. All return to the front of the mailbox
- * together. */
+ * together.
+ *
+ * An entity's message that waits for roles holds back less, because the parent that has those roles
+ * may itself be waiting for a call to this entity. See source_for_roles. */
 #include <stdlib.h>
 
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/plans/planning.h"
 
 /* Identifies messages that must keep their order. */
 struct source {
@@ -17,6 +21,7 @@ struct source {
         SOURCE_ENTITIES, /* all of them, because a message from another node names no sender */
         SOURCE_REQUEST,
         SOURCE_FORWARDED, /* all pieces of a request that another node has split */
+        SOURCE_SENDER,    /* one entity's durable sends; with the id 0, the casts and calls in C */
     } type;
     uint64_t id;
 };
@@ -48,6 +53,21 @@ static struct source source_of(const struct message *m)
     return (struct source){SOURCE_REQUEST, (uintptr_t)m->request};
 }
 
+/* An `ask` blocks its worker's entity, and $roles ends such waits. So these neither hold back nor
+ * wait behind other messages. */
+static struct source source_for_roles(const struct message *m)
+{
+    if (!message_is_of_entity(m))
+        return source_of(m);
+    if (m->sent)
+        return (struct source){SOURCE_SENDER, receiving__origin(m).sender};
+    if (m->type == MESSAGE_REQUEST &&
+        (m->request->rpc->chain != 0 || message_via(m) == RPC_VIA_TASK ||
+         method_has(m->method, BUILT_IN_NODES_ONLY)))
+        return (struct source){SOURCE_REQUEST, (uintptr_t)m->request};
+    return (struct source){SOURCE_SENDER, 0};
+}
+
 static uint32_t bucket_of(const struct message *m, struct source source)
 {
     uint64_t mixed = (m->hash ^ source.id) * UINT64_C(0x9E3779B97F4A7C15);
@@ -61,6 +81,16 @@ static bool is_for_entity_of(const struct aside *a, const struct message *m)
            troupe_bytes_equal(message_id(m), message_id(first));
 }
 
+static struct aside *find_of(const struct entities *es, const struct message *m,
+                             struct source source)
+{
+    struct aside *a = es->locks->asides[bucket_of(m, source)];
+    while (a != NULL &&
+           (a->source.type != source.type || a->source.id != source.id || !is_for_entity_of(a, m)))
+        a = a->next;
+    return a;
+}
+
 /* Returns the aside that the message must not overtake, or NULL. Events, replies and the calls of
  * participants have no order relative to calls. */
 static struct aside *find(const struct entities *es, const struct message *m)
@@ -68,12 +98,8 @@ static struct aside *find(const struct entities *es, const struct message *m)
     if (es->asides_n == 0 || m->type == MESSAGE_EVENT || m->type == MESSAGE_REPLY ||
         message_participant(m) != NULL)
         return NULL;
-    struct source source = source_of(m);
-    struct aside *a = es->locks->asides[bucket_of(m, source)];
-    while (a != NULL &&
-           (a->source.type != source.type || a->source.id != source.id || !is_for_entity_of(a, m)))
-        a = a->next;
-    return a;
+    struct aside *a = message_is_of_entity(m) ? find_of(es, m, source_for_roles(m)) : NULL;
+    return a != NULL ? a : find_of(es, m, source_of(m));
 }
 
 static void destroy(struct entities *es, struct aside *a)
@@ -95,10 +121,10 @@ bool locks_has_other_work(const struct entities *es, const struct message *m)
     return e != NULL && e->mailbox_n > 0;
 }
 
-struct aside *aside_hold(struct entities *es, const struct message *m)
+/* Holds the aside `a`, or a new one of that source if `a` is NULL. */
+static struct aside *hold(struct entities *es, const struct message *m, struct aside *a,
+                          struct source source)
 {
-    struct source source = source_of(m);
-    struct aside *a = find(es, m);
     if (a == NULL && (a = malloc(sizeof *a)) != NULL) {
         uint32_t bucket = bucket_of(m, source);
         *a = (struct aside){.next = es->locks->asides[bucket], .source = source, .bucket = bucket};
@@ -112,6 +138,16 @@ struct aside *aside_hold(struct entities *es, const struct message *m)
         a->waits_n++;
     }
     return a;
+}
+
+struct aside *aside_hold(struct entities *es, const struct message *m)
+{
+    return hold(es, m, find(es, m), source_of(m));
+}
+
+struct aside *aside_hold_for_roles(struct entities *es, const struct message *m)
+{
+    return hold(es, m, find(es, m), source_for_roles(m));
 }
 
 void aside_add(struct entities *es, struct aside *a, struct message *m)

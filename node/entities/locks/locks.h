@@ -55,7 +55,7 @@ struct participant {
     bool only_loads;    /* the call loads its entity, and ends as UNAVAILABLE instead of running */
     uint8_t repeats_n;  /* how often the reader has run before in this attempt */
     uint8_t access;     /* with is_direct: bits of enum access_mark */
-    uint64_t access_ns; /* with is_direct: see access_query.since_ns */
+    uint64_t access_ns; /* see access_query.since_ns */
     uint64_t client, sequence; /* the request id of a client's transaction, unless is_first; or 0 */
     uint64_t identity;         /* the same in all attempts of the transaction */
 
@@ -297,6 +297,8 @@ bool locks_has_other_work(const struct entities *es, const struct message *m);
 /* Returns the aside that the message must not overtake, or else a new one, or NULL if out of
  * memory. Its messages stay there until aside_release. */
 struct aside *aside_hold(struct entities *es, const struct message *m);
+/* The same for a message that waits for its caller's roles. */
+struct aside *aside_hold_for_roles(struct entities *es, const struct message *m);
 /* Appends the message, which can keep its waiter. Requires calls_may_wait. */
 void aside_add(struct entities *es, struct aside *a, struct message *m);
 void aside_release(struct entities *es, struct aside *a);

@@ -37,7 +37,8 @@ static size_t fresh_size(const struct plans *p)
 static size_t behalf_bytes(const struct troupe_ctx *ctx)
 {
     uint8_t room[BEHALF_BYTES_MAX];
-    return ctx->m == NULL ? ctx->behalf.len : message_behalf(ctx->m, room).len;
+    return ctx->m == NULL ? ctx->behalf.len
+                          : behalf_without_roles(message_behalf(ctx->m, room)).len;
 }
 
 /* ---- the limits ---- */

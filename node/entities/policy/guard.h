@@ -1,5 +1,5 @@
-/* Applies a kind's policy to the messages of clients, and answers $roles. See
- * node/access/README.md. */
+/* Applies a kind's policy to the calls of clients and to those made for them, and answers $roles.
+ * See node/access/README.md. */
 #ifndef TROUPE_NODE_ENTITIES_POLICY_GUARD_H
 #define TROUPE_NODE_ENTITIES_POLICY_GUARD_H
 
@@ -29,6 +29,24 @@ bool guard__refuses(struct entities *es, struct message *m);
 /* Fails the call with its denial, in place of the handler. */
 int guard__deny(struct troupe_ctx *ctx, struct message *m, struct troupe_bytes payload);
 
+/* ---- relayed.c: the calls of entities and tasks ---- */
+
+/* Returns whether the call's rule has to admit the original caller. */
+bool guard__checks_relayed(const struct kind *k, const struct message *m);
+/* Warns, in development, of a durable send that a rule may reject at its delivery. */
+void guard__note_send(struct troupe_ctx *ctx, const struct kind *to, int method,
+                      struct troupe_bytes id);
+
+/* ---- passing.c: a parent's roles go with its calls ---- */
+
+/* Returns whether a worker should pass the caller's roles in an entity of this kind. */
+bool guard__wants_roles(const struct entities *es, const struct kind *k,
+                        struct troupe_bytes behalf);
+/* Reads a worker's [parent, roles], and returns a copy of `behalf` in the arena that has them.
+ * Returns `behalf` itself if they are invalid. */
+struct troupe_bytes guard__pass_roles(const struct worker_entity *a, struct troupe_bytes json,
+                                      struct troupe_bytes behalf, struct arena *arena);
+
 /* ---- reserved.c ---- */
 
 /* Returns whether the entity was deleted, and strangers must not create it again. */
@@ -55,11 +73,11 @@ bool guard__admits_take(struct entities *es, struct entity *e, struct message *m
  */
 bool guard__delays_start(const struct worker_entity *a);
 /* Writes the value of a call's `access` (docs/reference/worker-protocol.md). */
-void guard__put_access(const struct worker_entity *a, const struct message *m, struct json_text *t);
+void guard__put_access(const struct worker_entity *a, struct message *m, struct json_text *t);
 
 /* ---- wait.c ---- */
 
-/* Keeps a client's call in an aside until the query is decided. Consumes m. */
+/* Keeps a call in an aside until the query is decided. Consumes m. */
 void guard__wait(struct entities *es, struct message *m, const struct access_query *q,
                  const char *rule);
 void guard__close(struct entities *es);
@@ -89,6 +107,8 @@ uint64_t roles__stamp(struct entities *es, struct entity *e);
 /* Answers the call if it needs no turn of the entity. Returns whether it has. */
 bool roles__answer_early(struct entities *es, struct message *m);
 void roles__run(struct troupe_ctx *ctx);
+/* Reads a worker's list of roles. Returns false if it is invalid. */
+bool roles__read_list(struct json_scan *s, struct arena *arena, char list[ROLE_LIST_BYTES]);
 /* Returns the call's callers as a JSON array in the arena. */
 struct troupe_bytes roles__callers_json(const struct message *m, struct arena *arena);
 

@@ -105,7 +105,7 @@ static bool ask_plugin(struct troupe_ctx *ctx, const Troupe__Peer__RolesRequest 
     return true;
 }
 
-static bool read_roles(struct json_scan *s, struct arena *arena, char list[ROLE_LIST_BYTES])
+bool roles__read_list(struct json_scan *s, struct arena *arena, char list[ROLE_LIST_BYTES])
 {
     struct troupe_bytes role;
     bool is_valid = json_scan_enter(s, '[');
@@ -131,7 +131,7 @@ static bool read_result(const struct worker_entity *a, const struct errand_resul
         if (json_scan_null(&s))
             is_valid = add_caller(arena, reply, "", "", troupe_bytes(NULL, 0));
         else
-            is_valid = read_roles(&s, arena, list) &&
+            is_valid = roles__read_list(&s, arena, list) &&
                        add_caller(arena, reply, list, a->declared->parent, parent);
     }
     return is_valid && reply->n_callers == callers_n;

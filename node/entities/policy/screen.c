@@ -6,10 +6,12 @@
 #include "node/kinds/policy_record.h"
 
 /* The calls inside a transaction are checked one by one, and $later continues an admitted call. */
-static bool is_exempt(const struct message *m)
+static bool is_exempt(const struct kind *k, const struct message *m)
 {
-    return !message_is_from_client(m) ||
-           method_has(m->method, BUILT_IN_OPERATES | BUILT_IN_HAS_CALLS | BUILT_IN_CONTINUES);
+    if (!message_is_from_client(m))
+        return !guard__checks_relayed(k, m);
+    return method_has(m->method, BUILT_IN_OPERATES | BUILT_IN_HAS_CALLS | BUILT_IN_CONTINUES) ||
+           (k->is_protected && (m->access & ACCESS_BYPASS) != 0);
 }
 
 /* A client can undo any call of its own transaction, so the method's author has to agree. */
@@ -27,6 +29,9 @@ const char *guard__rule(const struct kind *k, const struct message *m)
         return NULL;
     if (!method_is_built_in(m->method))
         return policy_rule(policy, k->def->methods[m->method].name);
+    if (m->method == METHOD_GET &&
+        !message_is_from_client(m)) /* the state shows at least as much */
+        return policy->view;
     return m->method == METHOD_VIEW     ? policy->view
            : m->method == METHOD_OUTPUT ? policy->output
                                         : NULL;
@@ -37,8 +42,7 @@ const char *guard__rule(const struct kind *k, const struct message *m)
 static enum rule_verdict screen(const struct kind *k, const struct message *m, bool is_reserved)
 {
     uint8_t room[BEHALF_BYTES_MAX];
-    if (!guard__applies(k, m) || is_exempt(m) ||
-        (k->is_protected && (m->access & ACCESS_BYPASS) != 0))
+    if (!guard__applies(k, m) || is_exempt(k, m))
         return RULE_ALLOWS;
     if (is_undeclared_write(k, m))
         return RULE_DENIES;
@@ -101,15 +105,21 @@ static struct rpc_error denial(char text[ERROR_TEXT_BYTES], const struct kind *k
     snprintf(action, sizeof action, "call %s of", method);
     const struct access_query q = {
         .kind = k->name, .id = message_id(m), .caller = message_behalf(m, room)};
-    return access_denial(text, &q, action);
+    if (!message_is_from_client(m))
+        return access_relayed_denial(text, &q, action);
+    bool can_have_rule = !method_is_built_in(m->method) || m->method == METHOD_VIEW;
+    return can_have_rule && rule_is_empty(guard__rule(k, m))
+               ? access_unlisted_denial(text, &q, action)
+               : access_denial(text, &q, action);
 }
 
-/* A method that a reload has removed gets the error for that instead. */
+/* A method that a reload has removed gets the error for that instead. A durable send may have been
+ * executed already, which only its entity knows. */
 bool guard__refuses(struct entities *es, struct message *m)
 {
     const struct kind *k = &es->kinds->all[m->kind];
     char text[ERROR_TEXT_BYTES];
-    if (screen(k, m, false) != RULE_DENIES ||
+    if (m->sent || screen(k, m, false) != RULE_DENIES ||
         (k->worker != NULL && !method_is_built_in(m->method) &&
          kind_worker_method(k, m->method) == NULL))
         return false;

@@ -1,4 +1,4 @@
-/* Decides a client's message in its entity's turn.
+/* Decides a message in its entity's turn.
  *
  * A method's call is checked against the own roles of the current state, here or in the worker.
  * Only inherited roles come from the cache. A call never waits for them in the mailbox or under a
@@ -13,7 +13,7 @@
 /* ---- the cache ---- */
 
 /* Returns a query about the entity itself, whose caller may be in `room`. */
-static struct access_query query_for(struct entities *es, const struct message *m,
+static struct access_query query_for(struct entities *es, struct message *m,
                                      uint8_t room[BEHALF_BYTES_MAX])
 {
     const struct participant *p = message_participant(m);
@@ -21,10 +21,10 @@ static struct access_query query_for(struct entities *es, const struct message *
                                  .id = message_id(m),
                                  .caller = message_behalf(m, room),
                                  .since_ns = p != NULL ? p->access_ns
-                                                       : access_time_of(es->access, m->request)};
+                                                       : access_time_of_message(es->access, m)};
 }
 
-static struct access_query query_for_parent(struct entities *es, const struct message *m,
+static struct access_query query_for_parent(struct entities *es, struct message *m,
                                             const char *kind, struct troupe_bytes id,
                                             uint8_t room[BEHALF_BYTES_MAX])
 {
@@ -82,7 +82,7 @@ static enum guard_step check_in_plugin(struct troupe_ctx *ctx)
 
 /* ---- kinds in a worker ---- */
 
-void guard__put_access(const struct worker_entity *a, const struct message *m, struct json_text *t)
+void guard__put_access(const struct worker_entity *a, struct message *m, struct json_text *t)
 {
     uint8_t room[BEHALF_BYTES_MAX];
     enum access_verdict verdict = ACCESS_PENDING;
@@ -123,7 +123,7 @@ static enum guard_step check_denied(struct troupe_ctx *ctx, struct worker_entity
     enum rule_verdict by_name = guard__screen(ctx->es, ctx->e, m);
     bool has_reloaded = a->revision != ctx->kind->revision;
     if (by_name == RULE_DENIES || (by_name == RULE_ALLOWS && !has_reloaded) ||
-        !message_has_caller(m) || (m->type != MESSAGE_REQUEST && message_participant(m) == NULL))
+        !message_has_caller(m))
         return GUARD_DENY;
     const struct access_query q =
         query_for_parent(ctx->es, m, a->declared->parent, a->result->text, ctx->caller_room);

@@ -53,9 +53,10 @@ static void keep(uint8_t **to, struct troupe_bytes *bytes)
 void guard__wait(struct entities *es, struct message *m, const struct access_query *q,
                  const char *rule)
 {
-    INVARIANT(m->type == MESSAGE_REQUEST && m->waiter == NULL);
+    INVARIANT(m->waiter == NULL);
     struct role_wait *w = malloc(sizeof *w + q->kind.len + q->id.len + q->caller.len);
-    struct aside *aside = w != NULL && calls_may_wait(es->calls) ? aside_hold(es, m) : NULL;
+    struct aside *aside =
+        w != NULL && calls_may_wait(es->calls) ? aside_hold_for_roles(es, m) : NULL;
     if (aside == NULL) {
         free(w);
         message_shed(es->calls, m, "too many calls are already waiting: retry later");

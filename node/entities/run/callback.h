@@ -208,6 +208,8 @@ void context__close(struct troupe_ctx *ctx);
 /* Returns the identity on whose behalf the callback runs (proto/behalf.h). The bytes are valid
  * until the callback returns. */
 struct troupe_bytes context__behalf(struct troupe_ctx *ctx);
+/* The same with the passed roles, for a call that the callback's own caller may be waiting for. */
+struct troupe_bytes context__behalf_with_roles(struct troupe_ctx *ctx);
 /* Serializes the entity's state into the arena. Returns 0, or an error with its reason in `why`.
  * TROUPE_ELIMIT: the state is too large. */
 int context__capture(struct entities *es, struct entity *e, struct arena *arena,

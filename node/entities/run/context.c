@@ -40,6 +40,11 @@ void context__open(struct troupe_ctx *ctx, struct entities *es, struct entity *e
 
 struct troupe_bytes context__behalf(struct troupe_ctx *ctx)
 {
+    return behalf_without_roles(context__behalf_with_roles(ctx));
+}
+
+struct troupe_bytes context__behalf_with_roles(struct troupe_ctx *ctx)
+{
     return ctx->m == NULL ? ctx->behalf : message_behalf(ctx->m, ctx->caller_room);
 }
 

@@ -28,12 +28,12 @@ const char *provenance__via_name(enum rpc_via via);
 struct troupe_bytes provenance__name(struct troupe_bytes kind, struct troupe_bytes id,
                                      uint8_t room[SENDER_BYTES_MAX]);
 /* Returns the entity's name for a call to the kind `to`, or no bytes for a kind in C, which cannot
- * read it. */
+ * read it. A kind's own policy needs the name, because it admits an entity's calls to itself. */
 static inline struct troupe_bytes provenance__sender(const struct entities *es,
                                                      const struct entity *e, const struct kind *to,
                                                      uint8_t room[SENDER_BYTES_MAX])
 {
-    if (to->worker == NULL)
+    if (to->worker == NULL && !(to->is_protected && to == &es->kinds->all[e->kind]))
         return troupe_bytes(NULL, 0);
     return provenance__name(es->kinds->all[e->kind].name, troupe_bytes(e->id, e->id_len), room);
 }

@@ -33,7 +33,7 @@ bool protocol__describe(struct attempt *a, const struct plan_task *t)
         json_text_put_string(&json, trace_format(&a->trace, text));
     }
     json_text_put_literal(&json, "}");
-    if (a->behalf.len > 0)
+    if (behalf_is_identified(a->behalf))
         errands__put_caller(&json, a->behalf, true);
     json_text_put_literal(&json, "]");
     bool whole = !json.is_full && task_set_bytes(&a->run, troupe_bytes(json.data, json.len));

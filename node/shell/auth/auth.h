@@ -51,6 +51,8 @@ int auth_reload(struct auth *auth, bool *changed, char errmsg[AUTH_ERRMSG_BYTES]
 /* Returns which lines are probably not what was meant, though they are in force; "": none. For the
  * thread that reloads. */
 const char *auth_lint(const struct auth *auth);
+/* Returns why no browser can use the kind, or NULL if one can. For the thread that reloads. */
+const char *auth_why_closed(const struct auth *auth, const struct troupe_kind *kind);
 
 struct auth_keys_news {
     bool changed;                    /* other keys are in force than at the last auth_reload_keys */

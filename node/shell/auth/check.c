@@ -64,6 +64,27 @@ uint8_t auth__marks(const struct auth_session *s, const struct acl_call *call, b
     return (uint8_t)((bypasses ? ACCESS_BYPASS : 0) | (needs_policy ? ACCESS_NEEDS_POLICY : 0));
 }
 
+/* Returns runtime_request.bypassed_kinds. A kind that does not fit is not bypassed. */
+static const char *list_bypassed_kinds(const struct auth_session *s, struct arena *arena)
+{
+    const struct catalog *catalog = catalog_current(s->kinds);
+    char *list = arena_alloc(arena, BEHALF_KINDS_BYTES_MAX + 1);
+    size_t len = 0;
+    for (size_t i = 0; list != NULL && i < catalog->n; i++) {
+        struct troupe_bytes kind = troupe_bytes_of(catalog->kinds[i]->name);
+        if (catalog->kinds[i]->policy == NULL || len + kind.len > BEHALF_KINDS_BYTES_MAX ||
+            !acl_bypasses_kind(s->rules->acl, &s->caller->has, kind))
+            continue;
+        memcpy(list + len, kind.data, kind.len);
+        len += kind.len;
+        list[len++] = ' ';
+    }
+    if (len == 0)
+        return "";
+    list[len - 1] = '\0';
+    return list;
+}
+
 bool auth__mark_inner(struct runtime_request *r, size_t i, size_t k, size_t n, uint8_t marks)
 {
     uint8_t *all = (uint8_t *)(uintptr_t)r->calls[i].inner_access;
@@ -139,6 +160,8 @@ void auth_check(struct auth *g, struct auth_session **session, const char *name,
         return;
     struct auth_session *s = *session;
     s->bypass = acl_bypass(s->rules->acl, &s->caller->has);
+    if (s->bypass == ACL_BYPASS_SOME)
+        r->bypassed_kinds = list_bypassed_kinds(s, r->arena);
     r->from_end_user = is_end_user(s, r);
     bool polls = false, outdated = s->rules->catalog != catalog_current(g->kinds);
     for (size_t i = 0; i < rpc->calls_n; i++) {
@@ -151,7 +174,11 @@ void auth_check(struct auth *g, struct auth_session **session, const char *name,
         else if (!is_answer(r, c) && !is_from_tool(s, &r->calls[i], c))
             authorize(s, r, i, &call, outdated);
     }
-    if (polls && !r->from_peer && rpc->token.len > 0)
+    if (!polls || r->from_peer)
+        return;
+    r->acl_version = &g->version;
+    r->admitting_version = s->version;
+    if (rpc->token.len > 0)
         auth__note_poll(s, rpc);
 }
 

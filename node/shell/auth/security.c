@@ -1,5 +1,7 @@
 /* See security.h. */
 #include "node/shell/auth/security.h"
+#include "common/base/name.h"
+#include "node/shell/config/development.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -52,6 +54,7 @@ static int open_auth(struct security *s, const struct catalog_slot *kinds,
                                                   .required = c->jwt_require,
                                                   .trusts_email = c->jwt_trust_email},
                                        .ca = c->jwt_ca};
+    s->kinds = kinds;
     int rc = auth_open(&s->auth, c->acl, strcmp(c->secret_role, "operate") == 0,
                        c->jwt_keys[0] != '\0' ? &tokens : NULL, kinds, errmsg);
     bool is_public = config_is_behind_proxy(c) && c->http_listen[0] != '\0';
@@ -222,6 +225,32 @@ static void look_at_rules(struct security *s, bool asked, char notice[RUNTIME_SE
     reject(s, "ACL", errmsg);
     if (errmsg[0] != '\0')
         add(notice, errmsg);
+}
+
+void security_look_at_kinds(struct security *s)
+{
+    const struct config *c = s->config;
+    if (s->auth == NULL || c->http_listen[0] == '\0' ||
+        !(config_is_behind_proxy(c) || development_is_on()))
+        return;
+    const struct catalog *kinds = catalog_current(s->kinds);
+    if (kinds == s->judged && auth_version(s->auth) == s->judged_version)
+        return;
+    s->judged = kinds;
+    s->judged_version = auth_version(s->auth);
+    uint64_t closed = 0;
+    for (size_t i = 0; i < kinds->n; i++) {
+        const char *why = auth_why_closed(s->auth, kinds->kinds[i]);
+        if (why != NULL)
+            closed += name_hash(troupe_bytes_of(kinds->kinds[i]->name), troupe_bytes_of(why));
+    }
+    for (size_t i = 0; closed != s->closed && i < kinds->n; i++) {
+        const char *why = auth_why_closed(s->auth, kinds->kinds[i]);
+        if (why != NULL)
+            log_line(LOG_LEVEL_WARN, "browsers cannot reach a kind", "kind", kinds->kinds[i]->name,
+                     "why", why, NULL);
+    }
+    s->closed = closed;
 }
 
 static bool has_keys(const struct security *s)

@@ -25,8 +25,12 @@ struct security {
     char bad_rules[AUTH_ERRMSG_BYTES], bad_keys[AUTH_ERRMSG_BYTES];
     bool keys_changed;                /* since the last look */
     char warnings[AUTH_ERRMSG_BYTES]; /* about the rules, as they were logged */
-    int web_error;                    /* the errno of the folder `web` at the last look */
-    char bad[TLS_ERRMSG_BYTES];       /* a file that could not be read again; "" = all are good */
+    const struct catalog_slot *kinds;
+    const struct catalog *judged; /* the kinds for which `closed` was found, by this ACL version */
+    unsigned judged_version;
+    uint64_t closed; /* a hash of the kinds that browsers cannot use, as they were logged */
+    int web_error;   /* the errno of the folder `web` at the last look */
+    char bad[TLS_ERRMSG_BYTES]; /* a file that could not be read again; "" = all are good */
     bool changed;       /* by the last look: who is connected already is to be looked at again */
     uint64_t warned_ns; /* when it was last logged that the node is open; 0 = not yet */
     int64_t days_told;  /* of those that the certificates had left when that was logged */
@@ -47,6 +51,9 @@ int security_open_tls(struct tls_context **tls, const struct config *c,
 /* Reads files that have changed. Returns the text for status, if it is another one than before;
  * else NULL. asked: by SIGHUP, so it also logs that all is well. */
 const char *security_look(struct security *s, bool asked);
+/* Logs the kinds that browsers cannot use, if they have changed. Only an application's node does.
+ */
+void security_look_at_kinds(struct security *s);
 /* Checks the JWT keys and the folder `web`. Returns whether security_look has
  * something to say of them. */
 bool security_has_news(struct security *s);

@@ -66,6 +66,15 @@ class Plain(Entity):
     @durable
     def add(self) -> None:
         self.count += 1
+
+class Clerk(Entity, access=Policy(calls={{"peek": "@user", "post": "@user"}})):
+    @durable
+    async def peek(self) -> int:
+        return await self.ask(Folder, "a").total()
+
+    @durable
+    def post(self) -> None:
+        self.send(Folder, "a").add()
 """
 RULES = """version 2
 bind app @anybody
@@ -73,6 +82,9 @@ allow app * @policy
 bind impersonate jwt:backend
 bind hooks jwt:hook
 allow hooks folder a $bypass
+allow hooks clerk $bypass
+bind auditors jwt:auditor
+allow auditors folder $bypass
 bind operate jwt:root
 bind operate jwt:ci
 bind limited jwt:ci
@@ -105,7 +117,7 @@ class Site:
             headers["Authorization"] = "Bearer " + Path(f"{who}.jwt").read_text().strip()
         with contextlib.closing(http.client.HTTPConnection(self.web, timeout=DEADLINE_S)) as link:
             if body is None:
-                link.request("GET", f"/v1/{path}", headers=headers)
+                link.request("GET", path if path[0] == "/" else f"/v1/{path}", headers=headers)
             else:
                 link.request("POST", f"/v1/{path}?timeout_ms=30000", json.dumps(body), headers)
             response = link.getresponse()
@@ -116,10 +128,10 @@ class Site:
 
 
 @contextlib.contextmanager
-def project(command: str, ready: str, *settings: str) -> Iterator[Site]:
+def project(command: str, ready: str, *settings: str, file: str = "app.py") -> Iterator[Site]:
     site, log = Site(), Path("project.log")
     options = [f"--set={each}" for each in (*site.settings, *settings)]
-    words = [str(BIN / "troupe"), command, "app.py", "--data", tempfile.mkdtemp(dir="."), *options]
+    words = [str(BIN / "troupe"), command, file, "--data", tempfile.mkdtemp(dir="."), *options]
     with log.open("wb") as out:
         child = Child(words, log, stdout=out, stderr=out, start_new_session=True)
     try:
@@ -232,7 +244,10 @@ def a_removed_policy_is_reported(site: Site) -> None:
 def start_needs_no_file() -> None:
     os.environ["TROUPE_SECRET"] = "s" * 32
     with project("start", '"msg":"ready"', *JWT, "audit-file=audit.log", "worker-timeout=60s") as site:
+        assert '"kind":"plain","why":"it has no policy"' in Path("project.log").read_text()
         users_get_what_policies_allow(site)
+        assert "has no policy" in site.http("", "call/plain/1/add", {})[1]
+        assert "no rule lists it" in site.http("", "call/folder/a/nope", {})[1]
         refused = [json.loads(line) for line in Path("audit.log").read_text().splitlines()]
         assert (refused[0]["caller"], refused[0]["entity"]) == ("bob", "folder/b"), refused
         assert "ann" in site.run("", "get", "folder/a")
@@ -276,6 +291,8 @@ def owners_mark_forwarded_calls() -> None:
             users_get_what_policies_allow(site)
             decisions_are_explained(site, "root")
             assert [site.call("hook", f"folder/{name}/add") for name in "ab"] == [200, 403]
+            for who, status in ("ann", 200), ("bob", 403), ("root", 200), ("hook", 403), ("auditor", 200):
+                assert site.call(who, "clerk/1/peek") == status, who
             assert "$bypass" in site.run("root", "access", "hook", "folder/a", "add")
         an_unanswered_policy_check_fails(sites[0])
         denials_are_throttled(sites[0])
@@ -283,12 +300,15 @@ def owners_mark_forwarded_calls() -> None:
 
 def dev_exempts_only_its_tools(*settings: str) -> None:
     with project("dev", "folder/1 add --user ann", *settings) as site:
-        assert ("without a policy: plain" in Path("project.log").read_text()) == (not settings)
+        hint = "kind: plain; why: it has no policy" if settings else "without a policy: plain"
+        assert hint in Path("project.log").read_text()
         site.run("", "call", "folder/a", "make", '{"owner": "ann"}', "--user", "ann")
         assert "UNAUTHENTICATED" in site.run("", "call", "folder/a", "add", code=1)
         assert "ann" in site.run("", "get", "folder/a")
         site.run("", "get", "folder/a", "--user", "ann", code=1)
         site.run("", "access", "ann", "folder/a", "add")
+        site.run("", "call", "clerk/1", "post", "--user", "ann")
+        wait("dev warns", lambda: "a method with a rule" in Path("project.log").read_text())
         dashboard = {"Troupe-Dashboard": "1"}
         assert site.call("", "folder/a/$get", **dashboard) == 200
         assert site.call("", "folder/a/$get", Referer=f"http://{site.web}/") == 401
@@ -297,12 +317,54 @@ def dev_exempts_only_its_tools(*settings: str) -> None:
 
 def a_first_api_token_keeps_users_in() -> None:
     troupe("token", "create", "--role", "write", "--for", "job")
-    with project("start", '"msg":"ready"', *JWT) as site:
+    Path("src").mkdir()
+    Path("src/app.py").write_text(APP)
+    with project("start", '"msg":"ready"', *JWT, file="src/app.py") as site:
         Path("job.token").rename("job.jwt")
         assert site.call("ann", "folder/a/make") == 200
         assert [site.call(who, "plain/1/add") for who in ("job", "ann", "")] == [200, 403, 401]
-    with project("dev", "folder/1 add --user ann"):
-        assert "without a policy" not in Path("project.log").read_text()
+    with project("dev", "folder/1 add --user ann", file="src/app.py") as site:
+        assert site.call("", "plain/1/add", Authorization="Bearer dev:ann") == 403
+        assert "bind ROLE jwt:job" in site.http("", "call/folder/a/make", {}, Authorization="Bearer dev:job")[1]
+    Path("src/acl").touch()
+    assert "two ACL files" in troupe("start", "src/app.py", code=2)
+    Path("src/acl").unlink()
+
+
+def a_waiting_watch_ends_with_its_rule() -> None:
+    Path("rules").write_text("bind view jwt:ann\nbind operate jwt:root\n")
+    site = Site()
+    options = [f"--{each}" for each in (*JWT, "acl=rules", "store=memory:", *site.settings)]
+    with Node(BIN / "troupe-node", *options, f"--worker={sys.executable} -m troupe app.py") as node:
+        node.wait_ready()
+        words = [str(BIN / "troupe"), "--node", site.rpc, "--token-file", "ann.jwt", "watch", "news"]
+        with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as watcher:
+            try:
+                wait("the watch waits", lambda: "\ntroupe_watches 1" in site.http("root", "/metrics")[1])
+                Path("rules").write_text("bind operate jwt:root\n")
+                site.run("root", "reload")
+                assert b"PERMISSION_DENIED" in watcher.communicate(timeout=DEADLINE_S)[0]
+            finally:
+                watcher.kill()
+
+
+def start_serves_no_server_code() -> None:
+    Path("dist/server").mkdir(parents=True)
+    Path("dist/index.html").touch()
+    Path("dist/page.js").write_text('import{Client}from"troupe/browser";const name="troupe"')
+    for name, text in (
+        ("app.js", 'import{Entity as e}from"troupe";'),
+        ("server/app.cjs", "const troupe_1 = require('troupe');"),
+        ("app.py", APP),
+    ):
+        Path("dist", name).write_text(text)
+        said = troupe("start", "src/app.py", code=2)
+        assert f"dist/{name} imports the server's SDK" in said, said
+        Path("dist", name).unlink()
+    with project("start", '"msg":"ready"', *JWT, file="src/app.py") as site:
+        with contextlib.closing(http.client.HTTPConnection(site.web, timeout=DEADLINE_S)) as link:
+            link.request("GET", "/page.js")
+            assert link.getresponse().status == 200
 
 
 def main() -> None:
@@ -311,7 +373,7 @@ def main() -> None:
         os.chdir(work)
         Path("app.py").write_text(APP)
         troupe("token", "key")
-        for who in "ann", "bob", "backend", "hook", "root", "ci":
+        for who in "ann", "bob", "backend", "hook", "auditor", "root", "ci":
             Path(f"{who}.jwt").touch(0o600)
             Path(f"{who}.jwt").write_text(troupe("token", "sign", "--for", who).split()[0])
         start_needs_no_file()
@@ -319,6 +381,8 @@ def main() -> None:
         dev_exempts_only_its_tools()
         dev_exempts_only_its_tools("acl=@default")
         a_first_api_token_keeps_users_in()
+        a_waiting_watch_ends_with_its_rule()
+        start_serves_no_server_code()
 
 
 main()

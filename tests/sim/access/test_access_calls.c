@@ -106,7 +106,7 @@ static void whatever_is_not_listed_is_denied(void **state)
         EXPECT(TROUPE_UNAUTHENTICATED, NULL, id, "sign");
         EXPECT(TROUPE_UNAUTHENTICATED, NULL, id, "add");
         assert_int_equal(count_of(id), 2);
-        EXPECT(TROUPE_OK, "bob", id, "relay"); /* an entity is trusted */
+        EXPECT(TROUPE_OK, "bob", id, "relay"); /* `hide` has no rule */
         assert_int_equal(count_of(id), 3);
     }
     t.as_node = true; /* the owner also checks a forwarded call */

@@ -73,9 +73,11 @@ static void assert_reserved(const char *user, const char *id, const char *method
 
 static void send_to(const char *id, const char *method)
 {
+    t.trusts = true; /* so that no rule applies to the message */
     assert_int_equal(
         testcluster_call(&t, 0, "note", method, "send", troupe_bytes_of(id), 0, 9000).status,
         TROUPE_OK);
+    t.trusts = false;
     testcluster_run(&t, 100);
 }
 

@@ -89,11 +89,51 @@ static void a_forwarded_request_bears_the_caller_but_no_token(void **state)
     arena_close(&arena);
 }
 
+static void only_a_bound_caller_is_checked(void **state)
+{
+    (void)state;
+    const struct troupe_bytes note = BYTES("note"), stored_by_0_5 = BYTES("\003ann\0\0\0");
+    assert_false(behalf_is_bound(stored_by_0_5, note) || behalf_is_bound(BYTES(""), note));
+    assert_true(behalf_is_bound(BYTES("\003ann\0\0\0p\0"), note));
+
+    struct troupe_bytes anonymous = behalf_bind(room, 0, BYTES("notes gig"));
+    assert_true(troupe_bytes_equal(behalf_checked(anonymous), BYTES("\0\0\0\0pnotes gig\0")));
+    assert_false(behalf_is_identified(anonymous) || behalf_read(anonymous).on_behalf);
+    assert_true(behalf_is_bound(anonymous, note));
+    assert_false(behalf_is_bound(anonymous, BYTES("gig")));
+}
+
+static void passed_roles_count_for_their_entity_only(void **state)
+{
+    (void)state;
+    const struct troupe_bytes ann = BYTES("\003ann\0\0\0p\0"), org = BYTES("org");
+    struct passed_roles found;
+    struct arena arena;
+    arena_init(&arena, 0, 0);
+    struct troupe_bytes all =
+        behalf_add_roles(&arena, ann, &(struct passed_roles){.kind = org, .id = BYTES("a")});
+    all = behalf_add_roles(
+        &arena, all, &(struct passed_roles){org, BYTES("b"), BYTES("owner"), org, BYTES("a")});
+    assert_true(troupe_bytes_equal(behalf_without_roles(all), ann));
+    assert_true(behalf_find_roles(all, org, BYTES("b"), &found));
+    assert_string_equal((const char *)found.roles.data, "owner");
+    assert_true(troupe_bytes_equal(found.parent_id, BYTES("a")));
+    assert_true(behalf_find_roles(all, org, BYTES("a"), &found) && found.roles.len == 0);
+    assert_false(behalf_find_roles(all, BYTES("gig"), BYTES("b"), &found));
+    assert_int_equal(
+        behalf_add_roles(&arena, ann, &(struct passed_roles){.kind = org, .id = BYTES("b\0owner")})
+            .len,
+        ann.len);
+    arena_close(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(stored_bytes_keep_their_meaning),
         cmocka_unit_test(a_newer_program_is_understood),
+        cmocka_unit_test(only_a_bound_caller_is_checked),
+        cmocka_unit_test(passed_roles_count_for_their_entity_only),
         cmocka_unit_test(cut_bytes_are_nobody),
         cmocka_unit_test(no_name_is_shortened_to_another),
         cmocka_unit_test(a_forwarded_request_bears_the_caller_but_no_token),

@@ -111,10 +111,10 @@ void combined_print(const struct world *w)
            s->reported_losses, s->cut_transactions, s->stepped_aside, s->healthy_tasks,
            s->dead_tasks);
     printf("           guests: %" PRIu64 " calls with own and %" PRIu64
-           " with inherited roles, %" PRIu64 " denied; %" PRIu64 " deliveries, %" PRIu64
-           " denied; %" PRIu64 " revocations\n",
-           s->own_roles, s->inherited_roles, s->denied_calls, s->deliveries, s->denied_watches,
-           s->revocations);
+           " with inherited roles, %" PRIu64 " denied (through members: %" PRIu64 ", %" PRIu64
+           " denied); %" PRIu64 " deliveries, %" PRIu64 " denied; %" PRIu64 " revocations\n",
+           s->own_roles, s->inherited_roles, s->denied_calls, s->relayed_calls, s->denied_relayed,
+           s->deliveries, s->denied_watches, s->revocations);
     printf("           indexes: %" PRIu64 " pages, %" PRIu64 " live, %" PRIu64
            " found current; %" PRIu64 " backfills, %" PRIu64 " placeholders\n",
            s->pages, s->live_pages, s->current_pages, s->backfills, s->placeholders);

@@ -58,10 +58,13 @@ static struct member *choose_any(struct world *w, struct order *o)
 
 /* ---- also ---- */
 
-/* An entity can take part in a transaction only once. */
+/* An entity can take part in a transaction only once. A guest's reminder or outcome adds none,
+ * because it would be repeated for as long as the policy denies that part. */
 static struct member *choose_participant(struct world *w, struct order *o)
 {
     struct member *m = choose_any(w, o);
+    if (user_is_guest(o->user) && order_is(o, CHILD_IN_ROW))
+        return NULL;
     for (const struct order *part = o->transaction; part != NULL; part = part->next_part) {
         if (part->member == m)
             return NULL;

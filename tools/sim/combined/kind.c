@@ -80,6 +80,8 @@ static void take_answer(struct troupe_ctx *ctx, const struct troupe_info *info)
     traces__check_in_c(ctx, asked);
     if (info->status == TROUPE_OK)
         combined__check_reply(w, asked, info->payload);
+    else if (info->status == TROUPE_PERMISSION_DENIED)
+        combined__check_denied(w, asked);
     else
         (void)combined__find_refusal(w, info->payload, &info->cause);
 }
@@ -103,7 +105,8 @@ static enum troupe_outcome take_info(struct troupe_ctx *ctx, void *state,
                                      ? combined__find_refusal(w, info->payload, &info->cause)
                                      : NULL;
     if (info->type == TROUPE_INFO_SENT) {
-        combined__check_report(w, info->request, refusal != NULL);
+        combined__check_report(w, info->request, refusal != NULL,
+                               info->status == TROUPE_PERMISSION_DENIED);
         traces__check_in_c(ctx, combined__order(w, member_request_of(info->request).order));
     }
     if (refusal != NULL)

@@ -249,6 +249,12 @@ static inline bool order_is_via(const struct order *o, enum effect_id effect)
     return o->parent != NULL && o->via == effect;
 }
 
+/* Returns whether the policy applies: to a guest's order, unless the member itself causes it. */
+static inline bool order_is_checked(const struct order *o)
+{
+    return user_is_guest(o->user) && (o->parent == NULL || o->parent->member != o->member);
+}
+
 /* Returns whether the order's reply and messages wait for its commit. */
 static inline bool order_is_durable(const struct order *o)
 {
@@ -295,7 +301,7 @@ struct order *combined__make_visit(struct world *w, struct member *m, struct mem
 
 /* Notes that the store has a new state of the member. */
 void combined__note_head(struct world *w, struct member *m, bool failed_over);
-/* Checks that the policy allows a client's order in this state. */
+/* Checks that the policy allows the order in this state. */
 void combined__check_admitted(struct world *w, const struct order *o, struct member_roles roles);
 /* Checks that the policy may have denied the order. */
 void combined__check_denied(struct world *w, struct order *o);
@@ -370,7 +376,8 @@ void combined__check_stored_plans(struct world *w, struct member *m, const struc
 /* Checks that the earlier sends of the same sender ended before this stored step of a send. */
 void combined__check_send_order(struct world *w, const struct step *step);
 /* Checks and notes the report of a refused send. */
-void combined__check_report(struct world *w, struct troupe_bytes request, bool is_from_handler);
+void combined__check_report(struct world *w, struct troupe_bytes request, bool is_from_handler,
+                            bool is_denied);
 
 /* ---- clients.c ---- */
 
@@ -390,6 +397,8 @@ void combined__expect_report(struct world *w, const struct order *part);
 
 /* Returns whether every run of the order, or of its transaction, refuses. */
 bool combined__is_always_refused(const struct order *o);
+/* Returns whether a send may end without an effect: it refuses, or the policy has denied it. */
+bool combined__may_be_rejected(const struct order *o);
 /* Returns whether the order still has to take effect because its parent has. */
 bool combined__is_due(const struct order *o);
 

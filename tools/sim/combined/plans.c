@@ -87,12 +87,12 @@ static void check_predecessor(struct world *w, const struct step *step, const st
     while (s != NULL && !(s->may_be_stored && s->number < step->number))
         s = s->earlier;
     w->stats.combined.ordered_sends++;
-    if (s != NULL || (combined__is_always_refused(before) && !is_in_outbox) ||
+    if (s != NULL || (combined__may_be_rejected(before) && !is_in_outbox) ||
         combined__excuses(w, before, EXCUSE_MESSAGES))
         return;
     combined__fail(w, step->order, "step %u overtakes order %u, %s", step->number, before->number,
-                   combined__is_always_refused(before) ? "whose refusal is not committed"
-                                                       : "which has not taken effect");
+                   combined__may_be_rejected(before) ? "whose refusal is not committed"
+                                                     : "which has not taken effect");
 }
 
 /* Compares with the latest predecessor only, which has passed the same check. */
@@ -108,16 +108,19 @@ void combined__check_send_order(struct world *w, const struct step *step)
             if (before == NULL || !order_is(before, CHILD_SENT) || before->member != o->member)
                 continue;
             check_predecessor(w, step, before, s);
-            if (!combined__is_always_refused(before))
+            if (!combined__may_be_rejected(before))
                 return;
         }
     }
 }
 
-void combined__check_report(struct world *w, struct troupe_bytes request, bool is_from_handler)
+void combined__check_report(struct world *w, struct troupe_bytes request, bool is_from_handler,
+                            bool is_denied)
 {
     struct order *o = combined__order(w, member_request_of(request).order);
     o->is_reported = true;
+    if (is_denied)
+        combined__check_denied(w, o);
     if (is_from_handler && !combined__is_always_refused(o))
         combined__fail(w, o, "its sender hears of a refusal, but it does not refuse");
 }

@@ -32,6 +32,14 @@ bool combined__is_always_refused(const struct order *o)
     return o != NULL;
 }
 
+/* A sender that is deleted hears of no denial. */
+bool combined__may_be_rejected(const struct order *o)
+{
+    bool is_unheard = user_is_guest(o->user) && o->parent->member->deletion != NULL;
+    return combined__is_always_refused(o) ||
+           (order_is(o, CHILD_SENT) && (o->was_denied || is_unheard));
+}
+
 static bool has_taken_effect(const struct order *o)
 {
     return o->is_stored || o->is_hidden;
@@ -40,7 +48,7 @@ static bool has_taken_effect(const struct order *o)
 /* A send outlives the deletion of its sender, but a reminder or a task does not. */
 bool combined__is_due(const struct order *o)
 {
-    if (!order_is(o, CHILD_ARRIVES) || has_taken_effect(o) || combined__is_always_refused(o))
+    if (!order_is(o, CHILD_ARRIVES) || has_taken_effect(o) || combined__may_be_rejected(o))
         return false;
     if (order_is(o, CHILD_IN_ROW))
         return o->parent->is_stored;

@@ -83,17 +83,18 @@ static bool may_lack_role(struct world *w, const struct member *m, uint32_t user
 
 static bool is_undeclared_write(const struct order *o)
 {
-    return o->transaction != NULL && o->transaction->is_listed && o->method != MEMBER_READ &&
-           o->method != MEMBER_TRANSACTION;
+    return o->parent == NULL && o->transaction != NULL && o->transaction->is_listed &&
+           o->method != MEMBER_READ && o->method != MEMBER_TRANSACTION;
 }
 
 void combined__check_admitted(struct world *w, const struct order *o, struct member_roles roles)
 {
-    if (o->parent != NULL || !user_is_guest(o->user))
+    if (!order_is_checked(o))
         return;
     const struct search q = recent_role(w, o->user, o->drawn_ns);
     struct combined_stats *stats = &w->stats.combined;
     ++*(roles_include(roles, o->user) ? &stats->own_roles : &stats->inherited_roles);
+    stats->relayed_calls += o->parent != NULL;
     if (is_undeclared_write(o))
         combined__fail(w, o, "a guest's transaction writes through an undeclared method");
     else if (!follows_from(&q, roles, 1U << o->member->slot) &&
@@ -106,9 +107,10 @@ void combined__check_denied(struct world *w, struct order *o)
 {
     o->was_denied = true;
     w->stats.combined.denied_calls++;
-    for (const struct order *part = o;
-         user_is_guest(o->user) && part != NULL && part->parent == NULL; part = part->next_part) {
-        if (is_undeclared_write(part) || may_lack_role(w, part->member, o->user, o->drawn_ns))
+    w->stats.combined.denied_relayed += o->parent != NULL;
+    for (const struct order *part = o; part != NULL; part = part->next_part) {
+        if (order_is_checked(part) &&
+            (is_undeclared_write(part) || may_lack_role(w, part->member, o->user, o->drawn_ns)))
             return;
     }
     combined__fail(w, o, "it is denied, although user %u has had access throughout", o->user);

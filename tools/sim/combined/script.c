@@ -57,6 +57,10 @@ static enum script_outcome apply_effects(struct script_call *c, const struct ste
         return SCRIPT_READ;
     if (c->answer == NULL)
         return SCRIPT_WAITS;
+    if (c->answer->is_denied) {
+        combined__check_denied(c->w, o->children[EFFECT_ASK]);
+        return SCRIPT_READ;
+    }
     if (!c->answer->ok)
         return SCRIPT_UNAVAILABLE;
     combined__check_reply(c->w, o->children[EFFECT_ASK], c->answer->reply);
@@ -132,7 +136,9 @@ enum script_outcome member_script(struct script_call *c)
             world_fail(c->w, "the report of a refused send has no cause");
         const struct step *refusal = combined__find_refusal(c->w, troupe_bytes_of(c->text), &cause);
         struct troupe_bytes request = script_decode(c->arena, sim_json_member(c->json, "request"));
-        combined__check_report(c->w, request, refusal != NULL);
+        combined__check_report(c->w, request, refusal != NULL,
+                               troupe_bytes_equal(sim_json_string(c->extra, "status"),
+                                                  troupe_bytes_of("PERMISSION_DENIED")));
         traces__check_in_worker(c, combined__order(c->w, member_request_of(request).order));
         if (refusal != NULL && member_request_of(request).order != refusal->order->number &&
             refusal->order->transaction == NULL)

@@ -44,6 +44,7 @@ struct combined_stats {
     uint64_t healthy_tasks, dead_tasks;  /* attempts that leases.c has followed to their end */
     uint64_t own_roles, inherited_roles; /* calls of guests that have run with such a role */
     uint64_t denied_calls, denied_watches;
+    uint64_t relayed_calls, denied_relayed;     /* the calls that a member has made for a guest */
     uint64_t deliveries;                        /* of views and events to guests */
     uint64_t revocations;                       /* completed checks of revocation.c */
     uint64_t pages, live_pages;                 /* of queries */

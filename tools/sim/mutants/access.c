@@ -67,6 +67,32 @@ WRAP(uint64_t, access_time_of, (struct access * a, struct runtime_request *r))
     return is == MUTANT_CACHE_DENIES ? 1 : __real_access_time_of(a, r);
 }
 
+WRAP(uint64_t, access_time_of_message, (struct access * a, struct message *m))
+{
+    return is == MUTANT_CACHE_DENIES ? 1 : __real_access_time_of_message(a, m);
+}
+
+/* ---- calls of entities ---- */
+
+WRAP(bool, guard__checks_relayed, (const struct kind *k, const struct message *m))
+{
+    return !(is == MUTANT_SEND_UNCHECKED && m->sent) && __real_guard__checks_relayed(k, m);
+}
+
+WRAP(struct troupe_bytes, behalf_checked, (struct troupe_bytes behalf))
+{
+    return __real_behalf_checked(is == MUTANT_BINDING_LOST ? behalf_identity(behalf) : behalf);
+}
+
+WRAP(bool, behalf_find_roles,
+     (struct troupe_bytes behalf, struct troupe_bytes kind, struct troupe_bytes id,
+      struct passed_roles *found))
+{
+    *found = (struct passed_roles){};
+    return __real_behalf_find_roles(behalf, kind, id, found) ||
+           (is == MUTANT_ROLES_OF_SENDER && found->roles.len > 0);
+}
+
 /* ---- the owner ---- */
 
 WRAP(uint64_t, roles__stamp, (struct entities * es, struct entity *e))

@@ -162,6 +162,9 @@ enum mutant {
     MUTANT_OWN_ROLES_CACHED, /* a call's own roles come from the cache */
     MUTANT_PARENT_UNNOTICED, /* a worker uses the verdict for an earlier parent */
     MUTANT_FIRST_CALL_ONLY,  /* a transaction checks only its first call */
+    MUTANT_SEND_UNCHECKED,   /* a rule does not apply to a durable message */
+    MUTANT_BINDING_LOST,     /* a stored or forwarded caller counts as one with `$bypass` */
+    MUTANT_ROLES_OF_SENDER,  /* passed roles count for any parent */
     MUTANT_CACHE_DENIES,     /* roles from before a request deny it */
     MUTANT_COPY_UNCHECKED,   /* a copied view skips the policy */
     /* Mutants of indexes. */

@@ -35,9 +35,14 @@ enum script_outcome script_run_with_policy(const struct script_kind *k, struct s
     struct troupe_bytes access = sim_json_member(c->extra, "access");
     if (c->asks_roles)
         return list_roles(c);
-    if (access.len == 0)
+    bool passes_roles = sim_json_member(c->extra, "pass_roles").len > 0;
+    if (access.len == 0 && !passes_roles)
         return k->run(c);
     struct script_roles roles = member_script_roles(c, c->caller);
+    if (passes_roles)
+        c->passed_roles = arena_printf(c->arena, "[\"%s\",[\"%s\"]]", roles.parent, roles.role);
+    if (access.len == 0)
+        return k->run(c);
     const char *parent = arena_printf(c->arena, "\"%s\"", roles.parent);
     bool is_checked = access.data[0] == '[' &&
                       (troupe_bytes_equal(sim_json_element(access, 0), troupe_bytes_of(parent)) ||

@@ -112,7 +112,9 @@ void script_also(struct script_call *c, const char *kind, const char *id, const 
                  const char *request_json)
 {
     c->has_also = true;
-    script_effect(c, "[\"also\",\"%s\",\"%s\",\"%s\",%s]", kind, id, method, request_json);
+    script_effect(c, "[\"also\",\"%s\",\"%s\",\"%s\",%s%s%s]", kind, id, method, request_json,
+                  c->passed_roles == NULL ? "" : ",",
+                  c->passed_roles == NULL ? "" : c->passed_roles);
 }
 
 const char *script_json(struct script_call *c, const void *data, size_t bytes)
@@ -136,6 +138,10 @@ bool script_ask(struct script_call *c, const char *kind, const char *id, const c
         json_text_put_literal(
             &c->question,
             arena_printf(c->arena, "%s,\"%s\"", c->caller.len > 0 ? "" : ",null", c->span));
+    if (c->passed_roles != NULL)
+        json_text_put_literal(
+            &c->question,
+            arena_printf(c->arena, "%s,%s", c->span[0] == '\0' ? ",null" : "", c->passed_roles));
     return false;
 }
 
@@ -266,7 +272,9 @@ uint64_t script_parse_answer(struct troupe_bytes json, struct script_answer *ans
 {
     struct json_scan s = enter(json, '[');
     uint64_t number = next_number(&s);
-    answer->ok = troupe_bytes_equal(next_value(&s), troupe_bytes_of("\"OK\""));
+    struct troupe_bytes status = next_value(&s);
+    answer->ok = troupe_bytes_equal(status, troupe_bytes_of("\"OK\""));
+    answer->is_denied = troupe_bytes_equal(status, troupe_bytes_of("\"PERMISSION_DENIED\""));
     answer->reply = next_value(&s);
     return number;
 }

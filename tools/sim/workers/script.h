@@ -35,7 +35,7 @@ enum script_outcome {
 };
 
 struct script_answer {
-    bool ok;
+    bool ok, is_denied;
     struct troupe_bytes reply;
 };
 
@@ -64,7 +64,8 @@ struct script_call {
 
     struct troupe_bytes state; /* empty for a new entity. The handler replaces it to change it */
     struct troupe_bytes reply;
-    char span[TRACE_BYTES]; /* the handler's own; "": none */
+    char span[TRACE_BYTES];   /* the handler's own; "": none */
+    const char *passed_roles; /* for `ask` and `also`, as JSON; or NULL */
 
     struct troupe_bytes bounds; /* of the logs before the errand, as JSON */
     const void *writes; /* belongs to the handler; a successful call passes it on to the next */

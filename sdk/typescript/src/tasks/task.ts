@@ -50,7 +50,7 @@ export interface Task<Item = any, Checkpoint = any> {
   /** Calls an entity: `await t.ask(Wallet, "ann").balance()`. A later attempt repeats the call. */
   ask<K extends KindClass>(kind: K, id: string, options?: { timeout?: number }): InternalProxy<K>;
   ask<K = any>(kind: string, id: string, options?: { timeout?: number }): InternalProxy<K>;
-  /** Returns a page of an index: `await t.query(Booking, "mine", { eq: user })`. Policies do not apply. */
+  /** Returns a page of an index: `await t.query(Booking, "mine", { eq: user })`. Its rule applies to `t.caller`. */
   query<K extends KindClass, Name extends IndexName<K>>(
     kind: K,
     index: Name,

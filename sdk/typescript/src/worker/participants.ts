@@ -47,7 +47,7 @@ export class Participants {
 
   /** Adds a call. `to` is the kind and id, and `request` the request, as JSON. */
   add(to: string, method: string, request: string): void {
-    const { title } = this.#turn;
+    const { title, passedRoles } = this.#turn;
     if (this.#entities.includes(to)) {
       const entity = (JSON.parse(`[${to}]`) as string[]).join("/");
       throw invalidArgument(`${title}: ${entity} is already in the transaction; an entity can take part only once`);
@@ -55,6 +55,6 @@ export class Participants {
     if (this.#entities.length === ENTITIES_MAX)
       throw resourceExhausted(`${title}: a transaction can have at most ${ENTITIES_MAX} entities`);
     this.#entities.push(to);
-    this.effects += `${this.effects && ","}["also",${to},"${method}",${request}]`;
+    this.effects += `${this.effects && ","}["also",${to},"${method}",${request}${passedRoles && ","}${passedRoles}]`;
   }
 }

@@ -177,7 +177,8 @@ export class Worker extends Session implements Surroundings {
     const key = `${turn.call.random}.${turn.questions}`; // the same if this handler runs again
     const place = turn.place();
     const { span } = turn.observation;
-    const context = span !== undefined ? `,${place ?? null},"${span}"` : place === undefined ? "" : `,${place}`;
+    let context = span !== undefined ? `,${place ?? null},"${span}"` : place === undefined ? "" : `,${place}`;
+    if (turn.passedRoles !== "") context += `${span === undefined ? ",null" : ""},${turn.passedRoles}`;
     this.flushSoon();
     return this.questions.add(turn.errand, (n) =>
       this.#calls.set(n, `[${n},${turn.errand},"${key}",${to},"${method}",${request},${timeout}${context}]`),

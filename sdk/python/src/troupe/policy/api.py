@@ -54,7 +54,7 @@ class Policy:
     ``""``, ``0`` or ``None``.
     """
     calls: Mapping[str, str | Sequence[str]] | None = None
-    """The rule for each method that clients may call."""
+    """The rule for each method that clients may call, directly or through another entity."""
     view: str | Sequence[str] = ()
     """The rule for reading the view and for watching."""
     output: str | Sequence[str] = ()

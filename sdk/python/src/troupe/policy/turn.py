@@ -20,6 +20,7 @@ from ..turn import Turn
 from ..values.jsontext import write
 from .clock import await_without_clock, call_without_clock
 from .misuse import misuses
+from .passing import keep_roles, passed_roles, wants_roles
 from .restricted import Restricted, RestrictedWithReads
 from .roles import checked_roles, usable_roles
 from .rules import Rules
@@ -38,7 +39,7 @@ class GuardedTurn(Turn):
 
     def begin(self, call: ErrandCall, method: Method | None, request: Any) -> Any:
         """Run a method if the policy admits its call, or answer a ``roles`` call."""
-        if method is None or not call.needs_roles:
+        if method is None or not (call.needs_roles or self._only_passes_roles(call, method)):
             return Turn.begin(self, call, method, request)
         kind, entity = self.kind, self.entity
         rules = kind.policy
@@ -49,12 +50,14 @@ class GuardedTurn(Turn):
         ):
             entity = self._load()
         if rules.waits:
-            self.method = rules.waiting.get(call.name, method)
+            self.method = method if method.waits else rules.waiting.get(call.name, method)
             return self._begin_async(rules, method, request)
         if method is rules.method:
             return self._reply(rules, self._list_roles(rules, call.callers()))
         roles = self._roles_of(rules, call.caller, kind.strict) if rules.has_function else []
-        if type(roles) is not list or rules.allowed[call.name].isdisjoint(roles):
+        if wants_roles(call):
+            self._pass(rules, roles)
+        elif type(roles) is not list or rules.allowed[call.name].isdisjoint(roles):
             self._admit(rules, roles)
         if method.reads:
             self._before = before(method, entity.__dict__, kind.strict)
@@ -65,14 +68,27 @@ class GuardedTurn(Turn):
     async def _begin_async(self, rules: Rules, method: Method, request: Any) -> Any:
         if method is rules.method:
             return self._reply(rules, await self._await_roles(rules, self.call.callers()))
-        self._admit(rules, (await self._await_roles(rules, [self.call.caller]))[0])
+        roles = (await self._await_roles(rules, [self.call.caller]))[0]
+        (self._pass if wants_roles(self.call) else self._admit)(rules, roles)
         self.method = method
         if method.reads:
             self._before = before(method, self.entity.__dict__, self.kind.strict)
         reply = self.surround(method, request)
         return await reply if method.waits else reply
 
+    def end(self, reply: Any) -> str:
+        """Return the result of a call that has worked."""
+        if self.participants and (roles := passed_roles(self.call)):
+            for i in range(len(self.participants)):  # the effects of `also` come first
+                self.effects[i] = f"{self.effects[i][:-1]}{roles}]"
+        return super().end(reply)
+
     # ---- computing roles ----
+
+    def _only_passes_roles(self, call: ErrandCall, method: Method) -> bool:
+        """A method that does not wait cannot ask, so it need not wait for async roles either."""
+        rules = self.kind.policy
+        return wants_roles(call) and rules is not None and (method.waits or not rules.waits)
 
     def _roles_of(self, rules: Rules, caller: Caller, checks_clock: bool) -> _Own:
         if not caller.name:
@@ -165,6 +181,18 @@ class GuardedTurn(Turn):
         allows = self.call.parent_allows(parent) if parent else False
         if not allows:
             raise _Denied(parent if allows is None else "")
+
+    def _pass(self, rules: Rules, roles: _Own) -> None:
+        """Keep the roles for the method's calls, and admit the call if it needs one."""
+        if self.call.needs_roles:
+            self._admit(rules, roles)
+        if isinstance(roles, list):
+            keep_roles(self.call, rules.parent_id(self.entity), usable_roles(roles))
+        elif rules.method.blamed:  # the fields may have changed
+            raise roles
+        else:
+            self._log(rules, roles)
+            keep_roles(self.call, "", [])
 
     def _reply(self, rules: Rules, found: list[_Own]) -> list[Any]:
         """Return the reply to a ``roles`` call."""

@@ -34,7 +34,7 @@ export interface PolicyOptions<E = any, Static extends PropertyKey = string> {
    * There is no parent while the field is `""`, `0` or `null`.
    */
   readonly parent?: readonly [kind: string | { readonly prototype: object }, field: keyof E & string];
-  /** The rule for each method that clients may call. */
+  /** The rule for each method that clients may call. It also holds if another entity calls for the client. */
   readonly calls?: { readonly [Method in keyof Calls<E>]?: Rule };
   /** The rule for reading the view and for watching. */
   readonly view?: Rule;

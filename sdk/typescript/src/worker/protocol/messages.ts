@@ -79,6 +79,8 @@ export interface Extra {
   readonly transaction?: boolean;
   /** Present if the call needs a role. A pair is the node's verdict on the roles inherited from a parent. */
   readonly access?: true | readonly [parent: string, allows: boolean];
+  /** The node wants the caller's roles with each `ask` and `also`. */
+  readonly pass_roles?: boolean;
   /** The call is a durable message. */
   readonly message?: boolean;
   readonly trace?: string;
