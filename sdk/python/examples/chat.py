@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from typing import Any
 
-from troupe import Entity, InvalidArgument, Log, durable, read
+from troupe import Entity, InvalidArgument, Log, Policy, durable, read
 
 
 @dataclass
@@ -20,15 +20,18 @@ class Said:
     value: Line
 
 
-class Chat(Entity, events=Said, version=1):
+access = Policy(calls={"say": "@user", "page": "@user"}, view="@user")
+
+
+class Chat(Entity, access=access, events=Said, version=1):
     lines: Log[Line]
 
     @durable
-    def say(self, name: str, text: str) -> int:
+    def say(self, text: str) -> int:
         """Say a line in the room. Returns its number."""
         if not 1 <= len(text) <= 1000:
             raise InvalidArgument("a line has 1 to 1,000 characters")
-        line = Line(name, text)
+        line = Line(self.caller.name, text)
         seq = self.lines.push(line)
         self.publish(Said(seq, line))
         return seq

@@ -1,9 +1,10 @@
 """A rate limiter: a token bucket for whatever its id stands for, as in limiter/10.0.0.7."""
 
-from troupe import Entity, volatile
+from troupe import Entity, Policy, volatile
 
 
-class Limiter(Entity):
+# No user may choose their own limit. Back ends call it with the cluster secret.
+class Limiter(Entity, access=Policy()):
     tokens: float = 0
     at: float = 0  # a new bucket has been filling up since 1970, so it is full
 

@@ -1,11 +1,11 @@
 """Seats of a venue, each held for 15 minutes until it is paid, and guests who are told."""
 
-from troupe import AlreadyExists, Entity, NotFound, durable, read
+from troupe import AlreadyExists, Entity, NotFound, Policy, durable, read
 
 HOLD = 15 * 60  # s
 
 
-class Guest(Entity):
+class Guest(Entity, access=Policy(calls={"news": "@self"})):
     notices: list[str]
 
     @durable
@@ -19,19 +19,20 @@ class Guest(Entity):
         return self.notices
 
 
-class Venue(Entity):
+# `pay` has no rule, so only a back end with the cluster secret can call it.
+class Venue(Entity, access=Policy(calls={"book": "@user", "free": "@anybody"})):
     seats: int = 100
     booked: dict[int, str]  # seat: guest
     held: dict[int, float]  # seat: until when, if it is not paid
 
     @durable
-    def book(self, seat: int, guest: str) -> None:
-        """Hold a seat for a guest, who has 15 minutes to pay."""
+    def book(self, seat: int) -> None:
+        """Hold a seat for the caller, who has 15 minutes to pay."""
         if not 1 <= seat <= self.seats:
             raise NotFound(f"seats are numbered from 1 to {self.seats}")
         if seat in self.booked:
             raise AlreadyExists(f"seat {seat} is taken")
-        self.booked[seat], self.held[seat] = guest, self.now + HOLD
+        self.booked[seat], self.held[seat] = self.caller.name, self.now + HOLD
         self.remind(self.lapse, at=min(self.held.values()))
 
     @durable

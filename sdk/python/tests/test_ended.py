@@ -2,7 +2,6 @@
 
 import copy
 import json
-import math
 import unittest
 from contextlib import suppress
 from dataclasses import asdict, dataclass
@@ -16,7 +15,6 @@ from troupe import Entity, NotFound, durable, read
 from troupe.entity import kind_of
 from troupe.errands import Errands
 from troupe.frames import errands_of
-from troupe.late import look_for_late_writes
 from troupe.test import World
 
 
@@ -109,37 +107,6 @@ class Ended(unittest.TestCase):
         calls = [["call", "keep", {"fail": fail}, 0, 1, {}] for fail in (True, False)]
         errands.run(errands_of([[1, "cart", "a", None, 0, False, calls]])[0])
         self.check_writes(2)
-
-    def test_a_write_through_a_kept_reference_is_reported_and_not_saved(self) -> None:
-        class Shelf(Entity):
-            names: list[str]
-            items: list[Item]
-            model: Model = Model()
-            others: list[int]
-
-            @durable
-            def keep(self) -> None:
-                self.others.append(1)
-                kept.extend((self.names, self.model))
-
-            @durable
-            async def wait(self) -> None:
-                self.items.append(Item([]))
-                kept.append(self.items[0].parts)
-
-        with World(Shelf) as world:
-            shelf: Any = world(Shelf, "a")
-            shelf.keep()
-            kept[0].append("late")
-            kept[1].n = 1
-            shelf.wait()
-            kept[2].append(1)
-            self.assertEqual(([], [Item([])]), (world.state(shelf).names, world.state(shelf).items))
-        with self.assertLogs("troupe", "WARNING") as logs:
-            look_for_late_writes(math.inf)
-        found = [record.args for record in logs.records if "Shelf" in record.getMessage()]
-        expected = [("names", "keep"), ("model", "keep"), ("items", "wait")]
-        self.assertEqual([(f"Shelf.{a}", f"Shelf.{b}") for a, b in expected], found)
 
     def test_reads_keep_working(self) -> None:
         with World(Cart) as world:

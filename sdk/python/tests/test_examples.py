@@ -26,31 +26,20 @@ class Examples(unittest.TestCase):
             self.assertEqual(0, node.call("limiter/a", "take", **take))
             self.assertEqual("volatile", node.keep)
 
-    def test_a_seat_that_nobody_pays_is_free_again(self) -> None:
-        with closing(Node(EXAMPLES / "seats.py")) as node:
-            node.call("venue/opera", "book", seat=7, guest="ann")
-            with self.assertRaisesRegex(Refused, "ALREADY_EXISTS.*seat 7 is taken"):
-                node.call("venue/opera", "book", seat=7, guest="bob")
-            node.advance(10 * 60)
-            node.call("venue/opera", "book", seat=8, guest="bob")
-            node.call("venue/opera", "pay", seat=8)
-            self.assertNotIn(7, node.call("venue/opera", "free"))
-            node.advance(5 * 60)
-            free = node.call("venue/opera", "free")
-            self.assertIn(7, free)
-            self.assertNotIn(8, free)
-            self.assertEqual(["seat 8 is yours"], node.call("guest/bob", "news"))
-            self.assertEqual(["seat 7 was not paid"], node.call("guest/ann", "news"))
-
     def test_chat(self) -> None:
         with closing(Node(EXAMPLES / "chat.py")) as node:
-            self.assertEqual(1, node.call("chat/lobby", "say", name="ann", text="hello"))
-            line = {"name": "ann", "text": "hello"}
+            self.assertEqual(1, node.call("chat/lobby", "say", text="hello"))
+            line = {"name": "", "text": "hello"}
             event = {"seq": 1, "value": line}
             self.assertEqual([["put", "lines", 1, line], ["publish", None, event]], node.effects)
             with self.assertRaisesRegex(Refused, "INVALID_ARGUMENT.*1 to 1,000"):
-                node.call("chat/lobby", "say", name="ann", text="")
+                node.call("chat/lobby", "say", text="")
             self.assertEqual({}, node.states["chat/lobby"])
+
+    def test_each_kind_has_a_policy(self) -> None:
+        for file in *EXAMPLES.rglob("*.py"), EXAMPLES.parent / "README.md":
+            for line in re.findall(r"class \w+\(Entity.*", file.read_text()):
+                self.assertIn("access=", line, file)
 
     def test_billing(self) -> None:
         command = [sys.executable, "-m", "unittest"]

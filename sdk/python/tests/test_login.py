@@ -15,7 +15,7 @@ from login.accounts import Account
 class Accounts(unittest.TestCase):
     def test_the_brake_grows_and_is_forgotten(self) -> None:
         with World(Account) as world:
-            nobody = world(Account, "nobody")
+            nobody = world(Account, "nobody", trusted=True)
             self.assertEqual([""] * 5, [nobody.attempt() for _ in range(5)])
             for wait in (30, 60, 120, 240, 480, 900, 900):
                 world.advance(seconds=wait - 2)
@@ -27,7 +27,7 @@ class Accounts(unittest.TestCase):
 
     def test_sessions_end_and_make_room(self) -> None:
         with World(Account) as world:
-            ann = world(Account, "ann")
+            ann = world(Account, "ann", trusted=True)
             ann.create("hash")
             for number in range(21):
                 ann.begin(str(number))

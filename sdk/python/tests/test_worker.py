@@ -79,22 +79,13 @@ class Calls(unittest.TestCase):
         self.assertIn('raise ValueError("this is\\nspoilt")', text)
         self.assertEqual(1, text.count('File "'))
 
-    def test_a_reader_changes_nothing(self) -> None:
+    def test_a_reader_that_changes_something_fails(self) -> None:
         results = self.node.run("box/a", *[self.request("peek")] * 2, self.request("put", name="x"))
-        self.assertEqual([["read", 103, None, []]] * 2, results[:2])
+        for verdict, text in results[:2]:
+            self.assertEqual("failed", verdict)
+            self.assertRegex(text, r"Box\.peek is @read but changed `count`, `items`.*trouble\.py")
         self.assertEqual(4, results[2][1])
         self.assertEqual(2, len(results[2][2]["items"]))
-        ((_, level, text, _),) = self.node.logs  # once, and not for each call
-        self.assertEqual("error", level)
-        self.assertRegex(
-            text, r"Box\.peek is @read but changed `count`, `items`.* \(\S*trouble\.py:\d+\)$"
-        )
-
-    def test_a_reader_that_changes_something_fails_where_code_is_written(self) -> None:
-        strict = Node(TROUBLE, "--strict")
-        self.addCleanup(strict.close)
-        with self.assertRaisesRegex(Refused, r"Box\.peek is @read but changed `count`"):
-            strict.call("box/a", "peek")
 
     def test_an_unchanged_state_is_not_sent_again(self) -> None:
         once, again = self.node.run("plain/a", *[self.request("add")] * 2)

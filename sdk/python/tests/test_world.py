@@ -24,6 +24,7 @@ from troupe import (
     Internal,
     InvalidArgument,
     NotFound,
+    PermissionDenied,
     durable,
     read,
     soon,
@@ -176,26 +177,27 @@ class Examples(unittest.TestCase):
 
     def test_a_seat_that_nobody_pays_is_free_again(self) -> None:
         with World(Venue, Guest) as world:
-            opera = world(Venue, "opera")
-            opera.book(seat=7, guest="ann")
+            opera, bobs = world(Venue, "opera"), world(Venue, "opera", caller="bob")
+            world(Venue, "opera", caller="ann").book(seat=7)
             with self.assertRaisesRegex(AlreadyExists, "seat 7 is taken"):
-                opera.book(seat=7, guest="bob")
+                bobs.book(seat=7)
             with self.assertRaisesRegex(NotFound, "from 1 to 100"):
-                opera.book(seat=0, guest="bob")
+                bobs.book(seat=0)
             world.advance(minutes=10)
-            opera.book(seat=8, guest="bob")
-            opera.pay(seat=8)
-            self.assertEqual(["seat 8 is yours"], world(Guest, "bob").news())
+            bobs.book(seat=8)
+            self.assertRaises(PermissionDenied, bobs.pay, seat=8)
+            world(Venue, "opera", trusted=True).pay(seat=8)
+            self.assertEqual(["seat 8 is yours"], world(Guest, "bob", caller="bob").news())
             self.assertNotIn(7, opera.free())
             world.advance(minutes=5)
             self.assertIn(7, opera.free())
             self.assertNotIn(8, opera.free())
             self.assertEqual({8: "bob"}, world.state(opera).booked)
-            self.assertEqual(["seat 7 was not paid"], world(Guest, "ann").news())
+            self.assertEqual(["seat 7 was not paid"], world(Guest, "ann", caller="ann").news())
 
     def test_a_limiter_fills_up(self) -> None:
         with World(Limiter) as world:
-            one, two = world(Limiter, "10.0.0.7"), world(Limiter, "10.0.0.8")
+            one, two = (world(Limiter, id, trusted=True) for id in ("10.0.0.7", "10.0.0.8"))
             self.assertEqual([0, 0], [one.take(per_second=5, burst=2) for _ in range(2)])
             self.assertAlmostEqual(0.2, one.take(per_second=5, burst=2))
             self.assertEqual(0, two.take(per_second=5, burst=2))
@@ -204,15 +206,15 @@ class Examples(unittest.TestCase):
 
     def test_a_chat_is_heard(self) -> None:
         with World(Chat) as world:
-            lobby = world(Chat, "lobby")
-            self.assertEqual(1, lobby.say("ann", "hello"))
+            lobby = world(Chat, "lobby", caller="ann")
+            self.assertEqual(1, lobby.say("hello"))
             line = Line("ann", "hello")
             self.assertEqual(
                 [Published("chat/lobby", "chat:lobby", Said(1, line))], world.published
             )
             self.assertEqual([(1, line)], lobby.page())
             with self.assertRaises(InvalidArgument):
-                lobby.say("ann", "")
+                lobby.say("")
 
     def test_a_view_has_its_type(self) -> None:
         class Topic(Chat):
@@ -220,8 +222,8 @@ class Examples(unittest.TestCase):
                 return Line("next", str(self.lines.next))
 
         with World(Topic) as world:
-            topic = world(Topic, "a")
-            topic.say("ann", "hello")
+            topic = world(Topic, "a", caller="ann")
+            topic.say("hello")
             self.assertEqual(Line("next", "2"), world.view(topic))
 
 
@@ -382,7 +384,7 @@ class Faults(unittest.TestCase):
     def test_a_reader_that_writes(self) -> None:
         self.jar.put(1)
         with self.assertRaisesRegex(
-            Internal, r"Jar\.spoil is @read but changed `items` \(\S*test_world\.py:\d+\)"
+            Internal, r"Jar\.spoil is @read but changed `items`.* \(\S*test_world\.py:\d+\)"
         ):
             self.jar.spoil()
         self.assertEqual([1], self.jar.all())

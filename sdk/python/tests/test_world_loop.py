@@ -40,11 +40,12 @@ class Shop(Entity):
 
     @read
     async def leave_behind(self, name: str, port: int = 0) -> None:
-        async def tick():
-            await asyncio.sleep(100)
-            ticks.append(f"task of {name}")
+        def tick(task):
+            if not task.cancelled():
+                ticks.append(f"task of {name}")
 
-        kept.append(asyncio.create_task(tick()))
+        kept.append(asyncio.create_task(asyncio.sleep(100)))  # as a library would
+        kept[-1].add_done_callback(tick)
         asyncio.get_running_loop().call_later(100, ticks.append, f"timer of {name}")
         if port:
             await asyncio.get_running_loop().create_connection(asyncio.Protocol, "127.0.0.1", port)

@@ -46,7 +46,7 @@ def check_code(dev, app, env):
 
     change(app, "len(text) / 0", "100", "        return self.text", "        self.text += '!'\n        return self.text")
     dev.wait_for("the new code has taken over")
-    if "Shop.show is @read but changed `text` (" not in (said := call(write.partition(" write ")[0] + " show", env)):
+    if "Shop.show is @read but changed `text`," not in (said := call(write.partition(" write ")[0] + " show", env)):
         fail(f"a method that is to read only, and writes, says {said}")
     change(app, "self.text = text", "self.text = = text")
     dev.wait_for(r"app.py:\d+: invalid syntax")

@@ -14,6 +14,7 @@ from troupe import (
     FailedPrecondition,
     InvalidArgument,
     Outcome,
+    Policy,
     Unavailable,
     durable,
     task,
@@ -54,7 +55,13 @@ class Payment:
     charge: str = ""
 
 
-class Customer(Entity):
+access = Policy(
+    calls={"pay": "@self", "start_digest": "@self", "stop_digest": "@self"},
+    view="@self",
+)
+
+
+class Customer(Entity, access=access):
     payments: dict[str, Payment]  # by invoice
     unreported: list[str]
 

@@ -28,7 +28,7 @@ class Billing(unittest.TestCase):
         # The Saturday before daylight saving time begins.
         self.world = World(Customer, now=datetime(2027, 3, 27, 12, tzinfo=BERLIN))
         self.addCleanup(self.world.close)
-        self.ann = self.world(Customer, "ann")
+        self.ann = self.world(Customer, "ann", caller="ann")
 
     def payment(self) -> Payment:
         return self.world.state(self.ann).payments["A1"]

@@ -2,7 +2,15 @@
 
 from dataclasses import dataclass
 
-from troupe import AlreadyExists, Entity, InvalidArgument, NotFound, durable, read
+from troupe import (
+    AlreadyExists,
+    Entity,
+    InvalidArgument,
+    NotFound,
+    Policy,
+    durable,
+    read,
+)
 
 PRICES = {"tea": 450, "cake": 600}
 
@@ -14,7 +22,7 @@ class Summary:
     paid: bool
 
 
-class Order(Entity):
+class Order(Entity, access=Policy()):  # closed to users; api.py has the cluster secret
     item: str
     cents: int
     payment: str

@@ -1,12 +1,12 @@
 """Wallets, which count each payment once although its webhook may repeat for days."""
 
-from troupe import Entity, Log, Table, durable, read
+from troupe import Entity, Log, Policy, Table, durable, read
 
 HOUR = 3600
 KEEP_SECONDS = 4 * 24 * HOUR  # longer than the provider's three days of retries
 
 
-class Wallet(Entity):
+class Wallet(Entity, access=Policy()):  # closed to users; only a back end calls it
     cents: int
     seen: Table[bool]  # by payment id
     expiries: Log[tuple[float, str]]  # when to forget each id, oldest first

@@ -1,12 +1,13 @@
 """Accounts: the hash of a password, sessions, and a brake on guessing. The id is the user's name.
 
-The ACL lets the login server call this kind, and nobody else.
+The policy admits nobody. The ACL lets the login server bypass it.
 """
 
 from troupe import (
     AlreadyExists,
     Entity,
     NotFound,
+    Policy,
     ResourceExhausted,
     Unauthenticated,
     durable,
@@ -20,7 +21,7 @@ SESSION = 14 * 24 * 3600  # s
 SESSIONS_MAX = 20
 
 
-class Account(Entity):
+class Account(Entity, access=Policy()):
     password: str  # as a hash; empty: nobody has signed up under this name
     sessions: dict[str, float]  # the hash of a session's secret: when it ends
     tries: int  # since the last log-in

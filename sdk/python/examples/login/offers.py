@@ -1,9 +1,9 @@
-"""Things for sale. The ACL lets every user call them; what a user may do is decided here."""
+"""Things for sale. Every user may call them, and `cancel` checks its caller itself."""
 
-from troupe import AlreadyExists, Entity, NotFound, PermissionDenied, durable
+from troupe import AlreadyExists, Entity, NotFound, PermissionDenied, Policy, durable
 
 
-class Offer(Entity):
+class Offer(Entity, access=Policy(calls={"place": "@user", "cancel": "@user"})):
     seller: str
     title: str
 

@@ -42,7 +42,7 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument(
         "--strict",
         action="store_true",
-        help="enable the checks used in tests: read each state back, and fail calls whose changes would be lost",
+        help="read each state back after writing it, as tests do; slow",
     )
     parser.add_argument(
         "--inspect",

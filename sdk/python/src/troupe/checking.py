@@ -19,6 +19,7 @@ from .methods import Method
 from .tasks.outcome import result_hint
 from .values.jsontext import read, write
 from .values.records import Misfit
+from .values.tags import restore
 
 if TYPE_CHECKING:
     from .frames import Check
@@ -69,7 +70,7 @@ def check_task(task: TaskFunction[..., Any], pending: Check) -> Iterator[str]:
         yield misfit.text
     try:
         if pending.checkpoint:
-            task.checkpoints.read(read(pending.checkpoint))
+            task.checkpoints.read(restore(read(pending.checkpoint)))
     except Misfit as misfit:
         yield f"the checkpoint: {misfit.text}"
 
@@ -102,7 +103,7 @@ def state_to_check(kind: Kind, request: dict[str, Any]) -> str | None:
         return None
     try:
         state = _upgraded(kind, read(request["json"]), request.get("version", 0))
-        kind.fields.record.read(state)
+        kind.fields.record.read(restore(state))
     except Misfit:
         return None
     return write(state)
@@ -120,6 +121,7 @@ def _check_state(kind: Kind, state: Any, version: int) -> Iterator[Finding]:
             yield from _unread(name, stored, kind.fields.renamed.get(name))
             continue
         try:
+            stored = restore(stored)
             loaded = members[name].read(stored)
         except Misfit as misfit:
             yield ["state_invalid", name, misfit.inside(name).text]
@@ -132,7 +134,7 @@ def _check_entry(kind: Kind, name: str, json: str, version: int) -> Iterator[Fin
     if of is None or of.name != name:
         yield ["collection_gone", name, ""]
     elif json:
-        stored = of.upgraded(read(json), version)
+        stored = restore(of.upgraded(read(json), version))
         try:
             loaded = of.hint.read(stored)
         except Misfit as misfit:

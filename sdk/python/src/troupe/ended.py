@@ -10,13 +10,9 @@ from functools import cache
 from types import MemberDescriptorType
 from typing import Any, NoReturn, cast
 
+from .values.frozen import MUTATORS
+
 _CONTAINERS: tuple[Any, ...] = (list, set, dict)
-_MUTATORS = (
-    *("__setitem__", "__delitem__", "__iadd__", "__imul__", "__ior__", "__iand__", "__isub__"),
-    *("__ixor__", "append", "extend", "insert", "remove", "pop", "popitem", "clear", "sort"),
-    *("reverse", "setdefault", "update", "add", "discard", "difference_update"),
-    *("intersection_update", "symmetric_difference_update"),
-)
 
 
 def refuse_late_write(*_: object, **__: object) -> NoReturn:
@@ -59,7 +55,7 @@ class _Ended:
 
 @cache
 def _ended_class(cls: Any) -> Any:
-    names = [name for name in _MUTATORS if cls in _CONTAINERS and hasattr(cls, name)]
+    names = [name for name in MUTATORS if cls in _CONTAINERS and hasattr(cls, name)]
     body: dict[str, Any] = {
         "__slots__": (),
         "__module__": cls.__module__,

@@ -43,13 +43,16 @@ from .tasks.outcome import Outcome
 from .turn import LATER, Call, Host, Turn
 from .values.hidden_types import unhide_types
 from .values.hints import hint_of_value
-from .values.jsontext import code, write, write_line
+from .values.jsontext import code, expect_tags, write, write_line
 from .values.records import Misfit
 from .values.saved import write_outgoing
 from .values.untyped import ANYTHING
 
 if TYPE_CHECKING:
+    from builtins import type as EntityType  # checkers would see conflicts with ABC and Protocol
     from zoneinfo import ZoneInfo
+else:
+    from .shared import EntityType
 
 E = TypeVar("E", bound="Entity")
 _T = TypeVar("_T")
@@ -61,6 +64,8 @@ T = TypeVar("T")
 _PLAN_WORDS = frozenset(("at", "after", "every", "catch_up", "label"))
 _SCHEDULE_WORDS = frozenset(("cron", "zone"))
 _ZONE_WORDS = frozenset(("timezone", "time_zone", "tz", "tzinfo"))  # other libraries' names
+# A reminder's time outside of this range is a delay, or has the wrong unit.
+_TIME_MS_MIN, _TIME_MS_MAX = 94_694_400_000, 253_402_387_200_000
 
 
 def _confirmed(entity: Entity, detail: _T) -> _T:
@@ -79,7 +84,7 @@ class _WhoCalls:
 
 
 @dataclass_transform(kw_only_default=True, field_specifiers=(field,))
-class Entity:
+class Entity(metaclass=EntityType):
     """The base class for entities, which have a name (``venue/opera``), a state and methods.
 
     The fields are the state. A new entity starts with their defaults; types with a zero or empty
@@ -227,7 +232,8 @@ class Entity:
     """The caller's identity. ``self.caller.name`` is ``""`` for an anonymous caller.
 
     Messages, ``ask`` calls and reminders inherit the handler's caller, with ``on_behalf`` set.
-    Timers, events and ``on_start`` have no caller.
+    Timers, events and ``on_start`` have no caller. In ``view`` and the properties of an index,
+    which are computed once for all callers, it raises TypeError, as do ``call`` and ``key``.
     """
 
     @property
@@ -391,6 +397,11 @@ class Entity:
             due_ms = self._turn.call.now_ms + (period_ms if after is None else milliseconds(after))
         else:
             raise TypeError("missing time: specify at=…, after=…, every=… or cron=…")
+        if at is not None and not _TIME_MS_MIN <= due_ms <= _TIME_MS_MAX:
+            raise BadTime(
+                f"at={code(at)} is not between 1973 and the year 9999: `at` is a datetime or Unix "
+                "seconds, such as `self.now + 60`; for a delay, use after=…"
+            )
         name, request = self._plan(method, label, args, kwargs)
         when = f"{due_ms},{period_ms},{write_line(catch_up)}"
         fixed = f",{write(at is not None)}" if self._turn.call.type == "start" else ""
@@ -613,6 +624,7 @@ class Entity:
         """Return the view, which clients can read without running a method.
 
         Subscribers receive the view first. It is recomputed after each call that changes the state.
+        All callers get the same view, so it cannot use ``caller``.
         """
 
     @classmethod
@@ -668,6 +680,7 @@ def kind_of(cls: type[Entity]) -> Kind:
 def copy_of(kind: type[E], id: str, state: dict[str, Any] | None) -> E:
     """Return an object with the state of an entity, to look at: what its methods do stays in it."""
     about = kind_of(kind)
+    expect_tags()
     try:
         fields = about.fields.load(state)[0].__dict__
     except Misfit as why:

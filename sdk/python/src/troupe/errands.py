@@ -15,7 +15,7 @@ from .errors import Refused
 from .faults import Mistake, log_fault
 from .frames import UNREADABLE, Errand, ErrandCall
 from .kinds import Kind
-from .late import sample_fields
+from .late import watch_work
 from .observing.current import async_call
 from .policy.turn import GuardedEntriesTurn, GuardedTurn
 from .room import Room
@@ -72,6 +72,7 @@ class Errands:
         self.faults: tuple[type[BaseException], ...] = (BaseException,)
         self._wait = wait
         self._read = None if read is None else Reader(read)
+        watch_work()
 
     def waits(self, errand: Errand) -> bool:
         """Tell whether an errand may have to wait for something."""
@@ -108,8 +109,6 @@ class Errands:
             except self.faults as why:
                 results = self._error(turn, why)
         self.turn = turn.entity = None
-        if not turn.method.is_sampled and turn.made is not None:
-            sample_fields(turn.made, turn.method)
         if getrefcount(turn.made) > 2 and turn.made is not None:  # the author's code has kept it
             seal(turn.made)
         turn.made = None  # which refers to the turn; no need for a garbage collection
@@ -204,8 +203,6 @@ class Errands:
             results.append(result)
             if turn.participants or (room and not _is_certain(room, turn, call, result)):
                 break
-            if not turn.method.is_sampled and turn.made is not None:
-                sample_fields(turn.made, turn.method)
             if turn.has_several:
                 turn.retire()
         if isinstance(turn, EntriesTurn):

@@ -5,11 +5,14 @@ from __future__ import annotations
 import inspect
 import logging
 import os
+import sys
 import sysconfig
 import traceback
 from contextlib import suppress
 from types import CodeType
 from typing import cast
+
+from .sources import is_library
 
 _HERE = os.path.dirname(os.path.abspath(__file__)) + os.sep
 _OTHERS = tuple(
@@ -63,6 +66,8 @@ def caller() -> tuple[str, int]:
     frame = inspect.currentframe()
     for _ in range(2):
         frame = frame and frame.f_back
+    while frame and frame.f_code.co_name == "__new__":  # of a metaclass
+        frame = frame.f_back
     return (frame.f_code.co_filename, frame.f_lineno) if frame else ("?", 0)
 
 
@@ -78,6 +83,14 @@ def _leads_to_author(code: CodeType) -> bool:
 def is_authors(file: str) -> bool:
     """Tell whether a file is outside of this package, the standard library and installed packages."""
     return not file.startswith((_HERE, "<", *_OTHERS))
+
+
+def is_in_project(file: str, kind: type[object]) -> bool:
+    """Tell whether a file is the author's. The package of a kind counts even if it is installed."""
+    if is_authors(file) and not is_library(file):
+        return True
+    top: str = getattr(sys.modules.get(kind.__module__.partition(".")[0]), "__file__", None) or ""
+    return bool(top) and file.startswith(top.removesuffix("__init__.py"))
 
 
 def short(file: str) -> str:

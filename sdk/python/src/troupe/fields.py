@@ -12,14 +12,15 @@ from .faults import Mistake
 from .limits import COLLECTION_NAME_BYTES_MAX, COLLECTIONS_MAX
 from .renames import stored_names
 from .shared_names import SHARED_FIELDS
+from .snapshots import Snapshot, depth_of, take
 from .values.classes import Makers, hints_of, maker_of_default
 from .values.compiled import identity_test_of, maker_of, writer_of
-from .values.conversions import Use
 from .values.hints import hint_of
 from .values.jsontext import code, read, write
 from .values.models import with_field_info
 from .values.records import Hint, Lossy, Misfit, Record, Unsuitable, Violation
-from .values.saved import check_same, write_checked
+from .values.saved import check_same, write_checked, write_stored
+from .values.tags import may_have_tags, restore, with_tags
 from .values.unions import is_mutable
 from .values.untyped import check_finite
 
@@ -83,6 +84,8 @@ class Fields:
         mutable = [name for name, hint in self.members.items() if is_mutable(hint)]
         # Tells whether the mutable fields of two states are the same objects. None: there are none.
         self.same_objects = identity_test_of(mutable) if mutable else None
+        # Of each such field: its name, and how many levels of containers it can have.
+        self.depths = tuple((name, depth_of(self.members[name])) for name in mutable)
         self._closed: Record | None = None  # the fields, where no others are allowed
 
     def _hint(self, name: str, annotation: Any) -> Hint:
@@ -108,7 +111,7 @@ class Fields:
             hint=self._hint(name, (*get_args(annotation), Any)[0]),
             version=self._cls.__troupe_options__.version,
         )
-        setattr(self._cls, name, CollectionField(name))
+        type.__setattr__(self._cls, name, CollectionField(name))
 
     def _name_collections(self) -> dict[str, Declared]:
         """Apply renames. Returns the collections by each name that a state may have for them."""
@@ -129,7 +132,7 @@ class Fields:
             raise self._mistake(f"needs a default value, such as `{name}: … = …`", name)
         self._defaults[name] = make
         try:
-            if not hint.fits(make()):
+            if write_stored(hint, make()) is None:
                 raise self._mistake(
                     f"defaults to {code(make())}, which is not of type {hint.code}", name
                 )
@@ -161,13 +164,19 @@ class Fields:
                 state = {key if found == name else found: value for found, value in state.items()}
         return state
 
+    def _restored(self, state: dict[str, Any]) -> dict[str, Any]:
+        """Return a state whose fields have what their tags stand for. Other members stay JSON."""
+        if not may_have_tags(state):
+            return state
+        return {k: restore(v) if k in self.record.members else v for k, v in state.items()}
+
     def load(self, state: dict[str, Any] | None) -> tuple[Any, dict[str, Any] | None]:
         """Return an entity with a state, which becomes the entity's, and what no field is for.
 
         Raises Misfit if the state is not one of this class.
         """
         entity: Any = object.__new__(self._cls)
-        others = self.record.read(self.with_stored_names(state or {}))
+        others = self.record.read(self._restored(self.with_stored_names(state or {})))
         entity.__dict__ = {
             name: others.pop(key) if key in others else self._defaults[name]()
             for name, key in self._keys.items()
@@ -191,9 +200,13 @@ class Fields:
         Such a value is a default, or older than the constraint. It may stay until it is changed.
         """
         values = entity.__dict__
-        return {
-            n: write(values[n]) for n in self.constrained if not self.members[n].keeps(values[n])
-        }
+        broken = (name for name in self.constrained if not self.members[name].keeps(values[name]))
+        return {name: write(with_tags(self.members[name], values[name])) for name in broken}
+
+    def snapshot(self, entity: Any) -> Snapshot:
+        """Return a snapshot of all that is inside of an entity's fields."""
+        values: dict[str, Any] = entity.__dict__
+        return [part for name, depth in self.depths for part in take([values.get(name)], depth)]
 
     def closed_entry_hint(self, field: str) -> Hint:
         """Return the hint of a collection's values that rejects unknown members."""
@@ -217,26 +230,26 @@ class Fields:
         given = self._closed.read(
             {
                 name: value
-                for name, value in state.items()
+                for name, value in self._restored(state).items()
                 if value is not None or name not in members or members[name].keeps(None)
             }
         )
-        return {
-            key: given[key] if key in given else self._defaults[name]()
-            for name, key in self._keys.items()
-        } | hidden
+        is_tagged = may_have_tags(state)
+        for name, key in self._keys.items():
+            if key not in given or is_tagged:
+                value = given[key] if key in given else self._defaults[name]()
+                given[key] = with_tags(members[key], value)
+        return {key: given[key] for key in self._keys.values()} | hidden
 
     # ---- writing ----
 
     def write(
-        self, entity: Any, others: dict[str, Any] | None, violations: Mapping[str, str], use: Use
+        self, entity: Any, others: dict[str, Any] | None, violations: Mapping[str, str]
     ) -> str:
         """Return an entity's state as JSON. Raises TypeError, which names the field."""
         values: dict[str, Any] = entity.__dict__
         title = self._cls.__name__
-        texts = {
-            key: self._write_field(n, values, violations, use) for n, key in self._keys.items()
-        }
+        texts = {key: self._write_field(n, values, violations) for n, key in self._keys.items()}
         for name in values.keys() - self.members.keys():
             raise TypeError(
                 f"{title} has no field {name}: declare it in the class with a type, `{name}: … = …`"
@@ -244,13 +257,11 @@ class Fields:
         texts |= {name: write(value) for name, value in (others or {}).items()}
         return "{" + ",".join(f"{write(name)}:{text}" for name, text in texts.items()) + "}"
 
-    def _write_field(
-        self, name: str, values: dict[str, Any], violations: Mapping[str, str], use: Use
-    ) -> str:
+    def _write_field(self, name: str, values: dict[str, Any], violations: Mapping[str, str]) -> str:
         title, hint = f"{self._cls.__name__}.{name}", self.members[name]
         if name not in values:
             raise TypeError(f"{title} was deleted; assign a value instead")
-        return write_checked(title, hint, values[name], use, tolerated=violations.get(name))
+        return write_checked(title, hint, values[name], violations.get(name))
 
     def verify(self, entity: Any, text: str) -> None:
         """Read a written state back. Raises TypeError if a value or a type differs."""

@@ -25,8 +25,8 @@ from .indexes.declared import check_index_placement, find_indexes
 from .limits import NAME
 from .methods import Method, no_answer
 from .policy.rules import Rules, check_placement
-from .reflection import signature_of
-from .shared import SharedData
+from .reflection import attributes_used, signature_of
+from .shared import protect_class
 from .shared_names import SHARED_METHODS, check_mixins
 from .tasks.definition import TaskFunction
 from .tasks.outcome import receiver_of
@@ -48,6 +48,7 @@ _HANDLES: dict[str, tuple[str, ...]] = {
     "event": ("on_event",),
     "sent": ("on_given_up",),
 }
+_CALL_DETAILS = ("id", "now", "caller")  # members of Entity that do not lead to the fields
 _BATCH_BYTES = 2048  # a smaller state costs little to write after each call
 _GIVEN_UP_OPTIONS = ("request", "code", "data")  # further parameters of `on_given_up`
 _HOOKS = tuple(dict.fromkeys(hook for hooks in _HANDLES.values() for hook in hooks))
@@ -109,7 +110,6 @@ class Kind:
         self.collections = self.fields.collections
         self.take_over = self.fields.take_over
         self.same_objects = self.fields.same_objects
-        self.shared = SharedData(cls, self.fields.annotations, self.mistake)
         self.methods = self._look_at_methods()
         self.indexes = find_indexes(self)
         self.history = find_history(self)
@@ -122,7 +122,6 @@ class Kind:
         self.started: dict[str, TaskFunction[..., Any]] = {}
         self.warnings = [
             *self.fields.warnings,
-            *self.shared.warnings,
             *(warning for method in self.methods.values() for warning in method.warnings),
             *(self.mistake(f"has ambiguous events: {w}") for w in warnings_of(self.events)),
         ]
@@ -140,6 +139,7 @@ class Kind:
         for method in self.methods.values():
             if method.reads:
                 method.answer = answerer_of("read", method.reply, {})
+                method.depths = self._reachable_depths(method)
             elif not self.view and not self.indexes:
                 fields, stored = self.fields.members, self.fields.renamed
                 method.answer = answerer_of(method.keep or "durable", method.reply, fields, stored)
@@ -149,6 +149,14 @@ class Kind:
         self.waits = any(inspect.iscoroutinefunction(getattr(cls, name, None)) for name in dir(cls))
         if self.start.waits:
             raise self.start.mistake(f"cannot be async: {_HOLDS_UP}")
+        protect_class(cls, base, self.fields, self.mistake)
+
+    def _reachable_depths(self, method: Method) -> tuple[tuple[str, int], ...]:
+        """Return the mutable fields that a method can reach, so that only those are compared."""
+        used = attributes_used(method.function)
+        if used is None or not used <= {*self.fields.members, *self.collections, *_CALL_DETAILS}:
+            return self.fields.depths
+        return tuple(field for field in self.fields.depths if field[0] in used)
 
     def _describe_method(self, method: Method) -> dict[str, Any]:
         if not method.terms.repeatable or method.reads:
@@ -163,11 +171,7 @@ class Kind:
         return {**described, "batch_bytes": _BATCH_BYTES}
 
     def make_strict(self) -> None:
-        """Check more, at the cost of time, as in tests and ``troupe dev``.
-
-        Each state is read back and compared. A call fails if it changes class data, changes its
-        entity in a @read method, or stores a value that loses its type.
-        """
+        """Read each state and entry back after writing it, as tests and ``troupe dev`` do."""
         self.strict = True
         for method in self.methods.values():
             method.answer = no_answer
@@ -250,7 +254,9 @@ class Kind:
         return any(terms_of(f) or terms_of(getattr(f, "__wrapped__", None)) for f in found)
 
     def _method(self, name: str, function: Callable[..., Any], *, open: bool) -> Method:
-        return Method(self.cls.__name__, name, function, open=open)
+        method = Method(self.cls.__name__, name, function, open=open)
+        method.depths = self.fields.depths
+        return method
 
     def has(self, name: str) -> bool:
         """Tell whether the class, and not its base, has a method of that name."""

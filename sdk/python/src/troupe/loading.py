@@ -52,7 +52,6 @@ def load(names: list[str], *, strict: bool = False) -> Application:
         if (other.file, other.where) != (task.file, task.where) or _is_twin(task, other):
             raise task.mistake(f'is also defined in {other.where}; set `name="…"` for one of them')
         task.check()
-        task.strict = strict
     if not kinds and not tasks:
         raise Mistake("found only middleware: add a file with kinds or tasks", " ".join(names))
     return Application(kinds, tasks, layers_of(values))

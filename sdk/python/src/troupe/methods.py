@@ -85,9 +85,8 @@ class Method:
         self.reads = self.keep == "read"
         self.waits = inspect.iscoroutinefunction(function)
         self.suits_batches = False  # at its last run in batches.py
-        self.runs = 0  # a @read method's calls so far
-        self.is_sampled = False  # late.py has a recent sample of a call
-        self.blamed = False  # a @read method was seen to change something
+        self.depths: tuple[tuple[str, int], ...] = ()  # see Fields.depths; set by its kind
+        self.blamed = False  # a roles method was seen to change something
         try:
             self._look(open)
         except Unsuitable as why:

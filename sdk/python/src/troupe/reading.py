@@ -1,49 +1,31 @@
-"""Notices ``@read`` methods that change their entity, for the change is lost.
-
-That a field has got another value is seen at each call, for next to nothing. What has happened inside of
-a list, say, shows only in the JSON text of the fields. The texts are compared at each call where code is
-written, in ``troupe dev`` and in tests. Elsewhere they are at the calls 1, 2, 4, 8 … of each method.
-"""
+"""Notices code that changes its entity although it may only read, for the change would be lost."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any, TypeAlias
+from typing import Any
 
+from . import snapshots
 from .methods import Method
-from .values.jsontext import code, read, write
 
-# The fields, and at some calls what is in them.
-Before: TypeAlias = "tuple[dict[str, Any], dict[str, Any] | None]"
+# A copy of the fields, and a snapshot of each field that can change in place, if there are any.
+type Before = tuple[dict[str, Any], list[tuple[str, snapshots.Snapshot]] | None]
 
 
-def before(method: Method, fields: dict[str, Any], always: bool) -> Before:
-    """Note an entity's fields before a method reads them. ``always``: look into them at each call."""
-    n = method.runs = method.runs + 1
-    return fields.copy(), _values(fields) if always or not n & (n - 1) else None
+def before(method: Method, fields: dict[str, Any], _always: bool = True) -> Before:
+    """Note an entity's fields before a method reads them."""
+    if not method.depths:
+        return fields.copy(), None
+    inside = [(name, snapshots.take([fields[name]], depth)) for name, depth in method.depths]
+    return fields.copy(), inside
 
 
 def changed(noted: Before, fields: dict[str, Any]) -> list[str]:
     """Return the names of fields that are not as they were."""
-    old, values = noted
-    if values is not None:
-        old, fields = values, _values(fields)
+    old, inside = noted
+    names = [name for name, snapshot in inside if snapshots.changes(snapshot)] if inside else []
     if fields == old:
-        return []
-    return sorted(name for name in {*fields, *old} if _differ(name, fields, old))
-
-
-def _differ(name: str, one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
-    return name not in one or name not in other or one[name] != other[name]
-
-
-def _values(fields: Mapping[str, Any]) -> dict[str, Any]:
-    """Return each field as JSON has it, so that equal ones are equal."""
-    return {name: _value(value) for name, value in fields.items()}
-
-
-def _value(value: Any) -> Any:
-    try:
-        return read(write(value))
-    except TypeError, ValueError, RecursionError:  # only a change can have made that
-        return code(value)
+        return names
+    replaced = (
+        n for n in {*fields, *old} if n not in fields or n not in old or fields[n] != old[n]
+    )
+    return sorted({*names, *replaced})

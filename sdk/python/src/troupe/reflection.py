@@ -1,10 +1,14 @@
 """Looks at an author's function, whose annotations and imports Python may evaluate late."""
 
+import dis
 import inspect
 from annotationlib import Format
 from collections.abc import Callable
-from types import LazyImportType
+from itertools import pairwise
+from types import CodeType, LazyImportType
 from typing import Any
+
+_INTROSPECTION = frozenset(("locals", "vars", "eval", "exec", "super", "_getframe", "currentframe"))
 
 
 def signature_of(function: Callable[..., Any]) -> inspect.Signature:
@@ -21,3 +25,22 @@ def global_of(function: Any, name: str) -> Any:
         return value.resolve()
     except Exception:  # noqa: BLE001  # Python raises it again where the name is used
         return None
+
+
+def attributes_used(function: Callable[..., Any]) -> set[str] | None:
+    """Return the attributes that a method reads from ``self``. None: it may do more with ``self``."""
+    code: CodeType | None = getattr(function, "__code__", None)
+    if code is None or code.co_argcount == 0 or not _INTROSPECTION.isdisjoint(code.co_names):
+        return None
+    me = code.co_varnames[0]
+    if me in code.co_cellvars:
+        return None
+    names: set[str] = set()
+    for step, following in pairwise(dis.get_instructions(code)):
+        used: tuple[Any, ...] = step.argval if step.argval.__class__ is tuple else (step.argval,)
+        if step.opcode not in dis.haslocal or me not in used:
+            continue
+        if me in used[:-1] or "LOAD_FAST" not in step.opname or following.opname != "LOAD_ATTR":
+            return None
+        names.add(following.argval)
+    return names

@@ -1,60 +1,128 @@
-"""Finds mutable class attributes. All entities of a worker share them, and they are never saved.
+"""Makes class attributes read-only. All entities of a worker share them, and they are never saved.
 
-They are taken for constants, and reported if they change. An empty one also gets a warning when the
-class is loaded, because it is probably a field without a type. ``ClassVar`` says that the sharing is meant.
+``ClassVar`` says that the sharing is meant.
 """
 
 from __future__ import annotations
 
-from collections import ChainMap, UserDict, UserList, deque
 from collections.abc import Mapping
-from types import MappingProxyType, SimpleNamespace
-from typing import Any, Final
+from copy import deepcopy
+from functools import cache
+from types import MemberDescriptorType
+from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, Protocol
 
-from .faults import Mistake
-from .fields import Blame, origin_of
-
-_CONTAINERS = (list, dict, set, bytearray, deque)
-_WATCHED = (*_CONTAINERS, tuple, MappingProxyType, SimpleNamespace, ChainMap, UserDict, UserList)
-
-
-def _may_change(value: Any) -> bool:
-    """Tell whether a constant can change. A frozen dataclass can, if it has a list."""
-    marks = ("__dataclass_params__", "__pydantic_fields_set__")
-    return any(hasattr(value.__class__, mark) for mark in marks) or isinstance(value, _WATCHED)
+from .fields import Blame, Fields, origin_of
+from .observing.current import current_attempt, current_turn
+from .values.classes import hints_of
+from .values.frozen import Unfreezable, freeze
 
 
-class SharedData:
-    """The mutable attributes of a class that are not fields."""
+def _advice(name: str) -> str:
+    return (
+        f"is shared by all entities of a worker and is never saved. To save it for each entity, "
+        f"declare `{name}: <its type> = …` and change `self.{name}`; to share it, declare "
+        f"`{name}: ClassVar = …`; to change a copy, use `copy.deepcopy`"
+    )
 
-    def __init__(self, cls: type[Any], annotations: Mapping[str, Any], mistake: Blame) -> None:
-        """Look at the class and its bases."""
-        self._cls, self._mistake = cls, mistake
-        self.warnings: list[Mistake] = []
-        self._constants: dict[str, str] = {}  # the repr of each
-        attributes = {n: v for owner in reversed(cls.__mro__) for n, v in vars(owner).items()}
-        for name, value in attributes.items():
-            is_final = origin_of(annotations.get(name)) is Final
-            if name.endswith("__") or (name in annotations and not is_final):
+
+def _complaint(cls: type[Any], name: str) -> str:
+    return f"{cls.__name__}.{name} is read-only, because it {_advice(name)}"
+
+
+def _is_pythons(name: str) -> bool:
+    return name.endswith("__") or name.startswith("_abc_") or name == "_is_protocol"
+
+
+@cache
+def _class_variables(cls: Any) -> frozenset[str]:
+    return frozenset(name for name, hint in hints_of(cls).items() if origin_of(hint) is ClassVar)
+
+
+def _check_assignment(cls: Any, name: str) -> None:
+    """Raise TypeError in a method or task. A module or a test may still set up the class."""
+    if _is_pythons(name) or (current_turn() is None and current_attempt.get() is None):
+        return
+    if "__troupe_options__" in vars(cls) and name not in _class_variables(cls):
+        raise TypeError(_complaint(cls, name))
+
+
+class _Absent:
+    """Hides a member of a metaclass, so that a kind can use its name."""
+
+    def __get__(self, *_: object) -> NoReturn:
+        raise AttributeError("register")
+
+
+if TYPE_CHECKING:
+    _Mixable = type
+else:
+    _Mixable = type(Protocol)  # so that a kind can also inherit from an ABC or a Protocol
+
+
+class EntityType(_Mixable):
+    """The metaclass of Entity, which refuses assignments through the class."""
+
+    register = _Absent()
+    __instancecheck__ = type.__instancecheck__
+    __subclasscheck__ = type.__subclasscheck__
+
+    def __new__(
+        cls, name: str, bases: tuple[type, ...], body: dict[str, Any], /, **options: Any
+    ) -> EntityType:
+        """Make a class, which is an ABC only if one of its bases is."""
+        if any(hasattr(base, "_abc_impl") for base in bases):
+            return super().__new__(cls, name, bases, body, **options)
+        return type.__new__(cls, name, bases, body, **options)
+
+    def __setattr__(cls, name: str, value: object) -> None:
+        """Assign a class attribute, unless that would leak between entities."""
+        _check_assignment(cls, name)
+        super().__setattr__(name, value)
+
+    def __delattr__(cls, name: str) -> None:
+        """Delete a class attribute, on the same terms."""
+        _check_assignment(cls, name)
+        super().__delattr__(name)
+
+
+def protect_class(cls: Any, base: Any, fields: Fields, mistake: Blame) -> None:
+    """Freeze the attributes of a kind's class, and of its bases. Raises Mistake."""
+    seen: set[str] = set()
+    owners: tuple[type[object], ...] = cls.__mro__
+    for owner in owners:
+        for name, value in list(vars(owner).items()) if owner is not base else ():
+            is_hidden = name in seen
+            seen.add(name)
+            if _is_pythons(name) or name in _class_variables(cls):
                 continue
-            if _may_change(value):
-                self._constants[name] = repr(value)
-            if isinstance(value, _CONTAINERS) and (not value or name == "renamed"):
-                self.warnings.append(self._blame("is", name))
+            _check_attribute(cls, name, value, fields, mistake)
+            if issubclass(owner, base) and name in _class_variables(owner):
+                continue
+            if name in fields.members and not _is_plain(value):
+                continue
+            try:  # a field's default is frozen as a copy, since each new entity copies it
+                given = deepcopy(value) if name in fields.members else value
+                frozen = freeze(given, cls, _complaint(owner, name))
+            except Unfreezable as why:
+                raise mistake(f"has a changing {why}, which {_advice(name)}", name) from None
+            if frozen is not value and issubclass(owner, base):
+                type.__setattr__(owner, name, frozen)
+            elif frozen is not value and not is_hidden:  # other classes may use the mixin, too
+                type.__setattr__(cls, name, frozen)
 
-    def _blame(self, how: str, name: str) -> Mistake:
-        keyword = f". To rename fields, write `class {self._cls.__name__}(Entity, renamed={{…}})`"
-        return self._mistake(
-            f"{how} shared by all entities of a worker and is never saved. To save it for each "
-            f"entity, write `{name}: <its type> = …`; to share it, `{name}: ClassVar = …`"
-            + (keyword if name == "renamed" else ""),
-            name,
+
+def _is_plain(default: object) -> bool:
+    """Tell whether a field's default is a value, and not a description such as ``field(…)``."""
+    return type(default).__name__ not in ("Field", "FieldInfo") and not hasattr(default, "__get__")
+
+
+def _check_attribute(cls: type[Any], name: str, value: Any, fields: Fields, blame: Blame) -> None:
+    if isinstance(value, MemberDescriptorType):
+        raise blame(
+            "is a slot, which is never saved: remove `__slots__`, and declare a field", name
         )
-
-    def changed(self) -> Mistake | None:
-        """Return a constant that has changed since the last look."""
-        for name, before in self._constants.items():
-            now = self._constants[name] = repr(getattr(self._cls, name, None))
-            if now != before:
-                return self._blame("has changed, but is", name)
-        return None
+    names = fields.members.keys() | fields.collections.keys()
+    is_mapping = issubclass(value.__class__, Mapping)
+    if name == "renamed" and name not in names and is_mapping and names & value.keys():
+        advice = f"write `class {cls.__name__}(Entity, renamed={{…}})`"
+        raise blame(f"has no effect in the class body: {advice}", name)

@@ -7,7 +7,6 @@ the next call starts from that text, and calls that end well cost no copy.
 
 from __future__ import annotations
 
-import logging
 from asyncio import CancelledError
 from collections.abc import Awaitable, Callable, Generator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
@@ -36,6 +35,7 @@ from .fields import WATCHERS, take_hidden
 from .frames import UNREADABLE, WHY, Errand, ErrandCall, local_errand
 from .indexes.rows import write_rows
 from .kinds import Kind
+from .late import Work, check_work
 from .limits import VIEW_BYTES_MAX, check_size
 from .methods import UNCHANGED, Method
 from .notes import write_error, write_note
@@ -43,10 +43,12 @@ from .observing.api import CallInfo, Layer
 from .observing.observation import Observation
 from .reading import Before, before, changed
 from .refusals import write_refusal
-from .values.conversions import storage
-from .values.jsontext import code, is_whole, read, write, write_line, write_public
+from .snapshots import Snapshot
+from .values import jsontext
+from .values.jsontext import TAG_PREFIX, code, is_whole, read, write, write_line, write_public
 from .values.records import Misfit
 from .values.saved import write_outgoing
+from .values.tags import may_have_tags
 
 # Calls another entity: who asks, the other one's kind and id as JSON, the method, the request as
 # JSON, and after how many ms an answer is of no use.
@@ -72,8 +74,6 @@ _REFUSED: Any = object()  # in place of a state from outside that the class does
 _NOTHING: dict[str, Any] = {}
 _OVER = "over"  # replaces the type of the last call when an errand of several calls has ended
 _NO_CALL = local_errand("", "", 0).calls[0]  # of a turn in which none has begun
-
-_logger = logging.getLogger("troupe")
 
 
 def _quickly(text: Callable[[Any], str | None], value: Any) -> str | None:
@@ -142,6 +142,8 @@ class Turn:
         "observation",
         "participants",
         "questions",
+        "shared_hook",
+        "started",
     )
 
     def open(self, kind: Kind, errand: Errand, host: Host) -> Turn:
@@ -158,6 +160,8 @@ class Turn:
         self.ends = False  # the entity is to be deleted
         self.participants: tuple[str, ...] = ()  # the entities that the call has added by `also`
         self.questions: int  # so many the call has asked other entities; only async methods do
+        self.shared_hook = ""  # "view" or "index" while that runs; its result is for all callers
+        self.started: list[Work] | None = None  # by the call; see late.py
         self._state: Any = errand.state
         self._others: dict[str, Any] | None = None  # of the state: what the class has no field for
         self._violations: dict[str, str]  # see Fields.violations; set if there are constraints
@@ -182,6 +186,7 @@ class Turn:
     @property
     def identity(self) -> str:
         """A text that is the same in each run of the current call, and differs for other calls."""
+        self._check_is_personal("key")
         return f"{self.kind.name}/{self.id} {self.current().random}{getattr(self, '_scope', '')}"
 
     @property
@@ -201,6 +206,14 @@ class Turn:
                 "read `caller` and `key` in the method, and pass them on"
             )
         return self.call
+
+    def _check_is_personal(self, name: str) -> None:
+        """Raise TypeError if the running code has one result for all callers."""
+        if self.shared_hook:
+            raise TypeError(
+                f"{self.kind.cls.__name__}.{self.shared_hook} cannot use `self.{name}`, because all "
+                "callers get its result; use a @read method for what depends on the caller"
+            )
 
     @property
     def watchers(self) -> list[str] | bool:
@@ -230,7 +243,7 @@ class Turn:
             raise Unimplemented(self.kind.lacks(call.name))
         self.method = method
         if method.reads:
-            self._before: Before = before(method, entity.__dict__, self.kind.strict)
+            self._before: Before = before(method, entity.__dict__)
         if self.host.observes:
             return self.surround(method, request)
         return method.call(entity, request)
@@ -261,6 +274,14 @@ class Turn:
         return CallInfo(
             self.kind.name, self.id, name, c.via, c.request, c.caller, c.sender, c.trace, again
         )
+
+    @property
+    def own_info(self) -> CallInfo:
+        """The current call, as the author's code sees it. Shared results are made for nobody."""
+        hook = self.shared_hook
+        if not hook or self.call.type == hook:
+            return self.info
+        return CallInfo(self.kind.name, self.id, hook, hook, None, Caller(), None, None, self.again)
 
     def observe(self, hook: str = "", user: str = "", *, is_alone: bool = True) -> Observation:
         """Begin to observe the current call, or its presence hook for a user."""
@@ -307,7 +328,7 @@ class Turn:
             self._others = None
         self._state = _USED
         kind = self.kind
-        entity = kind.take_over(state)
+        entity = None if jsontext.has_read_tag and may_have_tags(state) else kind.take_over(state)
         if entity is None:  # a new one, or one whose fields are not as JSON has them
             try:
                 entity, self._others = kind.fields.load(state)
@@ -370,6 +391,10 @@ class Turn:
     def end(self, reply: Any) -> str:
         """Return the result of a call that has worked."""
         method, result = self.method, None
+        if self.started is not None:
+            self._check_started()
+        if method.reads:
+            self._end_reading()
         if self._others is None and not self.effects and not self.ends:  # nearly always
             try:
                 result = method.answer(reply, _NOTHING if method.reads else self.entity.__dict__)
@@ -380,13 +405,25 @@ class Turn:
         if not result.isascii() and not is_whole(result):
             return self._end(reply)
         if method.reads:
-            self._end_reading()
+            self.entity = None  # the next call starts from what is saved
+        elif "$" in result and TAG_PREFIX in result:  # data that looks like a tag
+            return self._end(reply)
         else:
             self._saved = result
         return result
 
+    def _check_started(self) -> None:
+        """Raise TypeError if the call leaves work running that could change the state."""
+        started, self.started = self.started, None
+        if started is not None:
+            check_work(started, self.kind.cls, self.method.title, self._snapshot)
+
+    def _snapshot(self) -> Snapshot:
+        return self.kind.fields.snapshot(self.entity)
+
     def end_batched(self, reply: Any) -> str | None:
         """Return a result without the state, or None if the next call needs a reloaded entity."""
+        self._check_started()
         same = self.kind.same_objects
         if self.ends or (same and not same(self.entity.__dict__, self._loaded)):
             return None
@@ -400,14 +437,10 @@ class Turn:
             return '["read",null,null,[]]'
         method, effects = self.method, self.effects
         keep = "delete" if self.ends else method.keep or _KEEP.get(self.call.type, "durable")
-        if self.kind.strict and (mistake := self.kind.shared.changed()):
-            raise TypeError(mistake.text)
         told, state, rows = self._write_reply(reply), "null", ""
         if keep == "read" or keep == "delete":
-            if keep == "read":
-                self._end_reading()
-                if self.kind.indexes:
-                    rows = self._rows_of_read()
+            if keep == "read" and self.kind.indexes:
+                rows = self._rows_of_read()
             self.entity = None  # the next call starts from what is saved
         else:
             usual = self._write_usual_state()
@@ -432,7 +465,11 @@ class Turn:
         if not self.kind.indexes:
             return ""
         tolerant = self.call.type in _LOADS
-        return f",{write_rows(self.kind, self.id, state, entity, tolerant=tolerant)}"
+        self.shared_hook = "index"
+        try:
+            return f",{write_rows(self.kind, self.id, state, entity, tolerant=tolerant)}"
+        finally:
+            self.shared_hook = ""
 
     def _rows_if_new(self) -> str:
         """Return the rows for a result without a state, if that result could create the entity."""
@@ -457,15 +494,17 @@ class Turn:
         """Return the state as JSON, or None if it needs a conversion or a closer check."""
         entity, fields = self.entity, self.kind.fields
         text = _quickly(fields.text, entity.__dict__) if self._others is None else None
-        if text is not None and self.kind.strict:
+        if text is None or ("$" in text and TAG_PREFIX in text):
+            return None
+        if self.kind.strict:
             fields.verify(entity, text)
         return text
 
     def _write_any_state(self) -> str:
-        entity, fields, strict = self.entity, self.kind.fields, self.kind.strict
+        entity, fields = self.entity, self.kind.fields
         violations = getattr(self, "_violations", _NOTHING)
-        text = fields.write(entity, self._others, violations, storage(strict=strict))
-        if strict:
+        text = fields.write(entity, self._others, violations)
+        if self.kind.strict:
             fields.verify(entity, text)
         return text
 
@@ -481,7 +520,11 @@ class Turn:
 
     def _view(self) -> str:
         participants = self.participants
-        text = write_public(self.entity.view())
+        self.shared_hook = "view"
+        try:
+            text = write_public(self.entity.view())
+        finally:
+            self.shared_hook = ""
         if self.participants is not participants:
             raise TypeError("`view` cannot use `also`; use a method or a reminder")
         check_size(
@@ -494,18 +537,12 @@ class Turn:
         return f'["view",{text}]'
 
     def _end_reading(self) -> None:
-        """Say so if a @read method has changed something: to its author, or once in the log."""
-        method, entity = self.method, self.entity
-        self.entity = None  # the next call starts from what is saved
-        names = changed(self._before, entity.__dict__)
-        if not names or method.blamed:
-            return
-        fields = ", ".join(f"`{name}`" for name in names)
-        text = f"{method.title} is @read but changed {fields}"
-        if self.kind.strict:
-            raise TypeError(text)
-        method.blamed = True
-        _logger.error("%s; the change is discarded. Use another decorator (%s)", text, method.where)
+        """Raise TypeError if a @read method has changed its entity."""
+        if names := changed(self._before, self.entity.__dict__):
+            raise TypeError(
+                f"{self.method.title} is @read but changed {', '.join(f'`{n}`' for n in names)}, and "
+                "the change would be lost: use another decorator, such as @durable, or change a copy"
+            )
 
     def run(self, call: ErrandCall) -> str:
         """Run a call that does not wait, of whatever type, and return its result."""
@@ -531,6 +568,7 @@ class Turn:
         self._scope = f" {user}"
         try:
             yield
+            self._check_started()
             self._write_state()
         except (Exception, CancelledError) as why:  # a timeout arrives as TookTooLong
             if isinstance(why, CancelledError) and self.is_cancelled():
@@ -540,7 +578,7 @@ class Turn:
             log_fault(why, "%s.%s failed", self.kind.cls.__name__, hook, troupe_hook=place)
             self.entity.__dict__ = self.kind.fields.load(read(state))[0].__dict__
             del self.effects[effects:]
-            self.ends = ends
+            self.ends, self.started = ends, None
         finally:
             self._scope = ""
 
@@ -552,10 +590,11 @@ class Turn:
         self.effects = []
         self.method = self.kind.start
         entity = self._load()
-        before = write(entity.__dict__)
+        noted = before(self.method, entity.__dict__)
         with self._observe_hook("on_start"):
             entity.on_start()
-        after = None if _quickly(write, entity.__dict__) == before else self._write_state()
+        self._check_started()
+        after = self._write_state() if changed(noted, entity.__dict__) else None
         if self.kind.view:
             self.effects.append(self._view())
         if after is None:
@@ -621,10 +660,11 @@ class Turn:
             with self._observe_hook("on_taken"):
                 entity.on_taken()
         else:
-            before = self.kind.fields.load(call.request)[0]
-            before._turn = self
+            earlier = self.kind.fields.load(call.request)[0]
+            earlier._turn = self
             with self._observe_hook("on_reread"):
-                entity.on_reread(before)
+                entity.on_reread(earlier)
+        self._check_started()
         if self.kind.view:
             self.effects.append(self._view())
         return self._keep_in_memory(self._write_state())
@@ -645,7 +685,7 @@ class Turn:
                 why, "%s raised Refused, but there is no caller to receive it", self.method.title
             )
             return self.failed(why)
-        self.entity, self.participants = None, ()
+        self.entity, self.participants, self.started = None, (), None
         if isinstance(why, Misfit) and self.call.type == "call":
             result = f'["unfit",{write_line(why.text)}]'
         else:
@@ -664,7 +704,7 @@ class Turn:
 
     def failed(self, why: BaseException) -> str:
         """Return the result of a call whose method has a fault."""
-        self.entity, self.participants = None, ()
+        self.entity, self.participants, self.started = None, (), None
         self._drops_offer()
         method = self.method
         self.blame(why)
@@ -690,6 +730,7 @@ class Turn:
 
     def caller(self) -> Caller:
         """Return who has made the call under way."""
+        self._check_is_personal("caller")
         return self.current().caller
 
     def place(self) -> int | None:
@@ -700,6 +741,7 @@ class Turn:
 
     def details(self) -> Call:
         """Return what is rarely asked for."""
+        self._check_is_personal("call")
         call = self.call
         due, left = call.due_ms, call.left_ms
         return Call(

@@ -8,7 +8,6 @@ tasks there; all others still run at once.
 from __future__ import annotations
 
 import asyncio
-import logging
 import time
 from collections.abc import Awaitable, Mapping
 from contextlib import suppress
@@ -19,9 +18,8 @@ from typing import Any
 from .connection import Closed, Connection
 from .declining import Starts
 from .errands import Errands
-from .frames import Cancel, Declined, Do, Errand, Message, Page, Ping, page_of
+from .frames import Cancel, Declined, Do, Errand, Message, Page, page_of
 from .kinds import Kind
-from .late import look_for_late_writes
 from .logs import send_unfinished, to_node, unfinished
 from .methods import Method
 from .observing.current import serving
@@ -33,8 +31,6 @@ from .waiting import Steps, in_time
 from .watchdog import watched
 
 _QUIET = 0.2  # s without errands, after which none is on its way any more
-
-_logger = logging.getLogger("troupe")
 
 
 class Worker(Session):
@@ -58,7 +54,6 @@ class Worker(Session):
         self._gathers = Lock()  # held by who takes something out of these lists
         self._may_wait = any(kind.waits for kind in kinds.values())
         self._heard = 0.0  # when the last message came
-        self._pings = 0
 
     def run(self) -> None:
         """Work until the node wants no more. Raises TurnedAway, NodeTooOld or OSError."""
@@ -79,14 +74,11 @@ class Worker(Session):
     def handle(self, message: Message) -> None:
         """Handle a message from the node."""
         self._heard = time.monotonic()
-        look_for_late_writes(self._heard)
         if isinstance(message, Do):
             self._do(message.errands)
             return
         super().handle(message)
-        if isinstance(message, Ping):
-            self._look_at_constants()
-        elif isinstance(message, Declined):
+        if isinstance(message, Declined):
             self._starts.confirm()
         elif isinstance(message, Cancel):
             for errand in message.numbers:
@@ -95,13 +87,6 @@ class Worker(Session):
                     self._tasks.pop(errand).cancel()
         if self.is_dismissed:
             self._flush()
-
-    def _look_at_constants(self) -> None:
-        """Warn of class data that has changed. Looks at the pings 1, 2, 4, 8 and so on."""
-        n = self._pings = self._pings + 1
-        for kind in self.errands.kinds.values() if n & (n - 1) == 0 else ():
-            if mistake := kind.shared.changed():
-                _logger.warning("%s", mistake)
 
     def _do(self, errands: list[Errand]) -> None:
         serving.errands, host = self.errands, self.errands.host

@@ -8,6 +8,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 import time
 import unittest
 from http.client import HTTPConnection
@@ -59,12 +60,17 @@ class Shop(unittest.TestCase):
     def setUp(self) -> None:
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
-        worker = f"{sys.executable} -m troupe {EXAMPLE}/orders.py {EXAMPLE}/wallets.py"
-        self.cluster = stack.enter_context(Cluster(1, "--worker", worker))
+        worker = f"{sys.executable} -m troupe {EXAMPLE}/kinds.py"
+        secret = Path(stack.enter_context(tempfile.TemporaryDirectory()), "secret")
+        secret.touch(0o600)
+        secret.write_text("0123456789abcdef" * 4)
+        options = "--worker", worker, "--acl", "@default", "--cluster-secret-file", str(secret)
+        self.cluster = stack.enter_context(Cluster(1, *options))
         self.port = free_port()
         self.env = {
             **os.environ,
             "PYTHONPATH": f"{ROOT}/sdk/python/src:{packages.FOLDER}",
+            "TROUPE_SECRET": secret.read_text(),
             "TROUPE_NODE": self.cluster.address,
             "WEBHOOK_SECRET": f"whsec_{base64.b64encode(KEY).decode()}\r\n",
             "no_proxy": "*",

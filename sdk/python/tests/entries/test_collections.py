@@ -44,9 +44,8 @@ class Diary(Entity, version=1, renamed={"texts": "notes"}):
     async def copies(self) -> bool:
         days = {date.min}
         self.days.set("a", days)
-        days.clear()
-        (await self.days.get("a", days)).clear()
-        return await self.days.get("a") == {date.min}
+        again = await self.days.get("a")
+        return again == days and again is not days
 
     @read
     def look(self, code: str) -> Any:
@@ -120,15 +119,15 @@ class InWorld(unittest.TestCase):
         self.assertEqual("INVALID_ARGUMENT", caught.exception.status)
 
     def test_an_old_chat_is_upgraded_once(self) -> None:
-        chat = self.world(Chat, "a")
+        chat = self.world(Chat, "a", caller="cat")
         self.world.put(chat, json.loads(OLD_CHAT))
-        self.assertEqual(3, chat.say("cat", "hi"))
+        self.assertEqual(3, chat.say("hi"))
         self.world.crash()
         lines = [Line("ann", "hello"), Line("bob", "grüß dich"), Line("cat", "hi")]
         self.assertEqual(list(enumerate(lines, 1)), chat.page())
 
     def test_a_wallet_remembers_payments_for_days(self) -> None:
-        world, wallet = self.world, self.world(Wallet, "ann")
+        world, wallet = self.world, self.world(Wallet, "ann", trusted=True)
         for day in range(4):
             wallet.top_up("p0", 100)
             wallet.top_up(f"p{day}", 100)
@@ -213,5 +212,5 @@ class Classes(unittest.TestCase):
     def test_a_standalone_instance(self) -> None:
         cls: Any = Chat
         chat = cls(lines=[Line("ann", "a")])
-        self.assertEqual(2, chat.say("bob", "b"))
+        self.assertEqual(2, chat.say("b"))
         self.assertEqual([(1, Line("ann", "a"))], asyncio.run(chat.page(before=2)))

@@ -187,7 +187,10 @@ class MergedReads(unittest.TestCase):
             await asyncio.wait(tasks)
 
         self.read.side_effect = lambda *_: self.loop.create_future()
-        self.assertEqual([["durable", None, {}, []]] * 2, self.invoke(first, second))
+        with self.assertLogs("troupe"):
+            abandoned, following = self.invoke(first, second)
+        self.assertRegex(abandoned[1], "late .* still runs")
+        self.assertEqual(["durable", None, {}, []], following)
         for task in tasks:
             self.assertRaisesRegex(RuntimeError, "after its call ended", task.result)
 

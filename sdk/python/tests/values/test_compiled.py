@@ -11,7 +11,6 @@ from typing import Any, Literal, TypedDict
 
 from troupe import Entity, durable
 from troupe.entity import kind_of
-from troupe.values.conversions import Use
 from troupe.values.jsontext import write
 from troupe.values.records import Misfit
 
@@ -132,7 +131,7 @@ def written(kind: Any, fields: dict[str, Any]) -> Any:
     entity = object.__new__(kind.cls)
     entity.__dict__ = fields
     try:
-        return json.loads(kind.fields.write(entity, None, {}, Use.STRICT))
+        return json.loads(kind.fields.write(entity, None, {}))
     except TypeError, ValueError, AttributeError:
         return None
 

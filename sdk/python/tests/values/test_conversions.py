@@ -1,4 +1,4 @@
-"""Values that JSON changes: which are converted with a warning, and which are refused."""
+"""Values that JSON changes: which are stored with a tag, converted with a warning, or refused."""
 
 import json
 import logging
@@ -19,13 +19,14 @@ import packages  # noqa: F401
 import pydantic
 from typing_extensions import TypedDict
 
-from troupe import Entity, Internal, Outcome, Table, Task, durable, task
+from troupe import Entity, Outcome, Table, Task, Unavailable, durable, task
 from troupe.client.transactions import Transaction
 from troupe.entity import kind_of
 from troupe.errands import Errands
 from troupe.frames import errands_of
 from troupe.test import World
 from troupe.values import conversions
+from troupe.values.jsontext import read
 
 EVE = datetime(2030, 12, 24, 18, tzinfo=ZoneInfo("Europe/Berlin"))
 PLAIN, ZONED = "2030-12-24T18:00:00+01:00", "2030-12-24T18:00:00+01:00[Europe/Berlin]"
@@ -112,8 +113,18 @@ LOSSY = [
     (float("nan"),),
     (object(),),
 ]
+TAGGED = [
+    *(EVE, EVE.date(), EVE.time(), timedelta(days=-1.5), UUID(int=0), Decimal("12.50"), b"x"),
+    *((1, (EVE,)), {1}, frozenset([(1, 2)]), {1: "a", "1": "b", None: 1.5}),
+    *({"$py.decimal": "1"}, {"$py.dict": [["$py.set", [Decimal(1)]]]}, {"$date": PLAIN}, "$py.set"),
+]
+UNTAGGED = [
+    *(Status.PAID, Colour.RED, Level.LOW, Point(1), Rows([1]), OrderedDict(a=1), Counter("aa")),
+    *({Status.PAID: 1}, Note(EVE, {}), Model(), Decimal("NaN"), EVE.replace(tzinfo=Summer())),
+    *((float("nan"),), (object(),)),
+]
 
-script: list[Any] = [None]
+script: list[Any] = [None, None]
 
 
 @task
@@ -123,8 +134,11 @@ async def work(t: Task, given: Any) -> Any:
 
 
 @task
-async def pause(t: Task) -> None:
-    await t.checkpoint(EVE)
+async def pause(t: Task) -> str:
+    if t.resumed is None:
+        await t.checkpoint(script[1])
+        raise Unavailable("once")
+    return repr(t.resumed)
 
 
 class Box(Entity):
@@ -133,6 +147,9 @@ class Box(Entity):
     note: Note | None
     model: Model | None
     row: Row | None
+    bare: dict  # type: ignore[type-arg]
+    texts: dict[str, str]
+    counts: dict[int, set[int]]
     table: Table[Any]
 
     @durable
@@ -174,9 +191,9 @@ class Shown(Entity, events=Note):
         return {"at": self.at}
 
 
-def results(cls: type[Entity], *methods: str) -> Any:
+def results(cls: type[Entity], *methods: str, state: object = None) -> Any:
     calls: list[Any] = [["call", method, None, 0, 1, {}] for method in methods]
-    (errand,) = errands_of([[1, "k", "a", None, 0, False, calls, {}]])
+    (errand,) = errands_of([[1, "k", "a", read(json.dumps(state)), 0, False, calls, {}]])
     return json.loads(Errands({"k": kind_of(cls)}, Mock(), Mock()).run(errand))[1]
 
 
@@ -202,11 +219,9 @@ class Case(unittest.TestCase):
         return result[2][field] if result[0] == "durable" else result[0]
 
 
-class OutsideStrictMode(Case):
+class Leaving(Case):
     def test_obvious_forms_are_converted_with_one_warning_for_each_place(self) -> None:
         def everywhere(box: Box) -> object:
-            box.any = {"v": value}
-            box.table.set(str(len(self.logged)), value)
             box.send(Box, "b").take(value)
             box.remind(box.take, after=1, given=value)
             box.start_task(work, given=value)
@@ -217,43 +232,84 @@ class OutsideStrictMode(Case):
             with self.subTest(value):
                 result = self.run_in(everywhere)
                 self.assertEqual("durable", result[0], result)
-                _, reply, state, (put, send, remind, start, event) = result
-                self.assertEqual([{"v": form}, form], [state["any"], put[3]])
+                _, reply, _, (send, remind, start, event) = result
                 self.assertEqual([{"given": form}] * 3, [send[4], remind[5], start[3]])
                 self.assertEqual([[form]] * 2, [reply, event[2]])
-        places = ["Box.table", "Box.take", "work", "an event of Box.run"]
-        places += ["the return value of Box.run", "Box.any"]
+        places = ["Box.take", "work", "an event of Box.run", "the return value of Box.run"]
         self.assertEqual(places, [warning.partition(":")[0] for warning in self.warnings])
 
     def test_a_loss_is_refused(self) -> None:
         for value in LOSSY:
             with self.subTest(value):
-                self.assertEqual("failed", self.store("any", value))
                 sent = self.run_in(lambda box, value=value: box.send(Box, "b").take(value))
                 self.assertEqual("failed", sent[0])
 
     def test_a_key_is_converted_only_in_replies_and_events(self) -> None:
         for key, text in ((7, "7"), (Colour.RED, "red"), (EVE, PLAIN)):
             value = [Status.PAID, {key: 1}]
-            self.assertEqual("failed", self.store("any", value))
-            self.assertEqual("failed", self.run_in(lambda b, v=value: b.table.set("k", v))[0])
             self.assertEqual("failed", self.run_in(lambda b, v=value: b.send(Box, "b").take(v))[0])
             self.assertEqual(["paid", {text: 1}], self.run_in(lambda _, v=value: v)[1])
 
-    def test_any_inside_of_a_class(self) -> None:
-        meta, form = {"at": EVE}, {"at": PLAIN}
-        self.assertEqual({"at": ZONED, "meta": form}, self.store("note", Note(EVE, meta)))
-        self.assertEqual({"at": None, "meta": form}, self.store("model", Model(meta=meta)))
-        self.assertEqual({"any": PLAIN, "n": 1}, self.store("row", {"any": EVE, "n": 1}))
-        self.assertEqual("failed", self.store("row", {"any": EVE, "n": "1"}))
 
-    def test_the_next_call_sees_the_converted_value(self) -> None:
+class Stored(Case):
+    def exchange(self, field: str, value: object) -> list[Any]:
+        """Return the results of a call that stores a value, and of one that shows it."""
+
         def swap(box: Box) -> str:
-            before, box.any = box.any, EVE
+            before = getattr(box, field)
+            setattr(box, field, value)
             return repr(before)
 
         script[0] = swap
-        self.assertEqual(repr(PLAIN), results(Box, "run", "run")[1][1])
+        found: list[Any] = results(Box, "run", "run")
+        return found
+
+    def test_a_value_comes_back_exactly_in_every_mode(self) -> None:
+        for kind_of(Box).strict in False, True:
+            for value in TAGGED:
+                for field, whole in (
+                    ("any", [value]),
+                    ("bare", {"v": value, (7, None): value}),
+                    ("row", {"any": value, "n": 1}),
+                    ("note", Note(EVE, {"v": value})),
+                ):
+                    with self.subTest(whole):
+                        self.assertEqual(repr(whole), self.exchange(field, whole)[1][1])
+        self.assertEqual([], self.warnings)
+
+    def test_a_value_without_a_tag_is_refused_in_every_mode(self) -> None:
+        for kind_of(Box).strict in False, True:
+            for value in UNTAGGED:
+                with self.subTest(value):
+                    self.assertEqual("failed", self.store("any", {"v": value}))
+                    self.assertEqual("failed", self.store("note", Note(EVE, {"v": value})))
+                    entry = self.run_in(lambda box, value=value: box.table.set("k", value))
+                    self.assertEqual("failed", entry[0])
+            self.assertEqual("failed", self.store("model", Model(meta={"at": EVE})))
+            self.assertEqual("failed", self.store("row", {"any": EVE, "n": "1"}))
+
+    def test_only_untyped_parts_have_tags(self) -> None:
+        stored = {"at": ZONED, "meta": {"at": {"$py.datetime": ZONED}}}
+        self.assertEqual(stored, self.store("note", Note(EVE, {"at": EVE})))
+
+    def test_data_that_looks_like_a_tag_stays_data(self) -> None:
+        for field, value in (
+            ("texts", {"$py.decimal": "1"}),
+            ("model", Model(meta={"$py.decimal": "1"})),
+        ):
+            self.assertEqual(repr(value), self.exchange(field, value)[1][1])
+        script[0] = lambda box: repr(box.any)
+        for stored in {"$date": PLAIN}, {"$set": [1]}, {"$py.decimal": 1}, {"$py.x": "1"}:
+            self.assertEqual(repr(stored), results(Box, "run", state={"any": stored})[0][1])
+
+    def test_a_type_can_be_declared_later(self) -> None:
+        tagged = {"at": {"$py.datetime": ZONED}, "meta": {"v": {"$py.tuple": [1]}}}
+        counts = {"$py.dict": [[1, {"$py.set": [2]}]]}
+        script[0] = lambda box: [box.note, box.counts] == [Note(EVE, {"v": (1,)}), {1: {2}}]
+        ((_, is_equal, state, _),) = results(Box, "run", state={"note": tagged, "counts": counts})
+        self.assertEqual(
+            (True, ZONED, {"1": [2]}), (is_equal, state["note"]["at"], state["counts"])
+        )
 
 
 class Zones(Case):
@@ -285,7 +341,7 @@ class Zones(Case):
         self.assertEqual("failed", self.store("at", moment))
 
 
-class InStrictMode(Case):
+class InWorld(Case):
     def setUp(self) -> None:
         super().setUp()
         self.world = World(Box)
@@ -305,10 +361,18 @@ class InStrictMode(Case):
         self.world.advance(seconds=1)
         self.assertEqual([[PLAIN, "paid"], [PLAIN], None], self.world.state(self.box).any)
 
-    def test_values_that_are_stored_are_refused(self) -> None:
-        for script[0] in (lambda b: setattr(b, "any", EVE), lambda b: b.table.set("k", EVE)):
-            self.assertRaisesRegex(Internal, "would come back as a str", self.box.run)
-        script[0] = lambda box: box.start_task(pause, done=box.finished)
+    def test_entries_and_imports_keep_their_tags(self) -> None:
+        script[0] = lambda box: box.table.set("k", TAGGED)
         self.box.run()
-        self.world.advance(hours=1)
-        self.assertIn("would come back as a str", self.world.state(self.box).any[2])
+        self.assertEqual([("k", TAGGED)], self.world.entries(self.box, "table"))
+        stored = {"any": {"$py.decimal": "1"}, "texts": {"$py.dict": [["$py.set", "1"]]}}
+        self.world.import_state(self.box, stored)
+        state = self.world.state(self.box)
+        self.assertEqual((Decimal(1), {"$py.set": "1"}), (state.any, state.texts))
+
+    def test_a_checkpoint_has_tags_or_is_refused(self) -> None:
+        script[0] = lambda box: box.start_task(pause, done=box.finished)
+        for script[1], place, text in (TAGGED, 0, repr(TAGGED)), (Level.LOW, 2, "would come back"):
+            self.box.run()
+            self.world.advance(hours=1)
+            self.assertIn(text, self.world.state(self.box).any[place])

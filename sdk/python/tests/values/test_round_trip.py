@@ -20,7 +20,6 @@ from hypothesis import strategies as st
 from troupe import Entity, durable
 from troupe.entity import kind_of
 from troupe.values import conversions
-from troupe.values.conversions import Use
 from troupe.values.jsontext import read
 
 SEED = int(os.environ.get("TEST_SEED", "1"))
@@ -176,7 +175,7 @@ class RoundTrip(unittest.TestCase):
         value, kind = data.draw(values), kind_with(hint)
         entity, put = kind.cls(items=[value]), kind.methods["put"]
         try:
-            state = kind.fields.write(entity, None, {}, Use.STRICT)
+            state = kind.fields.write(entity, None, {})
         except TypeError as error:
             self.assertTrue(risky, error)
             self.assertIn("Box.items", str(error))

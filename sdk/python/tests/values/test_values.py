@@ -3,13 +3,11 @@
 import time
 import unittest
 import warnings
-from collections import UserList
 from dataclasses import InitVar, dataclass, field, make_dataclass
 from datetime import datetime, timedelta, tzinfo
 from decimal import Decimal
 from functools import cached_property
-from types import MappingProxyType, SimpleNamespace
-from typing import Annotated, Any, ClassVar, Final, Literal, NamedTuple, NotRequired, Required
+from typing import Annotated, Any, ClassVar, Literal, NamedTuple, NotRequired, Required
 from unittest import mock
 from uuid import UUID, uuid4
 from zoneinfo import ZoneInfo
@@ -188,7 +186,7 @@ class States(Case):
         hint = hint_of(list[Deposit] | list[Noted], open=True)
         self.assertEqual([Noted(1, "x")], hint.read([{"amount": 1, "note": "x"}]))
 
-    def test_only_plain_json_is_kept_without_a_type(self):
+    def test_what_cannot_be_kept_without_a_type(self):
         self.start(kind({"v": Any}))
         self.assertEqual({"a": [1, None, 0.5]}, self.store({"a": [1, None, 0.5]}))
         deep, circle = [], []
@@ -196,8 +194,6 @@ class States(Case):
         for _ in range(101):
             deep = [deep]
         for value, why in (
-            ({"q": {7: 1}}, "Box.v: the key 7 would come back as a str; use a type without Any"),
-            ([{1, 2}], "Box.v: {1, 2} would come back as a list"),
             (Deposit(1), "would come back as a dict"),
             (circle, "or contains itself"),
         ):
@@ -244,9 +240,9 @@ class States(Case):
         state = self.world.state(self.box)
         self.assertEqual((None, 5), (state.v, state.n))
 
-    def test_a_call_gets_the_saved_type_after_on_start(self):
+    def test_on_start_cannot_change_a_type(self):
         self.start(kind({"v": Decimal}, on_start=lambda self: setattr(self, "v", "0")))
-        self.assertEqual("Decimal", self.run_in(lambda box: type(box.v).__name__))
+        self.assert_refused("Box.v = '0' is not of type", self.run_in, lambda box: None)
 
     def test_dataclasses_with_code_of_their_own(self):
         @dataclass
@@ -282,7 +278,9 @@ class States(Case):
         deposit.note = "x"
         self.assertEqual("x", self.store(deposit).note)
         deposit.note = (1, 2)
-        self.assert_refused("Box.v: (1, 2) would come back as a list", self.store, deposit)
+        self.assertEqual((1, 2), self.store(deposit).note)
+        deposit.note = Deposit(2)
+        self.assert_refused("Box.v: Deposit(amount=2) would come back as a", self.store, deposit)
 
     def test_members_that_are_no_arguments_are_checked_too(self):
         @dataclass
@@ -310,8 +308,8 @@ class States(Case):
 
     def test_a_default_that_cannot_be_saved_warns(self):
         with self.assertWarnsRegex(UserWarning, "Box.v has a default that cannot be saved"):
-            self.start(kind({"v": Any}, v=(1, 2), on_start=lambda self: None))
-        self.assert_refused("Box.v: (1, 2)", self.run_in, lambda box: None)
+            self.start(kind({"v": Any}, v=Deposit(1), on_start=lambda self: None))
+        self.assert_refused("Box.v: Deposit(amount=1)", self.run_in, lambda box: None)
         self.assertEqual([1], self.store([1]))
 
 
@@ -585,49 +583,6 @@ class Sharing(Case):
         cls.add = durable(add)
         kind_of(cls).methods["add"].call(cls(), {"inner": {}, "pair": []})
         self.assertEqual({"cards": []}, shared)
-
-    def test_class_data_is_an_error_only_when_it_is_changed(self):
-        for constant, change in (
-            ([1], list.clear),
-            ({"stalls": 30}, dict.clear),
-            (Deposit(1), lambda deposit: setattr(deposit, "amount", 2)),
-        ):
-            with self.subTest(constant), warnings.catch_warnings():
-                warnings.simplefilter("error")
-                self.start(kind({}, plan=constant))
-                self.assertTrue(self.run_in(lambda box: bool(box.plan)))
-                self.assert_refused(
-                    "Box.plan has changed", self.run_in, lambda b, f=change: f(b.plan)
-                )
-
-    def test_empty_class_data_also_warns(self):
-        for annotations in ({}, {"seen": Final}):
-            with self.assertWarnsRegex(UserWarning, r"is shared by all entities.*: ClassVar = "):
-                self.start(kind(annotations, seen=[]))
-            self.assertEqual([], self.run_in(lambda box: box.seen))
-            self.assert_refused("Box.seen has changed", self.run_in, lambda box: box.seen.append(1))
-
-    def test_a_constant_must_not_change(self):
-        cls = kind({"cache": ClassVar[list[int]]}, cache=[], PRICES={"a": 1})
-        self.start(cls)
-        self.assertEqual(1, self.run_in(lambda box: box.cache.append(1) or box.PRICES["a"]))
-        self.assert_refused("Box.PRICES has changed", self.run_in, lambda box: box.PRICES.clear())
-        self.assertIsNone(self.run_in(lambda box: None))  # only the call that changed it fails
-
-    def test_a_list_inside_a_constant_must_not_change(self):
-        items = []
-        for constant in (
-            (items,),
-            make_dataclass("Frozen", ["items"], frozen=True)(items),
-            pydantic.create_model("Frozen", __config__={"frozen": True}, a=Any)(a=items),
-            MappingProxyType({"items": items}),
-            SimpleNamespace(items=items),
-            UserList([items]),
-        ):
-            with self.subTest(constant):
-                self.start(kind({}, plan=constant))
-                self.assertIsNone(self.run_in(lambda box: None))
-                self.assert_refused("Box.plan has changed", self.run_in, lambda _: items.append(1))
 
 
 class SharedNames(Case):

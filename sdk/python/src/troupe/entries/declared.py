@@ -4,16 +4,21 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 from ..errors import InvalidArgument, ResourceExhausted
+from ..frames import Row
 from ..limits import ENTRY_KEY_BYTES_MAX, check_size
 from ..reflection import signature_of
-from ..values.conversions import storage
+from ..snapshots import depth_of
+from ..values import jsontext
 from ..values.jsontext import code, is_whole, read, write
 from ..values.records import Hint, Misfit, Schema
 from ..values.saved import check_same, write_checked
+from ..values.tags import restore
 
 
 @dataclass(eq=False)
@@ -27,6 +32,11 @@ class Declared:
     hint: Hint
     version: int  # of the class
     upgrade: Callable[[str, Any, int], Any] | None = None
+
+    @cached_property
+    def depth(self) -> int:
+        """How many levels of containers a value can have. 0: it cannot change in place."""
+        return depth_of(self.hint)
 
     def describe(self) -> Schema:
         """Return the collection for ``hello``."""
@@ -51,7 +61,7 @@ class Declared:
     def encode(self, key: Any, value: Any, strict: bool) -> str:
         """Return a value as JSON. Raises TypeError if it would not read back the same."""
         title = f"{self.title}[{code(key)}]"
-        text = write_checked(title, self.hint, value, storage(strict=strict), place=self.title)
+        text = write_checked(title, self.hint, value)
         if strict:
             check_same(title, value, self.decode(key, read(text), self.version))
         return text
@@ -65,12 +75,21 @@ class Declared:
     def decode(self, key: Any, stored: Any, version: int) -> Any:
         """Return a JSON value as the declared type. Raises TypeError."""
         try:
-            return self.hint.read(self.upgraded(stored, version))
+            if version < self.version:
+                stored = self.upgraded(stored, version)
+            return self.hint.read(restore(stored) if jsontext.has_read_tag else stored)
         except Misfit as misfit:
             raise TypeError(
                 f"the saved entry {self.title}[{code(key)}] does not match its type: {misfit}; "
                 "increase the class's `version` and convert it in `upgrade_entry`"
             ) from None
+
+    def decode_all(self, rows: list[Row]) -> list[Any]:
+        """Return the values of some rows as the declared type. Raises TypeError."""
+        if self.hint.read_all and self.upgrade is None and not jsontext.has_read_tag:
+            with suppress(Misfit):  # `decode` names the entry
+                return self.hint.read_all([row.value for row in rows])
+        return [self.decode(row.key, row.value, row.version) for row in rows]
 
 
 def is_entry_upgrader(member: Any) -> bool:

@@ -64,8 +64,12 @@ class Collection(Generic[K, T]):
     @_must_await
     async def get(self, key: K, default: object = None) -> Any:
         """Return an entry's value, or ``default``. To change the entry, call :meth:`set`."""
-        row = await read_key(self._of, self._changes(), self._fetch, self._of.key(key))
-        return default if row is None else self._of.decode(row.key, row.value, row.version)
+        of, key = self._of, self._of.key(key)
+        row = await read_key(of, self._changes(), self._fetch, key)
+        value = default if row is None else of.decode(row.key, row.value, row.version)
+        if of.depth and (row is not None or (value is not None and of.hint.keeps(value))):
+            self._lend([key], [value])
+        return value
 
     @_must_await
     async def has(self, key: K) -> bool:
@@ -74,7 +78,7 @@ class Collection(Generic[K, T]):
 
     @_must_await
     async def first(
-        self, n: int, *, after: K | None = None, before: K | None = None, prefix: str | None = None
+        self, n: int, *, after: K | None = None, before: K | None = None, prefix: str = ""
     ) -> list[tuple[K, T]]:
         """Return the first ``n`` entries between two exclusive bounds, in ascending order.
 
@@ -84,7 +88,7 @@ class Collection(Generic[K, T]):
 
     @_must_await
     async def last(
-        self, n: int, *, after: K | None = None, before: K | None = None, prefix: str | None = None
+        self, n: int, *, after: K | None = None, before: K | None = None, prefix: str = ""
     ) -> list[tuple[K, T]]:
         """Return the last ``n`` entries between two exclusive bounds, in ascending order.
 
@@ -97,14 +101,28 @@ class Collection(Generic[K, T]):
         journal, key = self._journal(), self._of.key(key)
         text = self._of.encode(key, value, self._turn().kind.strict)
         self._emit(journal.put(self._of, key, text))
+        self._end_loans(key)
+        if self._of.depth:
+            self._lend([key], [value], is_written=True)
 
     def delete(self, key: K) -> None:
         """Delete an entry, if it exists."""
-        self._emit(self._journal().remove(self._of, self._of.key(key)))
+        self._emit(self._journal().remove(self._of, key := self._of.key(key)))
+        self._end_loans(key)
 
     def clear(self) -> None:
         """Delete all entries. A log keeps counting."""
         self._emit(self._journal().clear(self._of))
+        self._end_loans(None)
+
+    def _lend(self, keys: list[Any], values: list[Any], *, is_written: bool = False) -> None:
+        turn = self._entity._turn
+        if hasattr(turn.__class__, "lend"):  # a roles method has a turn that only reads
+            turn.lend(self._of, keys, values, is_written)
+
+    def _end_loans(self, key: Any) -> None:
+        if (loans := self._entity._turn.loans) is not None:
+            loans.end(self._of, key)
 
     def _turn(self) -> EntriesTurn:
         turn: EntriesTurn = self._entity._turn
@@ -149,19 +167,27 @@ class Collection(Generic[K, T]):
             )
         after = None if after is None else of.key(after, "`after`")
         before = None if before is None else of.key(before, "`before`")
-        if prefix is not None:
+        if prefix is None:  # a missing value must not select all entries
+            raise InvalidArgument(
+                f"{of.title}: `prefix` must be a string, not None; omit it to read all entries"
+            )
+        if prefix != "":
             if of.is_log:
                 raise InvalidArgument(f"{of.title} is a log: only a table can be read by `prefix`")
             after, before = narrowed(of.key(prefix, "`prefix`"), after, before)
         rows = await read_range(of, changes, self._fetch, n, after, before, reverse) if n else []
-        return [(row.key, of.decode(row.key, row.value, row.version)) for row in rows]
+        keys, values = [row.key for row in rows], of.decode_all(rows)
+        if of.depth:
+            self._lend(keys, values)
+        return list(zip(keys, values, strict=True))
 
 
 class Table(Collection[str, T]):
     """Entries with string keys, ordered by their UTF-8 bytes: ``seen: Table[int]``.
 
     Reads are async, see all earlier writes, and return copies. They raise ``Unavailable`` if the
-    database is needed and does not answer. Writes never wait, and are saved with the state.
+    database is needed and does not answer. Writes never wait, and are saved with the state. A
+    writing method fails if it changes a value in place and does not ``set`` it afterwards.
     """
 
 

@@ -8,6 +8,7 @@ from ..errors import InvalidArgument
 from ..fields import Fields
 from ..values.jsontext import code, read
 from ..values.records import Misfit
+from ..values.tags import restore
 from ..values.untyped import check_finite
 
 
@@ -25,6 +26,6 @@ def check_entries(fields: Fields, request: Any) -> None:
             raise InvalidArgument(f"{where} cannot be read or upgraded: {error!r}") from error
         try:
             check_finite(value)
-            (of.hint if is_exported else fields.closed_entry_hint(of.field)).read(value)
+            (of.hint if is_exported else fields.closed_entry_hint(of.field)).read(restore(value))
         except Misfit as misfit:
             raise InvalidArgument(f"{where}: {misfit.text}") from None

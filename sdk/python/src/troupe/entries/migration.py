@@ -9,6 +9,7 @@ from ..errors import Refused
 from ..fields import Fields
 from ..values.jsontext import read, show, write
 from ..values.records import Misfit
+from ..values.tags import restore
 from .declared import Declared
 from .journal import Journal
 from .moved import Origin, VersionedItems, current_values, upgrade_all
@@ -61,7 +62,7 @@ def _fill(
     ):
         effects.append(journal.put(of, of.key(key), write(value)))
         try:
-            of.hint.read(value)
+            of.hint.read(restore(value))
         except Misfit as misfit:
             raise Misfit(f"entry {show(key)}: {misfit}") from None
     return effects

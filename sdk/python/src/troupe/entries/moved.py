@@ -14,6 +14,7 @@ from typing import Any
 
 from ..values.jsontext import read, write
 from ..values.records import Misfit
+from ..values.tags import restore
 from .declared import Declared
 
 
@@ -157,7 +158,7 @@ def _unclear(of: Declared, version: int) -> Misfit:
 def _fit(of: Declared, values: list[Any]) -> bool:
     try:
         for value in read(write(values)):
-            of.hint.read(value)
+            of.hint.read(restore(value))
     except Misfit:
         return False
     return True

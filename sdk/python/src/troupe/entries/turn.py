@@ -16,6 +16,7 @@ from ..values import jsontext
 from ..values.records import Misfit
 from .declared import Declared
 from .journal import Journal
+from .loans import Loans
 from .migration import move_entries
 from .prefetch import Prefetch, Reader
 
@@ -23,14 +24,14 @@ from .prefetch import Prefetch, Reader
 class EntriesTurn(Turn):
     """Keeps each call's writes if the call succeeds, and ends its reads with it."""
 
-    __slots__ = ("_fetches", "_in_view", "_prefetch", "_read", "_reads", "journal")
+    __slots__ = ("_fetches", "_prefetch", "_read", "_reads", "journal", "loans")
 
     def __init__(self, read: Reader | None) -> None:
         """Prepare a turn. Without ``read``, the collections begin empty."""
         self._read = read
         self._reads: list[tuple[str, Coroutine[Any, Any, Any]]] = []  # of the current call
         self._fetches: set[Future[Any]] = set()
-        self._in_view = False
+        self.loans: Loans | None = None  # of the current call
         self._prefetch: Prefetch | None = None  # from the first read on
 
     def open(self, kind: Kind, errand: Errand, host: Host) -> Turn:
@@ -42,8 +43,8 @@ class EntriesTurn(Turn):
 
     def check_write(self, title: str) -> None:
         """Raise TypeError unless the running code may write entries."""
-        if self._in_view or self.call.type in PREPARES:
-            hook = "view" if self._in_view else self.method.name
+        if self.shared_hook or self.call.type in PREPARES:
+            hook = self.shared_hook or self.method.name
             raise TypeError(f"`{hook}` cannot change {title}; use a method or a reminder")
         if self.method.reads:
             raise TypeError(f"{self.method.title} is @read and cannot change {title}")
@@ -54,13 +55,24 @@ class EntriesTurn(Turn):
         """Note a read that the call has to await. Raises TypeError if it cannot."""
         if self._read is None:
             return
-        if self._in_view or not self.method.waits:
+        if self.shared_hook or not self.method.waits:
             read.close()
-            if self._in_view or self.call.type in PREPARES:
-                hook = "view" if self._in_view else self.method.name
+            if self.shared_hook or self.call.type in PREPARES:
+                hook = self.shared_hook or self.method.name
                 raise TypeError(f"`{hook}` cannot call {title}; keep what it needs in a field")
             raise TypeError(f"{title} needs `await`: define {self.method.title} with `async def`")
         self._reads.append((title, read))
+
+    def lend(self, of: Declared, keys: list[Any], values: list[Any], is_written: bool) -> None:
+        """Note mutable values that the call has read or set, if it can write."""
+        if self._read is not None and not self.method.reads:
+            self.loans = self.loans or Loans()
+            self.loans.add(of, keys, values, is_written)
+
+    def _check_loans(self) -> None:
+        loans, self.loans = self.loans, None
+        if loans is not None and not self.ends:
+            loans.check(self.journal, self._snapshot)
 
     async def fetch(self, of: Declared, request: list[Any], *, for_roles: bool = False) -> Page:
         """Return the node's reply to a read."""
@@ -95,6 +107,8 @@ class EntriesTurn(Turn):
             read.close()
         if missed:
             raise TypeError(f"{missed[0][0]} is async: `await` is missing before its call")
+        if self.loans is not None:
+            self._check_loans()
         result = super().end(reply)
         self._finish(succeeded=True)
         if self.ends:
@@ -103,6 +117,7 @@ class EntriesTurn(Turn):
 
     def end_batched(self, reply: Any) -> str | None:
         """Return a result without the state, or None."""
+        self._check_loans()
         result = super().end_batched(reply)
         if result is not None:
             self._finish(succeeded=True)
@@ -124,6 +139,7 @@ class EntriesTurn(Turn):
         else:
             self.journal.undo()
         self._reads.clear()
+        self.loans = None
         for future in self._fetches:  # the node does not answer after the invocation
             if not future.done():
                 future.set_result(None)  # the reader then finds that its call has ended
@@ -136,15 +152,10 @@ class EntriesTurn(Turn):
         savepoint, effects = self.journal.savepoint(), len(self.effects)
         with super().isolated(hook, user):
             yield
+            self._check_loans()
+        self.loans = None
         if len(self.effects) == effects:
             self.journal.undo(savepoint)
-
-    def _view(self) -> str:
-        self._in_view = True
-        try:
-            return super()._view()
-        finally:
-            self._in_view = False
 
     def _upgrade(self, state: Any) -> tuple[Any, list[str]]:
         fields, version = self.kind.fields, self.errand.state_version

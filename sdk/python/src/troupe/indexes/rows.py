@@ -14,6 +14,7 @@ from .. import limits
 from ..errors import TooLarge
 from ..faults import one_line
 from ..kinds import Kind
+from ..reading import Before, before, changed
 from ..values.jsontext import code, read, write, write_line, write_public
 from ..values.saved import write_outgoing
 from .declared import DeclaredIndex
@@ -27,7 +28,10 @@ class _OnlyId:
         self.id = id
 
     def __getattr__(self, _: str) -> NoReturn:
-        raise TypeError("the properties of an index can only read the fields and `id`")
+        raise TypeError(
+            "the properties of an index can only read the fields and `id`, because all callers get "
+            "their results; use a @read method for what depends on the caller"
+        )
 
 
 def write_rows(kind: Kind, id: str, state: str, entity: Any, *, tolerant: bool) -> str:
@@ -35,21 +39,22 @@ def write_rows(kind: Kind, id: str, state: str, entity: Any, *, tolerant: bool) 
 
     With ``tolerant``, an index that fails gets the reason as its item, and nothing is raised.
     """
-    before, total = "", _Total()  # `before` is the JSON of a copy
+    noted: Before | None = None  # of a copy
+    total = _Total()
     saved: set[str] | None = None
     items: list[str] = []
     for index in kind.indexes.values():
         try:
-            if entity is None or (index.has_getter and not before):
+            if entity is None or (index.has_getter and noted is None):
                 loaded = read(state)
                 saved = None if loaded is None else set(loaded)
                 entity = kind.fields.load(loaded)[0]
                 entity._turn = _OnlyId(id)
-                before = write(entity.__dict__)
+                noted = before(kind.start, entity.__dict__)
             if saved is not None:
                 index.check_defaults(entity, saved)
             item = _write_item(index, entity, total)
-            if index.has_getter and write(entity.__dict__) != before:
+            if index.has_getter and noted is not None and changed(noted, entity.__dict__):
                 raise TypeError(f"the properties of {index.title} cannot change the fields")
         except Exception as why:
             if not tolerant:

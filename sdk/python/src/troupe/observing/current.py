@@ -37,6 +37,6 @@ def current_turn() -> Turn | None:
 def current_call() -> CallInfo | None:
     """Return the method, hook or task attempt that is running, or None outside of one."""
     if turn := current_turn():
-        return turn.info
+        return turn.own_info
     attempt = current_attempt.get()
     return None if attempt is None or attempt.is_over else attempt.info

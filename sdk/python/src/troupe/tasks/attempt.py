@@ -30,9 +30,10 @@ from ..observing.current import current_attempt
 from ..observing.observation import Observation
 from ..observing.tracing import is_tracing
 from ..refusals import write_refusal
-from ..values.conversions import UNFIT, Use, prepare, storage
+from ..values.conversions import UNFIT, Use, prepare
 from ..values.jsontext import code, write, write_public
 from ..values.records import Hint, Misfit
+from ..values.tags import with_tags
 from ..values.untyped import check_depth, unwritable
 from . import offloaded
 from .context import BlockingTask, Task
@@ -52,6 +53,8 @@ def _encode(hint: Hint | None, value: Any, use: Use, what: str) -> str:
         prepared = value if hint is None else prepare(hint, value, use, what)
         if hint is not None and prepared is UNFIT:
             raise TypeError(f"{code(value)} is not of type {hint.code}")
+        if hint is not None and use is Use.STORED:
+            prepared = with_tags(hint, prepared)
         text = (write_public if use is Use.PUBLIC else write)(prepared)
         check_depth(text)
     except (TypeError, ValueError, RecursionError) as why:
@@ -236,7 +239,7 @@ class Attempt:
         self._check()
         task = self.task
         what = f"the checkpoint of {task.name}'s `t: Task[…]`"
-        text = _encode(task.checkpoints, value, storage(strict=task.strict), what)
+        text = _encode(task.checkpoints, value, Use.STORED, what)
         self._runner.post("checkpoint", f"[{self.number},{text}]")
         self._unsaved.append(saved := self._loop.create_future())
         await self._track(saved)

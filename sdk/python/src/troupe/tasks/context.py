@@ -17,6 +17,7 @@ from ..entity import Entity, kind_of
 from ..indexes.query import Page, Query, QueryOptions
 from ..methods import Method
 from ..values.jsontext import write
+from ..values.tags import restore
 
 if TYPE_CHECKING:
     from .attempt import Attempt
@@ -46,7 +47,7 @@ class TaskContext(Generic[C]):
         self.key, self.attempt, self.label = about.key, about.attempt, about.label
         self.entity = about.entity
         hint = attempt.task.checkpoints
-        self.resumed = hint.read(about.checkpoint) if about.has_checkpoint else None
+        self.resumed = hint.read(restore(about.checkpoint)) if about.has_checkpoint else None
 
     @property
     def caller(self) -> Caller:

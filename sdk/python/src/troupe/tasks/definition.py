@@ -45,7 +45,6 @@ class TaskFunction(Generic[P, R]):
         self.file = plain.__code__.co_filename
         self.where = f"{short(self.file)}:{plain.__code__.co_firstlineno}"
         self.is_async = any(map(inspect.iscoroutinefunction, (function, plain)))
-        self.strict = False  # as for a kind
         self.declaration: Schema = {
             "name": self.name,
             "timeout_ms": milliseconds(timeout),

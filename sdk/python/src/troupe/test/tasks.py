@@ -99,7 +99,7 @@ class WorldRunner(Runner):
         effects = (effect for each in done for result in each.results for effect in result.effects)
         for name in (effect.subject for effect in effects if effect.name == "task"):
             if name not in self.declared and (task := self._find(name)):
-                self.tasks[name], task.strict = task, True
+                self.tasks[name] = task
                 self.declared.add(name)
                 hello = {
                     "protocol": 1,
@@ -115,6 +115,5 @@ class WorldRunner(Runner):
         real = self._find(task) if isinstance(task, str) else task
         real = real or TaskFunction[..., Any](function, name=str(task))
         real.check()
-        real.strict = True
         stub = self.tasks[real.name] = copy.copy(real)
         stub.function, stub.is_async = function, inspect.iscoroutinefunction(function)

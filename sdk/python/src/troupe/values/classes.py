@@ -7,14 +7,16 @@ import dataclasses
 import sys
 import typing
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from copy import deepcopy
 from functools import cached_property, partial
 from inspect import getattr_static
 from types import MemberDescriptorType
 from typing import Any, TypeAlias
 
-from .compiled import maker_of, test_of, writer_of
+from .compiled import list_maker_of, maker_of, test_of, writer_of
 from .derived import Derived, doubt
+from .frozen import Unfreezable, freeze
 from .hidden_types import unhide_types
 from .jsontext import show
 from .models import is_field_info, with_field_info
@@ -107,12 +109,26 @@ def _is_frozen(kind: Any) -> bool:
     return bool(kind.__dataclass_params__.frozen)
 
 
+def _freeze_class_attributes(kind: type[Any], hints: Mapping[str, Any]) -> None:
+    """Make the containers without a type hint read-only. They are no fields, and so are shared."""
+    for name in dir(kind):
+        value = getattr_static(kind, name, None)
+        if name not in hints and not name.endswith("__") and issubclass(value.__class__, _FRESH):
+            complaint = (
+                f"{kind.__name__}.{name} is read-only, because all instances share it and it is never "
+                "saved: make it a field by giving it a type, or declare it as ClassVar"
+            )
+            with suppress(Unfreezable):
+                setattr(kind, name, freeze(value, kind, complaint))
+
+
 class _Dataclass:
     """Reads and checks instances of a dataclass."""
 
     def __init__(self, kind: type[Any], look: Look, open: bool) -> None:
         hints, fields = hints_of(kind), dataclasses.fields(kind)
         self.kind = kind
+        _freeze_class_attributes(kind, hints)
         validates = hasattr(kind, "__pydantic_validator__")  # pydantic applies each Field(…)
         self.members = {
             f.name: look(hints[f.name] if validates else with_field_info(hints[f.name], f.default))
@@ -237,13 +253,9 @@ def dataclass_of(kind: type[Any], look: Look, open: bool) -> Hint:
         return with_trial(hint, f"{kind.__name__}(…) runs each time that the value is read")
     if not has_dict or _is_frozen(kind):
         return hint
-    take_over = maker_of(kind, about.record)
-
-    def read(value: Any) -> Any:
-        made = take_over(value)
-        return about.read(value) if made is None else made
-
-    return dataclasses.replace(hint, read=read)
+    read = maker_of(kind, about.record, otherwise=about.read)
+    read_all = list_maker_of(kind, about.record, about.read)
+    return dataclasses.replace(hint, read=read, read_all=read_all)
 
 
 # ---- TypedDicts and NamedTuples ----
@@ -304,7 +316,7 @@ def named_tuple_of(kind: Any, look: Look) -> Hint:
     title = f"a list of {', '.join(names)} ({kind.__name__})"
 
     def read(value: Any) -> Any:
-        if value.__class__ is list and len(value) <= len(names):
+        if value.__class__ in (list, tuple) and len(value) <= len(names):
             value = dict(zip(names, value, strict=False))
         if value.__class__ is not dict:
             raise Misfit(f"{show(value)} is not {title}")

@@ -69,15 +69,19 @@ def identity_test_of(names: Iterable[str]) -> Callable[[Any, Any], bool]:
 
 
 def maker_of(
-    cls: type[Any], fields: Record, stored: Mapping[str, str] | None = None
+    cls: type[Any],
+    fields: Record,
+    stored: Mapping[str, str] | None = None,
+    otherwise: Callable[[Any], Any] = lambda _: None,
 ) -> Callable[[Any], Any]:
-    """Make what returns an object of a class that takes over a dict, or None if that does not fit.
+    """Make what returns an object of a class that takes over a dict.
 
-    ``stored`` has the dict's key for each attribute with a different name.
+    ``stored`` has the dict's key for each attribute with a different name. ``otherwise`` gives the
+    result if the dict does not fit.
     """
-    names: dict[str, Any] = {"cls": cls, "new": object.__new__}
+    names: dict[str, Any] = {"cls": cls, "new": object.__new__, "otherwise": otherwise}
     if not fields.native:
-        return lambda _: None
+        return otherwise
     tests = [f"len(v) == {len(fields.members)}"]
     tests += _tests(fields.members, "v[{!r}]".format, names, parsed=True) or ["type(v) is dict"]
     attributes = {key: name for name, key in (stored or {}).items()}
@@ -85,13 +89,40 @@ def maker_of(
     source = f"""
 def made(v):
     try:
-        if not ({" and ".join(tests)}):
-            return None
+        fits = {" and ".join(tests)}
     except (KeyError, TypeError):
-        return None
+        fits = False
+    if not fits:
+        return otherwise(v)
     entity = new(cls)
     entity.__dict__ = {"{" + renamed + "}" if stored else "v"}
     return entity
+"""
+    return _function(source, __file__, names)
+
+
+def list_maker_of(
+    cls: type[Any], fields: Record, otherwise: Callable[[Any], Any]
+) -> Callable[[Any], list[Any]] | None:
+    """Make what applies ``maker_of`` to a list of dicts, without a call for each."""
+    names: dict[str, Any] = {"cls": cls, "new": object.__new__, "otherwise": otherwise}
+    if not fields.native or not fields.members:
+        return None
+    tests = _tests(fields.members, "v[{!r}]".format, names, parsed=True)
+    source = f"""
+def made(given):
+    items = []
+    for v in given:
+        try:
+            if len(v) == {len(tests)} and {" and ".join(tests)}:
+                item = new(cls)
+                item.__dict__ = v
+                items.append(item)
+                continue
+        except (KeyError, TypeError):
+            pass
+        items.append(otherwise(v))
+    return items
 """
     return _function(source, __file__, names)
 

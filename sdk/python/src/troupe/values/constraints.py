@@ -184,6 +184,7 @@ def constrained(base: Hint, of: Any, markers: Sequence[Any], *, open: bool) -> H
         schema=schema,
         fits=fits,
         read=base.read if open else read,
+        read_all=None,
         native=False,
         types=frozenset(),
         writes=None,

@@ -11,6 +11,7 @@ from enum import Enum, auto
 from threading import local
 from typing import Any, Final
 
+from .frozen import thawed
 from .jsontext import read, replace_texts, write
 from .records import Hint, Lossy, Violation
 
@@ -23,9 +24,8 @@ _warned: set[str] = set()
 class Use(Enum):
     """The destination of a value, which decides what may be converted."""
 
-    STRICT = auto()  # stored in strict mode: nothing
-    STORED = auto()  # values whose JSON has all their data, but no keys of dicts
-    SENT = auto()  # an argument or a task's result: the same, and a time zone to its offset
+    STORED = auto()  # a state, an entry or a checkpoint: nothing, but values get tags (tags.py)
+    SENT = auto()  # an argument or a task's result: values whose JSON has all their data
     PUBLIC = auto()  # a reply or an event, which is read as plain JSON: all that has a JSON form
 
 
@@ -51,22 +51,24 @@ class _Current(local):
 current = _Current()
 
 
-def storage(*, strict: bool) -> Use:
-    """Return the use of a state, an entry or a checkpoint."""
-    return Use.STRICT if strict else Use.STORED
-
-
 def prepare(hint: Hint, value: Any, use: Use, place: str) -> Any:
     """Return what to write for a value, or UNFIT if it is not of the type. Raises Lossy.
 
-    The first conversion at each ``place``, such as a field, is logged.
+    The first conversion at each ``place``, such as an argument, is logged. A stored value still
+    needs its tags.
     """
+    why: Lossy | None = None
     try:
-        return value if hint.fits(value) else UNFIT
+        if hint.fits(value):
+            return value
+    except Violation:
+        raise
     except Lossy as error:
-        if use is Use.STRICT or isinstance(error, Violation):
-            raise
         why = error
+    if (writable := thawed(value)) is not value:
+        return prepare(hint, writable, use, place)
+    if why is None:
+        return UNFIT
     conversion = Conversion(use)
     outer, current.conversion = current.conversion, conversion
     try:
@@ -74,6 +76,8 @@ def prepare(hint: Hint, value: Any, use: Use, place: str) -> Any:
             return UNFIT
     finally:
         current.conversion = outer
+    if use is Use.STORED:
+        return value
     if place not in _warned and (conversion.parts or use is not Use.PUBLIC):
         _warned.add(place)
         _logger.warning("%s: %s", place, why)

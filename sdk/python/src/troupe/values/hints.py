@@ -22,7 +22,7 @@ from .constraints import constrained
 from .jsontext import write, write_public
 from .models import is_pydantic, model_of
 from .records import Hint, Unsuitable
-from .shapes import ATOMS, dict_of, enum_of, list_of, literal_of, tuple_of
+from .shapes import ATOMS, bare_dict, dict_of, enum_of, list_of, literal_of, tuple_of
 from .texts import TEXTS, moment_of
 from .unions import union_of
 from .untyped import ANYTHING, check_depth
@@ -136,7 +136,7 @@ def _look(hint: Any, open: bool) -> Hint:
     if kind is tuple:
         return list_of(look(inner[0] if inner else Any), tuple)
     if kind is dict:
-        return dict_of(*map(look, inner or (str, Any)))
+        return dict_of(*map(look, inner)) if inner else bare_dict()
     if isinstance(hint, str):  # type Seats = list["Seat"]
         raise Unsuitable(f'"{hint}" in quotes; put the whole type around it in quotes')
     if isinstance(hint, typing.TypeVar):

@@ -21,6 +21,9 @@ from . import scalars
 _SHOWN_MAX = 60
 _LINE_MAX = 64 << 10
 
+TAG_PREFIX = "$py."  # see tags.py
+has_read_tag = False  # until a text with the prefix is read, no value has to be searched for tags
+
 TEXT_OF: dict[type, Callable[[Any], str]] = {
     datetime: scalars.write_datetime,
     date: date.isoformat,
@@ -181,8 +184,16 @@ def write_line(text: str) -> str:
     return write(text if text.isascii() else text.encode("utf-8", "backslashreplace").decode())
 
 
+def expect_tags() -> None:
+    """Have stored values searched for tags from now on. Call this for JSON from another parser."""
+    global has_read_tag
+    has_read_tag = True
+
+
 def read(text: str) -> Any:
     """Return the value of a JSON text without leading whitespace. Raises ValueError."""
+    if "$" in text and TAG_PREFIX in text:  # the first test is much quicker
+        expect_tags()
     try:
         return _scan(text, 0)[0]
     except StopIteration as stop:
@@ -191,7 +202,7 @@ def read(text: str) -> Any:
 
 def show(value: object) -> str:
     """Return a JSON value as messages for callers have it: on one line, and not too long."""
-    return _cut(json.dumps(value, ensure_ascii=False))
+    return _cut(json.dumps(value, ensure_ascii=False, skipkeys=True, default=stand_in))
 
 
 def code(value: object) -> str:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from importlib import import_module
 from typing import Annotated, Any, cast
 
-from .conversions import current
+from .conversions import Use, current
 from .jsontext import write
 from .records import Hint, Misfit, Schema, Unsuitable
 from .roundtrip import with_trial
@@ -104,7 +104,8 @@ def model_of(kind: type[Any], look: Callable[[Any], Hint]) -> Hint:
 
     def fits(value: Any) -> bool:
         if is_model:
-            if current.conversion and type(value) is kind:
+            conversion = current.conversion  # pydantic's JSON has no place for tags
+            if conversion and conversion.use is not Use.STORED and type(value) is kind:
                 _note_conversions(value, look)
             return type(value) is kind
         try:

@@ -72,6 +72,7 @@ class Hint:
     code: str = ""  # for authors: "set[int]"
     # Writes a value as JSON, quicker than `write`. None: it does not fit, or `write` has to.
     writes: Callable[[Any], str | None] | None = None
+    read_all: Callable[[Any], list[Any]] | None = None  # quicker than `read` for each item
     takes: Callable[[Any], bool] | None = None  # see `accepts`; None: `fits` does that
     parts: Callable[[], Iterable[Hint]] = tuple  # the hints of items, members or choices
     members: frozenset[str] = frozenset()  # the keys that a value always has in JSON

@@ -5,25 +5,40 @@ from __future__ import annotations
 from typing import Any
 
 from .conversions import UNFIT, Use, prepare
-from .jsontext import code, write, write_public
+from .jsontext import TAG_PREFIX, code, write, write_public
 from .records import Hint, Lossy, Violation
 from .roundtrip import same
-from .untyped import unwritable
+from .tags import with_tags
+from .untyped import check_depth, unwritable
 
 
-def write_checked(
-    title: str, hint: Hint, value: Any, use: Use, *, tolerated: str | None = None, place: str = ""
-) -> str:
-    """Return a value as JSON. Raises TypeError, whose message begins with ``title``.
+def write_stored(hint: Hint, value: Any) -> str | None:
+    """Return a value as JSON that reads back the same, or None if it is not of the type.
 
-    A value whose JSON is ``tolerated`` may break a constraint. ``place`` replaces the title in a warning.
+    Raises TypeError, ValueError or RecursionError.
+    """
+    if hint.keeps(value):
+        text = write(value)
+        if TAG_PREFIX not in text:
+            return text
+    elif (value := prepare(hint, value, Use.STORED, "")) is UNFIT:
+        return None
+    text = write(with_tags(hint, value))
+    check_depth(text)
+    return text
+
+
+def write_checked(title: str, hint: Hint, value: Any, tolerated: str | None = None) -> str:
+    """Return a stored value as JSON. Raises TypeError, whose message begins with ``title``.
+
+    A value whose JSON is ``tolerated`` may break a constraint.
     """
     try:
-        if (prepared := prepare(hint, value, use, place or title)) is not UNFIT:
-            return write(prepared)
+        if (text := write_stored(hint, value)) is not None:
+            return text
     except Violation as why:
-        if tolerated == write(value):
-            return write(value)
+        if tolerated is not None and tolerated == write(with_tags(hint, value)):
+            return tolerated
         raise TypeError(f"{title}: {why}") from None
     except (TypeError, ValueError, RecursionError) as why:
         raise unwritable(title, value, why) from None

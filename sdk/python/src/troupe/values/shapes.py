@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from enum import Enum
 from functools import partial
 from inspect import formatannotation
@@ -13,6 +14,12 @@ from .jsontext import quote, show, write
 from .records import Hint, Misfit, Schema, Unsuitable
 from .untyped import ANYTHING
 
+_SEQUENCES: tuple[type[Any], ...] = (
+    list,
+    tuple,
+    set,
+    frozenset,
+)  # the last three were stored with tags
 _EXACT_MAX = 2**53  # above it, a float may not be the integer that was written
 
 
@@ -105,10 +112,10 @@ def list_of(item: Hint, kind: Callable[[list[Any]], Any]) -> Hint:
         given: list[Any] = value
         if native and takes(value):
             return given
-        if type(value) is not list:
+        if type(value) not in _SEQUENCES:
             raise Misfit(f"{show(value)} is not a list")
         try:
-            made = list(map(item.read, given))
+            made = item.read_all(given) if item.read_all else list(map(item.read, given))
         except Misfit:
             made = _items(given, repeat(item))
         try:
@@ -157,7 +164,7 @@ def tuple_of(items: tuple[Hint, ...]) -> Hint:
 
     def read(value: Any) -> Any:
         given: list[Any] = value
-        if type(value) is not list or len(given) != n:
+        if type(value) not in (list, tuple) or len(given) != n:
             raise Misfit(f"{show(given)} is not {name}")
         return tuple(_items(given, items))
 
@@ -199,8 +206,11 @@ def dict_of(key: Hint, item: Hint) -> Hint:
         given: dict[Any, Any] = value
         return type(value) is dict and every_key(given) and every_parsed(given.values())
 
-    def read_key(text: str) -> Any:
-        if key.key is str:
+    def takes_any_object(value: Any) -> bool:
+        return type(value) is dict
+
+    def read_key(text: Any) -> Any:
+        if key.key is str or type(text) is not str:  # the latter was stored with a tag
             return key.read(text)
         digits = text.removeprefix("-")
         if not digits.isascii() or not digits.isdecimal() or len(digits) > _KEY_DIGITS_MAX:
@@ -244,9 +254,22 @@ def dict_of(key: Hint, item: Hint) -> Hint:
         native,
         empty=dict,
         writes=writes,
-        takes=takes,
+        takes=takes_any_object if key is ATOMS[str] and item is ANYTHING else takes,
         parts=lambda: (key, item),
     )
+
+
+def bare_dict() -> Hint:
+    """Return the hint of ``dict`` without arguments. As under ``Any``, its keys can have any type."""
+    of_texts = dict_of(ATOMS[str], ANYTHING)
+
+    def fits(value: Any) -> bool:
+        return of_texts.accepts(value) and ANYTHING.fits(value)
+
+    def read(value: Any) -> Any:
+        return value if of_texts.accepts(value) else of_texts.read(value)
+
+    return replace(of_texts, fits=fits, read=read)
 
 
 # ---- choices ----

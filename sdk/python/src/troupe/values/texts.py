@@ -39,6 +39,8 @@ def _text_hint(
                 return parse(value)
             except ValueError, ArithmeticError:
                 pass
+        elif type(value) is kind:  # stored with a tag, before its type was declared
+            return value
         raise Misfit(f"{show(value)} is not {name}")
 
     def writes(value: Any) -> str | None:

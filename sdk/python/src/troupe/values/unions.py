@@ -164,7 +164,7 @@ class _Union:
         """Return how badly a choice matches: by JSON type, then by members that it does not know."""
         known = choice.schema.get("properties")
         unknown = 0 if known is None or value.__class__ is not dict else len(value.keys() - known)
-        return _JSON_TYPES[value.__class__] not in self._types[choice], unknown
+        return _JSON_TYPES.get(value.__class__) not in self._types[choice], unknown
 
 
 def union_of(choices: list[Hint], exact: list[Hint]) -> Hint:

@@ -1,4 +1,4 @@
-"""Values without a type hint. Nothing says how to restore them, so they come back as plain JSON."""
+"""Values without a type hint. They arrive as plain JSON, unless they are stored with tags (tags.py)."""
 
 from __future__ import annotations
 
@@ -10,6 +10,7 @@ from typing import Any
 
 from ..errors import PastLimit, TooLarge
 from .conversions import Conversion, Use, current
+from .frozen import parts_of
 from .jsontext import code, quote, read, stand_in, write
 from .records import Hint, Misfit, TooDeep, Untyped
 from .scalars import write_datetime, zone_of
@@ -40,8 +41,11 @@ def _is_plain(value: object, depth: int = DEPTH_MAX) -> bool:
 
 
 def _changed(value: Any) -> Untyped:
-    if value.__class__ is dict:
-        return _changed_key(next(key for key in value if type(key) is not str))
+    for key in value if value.__class__ is dict else ():
+        if type(key) is not str:
+            return _changed_key(key)
+    if value.__class__ in (tuple, set, frozenset):  # its items may have no JSON form
+        return Untyped(f"{code(value)} would come back as a list")
     return Untyped(f"{code(value)} would come back as a {type(read(write(value))).__name__}")
 
 
@@ -51,12 +55,12 @@ def _changed_key(key: object) -> Untyped:
 
 def _convert(value: Any, conversion: Conversion | None) -> Collection[Any]:
     """Note a value that JSON changes, and return the values inside of it. Raises Untyped."""
-    if conversion is None or (conversion.use is not Use.PUBLIC and _loses_data(value)):
+    if conversion is None or (conversion.use is Use.SENT and _loses_data(value)):
         raise _changed(value)
     conversion.parts[id(value)] = value
     kind: type[object] = value.__class__
     if issubclass(kind, dict):
-        for key in value if conversion.use is not Use.PUBLIC else ():
+        for key in value if conversion.use is Use.SENT else ():
             if not isinstance(key, str):  # a lookup of this key would miss
                 raise _changed_key(key)
         return list(value.values())
@@ -130,18 +134,8 @@ def _contains_itself(value: Any) -> bool:
             return True
         elif id(part) not in inside:
             inside[id(part)] = True
-            todo += [(part, False), *((item, True) for item in _items_of(part))]
+            todo += [(part, False), *((item, True) for item in parts_of(part))]
     return False
-
-
-def _items_of(value: Any) -> Collection[Any]:
-    kind: type[object] = value.__class__
-    if issubclass(kind, dict):
-        return list(value.values())
-    if issubclass(kind, (list, tuple)):
-        return list(value)
-    names = getattr(kind, "__dataclass_fields__", None) or getattr(kind, "model_fields", ())
-    return [getattr(value, name, None) for name in names]
 
 
 def check_finite(value: Any) -> bool:
