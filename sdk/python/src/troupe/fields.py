@@ -84,7 +84,6 @@ class Fields:
         mutable = [name for name, hint in self.members.items() if is_mutable(hint)]
         # Tells whether the mutable fields of two states are the same objects. None: there are none.
         self.same_objects = identity_test_of(mutable) if mutable else None
-        # Of each such field: its name, and how many levels of containers it can have.
         self.depths = tuple((name, depth_of(self.members[name])) for name in mutable)
         self._closed: Record | None = None  # the fields, where no others are allowed
 

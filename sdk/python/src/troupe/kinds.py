@@ -28,6 +28,7 @@ from .policy.rules import Rules, check_placement
 from .reflection import attributes_used, signature_of
 from .shared import protect_class
 from .shared_names import SHARED_METHODS, check_mixins
+from .snapshots import Depths
 from .tasks.definition import TaskFunction
 from .tasks.outcome import receiver_of
 from .values.compiled import answerer_of
@@ -139,7 +140,7 @@ class Kind:
         for method in self.methods.values():
             if method.reads:
                 method.answer = answerer_of("read", method.reply, {})
-                method.depths = self._reachable_depths(method)
+                method.depths = self._reachable_depths(method.function)
             elif not self.view and not self.indexes:
                 fields, stored = self.fields.members, self.fields.renamed
                 method.answer = answerer_of(method.keep or "durable", method.reply, fields, stored)
@@ -151,9 +152,9 @@ class Kind:
             raise self.start.mistake(f"cannot be async: {_HOLDS_UP}")
         protect_class(cls, base, self.fields, self.mistake)
 
-    def _reachable_depths(self, method: Method) -> tuple[tuple[str, int], ...]:
+    def _reachable_depths(self, function: Callable[..., Any]) -> Depths:
         """Return the mutable fields that a method can reach, so that only those are compared."""
-        used = attributes_used(method.function)
+        used = attributes_used(function)
         if used is None or not used <= {*self.fields.members, *self.collections, *_CALL_DETAILS}:
             return self.fields.depths
         return tuple(field for field in self.fields.depths if field[0] in used)
@@ -216,6 +217,7 @@ class Kind:
         method.where = f"{short(made_of.co_filename)}:{made_of.co_firstlineno}"
         method.waits = inspect.iscoroutinefunction(function)
         method.terms = terms_of(function) or method.terms
+        method.depths = self._reachable_depths(function)
         return method
 
     def mistake(self, text: str, name: str = "") -> Mistake:

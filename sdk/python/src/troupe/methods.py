@@ -15,6 +15,7 @@ from .errors import InvalidArgument, TooLarge
 from .faults import Mistake, short
 from .fields import warnings_of
 from .reflection import signature_of
+from .snapshots import Depths
 from .values.classes import Makers, hints_of, maker_of_default, with_defaults
 from .values.compiled import caller_of
 from .values.conversions import UNFIT, Use, prepare
@@ -85,7 +86,7 @@ class Method:
         self.reads = self.keep == "read"
         self.waits = inspect.iscoroutinefunction(function)
         self.suits_batches = False  # at its last run in batches.py
-        self.depths: tuple[tuple[str, int], ...] = ()  # see Fields.depths; set by its kind
+        self.depths: Depths = ()  # of the fields that it can reach; set by its kind
         self.blamed = False  # a roles method was seen to change something
         try:
             self._look(open)

@@ -6,17 +6,20 @@ from typing import Any
 
 from . import snapshots
 from .methods import Method
+from .snapshots import Depths
 
 # A copy of the fields, and a snapshot of each field that can change in place, if there are any.
 type Before = tuple[dict[str, Any], list[tuple[str, snapshots.Snapshot]] | None]
 
 
+def note(depths: Depths, fields: dict[str, Any]) -> Before:
+    """Note an entity's fields, and what is inside of those with a depth."""
+    return fields.copy(), [(name, snapshots.take([fields[name]], n)) for name, n in depths]
+
+
 def before(method: Method, fields: dict[str, Any], _always: bool = True) -> Before:
     """Note an entity's fields before a method reads them."""
-    if not method.depths:
-        return fields.copy(), None
-    inside = [(name, snapshots.take([fields[name]], depth)) for name, depth in method.depths]
-    return fields.copy(), inside
+    return note(method.depths, fields) if method.depths else (fields.copy(), None)
 
 
 def changed(noted: Before, fields: dict[str, Any]) -> list[str]:

@@ -88,9 +88,9 @@ class EntityType(_Mixable):
 def protect_class(cls: Any, base: Any, fields: Fields, mistake: Blame) -> None:
     """Freeze the attributes of a kind's class, and of its bases. Raises Mistake."""
     seen: set[str] = set()
-    owners: tuple[type[object], ...] = cls.__mro__
+    owners: tuple[Any, ...] = cls.__mro__
     for owner in owners:
-        for name, value in list(vars(owner).items()) if owner is not base else ():
+        for name, value in list(owner.__dict__.items()) if owner is not base else ():
             is_hidden = name in seen
             seen.add(name)
             if _is_pythons(name) or name in _class_variables(cls):

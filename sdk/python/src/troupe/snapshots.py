@@ -20,6 +20,7 @@ from .values.untyped import DEPTH_MAX
 
 # For each class on each level: the class, its containers, and their copies.
 type Snapshot = list[tuple[type[Any], list[Any], list[Any]]]
+type Depths = tuple[tuple[str, int], ...]  # the name and `depth_of` of each mutable field
 
 
 def depth_of(hint: Hint) -> int:

@@ -24,6 +24,7 @@ from .logs import send_unfinished, to_node, unfinished
 from .methods import Method
 from .observing.current import serving
 from .observing.tracing import is_tracing
+from .policy.passing import passed_roles
 from .session import Session, messages_of
 from .turn import Turn
 from .values.jsontext import write
@@ -195,8 +196,9 @@ class Worker(Session):
         key = f"{turn.call.random}.{turn.questions}"  # the same if this handler runs again
         members, future = self.question(turn.errand.number, key, to, method, request, timeout_ms)
         place = turn.place()
-        if turn.observation and turn.observation.span:
-            members += f',{write(place)},"{turn.observation.span}"'
+        span = turn.observation.span if turn.observation else None
+        if (roles := passed_roles(turn.call)) or span:
+            members += f",{write(place)},{write(span or None)}{roles}"
         elif place is not None:
             members += f",{place}"
         self._calls.append(f"[{members}]")

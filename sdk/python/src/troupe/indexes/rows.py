@@ -14,7 +14,7 @@ from .. import limits
 from ..errors import TooLarge
 from ..faults import one_line
 from ..kinds import Kind
-from ..reading import Before, before, changed
+from ..reading import Before, changed, note
 from ..values.jsontext import code, read, write, write_line, write_public
 from ..values.saved import write_outgoing
 from .declared import DeclaredIndex
@@ -50,7 +50,7 @@ def write_rows(kind: Kind, id: str, state: str, entity: Any, *, tolerant: bool) 
                 saved = None if loaded is None else set(loaded)
                 entity = kind.fields.load(loaded)[0]
                 entity._turn = _OnlyId(id)
-                noted = before(kind.start, entity.__dict__)
+                noted = note(kind.fields.depths, entity.__dict__)
             if saved is not None:
                 index.check_defaults(entity, saved)
             item = _write_item(index, entity, total)

@@ -112,7 +112,7 @@ class Task(TaskContext[C]):
         timeout: Duration = 5,
         **options: Unpack[QueryOptions],
     ) -> Page:
-        """Return a page of an index, like ``Client.query``. Policies do not apply."""
+        """Return a page of an index, like ``Client.query``. Its rule applies to ``caller``."""
         return await self._query(Query(kind, index, options), timeout)
 
 
@@ -139,7 +139,7 @@ class BlockingTask(TaskContext[C]):
         timeout: Duration = 5,
         **options: Unpack[QueryOptions],
     ) -> Page:
-        """Return a page of an index, like ``Client.query``. Policies do not apply."""
+        """Return a page of an index, like ``Client.query``. Its rule applies to ``caller``."""
         query = Query(kind, index, options)
         return cast(Page, self._attempt.block_on(partial(self._query, query, timeout)))
 
