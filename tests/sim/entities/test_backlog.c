@@ -9,6 +9,7 @@ static struct troupe_kind own_mill; /* a copy, whose callbacks a test can replac
 #include "tests/sim/fixtures/stories.h"
 
 enum { MINUTE_MS = 60000, HOUR_MS = 60 * MINUTE_MS, LONG_NAME_BYTES = 200 };
+enum { PLAN_BYTES = PLAN_BACKLOG_BYTES + 6 }; /* with an anonymous caller: see proto/behalf.h */
 
 static struct backlog_config limits; /* of nodes that start */
 static uint64_t memory_max, saved_bytes;
@@ -408,8 +409,7 @@ static void only_a_full_backlog_refuses(void **state)
 static void two_full_entities_do_not_deadlock(void **state)
 {
     enum { FULL = 100 };
-    limits.bytes_max =
-        FULL * (PLAN_BACKLOG_BYTES + sizeof(struct mill_order) + strlen("millatake"));
+    limits.bytes_max = FULL * (PLAN_BYTES + sizeof(struct mill_order) + strlen("millatake"));
     start_calm(1);
     order("a", "send", (struct mill_order){.to = "b", .count = FULL, .delay_ms = 1000, .hops = 1});
     order("b", "send", (struct mill_order){.to = "a", .count = FULL, .delay_ms = 1000, .hops = 1});
@@ -422,7 +422,7 @@ static void two_full_entities_do_not_deadlock(void **state)
 /* Sets a limit, and fills the backlog of mill "a" with messages to "b". */
 static void start_full(uint32_t delay_ms)
 {
-    limits.bytes_max = 100 * (PLAN_BACKLOG_BYTES + sizeof(struct mill_order) + strlen("millatake"));
+    limits.bytes_max = 100 * (PLAN_BYTES + sizeof(struct mill_order) + strlen("millatake"));
     start_calm(1);
     order("a", "send", (struct mill_order){.to = "b", .count = 100, .delay_ms = delay_ms});
 }
@@ -500,7 +500,7 @@ static enum troupe_outcome send_two(struct troupe_ctx *ctx, void *state,
 static void reminders_of_a_full_entity_may_send(void **state)
 {
     own_mill.info = send_two;
-    limits.bytes_max = 100 * (PLAN_BACKLOG_BYTES + sizeof(struct mill_order) + strlen("r100"));
+    limits.bytes_max = 100 * (PLAN_BYTES + sizeof(struct mill_order) + strlen("r100"));
     start_calm(1);
     order("a", "remind", (struct mill_order){.count = 50, .delay_ms = 1000});
     order("a", "remind", (struct mill_order){.count = 50, .delay_ms = HOUR_MS});
@@ -528,7 +528,7 @@ static enum troupe_outcome remind_large(struct troupe_ctx *ctx, void *state, siz
 static void a_full_entity_may_replace_its_reminders(void **state)
 {
     own_mill.call = remind_large;
-    limits.bytes_max = 10 * (PLAN_BACKLOG_BYTES + PLAN_PAYLOAD_BYTES_MAX + LONG_NAME_BYTES);
+    limits.bytes_max = 10 * (PLAN_BYTES + PLAN_PAYLOAD_BYTES_MAX + LONG_NAME_BYTES);
     start_calm(1);
     order("a", "remind", (struct mill_order){.count = 10});
     order("a", "remind", (struct mill_order){.count = 10});
