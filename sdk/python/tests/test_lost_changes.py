@@ -18,7 +18,7 @@ from datetime import UTC, datetime, timedelta
 from functools import cached_property
 from types import MappingProxyType, SimpleNamespace
 from typing import Any, ClassVar, Final, Protocol
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 import packages  # noqa: F401
 from pydantic import BaseModel
@@ -37,7 +37,9 @@ from troupe import (
     read,
 )
 from troupe.entity import kind_of
+from troupe.errands import Errands
 from troupe.faults import Mistake
+from troupe.frames import errands_of
 from troupe.test import World
 
 
@@ -347,6 +349,7 @@ class Classes(unittest.TestCase):
 class Game(Entity, indexes={"all": Index(fields=["shown"])}):
     in_view: str = "None"
     in_index: str = "None"
+    seen: list[int]
 
     @durable
     def show(self, in_view: str = "None", in_index: str = "None") -> None:
@@ -358,6 +361,13 @@ class Game(Entity, indexes={"all": Index(fields=["shown"])}):
     @property
     def shown(self) -> str:
         return str(eval(self.in_index))
+
+
+def results(state: object, *calls: tuple[str, object]) -> Any:
+    """Return the results of one invocation of a Game."""
+    sent: list[Any] = [[type, "show", request, 0, 1, {}] for type, request in calls]
+    (errand,) = errands_of([[1, "game", "a", state, 0, False, sent, {}]])
+    return json.loads(Errands({"game": kind_of(Game)}, Mock(), Mock()).run(errand))[1]
 
 
 class SharedResults(unittest.TestCase):
@@ -373,5 +383,14 @@ class SharedResults(unittest.TestCase):
             self.assertEqual("['', None, None, 'a']", world.view(game))
             self.assertEqual({"shown": world.view(game)}, world.query(Game, "all").rows[0].value)
 
+    def test_a_view_that_always_asks_fails_the_write_and_not_the_start(self) -> None:
+        with self.assertLogs("troupe"):
+            start, write = results({"in_view": "self.caller"}, ("start", None), ("call", {"in_view": "self.caller"}))
+        self.assertEqual(["read", "failed"], [start[0], write[0]])
 
-_USED_BY_CODE = copy, json, pickle, replace, current_call
+    def test_the_next_call_does_not_save_what_a_view_has_changed(self) -> None:
+        change = "call", {"in_view": "self.seen.append(1)"}
+        self.assertEqual([], results(None, change, change)[1][2]["seen"])
+
+
+_USED_BY_CODE = copy, pickle, replace, current_call

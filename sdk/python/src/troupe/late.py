@@ -37,7 +37,7 @@ class Work(NamedTuple):
     """Something that a call has started."""
 
     handle: Any  # a task, a thread, a future or a timer
-    given: tuple[Any, ...]  # its coroutine, or its function and arguments
+    given: tuple[Any, ...]  # a coroutine, or a function and its arguments
 
 
 # ---- noting the work ----

@@ -85,6 +85,10 @@ def _quickly(text: Callable[[Any], str | None], value: Any) -> str | None:
     return written if written is not None and is_whole(written) else None
 
 
+class NoCallerError(TypeError):
+    """Code whose result all callers share has asked for the caller."""
+
+
 @dataclass(frozen=True)
 class Call:
     """Details of the call under way."""
@@ -210,7 +214,7 @@ class Turn:
     def _check_is_personal(self, name: str) -> None:
         """Raise TypeError if the running code has one result for all callers."""
         if self.shared_hook:
-            raise TypeError(
+            raise NoCallerError(
                 f"{self.kind.cls.__name__}.{self.shared_hook} cannot use `self.{name}`, because all "
                 "callers get its result; use a @read method for what depends on the caller"
             )
@@ -520,11 +524,15 @@ class Turn:
 
     def _view(self) -> str:
         participants = self.participants
+        entity, hook = self.entity, self.kind.hooks.get("view")
+        noted = before(hook, entity.__dict__) if hook and self.has_several else None
         self.shared_hook = "view"
         try:
-            text = write_public(self.entity.view())
+            text = write_public(entity.view())
         finally:
             self.shared_hook = ""
+        if noted and changed(noted, entity.__dict__):
+            self.entity = None  # or the next call would save what the view has changed
         if self.participants is not participants:
             raise TypeError("`view` cannot use `also`; use a method or a reminder")
         check_size(
@@ -596,7 +604,12 @@ class Turn:
         self._check_started()
         after = self._write_state() if changed(noted, entity.__dict__) else None
         if self.kind.view:
-            self.effects.append(self._view())
+            try:
+                self.effects.append(self._view())
+            except NoCallerError as why:  # a failed start would tell callers to retry
+                self.blame_caught(why, self.kind.where)
+                place = f"{self.kind.name}/{self.id}", "view"
+                log_fault(why, "%s.view failed", self.kind.cls.__name__, troupe_hook=place)
         if after is None:
             self.entity = None  # the next call starts from what is saved
             return f'["read",null,null,[{",".join(self.effects)}]{self._rows_if_new()}]'
@@ -665,9 +678,10 @@ class Turn:
             with self._observe_hook("on_reread"):
                 entity.on_reread(earlier)
         self._check_started()
+        state = self._write_state()
         if self.kind.view:
             self.effects.append(self._view())
-        return self._keep_in_memory(self._write_state())
+        return self._keep_in_memory(state)
 
     def _drops_offer(self) -> bool:
         """Tell whether the errand is about a state from outside, which no further call gets then."""

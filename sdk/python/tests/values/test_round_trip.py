@@ -183,11 +183,15 @@ class RoundTrip(unittest.TestCase):
                 self.assertIsNone(kind.fields.text(entity.__dict__))
             self.check_refused_or_converted(put, value)
             return
-        self.assertIn(kind.fields.text(entity.__dict__), (state, None))
         self.assertEqual(picture([value]), picture(kind.fields.load(read(state))[0].items))
+        kind.fields.verify(entity, state)
+        if '{"$py.' in state:  # only stored values have tags
+            self.assertRaises(TypeError, kind.fields.text, entity.__dict__)
+            self.check_refused_or_converted(put, value)
+            return
+        self.assertIn(kind.fields.text(entity.__dict__), (state, None))
         request = put.request.read(read(put.bind((value,), {})))
         self.assertEqual(picture(value), picture(request["item"]))
-        kind.fields.verify(entity, state)
 
     def check_refused_or_converted(self, put, value):
         """An argument that would not survive leaves only if it is under Any, and with a warning."""

@@ -157,7 +157,7 @@ class _Freezer:
 
     def _freeze_object(self, value: Any) -> Any:
         cls: Any = value.__class__
-        if cls is SimpleNamespace:  # its instances cannot change their class
+        if cls is SimpleNamespace:  # a namespace cannot change its class
             value = _copy_as(_frozen_class(cls, self._complaint), value)
         members: dict[str, Any] = getattr(value, "__dict__", {})
         members.update({name: self.freeze(member) for name, member in members.items()})

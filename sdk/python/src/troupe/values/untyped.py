@@ -44,7 +44,7 @@ def _changed(value: Any) -> Untyped:
     for key in value if value.__class__ is dict else ():
         if type(key) is not str:
             return _changed_key(key)
-    if value.__class__ in (tuple, set, frozenset):  # its items may have no JSON form
+    if value.__class__ in (tuple, set, frozenset):  # the items may have no JSON form
         return Untyped(f"{code(value)} would come back as a list")
     return Untyped(f"{code(value)} would come back as a {type(read(write(value))).__name__}")
 
