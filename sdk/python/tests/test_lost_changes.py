@@ -385,7 +385,9 @@ class SharedResults(unittest.TestCase):
 
     def test_a_view_that_always_asks_fails_the_write_and_not_the_start(self) -> None:
         with self.assertLogs("troupe"):
-            start, write = results({"in_view": "self.caller"}, ("start", None), ("call", {"in_view": "self.caller"}))
+            start, write = results(
+                {"in_view": "self.caller"}, ("start", None), ("call", {"in_view": "self.caller"})
+            )
         self.assertEqual(["read", "failed"], [start[0], write[0]])
 
     def test_the_next_call_does_not_save_what_a_view_has_changed(self) -> None:
