@@ -81,6 +81,12 @@ class Note(Entity, access=access):
         return self.text
 
 
+class Folder(Entity, access=Policy(calls={"preview": "@user"})):
+    @read
+    async def preview(self, note: str) -> str:
+        return await self.ask(Note, note).show()
+
+
 class Wallet(Entity):
     cents: int = 100
 
