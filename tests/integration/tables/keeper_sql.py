@@ -92,8 +92,8 @@ def has_lost_a_write(venue):
                      WHERE e.id = '{venue}' AND e.state <> convert_to(i.state, 'UTF8')""") == "1"
 
 
-def use(text):
-    return t.troupe("map", "use", write("map.sql", text))
+def use(text, *options):
+    return t.troupe("map", "use", write("map.sql", text), *options)
 
 
 def a_writer_first():
@@ -254,7 +254,7 @@ def a_later_map_spares_what_was_given_back():
     same(t.sql(giving(1, 2)), MOVED + MOVED)
     t.sql("UPDATE troupe.entity SET deleted = true, version = 2 WHERE id = '3'")  # as when it deletes itself
     t.troupe("map", "drop", "venue")
-    use(ONLY_OUT)
+    use(ONLY_OUT, "--overwrite")
     same(t.sql("SELECT encode(id, 'escape') FROM troupe.behind"), "3")
     t.sql("".join(write_row % (venue, 2, "t") for venue in (1, 2, 3)))
     same(t.sql(left), "124")
@@ -271,7 +271,7 @@ def a_purge_spares_it_too():
     t.troupe("give-back", "venue")
     t.troupe("map", "drop", "venue")
     t.troupe("purge", "venue/301", "--yes")
-    use(ONLY_OUT)
+    use(ONLY_OUT, "--overwrite")
     t.troupe("purge", "venue/302", "--yes")
     same(t.sql("SELECT count(*) FROM troupe.keeper UNION ALL SELECT count(*) FROM troupe.behind"), "0\n0")
     same(t.sql("SELECT count(*) FROM app.venues WHERE id > 300 AND city = 'Bonn'"), "2")

@@ -30,8 +30,8 @@ def rows(t: Tables) -> list[str]:
 
 def map_without_in_keeps_rows(t: Tables) -> None:
     blind = write("blind.sql", "-- kind: band\n-- out" + MAP.partition("-- out")[2])
-    for command in "check", "use":
-        said = t.troupe("map", command, blind, codes=(4,))
+    for command, code in ("check", 0), ("use", 4):
+        said = t.troupe("map", command, blind, codes=(code,))
         expect(said, "tables that have rows" in said and "bands" in said and "--overwrite" in said)
 
 

@@ -243,7 +243,7 @@ def keys_are_stable_until_the_state_has_them(t):
     """The list is JSON inside a string, so the node cannot copy the keys into it."""
     out = draft(t, "bill").split("-- out\n")[1].replace("'bill'", "'note'")
     inner = "(s.state->>'text')" + ("::jsonb" if t.postgres else "")
-    t.troupe("map", "use", write("note.sql", "-- kind: note\n-- out\n" + out.replace("s.state", inner)))
+    t.troupe("map", "use", write("note.sql", "-- kind: note\n-- out\n" + out.replace("s.state", inner)), "--overwrite")
     keys = Keys(t, "line WHERE bill_id = 3")
     for items, rows in [
         ("aab", "1a 2a 3b"),

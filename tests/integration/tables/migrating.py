@@ -133,6 +133,7 @@ class Story:
         self.type("unset TROUPE_WORKER")
         self.reader.run("troupe kinds && troupe get venue/42 >/dev/null")
         hears("old-app", "booked")
+        self.sql("TRUNCATE reports.waitlist, reports.waitlist_entries")  # the page installs this map only once
         self.type("export TROUPE_WORKER")
         hears_only("old-app", nothing)
 

@@ -61,7 +61,7 @@ def settled(t):
 
 
 def use(t, text):
-    t.troupe("map", "use", write("map.sql", text))
+    t.troupe("map", "use", write("map.sql", text), "--overwrite")
     settled(t)
 
 

@@ -17,7 +17,7 @@ def note(depths: Depths, fields: dict[str, Any]) -> Before:
     return fields.copy(), [(name, snapshots.take([fields[name]], n)) for name, n in depths]
 
 
-def before(method: Method, fields: dict[str, Any], _always: bool = True) -> Before:
+def before(method: Method, fields: dict[str, Any]) -> Before:
     """Note an entity's fields before a method reads them."""
     return note(method.depths, fields) if method.depths else (fields.copy(), None)
 

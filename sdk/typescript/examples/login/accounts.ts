@@ -3,7 +3,7 @@
  *
  * The ACL lets the login server call this kind, and nobody else.
  */
-import { alreadyExists, type Calls, Entity, notFound, Refused, resourceExhausted } from "troupe";
+import { alreadyExists, type Calls, Entity, notFound, policy, Refused, resourceExhausted } from "troupe";
 
 const FREE_TRIES = 5;
 const [WAIT, WAIT_MAX] = [30_000, 15 * 60_000]; // ms between further tries: it doubles with each
@@ -21,6 +21,7 @@ export class Account extends Entity {
     check: "read",
     end: "durable",
   } satisfies Calls<Account>;
+  static access = policy(this, {}); // admits nobody; the ACL lets the login server bypass it
   password = ""; // as a hash; empty: nobody has signed up under this name
   sessions: Record<string, number> = {}; // the hash of a session's secret: when it ends
   tries = 0; // since the last log-in

@@ -60,7 +60,7 @@ class GuardedTurn(Turn):
         elif type(roles) is not list or rules.allowed[call.name].isdisjoint(roles):
             self._admit(rules, roles)
         if method.reads:
-            self._before = before(method, entity.__dict__, kind.strict)
+            self._before = before(method, entity.__dict__)
         if self.host.observes:
             return self.surround(method, request)
         return method.call(entity, request)
@@ -72,7 +72,7 @@ class GuardedTurn(Turn):
         (self._pass if wants_roles(self.call) else self._admit)(rules, roles)
         self.method = method
         if method.reads:
-            self._before = before(method, self.entity.__dict__, self.kind.strict)
+            self._before = before(method, self.entity.__dict__)
         reply = self.surround(method, request)
         return await reply if method.waits else reply
 
@@ -95,7 +95,7 @@ class GuardedTurn(Turn):
             return []
         entity, method = self.entity, rules.method
         fields = entity.__dict__
-        noted = before(method, fields, self.kind.strict or method.blamed)
+        noted = before(method, fields)
         restricted = entity._turn = Restricted()
         restricted.turn = self
         errors: list[TypeError] = []
@@ -118,7 +118,7 @@ class GuardedTurn(Turn):
         return self._change_since(rules, noted) or roles
 
     def _list_roles(self, rules: Rules, callers: list[Caller]) -> list[_Own]:
-        noted = before(rules.method, self.entity.__dict__, self.kind.strict or rules.method.blamed)
+        noted = before(rules.method, self.entity.__dict__)
         found = [self._roles_of(rules, caller, checks_clock=True) for caller in callers]
         misuse = self._change_since(rules, noted)  # later callers have seen the change
         return [misuse or roles for roles in found]
@@ -141,7 +141,7 @@ class GuardedTurn(Turn):
             return errors[0] if errors else roles
 
         entity, checks_clock = self.entity, self.kind.strict or self.call.type == "roles"
-        noted = before(rules.method, entity.__dict__, self.kind.strict or rules.method.blamed)
+        noted = before(rules.method, entity.__dict__)
         restricted = entity._turn = RestrictedWithReads(self)
         try:
             each = list(map(roles_of, callers))
