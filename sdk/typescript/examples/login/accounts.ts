@@ -1,7 +1,7 @@
 /**
  * Accounts: the hash of a password, sessions, and a brake on guessing. The id is the user's name.
  *
- * The ACL lets the login server call this kind, and nobody else.
+ * The policy admits nobody. The ACL lets the login server bypass it.
  */
 import { alreadyExists, type Calls, Entity, notFound, policy, Refused, resourceExhausted } from "troupe";
 
@@ -21,7 +21,7 @@ export class Account extends Entity {
     check: "read",
     end: "durable",
   } satisfies Calls<Account>;
-  static access = policy(this, {}); // admits nobody; the ACL lets the login server bypass it
+  static access = policy(this, {});
   password = ""; // as a hash; empty: nobody has signed up under this name
   sessions: Record<string, number> = {}; // the hash of a session's secret: when it ends
   tries = 0; // since the last log-in
