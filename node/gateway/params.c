@@ -77,11 +77,21 @@ bool gateway__end_params(struct work *w, const char *known)
 
 /* Whether the value has to stand in quotes, by the type that the request's schema gives it. Without
  * one it is a number if it looks like one. */
-static bool is_text(const struct json_property *p, struct troupe_bytes value)
+static bool is_text(const char *type, struct troupe_bytes value)
 {
     struct troupe_bytes same;
-    bool text = strcmp(p->type, "string") == 0;
+    bool text = strcmp(type, "string") == 0;
     return text || value.len == 0 || value.data[0] == '"' || !json_is_value(value, &same);
+}
+
+/* Whether a parameter is the JSON of the whole member: null, or an array instead of one item. */
+static bool is_whole(const struct json_property *p, struct troupe_bytes value)
+{
+    struct troupe_bytes same;
+    if (p->is_nullable && troupe_bytes_equal(value, troupe_bytes_of("null")))
+        return true;
+    return strcmp(p->type, "array") == 0 && strcmp(p->item_type, "array") != 0 && value.len > 0 &&
+           value.data[0] == '[' && json_is_value(value, &same);
 }
 
 /* Puts a parameter of a request that is JSON itself. */
@@ -94,11 +104,11 @@ static void put_json_field(struct work *w, struct json_text *t, const struct jso
         i++;
     if (!json_type_property(type, i, &p))
         p = (struct json_property){0};
-    bool repeated = strcmp(p.type, "array") == 0;
+    bool whole = is_whole(&p, first->value), repeated = !whole && strcmp(p.type, "array") == 0;
     json_text_put_string(t, first->name);
     json_text_put_literal(t, repeated ? ":[" : ":");
     for (const struct param *next = first; next != NULL;) {
-        if (is_text(&p, next->value))
+        if (!whole && is_text(repeated ? p.item_type : p.type, next->value))
             json_text_put_string(t, next->value);
         else
             json_text_put(t, (const char *)next->value.data, next->value.len);

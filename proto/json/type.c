@@ -2,6 +2,7 @@
 #include "proto/json/type.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/invariant.h"
 #include "proto/json/scan.h"
@@ -54,12 +55,46 @@ static bool find(struct troupe_bytes object, const char *wanted, struct troupe_b
     return false;
 }
 
-static void read_type(struct json_property *p)
+static void read_name(struct troupe_bytes schema, char name[JSON_TYPE_NAME_BYTES])
 {
     struct troupe_bytes type;
-    p->type[0] = '\0';
-    if (find(p->schema, "type", &type) && type.len > 2 && type.data[0] == '"')
-        snprintf(p->type, sizeof p->type, "%.*s", (int)type.len - 2, (const char *)type.data + 1);
+    name[0] = '\0';
+    if (find(schema, "type", &type) && type.len > 2 && type.data[0] == '"')
+        snprintf(name, JSON_TYPE_NAME_BYTES, "%.*s", (int)type.len - 2,
+                 (const char *)type.data + 1);
+}
+
+/* Returns X for a schema that allows X or null, and any other schema as it is. */
+static struct troupe_bytes without_null(struct troupe_bytes schema)
+{
+    struct troupe_bytes choices, choice, other = schema;
+    if (!find(schema, "anyOf", &choices))
+        return schema;
+    struct json_scan s = json_scan(choices);
+    size_t nulls = 0, others = 0;
+    if (!json_scan_enter(&s, '['))
+        return schema;
+    while (json_scan_next(&s, ']') && json_scan_value(&s, &choice)) {
+        char name[JSON_TYPE_NAME_BYTES];
+        read_name(choice, name);
+        if (strcmp(name, "null") == 0) {
+            nulls++;
+        } else {
+            others++;
+            other = choice;
+        }
+    }
+    return nulls == 1 && others == 1 ? other : schema;
+}
+
+static void read_type(struct json_property *p)
+{
+    struct troupe_bytes schema = without_null(p->schema), items;
+    p->is_nullable = schema.data != p->schema.data;
+    read_name(schema, p->type);
+    p->item_type[0] = '\0';
+    if (find(schema, "items", &items))
+        read_name(items, p->item_type);
 }
 
 bool json_type_property(const struct json_type *t, size_t i, struct json_property *p)

@@ -18,10 +18,14 @@ void json_type_init(struct json_type *t, const char *name, struct troupe_bytes s
 /* Returns the type if the descriptor is one's; NULL: it is that of a message, or NULL itself. */
 const struct json_type *json_type_of(const ProtobufCMessageDescriptor *descriptor);
 
+enum { JSON_TYPE_NAME_BYTES = 16 };
+
 /* A property of an object's schema. */
 struct json_property {
     struct troupe_bytes name, schema;
-    char type[16]; /* "integer"; "": the schema does not say, or names several */
+    char type[JSON_TYPE_NAME_BYTES];      /* "integer"; "": unknown, or several besides null */
+    char item_type[JSON_TYPE_NAME_BYTES]; /* the same for the items of an array */
+    bool is_nullable;
 };
 
 /* Returns property i of the type's schema. False: there are no more. */

@@ -1,5 +1,6 @@
 /* What requests lead to: calls, files, probes; and what is refused, with which words. */
 #include "gateway_fixture.h"
+#include "proto/json/type.h"
 #include "troupe/caller.h"
 
 static void addresses_lead_to_calls(void **state)
@@ -40,6 +41,38 @@ static void addresses_lead_to_calls(void **state)
         assert_int_equal(call->format, RPC_JSON);
         assert_int_equal(route->rpc.timeout_ms, RPC_TIMEOUT_MS_DEFAULT);
         assert_int_equal(route->rpc.client, 0);
+    }
+}
+
+static bool find_json_method(const void *data, struct troupe_bytes kind, struct troupe_bytes method,
+                             const ProtobufCMessageDescriptor **request,
+                             const ProtobufCMessageDescriptor **response)
+{
+    (void)data, (void)kind, (void)method;
+    static const char schema[] = "{\"properties\":{\"n\":{\"type\":\"number\"},"
+                                 "\"note\":{\"anyOf\":[{\"type\":\"string\"},{\"type\":\"null\"}]},"
+                                 "\"tags\":{\"type\":\"array\",\"items\":{\"type\":\"string\"}}}}";
+    static struct json_type type;
+    json_type_init(&type, "look", troupe_bytes_of(schema));
+    *request = *response = &type.type;
+    return true;
+}
+
+static void parameters_have_the_types_of_a_json_schema(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *address, *payload;
+    } cases[] = {
+        {"/v1/call/shop/1/look?n=5&note=5&tags=5&tags=a",
+         "{\"n\":5,\"note\":\"5\",\"tags\":[\"5\",\"a\"]}"},
+        {"/v1/call/shop/1/look?note=null&tags=%5B%22a%22%5D", "{\"note\":null,\"tags\":[\"a\"]}"},
+    };
+    fixture.method = find_json_method;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct gateway_request request = fixture_request("GET", cases[i].address);
+        const struct gateway_route *route = fixture_route(&request, GATEWAY_CALL);
+        assert_string_equal(fixture_text(route->rpc.calls[0].payload), cases[i].payload);
     }
 }
 
@@ -381,6 +414,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
         TEST(addresses_lead_to_calls),
+        TEST(parameters_have_the_types_of_a_json_schema),
         TEST(what_is_wrong_is_told),
         TEST(what_acts_on_a_node_is_posted),
         TEST(bodies_have_a_type),
