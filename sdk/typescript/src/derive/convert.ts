@@ -31,8 +31,8 @@ const CASES: Readonly<Record<string, string>> = {
 const BRAND = /^_*(?:brand|flavou?r|opaque)_*$|^__(?:type|tag|kind)_*$/i;
 
 export class Converter {
-  /** Whether the compiler could not find a type. */
-  hasUnresolved = false;
+  /** How often the compiler could not find a type. */
+  unresolved = 0;
   readonly #checker: Checker;
   readonly #shapes = new Map<number, Shape>();
   #depth = 0;
@@ -49,6 +49,10 @@ export class Converter {
 
   /** Returns the shape of a type's values other than `undefined`, which JSON expresses by leaving a member out. */
   shapeOf(type: Type): Shape {
+    if (type.isErrorType()) {
+      this.unresolved++;
+      return { is: "unsupported", type: this.#checker.typeToString(type), isUnresolved: true };
+    }
     const known = this.#shapes.get(type.id);
     if (known !== undefined) return known;
     if (this.#depth === 0) this.#limit = this.#shapes.size + TYPES_MAX;
@@ -76,10 +80,6 @@ export class Converter {
 
   #convert(type: Type): Shape {
     const { flags } = type;
-    if (type.isErrorType()) {
-      this.hasUnresolved = true;
-      return { is: "unsupported", type: this.#checker.typeToString(type), isUnresolved: true };
-    }
     if (flags & TypeFlags.AnyOrUnknown) return ANY;
     if (flags & (NO_VALUE | TypeFlags.Never)) return { is: "union", options: [] };
     if (flags & TypeFlags.Null) return { is: "literal", value: null };

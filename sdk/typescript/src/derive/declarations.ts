@@ -39,9 +39,9 @@ export class Reader {
     this.#promises = new PromiseFinder(checker);
   }
 
-  /** Whether the compiler could not find a type that matters. */
-  get hasUnresolved(): boolean {
-    return this.#converter.hasUnresolved || this.#promises.hasUnresolved;
+  /** How often the compiler could not find a type that matters. */
+  get unresolved(): number {
+    return this.#converter.unresolved + this.#promises.unresolved;
   }
 
   read(file: SourceFile): FileTypes {

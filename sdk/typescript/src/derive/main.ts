@@ -13,7 +13,9 @@ import { type Setup, setupsOf } from "./options.ts";
 import { isOwn } from "./syntax.ts";
 import type { Job, Result } from "./types.ts";
 
-function derive(api: API, job: Job, { options, files }: Setup): Result & { hasUnresolved: boolean } {
+type Attempt = Result & { unresolved: number };
+
+function derive(api: API, job: Job, { options, files }: Setup): Attempt {
   const snapshot = api.createSnapshot({
     createPrograms: [{ rootFiles: [...new Set([...job.files, ...files])], compilerOptions: options }],
     fileSystem: { kind: "layer", files: job.texts },
@@ -31,7 +33,7 @@ function derive(api: API, job: Job, { options, files }: Setup): Result & { hasUn
       ...(job.config === undefined ? [] : configFiles(api, job.config)),
     ],
     began: performance.timeOrigin,
-    hasUnresolved: reader.hasUnresolved,
+    unresolved: reader.unresolved,
   };
 }
 
@@ -48,9 +50,13 @@ function configFiles(api: API, path: string, found = new Set<string>()): Set<str
 const job = deserialize(await buffer(process.stdin)) as Job;
 const api = new API({ cwd: process.cwd() });
 try {
-  const [quick, complete] = setupsOf(api, job.config);
-  const result = derive(api, job, quick);
-  process.stdout.write(serialize(result.hasUnresolved ? derive(api, job, complete) : result));
+  let best: Attempt | undefined;
+  for (const setup of setupsOf(api, job.config)) {
+    const next = derive(api, job, setup);
+    if (best === undefined || next.unresolved < best.unresolved) best = next; // more files make more inputs
+    if (best.unresolved === 0) break;
+  }
+  process.stdout.write(serialize(best));
 } finally {
   api.close();
 }

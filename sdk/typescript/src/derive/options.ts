@@ -30,10 +30,10 @@ const FIXED: Options = {
 };
 
 /**
- * Returns two setups. The first leaves out the DOM, Node.js's types and the files that nothing imports, which saves most of
- * the time. The second is for programs that need one of those.
+ * Returns the setups to try until no type is missing. The first leaves out the DOM and Node.js's types, which saves most of
+ * the time. Only the last has the project's files that nothing imports, since they can declare global types.
  */
-export function setupsOf(api: API, config: string | undefined): [quick: Setup, complete: Setup] {
+export function setupsOf(api: API, config: string | undefined): Setup[] {
   const parsed = config === undefined ? undefined : api.parseConfigFile(config);
   const project = (parsed?.options ?? {}) as ProjectOptions;
   const { rootDirs, typeRoots, types = [], customConditions = [], configFilePath } = project;
@@ -46,12 +46,12 @@ export function setupsOf(api: API, config: string | undefined): [quick: Setup, c
     customConditions: ["node", ...customConditions],
   };
   const files = parsed?.fileNames ?? [];
+  const declarations = files.filter((file) => /\.d\.[cm]?ts$/.test(file));
+  const complete = { ...options, lib: ["lib.esnext.full.d.ts"], types: ["*", ...types] };
   return [
-    {
-      options: { ...options, lib: ["lib.esnext.d.ts"], types: [] },
-      files: files.filter((file) => /\.d\.[cm]?ts$/.test(file)),
-    },
-    { options: { ...options, lib: ["lib.esnext.full.d.ts"], types: ["*", ...types] }, files },
+    { options: { ...options, lib: ["lib.esnext.d.ts"], types: [] }, files: declarations },
+    { options: complete, files: declarations },
+    ...(files.length > declarations.length ? [{ options: complete, files }] : []),
   ];
 }
 

@@ -1,5 +1,5 @@
 /**
- * Finds promises that a policy tests for truth. A promise is truthy, so `isStaff(name) && "staff"` admits everybody.
+ * Finds promises that a policy tests for truth. A promise is truthy, so `isStaff(name) && "staff"` admits all users.
  *
  * The search starts at a class's policy, and follows every reference to the project's functions. The checks at run time
  * (worker/policy/run.ts) cannot see a promise that an earlier call has created.
@@ -56,8 +56,8 @@ const ASSIGNMENTS = new Set([
 const LOGICAL = new Set([SyntaxKind.AmpersandAmpersandToken, SyntaxKind.BarBarToken, SyntaxKind.QuestionQuestionToken]);
 
 export class PromiseFinder {
-  /** Whether the compiler could not find the type of a tested value. */
-  hasUnresolved = false;
+  /** How often the compiler could not find the type of a tested value. */
+  unresolved = 0;
   readonly #checker: Checker;
 
   constructor(checker: Checker) {
@@ -115,7 +115,7 @@ export class PromiseFinder {
     const use = useOf(node);
     if (use === undefined) return false;
     const type = this.#checker.getTypeAtLocation(node);
-    this.hasUnresolved ||= type.isErrorType();
+    if (type.isErrorType()) this.unresolved++;
     const options = optionsOf(type).filter(({ flags }) => !(flags & TypeFlags.Nullable));
     if (!options.some(isThenable)) return false;
     const isNullable = options.length < optionsOf(type).length;
@@ -135,7 +135,7 @@ export class PromiseFinder {
       callback.getText() === "Boolean"
         ? this.#checker.getTypeAtLocation(call.expression.expression).getNumberIndexType()
         : this.#checker.getTypeAtLocation(callback).getCallSignatures()[0]?.getReturnType();
-    this.hasUnresolved ||= result?.isErrorType() === true;
+    if (result?.isErrorType()) this.unresolved++;
     return result !== undefined && optionsOf(result).some(isThenable);
   }
 }
@@ -208,7 +208,7 @@ function isResultOf(node: Node, parent: Node): boolean {
 
 /**
  * Returns whether a test only asks if a promise exists, as a cache does. The code then assigns a missing promise, falls back
- * to another one, or goes on to use the promise that it has found.
+ * to another one, or also uses the promise that it has found.
  */
 function isCacheLookup(node: Node, isNullable: boolean): boolean {
   let scope = node;

@@ -1,4 +1,4 @@
-/** What a worker asks of the compiler's process (main.ts), and what it gets. Both are sent with `v8.serialize`. */
+/** The request to the compiler's process (main.ts), and its result. Both are sent with `v8.serialize`. */
 import type { Parameter } from "../shapes/input.ts";
 import type { Shape } from "../shapes/shape.ts";
 

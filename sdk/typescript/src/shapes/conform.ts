@@ -6,6 +6,7 @@
  */
 import { fromBase64 } from "../base64.ts";
 import { issuesText } from "../schemas.ts";
+import { baseOf } from "../subclasses.ts";
 import { classOf, put } from "../values.ts";
 import { parseDate } from "./dates.ts";
 import { expressionOf, isNever, itemOf, type Literal, type ObjectShape, type Shape } from "./shape.ts";
@@ -32,8 +33,10 @@ export interface Rules {
   unknown?: "remove" | "keep" | "refuse";
 }
 
+const DEFAULT_RULES: Rules = {};
+
 /** Returns a value with the shape, or a {@link Mismatch}. */
-export function conform(shape: Shape, value: unknown, rules: Rules = {}): unknown {
+export function conform(shape: Shape, value: unknown, rules = DEFAULT_RULES): unknown {
   return new Conformer(rules).conform(shape, value);
 }
 
@@ -46,7 +49,7 @@ export function storedIssues(shape: Shape, value: unknown, unknown: "keep" | "re
 class Conformer {
   readonly #rules: Rules;
   /** The results of unions, which would otherwise take exponential time for some recursive types. */
-  readonly #results = new Map<Shape, Map<unknown, unknown>>();
+  #results: Map<Shape, Map<unknown, unknown>> | undefined;
 
   constructor(rules: Rules) {
     this.#rules = rules;
@@ -95,7 +98,7 @@ class Conformer {
 
   #object(shape: ObjectShape, value: Members): unknown {
     const issues: Mismatch["issues"][number][] = [];
-    const result = Object.create(Object.getPrototypeOf(value) as object | null) as Members;
+    const result: Members = Object.getPrototypeOf(value) === null ? Object.create(null) : {};
     let isSame = true;
     for (const name of Object.keys(value)) {
       const given = value[name];
@@ -124,7 +127,7 @@ class Conformer {
 
   #union(shape: Shape & { is: "union" }, value: unknown): unknown {
     if (typeof value !== "object") return this.#choose(shape, value);
-    let results = this.#results.get(shape);
+    let results = (this.#results ??= new Map<Shape, Map<unknown, unknown>>()).get(shape);
     if (results === undefined) this.#results.set(shape, (results = new Map()));
     if (!results.has(value)) results.set(value, this.#choose(shape, value));
     return results.get(value);
@@ -185,8 +188,9 @@ function literalsOf(shape: Shape): unknown[] | undefined {
 }
 
 function shapeOfMember({ members, others }: ObjectShape, name: string): Shape | undefined {
-  const member = members.find((each) => each.name === name);
-  return (member ?? others.find(({ keys }) => keys === undefined || expressionOf(keys).test(name)))?.shape;
+  for (const member of members) if (member.name === name) return member.shape;
+  for (const { keys, shape } of others) if (keys === undefined || expressionOf(keys).test(name)) return shape;
+  return undefined;
 }
 
 function memberOf(value: Members, name: string): unknown {
@@ -196,7 +200,7 @@ function memberOf(value: Members, name: string): unknown {
 function classNameOf(value: unknown): string | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   if (Array.isArray(value)) return "Array";
-  return Object.getPrototypeOf(value) === Object.prototype ? "Object" : classOf(value);
+  return value.constructor === Object ? "Object" : (classOf(value) ?? baseOf(value));
 }
 
 function isPlainObject(value: unknown): value is Members {
@@ -215,9 +219,11 @@ function hasType(shape: Shape, value: unknown): boolean {
     case "nonNull":
       return value !== undefined && value !== null;
     case "number":
+      return typeof value === "number";
     case "boolean":
+      return typeof value === "boolean";
     case "bigint":
-      return typeof value === shape.is;
+      return typeof value === "bigint";
     case "string":
       return typeof value === "string" && (shape.pattern === undefined || expressionOf(shape.pattern).test(value));
     case "literal":

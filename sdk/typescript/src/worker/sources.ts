@@ -8,6 +8,7 @@ import { readFile, stat } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, isAbsolute } from "node:path";
 import { loadedScripts } from "./scripts.ts";
+import { typeSources } from "./typing/lookup.ts";
 
 const SHORT_DIGEST = 8; // hex digits, so that those of 7,000 files fit into one environment variable
 
@@ -74,9 +75,9 @@ export class Sources {
     }
   }
 
-  /** Records the loaded files. Returns a short hash of their contents. */
+  /** Records the loaded files, and those that declare their types. Returns a short hash of their contents. */
   record(): string {
-    const loaded = loadedFiles();
+    const loaded = [...loadedFiles(), ...typeSources()];
     const packages = new Set(["", ...this.#entries.map(packageOf)]);
     // This package may be linked instead of installed, and one copy may have started another.
     const own = loaded.flatMap((file) => /^(.*\/)worker\/surroundings\.[jt]s$/.exec(file)?.[1] ?? []);

@@ -55,6 +55,8 @@ test("a bundle is checked by its sources", async () => {
   // Sources that are ahead of the build do not describe it.
   writeFileSync(project.path("src/deposit.ts"), "export interface Deposit { cents: string }");
   assert.match(await deposit(project.path("dist/app.js")), BY_TYPE);
+  assert.match(await deposit(project.path("mapped.js")), BY_TYPE);
+  assert.match(await deposit(build(project, "mapped.js", { minify: true, sourcemap: true })), /^durable/);
 });
 
 test("without its sources, a bundle is checked by those in its source map", async () => {

@@ -15,10 +15,16 @@ import { nearest } from "../typescript.ts";
 import { DERIVER } from "./compiler.ts";
 import type { Origin } from "./origins.ts";
 
+/** The types of a file, and the files from which they were derived. */
+export interface Derived {
+  types: FileTypes;
+  inputs: readonly string[];
+}
+
 interface Entry {
   deriver: string;
-  /** The stamp of each input, by its path from the file's folder. */
-  inputs: [path: string, stamp: string][];
+  /** The stamp of each input, by its path from the file's folder. Without them, only `build` makes the entry valid. */
+  inputs?: [path: string, stamp: string][];
   /** The stamp of the JavaScript that was running, if the file was compiled. */
   build: string | undefined;
   types: FileTypes;
@@ -29,16 +35,18 @@ const PACKAGE = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/;
 let deriver: string | undefined;
 
 /** Returns the cached types of a file, unless an input has changed. */
-export function readCache(origin: Origin): FileTypes | undefined {
+export function readCache(origin: Origin): Derived | undefined {
   for (const { path, isShared } of placesOf(origin)) {
     try {
       if (isShared && !isPrivate(dirname(path))) continue;
       const entry = deserialize(readFileSync(path)) as Entry;
       if (entry.deriver !== deriverStamp()) continue;
       // Sources that were edited or removed after the build do not describe the code that runs.
-      if (entry.build !== undefined && entry.build === buildStamp(origin)) return entry.types;
-      const folder = dirname(origin.file);
-      if (entry.inputs.every(([input, stamp]) => stampOf(join(folder, input)) === stamp)) return entry.types;
+      if (entry.build !== undefined && entry.build === buildStamp(origin)) return { types: entry.types, inputs: [] };
+      const stamps = entry.inputs;
+      if (stamps === undefined) continue;
+      const inputs = stamps.map(([input]) => join(dirname(origin.file), input));
+      if (inputs.every((input, i) => stampOf(input) === stamps[i]![1])) return { types: entry.types, inputs };
     } catch {
       // The types are derived again.
     }
@@ -59,9 +67,17 @@ export function writeCache(derived: ReadonlyMap<Origin, FileTypes>, inputs: read
     const own = [origin.file, origin.built, nearest(origin.file, "package.json")].filter((file) => file !== undefined);
     const all = [...own.map((file) => [file, stampOf(file)] as const), ...stamps];
     const inputs = all.map(([file, stamp]): [string, string] => [relative(folder, file), stamp]);
-    const entry: Entry = { deriver: deriverStamp(), inputs, build: buildStamp(origin), types };
-    placesOf(origin).some(({ path, isShared }) => save(path, isShared, serialize(entry)));
+    store(origin, { deriver: deriverStamp(), inputs, build: buildStamp(origin), types });
   }
+}
+
+/** Saves types that hold until the running code is built again. */
+export function writeBuildCache(origin: Origin, types: FileTypes): void {
+  store(origin, { deriver: deriverStamp(), build: buildStamp(origin), types });
+}
+
+function store(origin: Origin, entry: Entry): void {
+  placesOf(origin).some(({ path, isShared }) => save(path, isShared, serialize(entry)));
 }
 
 /** Removes the cached types of a file, as far as that is allowed. */

@@ -5,7 +5,7 @@ import { siteOf, type TaskDefinition } from "../../tasks/task.ts";
 import { Mistake } from "../faults.ts";
 import { loadedScripts, locate, scriptOf } from "../scripts.ts";
 import { nearest } from "../typescript.ts";
-import { dropCache, readCache, writeCache } from "./cache.ts";
+import { type Derived, dropCache, readCache, writeBuildCache, writeCache } from "./cache.ts";
 import { runCompiler } from "./compiler.ts";
 import { isTypeScript, type Origin, originAt, originOfModule, originsOf, readScript } from "./origins.ts";
 
@@ -24,6 +24,7 @@ export interface Found {
 }
 
 const loaded = new Map<string, FileTypes>();
+const sources = new Set<string>();
 
 function keyOf({ file, built }: Origin): string {
   return `${file}\n${built ?? ""}`;
@@ -49,13 +50,33 @@ export function findTypes(subjects: ReadonlyMap<Subject, Export | undefined>): M
     }
   };
   const files = new Set([...subjects.values()].flatMap((exported) => exported?.file ?? []));
-  const modules = new Map([...files].map((file) => [file, originOfEntry(file)]));
+  const modules = new Map([...files].map((file) => [file, originOfEntry(realpathSync(file))]));
   search(
     (subject) => modules.get(subjects.get(subject)?.file ?? ""),
     ({ exports }, subject) => exports.get(subjects.get(subject)!.name),
   );
   search(originOfSubject, declaredTypes);
+  for (const [file, module] of modules) if (module === undefined) keepBundle(file, subjects, found);
   return found;
+}
+
+/** Caches the types of a bundle's exports, so that the next start need not decode the source map. */
+function keepBundle(
+  file: string,
+  subjects: ReadonlyMap<Subject, Export | undefined>,
+  found: ReadonlyMap<Subject, Found>,
+): void {
+  const path = realpathSync(file);
+  const own = [...found].filter(
+    ([subject, { origin }]) => subjects.get(subject)?.file === file && origin.built === path,
+  );
+  const exports = new Map(own.map(([subject, { types }]) => [subjects.get(subject)!.name, types]));
+  if (exports.size > 0) writeBuildCache({ file: path, built: path }, { exports, declarations: [] });
+}
+
+/** Returns the TypeScript files on which the checks depend. Those that only declare types are never loaded. */
+export function typeSources(): string[] {
+  return [...sources];
 }
 
 /** Has the next search derive a file's types again. */
@@ -74,9 +95,14 @@ export function prepareTypes(files: readonly string[]): void {
 
 type Picker = (file: FileTypes, subject: Subject, origin: Origin) => Types | undefined;
 
-function originOfEntry(file: string): Origin | undefined {
-  const path = realpathSync(file);
+function originOfEntry(path: string): Origin | undefined {
   if (isTypeScript(path)) return { file: path };
+  const bundle = { file: path, built: path };
+  const cached = readCache(bundle);
+  if (cached !== undefined) {
+    remember(bundle, cached);
+    return bundle;
+  }
   return originOfModule([...loadedScripts().values()].find((script) => script.path === path) ?? readScript(path));
 }
 
@@ -111,8 +137,9 @@ function isBefore([line, column]: Position, [otherLine, otherColumn]: Position):
 function load(origins: readonly Origin[]): void {
   const jobs = new Map<string | undefined, Origin[]>();
   for (const origin of new Map(origins.map((each) => [keyOf(each), each])).values()) {
-    const types = loaded.get(keyOf(origin)) ?? readCache(origin);
-    if (types !== undefined) loaded.set(keyOf(origin), types);
+    if (loaded.has(keyOf(origin))) continue;
+    const cached = readCache(origin);
+    if (cached !== undefined) remember(origin, cached);
     else if (existsSync(origin.file) || origin.texts?.()[origin.file] !== undefined) {
       const config = nearest(origin.file, "tsconfig.json");
       jobs.set(config, [...(jobs.get(config) ?? []), origin]);
@@ -121,10 +148,15 @@ function load(origins: readonly Origin[]): void {
   for (const [config, missing] of jobs) derive(config, missing);
 }
 
+function remember(origin: Origin, { types, inputs }: Derived): void {
+  loaded.set(keyOf(origin), types);
+  if (origin.built === undefined) for (const input of inputs) if (isTypeScript(input)) sources.add(input);
+}
+
 function derive(config: string | undefined, origins: readonly Origin[]): void {
   const texts = Object.assign({}, ...[...new Set(origins.map(({ texts }) => texts))].map((each) => each?.()));
   const { files, inputs, began } = runCompiler({ files: origins.map(({ file }) => file), config, texts });
   const derived = new Map(origins.map((origin, i) => [origin, files[i]!]));
-  for (const [origin, types] of derived) loaded.set(keyOf(origin), types);
+  for (const [origin, types] of derived) remember(origin, { types, inputs });
   writeCache(derived, inputs, began);
 }
