@@ -119,7 +119,9 @@ async function setUp(t: TestContext) {
   await page.count();
   const editsOf = async (call: () => Promise<unknown>) => {
     const before = (await world.state(page)).edits;
-    await call().catch((error: unknown) => assert.deepEqual(error instanceof Refused && { status: error.status }, DENIED));
+    await call().catch((error: unknown) =>
+      assert.deepEqual(error instanceof Refused && { status: error.status }, DENIED),
+    );
     await world.advance(6000); // the cached roles expire too
     return (await world.state(page)).edits - before;
   };
