@@ -15,6 +15,7 @@ import {
   isObjectLiteralExpression,
   isPrefixUnaryExpression,
   isPropertyAccessExpression,
+  isPropertyAssignment,
   isShorthandPropertyAssignment,
   isWhileStatement,
   type Node,
@@ -66,7 +67,10 @@ export class PromiseFinder {
 
   /** Returns the tested promises of a class's policy. `instance` is the type of its entities. */
   find(cls: Type, instance: Type): ClassTypes["testedPromises"] {
-    const policies = cls.getProperties().filter((member) => {
+    // The type of `calls` is expensive, because it contains the schemas.
+    const statics = cls.getProperties().filter(({ name }) => name !== "calls" && name !== "prototype");
+    const policies = statics.filter((member) => {
+      if (member.declarations.some(({ path }) => isOwn(path))) return false;
       const symbol = this.#checker.getTypeOfSymbol(member).getSymbol();
       return symbol?.name === "Policy" && symbol.declarations.some(({ path }) => isOwn(path));
     });
@@ -86,7 +90,9 @@ export class PromiseFinder {
 
   /** Returns the code of the project that some nodes name. */
   #referredBy(nodes: readonly Node[], instance: Type): Node[] {
-    const names = nodes.filter((node) => isIdentifier(node) || node.kind === SyntaxKind.PrivateIdentifier);
+    const names = nodes
+      .filter((node) => isIdentifier(node) || node.kind === SyntaxKind.PrivateIdentifier)
+      .filter((node) => !isPropertyAssignment(node.parent) || node.parent.name !== node);
     return this.#checker.getSymbolAtLocation(names).flatMap((found, i) => {
       const name = names[i]!;
       const { parent } = name;

@@ -17,7 +17,7 @@ import type { Kind } from "./kind.ts";
 import { FOREIGN, isForeign, isKind, kindOf } from "./kinds.ts";
 import { loadedScripts } from "./scripts.ts";
 import { learnTypeScript } from "./typescript.ts";
-import type { Export } from "./typing/lookup.ts";
+import { type Export, prefetchTypes } from "./typing/lookup.ts";
 import { isTypeScript } from "./typing/origins.ts";
 import { applyTypes } from "./typing/typing.ts";
 
@@ -33,6 +33,7 @@ export async function load(files: readonly string[]): Promise<Application> {
   const kinds = new Map<string, Kind>();
   const all: [string, unknown][] = [];
   const exports = new Map<unknown, Export>();
+  const prefetch = prefetchTypes(files);
   shared.main = main;
   importers.push(...files.map((file) => resolve(file)));
   for (const file of files) {
@@ -68,6 +69,7 @@ export async function load(files: readonly string[]): Promise<Application> {
   if (kinds.size + application.tasks.size === 0)
     throw new Mistake(`${files.join(" ")}: only middleware is exported; add a file with kinds or tasks`);
   loadedScripts(true); // a warning may have listed them before the last file was loaded
+  await prefetch;
   applyTypes(kinds.values(), application.tasks.values(), exports);
   return application;
 }

@@ -1,5 +1,5 @@
 /** Runs the process that derives types (derive/main.ts). */
-import { spawnSync } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -22,13 +22,30 @@ function findDeriver(): string {
   return join(dirname(installed ?? "node_modules/troupe/dist/index.js"), "derive", "main.js");
 }
 
+function processOptions(): { env: NodeJS.ProcessEnv; timeout: number; maxBuffer: number } {
+  const env = { ...process.env, NODE_OPTIONS: "", NODE_V8_COVERAGE: "" }; // without the application's loaders and debugger
+  // The compiler is written in Go and ends soon, so it need not collect garbage often.
+  return { env: { GOGC: "800", ...env }, timeout: TIMEOUT, maxBuffer: Infinity };
+}
+
+/** Runs a job in the background. Yields `undefined` if the compiler fails, so that {@link runCompiler} reports it. */
+export function startCompiler(job: Job): Promise<Result | undefined> {
+  return new Promise((resolve) => {
+    const { stdin } = execFile(
+      process.execPath,
+      [DERIVER],
+      { ...processOptions(), encoding: "buffer" },
+      (error, output) => resolve(error === null ? (deserialize(output) as Result) : undefined),
+    );
+    stdin?.on("error", () => {}).end(serialize(job));
+  });
+}
+
 /** Returns the types of a job's files. Throws a Mistake if the compiler fails. */
 export function runCompiler(job: Job): Result {
   const { status, stdout, stderr, error, signal } = spawnSync(process.execPath, [DERIVER], {
+    ...processOptions(),
     input: serialize(job),
-    env: { ...process.env, NODE_OPTIONS: "", NODE_V8_COVERAGE: "" }, // the application's loaders and debugger
-    maxBuffer: Infinity,
-    timeout: TIMEOUT,
   });
   if (status === 0) return deserialize(stdout) as Result;
   const why = /^\w*Error\b.*/m.exec(String(stderr))?.[0] ?? error?.message ?? `it ended with ${signal ?? status}`;

@@ -1,12 +1,12 @@
 /** Finds the derived types of classes and tasks: in the cache, or else with one run of the compiler for all of them. */
 import { existsSync, realpathSync } from "node:fs";
-import type { FileTypes, Position, Types } from "../../derive/types.ts";
+import type { FileTypes, Job, Position, Result, Types } from "../../derive/types.ts";
 import { siteOf, type TaskDefinition } from "../../tasks/task.ts";
 import { Mistake } from "../faults.ts";
 import { loadedScripts, locate, scriptOf } from "../scripts.ts";
 import { nearest } from "../typescript.ts";
 import { type Derived, dropCache, readCache, writeBuildCache, writeCache } from "./cache.ts";
-import { runCompiler } from "./compiler.ts";
+import { runCompiler, startCompiler } from "./compiler.ts";
 import { isTypeScript, type Origin, originAt, originOfModule, originsOf, readScript } from "./origins.ts";
 
 export type Subject = Function | TaskDefinition;
@@ -85,6 +85,17 @@ export function forgetTypes(origin: Origin): void {
   dropCache(origin);
 }
 
+/** Derives the types of a worker's TypeScript files while it loads them. */
+export async function prefetchTypes(files: readonly string[]): Promise<void> {
+  const origins = files
+    .filter((file) => isTypeScript(file) && existsSync(file))
+    .map((file) => ({ file: realpathSync(file) }));
+  for (const [job, missing] of loadCached(origins)) {
+    const result = await startCompiler(job);
+    if (result !== undefined) keep(missing, result);
+  }
+}
+
 /** Fills the cache for a worker's files, without running them. */
 export function prepareTypes(files: readonly string[]): void {
   const missing = files.find((file) => !existsSync(file));
@@ -135,28 +146,34 @@ function isBefore([line, column]: Position, [otherLine, otherColumn]: Position):
 
 /** Puts the types of files into `loaded`. */
 function load(origins: readonly Origin[]): void {
-  const jobs = new Map<string | undefined, Origin[]>();
+  for (const [job, missing] of loadCached(origins)) keep(missing, runCompiler(job));
+}
+
+/** Loads the types that are cached. Returns the jobs for the others, one for each tsconfig.json. */
+function loadCached(origins: readonly Origin[]): [Job, Origin[]][] {
+  const groups = new Map<string | undefined, Origin[]>();
   for (const origin of new Map(origins.map((each) => [keyOf(each), each])).values()) {
     if (loaded.has(keyOf(origin))) continue;
     const cached = readCache(origin);
     if (cached !== undefined) remember(origin, cached);
     else if (existsSync(origin.file) || origin.texts?.()[origin.file] !== undefined) {
       const config = nearest(origin.file, "tsconfig.json");
-      jobs.set(config, [...(jobs.get(config) ?? []), origin]);
+      groups.set(config, [...(groups.get(config) ?? []), origin]);
     }
   }
-  for (const [config, missing] of jobs) derive(config, missing);
+  return [...groups].map(([config, missing]) => {
+    const texts = Object.assign({}, ...[...new Set(missing.map(({ texts }) => texts))].map((each) => each?.()));
+    return [{ files: missing.map(({ file }) => file), config, texts }, missing];
+  });
+}
+
+function keep(origins: readonly Origin[], { files, inputs, began }: Result): void {
+  const derived = new Map(origins.map((origin, i) => [origin, files[i]!]));
+  for (const [origin, types] of derived) remember(origin, { types, inputs });
+  writeCache(derived, inputs, began);
 }
 
 function remember(origin: Origin, { types, inputs }: Derived): void {
   loaded.set(keyOf(origin), types);
   if (origin.built === undefined) for (const input of inputs) if (isTypeScript(input)) sources.add(input);
-}
-
-function derive(config: string | undefined, origins: readonly Origin[]): void {
-  const texts = Object.assign({}, ...[...new Set(origins.map(({ texts }) => texts))].map((each) => each?.()));
-  const { files, inputs, began } = runCompiler({ files: origins.map(({ file }) => file), config, texts });
-  const derived = new Map(origins.map((origin, i) => [origin, files[i]!]));
-  for (const [origin, types] of derived) remember(origin, { types, inputs });
-  writeCache(derived, inputs, began);
 }
