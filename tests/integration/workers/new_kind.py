@@ -131,7 +131,7 @@ def main():
         if run(os.path.join(others, "build", "app"), env=env) != "OK\n":
             fail("the client of the project in C++ does not work")
         kinds = os.path.join(room, "build", "chat_room.so") + "," + os.path.join(others, "build", "light.so")
-        with running_node(prefix, kinds, work) as address:
+        with running_node(prefix, kinds, work, "--listen", f"ipc://{work}/node.sock") as address:
             env["TROUPE_NODE"] = address
             calls = readme_calls(room)
             said = [run("sh", "-ec", call, env=env) for call in calls]

@@ -273,7 +273,7 @@ static const struct language c = {
     embedded_kind,
     "    cmake -G Ninja -B build && cmake --build build\n"
     "    ctest --test-dir build --output-on-failure\n"
-    "    troupe-node --kinds build/%s.so\n",
+    "    troupe-node --kinds build/%s.so --listen ipc://$PWD/build/node.sock\n",
 };
 static const struct language python = {
     embedded_python,
