@@ -9,7 +9,7 @@ const DAY = 24 * 3600_000;
 
 test("the brake grows, and is forgotten", needs("troupe-world"), async () => {
   const world = new World(Account);
-  const nobody = world.get(Account, "nobody");
+  const nobody = world.get(Account, "nobody", { trusted: true });
   for (let i = 0; i < 5; i++) assert.equal(await nobody.attempt(), "");
   for (const wait of [30, 60, 120, 240, 480, 900, 900]) {
     await world.advance(wait * 1000 - 2000);
@@ -23,7 +23,7 @@ test("the brake grows, and is forgotten", needs("troupe-world"), async () => {
 
 test("sessions end, and make room", needs("troupe-world"), async () => {
   const world = new World(Account);
-  const ann = world.get(Account, "ann");
+  const ann = world.get(Account, "ann", { trusted: true });
   await ann.create({ password: "hash" });
   for (let i = 0; i <= 20; i++) {
     await ann.begin({ session: `s${i}` });

@@ -224,7 +224,7 @@ static int cast_in_c(struct troupe_ctx *ctx, const struct step *step, const stru
 static void remind_in_worker(struct script_call *c, const struct step *step,
                              const struct order *child)
 {
-    script_effect(c, "[\"remind\",\"%u\",%" PRIu64 ",0,\"once\",%s]", step->number,
+    script_effect(c, "[\"remind\",\"later %u\",%" PRIu64 ",0,\"once\",%s]", step->number,
                   c->now_ms + child->delay_ms, request_json(c, step, child));
 }
 

@@ -20,7 +20,7 @@ class Own(Entity):
         return self.history
 
 
-class Audited(Own, history=keep_history(changes=5, redact=["card"], after_delete=True)):
+class Audited(Own, history=keep_history(changes=5, requests=["n"], redact=["card"], after_delete=True)):
     pass
 
 
@@ -42,7 +42,7 @@ class Declarations(unittest.TestCase):
         class Other(Audited):
             any_name = keep_history(days=2)
 
-        expected = {"changes": 5, "days": 30, "redact": ["card", "pan"], "after_delete": True}
+        expected = {"changes": 5, "days": 30, "requests": ("n",), "redact": ["card", "pan"], "after_delete": True}
         self.assertEqual(expected, declared(Heir))
         self.assertEqual(2, declared(Other)["days"])
 
@@ -63,6 +63,7 @@ class Declarations(unittest.TestCase):
         invalid: dict[str, Any] = {
             "changes": [0, True],
             "days": [1.5, 3651],
+            "requests": ["n"],
             "redact": ["card", [""], None],
             "after_delete": [1],
         }

@@ -12,6 +12,7 @@ import type { InternalProxy, Keep, KindClass, Receiver, Terms } from "../types.t
 import { write } from "../values.ts";
 import type { Caller } from "./caller.ts";
 import { askStandIn, requestOf, standIn } from "./calls.ts";
+import { NoCaller } from "./faults.ts";
 import { wholeMs } from "./frames.ts";
 import { kindOf } from "./kinds.ts";
 import { writeRefusal } from "./refusals.ts";
@@ -137,7 +138,7 @@ export class Entity {
   #personal(member: string): Turn {
     const turn = this.#live;
     if (turn.isInView)
-      throw new TypeError(
+      throw new NoCaller(
         `${this.constructor.name}.view cannot use \`${member}\`, because all clients get the same view: use a "read" method`,
       );
     return turn;
