@@ -380,8 +380,9 @@ TROUPE_API void troupe_reply_message(struct troupe_ctx *ctx, const ProtobufCMess
 /* Rejects the call with an error status and a message for the caller. Returns TROUPE_UNCHANGED, so
  * a handler can write `return troupe_fail(…)`. The node then rolls back all that the handler has
  * done: its changes to the state and entries, its messages, events, view, reminders, tasks, timers,
- * subscriptions and deferred replies. A changed state is rebuilt with `stop` and `start`. The same
- * holds in `info`. To reject a call and keep its changes, return another outcome. */
+ * subscriptions and deferred replies. A changed state is rebuilt with `stop` and `start`, which
+ * loses what `save` leaves out; a change to such a part alone is not noticed. The same holds in
+ * `info`. To reject a call and keep its changes, return another outcome. */
 TROUPE_API enum troupe_outcome troupe_fail(struct troupe_ctx *ctx, enum troupe_status status,
                                            const char *format, ...)
     __attribute__((format(printf, 3, 4)));

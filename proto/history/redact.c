@@ -1,8 +1,6 @@
 /* See redact.h. */
 #include "proto/history/redact.h"
 
-#include <string.h>
-
 #include "proto/json/scan.h"
 
 /* Returns the next byte that counts, in lower case, or -1 at the end. */
@@ -35,13 +33,20 @@ static bool is_listed(const char *const *names, size_t n, struct troupe_bytes na
     return false;
 }
 
-static bool contains(struct troupe_bytes name, const char *word)
+static bool continues_with(struct troupe_bytes name, size_t at, const char *rest)
 {
-    for (size_t start = 0; start + strlen(word) <= name.len; start++) {
-        const char *rest = word;
-        for (size_t at = start; *rest != '\0' && next_letter(name, &at) == *rest;)
-            rest++;
-        if (*rest == '\0')
+    while (*rest != '\0' && next_letter(name, &at) == *rest)
+        rest++;
+    return *rest == '\0';
+}
+
+static bool looks_secret(struct troupe_bytes name)
+{
+    size_t at = 0;
+    for (int c; (c = next_letter(name, &at)) >= 0;) {
+        if ((c == 'p' && continues_with(name, at, "assw")) ||
+            (c == 's' && continues_with(name, at, "ecret")) ||
+            (c == 't' && continues_with(name, at, "oken")))
             return true;
     }
     return false;
@@ -49,8 +54,7 @@ static bool contains(struct troupe_bytes name, const char *word)
 
 bool redact_has(const struct redaction *r, struct troupe_bytes name)
 {
-    return contains(name, "passw") || contains(name, "secret") || contains(name, "token") ||
-           is_listed(r->names, r->n, name);
+    return looks_secret(name) || is_listed(r->names, r->n, name);
 }
 
 bool redact_shows(const struct redaction *r, struct troupe_bytes name)

@@ -43,7 +43,6 @@ static uint64_t number_of_todo(const struct worker_entity *a, enum worker_type t
     return errands__mix(a->begun, type, a->e->hash);
 }
 
-/* Timers and reminders bear a number that follows from the call that has set them. */
 bool errands__is_todo(const struct worker_entity *a, uint64_t random)
 {
     for (unsigned todo = a->todo; todo != 0; todo &= todo - 1) {
@@ -53,6 +52,7 @@ bool errands__is_todo(const struct worker_entity *a, uint64_t random)
     return false;
 }
 
+/* Timers and reminders bear a number that follows from the call that has set them. */
 uint64_t errands__number(const struct worker_entity *a)
 {
     const struct troupe_info *i = a->info;

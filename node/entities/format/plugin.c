@@ -94,7 +94,11 @@ static int restart_state(const struct savepoint *s, struct troupe_ctx *ctx)
 {
     struct troupe_bytes saved = s->is_new ? troupe_bytes(NULL, 0) : s->state;
     struct message *m = ctx->m;
+    const struct troupe_bytes behalf = ctx->behalf;
+    const uint8_t barred = ctx->barred;
     ctx->m = NULL;
+    ctx->behalf = troupe_bytes(NULL, 0);
+    ctx->barred = BAR_REMIND | BAR_SEND; /* as in any other `start` */
     entity__end_state(ctx->es, ctx->e, TROUPE_STOP_CRASH);
     int rc = s->is_new ? 0 : state_version__upgrade(ctx, s->state_version, &saved);
     if (rc == 0)
@@ -104,6 +108,8 @@ static int restart_state(const struct savepoint *s, struct troupe_ctx *ctx)
     else
         indexing__started(ctx);
     ctx->m = m;
+    ctx->behalf = behalf;
+    ctx->barred = barred;
     return rc;
 }
 
@@ -125,8 +131,10 @@ static int restore(const struct savepoint *s, struct troupe_ctx *ctx)
 {
     if (has_same_state(s, ctx))
         return 0;
-    return (s->parts & SAVEPOINT_RECORDED) != 0 ? restart_without_effects(s, ctx)
-                                                : restart_state(s, ctx);
+    if ((s->parts & SAVEPOINT_RECORDED) != 0)
+        return restart_without_effects(s, ctx);
+    int rc = restart_state(s, ctx);
+    return rc == 0 ? undo__restart(&s->effects, ctx) : rc;
 }
 
 /* ---- offers ---- */

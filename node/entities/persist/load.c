@@ -210,10 +210,10 @@ static void loaded(struct entities *es, struct entity *e, const struct store_row
     if (!good && entity__abandon(es, e))
         return;
     rows_warning__update(e, row == NULL ? NULL : row->behind);
-    if (mark != NULL && entity__extra(e) != NULL)
-        e->extra->purged_ms = mark->at_ms;
     if (tables_in__takes(es, e, row, blame, mark) || purge__keeps_away(es, e, row, mark != NULL))
         return;
+    if (mark != NULL && entity__extra(e) != NULL)
+        e->extra->purged_ms = mark->at_ms;
     bool marked = mark != NULL && mark->epoch >= es->ownership->entries[entity__pid(es, e)].epoch;
     if (blame == NULL || !blame__holds(es, e, blame))
         entity__start(es, e, row, marked ? mark->version : 0);

@@ -7,8 +7,8 @@
 
 bool guard__wants_roles(const struct entities *es, const struct kind *k, struct troupe_bytes behalf)
 {
-    return k->def->policy != NULL && behalf_read(behalf).name[0] != '\0' &&
-           behalf_identity(behalf).len < behalf.len && policy_may_be_parent(es->kinds, k);
+    return k->def->policy != NULL && policy_may_be_parent(es->kinds, k) &&
+           behalf_read(behalf).name[0] != '\0' && behalf_identity(behalf).len < behalf.len;
 }
 
 struct troupe_bytes guard__pass_roles(const struct worker_entity *a, struct troupe_bytes json,

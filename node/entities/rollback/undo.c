@@ -157,6 +157,20 @@ int undo__effects(const struct undo *u, struct troupe_ctx *ctx)
     return rc == 0 ? put_topics_back(u, ctx) : rc;
 }
 
+int undo__restart(const struct undo *u, struct troupe_ctx *ctx)
+{
+    for (struct list *l = ctx->letters.next, *next; l != &ctx->letters; l = next) {
+        struct message *m = LIST_ENTRY(l, struct message, link);
+        next = l->next;
+        if (m->type == MESSAGE_CALL)
+            continue;
+        list_remove(l);
+        ctx->letters_n--;
+        letter_free(letter_of(m));
+    }
+    return put_timers_back(u, ctx);
+}
+
 static bool is_same_timer(const struct undo__timer *before, const struct entity_timer *now)
 {
     if (before->timer.due_ns != now->due_ns || before->timer.tag != now->tag)

@@ -303,11 +303,18 @@ class Changes(Case):
                 shop.write(f"import datetime; self.remind(self.write, at={at!r}, code='pass')")
 
 
+RATES = {"eur": 1}
+
+
 class Classes(unittest.TestCase):
     def test_what_cannot_be_protected_is_refused_when_the_class_loads(self) -> None:
         for text, body in (
             ("Box.tries is a slot", {"__slots__": ("tries",)}),
             ("Box.ids has a changing count", {"ids": itertools.count()}),
+            (
+                "Box.rates is also the module variable RATES",
+                {"rates": RATES, "__module__": __name__},
+            ),
             ("Box.renamed has no effect", {"renamed": {"n": "old"}, "__annotations__": {"n": int}}),
         ):
             with self.assertRaisesRegex(Mistake, text):

@@ -1,5 +1,6 @@
 /** A change that would not be saved fails, in production as in a world. */
 import assert from "node:assert/strict";
+import { EventEmitter } from "node:events";
 import { test } from "node:test";
 import { currentCall, Entity, index, log, table } from "../src/index.ts";
 import { World } from "../src/test/index.ts";
@@ -35,11 +36,17 @@ async function expect(results: Promise<any[][]>, error: RegExp | undefined): Pro
   if (error !== undefined) assert.match(String((await results).at(-1)), error, String(act));
 }
 
+class Counter {
+  n = 0;
+}
+
 class Box extends Entity {
   static override calls = { change: "durable", look: "read", add: "durable" } as const;
   static recent: object[] = [{ n: 1 }];
   static byName = new Map<string, number>();
   static count = 0;
+  static counter = new Counter();
+  static client = new EventEmitter();
   static seen = Object.freeze(new Set<string>());
   static flags = new Uint16Array(1);
   n = 0;
@@ -135,11 +142,14 @@ test("static fields are read-only", async () => {
     () => Object.assign(Box.recent[0]!, { n: 2 }),
     () => Box.byName.set("a", 1),
     () => Box.count++,
+    () => Box.counter.n++,
     () => Box.seen.add("a"),
     () => Box.flags.set([1]),
     () => (Box.recent = []),
   ];
   for (act of changes) await expect(invoke(Box, null, "change"), /static.*module variable/);
+  act = () => void Box.client.on("a library keeps its state", () => {});
+  await expect(invoke(Box, null, "change"), undefined);
   assert.deepEqual([Box.recent, Box.byName.size, Box.count, Box.seen.size, Box.flags[0]], [[{ n: 1 }], 0, 0, 0, 0]);
 });
 
@@ -160,6 +170,8 @@ test("an entry that is changed in place must be set", async () => {
     [(box) => ((item) => (box.lines.push(item), item.n++))({ n: 1 }), lost],
     [async (box) => (set(box, "a", { n: 5 }), await changed(box)), lost],
     [async (box) => box.rows.set("a", await changed(box))],
+    [(box) => set(box, "a", box.items[0]!).n++],
+    [(box) => (set(box, "a", { n: 1, all: box.items } as { n: number }), box.items.pop())],
     [async (box) => box.rows.set("a", { ...(await changed(box)) })],
     [(box) => changed(box).then(() => box.rows.delete("a"))],
     [(box) => changed(box).then(() => box.rows.clear())],

@@ -34,7 +34,7 @@ TEST_FILES = {"python": "test_*.py", "typescript": "*.test.ts"}
 # The parts of each SDK that come from the current tree.
 CURRENT = {
     "python": ["src"],
-    "typescript": ["src", "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json"],
+    "typescript": ["src", "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json", "tests/projects.ts"],
 }
 # The released mock node's welcome lacks the feature by which a worker recognizes 0.5. By language: the mock's file,
 # the line that encodes a message, and a statement that adds the feature before that line.

@@ -148,6 +148,12 @@ static struct result assert_level(struct testcluster_peer *p, enum troupe_ack ac
 }
 
 /* Adds a token at level replica, and expects that the reply tells this level. */
+/* Returns a token whose request id is newer than a purge. */
+static uint64_t new_token(void)
+{
+    return t.now.wall_ms << RPC_SEQUENCE_COUNTER_BITS;
+}
+
 static struct result add(uint64_t token, enum troupe_ack reached)
 {
     return assert_level(begin("add", token, TROUPE_ACK_REPLICA), reached);
@@ -779,7 +785,7 @@ static void what_is_purged_stays_away(void **state)
         assert_int_equal(figures(1).held, 1);
         if (anew) {
             testcluster_run(&t, 100);
-            add(3, TROUPE_ACK_REPLICA);
+            add(new_token(), TROUPE_ACK_REPLICA);
         }
         testcluster_crash(&t, 0);
         assert_true(testcluster_until(&t, has_all, 1, 20000));
@@ -820,7 +826,7 @@ static void a_purged_entity_moves_without_a_row(void **state)
     struct testcluster_peer *p =
         begin_call(0, "bag", bag_id, "$purge", troupe_bytes(NULL, 0), 0, TROUPE_ACK_MEMORY);
     assert_int_equal(finish(p).status, TROUPE_OK);
-    assert_int_equal(finish(begin("tick", 1, TROUPE_ACK_MEMORY)).status, TROUPE_OK);
+    assert_int_equal(finish(begin("tick", new_token(), TROUPE_ACK_MEMORY)).status, TROUPE_OK);
     ask_node(0, "drain");
     assert_true(testcluster_until(&t, has_none, 0, 900));
     assert_true(testcluster_until(&t, has_all, 1, 100));

@@ -270,10 +270,11 @@ static void a_purged_entity_begins_anew(void **state)
     struct testcluster_peer *p = begin((told[]){{"a", "put", "{\"n\":2}"}, {NULL}}, 5000);
     testcluster_run(&t, 50);
     expect(call("a", "$purge", ""), TROUPE_OK, NULL);
-    end(p, ALL_OK);
-    expect_in("a", "[2]");
+    end(p, (enum troupe_status[]){TROUPE_OUT_OF_RANGE}); /* the call is older than the purge */
+    sequence = t.now.wall_ms << RPC_SEQUENCE_COUNTER_BITS;
+    expect(call("a", "put", "{\"n\":3}"), TROUPE_OK, "1");
     testcluster_run(&t, 1000);
-    expect_in("a", "[2]");
+    expect_in("a", "[3]");
 }
 
 static bool release(const char *id)

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Mapping
 from copy import deepcopy
 from functools import cache
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, Protocol
 from .fields import Blame, Fields, origin_of
 from .observing.current import current_attempt, current_turn
 from .values.classes import hints_of
-from .values.frozen import Unfreezable, freeze
+from .values.frozen import Unfreezable, freeze, is_changeable
 
 
 def _advice(name: str) -> str:
@@ -100,6 +101,8 @@ def protect_class(cls: Any, base: Any, fields: Fields, mistake: Blame) -> None:
                 continue
             if name in fields.members and not _is_plain(value):
                 continue
+            if name not in fields.members and is_changeable(value, cls):
+                _check_not_global(owner, name, value, mistake)
             try:  # a field's default is frozen as a copy, since each new entity copies it
                 given = deepcopy(value) if name in fields.members else value
                 frozen = freeze(given, cls, _complaint(owner, name))
@@ -109,6 +112,18 @@ def protect_class(cls: Any, base: Any, fields: Fields, mistake: Blame) -> None:
                 type.__setattr__(owner, name, frozen)
             elif frozen is not value and not is_hidden:  # other classes may use the mixin, too
                 type.__setattr__(cls, name, frozen)
+
+
+def _check_not_global(owner: Any, name: str, value: object, blame: Blame) -> None:
+    """Refuse a module's variable. A frozen copy would not follow it, and its other users may change it."""
+    members: dict[str, object] = getattr(sys.modules.get(owner.__module__), "__dict__", {})
+    for variable, other in members.items():
+        if other is value:
+            raise blame(
+                f"is also the module variable {variable}, so it cannot be made read-only: declare "
+                f"`{name}: ClassVar = {variable}` to share it, or assign a `copy.deepcopy` of it",
+                name,
+            )
 
 
 def _is_plain(default: object) -> bool:

@@ -1,4 +1,5 @@
 /** Converts the compiler's types to shapes. */
+import { isClassDeclaration, isInterfaceDeclaration, SyntaxKind } from "typescript/ast";
 import {
   type Checker,
   ElementFlags,
@@ -18,6 +19,7 @@ import { isNever, type Member, type ObjectShape, type Shape, type TupleShape } f
 const DEPTH_MAX = 200;
 const TYPES_MAX = 10_000;
 
+const STANDARD = /\/lib\.[\w.]+\.d\.ts$/;
 const ANY: Shape = { is: "any" };
 const NO_VALUE = TypeFlags.Undefined | TypeFlags.Void;
 const NUMBER = String.raw`[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?`;
@@ -148,7 +150,7 @@ export class Converter {
     if (!type.isObjectType()) return undefined;
     if (type.isTupleType()) return this.#tuple(type);
     const symbol = type.getSymbol();
-    const isStandard = symbol?.declarations.some(({ path }) => /\/lib\.[\w.]+\.d\.ts$/.test(path));
+    const isStandard = symbol?.declarations.some(({ path }) => STANDARD.test(path));
     switch (isStandard ? symbol!.name : "") {
       case "Date":
         return { is: "date" };
@@ -203,6 +205,11 @@ export class Converter {
 
   /** Returns `undefined` for a function, and for an object with methods. */
   #object(type: Type): Shape | undefined {
+    const missing = this.#missingBase(type, new Set());
+    if (missing !== undefined) {
+      this.unresolved++;
+      return { is: "unsupported", type: missing, isUnresolved: true };
+    }
     const properties = type.getProperties().filter(({ escapedName }) => !/^__[@#]/.test(escapedName));
     if (properties.some(({ flags }) => flags & SymbolFlags.Method)) return undefined;
     if (type.getCallSignatures().length + type.getConstructSignatures().length > 0) return undefined;
@@ -216,6 +223,27 @@ export class Converter {
       .filter(({ shape }) => !isNever(shape))
       .sort((a, b) => Number(a.keys === undefined) - Number(b.keys === undefined));
     return shape;
+  }
+
+  /** Returns a base type that the compiler cannot find. It would silently leave out that type's members. */
+  #missingBase(type: Type, seen: Set<number>): string | undefined {
+    if (seen.has(type.id)) return undefined;
+    seen.add(type.id);
+    const parts = [...(type.isIntersectionType() ? type.getTypes() : []), ...type.getAliasTypeArguments()];
+    const symbol = type.getSymbol();
+    const canExtend = symbol !== undefined && symbol.flags & (SymbolFlags.Interface | SymbolFlags.Class);
+    for (const declaration of canExtend ? symbol.declarations : []) {
+      const node = STANDARD.test(declaration.path) ? undefined : declaration.resolve();
+      if (node === undefined || !(isInterfaceDeclaration(node) || isClassDeclaration(node))) continue;
+      for (const clause of node.heritageClauses ?? []) {
+        for (const name of clause.token === SyntaxKind.ExtendsKeyword ? clause.types : []) {
+          const base = this.#checker.getTypeAtLocation(name);
+          if (base.isErrorType()) return name.getText();
+          parts.push(base);
+        }
+      }
+    }
+    return parts.map((part) => this.#missingBase(part, seen)).find((name) => name !== undefined);
   }
 
   /** A mapped type has no members yet if its keys are a type parameter, as in `Record<K, number>`. */

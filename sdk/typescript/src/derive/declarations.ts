@@ -113,7 +113,8 @@ export class Reader {
     const signatures = type.getCallSignatures();
     if (signatures.length > 0) {
       const text = member.getDocumentationComment(this.#checker);
-      types.methods.set(member.name, { parameter: this.#parameter(signatures), text, isScheduled });
+      const parameter = this.#parameter(signatures, member.name === "onEvent" ? 1 : 0); // the topic comes first
+      types.methods.set(member.name, { parameter, text, isScheduled });
       return;
     }
     const set = type.getProperty("set");
@@ -137,18 +138,18 @@ export class Reader {
     return new Set([...files].flatMap((file) => [...this.#scheduled.get(file)!]));
   }
 
-  /** Returns the type of a function's first parameter, over all of its overloads. */
-  #parameter(signatures: readonly Signature[]): Parameter {
-    const all = signatures.map((signature) => this.#firstParameter(signature));
+  /** Returns the type of a function's parameter, over all of its overloads. */
+  #parameter(signatures: readonly Signature[], index = 0): Parameter {
+    const all = signatures.map((signature) => this.#parameterAt(signature, index));
     if (all.length === 1) return all[0]!;
     const options = all.flatMap(({ shape }) => (shape.is === "union" ? shape.options : [shape]));
     return { shape: { is: "union", options }, optional: all.some(({ optional }) => optional) };
   }
 
-  #firstParameter(signature: Signature): Parameter {
-    const [symbol] = signature.getParameters();
+  #parameterAt(signature: Signature, index: number): Parameter {
+    const symbol = signature.getParameters()[index];
     if (symbol === undefined) return { shape: { is: "union", options: [] }, optional: true };
-    let { shape, optional } = this.#converter.parameterOf(this.#checker.getParameterType(signature, 0));
+    let { shape, optional } = this.#converter.parameterOf(this.#checker.getParameterType(signature, index));
     const node = symbol.valueDeclaration?.resolve();
     if (node === undefined || !isParameterDeclaration(node)) return { shape, optional };
     optional ||= (node.initializer ?? node.questionToken ?? node.dotDotDotToken) !== undefined;

@@ -2,8 +2,12 @@
  * The members of a class that are not saved. Static fields become read-only, because all entities of a worker share them.
  * Private and symbol-keyed fields are refused, because each call would start with their first values.
  */
+import { resolve } from "node:path";
+import { classOf } from "../values.ts";
 import type { Entity } from "./entity.ts";
+import { isOwn } from "./faults.ts";
 import { collect, freeze, lockable } from "./frozen.ts";
+import { placeOf } from "./places.ts";
 
 /** What to do about a static field that changes. */
 export const STATIC_CURE = "remove `static` to save it for each entity, or make it a module variable to share it";
@@ -28,7 +32,7 @@ export class Statics {
 
   #lock(owner: Function, name: string, given: unknown): void {
     const value = lockable(given);
-    for (const { buffer, byteOffset, byteLength } of freeze(collect(value, [], new Set()))) {
+    for (const { buffer, byteOffset, byteLength } of freeze(objectsOf(value, new Set()))) {
       const now = new Uint8Array(buffer, byteOffset, byteLength);
       if (byteLength <= BYTES_MAX) this.#bytes.push([`${owner.name}.${name}`, now, now.slice()]);
     }
@@ -43,6 +47,25 @@ export class Statics {
       throw new TypeError(`${name} is static and cannot be changed: ${STATIC_CURE}`);
     }
   }
+}
+
+/** Returns the data in a static value, and the instances of the project's classes with their data. */
+function objectsOf(value: unknown, seen: Set<object>): object[] {
+  if (typeof value !== "object" || value === null || seen.has(value)) return [];
+  if (!isInstanceOfProject(value)) return collect(value, [], seen);
+  seen.add(value);
+  return [value, ...Object.values(value).flatMap((member) => objectsOf(member, seen))];
+}
+
+/** A library's object, such as a client, manages itself. Only TypeScript files are known not to be bundled libraries. */
+function isInstanceOfProject(value: object): boolean {
+  let prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === null || classOf(value) !== undefined || "~standard" in value || Symbol.iterator in value) return false;
+  for (; Object.getPrototypeOf(prototype) !== null; prototype = Object.getPrototypeOf(prototype) as object) {
+    const place = typeof prototype.constructor === "function" ? placeOf(prototype.constructor) : "";
+    if (!/\.[cm]?tsx?:\d+$/.test(place) || place.includes("node_modules") || isOwn(resolve(place))) return false;
+  }
+  return true;
 }
 
 /** Returns what is wrong with the first field of a class that cannot be saved, if there is one. `made` is a new entity. */

@@ -1,6 +1,6 @@
 /** Where workers find the types of compiled code, their cache, and the check of plain JavaScript. */
 import assert from "node:assert/strict";
-import { readdirSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { readdirSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
 import { type BuildOptions, buildSync } from "esbuild";
 import { Node } from "../node.ts";
@@ -70,6 +70,23 @@ test("without its sources, a bundle is checked by those in its source map", asyn
     rmSync(project.path("src"), { recursive: true });
     assert.match(await deposit(bundle), outcome);
   }
+});
+
+test("a new source map replaces the types of an unchanged bundle", async () => {
+  const project = new Project(FILES);
+  for (const [type, outcome] of [["number", BY_TYPE], ["string", /^durable/]] as const) {
+    writeFileSync(project.path("src/wallet.ts"), WALLET.replace("}: Deposit", `}: { cents: ${type} }`));
+    const bundle = build(project, "out.js", { sourcemap: true });
+    utimesSync(bundle, 0, 0); // as if the bundler had not written it again
+    rmSync(project.path("src/wallet.ts"));
+    assert.match(await deposit(bundle), outcome);
+  }
+});
+
+test("a base type that is missing is not taken for an empty one", async () => {
+  const base = (name: string) => new Project({ ...FILES, "src/deposit.ts": `export interface Deposit extends ${name} { note?: string }` });
+  assert.match(await base("Missing").run([MAIN, "src/app.ts"]), /^1 .* cannot find the type Missing/);
+  assert.match(await deposit(base("Record<'cents', number>").path("src/app.ts")), BY_TYPE);
 });
 
 test("the cache lasts until a file changes, and a worker needs none", async () => {

@@ -1,6 +1,7 @@
 /** The checks that are derived from TypeScript's types. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { Entity } from "../../src/index.ts";
 import { conform } from "../../src/shapes/conform.ts";
 import { parseDate } from "../../src/shapes/dates.ts";
 import { predicateOf } from "../../src/shapes/predicate.ts";
@@ -168,6 +169,18 @@ test("a stored reminder is checked when it fires", async () => {
   const [verdict, why] = await run(Planner, "reminder", "due a label", { cents: "1" });
   assert.equal(verdict, "failed");
   assert.match(why, /cents: expected a number/);
+});
+
+test("an event must have the type of onEvent's second parameter", async () => {
+  class Listener extends Entity {
+    cents = 100;
+    override onEvent(_topic: string, event: { cents: number }) {
+      this.cents += event.cents;
+    }
+  }
+  applyTypes([kindOf(Listener)], []);
+  assert.deepEqual((await run(Listener, "event", "sales", { cents: 5 }))[2], { cents: 105 });
+  assert.match((await run(Listener, "event", "sales", { cents: "5" }))[1], /does not fit.*cents: expected a number/);
 });
 
 test("an imported entry must have its type as it is", async () => {

@@ -99,6 +99,16 @@ static const struct troupe_method methods[] = {
 
 static const struct troupe_kind till = TILL("till"), liar = TILL("liar", .info_checks_first = true);
 
+static int greet(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
+{
+    Counter__State one = COUNTER__STATE__INIT;
+    one.value = 1;
+    int rc = troupe_cast_message(ctx, "till", "other", "add", &one.base);
+    return rc != 0 ? rc : troupe_timer_set(ctx, 2, SOON_MS);
+}
+
+static const struct troupe_kind greeter = TILL("greeter", .start = greet);
+
 static void note_mistake(struct world *w, const char *text)
 {
     snprintf(mistake, sizeof mistake, "%s", text);
@@ -108,7 +118,7 @@ static int open_world(void **state)
 {
     mistake[0] = '\0';
     deferred = reminders_to_fail = 0;
-    *state = world_open(WORLD_KINDS(&till, &liar));
+    *state = world_open(WORLD_KINDS(&till, &liar, &greeter));
     return 0;
 }
 
@@ -141,6 +151,18 @@ static void an_error_creates_no_entity(void **state)
     assert_null(world_state(w, "till/1"));
     assert_int_equal(tell(w, "till/1", "add", 1, ""), TROUPE_OK);
     assert_int_equal(value_of(w, "till/1"), 1);
+}
+
+static void the_start_that_rebuilds_a_state_sends_nothing(void **state)
+{
+    struct world *w = *state;
+    assert_int_equal(tell(w, "greeter/1", "add", 100, ""), TROUPE_OK);
+    world_advance(w, 2 * SOON_MS);
+    int64_t greetings = value_of(w, "till/other");
+    assert_int_equal(tell(w, "greeter/1", "spend", 900, ""), TROUPE_FAILED_PRECONDITION);
+    assert_null(world_timer(w, "greeter/1", 0));
+    world_advance(w, 2 * SOON_MS);
+    assert_int_equal(value_of(w, "till/other"), greetings);
 }
 
 static void another_outcome_keeps_the_change(void **state)
@@ -206,6 +228,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(an_error_undoes_the_state_and_every_effect),
         TEST(an_error_creates_no_entity),
+        TEST(the_start_that_rebuilds_a_state_sends_nothing),
         TEST(another_outcome_keeps_the_change),
         TEST(a_deferred_reply_is_no_error_and_outlives_one),
         TEST(info_is_rolled_back_and_a_reminder_comes_again),

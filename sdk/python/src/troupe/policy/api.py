@@ -33,8 +33,8 @@ class Policy:
     client, ``"@user"`` is every client with a name, and ``"@self"`` is the caller whose name is
     the entity's ID.
 
-    A subclass inherits the policy, unless it declares its own. Calls from entities and tasks are
-    not checked.
+    A subclass inherits the policy, unless it declares its own. A rule also holds for the calls
+    that entities and tasks make for a client.
     """
 
     roles: str | None = None

@@ -123,6 +123,14 @@ def _is_data(value: Any, kind: type[Any]) -> bool:
     return file is not None and is_in_project(file, kind)
 
 
+def is_changeable(value: Any, kind: type[Any]) -> bool:
+    """Tell whether `freeze` would replace a value, or make it read-only for all its users."""
+    cls: Any = type(value)  # pyright: ignore[reportUnknownVariableType]
+    if _is(cls, _Frozen) or getattr(getattr(cls, "__dataclass_params__", None), "frozen", False):
+        return False
+    return _is(cls, *_CONTAINERS) or (not _is(cls, tuple) and _is_data(value, kind))
+
+
 class _Freezer:
     def __init__(self, kind: type[Any], complaint: str) -> None:
         self._kind, self._complaint = kind, complaint

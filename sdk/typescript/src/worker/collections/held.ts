@@ -3,6 +3,7 @@
  * object that a writing method has read or written is compared when the method ends.
  */
 import { read, write } from "../../values.ts";
+import { collect } from "../frozen.ts";
 import type { CollectionField, Key } from "./field.ts";
 
 /** The entries of one read or write. */
@@ -58,11 +59,11 @@ export class HeldEntries {
   }
 
   /** Throws a TypeError if a change would be lost. Forgets all values. */
-  check(title: string): void {
+  check(title: string, entity: object): void {
     try {
-      for (const held of this.#held.values()) {
+      for (const [value, held] of this.#held) {
         const lost = this.#lostKey(held);
-        if (lost === undefined) continue;
+        if (lost === undefined || (value !== held.values && isInFields(value, entity))) continue;
         const [{ name }, key] = [held.field, JSON.stringify(lost)];
         throw new TypeError(
           `${title} changed the entry ${key} of ${name} in place, which does not save it: ` +
@@ -91,6 +92,13 @@ export class HeldEntries {
     if (this.#held.size > 0) this.#held.clear();
     if (this.#changes.size > 0) this.#changes.clear();
   }
+}
+
+/** Returns whether a written value is also in a field, which saves its change. A method may archive a list and then empty it. */
+function isInFields(value: object, entity: object): boolean {
+  const saved = new Set<object>();
+  collect({ ...entity }, [], saved);
+  return collect(value, [], new Set()).some((part) => saved.has(part));
 }
 
 /** Returns `undefined` for values that cannot be written, as after a change, or if another language has stored them. */

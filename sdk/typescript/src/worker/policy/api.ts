@@ -67,7 +67,7 @@ export interface Policy {
  * });
  * ```
  *
- * A subclass inherits the policy, unless it declares its own. Calls from entities and tasks are not checked.
+ * A subclass inherits the policy, unless it declares its own. A rule also holds for the calls that entities and tasks make for a client.
  */
 export function policy<K extends { readonly prototype: object }>(
   owner: K,

@@ -13,7 +13,7 @@ import type { FileTypes } from "../../derive/types.ts";
 import { loadedScripts } from "../scripts.ts";
 import { nearest } from "../typescript.ts";
 import { DERIVER } from "./compiler.ts";
-import type { Origin } from "./origins.ts";
+import { mapFileOf, type Origin } from "./origins.ts";
 
 /** The types of a file, and the files from which they were derived. */
 export interface Derived {
@@ -64,7 +64,7 @@ export function writeCache(derived: ReadonlyMap<Origin, FileTypes>, inputs: read
   if ([...files].some((file) => changed(file) > began)) return;
   for (const [origin, types] of derived) {
     const folder = dirname(origin.file);
-    const own = [origin.file, origin.built, nearest(origin.file, "package.json")].filter((file) => file !== undefined);
+    const own = [origin.file, origin.built, mapFileOf(origin.built), nearest(origin.file, "package.json")].filter((file) => file !== undefined);
     const all = [...own.map((file) => [file, stampOf(file)] as const), ...stamps];
     const inputs = all.map(([file, stamp]): [string, string] => [relative(folder, file), stamp]);
     store(origin, { deriver: deriverStamp(), inputs, build: buildStamp(origin), types });
@@ -126,6 +126,10 @@ function isPrivate(folder: string): boolean {
   return stats.isDirectory() && (!process.getuid || (stats.uid === process.getuid() && (stats.mode & 0o077) === 0));
 }
 
+function changedMs(file: string | undefined): number | undefined {
+  return file === undefined ? undefined : statSync(file, { throwIfNoEntry: false })?.mtimeMs;
+}
+
 function stampOf(file: string): string {
   try {
     return hash("sha256", readFileSync(file), "base64");
@@ -148,13 +152,13 @@ function deriverStamp(): string {
   return deriver;
 }
 
-/** Identifies a build by its loaded files. Their times count too, because a change of types alone yields the same code. */
+/** Identifies a build by its loaded files. Their times and those of their source maps count too, because a change of types alone yields the same code. */
 function buildStamp({ built }: Origin): string | undefined {
   if (built === undefined) return undefined;
   const folder = dirname(built) + sep;
   const files = new Set([...loadedScripts().values()].map(({ path }) => path));
   if (!files.has(built)) return undefined;
   const own = [...files].filter((file) => file.startsWith(folder) && !PACKAGE.test(sep + file.slice(folder.length)));
-  const stamps = own.sort().map((file) => [stampOf(file), statSync(file, { throwIfNoEntry: false })?.mtimeMs]);
+  const stamps = own.sort().map((file) => [stampOf(file), changedMs(file), changedMs(mapFileOf(file))]);
   return hash("sha256", JSON.stringify(stamps));
 }

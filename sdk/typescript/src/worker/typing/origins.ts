@@ -45,6 +45,17 @@ export function readScript(path: string): Script {
   return { url: path, path, mapUrl: /^\/\/# sourceMappingURL=(\S+)\s*$/.exec(comment)?.[1] ?? "" };
 }
 
+/** Returns the path that a built file's source map has, unless the map is inline. The file need not exist. */
+export function mapFileOf(built: string | undefined): string | undefined {
+  if (built === undefined || !existsSync(built)) return undefined;
+  const url = mapUrlOf(readScript(built));
+  return url.protocol === "file:" ? fileURLToPath(url) : undefined;
+}
+
+function mapUrlOf({ path, mapUrl }: Script): URL {
+  return new URL(mapUrl || `./${basename(path)}.map`, pathToFileURL(path));
+}
+
 /** Returns the origin of a position in a script. */
 export function originAt(script: Script, [line, column]: Position): Origin | undefined {
   if (!isAbsolute(script.path)) return undefined;
@@ -89,10 +100,11 @@ function mappingOf(script: Script): Mapping | undefined {
 }
 
 /** A build can write a map without a link to it. A map that is missing or invalid counts as none. */
-function readMapping({ path, mapUrl }: Script): Mapping | undefined {
+function readMapping(script: Script): Mapping | undefined {
+  const { path, mapUrl } = script;
   try {
     const isInline = mapUrl.startsWith("data:");
-    const url = isInline ? pathToFileURL(path) : new URL(mapUrl || `./${basename(path)}.map`, pathToFileURL(path));
+    const url = isInline ? pathToFileURL(path) : mapUrlOf(script);
     const text = isInline ? Buffer.from(mapUrl.slice(mapUrl.indexOf(",") + 1), "base64") : readFileSync(url);
     const payload = JSON.parse(text.toString()) as SourceMapPayload;
     const folder = dirname(fileURLToPath(url));
