@@ -134,7 +134,8 @@ static int restore(const struct savepoint *s, struct troupe_ctx *ctx)
     if ((s->parts & SAVEPOINT_RECORDED) != 0)
         return restart_without_effects(s, ctx);
     int rc = restart_state(s, ctx);
-    return rc == 0 ? undo__restart(&s->effects, ctx) : rc;
+    undo__announcements(ctx);
+    return rc;
 }
 
 /* ---- offers ---- */

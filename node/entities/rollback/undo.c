@@ -157,7 +157,7 @@ int undo__effects(const struct undo *u, struct troupe_ctx *ctx)
     return rc == 0 ? put_topics_back(u, ctx) : rc;
 }
 
-int undo__restart(const struct undo *u, struct troupe_ctx *ctx)
+void undo__announcements(struct troupe_ctx *ctx)
 {
     for (struct list *l = ctx->letters.next, *next; l != &ctx->letters; l = next) {
         struct message *m = LIST_ENTRY(l, struct message, link);
@@ -168,7 +168,6 @@ int undo__restart(const struct undo *u, struct troupe_ctx *ctx)
         ctx->letters_n--;
         letter_free(letter_of(m));
     }
-    return put_timers_back(u, ctx);
 }
 
 static bool is_same_timer(const struct undo__timer *before, const struct entity_timer *now)

@@ -18,9 +18,9 @@ struct undo {
 /* Each returns 0 or TROUPE_ENOMEM. */
 int undo__begin(struct undo *u, struct troupe_ctx *ctx, struct arena *arena, bool spans_steps);
 int undo__effects(const struct undo *u, struct troupe_ctx *ctx);
-/* Takes back the casts, events and timers of a `start` that has only rebuilt the state. Its calls
- * and reads stay, because the new state may wait for their replies. */
-int undo__restart(const struct undo *u, struct troupe_ctx *ctx);
+/* Takes back the casts and events of a `start` that has only rebuilt the state. Its calls, timers
+ * and subscriptions stay, because the new state may rely on them. */
+void undo__announcements(struct troupe_ctx *ctx);
 /* Returns whether the entity's timers or subscriptions have changed, or it waits for a new call. */
 bool undo__has_effects(const struct undo *u, const struct entity *e);
 

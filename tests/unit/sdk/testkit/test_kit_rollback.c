@@ -101,10 +101,7 @@ static const struct troupe_kind till = TILL("till"), liar = TILL("liar", .info_c
 
 static int greet(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
 {
-    Counter__State one = COUNTER__STATE__INIT;
-    one.value = 1;
-    int rc = troupe_cast_message(ctx, "till", "other", "add", &one.base);
-    return rc != 0 ? rc : troupe_timer_set(ctx, 2, SOON_MS);
+    return troupe_publish(ctx, NULL, troupe_bytes_of("online"));
 }
 
 static const struct troupe_kind greeter = TILL("greeter", .start = greet);
@@ -153,16 +150,12 @@ static void an_error_creates_no_entity(void **state)
     assert_int_equal(value_of(w, "till/1"), 1);
 }
 
-static void the_start_that_rebuilds_a_state_sends_nothing(void **state)
+static void the_start_that_rebuilds_a_state_announces_nothing(void **state)
 {
     struct world *w = *state;
     assert_int_equal(tell(w, "greeter/1", "add", 100, ""), TROUPE_OK);
-    world_advance(w, 2 * SOON_MS);
-    int64_t greetings = value_of(w, "till/other");
     assert_int_equal(tell(w, "greeter/1", "spend", 900, ""), TROUPE_FAILED_PRECONDITION);
-    assert_null(world_timer(w, "greeter/1", 0));
-    world_advance(w, 2 * SOON_MS);
-    assert_int_equal(value_of(w, "till/other"), greetings);
+    assert_null(world_published(w, 0));
 }
 
 static void another_outcome_keeps_the_change(void **state)
@@ -228,7 +221,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(an_error_undoes_the_state_and_every_effect),
         TEST(an_error_creates_no_entity),
-        TEST(the_start_that_rebuilds_a_state_sends_nothing),
+        TEST(the_start_that_rebuilds_a_state_announces_nothing),
         TEST(another_outcome_keeps_the_change),
         TEST(a_deferred_reply_is_no_error_and_outlives_one),
         TEST(info_is_rolled_back_and_a_reminder_comes_again),
