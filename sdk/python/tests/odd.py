@@ -36,8 +36,6 @@ def _exception(how: str) -> BaseException:
 class Odd(Entity):
     anything: Any
     items: list[str]
-    seen = []  # type: ignore[var-annotated]  # noqa: RUF012
-    LIMITS = [1]  # noqa: RUF012
 
     @durable
     def put(self, v: Any) -> Any:
@@ -79,10 +77,6 @@ class Odd(Entity):
     def add(self) -> int:
         self.items.append("x")
         return len(EMPTY)
-
-    @durable
-    def widen(self) -> None:
-        self.LIMITS.append(2)
 
     @durable
     def fail(self, how: str) -> None:

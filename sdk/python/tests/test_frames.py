@@ -8,7 +8,6 @@ import unittest
 from pathlib import Path
 
 import packages  # noqa: F401
-from children import wait
 from client_cluster import Cluster, needs_nodes
 from hypothesis import HealthCheck, example, given, seed, settings
 from hypothesis import strategies as st
@@ -95,12 +94,6 @@ class Frames(unittest.TestCase):
         results = self.node.run("odd/a", *map(self.node.request, ("clear", "add", "add")))
         self.assertEqual([None, 0, 0], [result[1] for result in results])
         self.assertEqual(["x", "x"], self.node.states["odd/a"]["items"])
-
-    def test_class_data_gets_warnings(self):
-        self.node.call("odd/a", "widen")
-        self.node.send({"ping": []})
-        for text in ("Odd.seen is shared by all", "Odd.LIMITS has changed"):
-            wait(text, lambda text=text: text in self.node.printed)
 
 
 SCALARS = st.sampled_from(

@@ -34,7 +34,8 @@ static void check_reminders(struct world *w, const struct member *m, const struc
          r = plans_reminder_after(p, r->plan.serial)) {
         if (r->task != NULL)
             continue;
-        const struct step *cause = combined__step(w, (uint32_t)strtoul(r->name, NULL, 10));
+        const char *number = r->name + strcspn(r->name, "0123456789"); /* after a worker's method */
+        const struct step *cause = combined__step(w, (uint32_t)strtoul(number, NULL, 10));
         const struct order *o = cause->order->children[EFFECT_REMINDER];
         n++;
         if (!cause->is_stored || has_stored_step(o, cause))

@@ -51,6 +51,15 @@ export class Note extends Entity {
   }
 }
 
+export class Folder extends Entity {
+  static override calls = { preview: "read" } satisfies Calls<Folder>;
+  static access = policy(this, { calls: { preview: "@user" } });
+
+  async preview({ note }: { note: string }) {
+    return await this.ask(Note, note).show();
+  }
+}
+
 export class Wallet extends Entity {
   static override calls = {
     spend: ["durable", z.object({ cents: z.number().int().positive() })],

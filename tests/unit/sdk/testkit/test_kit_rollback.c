@@ -101,7 +101,8 @@ static const struct troupe_kind till = TILL("till"), liar = TILL("liar", .info_c
 
 static int greet(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
 {
-    return troupe_publish(ctx, NULL, troupe_bytes_of("online"));
+    (void)troupe_publish(ctx, NULL, troupe_bytes_of("online")); /* not when the kit verifies */
+    return 0;
 }
 
 static const struct troupe_kind greeter = TILL("greeter", .start = greet);
@@ -154,6 +155,7 @@ static void the_start_that_rebuilds_a_state_announces_nothing(void **state)
 {
     struct world *w = *state;
     assert_int_equal(tell(w, "greeter/1", "add", 100, ""), TROUPE_OK);
+    world_forget(w);
     assert_int_equal(tell(w, "greeter/1", "spend", 900, ""), TROUPE_FAILED_PRECONDITION);
     assert_null(world_published(w, 0));
 }

@@ -15,7 +15,6 @@ from collections.abc import Iterator, MutableMapping, MutableSequence, MutableSe
 from contextlib import suppress
 from enum import Enum
 from functools import cache
-from queue import Queue, SimpleQueue
 from types import MappingProxyType, MemberDescriptorType, SimpleNamespace
 from typing import Any, NoReturn
 
@@ -146,7 +145,9 @@ class _Freezer:
         cls: Any = type(value)  # pyright: ignore[reportUnknownVariableType]
         if _is(cls, _Frozen):
             return value
-        if _is(cls, Iterator, Queue, SimpleQueue) and not hasattr(cls, "fileno"):
+        # By name, because a file of the project may hide the module queue.
+        is_queue = any(base.__module__ in ("queue", "_queue") for base in cls.__mro__)
+        if is_queue or (_is(cls, Iterator) and not hasattr(cls, "fileno")):
             raise Unfreezable(cls.__name__)
         if _is(cls, dict, MappingProxyType, frozendict):
             items: Any = {key: self.freeze(item) for key, item in value.items()}
