@@ -2,7 +2,7 @@
 
 from troupe import Caller, Entity, InvalidArgument, Policy, durable, read
 
-# Clients may do only what is listed. @user is whoever has logged in; @anybody needs no login.
+# Clients may do only what is listed. @user needs a login, and @anybody does not.
 access = Policy(
     roles="roles_of",
     calls={"write": "@user", "show": "@anybody", "previous": "author"},

@@ -5,7 +5,7 @@ export class Sample extends Entity {
   static override kind = "sample";
   // The methods that clients can call. A durable method replies after its change is committed.
   static override calls = { write: "durable", show: "read", previous: "read" } satisfies Calls<Sample>;
-  // Clients may do only what is listed. @user is whoever has logged in; @anybody needs no login.
+  // Clients may do only what is listed. @user needs a login, and @anybody does not.
   static access = policy(this, {
     roles: (entity, caller) => entity.author === caller.name && "author",
     calls: { write: "@user", show: "@anybody", previous: "author" },

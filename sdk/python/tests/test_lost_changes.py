@@ -294,6 +294,17 @@ class Changes(Case):
         self.check("write", LEFT_RUNNING, "Shop.write has ended while .* `self.start_task`")
         self.check("write", NOT_LEFT_RUNNING)
 
+    def test_a_coroutine_that_is_not_awaited(self) -> None:
+        dropped = (
+            "mark(self.cart[0])",
+            "assert mark(self.cart[0])",
+            "self.ask(Shop, 'b').look('pass')",
+        )
+        self.check("write", dropped, "Shop.write has not awaited (mark|ask)")
+
+    def test_a_read_method_that_deletes(self) -> None:
+        self.check("look", ("self.delete()",), "cannot delete its entity")
+
     def test_a_missing_prefix_or_a_time_in_the_wrong_unit(self) -> None:
         shop: Any = self.world(Shop, "a")
         with self.assertRaisesRegex(InvalidArgument, "`prefix` must be a string, not None"):

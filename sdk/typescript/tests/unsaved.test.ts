@@ -19,7 +19,11 @@ async function invoke(cls: EntityClass, state: object | null, ...methods: string
   const calls = methods.map((method): CallFrame => ["call", method, null, 2e12, 1, {}, ANN]);
   const entries = (query: string) =>
     (query.startsWith('"lines"') ? [1, 2] : ["a", "b"]).map((key) => [key, { n: 1 }, 0]);
-  const around = { ...NOBODY, read: async (_: unknown, query: string) => ({ entries: entries(query) }) };
+  const around = {
+    ...NOBODY,
+    ask: () => Promise.reject(new Error("refused")),
+    read: async (_: unknown, query: string) => ({ entries: entries(query) }),
+  };
   const errands = new Errands(new Map([["k", kindOf(cls)]]), around);
   const errand = decodeErrand([1, "k", "1", read(write(state, "state")), 0, false, calls, { lines: [1, 3] }]);
   const answer = await new Promise<string>((resolve) => {
@@ -123,6 +127,19 @@ test("a read method can return the state, and sees the writes before it", async 
   await expect(invoke(Box, STATE, "look", "look", "add"), undefined);
 });
 
+test("a read method cannot delete its entity", async () => {
+  act = (box: Box) => box.delete();
+  await expect(invoke(Box, STATE, "look"), /cannot delete its entity/);
+});
+
+test("an ask must be awaited", async () => {
+  const ask = (box: Box) => box.ask(Box, "b").add();
+  act = (box: Box) => Promise.resolve(void ask(box));
+  await expect(invoke(Box, STATE, "change"), /an `await` is missing/);
+  act = (box: Box) => Promise.allSettled([ask(box), ask(box)]).then(() => {});
+  await expect(invoke(Box, STATE, "change"), undefined);
+});
+
 test("a write after the call throws", async () => {
   for (const writeOf of INSIDE) {
     let late = (): unknown => undefined;
@@ -154,7 +171,7 @@ test("static fields are read-only", async () => {
 });
 
 test("an entry that is changed in place must be set", async () => {
-  const lost = /Box.change changed the entry .* in place.*\.set\(.*or change a copy/;
+  const lost = /Box.change changed the entry .* in place.*\.set\(.*change a copy/;
   const get = async (box: Box) => (await box.rows.get("a"))!;
   const changed = async (box: Box) => Object.assign(await get(box), { n: 2 });
   const set = (box: Box, key: string, item: { n: number }) => {

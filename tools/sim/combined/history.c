@@ -18,7 +18,8 @@ void member_declare_history(struct json_text *t, const struct release *release)
             t,
             arena_printf(t->arena,
                          ",\"state_version\":%u,\"history\":{\"changes\":%u,\"days\":%d,"
-                         "\"requests\":[\"soon\",\"durable\",\"transaction\",\"ask\",\"later\",\"event\",\"label\"],"
+                         "\"requests\":[\"soon\",\"durable\",\"transaction\",\"ask\",\"later\","
+                         "\"event\",\"label\"],"
                          "\"redact\":[\"pin\"]}",
                          release->member_version, release->history_changes, MEMBER_HISTORY_DAYS));
 }

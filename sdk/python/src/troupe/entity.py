@@ -579,7 +579,7 @@ class Entity(metaclass=EntityType):
         """Delete the entity if this call succeeds. The next call starts with a new state."""
         if self._turn.effects is NO_MORE_EFFECTS:
             refuse_late_write()
-        self._turn.ends = True
+        self._turn.delete()
 
     # ---- methods that a class may have ----
 

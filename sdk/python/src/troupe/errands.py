@@ -17,6 +17,7 @@ from .frames import UNREADABLE, Errand, ErrandCall
 from .kinds import Kind
 from .late import watch_work
 from .observing.current import async_call
+from .policy.misuse import watch_coroutines
 from .policy.turn import GuardedEntriesTurn, GuardedTurn
 from .room import Room
 from .turn import PREPARES, SURELY_FITS, Ask, Host, Turn
@@ -73,6 +74,7 @@ class Errands:
         self._wait = wait
         self._read = None if read is None else Reader(read)
         watch_work()
+        watch_coroutines()
 
     def waits(self, errand: Errand) -> bool:
         """Tell whether an errand may have to wait for something."""

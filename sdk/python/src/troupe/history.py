@@ -29,7 +29,12 @@ class KeptHistory:
 
 
 def keep_history(
-    *, changes: int = 1000, days: int = 30, requests: Collection[str] = (), redact: Collection[str] = (), after_delete: bool = False
+    *,
+    changes: int = 1000,
+    days: int = 30,
+    requests: Collection[str] = (),
+    redact: Collection[str] = (),
+    after_delete: bool = False,
 ) -> KeptHistory:
     """Record who changed a kind's entities, when and how.
 

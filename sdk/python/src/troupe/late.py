@@ -36,7 +36,7 @@ _HELD_DEPTH_MAX = 3  # of the containers in which a callback gets a part of the 
 class Work(NamedTuple):
     """Something that a call has started."""
 
-    handle: Any  # a task, a thread, a future or a timer
+    handle: Any  # a task, a thread, a future or a timer; or the call that has dropped a coroutine
     given: tuple[Any, ...]  # a coroutine, or a function and its arguments
 
 
@@ -96,6 +96,19 @@ def watch_work() -> None:
     _watch(Thread, "start", _of_thread)
 
 
+def note_dropped(coroutine: Any) -> bool:
+    """Note a coroutine of the project, or an ``ask``, that was not awaited. Tell whether a call has."""
+    turn, code = current_turn(), coroutine.cr_code
+    is_ask = (
+        code.co_name == "_answer" and coroutine.cr_frame.f_globals["__package__"] == __package__
+    )
+    if turn is None or not (is_ask or is_in_project(code.co_filename, turn.kind.cls)):
+        return False
+    turn.started = turn.started or []
+    turn.started.append(Work(turn.call, ("ask" if is_ask else code.co_qualname,)))
+    return True
+
+
 # ---- the end of a call ----
 
 
@@ -144,12 +157,20 @@ def _captured(given: Iterable[Any], wrappers: int = _WRAPPERS_MAX) -> list[Any]:
 
 
 def check_work(
-    started: list[Work], kind: type[Any], title: str, state: Callable[[], snapshots.Snapshot]
+    started: list[Work],
+    call: object,
+    kind: type[Any],
+    title: str,
+    state: Callable[[], snapshots.Snapshot],
 ) -> None:
     """Raise TypeError if a call's work still runs. ``state`` takes a snapshot of the fields."""
     parts: snapshots.Snapshot | None = None
     for handle, given in started:
-        if not _is_running(handle):
+        if handle is call:
+            raise TypeError(
+                f"{title} has not awaited {given[0]}: `await` is missing before its call"
+            )
+        if type(handle) is type(call) or not _is_running(handle):  # a call before this one
             continue
         is_task = isinstance(handle, asyncio.Task)
         if is_task and (code := _project_code(given[0], kind)):

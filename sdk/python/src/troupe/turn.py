@@ -416,11 +416,20 @@ class Turn:
             self._saved = result
         return result
 
+    def delete(self) -> None:
+        """Have the entity deleted after the call. Raises TypeError in a read method."""
+        method: Method | None = getattr(self, "method", None)
+        if method is not None and method.reads:
+            raise TypeError(
+                f"{method.title} is @read and cannot delete its entity; make it @durable"
+            )
+        self.ends = True
+
     def _check_started(self) -> None:
         """Raise TypeError if the call leaves work running that could change the state."""
         started, self.started = self.started, None
         if started is not None:
-            check_work(started, self.kind.cls, self.method.title, self._snapshot)
+            check_work(started, self.call, self.kind.cls, self.method.title, self._snapshot)
 
     def _snapshot(self) -> Snapshot:
         return self.kind.fields.snapshot(self.entity)

@@ -20,7 +20,9 @@ class Own(Entity):
         return self.history
 
 
-class Audited(Own, history=keep_history(changes=5, requests=["n"], redact=["card"], after_delete=True)):
+class Audited(
+    Own, history=keep_history(changes=5, requests=["n"], redact=["card"], after_delete=True)
+):
     pass
 
 
@@ -42,7 +44,13 @@ class Declarations(unittest.TestCase):
         class Other(Audited):
             any_name = keep_history(days=2)
 
-        expected = {"changes": 5, "days": 30, "requests": ("n",), "redact": ["card", "pan"], "after_delete": True}
+        expected = {
+            "changes": 5,
+            "days": 30,
+            "requests": ("n",),
+            "redact": ["card", "pan"],
+            "after_delete": True,
+        }
         self.assertEqual(expected, declared(Heir))
         self.assertEqual(2, declared(Other)["days"])
 

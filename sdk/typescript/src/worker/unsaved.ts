@@ -9,7 +9,7 @@ import { isOwn } from "./faults.ts";
 import { collect, freeze, lockable } from "./frozen.ts";
 import { placeOf } from "./places.ts";
 
-/** What to do about a static field that changes. */
+/** The advice for a static field that changes. */
 export const STATIC_CURE = "remove `static` to save it for each entity, or make it a module variable to share it";
 
 const BYTES_MAX = 4096; // a larger typed array, such as the content of a file, takes too long to compare
@@ -60,7 +60,8 @@ function objectsOf(value: unknown, seen: Set<object>): object[] {
 /** A library's object, such as a client, manages itself. Only TypeScript files are known not to be bundled libraries. */
 function isInstanceOfProject(value: object): boolean {
   let prototype = Object.getPrototypeOf(value) as object | null;
-  if (prototype === null || classOf(value) !== undefined || "~standard" in value || Symbol.iterator in value) return false;
+  if (prototype === null || classOf(value) !== undefined || "~standard" in value || Symbol.iterator in value)
+    return false;
   for (; Object.getPrototypeOf(prototype) !== null; prototype = Object.getPrototypeOf(prototype) as object) {
     const place = typeof prototype.constructor === "function" ? placeOf(prototype.constructor) : "";
     if (!/\.[cm]?tsx?:\d+$/.test(place) || place.includes("node_modules") || isOwn(resolve(place))) return false;

@@ -74,7 +74,10 @@ test("without its sources, a bundle is checked by those in its source map", asyn
 
 test("a new source map replaces the types of an unchanged bundle", async () => {
   const project = new Project(FILES);
-  for (const [type, outcome] of [["number", BY_TYPE], ["string", /^durable/]] as const) {
+  for (const [type, outcome] of [
+    ["number", BY_TYPE],
+    ["string", /^durable/],
+  ] as const) {
     writeFileSync(project.path("src/wallet.ts"), WALLET.replace("}: Deposit", `}: { cents: ${type} }`));
     const bundle = build(project, "out.js", { sourcemap: true });
     utimesSync(bundle, 0, 0); // as if the bundler had not written it again
@@ -84,7 +87,8 @@ test("a new source map replaces the types of an unchanged bundle", async () => {
 });
 
 test("a base type that is missing is not taken for an empty one", async () => {
-  const base = (name: string) => new Project({ ...FILES, "src/deposit.ts": `export interface Deposit extends ${name} { note?: string }` });
+  const base = (name: string) =>
+    new Project({ ...FILES, "src/deposit.ts": `export interface Deposit extends ${name} { note?: string }` });
   assert.match(await base("Missing").run([MAIN, "src/app.ts"]), /^1 .* cannot find the type Missing/);
   assert.match(await deposit(base("Record<'cents', number>").path("src/app.ts")), BY_TYPE);
 });

@@ -1,4 +1,4 @@
-"""Notices a coroutine that a roles method drops. Being truthy, it could admit any user.
+"""Notices a coroutine that a method drops. It never runs, and being truthy, it could admit any user.
 
 CPython reports such a coroutine to a function of ``warnings`` when its last reference goes, before
 any filter applies. Wrapping that function costs correct code nothing.
@@ -13,6 +13,8 @@ from functools import cache
 from threading import get_ident
 from typing import Any
 
+from ..late import note_dropped
+
 misuses: ContextVar[list[TypeError] | None] = ContextVar("troupe_misuses", default=None)
 """The errors of the running roles method and of the tasks that it has started. Otherwise None."""
 
@@ -26,7 +28,7 @@ def missing_await(title: str) -> TypeError:
 
 @cache
 def watch_coroutines() -> None:
-    """Add dropped coroutines to ``misuses`` from now on."""
+    """Add dropped coroutines to ``misuses``, or to the work of their call, from now on."""
     warn = getattr(warnings, _HOOK)
     collector: int | None = None  # the thread that is collecting the garbage of all entities
 
@@ -36,10 +38,12 @@ def watch_coroutines() -> None:
 
     def on_dropped(coroutine: Any) -> None:
         found = misuses.get()
-        if found is None or collector == get_ident():
+        if collector == get_ident():
             warn(coroutine)
-        else:
+        elif found is not None:
             found.append(missing_await(coroutine.__qualname__))
+        elif not note_dropped(coroutine):
+            warn(coroutine)
 
     gc.callbacks.append(on_collection)
     setattr(warnings, _HOOK, on_dropped)

@@ -67,7 +67,7 @@ export class HeldEntries {
         const [{ name }, key] = [held.field, JSON.stringify(lost)];
         throw new TypeError(
           `${title} changed the entry ${key} of ${name} in place, which does not save it: ` +
-            `call \`this.${name}.set(${key}, value)\` after the change, or change a copy`,
+            `call \`this.${name}.set(${key}, value)\` after the change. To keep that entry as it is, change a copy`,
         );
       }
     } finally {

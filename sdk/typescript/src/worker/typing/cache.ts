@@ -64,7 +64,9 @@ export function writeCache(derived: ReadonlyMap<Origin, FileTypes>, inputs: read
   if ([...files].some((file) => changed(file) > began)) return;
   for (const [origin, types] of derived) {
     const folder = dirname(origin.file);
-    const own = [origin.file, origin.built, mapFileOf(origin.built), nearest(origin.file, "package.json")].filter((file) => file !== undefined);
+    const own = [origin.file, origin.built, mapFileOf(origin.built), nearest(origin.file, "package.json")].filter(
+      (file) => file !== undefined,
+    );
     const all = [...own.map((file) => [file, stampOf(file)] as const), ...stamps];
     const inputs = all.map(([file, stamp]): [string, string] => [relative(folder, file), stamp]);
     store(origin, { deriver: deriverStamp(), inputs, build: buildStamp(origin), types });
