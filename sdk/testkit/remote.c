@@ -487,9 +487,10 @@ static enum troupe_outcome info(struct troupe_ctx *ctx, void *state, const struc
     const struct worker_entity *a = state;
     if (i->type < sizeof all / sizeof all[0] && all[i->type].news != NULL &&
         (ctx->kind->worker->handles & (1U << all[i->type].type)) == 0)
-        world__mistake(by->w, "%s: %s, but the kind does not handle \"%s\"",
+        world__mistake(by->w, "%s: %s, but the kind does not handle \"%s\"%s",
                        entity__name(ctx->es, ctx->e), all[i->type].news,
-                       worker_type_names[all[i->type].type]);
+                       worker_type_names[all[i->type].type],
+                       i->type == TROUPE_INFO_SENT ? ": define onGivenUp or on_given_up" : "");
     else if (a->result != NULL)
         check_result(ctx, a, a->result, i->name, false);
     return errand_callbacks.info(ctx, state, i);

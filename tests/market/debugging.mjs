@@ -26,6 +26,7 @@ const RELEASE = [
   ["order", "details(): Ticket", "reprice({ cents }: { cents: number }) { this.ticket.gig.cents = cents; }\n"], // the bug
   ["order", "payment }, { done: this.refunded", "cents: this.ticket.gig.cents, "],
   ["payments", "payment }: { payment: string }", "cents, "],
+  ["payments", "payment: string }", "cents: number; "],
   ["payments", "payment }, { secret", "cents, "],
 ];
 

@@ -36,7 +36,7 @@ const FILL = `seen = table<number>();
 
 async function install() {
   fs.cpSync(source("sdk/typescript/examples/assistant"), cwd, { recursive: true });
-  const code = fs.readFileSync(file("app.ts"), "utf8").replace("static override calls = {", FILL).replace("{ say: \"@self\"", "{ fill: \"@anybody\", say: \"@self\"");
+  const code = fs.readFileSync(file("app.ts"), "utf8").replace("static override calls = {", FILL).replace("{ say: SELF", '{ fill: "@anybody", say: SELF');
   fs.writeFileSync(file("app.ts"), `import { table } from "troupe";\n${code}`);
   fs.writeFileSync(file("package.json"), '{"type":"module"}');
   fs.mkdirSync(file("node_modules"));

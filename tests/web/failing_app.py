@@ -7,7 +7,7 @@ async def charge(t: Task) -> None:
     raise ConnectionError("the bank is down")
 
 
-class Note(Entity, history=keep_history(redact=["card"])):
+class Note(Entity, history=keep_history(requests=["tag", "write"], redact=["card"])):
     text: str = ""
     edits: int = 0
 

@@ -79,7 +79,7 @@ def main() -> None:
         assert_refused(node, "use a map without `in`")
 
         troupe(node, 0, "take", "note/1")
-        troupe(node, 0, "map", "use", write_map(node, "s.state->'lines'"))
+        troupe(node, 0, "map", "use", write_map(node, "s.state->'lines'"), "--overwrite")
         node.ask("note/2", "rename", {"title": ""})  # a new entity waits until the node has read the map
         assert_refused(node, "troupe map drop")
 

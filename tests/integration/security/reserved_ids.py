@@ -64,6 +64,10 @@ class Note(Entity, access=Policy(parent=(Room, "room"), calls={"make": "@anybody
         self.lines.set("a", 1)
 
     @durable
+    def remake(self) -> None:
+        self.make()
+
+    @durable
     def drop(self) -> None:
         self.delete()
 
@@ -127,8 +131,11 @@ def entities_cannot_recreate_an_open_parent(node: str) -> None:
 
 def entities_can_recreate_other_kinds(node: str) -> None:
     for entity in "room/1", "note/1":
-        for method in "make", "drop", "make":
+        for method in "make", "drop":
             relay(node, "ask", entity, method)
+    relay(node, "ask", "room/1", "make")
+    assert "its ID is reserved" in relay(node, "ask", "note/1", "make", code=1)  # its rule holds for the relay's client
+    relay(node, "ask", "note/1", "remake")
 
 
 def a_purge_needs_a_confirmation(node: str) -> None:

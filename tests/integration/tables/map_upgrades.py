@@ -52,7 +52,7 @@ def skus(t: Tables) -> list[str]:
 
 def unchanged_code_writes_rows(t: Tables) -> None:
     t.troupe("map", "use", write("cart.sql", CART))
-    t.troupe("map", "use", write("shop.sql", SHOP + BOX))
+    t.troupe("map", "use", write("shop.sql", SHOP + BOX), "--overwrite")
     expect("a line needs no note", not is_held(t, "cart/1", "add", {"sku": "a"}) and skus(t) == ["a"])
     expect("an address needs no zip", not is_held(t, "shop/1", "move", {"city": "Oslo"}))
 

@@ -172,14 +172,16 @@ def crash_after_a_refusal():
         assert release_of(node) == 1
 
 
-def crash_into_new_code():
-    """A dead worker's replacement has another method, so the second copy is replaced, too."""
+def crash_before_the_reload():
+    """A dead worker's replacement runs the deployed release, although the link has moved."""
     with Releases() as releases:
-        node = releases.node("--worker-directory", str(releases.link), "--worker-copies", "2")
-        wait("two workers", lambda: node.figure("troupe_workers") == 2)
+        node = releases.node("--worker-directory", str(releases.link))
+        assert release_of(node) == 1
         releases.point(3)
         kill_worker(node)
-        node.wait_log("a new worker takes over")
+        node.wait_log("differ from the deployed code")
+        assert release_of(node) == 1
+        reload(node, "")
         assert node.ask("a", "more") == 3
 
 
@@ -246,5 +248,5 @@ def whole_cluster():
         reload(first, "troupe kinds forget other", "--all")
 
 
-run_scenes([moved_link, crash_after_a_refusal, crash_into_new_code, external_python, external_without_sdk,
+run_scenes([moved_link, crash_after_a_refusal, crash_before_the_reload, external_python, external_without_sdk,
             whole_cluster, external_javascript])

@@ -6,14 +6,11 @@ export const reply = task({ timeout: 300_000, attempts: 3 }, async (messages: Me
   for await (const token of complete(messages, t.signal)) t.emit(token);
 });
 
+const SELF = "@self"; // each user has one chat, whose ID is the user's name
+
 export class Chat extends Entity {
   static override calls = { say: "durable", halt: "durable", page: "read" } satisfies Calls<Chat>;
-  // Each user has one chat, whose ID is the user's name.
-  static access = policy(this, {
-    calls: { say: "@self", halt: "@self", page: "@self" },
-    view: "@self",
-    output: "@self",
-  });
+  static access = policy(this, { calls: { say: SELF, halt: SELF, page: SELF }, view: SELF, output: SELF });
   static override version = 1;
   static override upgrade = (old: { messages: Message[] }) => old; // the array of version 0 becomes the log's entries
   messages = log<Message>();
