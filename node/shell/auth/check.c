@@ -71,7 +71,8 @@ static const char *list_bypassed_kinds(const struct auth_session *s, struct aren
     char *list = arena_alloc(arena, BEHALF_KINDS_BYTES_MAX + 1);
     size_t len = 0;
     for (size_t i = 0; list != NULL && i < catalog->n; i++) {
-        struct troupe_bytes kind = troupe_bytes_of(catalog->kinds[i]->name);
+        const char *name = catalog->kinds[i]->name;
+        struct troupe_bytes kind = troupe_bytes(name, strlen(name));
         if (catalog->kinds[i]->policy == NULL || len + kind.len > BEHALF_KINDS_BYTES_MAX ||
             !acl_bypasses_kind(s->rules->acl, &s->caller->has, kind))
             continue;

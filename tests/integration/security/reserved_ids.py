@@ -134,7 +134,7 @@ def entities_can_recreate_other_kinds(node: str) -> None:
         for method in "make", "drop":
             relay(node, "ask", entity, method)
     relay(node, "ask", "room/1", "make")
-    assert "its ID is reserved" in relay(node, "ask", "note/1", "make", code=1)  # its rule holds for the relay's client
+    assert "its ID is reserved" in relay(node, "ask", "note/1", "make", code=1)  # the rule holds for the relay's client
     relay(node, "ask", "note/1", "remake")
 
 

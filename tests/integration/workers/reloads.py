@@ -181,7 +181,7 @@ def crash_before_the_reload():
         kill_worker(node)
         node.wait_log("differ from the deployed code")
         assert release_of(node) == 1
-        reload(node, "")
+        reload(node, " -> ")
         assert node.ask("a", "more") == 3
 
 
