@@ -34,7 +34,7 @@ TEST_FILES = {"python": "test_*.py", "typescript": "*.test.ts"}
 # The parts of each SDK that come from the current tree.
 CURRENT = {
     "python": ["src"],
-    "typescript": ["src", "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json", "tests/projects.ts"],
+    "typescript": ["src", "package.json", "package-lock.json", "tsconfig.json", "tsconfig.build.json"],
 }
 # The released mock node's welcome lacks the feature by which a worker recognizes 0.5. By language: the mock's file,
 # the line that encodes a message, and a statement that adds the feature before that line.
@@ -52,6 +52,8 @@ WELCOME = {
 }
 # Test files that run alone, because other programs could delay a transaction past its time limit.
 SERIAL = {"transactions/transaction_node.test.ts"}
+# Test files that install the package without npm, and so without its compiler.
+WITHOUT_NPM = {"package.test.ts", "projects.test.ts"}
 EXAMPLE_TYPES = "examples"  # stands for a test file, but runs the compiler
 
 
@@ -129,6 +131,11 @@ def run(build: Path, sdk: Path, file: str) -> tuple[int, str]:
         "PYTHONPATH": f"{sdk}/src:{(sdk / 'tests' / file).parent}",
         "TEST_CURRENT_ROOT": str(ROOT),
     }
+    if file in WITHOUT_NPM:
+        above = sdk.parents[2] / file
+        (above / "node_modules").mkdir(parents=True)
+        (above / "node_modules/typescript").symlink_to(ROOT / "sdk/typescript/node_modules/typescript")
+        environment["TMPDIR"] = str(above)
     with tempfile.TemporaryFile("w+", errors="replace") as output:
         with subprocess.Popen(
             command_for(sdk, file), cwd=sdk / "tests", env=environment, stdin=subprocess.DEVNULL, stdout=output,
