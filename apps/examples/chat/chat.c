@@ -206,6 +206,12 @@ static const struct troupe_collection collections[] = {
     {.name = "lines", .is_log = true, .value = &chat__line__descriptor},
 };
 
+/* The rooms are public, and need no login. */
+static const struct troupe_rule rules[] = {
+    {"say", "@anybody"}, {"type", "@anybody"}, {"read", "@anybody"}};
+static const struct troupe_policy policy = {
+    .calls = rules, .calls_n = sizeof rules / sizeof rules[0], .view = "@anybody"};
+
 static const struct troupe_kind chat = {
     .name = "chat",
     .methods = methods,
@@ -218,5 +224,6 @@ static const struct troupe_kind chat = {
     .info = info,
     .collections = collections,
     .collections_n = 1,
+    .policy = &policy,
 };
 TROUPE_PLUGIN("chat", "1", &chat)

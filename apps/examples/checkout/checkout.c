@@ -69,6 +69,9 @@ static enum troupe_outcome place(struct troupe_ctx *ctx, void *state, const void
     return TROUPE_DURABLE;
 }
 
+/* The requests name the account to charge, so users may call nothing. A back end needs $bypass. */
+static const struct troupe_policy closed = {};
+
 static const struct troupe_method order_methods[] = {
     {"place", &checkout__order__descriptor, &checkout__order__descriptor, TROUPE_METHOD_TRANSACTION,
      place},
@@ -77,7 +80,8 @@ static const struct troupe_kind order_kind = {.name = "order",
                                               .methods = order_methods,
                                               .methods_n = 1,
                                               .state = &checkout__order__descriptor,
-                                              .state_is_message = true};
+                                              .state_is_message = true,
+                                              .policy = &closed};
 
 #define AMOUNT                                                                                     \
     &checkout__amount_request__descriptor, &checkout__store__descriptor,                           \
@@ -86,7 +90,7 @@ static const struct troupe_method store_methods[] = {{"add", AMOUNT, add}, {"tak
 #define STORE(name_)                                                                               \
     {                                                                                              \
         .name = name_, .methods = store_methods, .methods_n = 2,                                   \
-        .state = &checkout__store__descriptor, .state_is_message = true                            \
+        .state = &checkout__store__descriptor, .state_is_message = true, .policy = &closed         \
     }
 static const struct troupe_kind stock_kind = STORE("stock"), bank_kind = STORE("bank");
 

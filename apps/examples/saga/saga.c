@@ -140,6 +140,9 @@ static enum troupe_outcome wait(struct troupe_ctx *ctx, void *state, const void 
     return TROUPE_TRANSIENT;
 }
 
+/* The requests name the account to charge, so users may call nothing. A back end needs $bypass. */
+static const struct troupe_policy closed = {};
+
 #define MESSAGES(request) &saga__##request##__descriptor, &saga__order__descriptor
 static const struct troupe_method order_methods[] = {
     {"place", MESSAGES(place_request), TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, place},
@@ -151,6 +154,7 @@ static const struct troupe_kind order_kind = {.name = "order",
                                               .methods_n = 3,
                                               .state = &saga__order__descriptor,
                                               .state_is_message = true,
+                                              .policy = &closed,
                                               .info = info};
 
 #define AMOUNT                                                                                     \
@@ -160,7 +164,7 @@ static const struct troupe_method store_methods[] = {{"add", AMOUNT, add}, {"tak
 #define STORE(name_)                                                                               \
     {                                                                                              \
         .name = name_, .methods = store_methods, .methods_n = 2,                                   \
-        .state = &saga__store__descriptor, .state_is_message = true                                \
+        .state = &saga__store__descriptor, .state_is_message = true, .policy = &closed             \
     }
 static const struct troupe_kind stock_kind = STORE("stock"), bank_kind = STORE("bank");
 

@@ -80,6 +80,9 @@ static enum troupe_outcome take_notice(struct troupe_ctx *ctx, void *state, cons
     return TROUPE_DURABLE;
 }
 
+/* The requests name the guest, so users may call nothing. A back end needs $bypass. */
+static const struct troupe_policy closed = {};
+
 #define REQUEST &tables__guest_request__descriptor, &tables__table__descriptor
 static const struct troupe_method table_methods[] = {
     {"reserve", REQUEST, TROUPE_METHOD_DURABLE | TROUPE_METHOD_CHECKS_FIRST, reserve},
@@ -91,7 +94,8 @@ static const struct troupe_kind table = {.name = "table",
                                          .methods_n = 3,
                                          .info = table_info,
                                          .state = &tables__table__descriptor,
-                                         .state_is_message = true};
+                                         .state_is_message = true,
+                                         .policy = &closed};
 
 static const struct troupe_method guest_methods[] = {
     {"notify", &tables__notice__descriptor, &tables__guest__descriptor,
@@ -101,6 +105,7 @@ static const struct troupe_kind guest = {.name = "guest",
                                          .methods = guest_methods,
                                          .methods_n = 1,
                                          .state = &tables__guest__descriptor,
-                                         .state_is_message = true};
+                                         .state_is_message = true,
+                                         .policy = &closed};
 
 TROUPE_PLUGIN("tables", "1", &table, &guest)

@@ -47,8 +47,17 @@ static struct {
 static int set_up(void **state)
 {
     cluster_open_on(&c, *state, NODES, false);
-    for (size_t i = 0; i < c.n; i++)
+    static char acl[128];
+    snprintf(acl, sizeof acl, "%s/acl", c.dir);
+    FILE *file = fopen(acl, "w");
+    assert_non_null(file);
+    fputs("bind operate @anybody\n", file); /* the example's policy admits only a back end */
+    assert_int_equal(fclose(file), 0);
+    for (size_t i = 0; i < c.n; i++) {
         c.nodes[i].kinds = TEST_SAGA;
+        c.nodes[i].args[0] = "--acl";
+        c.nodes[i].args[1] = acl;
+    }
     return 0;
 }
 

@@ -16,6 +16,7 @@ enum { GOODS = 20, MONEY = 200, COUNT = 2, PRICE = 25, ORDERS = 12 };
 static int setup(void **state)
 {
     struct world *w = *state = world_open(troupe_plugin());
+    world_as_trusted(w, "backend");
     assert_int_equal(world_call_json(w, "stock/tea", "add", "{\"amount\": 20}"), TROUPE_OK);
     assert_int_equal(world_call_json(w, "bank/ann", "add", "{\"amount\": 200}"), TROUPE_OK);
     return 0;

@@ -17,6 +17,7 @@ enum { GOODS = 20, MONEY = 200, ORDERS = 12, COUNT = 2, PRICE = 25, HOUR_MS = 36
 static int setup(void **state)
 {
     struct world *w = *state = world_open(troupe_plugin());
+    world_as_trusted(w, "backend");
     char json[32];
     snprintf(json, sizeof json, "{\"amount\": \"%d\"}", GOODS);
     assert_int_equal(world_call_json(w, "stock/tea", "add", json), TROUPE_OK);

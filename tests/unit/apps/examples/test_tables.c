@@ -15,6 +15,7 @@ enum { MINUTE_MS = 60000 };
 static int setup(void **state)
 {
     *state = world_open(troupe_plugin());
+    world_as_trusted(*state, "backend");
     return 0;
 }
 
