@@ -76,6 +76,8 @@ def make_image(build, work):
     """localhost/troupe, with what is installed out of the folder build."""
     stage = os.path.join(work, "stage")
     run("cmake", "--install", build, "--component", "runtime", "--strip", "--prefix", stage + "/product/usr")
+    # The Dockerfile's first stage has no Node.js, and so does not build the TypeScript SDK.
+    shutil.rmtree(stage + "/product/usr/share/troupe/typescript", ignore_errors=True)
     make_node("troupe", stage)
 
 

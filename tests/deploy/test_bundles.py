@@ -23,6 +23,7 @@ from wheels import download_dependencies
 SYSTEMS = Path(ROOT, "build/bare")
 USER = 65534
 SDK_BYTES_MAX = 1_000_000
+COMPILER_BYTES_MAX = 12_000_000  # the TypeScript compiler in the npm package, compressed
 # Runs in new namespaces, whose mounts and processes end with it.
 ENTER = f"""
 root=$1 packages=$2 home=$3 runtime=$4
@@ -108,9 +109,10 @@ def write_npm_settings(packages: Path) -> None:
 
 def check_contents(packages: Path) -> None:
     """The SDKs stay small, and each bundled library has a version and a license."""
-    for pattern in ("troupe_py-*-py3-none-any.whl", "troupe-[0-9]*.tgz"):
-        (sdk,) = packages.glob(pattern)
-        assert sdk.stat().st_size < SDK_BYTES_MAX, sdk
+    (wheel,) = packages.glob("troupe_py-*-py3-none-any.whl")
+    assert wheel.stat().st_size < SDK_BYTES_MAX, wheel
+    (sdk,) = packages.glob("troupe-[0-9]*.tgz")
+    assert sdk.stat().st_size < SDK_BYTES_MAX + COMPILER_BYTES_MAX, sdk
     (tarball,) = packages.glob("troupe-*-linux-*.tar.gz")
     with tarfile.open(tarball) as archive:
         files = {member.name.partition("/")[2]: member for member in archive}
