@@ -185,7 +185,7 @@ class WithANode(unittest.TestCase):
                 said.append(f"text {len(said)}.")
                 by_function.call("chat/lobby", "say", {"name": "ann", "text": said[-1]})
                 try:
-                    by_file.get("chat/lobby")
+                    by_file.call("chat/lobby", "read")
                 except errors.Unauthenticated:
                     return True
                 return False
