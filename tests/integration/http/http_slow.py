@@ -68,12 +68,12 @@ def main():
     address = free_address()
     options = ["--kinds", "counter.so,chat.so", "--store", "memory:", "--http-listen", address, "--rpc-memory-max", "64MiB"]
     with tempfile.TemporaryDirectory() as work, Node(BUILD + "/bin/troupe-node", *options, folder=work).serving():
-        # As JSON, the room's view has 600 KB, and 63 of them have 38 MB.
+        # As JSON, the room's state has 600 KB, and 63 of them have 38 MB.
         first, second = Socket(address), Socket(address)
-        import_state(address, "chat/a", {"lines": [{"name": "ann", "text": "\1" * 5000}] * 20})
+        import_state(address, "chat/a", {"lines": [{"number": 1, "name": "ann", "text": "\1" * 1000}] * 100})
         refused = []
         for count, late in enumerate((first, second), 1):
-            late.call([{"kind": "chat", "id": "a", "method": "$view"}] * (CALLS - 1) +
+            late.call([{"kind": "chat", "id": "a", "method": "read"}] * (CALLS - 1) +
                       [{"kind": "counter", "id": "c", "method": "incr"}])
             wait_for_count(address, count)
         for late in (first, second):
