@@ -146,8 +146,9 @@ static void topics_are_watched(void **state)
 {
     (void)state;
     char token[64];
-    start_one(&other, (const char *const[]){"watch", "chat:lobby", "news", "--count", "3", NULL});
-    for (int i = 0; i < 2; i++) /* the topics may come in any order */
+    start_one(&other, (const char *const[]){"watch", "chat:lobby", "news", "venue:1", "--count",
+                                            "4", NULL});
+    for (int i = 0; i < 3; i++) /* the topics may come in any order */
         assert_non_null(proc_wait_line(&other, "\"now\":", CLI_TIMEOUT_MS));
     assert_int_equal(RUN("topics"), 0);
     expect_output("HOSTED");
@@ -155,25 +156,28 @@ static void topics_are_watched(void **state)
                      0);
     assert_int_equal(RUN("publish", "news", "the doors are open", "--json"), 0);
     expect_output("{\"status\":\"OK\",\"token\":\"");
-    assert_int_equal(RUN("publish", "chat:lobby", "{\"text\": \"by hand\"}"), 0);
+    assert_int_equal(RUN("publish", "chat:lobby", "{\"text\": \"forged\"}"), 1); /* has a policy */
+    assert_int_equal(RUN("call", "chat/lobby", "say", "{\"name\": \"bob\", \"text\": \"hi\"}"), 0);
+    assert_int_equal(RUN("publish", "venue:1", "{\"slot\": \"by hand\"}"), 0);
     assert_int_equal(proc_wait_exit(&other, CLI_TIMEOUT_MS), 0);
     proc_has_line(&other, "");
     assert_non_null(
         strstr(other.log, "\"event\":{\"number\":\"1\",\"name\":\"ann\",\"text\":\"hello\""));
     assert_non_null(strstr(other.log, "\"event\":\"the doors are open\""));
+    assert_non_null(strstr(other.log, "\"slot\":\"by hand\""));
 
     const char *first = strstr(other.log, "\"event\":{\"number\":\"1\"");
     while (first > other.log && strncmp(first, "\"token\":\"", 9) != 0)
         first--;
     assert_int_equal(sscanf(first, "\"token\":\"%63[0-9.]", token), 1);
     assert_int_equal(RUN("watch", "chat:lobby", "--from", token, "--count", "1"), 0);
-    expect_output("\"text\":\"by hand\"");
+    expect_output("\"text\":\"hi\"");
 
     assert_int_equal(RUN("view", "chat/lobby", "--max-age", "1s"), 0);
     expect_output("\"text\":\"hello\"");
     assert_int_equal(RUN("view", "counter/1"), 1);
     expect_output("NOT_FOUND: the entity has no view");
-    assert_int_equal(RUN("publish", "chat:lobby", "{\"txt\": 1}"), 1);
+    assert_int_equal(RUN("publish", "venue:1", "{\"txt\": 1}"), 1);
     expect_output("INVALID_ARGUMENT: json: there is no field");
     char long_query[300];
     snprintf(long_query, sizeof long_query, "$query/chat/by_name?eq=%0255d", 0);
