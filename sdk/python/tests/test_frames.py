@@ -30,7 +30,9 @@ class Frames(unittest.TestCase):
 
     def results(self, text, *errands):
         self.send({"do": errands}, text)
-        return [[r[:2] for r in done[1]] for done in self.node.gather("done", len(errands))]
+        # A worker may answer in any order.
+        done = {one[0]: one[1] for one in self.node.gather("done", len(errands))}
+        return [[result[:2] for result in done[errand[0]]] for errand in errands]
 
     def test_only_the_call_with_the_number_is_refused(self):
         node, refused, good = self.node, ["refused", "INVALID_ARGUMENT"], ["durable", 1]

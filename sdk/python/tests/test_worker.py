@@ -260,7 +260,7 @@ class Waiting(unittest.TestCase):
         slow = self.node.errand(1, "slow/a", self.request("step", seconds=0.5))
         errands = [self.node.errand(n, f"slow/{n}", self.request("quick")) for n in (2, 3)]
         self.node.send({"do": [slow, *errands]})
-        self.assertEqual([2, 3], [errand for errand, _ in self.node.gather("done", 2)])
+        self.assertEqual([2, 3], sorted(errand for errand, _ in self.node.gather("done", 2)))
         self.assertEqual([[1, [["durable", 1, {"steps": 1}, []]]]], self.node.receive("done"))
 
     def test_asking_another_entity(self) -> None:
