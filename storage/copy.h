@@ -72,7 +72,7 @@ struct copy_cluster {
     char uid[STORE_UID_BYTES + 1];
     uint32_t partitions;
     int64_t joins;
-    char kinds[STORE_KINDS_BYTES_MAX + 1];
+    char mapped[STORE_NAME_BYTES_MAX + 1]; /* a kind that has a map, or "" */
 };
 
 struct copy_side;

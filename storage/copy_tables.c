@@ -86,21 +86,22 @@ const struct copy_table copy_tables[] = {
      7,
      {INT("pid"), TEXT("kind"), ID("id"), INT("number"), BYTES("key"), INT("tag"), BYTES("value")}},
     {"index_state", false, 4, {INT("number"), INT("build"), BOOL("complete"), BYTES("pending")}},
+    {"kind_entry", false, 3, {TEXT("name"), INT("number"), INT("place")}},
+    {"kind_layout",
+     false,
+     5,
+     {TEXT("kind"), INT("hash"), INT("version"), BOOL("saved"), TEXT("layout")}},
 };
 
 const size_t copy_tables_n = sizeof copy_tables / sizeof copy_tables[0];
 
-static bool holds_collections(const struct copy_table *table)
-{
-    return strcmp(table->name, "collection") == 0 || strcmp(table->name, "entry") == 0;
-}
-
-static bool holds_indexes(const struct copy_table *table)
-{
-    return strcmp(table->name, "index_row") == 0 || strcmp(table->name, "index_state") == 0;
-}
-
 const char *copy_sqlite_prefix(const struct copy_table *table)
 {
-    return holds_collections(table) || holds_indexes(table) ? "troupe_" : "";
+    static const char *const PREFIXED[] = {"collection",  "entry",      "index_row",
+                                           "index_state", "kind_entry", "kind_layout"};
+    for (size_t i = 0; i < sizeof PREFIXED / sizeof PREFIXED[0]; i++) {
+        if (strcmp(table->name, PREFIXED[i]) == 0)
+            return "troupe_";
+    }
+    return "";
 }

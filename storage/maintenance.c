@@ -215,28 +215,20 @@ int maintenance_recover(const struct maintenance_db *maintenance, const char *cl
     return rc;
 }
 
-struct troupe_bytes maintenance_first_map(const char *kinds)
-{
-    static const char PREFIX[] = "$map.";
-    const char *at = strstr(kinds, PREFIX);
-    at = at == NULL ? "" : at + strlen(PREFIX);
-    return troupe_bytes(at, strcspn(at, "/:,"));
-}
-
 /* TROUPE_EINVAL: a map is in use, whose triggers would stay on the application's tables. */
 static int check_no_maps(const struct job *job)
 {
-    char *kinds = execute(job, job->maintenance->sql->kinds);
-    if (kinds == NULL)
+    char *kind = execute(job, job->maintenance->sql->mapped);
+    if (kind == NULL)
         return TROUPE_EUNAVAILABLE;
-    struct troupe_bytes kind = maintenance_first_map(kinds);
-    if (kind.len > 0)
+    int rc = kind[0] == '\0' ? 0 : TROUPE_EINVAL;
+    if (rc != 0)
         snprintf(job->errmsg, STORE_ERRMSG_BYTES,
                  "the cluster has a map, whose triggers would stay on your tables. First run: "
-                 "troupe map drop %.*s",
-                 (int)kind.len, (const char *)kind.data);
-    free(kinds);
-    return kind.len > 0 ? TROUPE_EINVAL : 0;
+                 "troupe map drop %s",
+                 kind);
+    free(kind);
+    return rc;
 }
 
 int maintenance_drop(const struct maintenance_db *maintenance, const char *cluster,

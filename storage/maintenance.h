@@ -22,7 +22,7 @@ struct maintenance_sql {
     /* Holds the rows of taken entities until they are compared (conflicts.h). Without
      * maintenance_db.compare, also compares them and returns what that function would. */
     const char *recover_maps;
-    const char *kinds;    /* the cluster's list of them */
+    const char *mapped;   /* see MAINTENANCE_MAPPED_KIND */
     const char *entities; /* how many there are */
     const char *drop;
 };
@@ -38,8 +38,10 @@ struct maintenance_db {
     char *(*compare)(void *db, char errmsg[STORE_ERRMSG_BYTES]);
 };
 
-/* Returns the kind of the first map in a cluster's list of kinds; len 0: no map is in use. */
-struct troupe_bytes maintenance_first_map(const char *kinds);
+/* An SQL expression for a kind of the cluster that has a map, or '' if none has. */
+#define MAINTENANCE_MAPPED_KIND(entries, cluster_id)                                               \
+    "(SELECT coalesce(min(substr(e.name, 6)), '') FROM " entries                                   \
+    " e WHERE e.cluster_id = " cluster_id " AND substr(e.name, 2, 4) = 'map.')"
 
 /* Keep the contracts of store_recover and store_drop_cluster, on a database that is open. */
 int maintenance_recover(const struct maintenance_db *maintenance, const char *cluster,

@@ -453,10 +453,21 @@ static int check_backup(struct store_request *r)
 
 static int check_kinds(struct store_request *r, const char *kinds)
 {
-    if (kinds == NULL || is_text(kinds, 0, STORE_KINDS_BYTES_MAX))
+    if (kinds == NULL || utf8_is_valid(troupe_bytes_of(kinds)))
         return 0;
-    return store__fail(r, TROUPE_EINVAL, "a list of kinds must be at most %d bytes of UTF-8",
-                       STORE_KINDS_BYTES_MAX);
+    return store__fail(r, TROUPE_EINVAL, "a list of kinds must be UTF-8");
+}
+
+static int check_layouts(struct store_request *r)
+{
+    const struct store_layouts_add *add = &r->u.layouts_add;
+    for (const struct store_layout *l = add->all; l < add->all + add->n; l++) {
+        if (!is_text(l->kind, 1, NAME_KIND_BYTES_MAX) || l->hash > INT64_MAX || l->text == NULL ||
+            !utf8_is_valid(troupe_bytes_of(l->text)))
+            return store__fail(r, TROUPE_EINVAL,
+                               "a layout needs a kind, a hash below 2^63 and a text of UTF-8");
+    }
+    return 0;
 }
 
 static int check_renew(struct store_request *r)
@@ -504,6 +515,7 @@ int store__check_request(struct store_request *r)
     case STORE_OWNERS:
     case STORE_HISTORY:
     case STORE_BLAMES:
+    case STORE_LAYOUTS:
     case STORE_WAITS:
         return 0;
     case STORE_RELEASE:
@@ -526,6 +538,8 @@ int store__check_request(struct store_request *r)
         return check_sweep(r);
     case STORE_KINDS:
         return check_open_kinds(r);
+    case STORE_LAYOUTS_ADD:
+        return check_layouts(r);
     case STORE_DRAIN:
         return check_run(r, r->u.drain.name, r->u.drain.generation);
     case STORE_TABLES_READ:

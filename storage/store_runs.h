@@ -234,18 +234,4 @@ struct store_drain {
     bool refused;
 };
 
-/* KINDS: replaces the cluster's list of kinds with `is`, if the list still equals `was` (compare
- * and set). TROUPE_EFENCED if the caller's row is not active. The text is opaque to the store. */
-struct store_kinds {
-    /* in */
-    const char *name;
-    uint64_t generation;
-    const char *was, *is;
-    const struct store_index_change *indexes; /* distinct numbers; see store_indexes.h */
-    size_t indexes_n;
-    uint64_t server_limit; /* as in SAVE */
-    /* out */
-    bool done; /* false: the stored text differs from `was`; the next renewal returns it */
-};
-
 #endif

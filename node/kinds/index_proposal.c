@@ -24,14 +24,14 @@ static bool has_room(const char *list, const char *kind)
     struct registered_index entry;
     struct troupe_bytes name;
     uint32_t build;
-    size_t all_n = 0, own_n = 0, bytes = strlen(list);
+    size_t all_n = 0, own_n = 0;
     while (kinds__next_entry(&list, &name, &build)) {
         if (!registry__parse(name, &entry))
             continue;
         all_n++;
         own_n += strcmp(entry.kind, kind) == 0;
     }
-    return all_n < REGISTRY_MAX && own_n < INDEX_PARTS_MAX && bytes < REGISTRY_LIST_BYTES_MAX;
+    return all_n < REGISTRY_MAX && own_n < INDEX_PARTS_MAX;
 }
 
 bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
@@ -60,19 +60,10 @@ bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
 
 /* ---- changes ---- */
 
-static void remove_entry(char *list, const struct registered_index *entry)
+static void remove_entry(struct kinds_list *list, const struct registered_index *entry)
 {
     char text[REGISTRY_ENTRY_BYTES];
-    registry__name(entry, text);
-    char *start = strstr(list, text);
-    if (start == NULL)
-        return;
-    const char *end = start + strcspn(start, ",");
-    if (*end == ',')
-        end++;
-    else if (start > list)
-        start--;
-    memmove(start, end, strlen(end) + 1);
+    kinds__remove(list, registry__name(entry, text));
 }
 
 /* Adds a change of a state in the store, and returns its build. Returns 0 if the state already
@@ -91,9 +82,9 @@ static uint32_t change_state(struct kinds *kinds, uint64_t number, unsigned acti
     return build;
 }
 
-/* Replaces the entry with that number. Builds have ten digits, so a replacement always fits. */
-static void change(struct kinds *kinds, char *list, const struct registered_index *entry,
-                   unsigned action)
+/* Replaces the entry with that number. */
+static void change(struct kinds *kinds, struct kinds_list *list,
+                   const struct registered_index *entry, unsigned action)
 {
     const struct registered_index *old = registry_find(kinds, entry->number);
     char text[REGISTRY_ENTRY_BYTES];
@@ -109,17 +100,17 @@ static void change(struct kinds *kinds, char *list, const struct registered_inde
                      registry_is_dropping(entry) ? STORE_INDEX_REMOVE : STORE_INDEX_BUILD);
 }
 
-static void drop(struct kinds *kinds, char *list, struct registered_index entry)
+static void drop(struct kinds *kinds, struct kinds_list *list, struct registered_index entry)
 {
     entry.revision = 0;
     change(kinds, list, &entry, STORE_INDEX_BUILD);
 }
 
 /* Registers an index, and drops any with the same name and another `by` or `order`. */
-static void add(struct kinds *kinds, char *list, const struct kind *k,
+static void add(struct kinds *kinds, struct kinds_list *list, const struct kind *k,
                 const struct registered_index *entry)
 {
-    if (!has_room(list, entry->kind))
+    if (!has_room(kinds__text(list), entry->kind))
         return;
     change(kinds, list, entry, STORE_INDEX_BUILD);
     for (size_t i = 0; i < k->registered_n; i++) {
@@ -138,7 +129,7 @@ static void set_freshness(struct kinds *kinds, const struct registered_index *en
 }
 
 /* Changes the revision of an index whose rows can stay, and after the refresh its rule. */
-static void update(struct kinds *kinds, char *list, const struct registered_index *old,
+static void update(struct kinds *kinds, struct kinds_list *list, const struct registered_index *old,
                    struct registered_index entry)
 {
     char text[REGISTRY_ENTRY_BYTES];
@@ -159,7 +150,7 @@ static void update(struct kinds *kinds, char *list, const struct registered_inde
     }
 }
 
-static void propose_declared(struct kinds *kinds, char *list, const struct kind *k,
+static void propose_declared(struct kinds *kinds, struct kinds_list *list, const struct kind *k,
                              const struct troupe_index *index)
 {
     struct registered_index entry = registry__declared(k, index);
@@ -179,12 +170,12 @@ static void propose_declared(struct kinds *kinds, char *list, const struct kind 
     }
 }
 
-void registry__propose(struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
+void registry__propose(struct kinds *kinds, struct kinds_list *list)
 {
     struct index_registry *r = kinds->registry;
     r->changes_n = 0;
     r->server_limit = 0;
-    if (!registry__matches(kinds, list))
+    if (!registry__matches(kinds, kinds__text(list)))
         return;
     for (const struct registered_index *entry = r->all; entry < r->all + r->n; entry++) {
         if (entry->request == INDEX_REMOVE)

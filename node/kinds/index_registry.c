@@ -101,7 +101,7 @@ struct registered_index registry__declared(const struct kind *k, const struct tr
     return entry;
 }
 
-void registry__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
+void registry__add_own(const struct kinds *kinds, struct kinds_list *list)
 {
     char text[REGISTRY_ENTRY_BYTES];
     if (kinds->registry->n > 0)
@@ -109,8 +109,7 @@ void registry__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MA
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
         for (size_t i = 0; k->served && i < k->def->indexes_n; i++) {
             struct registered_index entry = registry__declared(k, &k->def->indexes[i]);
-            if (strlen(list) < REGISTRY_LIST_BYTES_MAX)
-                kinds__add(list, registry__name(&entry, text), 0);
+            kinds__add(list, registry__name(&entry, text), 0);
         }
     }
 }

@@ -15,7 +15,6 @@
 
 enum {
     REGISTRY_MAX = 128,
-    REGISTRY_LIST_BYTES_MAX = 16000, /* indexes leave the rest of a list to other entries */
     REGISTRY_ENTRY_BYTES = 2 * NAME_KIND_BYTES_MAX + 56,
 };
 
@@ -90,6 +89,8 @@ void registry_note_fresh(struct kinds *kinds, const struct registered_index *ind
 
 /* ---- for this folder ---- */
 
+struct kinds_list;
+
 /* Returns the entry that a declared index would have, without a build. */
 struct registered_index registry__declared(const struct kind *k, const struct troupe_index *index);
 /* Convert between an entry and its name in a list. */
@@ -97,7 +98,7 @@ struct troupe_bytes registry__name(const struct registered_index *index,
                                    char text[REGISTRY_ENTRY_BYTES]);
 bool registry__parse(struct troupe_bytes name, struct registered_index *out);
 /* Adds this node's confirmation and declarations to the list for its row. */
-void registry__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
+void registry__add_own(const struct kinds *kinds, struct kinds_list *list);
 /* Reads the list and the rows that a renewal has brought. Returns whether the entries have changed.
  * Only renewals arrive in order, and a node must never go back on its confirmation. */
 bool registry__learn(struct kinds *kinds);
@@ -106,6 +107,6 @@ void registry__assign(struct kinds *kinds);
 /* Returns whether the list has exactly the entries that were learned. */
 bool registry__matches(const struct kinds *kinds, const char *list);
 /* Updates the entries of a proposed list, and sets the registry's `changes`. */
-void registry__propose(struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
+void registry__propose(struct kinds *kinds, struct kinds_list *list);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "common/base/name.h"
+#include "node/kinds/kinds_impl.h"
 
 enum { DIGIT_BITS = 6, DIGITS_PER_ITEM = 4, DIGITS_MIN = 32, PROBES = 12 };
 enum item { ITEM_METHOD, ITEM_LISTS, ITEM_PARAMETER, ITEM_SCHEMA };
@@ -78,15 +79,11 @@ size_t interface_build(const struct worker_kind *const *kinds, size_t n,
     return b.len;
 }
 
-void interface_write(const struct interface *i, char *list, size_t bytes)
+void interface_write(const struct interface *i, struct kinds_list *list)
 {
-    size_t used = strlen(list);
-    if (i->filter.len == 0)
-        return;
-    int n = snprintf(list + used, bytes - used, ",@%08" PRIx32 ".%" PRIu64 ".%.*s", i->code,
-                     i->since_ms, (int)i->filter.len, (const char *)i->filter.data);
-    if ((size_t)n >= bytes - used)
-        list[used] = '\0';
+    if (i->filter.len > 0)
+        kinds__append(list, ",@%08" PRIx32 ".%" PRIu64 ".%.*s", i->code, i->since_ms,
+                      (int)i->filter.len, (const char *)i->filter.data);
 }
 
 /* ---- reading ---- */

@@ -11,6 +11,8 @@
 
 enum { INTERFACE_FILTER_BYTES_MAX = 8192 }; /* beyond 2,048 items, each gets fewer bits */
 
+struct kinds_list;
+
 struct interface {
     struct troupe_bytes filter; /* len 0: the node has no workers */
     uint64_t since_ms;          /* wall-clock time at which the node got this filter */
@@ -21,7 +23,7 @@ struct interface {
 size_t interface_build(const struct worker_kind *const *kinds, size_t n,
                        uint8_t filter[INTERFACE_FILTER_BYTES_MAX]);
 /* Appends the entry to a list of kinds, if it fits into `bytes` in all. */
-void interface_write(const struct interface *i, char *list, size_t bytes);
+void interface_write(const struct interface *i, struct kinds_list *list);
 /* Returns the entry of a list of kinds, which may be NULL. The filter points into the list. */
 struct interface interface_read(const char *list);
 

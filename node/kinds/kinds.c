@@ -221,9 +221,5 @@ int kinds_init(struct kinds *kinds, const struct runtime_config *config, char *e
         code += mixed__program_code(config->programs[i], config->programs[i]->code);
     if (config->programs_n > 0)
         mixed__describe(kinds, code);
-    if (kinds__init_opened(kinds))
-        return 0;
-    snprintf(errmsg, STORE_ERRMSG_BYTES, "the kind names exceed %d bytes in total",
-             STORE_KINDS_BYTES_MAX - 64);
-    return TROUPE_EINVAL;
+    return kinds__init_opened(kinds) ? 0 : TROUPE_ENOMEM;
 }

@@ -89,6 +89,8 @@ struct kind {
     struct tally *tally;      /* of its calls: tally.h */
     const struct registered_index *registered; /* see index_registry.h */
     size_t registered_n;
+    /* The last declaration under which an entity has changed; see kinds_note_changed_entity. */
+    const struct worker_kind *changed_under;
 
     /* Of node/entities. */
     const struct state_format *format; /* see node/entities/format/format.h */
@@ -174,7 +176,7 @@ void kinds_serve(struct kinds *kinds, struct kind *kind, bool serves);
 /* Returns whether the kind can write states of that version. */
 bool state_version_can_write(const struct troupe_kind *def, uint32_t version);
 /* Returns whether the kind's version has been raised under a map, or its map may be ahead of its
- * code (maps.c). Also true if the cluster's list has no room to record a raised version. */
+ * code (maps.c). */
 bool kinds_may_differ_from_map(const struct kinds *kinds, const struct kind *k);
 
 /* ---- telling the others, and hearing them ---- */
@@ -264,9 +266,9 @@ enum { KINDS_REPLACED_MAX = 8 };
 
 struct kinds_open {
     /* For whoever shows it: see kinds_opened. */
-    char open[STORE_KINDS_BYTES_MAX + 1]; /* what has opened, as the store last told */
-    char mine[STORE_KINDS_BYTES_MAX + 1]; /* this node's row: see rows.c */
-    struct kinds_row *rows;               /* of the others, as of the last renewal */
+    char *open;             /* what has opened, as the store last told */
+    char *mine;             /* this node's row: see rows.c */
+    struct kinds_row *rows; /* of the others, as of the last renewal */
     size_t rows_n;
     char why[KINDS_WHY_BYTES]; /* why this node takes no partitions, for people */
 
@@ -274,8 +276,7 @@ struct kinds_open {
     bool ahead;             /* takes no partitions only because it has newer state versions */
     struct arena arenas[2]; /* of the rows of the last renewal, and of the one before */
     uint32_t arena;         /* which of them is the last one's */
-    char was[STORE_KINDS_BYTES_MAX + 1], is[STORE_KINDS_BYTES_MAX + 1]; /* the change under way */
-    char maps[STORE_KINDS_BYTES_MAX + 1];                               /* the maps in `open` */
+    char *maps;             /* the maps in `open` */
     /* Hashes of the first lists that this node has replaced since it sent the last renewal. */
     uint64_t replaced[KINDS_REPLACED_MAX];
     uint32_t replaced_n;
@@ -287,8 +288,8 @@ struct kinds_open {
     bool wanted;        /* calls wait for the rows to be read again */
     unsigned marks;     /* bits of enum kinds_mark that this node has set or read */
     bool lacks;
-    bool untold;                             /* another active node has not told yet */
-    char refused[STORE_KINDS_BYTES_MAX + 1]; /* kinds of which the log has told so */
+    bool untold;                   /* another active node has not told yet */
+    char refused[KINDS_WHY_BYTES]; /* kinds of which the log has told so */
 };
 
 struct kinds {
@@ -305,6 +306,10 @@ struct kinds {
     bool has_had_policy;       /* any kind, also one that this node lacks */
     bool has_late_policy;      /* see protection.c */
 
+    /* Of node/releases. */
+    bool awaits_verdict; /* on the code with which the node has started, so it may not register */
+    bool has_news_for_record; /* a kind may have changed, opened or been saved */
+
     /* Of this part. */
     const struct self *self;
     struct effects *fx;
@@ -319,6 +324,15 @@ struct kinds {
 
 /* Returns all that is known of what is open, and who has what. */
 const struct kinds_open *kinds_opened(const struct kinds *kinds);
+
+/* Notes that the kind's current fields are going to be saved. */
+static inline void kinds_note_changed_entity(struct kinds *kinds, struct kind *kind)
+{
+    if (kind->changed_under == kind->worker)
+        return;
+    kind->changed_under = kind->worker;
+    kinds->has_news_for_record = true;
+}
 
 /* Inline, for it is asked for each partition. */
 static inline bool kinds_lacks(const struct kinds *kinds)

@@ -33,18 +33,35 @@ void mixed__review(struct kinds *kinds);
 /* Reads as kinds_next does, including the names that begin with $. */
 bool kinds__next_entry(const char **list, struct troupe_bytes *name, uint32_t *version);
 
-/* Adds an entry at the end of a list; false: it does not fit. */
-bool kinds__add(char text[STORE_KINDS_BYTES_MAX + 1], struct troupe_bytes name, uint32_t version);
+/* A list that is being written. It begins as all zeros, and its writer frees `text`. */
+struct kinds_list {
+    char *text; /* NULL: empty */
+    size_t len, room;
+    bool has_failed; /* memory ran out, so the list is incomplete and must not be used */
+};
+
+static inline const char *kinds__text(const struct kinds_list *list)
+{
+    return list->text == NULL ? "" : list->text;
+}
+
+[[gnu::format(printf, 2, 3)]] void kinds__append(struct kinds_list *list, const char *format, ...);
+/* Adds an entry at the end of a list. */
+void kinds__add(struct kinds_list *list, struct troupe_bytes name, uint32_t version);
+/* Removes an entry, if the list has it. */
+void kinds__remove(struct kinds_list *list, struct troupe_bytes name);
+/* Replaces a text on the heap by a copy of another. Returns false if out of memory. */
+bool kinds__keep(char **kept, const char *text);
 
 /* ---- maps.c ---- */
 
 bool kinds__is_map(struct troupe_bytes name);
 /* Adds the maps of a list at the end of another. */
-void kinds__add_maps(char text[STORE_KINDS_BYTES_MAX + 1], const char *list);
+void kinds__add_maps(struct kinds_list *text, const char *list);
 /* Returns whether the entry is the mark of a map that the list does not have. */
 bool kinds__is_stale_mark(const struct kinds *kinds, struct troupe_bytes name);
 /* Adds a mark to the proposed list for each mapped kind whose version the list raises. */
-void kinds__mark_raised(const struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1]);
+void kinds__mark_raised(const struct kinds *kinds, struct kinds_list *is);
 /* Gives each kind its map, as last learned. */
 void kinds__assign_maps(struct kinds *kinds);
 /* Gives each kind the map that the cluster's list names. Returns whether any map has changed. */
@@ -52,12 +69,11 @@ bool kinds__learn_maps(struct kinds *kinds);
 
 /* ---- protection.c ---- */
 
-/* Adds a newly opening kind to the proposed list. Returns false if it does not fit. */
-bool protection__add_kind(char list[STORE_KINDS_BYTES_MAX + 1], struct troupe_bytes name,
-                          uint32_t version);
+/* Adds a newly opening kind to the proposed list. */
+void protection__add_kind(struct kinds_list *list, struct troupe_bytes name, uint32_t version);
 /* Add the entries for this node's row, and those that the cluster's list should gain. */
-void protection__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
-void protection__propose(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1]);
+void protection__add_own(const struct kinds *kinds, struct kinds_list *list);
+void protection__propose(const struct kinds *kinds, struct kinds_list *list);
 /* Sets kind.is_protected from the code and the cluster's list. */
 void protection__review(struct kinds *kinds);
 
@@ -96,7 +112,7 @@ void kinds__propose(struct kinds *kinds);
 bool kinds__has_failed_over(const struct kinds *kinds);
 /* Tells the other nodes of changed kinds, and works out which of them are open. */
 void kinds__changed(struct kinds *kinds);
-/* False: the names of the kinds are too long, in all. */
+/* Returns false if out of memory. */
 bool kinds__init_opened(struct kinds *kinds);
 
 #endif

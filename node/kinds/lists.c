@@ -1,5 +1,6 @@
 /* Lists of kinds as text, "name:version,name:version": see kinds.h. */
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,36 +34,79 @@ bool kinds_next(const char **list, struct troupe_bytes *name, uint32_t *version)
     return false;
 }
 
+/* Searches the text, because parsing a list of some thousand entries for each kind is too slow. */
 bool kinds_find(const char *list, struct troupe_bytes name, uint32_t *version)
 {
+    const char *end = list + strlen(list), *at = list;
     struct troupe_bytes one;
-    while (kinds__next_entry(&list, &one, version)) {
-        if (troupe_bytes_equal(one, name) && !kinds__is_map(one))
+    while (name.len > 0 && !kinds__is_map(name) &&
+           (at = memmem(at, (size_t)(end - at), name.data, name.len)) != NULL) {
+        const char *entry = at++;
+        if ((entry == list || entry[-1] == ',') && entry[name.len] == ':' &&
+            kinds__next_entry(&entry, &one, version) && troupe_bytes_equal(one, name))
             return true;
     }
+    *version = 0;
     return false;
 }
 
-/* False: it does not fit. */
-bool kinds__add(char text[STORE_KINDS_BYTES_MAX + 1], struct troupe_bytes name, uint32_t version)
+void kinds__append(struct kinds_list *list, const char *format, ...)
 {
-    size_t used = strlen(text), room = STORE_KINDS_BYTES_MAX + 1 - used;
-    int n = snprintf(text + used, room, "%s%.*s:%" PRIu32, used == 0 ? "" : ",", (int)name.len,
-                     (const char *)name.data, version);
-    if (n > 0 && (size_t)n < room)
+    va_list args;
+    va_start(args, format);
+    size_t len = (size_t)vsnprintf(NULL, 0, format, args);
+    va_end(args);
+    if (list->len + len >= list->room && !list->has_failed) {
+        size_t room = 2 * (list->len + len) + 1;
+        char *text = realloc(list->text, room);
+        list->has_failed = text == NULL;
+        if (text != NULL)
+            *list = (struct kinds_list){.text = text, .len = list->len, .room = room};
+    }
+    if (list->has_failed)
+        return;
+    va_start(args, format);
+    list->len += (size_t)vsnprintf(list->text + list->len, len + 1, format, args);
+    va_end(args);
+}
+
+void kinds__add(struct kinds_list *list, struct troupe_bytes name, uint32_t version)
+{
+    kinds__append(list, "%s%.*s:%" PRIu32, list->len == 0 ? "" : ",", (int)name.len,
+                  (const char *)name.data, version);
+}
+
+void kinds__remove(struct kinds_list *list, struct troupe_bytes name)
+{
+    struct troupe_bytes one;
+    uint32_t version;
+    for (const char *rest = kinds__text(list); kinds__next_entry(&rest, &one, &version);) {
+        if (!troupe_bytes_equal(one, name))
+            continue;
+        size_t at = (size_t)((const char *)one.data - list->text);
+        at -= *rest == '\0' && at > 0; /* the comma before the last entry */
+        list->len = at + strlen(rest);
+        memmove(list->text + at, rest, strlen(rest) + 1);
+        return;
+    }
+}
+
+bool kinds__keep(char **kept, const char *text)
+{
+    if (*kept != NULL && strcmp(*kept, text) == 0)
         return true;
-    text[used] = '\0';
-    return false;
+    char *copy = malloc(strlen(text) + 1);
+    if (copy == NULL)
+        return false;
+    memcpy(copy, text, strlen(text) + 1);
+    free(*kept);
+    *kept = copy;
+    return true;
 }
 
 const char *kinds_without(const char *list, struct troupe_bytes name, struct arena *arena)
 {
-    struct troupe_bytes one;
-    uint32_t version;
-    char *out = arena_calloc(arena, 1, STORE_KINDS_BYTES_MAX + 1);
-    while (out != NULL && kinds__next_entry(&list, &one, &version)) {
-        if (!troupe_bytes_equal(one, name))
-            kinds__add(out, one, version);
-    }
-    return out;
+    struct kinds_list copy = {.text = arena_printf(arena, "%s", list), .len = strlen(list)};
+    kinds__remove(&copy, name);
+    return copy.text;
 }

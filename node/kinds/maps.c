@@ -7,6 +7,7 @@
  * stored together with the new version, so no node saves an upgraded state without knowing of it.
  * A stored list may have a mark without its map; the next proposal removes it. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "common/base/name.h"
 #include "node/kinds/kinds_impl.h"
@@ -22,7 +23,7 @@ bool kinds__is_map(struct troupe_bytes name)
     return name.len > PREFIX_BYTES && memcmp(name.data, MAP_PREFIX, PREFIX_BYTES) == 0;
 }
 
-void kinds__add_maps(char text[STORE_KINDS_BYTES_MAX + 1], const char *list)
+void kinds__add_maps(struct kinds_list *text, const char *list)
 {
     struct troupe_bytes name;
     uint32_t revision;
@@ -71,21 +72,21 @@ bool kinds__is_stale_mark(const struct kinds *kinds, struct troupe_bytes name)
     return revision_of(kinds->opened.maps, troupe_bytes(kind, (size_t)(end - kind))) == 0;
 }
 
-void kinds__mark_raised(const struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1])
+void kinds__mark_raised(const struct kinds *kinds, struct kinds_list *is)
 {
     char text[MARK_BYTES];
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
         uint32_t was, now;
         if (k->map != 0 && kinds_find(kinds->opened.open, k->name, &was) &&
-            kinds_find(is, k->name, &now) && now > was && !has_mark(kinds->opened.maps, k->name))
+            kinds_find(kinds__text(is), k->name, &now) && now > was &&
+            !has_mark(kinds->opened.maps, k->name))
             kinds__add(is, mark_of(k->name, text), 1);
     }
 }
 
 bool kinds_may_differ_from_map(const struct kinds *kinds, const struct kind *k)
 {
-    bool is_full = strlen(kinds->opened.open) + MARK_BYTES + 3 > STORE_KINDS_BYTES_MAX;
-    return has_mark(kinds->opened.maps, k->name) || (is_full && k->write_version > 0);
+    return has_mark(kinds->opened.maps, k->name);
 }
 
 static void set_map(struct kinds *kinds, struct kind *k, uint32_t revision)
@@ -111,17 +112,18 @@ void kinds__assign_maps(struct kinds *kinds)
 bool kinds__learn_maps(struct kinds *kinds)
 {
     struct kinds_open *o = &kinds->opened;
-    char maps[sizeof o->maps];
+    struct kinds_list maps = {0};
     struct troupe_bytes name;
     uint32_t revision;
-    maps[0] = '\0';
-    kinds__add_maps(maps, o->open);
-    if (strcmp(maps, o->maps) == 0)
+    kinds__add_maps(&maps, o->open);
+    bool has_changed = !maps.has_failed && strcmp(kinds__text(&maps), o->maps) != 0 &&
+                       kinds__keep(&o->maps, kinds__text(&maps));
+    free(maps.text);
+    if (!has_changed)
         return false;
-    memcpy(o->maps, maps, strlen(maps) + 1);
     kinds->maps_n = 0;
     kinds->maps_changes_n++;
-    for (const char *list = maps; kinds__next_entry(&list, &name, &revision);)
+    for (const char *list = o->maps; kinds__next_entry(&list, &name, &revision);)
         kinds->maps_n++;
     kinds__assign_maps(kinds);
     return true;

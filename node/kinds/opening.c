@@ -2,6 +2,7 @@
  * others tell, and what that means for this node. See kinds.h. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "node/kinds/index_registry.h"
 #include "node/kinds/kinds_impl.h"
@@ -17,20 +18,24 @@ enum { MARKS_N = sizeof MARKS / sizeof MARKS[0] };
 
 /* ---- telling ---- */
 
-static void write_mine(struct kinds *kinds)
+/* Returns false if out of memory. */
+static bool write_mine(struct kinds *kinds)
 {
-    struct kinds_open *o = &kinds->opened;
-    snprintf(o->mine, sizeof o->mine, "%" PRIu64 ";", kinds->self->generation);
+    struct kinds_list mine = {0};
+    kinds__append(&mine, "%" PRIu64 ";", kinds->self->generation);
     for (size_t i = 0; i < kinds->n; i++) {
         if (kinds->all[i].served)
-            kinds__add(o->mine, kinds->all[i].name, kinds->all[i].def->state_version);
+            kinds__add(&mine, kinds->all[i].name, kinds->all[i].def->state_version);
     }
-    kinds__add_maps(o->mine, o->maps);
-    protection__add_own(kinds, o->mine);
-    registry__add_own(kinds, o->mine);
+    kinds__add_maps(&mine, kinds->opened.maps);
+    protection__add_own(kinds, &mine);
+    registry__add_own(kinds, &mine);
     if (kinds->mixed.own.since_ms == 0) /* kinds_init does not know the time */
         kinds->mixed.own.since_ms = kinds->fx->now.wall_ms;
-    interface_write(&kinds->mixed.own, o->mine, sizeof o->mine);
+    interface_write(&kinds->mixed.own, &mine);
+    bool is_written = !mine.has_failed && kinds__keep(&kinds->opened.mine, mine.text);
+    free(mine.text);
+    return is_written;
 }
 
 static void renew_now(struct kinds *kinds)
@@ -64,9 +69,7 @@ const char *kinds_to_tell(struct kinds *kinds)
 {
     struct kinds_open *o = &kinds->opened;
     o->replaced_n = 0;
-    o->telling = !o->told;
-    if (o->telling) /* the store may still read what an earlier renewal had to write */
-        write_mine(kinds);
+    o->telling = !o->told && write_mine(kinds);
     /* A failed renewal may still reach the store, and replace a newer list with its own. */
     o->repeats |= o->unanswered;
     o->unanswered = o->telling;
@@ -76,13 +79,12 @@ const char *kinds_to_tell(struct kinds *kinds)
 /* ---- opening ---- */
 
 /* Makes the list that the store should remember: what it does, and what can be added or raised. */
-static void propose(struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1])
+static void propose(struct kinds *kinds, struct kinds_list *is)
 {
     struct kinds_open *o = &kinds->opened;
     const char *list = o->open;
     struct troupe_bytes name;
     uint32_t version, all;
-    is[0] = '\0';
     while (kinds__next_entry(&list, &name, &version)) {
         if (kinds__is_stale_mark(kinds, name))
             continue;
@@ -99,8 +101,9 @@ static void propose(struct kinds *kinds, char is[STORE_KINDS_BYTES_MAX + 1])
         if (kinds_find(o->open, k->name, &version))
             continue;
         enum kinds_coverage covered = k->served ? kinds__cover(kinds, k, &all) : KINDS_LACKING;
-        k->opening = covered == KINDS_UNTOLD ||
-                     (covered == KINDS_ALL && protection__add_kind(is, k->name, all));
+        k->opening = covered != KINDS_LACKING;
+        if (covered == KINDS_ALL)
+            protection__add_kind(is, k->name, all);
     }
     for (size_t i = 0; i < MARKS_N; i++) {
         name = troupe_bytes_of(MARKS[i].name);
@@ -117,16 +120,22 @@ void kinds__propose(struct kinds *kinds)
     struct kinds_open *o = &kinds->opened;
     if (kinds->set.out || !kinds->lease->held || kinds->self->phase >= RUNTIME_STOPPING)
         return;
-    propose(kinds, o->is);
-    if (strcmp(o->is, o->open) == 0)
+    struct kinds_list list = {0};
+    const char *was = NULL, *is = NULL;
+    propose(kinds, &list);
+    if (!list.has_failed && strcmp(kinds__text(&list), o->open) != 0) {
+        arena_reset(&kinds->set.arena);
+        was = arena_printf(&kinds->set.arena, "%s", o->open);
+        is = arena_printf(&kinds->set.arena, "%s", kinds__text(&list));
+    }
+    free(list.text);
+    if (was == NULL || is == NULL)
         return;
-    memcpy(o->was, o->open, sizeof o->was);
-    arena_reset(&kinds->set.arena);
     kinds->set.request.u.kinds =
         (struct store_kinds){.name = kinds->self->config.name,
                              .generation = kinds->self->generation,
-                             .was = o->was,
-                             .is = o->is,
+                             .was = was,
+                             .is = is,
                              .indexes = kinds->registry->changes,
                              .indexes_n = kinds->registry->changes_n,
                              .server_limit = kinds->registry->server_limit};
@@ -212,6 +221,7 @@ static void review(struct kinds *kinds)
     if (changed || !kinds->opened.known)
         calls_retry_now(kinds->calls);
     kinds->opened.known = true;
+    kinds->has_news_for_record = true;
 }
 
 bool kinds__has_failed_over(const struct kinds *kinds)
@@ -232,7 +242,7 @@ static bool is_outdated(const struct kinds *kinds, const char *list)
     return false;
 }
 
-/* Rows that do not fit or cannot be read are not believed: what was known before stands. */
+/* If the rows cannot be read, what was known before stands. */
 void kinds_renewed(struct kinds *kinds, const struct store_renew *renew)
 {
     struct kinds_open *o = &kinds->opened;
@@ -244,10 +254,9 @@ void kinds_renewed(struct kinds *kinds, const struct store_renew *renew)
     o->told |= o->telling;
     if (!o->told) /* the kinds changed during this renewal, whose end has postponed the next */
         tell_anew(kinds);
-    if (renew->kinds_open == NULL || strlen(renew->kinds_open) > STORE_KINDS_BYTES_MAX ||
-        !kinds__take_rows(o, renew->others, renew->others_n))
+    if (renew->kinds_open == NULL || !kinds__take_rows(o, renew->others, renew->others_n) ||
+        !kinds__keep(&o->open, renew->kinds_open))
         return;
-    snprintf(o->open, sizeof o->open, "%s", renew->kinds_open);
     if (o->known && o->read_ns < kinds->self->timeline_ns)
         tell_anew(kinds); /* the failover may have lost this node's list */
     if (registry__learn(kinds))
@@ -270,7 +279,7 @@ void kinds_note_change(struct kinds *kinds, const struct store_kinds *change)
     if (o->replaced_n < KINDS_REPLACED_MAX)
         o->replaced[o->replaced_n++] = name_text_hash(troupe_bytes_of(change->was));
     if (strcmp(o->open, change->was) == 0) /* otherwise a renewal has brought a later list */
-        snprintf(o->open, sizeof o->open, "%s", change->is);
+        kinds__keep(&o->open, change->is);
     review(kinds);
 }
 
@@ -305,14 +314,10 @@ static void set_done(void *owner, struct store_slot *slot)
 bool kinds__init_opened(struct kinds *kinds)
 {
     struct kinds_open *o = &kinds->opened;
-    char list[STORE_KINDS_BYTES_MAX + 1] = "";
-    bool fits = true;
     for (uint32_t i = 0; i < 2; i++)
         arena_init(&o->arenas[i], 0, 0);
     slot_init(&kinds->set, set_done, kinds);
-    for (size_t i = 0; i < kinds->n && fits; i++)
-        fits = kinds__add(list, kinds->all[i].name, kinds->all[i].def->state_version);
-    return fits && strlen(list) + 64 < sizeof list; /* with the generation before it */
+    return kinds__keep(&o->open, "") && kinds__keep(&o->mine, "") && kinds__keep(&o->maps, "");
 }
 
 void kinds_close(struct kinds *kinds)
@@ -320,6 +325,9 @@ void kinds_close(struct kinds *kinds)
     for (uint32_t i = 0; i < 2; i++)
         arena_close(&kinds->opened.arenas[i]);
     arena_close(&kinds->set.arena);
+    free(kinds->opened.open);
+    free(kinds->opened.mine);
+    free(kinds->opened.maps);
 }
 
 /* ---- what others may ask ---- */

@@ -58,16 +58,16 @@ static bool opened_unbound(const struct kinds *kinds, const struct kind *k)
     return false;
 }
 
-bool protection__add_kind(char list[STORE_KINDS_BYTES_MAX + 1], struct troupe_bytes name,
-                          uint32_t version)
+void protection__add_kind(struct kinds_list *list, struct troupe_bytes name, uint32_t version)
 {
     struct troupe_bytes divider = troupe_bytes_of(BOUND_KEYS);
     uint32_t unused;
-    return (kinds_find(list, divider, &unused) || kinds__add(list, divider, 0)) &&
-           kinds__add(list, name, version);
+    if (!kinds_find(kinds__text(list), divider, &unused))
+        kinds__add(list, divider, 0);
+    kinds__add(list, name, version);
 }
 
-void protection__add_own(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
+void protection__add_own(const struct kinds *kinds, struct kinds_list *list)
 {
     char text[POLICY_RECORD_BYTES];
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
@@ -90,30 +90,30 @@ static bool runs_unprotected(const struct kinds_open *o, struct troupe_bytes kin
     return false;
 }
 
-/* Adds "$keys.KIND" if the list lacks it. Returns false if it does not fit. An operator who forgets
+/* Adds "$keys.KIND" if the list lacks it. An operator who forgets
  * the entry of a late policy thereby binds the keys. */
-static bool propose_keys(const struct kinds *kinds, const struct kind *k,
-                         char list[STORE_KINDS_BYTES_MAX + 1])
+static void propose_keys(const struct kinds *kinds, const struct kind *k, struct kinds_list *list)
 {
     char text[POLICY_RECORD_BYTES];
     uint32_t version;
     struct troupe_bytes entry = keys_entry(k, text);
-    if (kinds_find(list, entry, &version))
-        return true;
-    return kinds__add(list, entry, opened_unbound(kinds, k) ? KEYS_UNBOUND : KEYS_BOUND);
+    if (!kinds_find(kinds__text(list), entry, &version))
+        kinds__add(list, entry, opened_unbound(kinds, k) ? KEYS_UNBOUND : KEYS_BOUND);
 }
 
-void protection__propose(const struct kinds *kinds, char list[STORE_KINDS_BYTES_MAX + 1])
+void protection__propose(const struct kinds *kinds, struct kinds_list *list)
 {
     char text[POLICY_RECORD_BYTES];
     uint32_t version;
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
-        if (!declares_policy(k) || !kinds_find(list, k->name, &version))
+        if (!declares_policy(k) || !kinds_find(kinds__text(list), k->name, &version))
             continue;
         struct troupe_bytes entry = policy_record_name(k->name, text);
-        if (kinds_find(list, entry, &version))
-            propose_keys(kinds, k, list);
-        else if (!runs_unprotected(&kinds->opened, k->name, entry) && propose_keys(kinds, k, list))
+        bool is_recorded = kinds_find(kinds__text(list), entry, &version);
+        if (!is_recorded && runs_unprotected(&kinds->opened, k->name, entry))
+            continue;
+        propose_keys(kinds, k, list);
+        if (!is_recorded)
             kinds__add(list, entry, 0);
     }
 }

@@ -9,9 +9,6 @@
 
 #include "node/kinds/kinds_impl.h"
 
-_Static_assert(KINDS_MAX *(NAME_KIND_BYTES_MAX + sizeof ":4294967295") + 64 < STORE_KINDS_BYTES_MAX,
-               "a node's row has room for all kinds");
-
 /* The declaration that each kind has after the change; NULL: a plugin's kind, or a removed one. */
 struct plan {
     const struct worker_kind *declared[KINDS_MAX];

@@ -15,7 +15,7 @@ enum {
 
 static bool may_register(const struct ownership_part *st)
 {
-    return !st->lease->held && !st->renew.out && !st->claim.out;
+    return !st->lease->held && !st->renew.out && !st->claim.out && !st->kinds->awaits_verdict;
 }
 
 void register_tick(struct ownership_part *st)

@@ -8,6 +8,7 @@
 #include "node/access/access.h"
 #include "node/handoff/handoff.h"
 #include "node/ops/ops.h"
+#include "node/releases/releases.h"
 #include "node/reminders/reminders.h"
 #include "node/replicas/held.h"
 #include "node/replicas/replicas.h"
@@ -43,6 +44,7 @@ struct runtime {
     struct calls calls;
     struct workers workers;
     struct kinds kinds;
+    struct release_guard releases;
     struct access access;
     struct peer_requests peers;
     struct members members;

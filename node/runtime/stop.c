@@ -141,7 +141,8 @@ static bool is_asking(const struct runtime *rt)
     return ownership_part_is_out(&rt->ownership_part) || kinds_is_out(&rt->kinds) ||
            ops_are_asking(&rt->ops) || warm_is_out(&rt->entities) || behind_is_out(&rt->entities) ||
            backfill_is_out(&rt->entities) || rt->reminders.look.out ||
-           rt->reminders.parked.slot.out || indexes_are_asking(&rt->indexes);
+           rt->reminders.parked.slot.out || indexes_are_asking(&rt->indexes) ||
+           release_guard_are_asking(&rt->releases);
 }
 
 /* Whether it is time to give the lease back. Before, answers wake the node. */

@@ -22,6 +22,11 @@ static void wire_below(struct runtime *rt)
     rt->kinds.calls = &rt->calls;
     rt->kinds.lease = &rt->lease;
 
+    rt->releases.self = &rt->self;
+    rt->releases.fx = &rt->fx;
+    rt->releases.kinds = &rt->kinds;
+    rt->releases.workers = &rt->workers;
+
     rt->peers.self = &rt->self;
 
     rt->members.self = &rt->self;

@@ -33,10 +33,11 @@ const char *node_version(void)
 
 static enum node_exit exit_code(int failure_code)
 {
-    return failure_code == TROUPE_EBUSY      ? NODE_EXIT_NAME_TAKEN
-           : failure_code == TROUPE_EVERSION ? NODE_EXIT_STORE
-           : failure_code == TROUPE_EINVAL   ? NODE_EXIT_USAGE
-                                             : NODE_EXIT_FAULT;
+    return failure_code == TROUPE_EBUSY        ? NODE_EXIT_NAME_TAKEN
+           : failure_code == TROUPE_EVERSION   ? NODE_EXIT_STORE
+           : failure_code == TROUPE_EINVAL     ? NODE_EXIT_USAGE
+           : failure_code == TROUPE_EMALFORMED ? NODE_EXIT_KINDS
+                                               : NODE_EXIT_FAULT;
 }
 
 static void on_serving(struct node *n)

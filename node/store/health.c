@@ -122,8 +122,9 @@ static void tell_failure(struct store_view *view, enum store_op op)
                 NULL);
     else if (tells)
         log_add(view->fx, RUNTIME_WARN,
-                is_of_the_lease(op) ? "the store cannot be reached; trying again"
-                                    : "store requests are failing; trying again",
+                is_of_the_lease(op) || !view->health.answered
+                    ? "the store cannot be reached; trying again"
+                    : "store requests are failing; trying again",
                 "store", view->self->config.store_url, "for", store__purpose(op), "why", h->why,
                 NULL);
 }

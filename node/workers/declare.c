@@ -262,10 +262,29 @@ static const char *admit(struct workers *ws, struct worker *w, size_t i, char wh
     return NULL;
 }
 
-static void declare_kinds(struct workers *ws, struct worker *w, uint32_t started_for,
+/* Returns whether the judge accepts the hello. Otherwise refuses the worker, or makes it wait. */
+static bool is_accepted(struct workers *ws, struct worker *w, const struct worker_frame *frame,
+                        size_t program, const struct worker_hello *hello)
+{
+    char why[WORKER_WHY_BYTES] = "the node is out of memory";
+    enum worker_verdict verdict = ws->judge.judge == NULL
+                                      ? WORKER_ACCEPTED
+                                      : ws->judge.judge(ws->judge.owner, program, hello, why);
+    if (verdict == WORKER_UNDECIDED)
+        w->undecided =
+            worker_frame_new(w->id, WORKER_FRAME, troupe_bytes(frame->bytes, frame->len));
+    if (w->undecided != NULL)
+        w->undecided->program = frame->program;
+    else if (verdict != WORKER_ACCEPTED)
+        refuse(ws, w, why);
+    return verdict == WORKER_ACCEPTED;
+}
+
+static void declare_kinds(struct workers *ws, struct worker *w, const struct worker_frame *frame,
                           struct troupe_bytes text)
 {
     char why[WORKER_WHY_BYTES];
+    uint32_t started_for = frame->program;
     INVARIANT(ws->programs_n > 0 && started_for <= ws->self->config.programs_n);
     struct worker_declaration *d = read_declaration(ws, text, why);
     if (d == NULL) {
@@ -274,6 +293,11 @@ static void declare_kinds(struct workers *ws, struct worker *w, uint32_t started
     }
     if (started_for > 0)
         ws->programs[started_for - 1].own = true;
+    size_t program = started_for > 0 ? started_for - 1 : find_program(ws, &d->hello);
+    if (!is_accepted(ws, w, frame, program, &d->hello)) {
+        free_declaration(d);
+        return;
+    }
     w->hello = find_equal(ws, &d->hello);
     w->slots = d->hello.slots;
     w->wants_causes = d->hello.wants_causes;
@@ -286,8 +310,7 @@ static void declare_kinds(struct workers *ws, struct worker *w, uint32_t started
     else if (started_for == 0 && changes_own_kind(ws, &d->hello))
         refusal = "an external worker cannot change kinds whose workers the node starts";
     else
-        refusal =
-            admit(ws, w, started_for > 0 ? started_for - 1 : find_program(ws, &d->hello), why);
+        refusal = admit(ws, w, program, why);
     if (refusal != NULL) {
         w->hello = NULL;
         refuse(ws, w, refusal);
@@ -306,10 +329,27 @@ void workers__hello(struct workers *ws, struct worker *w, const struct worker_fr
 {
     char why[WORKER_WHY_BYTES] = "this node was started without workers for kinds: use --worker";
     bool for_tasks = worker_hello_is_for_tasks(text);
+    if (w->undecided != NULL)
+        return;
     if (for_tasks && task_workers__admit(ws, w, frame, text, why))
         welcome(ws, w);
     else if (!for_tasks && ws->programs_n > 0)
-        declare_kinds(ws, w, frame->program, text);
+        declare_kinds(ws, w, frame, text);
     else
         refuse(ws, w, why);
+}
+
+void workers_resume_hellos(struct workers *ws)
+{
+    for (struct list *l = ws->strangers.next, *next; l != &ws->strangers; l = next) {
+        struct worker *w = LIST_ENTRY(l, struct worker, link);
+        struct worker_frame *frame = w->undecided;
+        struct troupe_bytes text;
+        next = l->next;
+        w->undecided = NULL;
+        if (frame != NULL && !w->ended && !w->leaves &&
+            worker_frame_is(troupe_bytes(frame->bytes, frame->len), "hello", &text))
+            declare_kinds(ws, w, frame, text);
+        free(frame);
+    }
 }

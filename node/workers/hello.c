@@ -8,6 +8,7 @@
 #include "common/base/text.h"
 #include "proto/index/declared.h"
 #include "proto/json/scan.h"
+#include "proto/layout/layout.h"
 #include "troupe/error.h"
 
 const char *const worker_type_names[WORKER_TYPES_N] = {
@@ -383,6 +384,34 @@ static int read_history(struct reader *r, const json_t *kind, struct worker_kind
     return r->rc;
 }
 
+/* Takes the reference to `value`, which may be NULL. */
+static const char *dump(struct reader *r, json_t *value)
+{
+    char *dumped = json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS);
+    const char *copy = dumped == NULL ? NULL : arena_printf(r->arena, "%s", dumped);
+    free(dumped);
+    json_decref(value);
+    if (copy == NULL)
+        fail_memory(r);
+    return copy;
+}
+
+static int read_layout(struct reader *r, const json_t *kind, struct worker_kind *k)
+{
+    json_t *from = json_object_get(kind, "layout"), *removed = json_object_get(from, "removed");
+    const json_t *schema = json_object_get(from, "schema");
+    if (from == NULL)
+        return r->rc;
+    if (!json_is_object(schema) || (removed != NULL && !json_is_array(removed)))
+        return fail(r, "layout", "expected an object with a `schema`, whose `removed` is a list");
+    k->layout.text = dump(r, json_pack("{ss so}", "language", text(r, from, "language", ""),
+                                       "fields", layout_of_schema(schema)));
+    k->layout.removed = dump(r, removed == NULL ? json_array() : json_incref(removed));
+    uint64_t hash = worker_hash(k->kind.state_version, troupe_bytes_of(k->kind.name));
+    k->layout.hash = worker_hash(hash, troupe_bytes_of(k->layout.text)) >> 1 | 1;
+    return r->rc;
+}
+
 static int read_kind(struct reader *r, const json_t *from, const struct troupe_kind *callbacks,
                      struct worker_kind *k)
 {
@@ -408,7 +437,8 @@ static int read_kind(struct reader *r, const json_t *from, const struct troupe_k
     k->has_watchers_table = read_switch(r, from, "watchers_table", false);
     k->kind.wants_watchers = (k->handles & (1U << WORKER_WATCHERS)) != 0;
     if (read_policy(r, from, k) != 0 || read_collections(r, from, &k->kind) != 0 ||
-        read_indexes(r, from, &k->kind) != 0 || read_history(r, from, k) != 0)
+        read_indexes(r, from, &k->kind) != 0 || read_history(r, from, k) != 0 ||
+        read_layout(r, from, k) != 0)
         return r->rc;
     return read_methods(r, from, k);
 }

@@ -59,6 +59,13 @@ struct worker_history {
     bool after_delete;
 };
 
+/* The stored form of a kind's fields and collections: see proto/layout/layout.h. */
+struct worker_layout {
+    const char *text; /* JSON: {"language": …, "fields": LAYOUT}. NULL: the worker gives none */
+    const char *removed; /* JSON: the paths of the stored members that the code no longer needs */
+    uint64_t hash;       /* of the kind's name, its state version and `text`; 1 to 2^63 - 1 */
+};
+
 struct worker_kind {
     struct troupe_kind kind; /* the kind as the node runs it; payloads and states are JSON */
     unsigned handles;        /* bit 1 << enum worker_type for each callback that the kind has */
@@ -66,6 +73,7 @@ struct worker_kind {
     const struct worker_method *methods; /* in the order of kind.methods */
     const char *parent; /* the kind from which the policy inherits roles, or NULL */
     const struct worker_history *history; /* NULL: the kind keeps none */
+    struct worker_layout layout;
 };
 
 struct worker_task {

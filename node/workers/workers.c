@@ -176,6 +176,7 @@ static void gone(struct workers *ws, struct worker *w)
         w->program->deaths_n++;
     lose(ws, w);
     list_remove(&w->link);
+    free(w->undecided);
     free(w);
 }
 
@@ -404,6 +405,7 @@ static void free_all(struct list *l)
     while ((node = list_pop(l)) != NULL) {
         struct worker *w = LIST_ENTRY(node, struct worker, link);
         task_workers__free(w);
+        free(w->undecided);
         free(w);
     }
 }

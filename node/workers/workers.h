@@ -184,10 +184,21 @@ struct worker_program {
     uint64_t again_n, dropped_n, deaths_n;
 };
 
+enum worker_verdict { WORKER_ACCEPTED, WORKER_REFUSED, WORKER_UNDECIDED };
+
+/* Decides whether a program's new code may run on the stored data. With WORKER_REFUSED, `why` has
+ * the reason. After WORKER_UNDECIDED the judge calls workers_resume_hellos, and is asked again. */
+struct worker_judge {
+    void *owner;
+    enum worker_verdict (*judge)(void *owner, size_t program, const struct worker_hello *hello,
+                                 char why[WORKER_WHY_BYTES]);
+};
+
 struct workers {
     const struct self *self;
     struct effects *fx;
     struct errand_owner owner;
+    struct worker_judge judge; /* without one, all code is accepted */
 
     struct worker_program *programs; /* the configured ones, then those that came later */
     size_t programs_n;
@@ -210,6 +221,8 @@ int workers_init(struct workers *ws);
 void workers_close(struct workers *ws);
 /* Handles a message or a connection event from the driver. Does not free the frame. */
 void workers_step(struct workers *ws, const struct worker_frame *frame);
+/* Handles the hellos again that were WORKER_UNDECIDED. */
+void workers_resume_hellos(struct workers *ws);
 /* Sends the reply to call `number` of a handler (errand_owner.asks). The errand must be at a
  * worker. `bytes` is JSON if the status is OK, and an error text otherwise. */
 void workers_answer(struct workers *ws, struct errand *r, uint64_t number,

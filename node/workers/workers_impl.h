@@ -19,6 +19,7 @@ struct worker {
     struct worker_program *program;   /* NULL before `hello`, and once the worker counts as dead */
     const struct worker_hello *hello; /* the worker's declaration */
     struct task_worker *tasks;        /* set instead of `program` if the worker runs tasks */
+    struct worker_frame *undecided;   /* a copy of the `hello`, while it waits for the judge */
     char code[WORKER_CODE_BYTES];
     uint32_t slots, out_n;
     uint32_t asks_n;     /* errands that wait for replies from other entities */

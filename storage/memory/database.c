@@ -70,6 +70,7 @@ static void cluster_free(struct cluster *c)
     if (c == NULL)
         return;
     cluster_free(c->kept);
+    stored_kinds_close(c);
     rows_close(&c->rows);
     tree_close(&c->entries);
     stored_indexes_close(&c->indexes);
@@ -110,6 +111,7 @@ bool database_keep(struct database *db, struct cluster *c)
     kept->blames_max = c->blames_n + 1;
     kept->blames = copy_array(c->blames, c->blames_n, sizeof *c->blames, &good);
     kept->marks = copy_array(c->marks, c->marks_n, sizeof *c->marks, &good);
+    good &= stored_kinds_unshare(kept);
     good &= rows_clone(&c->rows, &kept->rows) == 0;
     good &= tree_clone(&c->entries, &kept->entries);
     good &= stored_indexes_clone(&c->indexes, &kept->indexes);
@@ -141,6 +143,7 @@ void database_fail_over(struct database *db, struct cluster *c)
 {
     pthread_mutex_lock(&db->lock);
     INVARIANT(c->kept != NULL);
+    stored_kinds_close(c);
     free(c->partitions);
     free(c->nodes);
     free(c->blames);
@@ -394,16 +397,22 @@ static int run_renew(struct database *db, struct cluster *c, struct store_reques
         return cluster_fail_fenced(r, renew->name, renew->generation);
     if (!roster_list(c, own, now_ms(db), r))
         return store__fail_memory(r);
-    if (!copy_out(r->arena, c->kinds_open, &renew->kinds_open))
+    if (!copy_out(r->arena, cluster_kinds(c), &renew->kinds_open))
         return store__fail_memory(r);
+    bool has_new_kinds = renew->kinds != NULL && renew->kinds[0] != '\0' &&
+                         (own->kinds == NULL || strcmp(own->kinds, renew->kinds) != 0);
+    if (has_new_kinds) {
+        char *kinds = strdup(renew->kinds);
+        if (kinds == NULL)
+            return store__fail_memory(r);
+        free(own->kinds);
+        own->kinds = kinds;
+    }
     own->renew_seq++;
     own->renewed_at_ms = now_ms(db);
-    bool has_kinds = renew->kinds != NULL && renew->kinds[0] != '\0';
-    if ((has_kinds && strcmp(own->kinds, renew->kinds) != 0) || own->ttl_ms != renew->ttl_ms ||
+    if (has_new_kinds || own->ttl_ms != renew->ttl_ms ||
         (renew->ends_outage && own->outage_ms != 0))
         roster_stamp(c, own, now_ms(db));
-    if (has_kinds)
-        snprintf(own->kinds, sizeof own->kinds, "%s", renew->kinds);
     own->ttl_ms = renew->ttl_ms;
     own->seen = renew->seen;
     if (renew->ends_outage)
@@ -441,7 +450,9 @@ static void forget_node(struct cluster *c, struct cluster_node *target, uint64_t
     if (target->state == STORE_NODE_ACTIVE)
         return;
     end_run(c, target, STORE_NODE_LEFT, now_ms);
-    target->addr[0] = target->gossip[0] = target->proof[0] = target->kinds[0] = '\0';
+    target->addr[0] = target->gossip[0] = target->proof[0] = '\0';
+    free(target->kinds);
+    target->kinds = NULL;
     target->death[0] = '\0';
 }
 
@@ -489,17 +500,6 @@ static int run_drain(struct database *db, struct cluster *c, struct store_reques
         roster_stamp(c, own, now_ms(db));
     }
     return 0;
-}
-
-static int run_kinds(struct cluster *c, struct store_request *r)
-{
-    struct store_kinds *k = &r->u.kinds;
-    if (cluster_find_run(c, k->name, k->generation) == NULL)
-        return cluster_fail_fenced(r, k->name, k->generation);
-    k->done = strcmp(c->kinds_open, k->was) == 0;
-    if (k->done && index_states_change(c, r) == 0)
-        snprintf(c->kinds_open, sizeof c->kinds_open, "%s", k->is);
-    return r->error;
 }
 
 /* ---- ownership ---- */
@@ -743,7 +743,11 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
     case STORE_RECENT:
         return recent_find(c, now_ms(db), r);
     case STORE_KINDS:
-        return run_kinds(c, r);
+        return stored_kinds_replace(c, r);
+    case STORE_LAYOUTS:
+        return stored_kinds_read(c, r);
+    case STORE_LAYOUTS_ADD:
+        return stored_kinds_add(c, r);
     case STORE_BLAMES:
         return blames_list(c, now_ms(db), r);
     case STORE_RELEASE:

@@ -14,7 +14,7 @@ struct cluster_node {
     char addr[STORE_ADDR_BYTES_MAX + 1];
     char gossip[STORE_ADDR_BYTES_MAX + 1];
     char proof[STORE_PROOF_BYTES_MAX + 1];
-    char kinds[STORE_KINDS_BYTES_MAX + 1];
+    char *kinds; /* NULL: none; see kinds.c */
     uint64_t generation, incarnation, renew_seq, renewed_at_ms, joined, seen, stamp;
     uint32_t ttl_ms, outage_ms;
     bool draining;
@@ -33,6 +33,11 @@ struct cluster_blame {
     uint64_t generation;                 /* … and which one */
     uint64_t at_ms;
     uint32_t strikes;
+};
+
+struct cluster_layout {
+    struct store_layout layout;
+    char *kind, *text; /* the memory of those in `layout` */
 };
 
 struct cluster_mark {
@@ -72,7 +77,9 @@ struct cluster {
     uint32_t blames_n, blames_max;
     struct cluster_mark *marks;
     size_t marks_n;
-    char kinds_open[STORE_KINDS_BYTES_MAX + 1];
+    char *kinds_open;               /* NULL: empty; see cluster_kinds */
+    struct cluster_layout *layouts; /* in the order of LAYOUTS */
+    size_t layouts_n;
     char locked[STORE_NAME_BYTES_MAX + 1]; /* what locked ids begin with, if … */
     bool has_locked;                       /* … there are any */
     uint64_t joins;                        /* the last `joined` that was given */
@@ -118,6 +125,21 @@ static inline uint64_t cluster_server(const struct cluster *c)
 /* Returns the floor of epochs, so that a failover never hands one out twice. */
 uint64_t cluster_epoch_floor(const struct cluster *c);
 int cluster_fail_fenced(struct store_request *r, const char *name, uint64_t generation);
+
+/* ---- kinds.c ---- */
+/* Returns the cluster's list of kinds. */
+static inline const char *cluster_kinds(const struct cluster *c)
+{
+    return c->kinds_open == NULL ? "" : c->kinds_open;
+}
+/* Each returns 0, or the request's error. */
+int stored_kinds_replace(struct cluster *c, struct store_request *r);
+int stored_kinds_read(const struct cluster *c, struct store_request *r);
+int stored_kinds_add(struct cluster *c, struct store_request *r);
+/* Gives a shallow copy of a cluster, with its own `nodes`, its own lists and layouts. Returns false
+ * if out of memory; the copy can then still be closed. */
+bool stored_kinds_unshare(struct cluster *c);
+void stored_kinds_close(struct cluster *c);
 
 /* ---- partitions.c ---- */
 int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r);

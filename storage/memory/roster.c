@@ -38,7 +38,7 @@ bool roster_show(const struct cluster_node *n, uint64_t now_ms, struct arena *a,
     };
     return copy_out(a, n->name, &out->name) && copy_out(a, n->addr, &out->addr) &&
            copy_out(a, n->gossip, &out->gossip) && copy_out(a, n->proof, &out->proof) &&
-           copy_out(a, n->kinds, &out->kinds);
+           copy_out(a, n->kinds == NULL ? "" : n->kinds, &out->kinds);
 }
 
 static uint64_t highest_stamp(const struct cluster *c)

@@ -82,22 +82,24 @@ int tables_list_maps(const struct tables *t, struct store_request *r)
 /* Writes the maps that are in use into the cluster's kinds, in the place of those that were. */
 static void list_maps(struct cluster *c)
 {
-    char list[sizeof c->kinds_open] = "";
-    int used = 0;
-    for (const char *at = c->kinds_open; *at != '\0';) {
+    const size_t MAP_ENTRY_BYTES = NAME_KIND_BYTES_MAX + sizeof ",$map.:4294967295";
+    size_t used = 0, bytes = strlen(cluster_kinds(c)) + 2 + c->tables.maps_n * MAP_ENTRY_BYTES;
+    char *list = calloc(1, bytes);
+    INVARIANT(list != NULL);
+    for (const char *at = cluster_kinds(c); *at != '\0';) {
         int len = (int)strcspn(at, ",");
         if (strncmp(at, "$map.", 5) != 0 || memchr(at, '/', (size_t)len) != NULL) /* a mark */
-            used += snprintf(list + used, sizeof list - (size_t)used, ",%.*s", len, at);
+            used += (size_t)snprintf(list + used, bytes - used, ",%.*s", len, at);
         at += len + (at[len] == ',');
-        INVARIANT((size_t)used < sizeof list / 2);
     }
     for (uint32_t i = 0; i < c->tables.maps_n; i++) {
         const struct tables_map *map = &c->tables.maps[i];
         if (map->reads || map->writes)
-            used += snprintf(list + used, sizeof list - (size_t)used, ",$map.%s:%u", map->kind,
-                             map->revision);
+            used += (size_t)snprintf(list + used, bytes - used, ",$map.%s:%u", map->kind,
+                                     map->revision);
     }
-    snprintf(c->kinds_open, sizeof c->kinds_open, "%s", list + (used > 0));
+    free(c->kinds_open);
+    c->kinds_open = memmove(list, list + 1, used);
 }
 
 struct tables_map *tables_use_map(struct cluster *c, const char *kind, bool reads, bool writes)

@@ -1,6 +1,7 @@
 /* One side of a copy: see storage/copy.h. Rows are read one by one as the server sends them, and
  * written by COPY in its text format. */
 #include "storage/copy.h"
+#include "storage/maintenance.h"
 
 #include <inttypes.h>
 #include <libpq-fe.h>
@@ -86,10 +87,12 @@ static void copy_text(char *to, size_t size, const PGresult *r, int column)
 
 static int find(struct copy_side *side, const char *cluster, struct copy_cluster *out)
 {
-    PGresult *r = ask(side_of(side),
-                      "SELECT id::int8, uid, partitions::int8, joins, kinds FROM"
-                      " troupe.cluster_meta WHERE name = $1::text",
-                      cluster);
+    PGresult *r =
+        ask(side_of(side),
+            "SELECT id::int8, uid, partitions::int8, joins, " MAINTENANCE_MAPPED_KIND(
+                "troupe.kind_entry", "c.id") " FROM"
+                                             " troupe.cluster_meta c WHERE name = $1::text",
+            cluster);
     *out = (struct copy_cluster){0};
     if (r == NULL)
         return TROUPE_EUNAVAILABLE;
@@ -98,7 +101,7 @@ static int find(struct copy_side *side, const char *cluster, struct copy_cluster
         copy_text(out->uid, sizeof out->uid, r, 1);
         out->partitions = (uint32_t)number_at(r, 0, 2);
         out->joins = number_at(r, 0, 3);
-        copy_text(out->kinds, sizeof out->kinds, r, 4);
+        copy_text(out->mapped, sizeof out->mapped, r, 4);
     }
     PQclear(r);
     return 0;
@@ -194,15 +197,15 @@ static int add(struct copy_side *side, const char *name, struct copy_cluster *cl
     char partitions[NUMBER_BYTES], joins[NUMBER_BYTES];
     snprintf(partitions, sizeof partitions, "%d", COPY_PARTITIONS);
     snprintf(joins, sizeof joins, "%" PRId64, cluster->joins);
-    const char *const values[] = {name, cluster->uid, partitions, joins, cluster->kinds};
+    const char *const values[] = {name, cluster->uid, partitions, joins};
     int rc = begin_change(s);
     if (rc != 0)
         return rc;
     PGresult *r = PQexecParams(s->pg,
                                "INSERT INTO troupe.cluster_meta (name, uid, partitions,"
-                               " schema_version, joins, kinds)"
-                               " VALUES ($1, $2, $3, 1, $4, $5) RETURNING id::int8",
-                               5, NULL, values, NULL, NULL, 1);
+                               " schema_version, joins)"
+                               " VALUES ($1, $2, $3, 1, $4) RETURNING id::int8",
+                               4, NULL, values, NULL, NULL, 1);
     if (PQresultStatus(r) == PGRES_TUPLES_OK)
         cluster->id = number_at(r, 0, 0);
     rc = check(s, r, PGRES_TUPLES_OK);

@@ -53,14 +53,15 @@ static const struct maintenance_sql SQL = {
                "UPDATE troupe.node_lease SET state = 2 WHERE cluster_id = " ID " AND state = 0;"
                "SELECT troupe.epoch_floor(" ID ")",
     .recover_maps = "SELECT troupe.recover_maps(" ID ")",
-    .kinds = "SELECT kinds FROM troupe.cluster_meta WHERE name = $cluster",
+    .mapped = "SELECT " MAINTENANCE_MAPPED_KIND("troupe.kind_entry", ID),
     .entities = "SELECT count(*) FROM troupe.entity WHERE cluster_id = " ID " AND NOT deleted",
-    .drop = FROM_OF("index_row") FROM_OF("index_state") FROM_OF("index_change") FROM_OF("entry")
-        FROM_OF("collection") FROM_OF("conflict") FROM_OF("restored") FROM_OF("behind")
-            FROM_OF("changed") FROM_OF("keeper") FROM_OF("gate") FROM_OF("wrote") FROM_OF("wake")
-                FROM_OF("entity") FROM_OF("blame") FROM_OF("purge_mark") FROM_OF("node_death")
-                    FROM_OF("partition_history") FROM_OF("partition") FROM_OF(
-                        "node_lease") "DELETE FROM troupe.cluster_meta WHERE name = $cluster",
+    .drop = FROM_OF("kind_entry") FROM_OF("kind_layout") FROM_OF("index_row") FROM_OF("index_state")
+        FROM_OF("index_change") FROM_OF("entry") FROM_OF("collection") FROM_OF("conflict")
+            FROM_OF("restored") FROM_OF("behind") FROM_OF("changed") FROM_OF("keeper")
+                FROM_OF("gate") FROM_OF("wrote") FROM_OF("wake") FROM_OF("entity") FROM_OF("blame")
+                    FROM_OF("purge_mark") FROM_OF("node_death") FROM_OF("partition_history")
+                        FROM_OF("partition") FROM_OF(
+                            "node_lease") "DELETE FROM troupe.cluster_meta WHERE name = $cluster",
 };
 
 static void tell_error(const PGresult *result, PGconn *pg, char errmsg[STORE_ERRMSG_BYTES])

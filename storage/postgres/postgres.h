@@ -415,8 +415,8 @@ void pg_evict_params(const struct pg_store *s, const struct store_request *r, st
 int pg_evict_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
 void pg_drain_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
 int pg_drain_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
-void pg_kinds_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
-int pg_kinds_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
+/* Returns NULL if the statement does not concern the record of kinds. */
+const struct pg_op *pg_kinds_op(unsigned statement);
 void pg_claim_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
 int pg_claim_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
 void pg_transfer_params(const struct pg_store *s, const struct store_request *r,

@@ -31,6 +31,8 @@ static const char *const TABLES[] = {
     "index_row",
     "index_state",
     "index_change",
+    "kind_entry",
+    "kind_layout",
 };
 
 static bool has_word(const char *text, const char *word)

@@ -1,6 +1,7 @@
 /* One side of a copy: see storage/copy.h. The file is opened as a node opens it, so it is brought
  * up to date, and refused if another program holds its log. */
 #include "storage/copy.h"
+#include "storage/maintenance.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -88,7 +89,8 @@ static int find(struct copy_side *side, const char *cluster, struct copy_cluster
 {
     struct sqlite_side *s = side_of(side);
     sqlite3_stmt *q =
-        prepare(s, "SELECT id, uid, partitions, joins, kinds FROM cluster_meta WHERE name = ?1");
+        prepare(s, "SELECT id, uid, partitions, joins, " MAINTENANCE_MAPPED_KIND(
+                       "troupe_kind_entry", "c.id") " FROM cluster_meta c WHERE name = ?1");
     *out = (struct copy_cluster){0};
     if (q == NULL)
         return s->request.error;
@@ -98,7 +100,7 @@ static int find(struct copy_side *side, const char *cluster, struct copy_cluster
         snprintf(out->uid, sizeof out->uid, "%s", (const char *)sqlite3_column_text(q, 1));
         out->partitions = (uint32_t)sqlite3_column_int64(q, 2);
         out->joins = sqlite3_column_int64(q, 3);
-        snprintf(out->kinds, sizeof out->kinds, "%s", (const char *)sqlite3_column_text(q, 4));
+        snprintf(out->mapped, sizeof out->mapped, "%s", (const char *)sqlite3_column_text(q, 4));
     }
     return sqlite3_finalize(q) == SQLITE_OK ? 0 : fail(s);
 }
@@ -177,7 +179,7 @@ static int add(struct copy_side *side, const char *name, struct copy_cluster *cl
 {
     struct sqlite_side *s = side_of(side);
     sqlite3_stmt *q = prepare(s, "INSERT INTO cluster_meta (name, uid, partitions, schema_version,"
-                                 " joins, kinds) VALUES (?1, ?2, ?3, ?4, ?5, ?6)");
+                                 " joins) VALUES (?1, ?2, ?3, ?4, ?5)");
     if (q == NULL)
         return s->request.error;
     sqlite__bind_string(q, 1, name);
@@ -185,7 +187,6 @@ static int add(struct copy_side *side, const char *name, struct copy_cluster *cl
     sqlite3_bind_int64(q, 3, COPY_PARTITIONS);
     sqlite3_bind_int64(q, 4, sqlite__schema_version());
     sqlite3_bind_int64(q, 5, cluster->joins);
-    sqlite__bind_string(q, 6, cluster->kinds);
     int rc = finish(s, q);
     cluster->id = sqlite3_last_insert_rowid(s->connection.db);
     return rc;

@@ -49,13 +49,13 @@ static const struct maintenance_sql SQL = {
                     "version, deleted, state, dedup, NULL, 0" TAKEN ";"
                     "REPLACE INTO troupe_behind (cluster_id, kind, id, pid, due_at) SELECT "
                     "cluster_id, kind, e.id, pid, 0" TAKEN,
-    .kinds = "SELECT kinds FROM cluster_meta WHERE name = $cluster",
+    .mapped = "SELECT " MAINTENANCE_MAPPED_KIND("troupe_kind_entry", ID),
     .entities = "SELECT count(*) FROM entity WHERE cluster_id = " ID " AND NOT deleted",
-    .drop = FROM_OF("troupe_index_row") FROM_OF("troupe_index_state") FROM_OF("troupe_index_change")
-        FROM_OF("troupe_entry") FROM_OF("troupe_collection") FROM_OF("troupe_conflict")
-            FROM_OF("troupe_restored") FROM_OF("wake") FROM_OF("entity") FROM_OF("blame")
-                FROM_OF("purge_mark") FROM_OF("node_death") FROM_OF("partition_history")
-                    FROM_OF("partition")
+    .drop = FROM_OF("troupe_kind_entry") FROM_OF("troupe_kind_layout") FROM_OF("troupe_index_row")
+        FROM_OF("troupe_index_state") FROM_OF("troupe_index_change") FROM_OF("troupe_entry")
+            FROM_OF("troupe_collection") FROM_OF("troupe_conflict") FROM_OF("troupe_restored")
+                FROM_OF("wake") FROM_OF("entity") FROM_OF("blame") FROM_OF("purge_mark")
+                    FROM_OF("node_death") FROM_OF("partition_history") FROM_OF("partition")
                         FROM_OF("node_lease") "DELETE FROM cluster_meta WHERE name = $cluster",
 };
 

@@ -77,6 +77,10 @@ int sqlite__renew(struct sqlite_connection *c, struct store_request *r);
 int sqlite__leave(struct sqlite_connection *c, struct store_request *r);
 int sqlite__evict(struct sqlite_connection *c, struct store_request *r);
 int sqlite__kinds(struct sqlite_connection *c, struct store_request *r);
+int sqlite__layouts(struct sqlite_connection *c, struct store_request *r);
+int sqlite__add_layouts(struct sqlite_connection *c, struct store_request *r);
+/* Reads the cluster's list of kinds into the request's arena. */
+int sqlite__list_kinds(struct sqlite_connection *c, struct store_request *r, const char **list);
 int sqlite__drain(struct sqlite_connection *c, struct store_request *r);
 int sqlite__claim(struct sqlite_connection *c, struct store_request *r);
 int sqlite__transfer(struct sqlite_connection *c, struct store_request *r);

@@ -17,6 +17,11 @@ _Static_assert(STORE_STRIKES_MAX == 3 && STORE_STRIKES_MS == 86400000 && STORE_B
 
 _Static_assert(STORE_BEHIND_RETRY_MS_MIN == 1000 && STORE_BEHIND_RETRY_MS_MAX == 300000, "below");
 
+/* The entries of the list of kinds in ?2. */
+#define ENTRIES_OF_LIST                                                                            \
+    "json_each('[' || replace(json_quote(?2), ',', '\",\"') || ']') WHERE value <> ''"
+#define ENTRY_NAME "substr(value, 1, instr(value, ':') - 1)"
+
 #define NODE_COLUMNS                                                                               \
     "name, generation, incarnation, addr, proof, renew_seq, ttl_ms, state, renewed_at, gossip,"    \
     " outage_ms, draining, kinds, joined, seen"
@@ -79,9 +84,19 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
         " renewed_at = ?5, seen = ?7, kinds = coalesce(nullif(?6, ''), kinds) WHERE cluster_id "
         "= ?1 AND name = ?2 AND generation = ?3"
         " AND state = 0 RETURNING renew_seq",
-    [SQL_OPEN_KINDS] = "SELECT kinds FROM cluster_meta WHERE id = ?1",
-    [SQL_SET_KINDS] = "UPDATE cluster_meta SET kinds = ?3 WHERE id = ?1 AND kinds = ?2"
-                      " RETURNING 1",
+    [SQL_OPEN_KINDS] = "SELECT coalesce(group_concat(name || ':' || number, ','), '') FROM (SELECT"
+                       " name, number FROM troupe_kind_entry WHERE cluster_id = ?1 ORDER BY place)",
+    [SQL_FORGET_LAYOUTS] =
+        "DELETE FROM troupe_kind_layout WHERE cluster_id = ?1 AND kind IN (SELECT"
+        " name FROM troupe_kind_entry WHERE cluster_id = ?1"
+        " EXCEPT SELECT " ENTRY_NAME " FROM " ENTRIES_OF_LIST ")",
+    [SQL_CLEAR_KINDS] = "DELETE FROM troupe_kind_entry WHERE cluster_id = ?1",
+    [SQL_FILL_KINDS] = "INSERT INTO troupe_kind_entry SELECT ?1, " ENTRY_NAME ","
+                       " substr(value, instr(value, ':') + 1), key + 1 FROM " ENTRIES_OF_LIST,
+    [SQL_LAYOUTS] = "SELECT kind, hash, version, saved, layout, count(*) OVER ()"
+                    " FROM troupe_kind_layout WHERE cluster_id = ?1 ORDER BY kind, hash",
+    [SQL_ADD_LAYOUT] = "INSERT INTO troupe_kind_layout VALUES (?1, ?2, ?3, ?4, ?5, ?6)"
+                       " ON CONFLICT DO UPDATE SET saved = 1 WHERE excluded.saved AND NOT saved",
     [SQL_OTHER_NODES] = "SELECT " NODE_COLUMNS " FROM node_lease"
                         " WHERE cluster_id = ?1 AND state = 0 AND name <> ?2 ORDER BY name",
     [SQL_ALL_NODES] = "SELECT " NODE_COLUMNS " FROM node_lease WHERE cluster_id = ?1 ORDER BY name",

@@ -96,6 +96,10 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
         return sqlite__recent(c, r);
     case STORE_KINDS:
         return sqlite__kinds(c, r);
+    case STORE_LAYOUTS:
+        return sqlite__layouts(c, r);
+    case STORE_LAYOUTS_ADD:
+        return sqlite__add_layouts(c, r);
     case STORE_DRAIN:
         return sqlite__drain(c, r);
     case STORE_BLAMES:

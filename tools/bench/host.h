@@ -15,8 +15,8 @@ struct host {
     void *trail;    /* NULL: none */
     bool real_time; /* now is read from the clock; otherwise it stands until host_wait_persisted */
     uint64_t renew_seq;
-    char kinds_open[STORE_KINDS_BYTES_MAX + 1];
-    uint64_t answered; /* calls, of requests that are finished */
+    char kinds_open[1024]; /* a host has one kind */
+    uint64_t answered;     /* calls, of requests that are finished */
     enum runtime_phase phase;
 };
 

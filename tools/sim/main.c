@@ -295,8 +295,8 @@ static void print_story(const struct world *w, uint64_t seed)
                s->gaps);
     if (group_is_on(w, GROUP_RELEASES))
         printf("           releases: %" PRIu64 " completed, %" PRIu64 " rollbacks, %" PRIu64
-               " jobs\n",
-               s->releases, s->rollbacks, s->jobs);
+               " refused, %" PRIu64 " jobs\n",
+               s->releases, s->rollbacks, s->releases_refused, s->jobs);
     if (group_is_on(w, GROUP_TASKS))
         printf("           tasks: %" PRIu64 " started, %" PRIu64 " succeeded, %" PRIu64
                " attempts, %" PRIu64 " resumed, %" PRIu64 " calls, %" PRIu64

@@ -46,6 +46,7 @@ void save__changed(struct entities *es, struct entity *e, bool durable)
     if (e->skips)
         versions__skip(es, e);
     e->version++;
+    kinds_note_changed_entity(es->kinds, &es->kinds->all[e->kind]);
     if (!durable && es->trailing != NULL)
         durable = e->undecided || !trail__changed(es, e);
     if (was_clean)

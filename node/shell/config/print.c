@@ -98,7 +98,7 @@ void config_help(FILE *out)
           "   4  a running node has the same name; for recover, drop-cluster and copy: nodes are "
           "running\n"
           "   5  an address is in use or cannot be bound\n"
-          "   6  a plugin cannot be loaded, or a worker declared invalid kinds\n"
+          "   6  a plugin cannot be loaded, or the code is invalid or would hide stored data\n"
           "   7  workers did not start within worker-wait\n"
           "  70  internal error, unsaved changes after stop-timeout, or a kind escalated its "
           "crashes\n",

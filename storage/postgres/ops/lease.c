@@ -4,7 +4,6 @@
 
 #include "storage/copy.h"
 #include "storage/migration.h"
-#include "storage/postgres/ops/indexes.h"
 #include "storage/postgres/postgres.h"
 
 static const char *text_of(struct store_request *r, const PGresult *result, int row, int column)
@@ -276,29 +275,5 @@ int pg_drain_result(const struct pg_store *s, struct store_request *r, const PGr
     drain->refused = outcome == 1;
     if (outcome == 0)
         return store__fail(r, TROUPE_EFENCED, "'%s' may not drain: its lease is gone", drain->name);
-    return 0;
-}
-
-void pg_kinds_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p)
-{
-    const struct store_kinds *k = &r->u.kinds;
-    pg_add_text(p, s->cluster);
-    pg_add_text(p, k->name);
-    pg_add_int8(p, k->generation);
-    pg_add_text(p, k->was);
-    pg_add_text(p, k->is);
-    pg_add_index_changes(k, p);
-}
-
-int pg_kinds_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
-{
-    (void)s;
-    struct store_kinds *k = &r->u.kinds;
-    if (PQntuples(result) != 1)
-        return store__fail(r, TROUPE_EVERSION, "unexpected result for the list of kinds");
-    k->done = pg_get_bool(result, 0, 1);
-    if (!pg_get_bool(result, 0, 0))
-        return store__fail(r, TROUPE_EFENCED, "'%s' may not open kinds: its lease is gone",
-                           k->name);
     return 0;
 }

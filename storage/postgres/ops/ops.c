@@ -64,7 +64,7 @@ static const struct pg_op OPS[PG_OPS] = {
      * store_renew.known. */
     [STORE_RENEW] =
         {.name = "troupe_renew",
-         .sql = "WITH c AS MATERIALIZED (SELECT id, tableoid::int8 AS tables, kinds, joins"
+         .sql = "WITH c AS MATERIALIZED (SELECT id, tableoid::int8 AS tables, joins"
                 " FROM troupe.cluster_meta WHERE name = $1), "
                 "me AS (UPDATE troupe.node_lease SET renewed_at = clock_timestamp(),"
                 " renew_seq = renew_seq + 1, ttl_ms = $4, seen = $6,"
@@ -77,7 +77,7 @@ static const struct pg_op OPS[PG_OPS] = {
                 " me.renew_seq, c.tables, 0, false,"
                 " (SELECT coalesce(sum((l.stamp & 4294967295) + 1), 0)::int8"
                 " FROM troupe.node_lease l" OF_OTHERS " AND l.state = 0),"
-                " ''::text, 0::int8, false, c.kinds, c.joins,"
+                " ''::text, 0::int8, false, troupe.kinds_list(c.id), c.joins,"
                 " (SELECT max(stamp) FROM troupe.node_lease WHERE cluster_id = (SELECT id FROM c))"
                 " FROM me, c "
                 "UNION ALL " OTHER_ROWS " AND l.state = 0 AND ($11 = 0 OR l.stamp > $11"
@@ -116,18 +116,6 @@ static const struct pg_op OPS[PG_OPS] = {
                      .sql = "SELECT troupe.node_drain($1, $2, $3, $4)",
                      .params = pg_drain_params,
                      .result = pg_drain_result},
-    /* The row is locked, so that nobody can evict us meanwhile. */
-    [STORE_KINDS] =
-        {.name = "troupe_kinds",
-         .sql = "WITH me AS MATERIALIZED (SELECT 1 FROM troupe.node_lease"
-                " WHERE cluster_id = (SELECT id FROM troupe.cluster_meta WHERE name = $1)"
-                " AND name = $2 AND generation = $3 AND state = 0 FOR SHARE), "
-                "done AS (UPDATE troupe.cluster_meta SET kinds = $5 WHERE name = $1 AND kinds = $4"
-                " AND EXISTS (SELECT FROM me) RETURNING id, partitions) "
-                "SELECT EXISTS (SELECT FROM me), EXISTS (SELECT FROM done),"
-                " (SELECT troupe.index_states_change(id, partitions, $6, $7, $8, $9) FROM done)",
-         .params = pg_kinds_params,
-         .result = pg_kinds_result},
     [STORE_CLAIM] = {.name = "troupe_claim",
                      .sql = PG_CLAIM_SQL,
                      .params = pg_claim_params,
@@ -365,6 +353,8 @@ const struct pg_op *pg_op(unsigned statement)
         return &PG_ROOM_OP;
     if (pg_tables_op(statement) != NULL)
         return pg_tables_op(statement);
+    if (pg_kinds_op(statement) != NULL)
+        return pg_kinds_op(statement);
     if (pg_indexes_op(statement) != NULL)
         return pg_indexes_op(statement);
     if (pg_transact_op(statement) != NULL)

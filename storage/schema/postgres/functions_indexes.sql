@@ -71,6 +71,16 @@ BEGIN
     FROM troupe.index_state WHERE cluster_id = v_cluster ORDER BY number;
 END $$;
 
+-- INDEX_STATES: counts an index's rows with INDEX_KEY_FAILED.
+CREATE OR REPLACE FUNCTION troupe.index_failures(p_cluster text, p_number bigint, p_counted int) RETURNS int
+LANGUAGE plpgsql STABLE
+SET enable_seqscan = off SET enable_bitmapscan = off SET enable_sort = off SET enable_indexscan = on
+SET plan_cache_mode = force_generic_plan SET jit = off AS $$
+BEGIN
+    RETURN troupe.index_placeholders(
+        (SELECT id FROM troupe.cluster_meta WHERE name = p_cluster), p_number, decode('ff', 'hex'), p_counted);
+END $$;
+
 -- INDEX_SCAN: the entities with the placeholder p_key, or, if p_number is 0, those of the kind in p_pids.
 CREATE OR REPLACE FUNCTION troupe.index_scan(
     p_cluster text, p_number bigint, p_key bytea, p_kind text, p_pids int[], p_after bytea, p_limit int)

@@ -20,7 +20,6 @@ CREATE TABLE troupe.cluster_meta (
     partitions     int    NOT NULL,
     schema_version int    NOT NULL,             -- only SQLite reads its column of this name
     joins          bigint NOT NULL DEFAULT 0,   -- the last join number that was given
-    kinds          text   NOT NULL DEFAULT '',  -- the kinds that have opened: node/kinds/kinds.h
     incarnation    bigint NOT NULL DEFAULT 0    -- grows with each restore, so that no epoch is issued twice
 );
 
@@ -465,4 +464,24 @@ CREATE TABLE troupe.restored (
     dedup      bytea   NOT NULL,
     later_json bytea,  -- the latest state that has been saved since
     PRIMARY KEY (cluster_id, kind, id)
+);
+
+-- The cluster's record of its kinds: storage/store_kinds.h.
+
+CREATE TABLE troupe.kind_entry (
+    cluster_id int    NOT NULL,
+    name       text   NOT NULL,  -- a kind; or a policy, index, map or mark, which begin with $
+    number     bigint NOT NULL,  -- of a kind: its state version
+    place      int    NOT NULL,  -- the order of the list
+    PRIMARY KEY (cluster_id, name)
+);
+
+CREATE TABLE troupe.kind_layout (
+    cluster_id int     NOT NULL,
+    kind       text    NOT NULL,
+    hash       bigint  NOT NULL,
+    version    bigint  NOT NULL,
+    saved      boolean NOT NULL,
+    layout     text    NOT NULL,
+    PRIMARY KEY (cluster_id, kind, hash)
 );

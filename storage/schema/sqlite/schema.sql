@@ -21,7 +21,6 @@ CREATE TABLE cluster_meta (
     partitions     INTEGER NOT NULL CHECK (partitions BETWEEN 256 AND 65536),
     schema_version INTEGER NOT NULL,             -- the version that a node must know to register
     joins          INTEGER NOT NULL DEFAULT 0,   -- the last join number that was given
-    kinds          TEXT    NOT NULL DEFAULT '',  -- the kinds that have opened: node/kinds/kinds.h
     incarnation    INTEGER NOT NULL DEFAULT 0    -- the first epoch after the last `troupe-node recover`
 ) STRICT;
 
@@ -377,4 +376,24 @@ CREATE TABLE troupe_restored (
     later_json TEXT,  -- the latest state that has been saved since
     guarded    INTEGER NOT NULL,  -- copied for a migration that kept the triggers, so no row is newer
     PRIMARY KEY (cluster_id, kind, id)
+) STRICT;
+
+-- The cluster's record of its kinds: storage/store_kinds.h.
+
+CREATE TABLE troupe_kind_entry (
+    cluster_id INTEGER NOT NULL,
+    name       TEXT    NOT NULL,  -- a kind; or a policy, index, map or mark, which begin with $
+    number     INTEGER NOT NULL,  -- of a kind: its state version
+    place      INTEGER NOT NULL,  -- the order of the list
+    PRIMARY KEY (cluster_id, name)
+) STRICT, WITHOUT ROWID;
+
+CREATE TABLE troupe_kind_layout (
+    cluster_id INTEGER NOT NULL,
+    kind       TEXT    NOT NULL,
+    hash       INTEGER NOT NULL,
+    version    INTEGER NOT NULL,
+    saved      INTEGER NOT NULL,
+    layout     TEXT    NOT NULL,
+    PRIMARY KEY (cluster_id, kind, hash)
 ) STRICT;

@@ -7,7 +7,6 @@
 #include "storage/copy.h"
 #include "storage/request.h"
 #include "storage/sqlite/migrate.h"
-#include "storage/sqlite/ops/indexes.h"
 #include "storage/sqlite/runs.h"
 #include "storage/sqlite/sqlite.h"
 
@@ -302,22 +301,6 @@ static int renew_row(struct sqlite_connection *c, struct store_request *r)
     return step == SQLITE_ROW ? 0 : fail_fenced(r, renew->name, renew->generation);
 }
 
-static int read_open_kinds(struct sqlite_connection *c, struct store_request *r)
-{
-    struct store_renew *renew = &r->u.renew;
-    sqlite3_stmt *s = sqlite__bind(c, r, SQL_OPEN_KINDS, NULL, 0);
-    if (s == NULL)
-        return r->error;
-    renew->kinds_open = NULL;
-    bool copied = sqlite3_step(s) != SQLITE_ROW || copy_text(r->arena, s, 0, &renew->kinds_open);
-    if (sqlite3_reset(s) != SQLITE_OK)
-        return sqlite__fail(c, r);
-    if (!copied)
-        return store__fail_memory(r);
-    return renew->kinds_open != NULL ? 0
-                                     : sqlite__fail_row(c, r, "cluster_meta", c->config->cluster);
-}
-
 int sqlite__renew(struct sqlite_connection *c, struct store_request *r)
 {
     struct store_renew *renew = &r->u.renew;
@@ -330,7 +313,7 @@ int sqlite__renew(struct sqlite_connection *c, struct store_request *r)
     if (rc == 0 && renew->adopts)
         sqlite__run_hold(c, renew->name, renew->generation);
     if (rc == 0)
-        rc = read_open_kinds(c, r);
+        rc = sqlite__list_kinds(c, r, &r->u.renew.kinds_open);
     if (rc == 0)
         rc = read_number(c, r, SQL_JOINS, &renew->joins);
     if (rc != 0)
@@ -423,15 +406,4 @@ int sqlite__drain(struct sqlite_connection *c, struct store_request *r)
                                         SQLITE_VALUES(VALUE(drain->name), VALUE(drain->generation),
                                                       VALUE(drain->drain)),
                                         NULL);
-}
-
-int sqlite__kinds(struct sqlite_connection *c, struct store_request *r)
-{
-    struct store_kinds *k = &r->u.kinds;
-    int rc = sqlite__find_cluster(c, r);
-    if (rc == 0)
-        rc = sqlite__check_active(c, r, k->name, k->generation);
-    if (rc == 0)
-        rc = sqlite__run(c, r, SQL_SET_KINDS, SQLITE_VALUES(VALUE(k->was), VALUE(k->is)), &k->done);
-    return rc == 0 && k->done && k->indexes_n > 0 ? sqlite__change_indexes(c, r) : rc;
 }

@@ -102,7 +102,7 @@ def main() -> None:
         t.stop("n1")
         for kind in "cart", "shop":
             t.troupe("map", "drop", kind)
-        expect("nothing of the maps is left", "$map." not in t.sql("SELECT kinds FROM cluster_meta"))
+        expect("nothing of the maps is left", "$map." not in t.sql("SELECT name FROM troupe_kind_entry"))
 
 
 main()

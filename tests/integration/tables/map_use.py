@@ -217,7 +217,7 @@ def drop_waits_aside_and_leaves_nothing():
     same(t.sql(rows), before)
     same(t.sql("""SELECT (SELECT count(*) FROM pg_trigger WHERE NOT tgisinternal AND tgname LIKE 'troupe%'),
         (SELECT count(*) FROM pg_proc WHERE proname ~ '^map_(in|out|row)_[0-9]'), (SELECT count(*) FROM troupe.keeper),
-        (SELECT count(*) FROM troupe.changed), (SELECT kinds LIKE '%$map%' FROM troupe.cluster_meta)"""), "0|0|0|0|f")
+        (SELECT count(*) FROM troupe.changed), EXISTS (SELECT FROM troupe.kind_entry WHERE name LIKE '$map%')"""), "0|0|0|0|f")
 
 
 def a_node_that_does_not_confirm_is_named():

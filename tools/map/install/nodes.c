@@ -34,36 +34,46 @@ static uint32_t revision_in(const char *list, const char *kind)
     return 0;
 }
 
-static const char *read_kinds(struct map_session *s, bool locked)
+static const char *entries_table(struct map_session *s)
 {
-    return db_value(&s->db,
-                    db_printf(&s->db, "SELECT kinds FROM %scluster_meta WHERE id = $1%s", s->schema,
-                              locked && s->db.dialect == SQL_POSTGRES ? " FOR NO KEY UPDATE" : ""),
-                    DB_PARAMS(s->cluster_id));
+    return s->db.dialect == SQL_POSTGRES ? "troupe.kind_entry" : "troupe_kind_entry";
 }
 
-/* Sets the entry "$map.KIND:REVISION", or removes it if the revision is 0. */
+/* Keeps nodes from changing the list until the transaction ends. SQLite has only one writer. */
+static bool lock_kinds(struct map_session *s)
+{
+    return s->db.dialect != SQL_POSTGRES ||
+           db_run(&s->db, "SELECT 1 FROM troupe.cluster_meta WHERE id = $1 FOR NO KEY UPDATE",
+                  DB_PARAMS(s->cluster_id));
+}
+
+/* Reads the names that begin with the prefix, without it. */
+static bool read_entries(struct map_session *s, const char *prefix, struct db_rows *rows)
+{
+    size_t len = strlen(prefix);
+    return db_query(&s->db,
+                    db_printf(&s->db,
+                              "SELECT substr(name, %zu) FROM %s WHERE cluster_id = $1 AND "
+                              "substr(name, 1, %zu) = $2 ORDER BY place",
+                              len + 1, entries_table(s), len),
+                    DB_PARAMS(s->cluster_id, prefix), rows);
+}
+
+/* Sets the entry "$map.KIND" to the revision, or removes it if the revision is 0. */
 static bool set_entry(struct map_session *s, const char *kind, uint32_t revision)
 {
     struct db *db = &s->db;
-    const char *was = read_kinds(s, true);
-    if (was == NULL || revision_in(was, kind) == revision)
-        return was != NULL;
-    char *is = db__must(arena_alloc(&db->arena, strlen(was) + 2)), *to = is;
-    for (const char *at = was; *at != '\0'; at = next_entry(at)) {
-        if (!is_map_of(at, kind)) {
-            *to++ = ',';
-            to = mempcpy(to, at, strcspn(at, ","));
-        }
-    }
-    *to = '\0';
-    if (revision != 0)
-        is = db_printf(db, "%s,$map.%s:%u", is, kind, revision);
-    if (strlen(is) > STORE_KINDS_BYTES_MAX - 64) /* a node's row has the list, and a head */
-        return db_fail(db, "the cluster's list of kinds and maps is full: drop a map");
-    return db_run(db,
-                  db_printf(db, "UPDATE %scluster_meta SET kinds = $2 WHERE id = $1", s->schema),
-                  DB_PARAMS(s->cluster_id, is + (is[0] == ',')));
+    const char *table = entries_table(s), *name = db_printf(db, "$map.%s", kind);
+    const char *sql =
+        revision == 0
+            ? db_printf(db, "DELETE FROM %s WHERE cluster_id = $1 AND name = $2", table)
+            : db_printf(
+                  db,
+                  "INSERT INTO %s VALUES ($1, $2, %u, (SELECT coalesce(max(place), 0) + 1 FROM %s"
+                  " WHERE cluster_id = $1)) ON CONFLICT (cluster_id, name) DO UPDATE SET number = "
+                  "excluded.number",
+                  table, revision, table);
+    return lock_kinds(s) && db_run(db, sql, DB_PARAMS(s->cluster_id, name));
 }
 
 static const char *change_mark(struct map_session *s, const char *kind)
@@ -83,33 +93,43 @@ bool nodes_announce_change(struct map_session *s, const char *kind)
 
 bool nodes_review_indexes(struct map_session *s, const struct sqlmap *map, bool locked)
 {
-    const char *list = map->in.sql == NULL ? "" : read_kinds(s, locked);
-    const char *prefix = db_printf(&s->db, "$index.%s.", map->kind);
-    for (; list != NULL && *list != '\0'; list = next_entry(list)) {
-        if (strncmp(list, prefix, strlen(prefix)) != 0)
-            continue;
-        const char *name = list + strlen(prefix);
-        return db_fail(&s->db,
-                       "kind %s has an index, which would miss the entities that the tables own. "
-                       "Remove the map's `in`, or remove the index from the code and run: "
-                       "troupe indexes drop %s %.*s",
-                       map->kind, map->kind, (int)strcspn(name, ".:,"), name);
-    }
-    return list != NULL;
+    struct db_rows rows;
+    if (map->in.sql == NULL)
+        return true;
+    if ((locked && !lock_kinds(s)) ||
+        !read_entries(s, db_printf(&s->db, "$index.%s.", map->kind), &rows))
+        return false;
+    bool has_none = rows.n == 0;
+    if (!has_none)
+        db_fail(&s->db,
+                "kind %s has an index, which would miss the entities that the tables own. "
+                "Remove the map's `in`, or remove the index from the code and run: "
+                "troupe indexes drop %s %.*s",
+                map->kind, map->kind, (int)strcspn(db_cell(&rows, 0, 0), "."),
+                db_cell(&rows, 0, 0));
+    db_rows_free(&rows);
+    return has_none;
 }
 
 bool nodes_have_kind(struct map_session *s, const char *kind, const char **meant)
 {
-    const char *list = read_kinds(s, false), *names[NAMES_MAX];
+    const char *names[NAMES_MAX];
+    struct db_rows rows;
     size_t n = 0;
-    for (; list != NULL && *list != '\0' && n < NAMES_MAX; list = next_entry(list)) {
-        names[n] = db_printf(&s->db, "%.*s", (int)strcspn(list, ":,"), list);
-        if (strcmp(names[n], kind) == 0)
-            return true;
-        n += list[0] != '$';
+    bool is_found = false;
+    *meant = NULL;
+    if (!read_entries(s, "", &rows))
+        return true;
+    for (size_t i = 0; i < rows.n; i++) {
+        const char *name = db_cell(&rows, i, 0);
+        is_found |= strcmp(name, kind) == 0;
+        if (name[0] != '$' && n < NAMES_MAX)
+            names[n++] = db_printf(&s->db, "%s", name);
     }
-    *meant = near_find(kind, names, n);
-    return list == NULL;
+    db_rows_free(&rows);
+    if (!is_found)
+        *meant = near_find(kind, names, n);
+    return is_found;
 }
 
 /* ---- the nodes' rows ---- */

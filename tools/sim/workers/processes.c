@@ -43,7 +43,8 @@ struct process {
     struct task_script *tasks;
     struct member_tasks *member_tasks;
     bool gone, hangs, leaves, is_spare;
-    bool declines; /* starts no errand until it reads `declined` */
+    bool hides_data; /* see struct release */
+    bool declines;   /* starts no errand until it reads `declined` */
     struct {
         uint64_t number, until_ns;
     } withheld[WITHHELD_MAX]; /* the latest errands that it answers late or never */
@@ -246,6 +247,11 @@ static const struct worker_hello *read_hello(struct world *w, const struct relea
 static void say_hello(struct world *w, struct process *p)
 {
     p->release = releases_on_disk(w, p->run->node->index);
+    p->release.hides_data = p->hides_data;
+    if (p->hides_data && !releases_are_recorded(w, &p->release)) {
+        end_process(p, 0);
+        return;
+    }
     struct troupe_bytes hello = write_hello(w, &p->release);
     const char *frame = arena_printf(&w->processes->event, "{\"hello\":%.*s}", (int)hello.len,
                                      (const char *)hello.data);
@@ -483,6 +489,9 @@ static bool mentions(struct troupe_bytes text, const char *words)
 static void check_refusal(const struct process *p, struct troupe_bytes why)
 {
     struct world *w = p->run->node->w;
+    w->stats.releases_refused += p->hides_data;
+    if (p->hides_data || (mentions(why, "cannot be compared") && !w->no_faults))
+        return;
     if (!mentions(why, "has state version") || !releases_is_outdated(w, &p->release))
         world_fail(w, "%s refuses a worker: %.*s", p->run->node->client, (int)why.len,
                    (const char *)why.data);
@@ -516,6 +525,8 @@ static void read_frame(struct process *p, struct troupe_bytes frame)
                     world_while(w, LEAVE_MS_MAX * WORLD_MS)); /* perhaps before all is answered */
     } else if (worker_frame_is(frame, "refused", &list)) {
         check_refusal(p, list);
+    } else if (p->hides_data && w->timeline == 0 && worker_frame_is(frame, "welcome", &list)) {
+        world_fail(w, "%s accepts code that hides data", p->run->node->client);
     }
 }
 
@@ -586,6 +597,8 @@ static void strike(struct run *run, enum fault fault)
 void processes_reload(struct run *run)
 {
     strike(run, FAULT_RELOAD);
+    if (group_is_on(run->node->w, GROUP_RELEASES))
+        start_process(run, true, RESTART_MS * WORLD_MS)->hides_data = true;
 }
 
 static void something_happens(struct world *w, void *data)

@@ -162,10 +162,22 @@ static bool has_newer_states(const char *open, const char *kind, uint32_t versio
 bool releases_is_outdated(const struct world *w, const struct release *r)
 {
     struct entered in = store_memory__enter(w->store);
-    bool outdated = has_newer_states(in.cluster->kinds_open, "meter", r->version) ||
-                    has_newer_states(in.cluster->kinds_open, "member", r->member_version);
+    bool outdated = has_newer_states(cluster_kinds(in.cluster), "meter", r->version) ||
+                    has_newer_states(cluster_kinds(in.cluster), "member", r->member_version);
     database_leave(in);
     return outdated;
+}
+
+bool releases_are_recorded(const struct world *w, const struct release *r)
+{
+    struct entered in = store_memory__enter(w->store);
+    bool is_recorded = false;
+    for (size_t i = 0; i < in.cluster->layouts_n; i++) {
+        const struct store_layout *l = &in.cluster->layouts[i].layout;
+        is_recorded |= l->saved && l->version == r->version && strcmp(l->kind, "meter") == 0;
+    }
+    database_leave(in);
+    return is_recorded;
 }
 
 bool releases_offer(const struct world *w, enum feature feature, uint64_t since_ns)

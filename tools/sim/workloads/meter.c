@@ -49,6 +49,16 @@ static void declare_method(struct json_text *t, const struct release *r, enum fe
                                        t->data[t->len - 1] == '[' ? "" : ",", methods[f].name, by));
 }
 
+/* Each release replaces a member of `notes`, and declares that. Renaming `jobs` is not declared. */
+static const char *layout_of(struct arena *arena, const struct release *r)
+{
+    return arena_printf(
+        arena,
+        "{\"removed\":[\"notes\",\"work\"],\"schema\":{\"type\":\"object\",\"properties\":{"
+        "\"%s\":{},\"notes\":{\"type\":\"object\",\"properties\":{\"n%u\":{}}}}}}",
+        r->hides_data ? "work" : "jobs", r->number);
+}
+
 static void begin_kind(struct json_text *t, const struct release *r, const char *name,
                        uint32_t version)
 {
@@ -56,8 +66,8 @@ static void begin_kind(struct json_text *t, const struct release *r, const char 
         t,
         arena_printf(t->arena,
                      ",{\"name\":\"%s\",\"state_version\":%u,\"options\":{\"idle_timeout_ms\":%u},"
-                     "\"handles\":[\"upgrade\",\"reminder\",\"sent\"],\"methods\":[",
-                     name, version, 500U << r->number % 4));
+                     "\"layout\":%s,\"handles\":[\"upgrade\",\"reminder\",\"sent\"],\"methods\":[",
+                     name, version, 500U << r->number % 4, layout_of(t->arena, r)));
 }
 
 void meter_declare(struct json_text *t, const struct release *r)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Awaitable, Callable, Coroutine, Mapping
+from collections.abc import Awaitable, Callable, Collection, Coroutine, Mapping
 from dataclasses import field
 from datetime import datetime, tzinfo
 from hashlib import blake2b
@@ -120,6 +120,7 @@ class Entity(metaclass=EntityType):
         kind: str = "",
         version: int = 0,
         renamed: Mapping[str, str] | None = None,
+        removed: Collection[str] = (),
         events: Any = None,
         idle: Duration | None = None,
         persist_interval: Duration | None = None,
@@ -136,6 +137,8 @@ class Entity(metaclass=EntityType):
         :param version: raise it when older programs would misread the state; see :meth:`upgrade`
         :param renamed: the old name of each renamed field, such as ``{"funds": "cents"}``; the
             field is still stored under that name
+        :param removed: the stored fields and collections that the class no longer needs, such as
+            ``["cents", "address.zip"]``; without it, a node takes a new field for a rename
         :param events: the type of what :meth:`publish` publishes on the entity's own topic
         :param idle: how long an unused entity stays in memory [30 minutes]
         :param persist_interval: how long ``@soon`` may wait until it saves [30 s]
@@ -167,6 +170,7 @@ class Entity(metaclass=EntityType):
             where=caller(),
             version=version,
             renamed=renamed,
+            removed=removed,
             events=events,
             limits={name: limit for name, limit in limits.items() if limit is not None},
             indexes=indexes,

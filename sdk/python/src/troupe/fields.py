@@ -10,7 +10,7 @@ from .entries.declared import Declared
 from .entries.handles import CollectionField, Log, Table
 from .faults import Mistake
 from .limits import COLLECTION_NAME_BYTES_MAX, COLLECTIONS_MAX
-from .renames import stored_names
+from .renames import removed_paths, stored_names
 from .shared_names import SHARED_FIELDS
 from .snapshots import Snapshot, depth_of, take
 from .values.classes import Makers, hints_of, maker_of_default
@@ -18,7 +18,7 @@ from .values.compiled import identity_test_of, maker_of, writer_of
 from .values.hints import hint_of
 from .values.jsontext import code, read, write
 from .values.models import with_field_info
-from .values.records import Hint, Lossy, Misfit, Record, Unsuitable, Violation
+from .values.records import Hint, Lossy, Misfit, Record, Schema, Unsuitable, Violation
 from .values.saved import check_same, write_checked, write_stored
 from .values.tags import may_have_tags, restore, with_tags
 from .values.unions import is_mutable
@@ -73,6 +73,7 @@ class Fields:
             else:
                 self._add(name, hint)
         self.renamed = stored_names(cls, [*self.members, *self.collections], mistake)
+        self.removed = removed_paths(cls, mistake)
         self._keys = {name: self.renamed.get(name, name) for name in self.members}  # in the state
         self.record = Record(self._stored(self.members), (), open=True)
         self.collection_keys = self._name_collections()
@@ -150,6 +151,15 @@ class Fields:
     def _stored(self, by_field: Mapping[str, Any]) -> dict[str, Any]:
         """Return the same values under the fields' stored names."""
         return {self._keys[name]: value for name, value in by_field.items()}
+
+    def layout(self) -> Schema:
+        """Return how the fields and collections are stored, as ``layout`` in ``hello`` has it."""
+        schema = self.record.schema()
+        for of in self.collections.values():
+            values = {"$log" if of.is_log else "$table": {"type": "array", "items": of.hint.schema}}
+            schema["properties"][of.name] = {"type": "object", "properties": values}
+        # A field also reads a member with its new name.
+        return {"language": "python", "schema": schema, "removed": [*self.removed, *self.renamed]}
 
     # ---- reading ----
 

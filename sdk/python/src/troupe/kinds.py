@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import linecache
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
@@ -62,6 +62,7 @@ class Options:
     where: tuple[str, int]  # the file and line of the class
     version: int
     renamed: Mapping[str, str] | None
+    removed: Collection[str]
     events: Any
     limits: Mapping[str, int]  # as the protocol has them
     indexes: Mapping[str, Index | None] | None
@@ -341,6 +342,7 @@ class Kind:
             "options": self.options.limits,
             "methods": [self._describe_method(method) for method in self.methods.values()],
             "state": self.fields.record.schema() | {"title": self.name},  # marks it as complete
+            "layout": self.fields.layout(),
         }
         if self.presence:
             about["watchers_table"] = True

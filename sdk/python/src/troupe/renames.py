@@ -39,6 +39,17 @@ def stored_names(
     return {field: name for name, field in owners.items() if name != field}
 
 
+def removed_paths(cls: type[Any], mistake: Callable[[str, str], Mistake]) -> list[str]:
+    """Return the paths in ``removed``, including inherited ones. Raises Mistake."""
+    paths: list[str] = []
+    for owner in reversed(cls.__mro__):
+        given: Any = getattr(vars(owner).get("__troupe_options__"), "removed", ())
+        if not isinstance(given, (list, tuple, set, frozenset)) or any(type(p) is not str for p in given):
+            raise mistake('has an invalid `removed`: expected ["old_name"]', "")
+        paths += sorted(given)
+    return paths
+
+
 def _is_valid(given: Any) -> bool:
     return issubclass(given.__class__, Mapping) and all(
         isinstance(name, str) and name.isidentifier() for name in (*given, *given.values())

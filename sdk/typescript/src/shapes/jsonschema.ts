@@ -6,8 +6,22 @@ type Json = Record<string, any>;
 const DEPTH_MAX = 12; // of objects and lists; a frame may have 128 levels of JSON
 const PARTS_MAX = 2000;
 
-/** A `request` has the plain JSON that conform.ts converts. A `stored` value has the forms of values.ts. */
-export type Form = "request" | "stored";
+/**
+ * A `request` has the plain JSON that conform.ts converts. A `stored` value has the forms of values.ts, which only examples
+ * show. A `layout` describes those forms exactly.
+ */
+export type Form = "request" | "stored" | "layout";
+
+/** Returns the JSON Schema of an object whose only member is a tag, such as `$date`. */
+export function tagged(tag: string, value: Json): Json {
+  return { type: "object", properties: { [tag]: value } };
+}
+
+const LAYOUTS: Readonly<Record<string, Json>> = {
+  date: tagged("$date", { type: "string" }),
+  bytes: tagged("$uint8array", { type: "string" }),
+  bigint: { anyOf: [tagged("$bigint", { type: "string" }), { type: "integer" }] },
+};
 
 const STORED: Readonly<Record<string, Json>> = {
   date: { format: "date-time", examples: [{ $date: "2030-12-24T18:00:00.000Z" }] },
@@ -45,6 +59,7 @@ class Writer {
   write(shape: Shape, around: readonly Shape[]): Json {
     this.parts++;
     if (this.#form === "stored" && Object.hasOwn(STORED, shape.is)) return STORED[shape.is]!;
+    if (this.#form === "layout" && Object.hasOwn(LAYOUTS, shape.is)) return LAYOUTS[shape.is]!;
     switch (shape.is) {
       case "any":
       case "nonNull":
@@ -63,6 +78,7 @@ class Writer {
         return { type: "string", format: "byte", examples: ["SGk="] };
       case "literal":
         if (shape.value === null) return { type: "null" };
+        if (typeof shape.value === "bigint" && this.#form === "layout") return LAYOUTS["bigint"]!;
         if (typeof shape.value === "bigint") return { type: "integer", const: Number(shape.value) };
         return { type: typeof shape.value, const: shape.value };
       case "union":
@@ -75,8 +91,12 @@ class Writer {
   #container(shape: ObjectShape | TupleShape | Extract<Shape, { item: Shape }>, around: readonly Shape[]): Json {
     const isList = shape.is !== "object" && shape.is !== "map";
     this.isCut ||= around.length >= this.#depth;
-    if (around.includes(shape) || around.length >= this.#depth) return { type: isList ? "array" : "object" };
+    const isLayout = this.#form === "layout";
+    if (around.includes(shape) || around.length >= this.#depth) return isLayout ? {} : { type: isList ? "array" : "object" };
     const write = (part: Shape) => this.write(part, [...around, shape]);
+    if (isLayout && shape.is === "set") return tagged("$set", { type: "array", items: write(shape.item) });
+    if (isLayout && shape.is === "map")
+      return tagged("$map", { type: "array", items: { type: "array", prefixItems: [shape.key, shape.item].map(write) } });
     switch (shape.is) {
       case "array":
       case "set": {

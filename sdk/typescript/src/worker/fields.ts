@@ -4,7 +4,7 @@ import { isPlain, put, read, writeStored } from "../values.ts";
 import { Collections } from "./collections/declared.ts";
 import { Entity } from "./entity.ts";
 import { WATCHERS } from "./presence.ts";
-import { Renames } from "./renames.ts";
+import { removedOf, Renames } from "./renames.ts";
 
 export type State = Record<string, unknown>;
 
@@ -21,6 +21,8 @@ export class Fields {
   /** The state of a new entity. Renamed fields have their stored names. */
   readonly initial: Readonly<State>;
   readonly renames: Renames;
+  /** The paths of the stored members that the class no longer needs. */
+  readonly removed: readonly string[];
   /** The fields that are tables and logs, if any. They are not part of the state. */
   readonly collections: Collections | undefined;
   /** Whether a field may hold an object: its first value is no string, number or boolean. */
@@ -37,6 +39,7 @@ export class Fields {
   /** Looks at a new entity of a class. Throws a TypeError if its fields cannot be kept. */
   constructor(title: string, made: Entity) {
     this.renames = new Renames(made.constructor, Object.keys(made));
+    this.removed = removedOf(made.constructor);
     this.collections = Collections.of(made, this.renames);
     const initial = (this.#byField = Object.assign(Object.create(null) as State, made));
     const names = Object.keys(initial);

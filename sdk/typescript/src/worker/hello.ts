@@ -4,6 +4,7 @@ import { jsonSchemaOfShape } from "../shapes/jsonschema.ts";
 import type { Shape } from "../shapes/shape.ts";
 import type { Hook, Kind, Method } from "./kind.ts";
 import { jsonSchemaLike, jsonSchemaOf, withExample } from "./jsonschema.ts";
+import { layoutOf } from "./layout.ts";
 import { takesNothing } from "./parameters.ts";
 
 // Types of calls, with the methods for which a class gets them. Reminders and timers name the method that they call.
@@ -46,6 +47,7 @@ export function describe(kind: Kind): object {
       type,
       value: schemaOf(schema, "input") ?? storedSchemaOf(kind.types?.entries.get(name)),
     })),
+    layout: layoutOf(kind),
     policy: kind.policy?.describe(),
     indexes: kind.indexes?.map((index) => index.describe()),
     history: kind.history,

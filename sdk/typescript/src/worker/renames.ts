@@ -67,3 +67,14 @@ function entriesOf(cls: object | null, title: string): [string, string][] {
     throw new TypeError(`${title} has an invalid static member: ${FORM}`);
   return [...inherited, ...own];
 }
+
+/**
+ * Returns the paths in the static `removed` of a class and its base classes. Entity does not reserve that name, so any
+ * other value is the author's own.
+ */
+export function removedOf(cls: object | null): string[] {
+  if (cls === null) return [];
+  const given: unknown = Object.getOwnPropertyDescriptor(cls, "removed")?.value;
+  const own = Array.isArray(given) ? given.filter((path) => typeof path === "string") : [];
+  return [...removedOf(Object.getPrototypeOf(cls) as object | null), ...own];
+}

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "node/kinds/interface.h"
+#include "node/kinds/kinds_impl.h"
 
 #define ROW "box:0,@00c0ffee.1700000000000.IUFAgQCoAQiYCCVAY0uQYkABAIAIrCBYCBCACACABAAIRgAEBFDAAkgE"
 
@@ -18,7 +19,8 @@ static void the_entry_keeps_its_text(void **state)
         "{\"name\":\"get\",\"keep\":\"read\"},{\"name\":\"add\",\"keep\":\"soon\","
         "\"request\":{\"type\":\"object\",\"properties\":{\"by\":{\"maximum\":9}}}}]}]}";
     static const struct troupe_kind callbacks;
-    char why[WORKER_WHY_BYTES], row[256] = "box:0";
+    char why[WORKER_WHY_BYTES];
+    struct kinds_list row = {0};
     uint8_t filter[INTERFACE_FILTER_BYTES_MAX];
     struct worker_hello hello;
     struct arena arena;
@@ -28,10 +30,10 @@ static void the_entry_keeps_its_text(void **state)
     struct interface i = {.filter = troupe_bytes(filter, interface_build(&box, 1, filter)),
                           .since_ms = 1700000000000,
                           .code = 0xc0ffee};
-    interface_write(&i, row, sizeof ROW - 1);
-    assert_string_equal(row, "box:0");
-    interface_write(&i, row, sizeof row);
-    assert_string_equal(row, ROW);
+    kinds__add(&row, troupe_bytes_of("box"), 0);
+    interface_write(&i, &row);
+    assert_string_equal(row.text, ROW);
+    free(row.text);
     arena_close(&arena);
 }
 

@@ -99,17 +99,17 @@ static void a_later_server_refuses_the_kinds(void **state)
 
 static void long_kinds_are_kept(void **state)
 {
-    static char text[STORE_KINDS_BYTES_MAX + 2];
+    enum { ENTRIES = 3000, ENTRY_BYTES = 80 };
+    static char text[ENTRIES * ENTRY_BYTES];
     struct contract_store s;
     struct contract_request q;
     bool done;
-    memset(text, 'x', STORE_KINDS_BYTES_MAX + 1);
+    size_t len = 0;
+    for (int i = ENTRIES; i > 0; i--)
+        len += (size_t)snprintf(text + len, sizeof text - len, "%sk%062d:4294967295",
+                                len == 0 ? "" : ",", i);
     bed_open(&s, *state);
     contract_must_register(&s, "a", 7);
-    assert_int_equal(set(&s, "a", 1, "", text, &done), TROUPE_EINVAL);
-    assert_int_equal(renew(&s, &q, "a", text), TROUPE_EINVAL);
-    contract_free(&q);
-    text[STORE_KINDS_BYTES_MAX] = '\0';
     assert_int_equal(set(&s, "a", 1, "", text, &done), 0);
     assert_true(done);
     assert_int_equal(renew(&s, &q, "a", text), 0);
@@ -118,10 +118,60 @@ static void long_kinds_are_kept(void **state)
     contract_close(&s);
 }
 
+static void add_layouts(struct contract_store *s, const struct store_layout *all, size_t n)
+{
+    struct contract_request q;
+    contract_init(&q, STORE_LAYOUTS_ADD);
+    q.r.u.layouts_add = (struct store_layouts_add){.all = all, .n = n};
+    assert_int_equal(contract_do(s, &q), 0);
+    contract_free(&q);
+}
+
+static void assert_record(struct contract_store *s, const char *expected)
+{
+    struct contract_request q;
+    char text[256];
+    contract_init(&q, STORE_LAYOUTS);
+    assert_int_equal(contract_do(s, &q), 0);
+    const struct store_layouts *record = &q.r.u.layouts;
+    int len = snprintf(text, sizeof text, "%s", record->kinds_open);
+    for (const struct store_layout *l = record->all; l < record->all + record->n; l++)
+        len += snprintf(text + len, sizeof text - (size_t)len, "; %s %llx v%u %s %s", l->kind,
+                        (unsigned long long)l->hash, l->version, l->saved ? "saved" : "accepted",
+                        l->text);
+    assert_string_equal(text, expected);
+    contract_free(&q);
+}
+
+static void layouts_grow_until_their_kind_is_forgotten(void **state)
+{
+    const struct store_layout first[] = {
+        {"b", 2, 0, true, "ä"}, {"a", INT64_MAX, UINT32_MAX, false, "x"}, {"c", 1, 0, false, "z"}};
+    const struct store_layout again[] = {{"b", 2, 0, false, "ä"},
+                                         {"a", INT64_MAX, UINT32_MAX, true, "x"}};
+    struct contract_store s;
+    bool done;
+    bed_open(&s, *state);
+    assert_record(&s, ""); /* the cluster does not exist yet */
+    contract_must_register(&s, "a", 7);
+    assert_int_equal(set(&s, "a", 1, "", "b:0,a:1", &done), 0);
+    add_layouts(&s, first, 3);
+    assert_record(
+        &s,
+        "b:0,a:1; a 7fffffffffffffff v4294967295 accepted x; b 2 v0 saved ä; c 1 v0 accepted z");
+    add_layouts(&s, again, 2);
+    assert_record(
+        &s, "b:0,a:1; a 7fffffffffffffff v4294967295 saved x; b 2 v0 saved ä; c 1 v0 accepted z");
+    assert_int_equal(set(&s, "a", 1, "b:0,a:1", "b:1", &done), 0);
+    assert_record(&s, "b:1; b 2 v0 saved ä; c 1 v0 accepted z");
+    contract_close(&s);
+}
+
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(kinds_go_about),
     cmocka_unit_test(kinds_are_compared_and_set),
     cmocka_unit_test(long_kinds_are_kept),
+    cmocka_unit_test(layouts_grow_until_their_kind_is_forgotten),
     cmocka_unit_test(a_later_server_refuses_the_kinds),
 };
 

@@ -89,7 +89,7 @@ static uint32_t check_flags(struct world *w, enum member_index index, const stru
 {
     struct entered in = store_memory__enter(w->store);
     const struct stored_indexes *stored = &in.cluster->indexes;
-    uint32_t revision = registered_revision(in.cluster->kinds_open, index);
+    uint32_t revision = registered_revision(cluster_kinds(in.cluster), index);
     int64_t missing_n = stored_indexes_count(stored, page->number, INDEX_KEY_MISSING, UINT32_MAX);
     int64_t stale_n = stored_indexes_count(stored, page->number, INDEX_KEY_STALE, UINT32_MAX);
     database_leave(in);

@@ -245,6 +245,8 @@ def dict_of(key: Hint, item: Hint) -> Hint:
     schema: Schema = {"type": "object", "additionalProperties": item.schema}
     if "format" in key.schema:
         schema["propertyNames"] = {"format": key.schema["format"]}
+    elif key.schema.get("type") == "integer":
+        schema["propertyNames"] = {"format": "integer"}
     writes = text if write_key and write_item else None
     return Hint(
         "an object",

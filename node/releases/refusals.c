@@ -1,0 +1,160 @@
+/* The reasons for which code is refused. Each names the stored data, and the line to add. */
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "common/base/utf8.h"
+#include "node/releases/releases_impl.h"
+
+enum { LINE_BYTES = 200, PATHS_BYTES = 130 };
+
+/* What comes before and after the value of a class's setting. */
+struct syntax {
+    const char *language, *before, *equals, *after;
+};
+
+static const struct syntax *syntax_of(const struct review_kind *k)
+{
+    static const struct syntax ALL[] = {
+        {"python", "", "=", ""},
+        {"javascript", "static ", " = ", ";"},
+        {"typescript", "static override ", " = ", ";"},
+    };
+    const char *language = json_string_value(json_object_get(k->layout, "language"));
+    size_t i = 0;
+    while (i + 1 < sizeof ALL / sizeof ALL[0] && strcmp(language, ALL[i].language) != 0)
+        i++;
+    return &ALL[i];
+}
+
+static bool is_python(const struct syntax *s)
+{
+    return s->before[0] == '\0';
+}
+
+/* Returns the advice to give a class a setting, as in "add `version=1` to the class's keywords". */
+static const char *advice(const struct syntax *s, const char *name, const char *value,
+                          char text[LINE_BYTES])
+{
+    /* Entity does not declare `removed`, so there is nothing to override. */
+    const char *before = !is_python(s) && strcmp(name, "removed") == 0 ? "static " : s->before;
+    snprintf(text, LINE_BYTES, "add `%s%s%s%.140s%s` to the class%s", before, name, s->equals,
+             value, s->after, is_python(s) ? "'s keywords" : "");
+    return text;
+}
+
+static const char *version_advice(const struct review_kind *k, char text[LINE_BYTES])
+{
+    char version[16];
+    snprintf(version, sizeof version, "%u", k->version + 1);
+    return advice(syntax_of(k), "version", version, text);
+}
+
+void refuse__for(struct review *review, const char *format, ...)
+{
+    char text[2 * WORKER_WHY_BYTES];
+    va_list args;
+    if (review->verdict == WORKER_REFUSED)
+        return;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    size_t len = utf8_cut(troupe_bytes_of(text), sizeof review->why - 1);
+    for (size_t i = 0; !utf8_is_valid(troupe_bytes(text, len)); i++) /* a name was cut */
+        text[i] = (text[i] & 0x80) != 0 ? '?' : text[i];
+    snprintf(review->why, sizeof review->why, "%.*s", (int)len, text);
+    review->verdict = WORKER_REFUSED;
+}
+
+void refuse__for_memory(struct review *review)
+{
+    refuse__for(review, "the node is out of memory");
+}
+
+static const char *fresh_start(const struct review *review)
+{
+    return review->is_development
+               ? ". To start with empty data, stop `troupe dev` and delete .troupe/"
+               : "";
+}
+
+/* Writes as many paths as fit, as a list of strings. */
+static void list_paths(json_t *paths, char text[PATHS_BYTES])
+{
+    const char *path;
+    json_t *layout;
+    size_t len = 0;
+    json_object_foreach(paths, path, layout)
+    {
+        if (len == 0 || len + strlen(path) + sizeof ", \"\"]" <= PATHS_BYTES)
+            len += (size_t)snprintf(text + len, PATHS_BYTES - len, "%s\"%.120s\"",
+                                    len == 0 ? "[" : ", ", path);
+    }
+    snprintf(text + len, PATHS_BYTES - len, "]");
+}
+
+/* Returns the added field that is most likely the new name of a stored one, or NULL. */
+static const char *find_new_name(json_t *added, const json_t *stored)
+{
+    const char *path, *first = NULL;
+    json_t *declared;
+    json_object_foreach(added, path, declared)
+    {
+        if (strchr(path, '.') != NULL)
+            continue;
+        if (layout_compare(declared, stored, NULL) != LAYOUT_MISMATCH)
+            return path;
+        first = first == NULL ? path : first;
+    }
+    return first;
+}
+
+void refuse__hidden_members(struct review *review, const struct review_kind *k, json_t *hidden,
+                            json_t *added)
+{
+    char value[PATHS_BYTES], keep[LINE_BYTES], drop[LINE_BYTES];
+    const struct syntax *s = syntax_of(k);
+    const char *old = json_object_iter_key(json_object_iter(hidden));
+    const char *new =
+        strchr(old, '.') != NULL ? NULL : find_new_name(added, json_object_get(hidden, old));
+    if (new != NULL) {
+        snprintf(value, sizeof value,
+                 is_python(s) ? "{\"%.60s\": \"%.60s\"}" : "{ %.60s: \"%.60s\" }", new, old);
+        advice(s, "renamed", value, keep);
+    } else {
+        version_advice(k, keep);
+    }
+    list_paths(hidden, value);
+    refuse__for(review,
+                "this code would hide the stored data of %s.%s: it lacks that field, and adds %s. "
+                "If you renamed it, %s%s. If you no longer need it, %s%s",
+                k->name, old, new != NULL ? new : json_object_iter_key(json_object_iter(added)),
+                keep, new != NULL ? "" : " and move it in `upgrade`",
+                advice(s, "removed", value, drop), fresh_start(review));
+}
+
+void refuse__changed_type(struct review *review, const struct review_kind *k,
+                          const struct layout_mismatch *mismatch, struct troupe_bytes id)
+{
+    char line[LINE_BYTES], where[LINE_BYTES] = "";
+    if (id.len > 0)
+        snprintf(where, sizeof where, " in %s/%.*s", k->name, (int)utf8_cut(id, 60),
+                 (const char *)id.data);
+    refuse__for(review,
+                "this code cannot read the stored data of %s.%s: it %s %s%s, but the code expects "
+                "%s. Declare a type that accepts both, or %s and convert it in `upgrade`%s",
+                k->name, mismatch->path, id.len > 0 ? "is" : "can be", mismatch->stored, where,
+                mismatch->declared, version_advice(k, line), fresh_start(review));
+}
+
+void refuse__hidden_kind(struct review *review, const struct review_kind *gone)
+{
+    char value[PATHS_BYTES], line[LINE_BYTES];
+    snprintf(value, sizeof value, "\"%s\"", gone->name);
+    refuse__for(
+        review,
+        "this code would hide the stored entities of the kind %s: no worker program "
+        "declares it, and the kind %s is new. If you renamed the class, %s. Otherwise release "
+        "the removal alone first, and run `troupe kinds forget %s`%s",
+        gone->name, review->added->name, advice(syntax_of(review->added), "kind", value, line),
+        gone->name, fresh_start(review));
+}

@@ -1,0 +1,168 @@
+/* Judges a release by the cluster's record: see README.md. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "node/releases/releases_impl.h"
+
+/* What the record has about one kind. */
+struct kind_record {
+    const struct store_layout *all;
+    size_t n;
+    bool is_open, has_saved;
+};
+
+static struct kind_record record_of(const struct store_layouts *record, const char *kind)
+{
+    uint32_t version;
+    struct kind_record r = {.is_open =
+                                kinds_find(record->kinds_open, troupe_bytes_of(kind), &version)};
+    for (size_t i = 0; i < record->n; i++) {
+        if (strcmp(record->all[i].kind, kind) != 0)
+            continue;
+        if (r.n++ == 0)
+            r.all = &record->all[i];
+        r.has_saved |= record->all[i].saved;
+    }
+    return r;
+}
+
+/* ---- names ---- */
+
+/* Returns whether `removed` lists the member, or one that contains it. */
+static bool is_removed(const json_t *removed, const char *path)
+{
+    for (size_t i = 0; i < json_array_size(removed); i++) {
+        const char *name = json_string_value(json_array_get(removed, i));
+        size_t len = name == NULL ? 0 : strlen(name);
+        if (len > 0 && strncmp(path, name, len) == 0 && (path[len] == '\0' || path[len] == '.'))
+            return true;
+    }
+    return false;
+}
+
+void verdict__by_names(struct review *review, const struct review_kind *k)
+{
+    json_t *hidden = json_object(), *added = json_object(), *layout;
+    const char *path;
+    int rc = 0;
+    json_object_foreach(k->names.hidden, path, layout) rc |=
+        is_removed(k->removed, path) ? 0 : json_object_set_nocheck(hidden, path, layout);
+    json_object_foreach(k->names.missed, path, layout) rc |=
+        json_object_get(k->names.read, path) != NULL ? 0
+                                                     : json_object_set_nocheck(added, path, layout);
+    if (rc != 0)
+        refuse__for_memory(review);
+    else if (json_object_size(hidden) > 0 && json_object_size(added) > 0)
+        refuse__hidden_members(review, k, hidden, added);
+    json_decref(hidden);
+    json_decref(added);
+}
+
+/* ---- a kind that the code has ---- */
+
+/* Finds the highest version, up to the code's, that has a saved layout. Returns false if none has.
+ */
+static bool find_saved_version(const struct kind_record *r, uint32_t most, uint32_t *version)
+{
+    bool is_found = false;
+    *version = 0;
+    for (size_t i = 0; i < r->n; i++) {
+        if (r->all[i].saved && r->all[i].version <= most && r->all[i].version >= *version) {
+            *version = r->all[i].version;
+            is_found = true;
+        }
+    }
+    return is_found;
+}
+
+/* In development, only code that has saved a state passes without a look at the states. */
+static bool was_accepted(const struct review *review, const struct review_kind *k,
+                         const struct kind_record *r)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        if (r->all[i].hash == k->hash)
+            return r->all[i].saved || !review->is_development;
+    }
+    return false;
+}
+
+/* Types of different languages say little about each other: a TypeScript number may always have
+ * been an integer. */
+static void compare_with(struct review *review, struct review_kind *k, const char *text)
+{
+    struct layout_mismatch mismatch;
+    json_t *saved = json_loads(text, 0, NULL);
+    const json_t *ours = review_fields(k->layout), *theirs = review_fields(saved);
+    enum layout_fit fit = layout_compare(ours, theirs, &mismatch);
+    bool is_certain = !review->is_development && json_equal(json_object_get(saved, "language"),
+                                                            json_object_get(k->layout, "language"));
+    if (saved == NULL || !layout_collect_names(ours, theirs, &k->names))
+        refuse__for_memory(review);
+    else if (fit == LAYOUT_MISMATCH && is_certain)
+        refuse__changed_type(review, k, &mismatch, troupe_bytes("", 0));
+    k->needs_sample |= fit != LAYOUT_READS;
+    json_decref(saved);
+}
+
+static void judge_kind(struct review *review, struct review_kind *k, const struct kind_record *r)
+{
+    uint32_t version;
+    k->has_saved = find_saved_version(r, k->version, &version);
+    k->inherits = k->has_saved && version < k->version && k->upgrades;
+    if (k->inherits || was_accepted(review, k, r))
+        return;
+    for (size_t i = 0; i < r->n; i++) {
+        if (r->all[i].saved && r->all[i].version == version && k->has_saved)
+            compare_with(review, k, r->all[i].text);
+    }
+    if (!review->is_development)
+        verdict__by_names(review, k);
+    json_object_clear(k->names.hidden); /* a sample shows which members really have data */
+    k->needs_sample |= r->is_open && (review->is_development || !r->has_saved);
+}
+
+/* ---- kinds that the code lacks ---- */
+
+static void add_gone(struct review *review, struct troupe_bytes name,
+                     const struct store_layouts *record)
+{
+    struct review_kind gone = {.needs_sample = true};
+    snprintf(gone.name, sizeof gone.name, "%.*s", (int)name.len, (const char *)name.data);
+    if (json_object_get(review->present, gone.name) != NULL)
+        return;
+    if (record_of(record, gone.name).has_saved && !review->is_development)
+        refuse__hidden_kind(review, &gone);
+    review->kinds[review->kinds_n++] = gone;
+}
+
+/* `added` is the place of a new kind, which may be the new name of one that is gone. */
+static void judge_gone(struct review *review, size_t added, const struct store_layouts *record)
+{
+    struct troupe_bytes name;
+    uint32_t version;
+    size_t n = review->kinds_n;
+    for (const char *list = record->kinds_open; kinds_next(&list, &name, &version);)
+        n++;
+    struct review_kind *kinds = realloc(review->kinds, n * sizeof *kinds);
+    if (kinds == NULL) {
+        refuse__for_memory(review);
+        return;
+    }
+    review->kinds = kinds;
+    review->added = &kinds[added];
+    for (const char *list = record->kinds_open; kinds_next(&list, &name, &version);)
+        add_gone(review, name, record);
+}
+
+void verdict__by_record(struct review *review, const struct store_layouts *record)
+{
+    size_t added = SIZE_MAX;
+    for (size_t i = 0; i < review->kinds_n && review->verdict == WORKER_UNDECIDED; i++) {
+        struct kind_record r = record_of(record, review->kinds[i].name);
+        if (!r.is_open && r.n == 0 && added == SIZE_MAX)
+            added = i;
+        judge_kind(review, &review->kinds[i], &r);
+    }
+    if (added != SIZE_MAX)
+        judge_gone(review, added, record);
+}
