@@ -4,7 +4,7 @@
  * - The *list* has the open kinds, and their policies, indexes and maps (node/kinds/kinds.h). A
  *   store keeps one row per entry. Requests carry it as the text "NAME:NUMBER,NAME:NUMBER", with
  *   distinct names of printable ASCII, without quotation marks or backslashes.
- * - The *layouts* describe the fields that a kind has had (node/releases/README.md). */
+ * - The *layouts* describe the fields that a kind has had (proto/layout/layout.h). */
 #ifndef TROUPE_STORAGE_STORE_KINDS_H
 #define TROUPE_STORAGE_STORE_KINDS_H
 

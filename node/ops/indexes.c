@@ -167,8 +167,24 @@ void ops__drop_index(struct ops *ops, struct message *m)
 
 /* ---- health ---- */
 
+static void diagnose_limit(const struct kinds *kinds, struct troubles *list)
+{
+    for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
+        bool is_full = kinds->registry->n == REGISTRY_MAX || k->registered_n == INDEX_PARTS_MAX;
+        for (size_t i = 0; is_full && k->served && i < k->def->indexes_n; i++) {
+            if (registry_find(kinds, index_number(k->def, &k->def->indexes[i])) != NULL)
+                continue;
+            troubles_add(list, CAUSE_INDEX_LIMIT, k->def->name,
+                         "%s.%s exceeds the limit of %d indexes per cluster, or %d per kind",
+                         k->def->name, k->def->indexes[i].name, REGISTRY_MAX, INDEX_PARTS_MAX);
+            return;
+        }
+    }
+}
+
 void ops__diagnose_indexes(const struct ops *ops, struct troubles *list)
 {
+    diagnose_limit(ops->kinds, list);
     char id[NAME_ID_BYTES_MAX + 1];
     size_t n;
     const struct backfill_failure *all = backfill_failures(ops->entities, &n);

@@ -123,6 +123,8 @@ const struct cause_info causes[CAUSES] = {
     [CAUSE_ROWS_CONFLICT] = {"rows_conflict", DEGRADED, "Entities conflict with their table rows",
                              "`troupe map conflicts` shows both sides and lets you choose.",
                              "Do not take these entities again before you have chosen.", "kind"},
+    [CAUSE_INDEX_LIMIT] = {"index_limit", DEGRADED, "An index cannot be built",
+                           "Remove unused indexes with `troupe indexes drop`.", "", "kind"},
     [CAUSE_INDEX_FAILING] = {"index_failing", DEGRADED, "An entity cannot be indexed",
                              "`troupe indexes` lists such entities. Fix the index's code, or "
                              "change or purge the entity.",

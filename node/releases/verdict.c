@@ -28,25 +28,13 @@ static struct kind_record record_of(const struct store_layouts *record, const ch
 
 /* ---- names ---- */
 
-/* Returns whether `removed` lists the member, or one that contains it. */
-static bool is_removed(const json_t *removed, const char *path)
-{
-    for (size_t i = 0; i < json_array_size(removed); i++) {
-        const char *name = json_string_value(json_array_get(removed, i));
-        size_t len = name == NULL ? 0 : strlen(name);
-        if (len > 0 && strncmp(path, name, len) == 0 && (path[len] == '\0' || path[len] == '.'))
-            return true;
-    }
-    return false;
-}
-
 void verdict__by_names(struct review *review, const struct review_kind *k)
 {
     json_t *hidden = json_object(), *added = json_object(), *layout;
     const char *path;
     int rc = 0;
     json_object_foreach(k->names.hidden, path, layout) rc |=
-        is_removed(k->removed, path) ? 0 : json_object_set_nocheck(hidden, path, layout);
+        layout_lists(k->removed, path) ? 0 : json_object_set_nocheck(hidden, path, layout);
     json_object_foreach(k->names.missed, path, layout) rc |=
         json_object_get(k->names.read, path) != NULL ? 0
                                                      : json_object_set_nocheck(added, path, layout);

@@ -71,5 +71,7 @@ struct layout_names {
 
 /* Adds the members of one stored layout to `names`. Returns false if out of memory. */
 bool layout_collect_names(const json_t *declared, const json_t *stored, struct layout_names *names);
+/* Returns whether a JSON array of paths has the member, or one that contains it. */
+bool layout_lists(const json_t *paths, const char *path);
 
 #endif

@@ -120,3 +120,14 @@ bool layout_collect_names(const json_t *declared, const json_t *stored, struct l
 {
     return collect(declared, stored, "", names);
 }
+
+bool layout_lists(const json_t *paths, const char *path)
+{
+    for (size_t i = 0; i < json_array_size(paths); i++) {
+        const char *name = json_string_value(json_array_get(paths, i));
+        size_t len = name == NULL ? 0 : strlen(name);
+        if (len > 0 && strncmp(path, name, len) == 0 && (path[len] == '\0' || path[len] == '.'))
+            return true;
+    }
+    return false;
+}

@@ -1,6 +1,7 @@
 /* Presents stored items to the new code, and reports its answers. */
 #include <string.h>
 
+#include "proto/layout/layout.h"
 #include "tools/cli/data/inventory.h"
 #include "tools/cli/precheck/precheck.h"
 
@@ -77,6 +78,16 @@ static const char *text_at(const json_t *array, size_t i)
     return text != NULL ? text : "";
 }
 
+/* Adds a finding, unless it is about stored data that the kind lists as `removed`. */
+static void report(struct precheck *c, struct precheck_finding f)
+{
+    const struct precheck_worker *w = precheck_find(c, f.kind);
+    const json_t *layout = w == NULL ? NULL : json_object_get(precheck_worker_kind(w, f.kind), "layout");
+    bool is_gone = strstr(f.problem, "field_gone") != NULL || strcmp(f.problem, "collection_gone") == 0;
+    if (!is_gone || !layout_lists(json_object_get(layout, "removed"), f.member))
+        precheck_report_add(&c->report, f);
+}
+
 /* Reports the findings in a result, or `f` itself if the call has failed. */
 static void report_result(struct precheck *c, const json_t *result, struct precheck_finding f)
 {
@@ -90,7 +101,7 @@ static void report_result(struct precheck *c, const json_t *result, struct prech
         f.problem = text_at(found, 0);
         f.member = text_at(found, 1);
         f.details = text_at(found, 2);
-        precheck_report_add(&c->report, f);
+        report(c, f);
     }
 }
 
@@ -131,7 +142,7 @@ void precheck_item(struct precheck *c, const struct precheck_item *item)
     struct precheck_worker *w = precheck_find(c, kind);
     if (w == NULL || (item->type == PRECHECK_ENTRY &&
                       !declares(precheck_worker_kind(w, kind), method, item->is_log))) {
-        precheck_report_add(&c->report, f);
+        report(c, f);
     } else if (item->version > version_of(w, kind)) {
         precheck_version(c, kind, item->version);
     } else if (!json_is_true(json_object_get(precheck_worker_kind(w, kind), "check"))) {

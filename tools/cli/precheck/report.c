@@ -30,7 +30,7 @@ static const struct problem {
      "Convert it in `upgrade`, or allow it in `stateSchema`."},
     {"collection_gone", true,
      "the collection has entries, but the new code does not declare it with the same type",
-     "Restore its name and type. To leave the entries unused, pass --ignore KIND.NAME."},
+     "Restore its name and type. To leave the entries unused, list it in `removed`."},
     {"map_has_in", true, "the kind cannot gain a collection or an index while its map has `in`",
      "Take all its entities with `troupe take`, then use a map without `in`."},
     {"field_mapped", true,

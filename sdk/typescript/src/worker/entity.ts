@@ -99,7 +99,10 @@ export class Entity {
   static readonly kind?: string;
   /** The state version. Increase it when older code would misread the state. See {@link Entity.upgrade}. Default: 0. */
   static readonly version: number = 0;
-  /** The old name of each renamed field, such as `{ funds: "cents" }`. The field is still stored under that name. */
+  /**
+   * The old name of each renamed field, such as `{ funds: "cents" }`. The field is still stored under that name. List the
+   * stored fields that a class no longer needs as `static removed = ["cents"]`.
+   */
   static readonly renamed?: Readonly<Record<string, string>>;
   /**
    * A method `upgradeEntry(name, value, version)` that returns the current form of an entry written by an older
