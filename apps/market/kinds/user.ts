@@ -20,6 +20,7 @@ export const forgetOrders = task(async (user: string, t): Promise<void> => {
 /** An account, under the user's login name. */
 export class User extends Entity {
   static override kind = "user";
+  static removed = ["tickets", "revision"];
   static override calls = {
     startDigest: ["durable", z.object({ zone: line })],
     stopDigest: "durable",

@@ -82,8 +82,10 @@ static const char *text_at(const json_t *array, size_t i)
 static void report(struct precheck *c, struct precheck_finding f)
 {
     const struct precheck_worker *w = precheck_find(c, f.kind);
-    const json_t *layout = w == NULL ? NULL : json_object_get(precheck_worker_kind(w, f.kind), "layout");
-    bool is_gone = strstr(f.problem, "field_gone") != NULL || strcmp(f.problem, "collection_gone") == 0;
+    const json_t *layout =
+        w == NULL ? NULL : json_object_get(precheck_worker_kind(w, f.kind), "layout");
+    bool is_gone =
+        strstr(f.problem, "field_gone") != NULL || strcmp(f.problem, "collection_gone") == 0;
     if (!is_gone || !layout_lists(json_object_get(layout, "removed"), f.member))
         precheck_report_add(&c->report, f);
 }

@@ -690,25 +690,39 @@ static void the_stored_list_says_whether_keys_are_bound(void **state)
     }
 }
 
-static void the_most_kinds_with_the_longest_names_open_with_bound_keys(void **state)
+static int no_rows(struct troupe_ctx *, const void *)
+{
+    return 0;
+}
+
+static void the_most_kinds_policies_and_indexes_with_the_longest_names_are_recorded(void **state)
 {
     (void)state;
     static char names[KINDS_MAX][NAME_KIND_BYTES_MAX + 1];
     static struct troupe_kind defs[KINDS_MAX];
+    static const struct troupe_policy policy = {0};
+    const struct troupe_index index = {.name = names[0], .rows = no_rows};
     const struct troupe_kind *all[KINDS_MAX];
     struct node_parts p;
     for (int i = 0; i < KINDS_MAX; i++) {
         snprintf(names[i], sizeof names[i], "k%062d", i);
-        defs[i] = (struct troupe_kind){.name = names[i], .state_version = UINT32_MAX, CALLBACKS};
+        defs[i] = (struct troupe_kind){.name = names[i],
+                                       .state_version = UINT32_MAX,
+                                       .policy = &policy,
+                                       .indexes = &index,
+                                       .indexes_n = 1,
+                                       CALLBACKS};
         all[i] = &defs[i];
     }
     assert_int_equal(open_kinds(&p, all, KINDS_MAX), 0);
     renewed(&p, "", NULL, 0);
     struct store_request *request = node_parts_asked_once(&p, STORE_KINDS);
+    assert_int_equal(request->u.kinds.indexes_n, REGISTRY_MAX);
     request->u.kinds.done = true;
     node_parts_answer(&p, request, 0);
-    for (int i = 0; i < KINDS_MAX; i++)
-        assert_true(p.kinds.all[i].open && p.kinds.all[i].binds_call_keys);
+    for (const struct kind *k = p.kinds.all; k < p.kinds.all + KINDS_MAX; k++)
+        assert_true(k->open && k->binds_call_keys && k->is_policy_recorded);
+    assert_true(strlen(kinds_to_tell(&p.kinds)) > (size_t)KINDS_MAX * 4 * NAME_KIND_BYTES_MAX);
     node_parts_close(&p);
 }
 
@@ -774,7 +788,7 @@ int main(void)
         cmocka_unit_test(marks_are_stored_and_outlast_a_failover),
         cmocka_unit_test(a_history_sets_the_mark_of_backlogs_too),
         cmocka_unit_test(the_stored_list_says_whether_keys_are_bound),
-        cmocka_unit_test(the_most_kinds_with_the_longest_names_open_with_bound_keys),
+        cmocka_unit_test(the_most_kinds_policies_and_indexes_with_the_longest_names_are_recorded),
         cmocka_unit_test(nodes_never_give_way_to_each_other),
         cmocka_unit_test(only_a_rule_is_limited_to_the_server_of_the_last_renewal),
     };
