@@ -67,17 +67,35 @@ export class Refused extends Error {
    */
   declare readonly refusedBy?: string;
 
-  /** Creates an error. `text` is the message for the caller. Throws a TypeError if `data` cannot be serialized. */
+  /** Creates an error. `text` is the message for the caller. A `code` or `data` that cannot be sent is dropped. */
   constructor(status: Status, text = "", options?: RefusalOptions) {
     super(text);
     this.status = status;
     checkOptionsIfObject(REFUSAL, options);
     const { code, data } = options ?? {};
     if (code === undefined && data === undefined) return;
-    if (code !== undefined && typeof code !== "string") throw new TypeError("the code of a refusal must be a string");
-    hide(this, GIVEN, { code, json: data === undefined ? undefined : write(data, "the data of a refusal") });
+    hide(this, GIVEN, encode(code, data));
     Object.assign(this, defined({ code, data }));
   }
+}
+
+/** A refusal's code, and its data as JSON. `dropped` says why either cannot be sent. */
+interface Given {
+  code?: string;
+  json?: string;
+  dropped?: { code?: string; data?: string };
+}
+
+function encode(code: unknown, data: unknown): Given {
+  const given: Given = {};
+  if (typeof code === "string") given.code = code;
+  else if (code !== undefined && code !== null) given.dropped = { code: "the code of a refusal must be a string" };
+  try {
+    if (data !== undefined) given.json = write(data, "the data of a refusal");
+  } catch (error) {
+    given.dropped = { ...given.dropped, data: error instanceof Error ? error.message : "the data of a refusal throws" };
+  }
+  return given;
 }
 
 function hide(error: Error, key: string | symbol, value: unknown): void {
@@ -108,7 +126,7 @@ export function causeOf(error: Error): Cause | undefined {
 }
 
 /** Returns the code, and the data as JSON, that were passed to the constructor of a refusal. */
-export function givenTo(error: Error): { code?: string; json?: string } | undefined {
+export function givenTo(error: Error): Given | undefined {
   return Reflect.get(error, GIVEN);
 }
 

@@ -38,12 +38,11 @@ class Refused(Exception):
 
         :param code: a name for this refusal that programs can test, of up to 64 bytes
         :param data: details, converted like a reply, of up to 2,048 bytes as JSON
+
+        A code or data that cannot be sent is dropped, and the caller's message says so.
         """
         super().__init__(text)
         self.text = str(text)  # also of `raise InvalidArgument(error)`
-        given: Any = code
-        if given is not None and not isinstance(given, str):
-            raise TypeError(f'code must be a str, such as "sold_out", not {code!r}')
         if code is not None or data is not None:
             self.__troupe_cause__ = Cause(
                 "APPLICATION", application_message=self.text, code=code, data=data

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import logging
 from typing import Any
 
 from .causes import Cause
 from .errors import Refused
 from .values.hints import hint_of_value
-from .values.jsontext import write, write_line
+from .values.jsontext import code, write, write_line
 from .values.saved import write_outgoing
 
+_logger = logging.getLogger("troupe")
+_EXPECTED = {"code": "a string", "data": "JSON"}
 _DATA_CHARACTERS_MAX = (
     64 << 10
 )  # bounds the frame; the node enforces the real limit, which is lower
@@ -18,29 +21,33 @@ _DATA_CHARACTERS_MAX = (
 def write_refusal(why: Refused, title: str) -> str:
     """Return the elements of an error that the method or task ``title`` has raised.
 
-    Raises TypeError if its data has no JSON form.
+    A code or data that cannot be sent is dropped, and the text says so.
     """
-    head, cause = f"{write(why.status)},{write_line(why.text)}", why.__troupe_cause__
-    members = {"application": _application(cause, title, with_message=why.__troupe_received__)}
+    cause, text = why.__troupe_cause__, why.text
+    application: dict[str, str | None] = {"message": None}
+    for name, value, writer in ("code", cause.code, _code), ("data", cause.data, _data):
+        try:
+            application[name] = None if value is None else writer(value, title)
+        except Exception as error:  # noqa: BLE001  # writing runs the serializers of models
+            _logger.warning("%s; it was dropped", error)
+            text += f" (its {name} was dropped: it is not {_EXPECTED[name]})"
+    if (why.__troupe_received__ or text != why.text) and cause.application_message is not None:
+        application["message"] = write_line(cause.application_message)
+    members = {"application": _object(application)}
     if why.__troupe_received__:
         members |= _passed_on(cause)
     elif cause.reason == "FAULT":
         members["reason"] = '"FAULT"'
-    return f"{head},{_object(members) or '{}'}"
+    return f"{write(why.status)},{write_line(text)},{_object(members) or '{}'}"
 
 
-def _application(cause: Cause, title: str, *, with_message: bool) -> str | None:
-    message = cause.application_message if with_message else None
-    return _object(
-        {
-            "message": None if message is None else write_line(message),
-            "code": None if cause.code is None else write_line(cause.code),
-            "data": None if cause.data is None else _data(cause.data, title),
-        }
-    )
+def _code(given: Any, title: str) -> str:
+    if not isinstance(given, str):
+        raise TypeError(f"the code of a refusal by {title} must be a str, not {code(given)}")
+    return write_line(given)
 
 
-def _data(data: Any, title: str) -> str | None:
+def _data(data: Any, title: str) -> str:
     what, hint = f"the data of a refusal by {title}", hint_of_value(data.__class__)
     text = write_outgoing(what, hint, data)
     if text is None:

@@ -712,12 +712,7 @@ class Turn:
         if isinstance(why, Misfit) and self.call.type == "call":
             result = f'["unfit",{write_line(why.text)}]'
         else:
-            try:
-                result = self._refusal(why)
-            except TypeError as error:
-                error.__traceback__ = why.__traceback__  # leads to the author's line
-                log_fault(error, "%s failed", self.method.title)
-                return self.failed(error)
+            result = self._refusal(why)
         if self.observation is not None:
             self.observation.end(why.status)
         return result

@@ -24,6 +24,7 @@ from troupe.causes import Cause
 from troupe.errors import refused
 from troupe.frames import errands_of, task_end_of
 from troupe.refusals import write_refusal
+from troupe.refusals import write_refusal
 from troupe.test import World
 from troupe.values.saved import write_outgoing
 from troupe.values.untyped import ANYTHING
@@ -185,10 +186,23 @@ class InAWorld(unittest.TestCase):
             error = self.error(self.gig.refuse_with, size)
             self.assertEqual((FailedPrecondition, "c", None), (type(error), error.code, error.data))
 
-    def test_data_without_a_json_form_is_a_bug_with_the_authors_line(self) -> None:
-        error = self.error(self.gig.refuse_with, 0)
-        self.assertIsInstance(error, Internal)
-        self.assertRegex(error.text, r"data of a refusal by Gig.refuse_with: .*refusing\.py:\d+")
+    def test_data_without_a_json_form_is_dropped_and_the_refusal_stays(self) -> None:
+        with self.assertLogs("troupe", "WARNING") as logs:
+            error = self.error(self.gig.refuse_with, 0)
+        self.assertEqual((FailedPrecondition, "c", None), (type(error), error.code, error.data))
+        note = " (its data was dropped: it is not JSON)"
+        self.assertEqual(f"{error.application_message}{note}", error.text)
+        self.assertIn("data of a refusal by Gig.refuse_with", logs.output[0])
+
+    def test_a_code_that_is_no_string_is_dropped(self) -> None:
+        number: Any = 7
+        with self.assertLogs("troupe", "WARNING"):
+            written = write_refusal(FailedPrecondition("no", code=number, data=[1]), "Gig.book")
+        self.assertEqual(
+            '"FAILED_PRECONDITION","no (its code was dropped: it is not a string)",'
+            '{"application":{"message":"no","data":[1]}}',
+            written,
+        )
 
     def test_a_callers_mistake_is_not_internal(self) -> None:
         invalid: dict[str, list[Any]] = {

@@ -18,7 +18,12 @@ export function isRefusal(thrown: unknown): thrown is Refusal {
 
 /** Returns the last elements of a `refused` result, a `refuse` effect or a `finish` message. */
 export function writeRefusal(error: Refusal): string {
-  return `${writeLine(error.status)},${writeLine(error.message)},${writeCause(error)}`;
+  let text = error.message;
+  for (const [name, why] of Object.entries(givenTo(error)?.dropped ?? {})) {
+    console.warn(`${why}; it was dropped`);
+    text += ` (its ${name} was dropped: it is not ${name === "code" ? "a string" : "JSON"})`;
+  }
+  return `${writeLine(error.status)},${writeLine(text)},${writeCause(error)}`;
 }
 
 function writeCause(error: Error): string {
@@ -28,6 +33,7 @@ function writeCause(error: Error): string {
   const given = givenTo(error);
   if (given === undefined) return "{}";
   const members = given.code === undefined ? [] : [`"code":${writeLine(given.code)}`];
+  if (given.dropped !== undefined) members.push(`"message":${writeLine(error.message)}`);
   // Data that might not fit into a frame is cut. It is still past the limit, so the node drops it and says so.
   if (given.json !== undefined)
     members.push(`"data":${given.json.length > LINE_MAX ? writeLine(given.json) : given.json}`);

@@ -5,6 +5,7 @@ import { Client, failedPrecondition, Refused, Unanswered } from "../../src/index
 import { Code } from "../../src/client/rpc.ts";
 import { Writer } from "../../src/client/wire.ts";
 import { givenTo } from "../../src/errors.ts";
+import { writeRefusal } from "../../src/worker/refusals.ts";
 import { MockNode as Gateway, open, refuse, reply } from "../browser/mock_node.ts";
 import { MockNode, type Told } from "../client_mock.ts";
 
@@ -42,9 +43,23 @@ test("a subclass keeps its own members, and does not send them", () => {
   assert.deepEqual([error.code, error.data, error.refusedBy, givenTo(error)], [409, "secret", undefined, undefined]);
 });
 
-test("a code or data that cannot be sent is an error where it is given", () => {
-  assert.throws(() => failedPrecondition("", { data: { left: NaN } }), /TypeError: the data of a refusal\.left is NaN/);
-  assert.throws(() => failedPrecondition("", { code: 7 as never }), /must be a string/);
+test("a code or data that cannot be sent is dropped, and the refusal stays", (t) => {
+  const warn = t.mock.method(console, "warn", () => {});
+  const written = (options: object): unknown => JSON.parse(`[${writeRefusal(failedPrecondition("no", options))}]`);
+  const cycle: unknown[] = [];
+  cycle.push(cycle);
+  for (const data of [{ left: NaN }, [new Error("too young")], cycle, () => {}])
+    assert.deepEqual(written({ code: "c", data }), [
+      "FAILED_PRECONDITION",
+      "no (its data was dropped: it is not JSON)",
+      { application: { code: "c", message: "no" } },
+    ]);
+  assert.match(String(warn.mock.calls[0]!.arguments[0]), /the data of a refusal\.left is NaN/);
+  assert.deepEqual(written({ code: 7, data: 1 }), [
+    "FAILED_PRECONDITION",
+    "no (its code was dropped: it is not a string)",
+    { application: { message: "no", data: 1 } },
+  ]);
 });
 
 test("the Node.js client reads the fields, and a time limit is final", async (t) => {

@@ -185,10 +185,7 @@ class Attempt:
 
     def _write_error(self, why: BaseException) -> str:
         error = why if isinstance(why, Refused) else fault(Internal(self._blame(why)))
-        try:
-            ending = write_refusal(error, self.task.name)
-        except TypeError as failure:
-            return self._write_error(failure.with_traceback(why.__traceback__))
+        ending = write_refusal(error, self.task.name)
         if self._observation:
             self._observation.end(error.status)
         return ending
