@@ -85,6 +85,21 @@ def headers(t: Tables) -> None:
     gives(t, read("errors").replace("b,c", "bc"), {"9": "bc"}, *NUMBERS, "--no-header")
 
 
+def options_override_special_names(t: Tables) -> None:
+    for option in ("state", "1"):
+        gives(t, "State,name\nNorth,Ann\n", {"North": "Ann"}, "--id", option)
+    gives(t, "state\nEast\n", {"East": None}, "--id", "state")
+    gives(t, "id,state\ns1,Ohio\n", {"s1": "Ohio"}, "--set", "name=state")
+    gives(t, "id,state,name\ns2,Ohio,Bo\n", {"s2": "Bo"}, "--skip-unknown")
+    gives(t, "id,state,title\ns3,Ohio,Cy\n", {"s3": "Cy"}, "--set", "name=title", "--skip-unknown")
+    says(t, "id,state,name\ns2,Ohio,Bo\n", 2, "column 2 (state) matches no field")
+    gives(t, 'id,state\ns4,"{""name"":""Di""}"\n', {"s4": "Di"})
+    gives(t, "name,count\nEd,1\n", {"Ed": "Ed"}, "--id", "name")
+    gives(t, "name,title\ns5,Flo\n", {"s5": "Flo"}, "--id", "name", "--set", "name=title")
+    gives(t, "id,code\nGil,s6\n", {"s6": "Gil"}, "--id", "code", "--set", "name=id")
+    gives(t, "#error,id\nE42,s7\n", {"s7": "E42"}, "--set", "name=#error")
+
+
 def stray_lines(t: Tables) -> None:
     for again in ("id,name", "ID,Name", '\ufeff"id","name"'):
         out = gives(t, f"id,name\n1,a\n{again}\n2,b\n", {"1": "a", "2": "b"})
@@ -227,7 +242,7 @@ def memory(t: Tables) -> None:
 
 
 def main() -> None:
-    parts = [headers, stray_lines, copy_text, copy_null, skipped_count, unquoted_errors]
+    parts = [headers, options_override_special_names, stray_lines, copy_text, copy_null, skipped_count, unquoted_errors]
     parts += [against_postgres, json_lines, encodings, streaming, memory]
     with tables(sys.argv[1], "postgres") as t:
         app = Path(write("app.py", APP)).resolve()

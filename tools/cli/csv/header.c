@@ -146,19 +146,62 @@ static bool take_skip(struct csv_sheet *s, const char *name)
     return column != NO_COLUMN;
 }
 
+/* Returns 0 also if one path is the beginning of the other. */
+static int compare_paths(const struct csv_field *a, const struct csv_field *b)
+{
+    int order = 0;
+    for (size_t i = 0; i < a->depth && i < b->depth && order == 0; i++)
+        order = strcmp(a->path[i], b->path[i]);
+    return order;
+}
+
+static bool is_fed(const struct csv_sheet *s, const struct csv_field *field)
+{
+    for (size_t i = 0; i < s->feeds_n; i++)
+        if (compare_paths(&s->feeds[i].field, field) == 0)
+            return true;
+    return false;
+}
+
+/* Returns whether a column can hold the whole state: no other column fills a field. */
+static bool may_be_whole_state(const struct csv_sheet *s, size_t column)
+{
+    struct csv_field field;
+    for (size_t i = 0; i < s->columns_n; i++) {
+        const struct csv_column *c = &s->columns[i];
+        if (i != column && i != s->id_column && !c->skipped && *c->name != '\0' &&
+            csv_field_find(s->schema, c->name, &field) > 0 && field.depth > 0)
+            return false;
+    }
+    return s->wishes->sets_n == 0;
+}
+
+/* The ids also fill the field of their column's name, unless another column does. */
+static void take_id_column(struct csv_sheet *s)
+{
+    struct csv_field field;
+    struct csv_column *c = &s->columns[s->id_column];
+    if (!c->used && !c->skipped && *c->name != '\0' &&
+        csv_field_find(s->schema, c->name, &field) == 1 && field.depth > 0 && !is_fed(s, &field))
+        feed(s, &field, s->id_column);
+    c->used = true;
+}
+
 /* Gives a column the field of its name, unless an option has dealt with it. */
 static bool take_column(struct csv_sheet *s, size_t i)
 {
     char near[CSV_NAME_BYTES];
     struct csv_field field;
     struct csv_column *c = &s->columns[i];
-    if (c->used || c->skipped || *c->name == '\0')
+    if (c->used || c->skipped || *c->name == '\0' || i == s->id_column)
         return true;
     size_t n = csv_field_find(s->schema, c->name, &field);
+    if (n == 1 && field.depth == 0 && !may_be_whole_state(s, i))
+        n = 0;
     if (n == 1)
         feed(s, &field, i);
     c->skipped = n == 0 && s->wishes->skip_unknown;
-    if (n == 1 || i == s->id_column || c->skipped)
+    if (n == 1 || c->skipped)
         return true;
     if (n > 1)
         return csv__complain(s, "column %zu (%.80s) matches %zu fields: use --set '%s=%.80s'",
@@ -171,15 +214,6 @@ static bool take_column(struct csv_sheet *s, size_t i)
     return csv__complain(
         s, "column %zu (%.80s) matches no field: use --set 'FIELD=%.80s', or --skip '%.80s'", i + 1,
         c->name, c->name, c->name);
-}
-
-/* Returns 0 also if one path is the beginning of the other. */
-static int compare_paths(const struct csv_field *a, const struct csv_field *b)
-{
-    int order = 0;
-    for (size_t i = 0; i < a->depth && i < b->depth && order == 0; i++)
-        order = strcmp(a->path[i], b->path[i]);
-    return order;
 }
 
 static int by_path(const void *left, const void *right)
@@ -218,6 +252,6 @@ bool csv__read_header(struct csv_sheet *s, struct csv text)
         ok = take_column(s, i) && ok;
     if (s->id_column == NO_COLUMN)
         return false;
-    s->columns[s->id_column].used = true;
+    take_id_column(s);
     return sort_feeds(s) && ok;
 }

@@ -92,7 +92,8 @@ static void describe(struct csv_sheet *s, struct line *line)
         line->names += !is_numbered(s, i, cell, &fits) && csv__is_known(s, cell);
         line->filled += *cell != '\0';
         line->begins_with_number |= i == 0 && is_number(cell);
-        line->is_error_header |= i == 0 && strcmp(cell, CSV_ERROR_COLUMN) == 0;
+        line->is_error_header |=
+            i == 0 && strcmp(cell, CSV_ERROR_COLUMN) == 0 && !csv__is_known(s, cell);
         has_id |= names(csv__id_name(s), cell);
         fitting += fits;
     }
