@@ -435,6 +435,7 @@ static int read_kind(struct reader *r, const json_t *from, const struct troupe_k
     };
     k->handles = read_handles(r, from);
     k->has_watchers_table = read_switch(r, from, "watchers_table", false);
+    k->has_varying_defaults = read_switch(r, from, "varying_defaults", false);
     k->kind.wants_watchers = (k->handles & (1U << WORKER_WATCHERS)) != 0;
     if (read_policy(r, from, k) != 0 || read_collections(r, from, &k->kind) != 0 ||
         read_indexes(r, from, &k->kind) != 0 || read_history(r, from, k) != 0 ||

@@ -144,6 +144,8 @@ void errands__take_code(struct entities *es, struct worker_entity *a)
         a->todo = has & VIEW;
     if (a->version < k->def->state_version && a->state.len > 0)
         a->todo |= has & UPGRADE;
+    if (k->worker->has_varying_defaults && a->state.len > 0 && !a->e->absent && !a->e->tabled)
+        a->todo |= UPGRADE;
     if ((had & ~has & VIEW) != 0)
         view__withdraw(es, a->e);
     errands__forget_offers(a);

@@ -23,6 +23,7 @@ from .values.saved import check_same, write_checked, write_stored
 from .values.tags import may_have_tags, restore, with_tags
 from .values.unions import is_mutable
 from .values.untyped import check_finite
+from .values.varying import filled_defaults, varying_members
 
 Blame: TypeAlias = Callable[[str, str], Mistake]  # of a text and the name of a field
 
@@ -86,6 +87,10 @@ class Fields:
         # Tells whether the mutable fields of two states are the same objects. None: there are none.
         self.same_objects = identity_test_of(mutable) if mutable else None
         self.depths = tuple((name, depth_of(self.members[name])) for name in mutable)
+        nested = {n for n, hint in self.members.items() if any(h.varies for h in hint.walk())}
+        self._varying = varying_members(cls, {name: self._given(name) for name in self.members})
+        self._varying |= {name for name in nested if self._defaults[name]()}
+        self.varies = bool(self._varying or nested)  # a default does, at any depth
         self._closed: Record | None = None  # the fields, where no others are allowed
 
     def _hint(self, name: str, annotation: Any) -> Hint:
@@ -193,6 +198,21 @@ class Fields:
         if not others:
             return entity, None
         return entity, self.without_collections(others) or None
+
+    def lacks_varying(self, state: dict[str, Any]) -> bool:
+        """Tell whether a state lacks a field whose default varies."""
+        return any(name not in state and self._keys[name] not in state for name in self._varying)
+
+    def with_varying_defaults(self, text: str) -> str | None:
+        """Return a state with all its defaults, or None if it needs none that varies."""
+        state = read(text)
+        lacks = self.lacks_varying(state)
+        try:
+            with filled_defaults() as filled:
+                entity, others = self.load(state)
+        except Misfit:
+            return None  # the next call reports this
+        return self.write(entity, others, self.violations(entity)) if lacks or filled else None
 
     def without_collections(self, state: dict[str, Any], advice: str = "") -> dict[str, Any]:
         """Return a state without members named like collections. Raises Misfit if one has data."""

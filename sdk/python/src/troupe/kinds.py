@@ -346,6 +346,8 @@ class Kind:
         }
         if self.presence:
             about["watchers_table"] = True
+        if self.fields.varies:
+            about["varying_defaults"] = True
         if self.collections:
             about["collections"] = [each.describe() for each in self.collections.values()]
         if self.indexes:

@@ -495,9 +495,9 @@ class Turn:
             return f",{write(write_rows(self.kind, self.id, state, None, tolerant=True))}"
         return self._rows_if_new() if self.effects else ""
 
-    def _keep_in_memory(self, state: str) -> str:
+    def _prepared(self, state: str, keep: str = "volatile") -> str:
         """Return the result of a call that has prepared this state."""
-        self._saved = f'["volatile",null,{state},[{",".join(self.effects)}]{self._rows(state)}]'
+        self._saved = f'["{keep}",null,{state},[{",".join(self.effects)}]{self._rows(state)}]'
         return self._saved
 
     def _write_state(self) -> str:
@@ -622,7 +622,7 @@ class Turn:
         if after is None:
             self.entity = None  # the next call starts from what is saved
             return f'["read",null,null,[{",".join(self.effects)}]{self._rows_if_new()}]'
-        return self._keep_in_memory(after)
+        return self._prepared(after)
 
     def index(self, call: ErrandCall) -> str:
         """Compute the index rows, without ``on_start``."""
@@ -645,13 +645,21 @@ class Turn:
         return f'["read",null,null,[{effect}]]'
 
     def upgrade(self, call: ErrandCall) -> str:
-        """Make a state of this class of one that an older version has saved."""
-        self.call = call
-        self.method = self.kind.own("upgrade") or self.method
-        state, self.effects = self._upgrade(self._state)
-        self._keep_in_memory(write(state))
+        """Convert an older version's state, and have the defaults that vary saved at once."""
+        self.call, self.effects = call, []
+        kind, state = self.kind, self._state
+        self.method = kind.own("upgrade") or self.method
+        fills = kind.fields.varies and not any(c.type in OFFERS for c in self.errand.calls)
+        converts = not fills or (kind.upgrades and self.errand.state_version < kind.options.version)
+        lacked = fills and kind.fields.lacks_varying(state)  # the hook may draw such a value itself
+        if converts:
+            state, self.effects = self._upgrade(state)
+        text = write(state)
+        filled = kind.fields.with_varying_defaults(text) if fills else None
+        if filled is None and not converts:
+            return '["read",null,null,[]]'
         self._state = _USED
-        return self._saved
+        return self._prepared(filled or text, "durable" if filled or lacked else "volatile")
 
     def _upgrade(self, state: Any) -> tuple[Any, list[str]]:
         """Run the class's ``upgrade``, and return the new state and the effects."""
@@ -668,7 +676,7 @@ class Turn:
         state = read(self._saved)[2] if self._state is _USED else self._state
         check_entries(self.kind.fields, call.request)
         self.effects = []
-        self._keep_in_memory(write(self.kind.fields.judge(state)))
+        self._prepared(write(self.kind.fields.judge(state)))
         self._state = _USED
         return self._saved
 
@@ -690,7 +698,7 @@ class Turn:
         state = self._write_state()
         if self.kind.view:
             self.effects.append(self._view())
-        return self._keep_in_memory(state)
+        return self._prepared(state)
 
     def _drops_offer(self) -> bool:
         """Tell whether the errand is about a state from outside, which no further call gets then."""

@@ -24,7 +24,6 @@ from troupe.causes import Cause
 from troupe.errors import refused
 from troupe.frames import errands_of, task_end_of
 from troupe.refusals import write_refusal
-from troupe.refusals import write_refusal
 from troupe.test import World
 from troupe.values.saved import write_outgoing
 from troupe.values.untyped import ANYTHING

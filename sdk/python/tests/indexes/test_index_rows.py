@@ -5,13 +5,12 @@ import json
 import logging
 import unittest
 from collections.abc import Callable
-from dataclasses import field
 from datetime import UTC, date, datetime
 from decimal import Decimal
 from http import HTTPStatus
 from typing import Any
 from unittest.mock import Mock
-from uuid import UUID, uuid4
+from uuid import UUID
 
 from troupe import Entity, Index, Log, Policy, RolesOf, durable, read
 from troupe.entity import kind_of
@@ -235,9 +234,3 @@ class Rows(unittest.TestCase):
     def test_a_property_cannot_change_the_state(self) -> None:
         kind = computing(lambda gig: gig.v.pop(), order=["p", "id"])
         self.assertIn("cannot change the fields", invoke(kind, {"v": [1]}, change())[0][1])
-
-    def test_an_unsaved_default_that_varies_is_not_indexed(self) -> None:
-        members = {"__annotations__": {"k": UUID}, "k": field(default_factory=uuid4)}
-        kind, saved = declared(members, indexes={"a": Index(by="k")}), str(uuid4())
-        self.assertIn("whose default varies", rows(kind, {}, hook("index"))[0][1])
-        self.assertEqual([saved], rows(kind, {"k": saved}, hook("index"))[0][1][0])

@@ -33,6 +33,7 @@ export function describe(kind: Kind): object {
     ],
     check: true,
     watchers_table: kind.hasPresence || undefined,
+    varying_defaults: kind.varying.length > 0 || undefined,
     options: {
       idle_timeout_ms: idle,
       persist_interval_ms: persistInterval,

@@ -23,6 +23,7 @@ import { keepingWatchers, onUnwatch, onWatch } from "./presence.ts";
 import { DefaultTypes } from "./typing/defaults.ts";
 import { type KindTypes, typesByClass } from "./typing/types.ts";
 import { Statics, unsavedField } from "./unsaved.ts";
+import { varyingFields } from "./varying.ts";
 
 const METHODS_MAX = 250;
 const TIMEOUT = 10_000;
@@ -78,6 +79,8 @@ export class Kind {
   readonly watchHook: Method | undefined;
   readonly unwatchHook: Method | undefined;
   readonly fields: Fields;
+  /** The fields whose default varies. */
+  readonly varying: readonly string[];
   readonly statics: Statics;
   readonly policy: Rules | undefined;
   /** Undefined if the kind has no index. */
@@ -111,6 +114,7 @@ export class Kind {
     }
     this.#checkStatics();
     this.fields = this.#lookAtFields();
+    this.varying = varyingFields(cls, this.fields);
     this.#lookAtRenames();
     this.#own.set("$check", checkerOf(this));
     this.#lookAtMethods();
@@ -319,6 +323,12 @@ export class Kind {
   own(name: string): Method | undefined {
     if (!this.#own.has(name)) this.#own.set(name, this.#method(name, {}));
     return this.#own.get(name);
+  }
+
+  /** Returns whether a state lacks a field whose default varies. */
+  lacksVarying(state: State | null): boolean {
+    const has = (name: string) => Object.hasOwn(state ?? {}, name);
+    return this.varying.some((name) => !has(name) && !has(this.fields.renames.stored.get(name) ?? name));
   }
 
   /** Runs `upgrade` and returns the JSON of the new state. A class with collections needs `writes` for their entries. */

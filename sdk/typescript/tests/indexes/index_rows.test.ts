@@ -215,9 +215,3 @@ test("a view that changes the entity does not change the rows", () => {
   const kind = declared(`${LIST} view() { return this.v.sort(); }`);
   assert.deepEqual(rowsOf(kind, {}, set({ v: [2, 1] })), [[[["x"], [null], { v: [2, 1] }]]]);
 });
-
-test("an unsaved default that varies is not indexed", () => {
-  const kind = declared('me = this.id; luck = Math.random(); static a = index(this, { by: "me", order: "luck" });');
-  assert.match(rowsOf(kind, {}, hook("index"))[0][0], /lacks luck, whose default varies/);
-  assert.deepEqual(rowsOf(kind, { luck: 1 }, hook("index")), [[[["7"], [1], {}]]]);
-});

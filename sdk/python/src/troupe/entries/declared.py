@@ -19,6 +19,7 @@ from ..values.jsontext import code, is_whole, read, write
 from ..values.records import Hint, Misfit, Schema
 from ..values.saved import check_same, write_checked
 from ..values.tags import restore
+from ..values.varying import filled_defaults
 
 
 @dataclass(eq=False)
@@ -37,6 +38,10 @@ class Declared:
     def depth(self) -> int:
         """How many levels of containers a value can have. 0: it cannot change in place."""
         return depth_of(self.hint)
+
+    @cached_property
+    def _varies(self) -> bool:
+        return any(part.varies for part in self.hint.walk())
 
     def describe(self) -> Schema:
         """Return the collection for ``hello``."""
@@ -77,16 +82,31 @@ class Declared:
         try:
             if version < self.version:
                 stored = self.upgraded(stored, version)
-            return self.hint.read(restore(stored) if jsontext.has_read_tag else stored)
+            if jsontext.has_read_tag:
+                stored = restore(stored)
+            return self._read_stable(key, stored) if self._varies else self.hint.read(stored)
         except Misfit as misfit:
             raise TypeError(
                 f"the saved entry {self.title}[{code(key)}] does not match its type: {misfit}; "
                 "increase the class's `version` and convert it in `upgrade_entry`"
             ) from None
 
+    def _read_stable(self, key: Any, stored: Any) -> Any:
+        """Read a value. Raises TypeError if each read would give another, since none saves it."""
+        with filled_defaults() as filled:
+            value = self.hint.read(stored)
+        for member in filled:
+            raise TypeError(
+                f"the saved entry {self.title}[{code(key)}] lacks {member}, whose default varies: "
+                "use a constant default, such as None, or increase the class's `version` and set "
+                "it in `upgrade_entry`"
+            )
+        return value
+
     def decode_all(self, rows: list[Row]) -> list[Any]:
         """Return the values of some rows as the declared type. Raises TypeError."""
-        if self.hint.read_all and self.upgrade is None and not jsontext.has_read_tag:
+        is_plain = self.upgrade is None and not jsontext.has_read_tag and not self._varies
+        if self.hint.read_all and is_plain:
             with suppress(Misfit):  # `decode` names the entry
                 return self.hint.read_all([row.value for row in rows])
         return [self.decode(row.key, row.value, row.version) for row in rows]

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Container, Mapping
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from ..faults import Mistake
@@ -67,9 +67,6 @@ class DeclaredIndex:
         hints = {field: self._hint(field) for field in self._members("fields", index.fields)}
         self.value = Record(hints, (), open=True)
         self._check_key_types()
-        used = (self.by, self.where, *self.order, *hints)
-        initial: dict[str, Any] = kind.fields.load(None)[0].__dict__
-        self._defaults = {name: value for name, value in initial.items() if name in used}
 
     def _check_key_types(self) -> None:
         if self.by and not can_group(self._annotation(self.by)):
@@ -79,15 +76,6 @@ class DeclaredIndex:
                 raise self._mistake(
                     f"`order` names {name}, whose type cannot be sorted: "
                     "use a str, a bool, an int, a float, a date or a datetime"
-                )
-
-    def check_defaults(self, entity: Any, saved: Container[str]) -> None:
-        """Raise TypeError if the rows would use an unsaved default that differs at each load."""
-        for name, default in self._defaults.items():
-            is_saved = name in saved or self._kind.fields.renamed.get(name, name) in saved
-            if not is_saved and vars(entity)[name] != default:
-                raise TypeError(
-                    f"{self.title}: the state lacks {name}, whose default varies: set it in `upgrade`"
                 )
 
     def _mistake(self, text: str) -> Mistake:

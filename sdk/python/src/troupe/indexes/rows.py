@@ -41,18 +41,13 @@ def write_rows(kind: Kind, id: str, state: str, entity: Any, *, tolerant: bool) 
     """
     noted: Before | None = None  # of a copy
     total = _Total()
-    saved: set[str] | None = None
     items: list[str] = []
     for index in kind.indexes.values():
         try:
             if entity is None or (index.has_getter and noted is None):
-                loaded = read(state)
-                saved = None if loaded is None else set(loaded)
-                entity = kind.fields.load(loaded)[0]
+                entity = kind.fields.load(read(state))[0]
                 entity._turn = _OnlyId(id)
                 noted = note(kind.fields.depths, entity.__dict__)
-            if saved is not None:
-                index.check_defaults(entity, saved)
             item = _write_item(index, entity, total)
             if index.has_getter and noted is not None and changed(noted, entity.__dict__):
                 raise TypeError(f"the properties of {index.title} cannot change the fields")

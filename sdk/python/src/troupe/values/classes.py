@@ -14,17 +14,19 @@ from inspect import getattr_static
 from types import MemberDescriptorType
 from typing import Any, TypeAlias
 
+from . import unknown
 from .compiled import list_maker_of, maker_of, test_of, writer_of
 from .derived import Derived, doubt
 from .frozen import Unfreezable, freeze
 from .hidden_types import unhide_types
 from .jsontext import show
-from .models import is_field_info, with_field_info
+from .models import KEEPER, is_field_info, with_field_info
 from .records import Hint, Lossy, Misfit, Record, Unsuitable
 from .roundtrip import same, with_trial
 from .sources import formulas_of
 from .unions import is_mutable
 from .untyped import ANYTHING
+from .varying import note_filled, varying_members
 
 Look: TypeAlias = Callable[[Any], Hint]  # returns the hint of a member's type
 Makers: TypeAlias = dict[str, Callable[[], Any]]
@@ -149,6 +151,8 @@ class _Dataclass:
                 else is_mutable(self.members[field.name])
             )
         }
+        self.varying = varying_members(kind, {field.name: field for field in fields})
+        self._validates = validates and open
         if kind not in _derivations:
             _derivations[kind] = self._derivation()
         self.derived, self.warning = _derivations[kind]
@@ -176,6 +180,7 @@ class _Dataclass:
     def others_fit(self, value: Any) -> bool:
         """Check the attributes that are no fields. Returns True, or raises Lossy."""
         held: dict[str, Any] = getattr(value, "__dict__", {})
+        ANYTHING.fits(unknown.kept(value))
         for name in held.keys() - self.members.keys() - self.late.keys() - self._computed:
             if not hasattr(self.kind, name):
                 ANYTHING.fits(held[name])
@@ -185,6 +190,7 @@ class _Dataclass:
 
     def read(self, value: Any) -> Any:
         late: dict[str, Any] = {}
+        stored = value
         if (self.late or self.derived) and value.__class__ is dict:
             late = {name: value[name] for name in self.late if name in value}
             made_here = (self.late.keys() | self._computed) - self.members.keys()
@@ -200,14 +206,39 @@ class _Dataclass:
             made = self.kind(**given)
         except ValueError as error:  # by __post_init__
             raise Misfit(str(error)) from error
-        for name, item in others.items():
-            if hasattr(made, "__dict__") and not hasattr(self.kind, name):
-                made.__dict__[name] = item
+        if self.varying:
+            note_filled(self.kind, self.varying - stored.keys())
+        if others:
+            self._keep(made, others)
+        if self._validates:
+            self._restore_typed_dicts(made, given)
         for name, item in late.items():
             self._set_late(made, name, item)
         if self.derived and late:
             self.derived.note(made)
         return made
+
+    def _keep(self, made: Any, others: Mapping[str, Any]) -> None:
+        """Keep unknown members as attributes, or else apart."""
+        apart: dict[str, Any] = {}
+        for name, item in others.items():
+            is_free = hasattr(made, "__dict__") and not hasattr(self.kind, name)
+            (made.__dict__ if is_free else apart)[name] = item
+        if apart:
+            unknown.keep(made, apart)
+
+    def _restore_typed_dicts(self, made: Any, given: dict[str, Any]) -> None:
+        """Put back the unknown members that pydantic has dropped from TypedDicts."""
+        for name in self._with_typed_dicts & given.keys():
+            KEEPER.visit(given[name], getattr(made, name), typed=True)
+
+    @cached_property
+    def _with_typed_dicts(self) -> set[str]:
+        return {
+            name
+            for name, hint in self.members.items()
+            if any("properties" in part.schema and not part.members for part in hint.walk())
+        }
 
     def _set_late(self, made: Any, name: str, item: Any) -> None:
         """Restore a field with ``init=False``. Callers from outside cannot choose its value."""
@@ -235,9 +266,11 @@ def dataclass_of(kind: type[Any], look: Look, open: bool) -> Hint:
     """Return the hint of a dataclass. If ``open``, members that it does not know are kept."""
     about = _Dataclass(kind, look, open)
     members, has_dict = about.members, kind.__dictoffset__ != 0
-    usual = f"len(v.__dict__) == {len(members)}" if has_dict else "True"
+    usual = f"len(v.__dict__) == {len(members)}" if has_dict else "not kept(v)"
     begin = f"type(v) is kind and ({'False' if about.late else usual} or others_fit(v))"
-    fits = test_of(members, begin, "v.{}", kind=kind, others_fit=about.others_fit)
+    fits = test_of(
+        members, begin, "v.{}", kind=kind, others_fit=about.others_fit, kept=unknown.kept
+    )
     derived = about.derived
     hint = Hint(
         f"an object ({kind.__name__})",
@@ -248,6 +281,7 @@ def dataclass_of(kind: type[Any], look: Look, open: bool) -> Hint:
         parts=lambda: [*members.values(), *about.late.values()],
         members=frozenset(members),
         warning=about.warning,
+        varies=bool(about.varying),
     )
     if _runs_own_code(kind):
         return with_trial(hint, f"{kind.__name__}(…) runs each time that the value is read")

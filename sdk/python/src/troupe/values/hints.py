@@ -53,9 +53,9 @@ def hint_of(hint: Any, *, open: bool) -> Hint:
 
 
 def public_hint_of(hint: Any) -> Hint:
-    """Look at the hint of a reply, whose times are written without a zone's name."""
+    """Look at the hint of a reply, which has no names of zones, and no unknown members of models."""
     found = hint_of(hint, open=True)
-    if all(part.schema.get("format") != "date-time" for part in found.walk()):
+    if not any(p.is_model or p.schema.get("format") == "date-time" for p in found.walk()):
         return found
 
     def writes(value: Any) -> str | None:
@@ -174,7 +174,7 @@ def _class(kind: type[Any], open: bool) -> Hint:
     if is_pydantic(kind) and kind.__name__ in _MOMENT_MARKERS:
         return constrained(look(datetime), datetime, [kind], open=open)
     if is_pydantic(kind):
-        return model_of(kind, look)
+        return model_of(kind, look, open)
     raise Unsuitable(f"{kind.__name__}; use {_instead(kind)}")
 
 

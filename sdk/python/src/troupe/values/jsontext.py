@@ -16,7 +16,8 @@ from typing import Any, cast
 from uuid import UUID
 
 from ..errors import TooLarge
-from . import scalars
+from . import scalars, unknown
+from .model_members import add_unknown
 
 _SHOWN_MAX = 60
 _LINE_MAX = 64 << 10
@@ -37,15 +38,31 @@ TEXT_OF: dict[type, Callable[[Any], str]] = {
 
 def stand_in(value: Any) -> Any:
     """Return what stands in JSON for a value of a type that JSON does not have."""
+    plain = _declared(value)
+    if not unknown.has_kept:
+        return plain
+    if hasattr(value, "__dataclass_fields__"):
+        return plain | {
+            name: item for name, item in unknown.kept(value).items() if name not in plain
+        }
+    if hasattr(value, "model_dump"):
+        add_unknown(plain, value)
+    return plain
+
+
+def _declared(value: Any) -> Any:
+    """Do the same, without the members that unknown.py keeps."""
     kind: type[object] = value.__class__
     if hasattr(value, "__dataclass_fields__") and not isinstance(value, type):
         held: dict[str, Any] = getattr(value, "__dict__", {})
         if hasattr(value, "__slots__"):
             held = {field.name: getattr(value, field.name) for field in fields(value)} | held
-        if len(held) <= len(value.__dataclass_fields__):
+        if len(held) <= len(value.__dataclass_fields__) and unknown.KEY not in held:
             return held
         return {
-            n: v for n, v in held.items() if not isinstance(getattr(kind, n, None), cached_property)
+            name: item
+            for name, item in held.items()
+            if name != unknown.KEY and not isinstance(getattr(kind, name, None), cached_property)
         }
     if isinstance(value, Enum):
         return value.value
@@ -74,7 +91,7 @@ def dump_model(value: Any, *, exclude_unset: bool = False) -> Any:
 
 
 def _public_stand_in(value: Any) -> Any:
-    return value.isoformat() if isinstance(value, datetime) else stand_in(value)
+    return value.isoformat() if isinstance(value, datetime) else _declared(value)
 
 
 def _with_text_keys(value: Any, default: Callable[[Any], Any]) -> Any:

@@ -7,12 +7,16 @@ from contextlib import suppress
 from importlib import import_module
 from typing import Annotated, Any, cast
 
+from . import jsontext
 from .conversions import Use, current
-from .jsontext import write
+from .jsontext import dump_model, read, write
+from .model_members import Keeper, has_varying_default
 from .records import Hint, Misfit, Schema, Unsuitable
 from .roundtrip import with_trial
 
 _UNUSED_KEYWORDS = ("$defs", "$ref", "discriminator")  # these refer to definitions
+_UNKNOWN_MEMBER = ("extra_forbidden", "unexpected_keyword_argument")
+KEEPER = Keeper(dump_model, write)
 
 
 def is_pydantic(thing: Any) -> bool:
@@ -90,14 +94,33 @@ def _note_conversions(model: Any, look: Callable[[Any], Hint]) -> None:
             look(field.annotation).fits(getattr(model, name, None))
 
 
-def model_of(kind: type[Any], look: Callable[[Any], Hint]) -> Hint:
-    """Return the hint of a model, or of a type such as ``EmailStr``."""
+def _read_stored(adapter: Any, value: Any) -> Any:
+    """Return a model with all members of a JSON value, even if its class forbids unknown ones."""
+    text = write(value)
+    try:
+        made = adapter.validate_json(text)
+    except ValueError as error:
+        findings = getattr(error, "errors", list[Any])()
+        if all(each["type"] not in _UNKNOWN_MEMBER for each in findings):
+            raise
+        made = adapter.validate_json(text, extra="ignore")
+    KEEPER.visit(read(text) if jsontext.has_read_tag else value, made)
+    return made
+
+
+def model_of(kind: type[Any], look: Callable[[Any], Hint], open: bool) -> Hint:
+    """Return the hint of a model, or of a type such as ``EmailStr``.
+
+    If ``open``, members that a model does not know are kept.
+    """
     adapter = adapter_of(kind)
     schema = schema_of(adapter) or {}
     is_model = hasattr(kind, "model_validate")
 
-    def read(value: Any) -> Any:
+    def read_value(value: Any) -> Any:
         try:
+            if open and is_model:
+                return _read_stored(adapter, value)
             return adapter.validate_json(write(value))
         except ValueError as error:
             raise misfit_of(error) from None
@@ -116,5 +139,15 @@ def model_of(kind: type[Any], look: Callable[[Any], Hint]) -> Hint:
 
     name = f"an object ({kind.__name__})" if is_model else f"of type {kind.__name__}"
     members = frozenset(schema.get("properties", ()))
-    hint = Hint(name, schema, fits, read, members=members, unbounded=True)
+    varies = is_model and has_varying_default(kind)
+    hint = Hint(
+        name,
+        schema,
+        fits,
+        read_value,
+        members=members,
+        unbounded=True,
+        is_model=is_model,
+        varies=varies,
+    )
     return with_trial(hint, "pydantic's JSON loses that, so keep it outside of the model")

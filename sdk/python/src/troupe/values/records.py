@@ -80,6 +80,8 @@ class Hint:
     constrained: bool = False  # `fits` may raise Violation
     validates: bool = False  # `fits` reads the value back, which runs its validators
     unbounded: bool = False  # values can be nested to any depth
+    is_model: bool = False  # of pydantic: even a closed hint may accept unknown members
+    varies: bool = False  # `read` may use a default that varies; see varying.py
 
     @property
     def accepts(self) -> Callable[[Any], bool]:

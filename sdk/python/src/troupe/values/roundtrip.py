@@ -14,6 +14,7 @@ from functools import cached_property, partial
 from threading import local
 from typing import Any
 
+from . import unknown
 from .conversions import current
 from .jsontext import code, read, write
 from .records import Hint, Lossy, Misfit
@@ -24,7 +25,9 @@ def _attributes(value: Any) -> dict[str, Any]:
     """Return what an instance of a dataclass or a model holds, without caches."""
     kind: type[Any] = value.__class__
     held: dict[str, Any] = dict(getattr(value, "__dict__", {}))
+    held.pop(unknown.KEY, None)
     if is_dataclass(kind):
+        held = unknown.kept(value) | held
         held |= {f.name: getattr(value, f.name) for f in fields(kind) if hasattr(value, f.name)}
     for more in ("__pydantic_extra__", "__pydantic_private__"):
         held |= getattr(value, more, None) or {}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from functools import cached_property
 from itertools import combinations
 from typing import Any
 
@@ -121,6 +122,15 @@ class _Union:
         self._passes = [exact] if exact is choices else [exact, choices]
         self._types = {c: json_types(c.schema) for hints in self._passes for c in hints}
 
+    @cached_property
+    def _keeping(self) -> dict[Hint, Hint]:
+        """The exact choices whose models would drop unknown members, with those that keep them."""
+        return {
+            exact: choice
+            for exact, choice in zip(self._passes[0], self._choices, strict=True)
+            if exact is not choice and any(part.is_model for part in exact.walk())
+        }
+
     def fits(self, value: Any) -> bool:
         lossy: Lossy | None = None
         for choice in self._choices:
@@ -150,7 +160,8 @@ class _Union:
         for choices in self._passes:
             for choice in sorted(choices, key=lambda choice: self._distance(choice, value)):
                 try:
-                    return choice.read(value)
+                    made = choice.read(value)
+                    return self._keeping[choice].read(value) if choice in self._keeping else made
                 except Misfit as misfit:
                     misfits[choice] = misfit
         given: Any = value if value.__class__ is dict else {}

@@ -2,8 +2,6 @@
 import { NAME, snake } from "../../names.ts";
 import { checkOptions } from "../../options/check.ts";
 import { INDEX } from "../../options/entities.ts";
-import { write } from "../../values.ts";
-import type { State } from "../fields.ts";
 import { jsonSchemaLike } from "../jsonschema.ts";
 import type { Kind } from "../kind.ts";
 import { type IndexOptions, isIndex, OPTIONS } from "./api.ts";
@@ -26,7 +24,6 @@ export class DeclaredIndex {
   readonly fields: readonly string[];
   /** Whether computing the rows runs the author's code. */
   readonly hasGetter: boolean;
-  readonly #usedFields: readonly string[];
   readonly #version: number;
   readonly #kind: Kind;
 
@@ -43,7 +40,6 @@ export class DeclaredIndex {
     this.where = where === undefined ? undefined : check("where", where);
     this.fields = [...new Set([fields].flat())].map((member) => check("fields", member));
     const members = [by, where, ...this.order, ...this.fields].filter((member) => member !== undefined);
-    this.#usedFields = members.filter((member) => kind.fields.has(member));
     this.hasGetter = members.some((member) => member !== "id" && !kind.fields.has(member));
     this.#version = version;
     this.#kind = kind;
@@ -64,16 +60,6 @@ export class DeclaredIndex {
   #initial(name: string): unknown {
     const { fields } = this.#kind;
     return name === "id" ? "" : fields.has(name) ? fields.initial[this.#stored(name)] : undefined;
-  }
-
-  /** Throws if the rows would use an unsaved default that differs at each load, such as `new Date()`. */
-  checkDefaults(state: State): void {
-    for (const name of this.#usedFields) {
-      if (Object.hasOwn(state, this.#stored(name)) || Object.hasOwn(state, name) || this.#initial(name) === undefined)
-        continue;
-      if (write(Reflect.get(new this.#kind.cls(), name), name) !== write(this.#initial(name), name))
-        throw new TypeError(`${this.title}: the state lacks ${name}, whose default varies: set it in \`upgrade\``);
-    }
   }
 
   /** Returns the index as `hello` has it. Renaming a field keeps the index, because its stored name counts. */

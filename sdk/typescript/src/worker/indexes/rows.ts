@@ -26,17 +26,11 @@ interface Total {
   bytes: number;
 }
 
-/** Returns the rows of all indexes, as JSON. `loaded` is the state of the entity, if that may lack fields. */
-export function writeRows(
-  indexes: readonly DeclaredIndex[],
-  entity: Entity,
-  onFailure: OnFailure,
-  loaded?: State | null,
-): string {
+/** Returns the rows of all indexes, as JSON. */
+export function writeRows(indexes: readonly DeclaredIndex[], entity: Entity, onFailure: OnFailure): string {
   const total = { rows: 0, bytes: 0 };
   const items = indexes.map((index) => {
     try {
-      if (loaded) index.checkDefaults(loaded);
       return writeItem(index, entity, total);
     } catch (thrown) {
       return onFailure(thrown);
