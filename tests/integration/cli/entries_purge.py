@@ -9,7 +9,7 @@ from tables_fixture import Tables, expect, tables, write
 CODE = """
 import time
 from typing import Any
-from troupe import Entity, Log, Table, durable, soon
+from troupe import Index, Entity, Log, Table, durable, soon
 class User(Entity):
     name: str
 class Org(Entity):
@@ -24,6 +24,14 @@ class Org(Entity):
         if id.startswith("slow"):
             time.sleep(0.7)
         self.members.delete(id)
+
+class Booking(Entity, indexes={"mine": Index(by="group")}):
+    user: str
+    seats: int
+    buyer_id: int
+    @property
+    def group(self) -> str:
+        return self.user.lower()
 """
 MAP = """-- kind: org
 -- refers: user org.owner
@@ -32,12 +40,32 @@ MAP = """-- kind: org
 UPDATE org SET owner = s.state->>'owner' FROM state s WHERE org.id = s.id;
 """
 MANY = 230  # entries: several pages of the search
+BOOKINGS = 4000  # several pages in each slice of the partitions
 
 
 def purge(t: Tables, name: str, code: int) -> dict[tuple[str, str, bool], tuple[int, list[str]]]:
     report = json.loads(t.troupe("purge", name, "--everywhere", "--yes", "--json", codes=(code,)))
     expect(f"all was searched: {report}", report["entries_not_looked_at"] is None)
-    return {(e["collection"], e["match"], e["cared_for"]): (e["entries"], sorted(e["examples"])) for e in report["entries"]}
+    return {(e["collection"] or e["in"], e["match"], e["cared_for"]): (e["entries"], sorted(e["examples"])) for e in report["entries"]}
+
+
+def states_and_indexes_are_searched(t: Tables) -> None:
+    states = {f"{n:04}": {"user": "bob"} for n in range(BOOKINGS)}
+    states |= {"a": {"user": "Ann"}, "b": {"user": "annabel"}, "c": {"seats": 41}, "d": {"buyer_id": 42}, "e": {"user": "user/cy"}}
+    t.troupe("import", "booking", write("bookings.jsonl", "\n".join(json.dumps({"id": id, "state": s}) for id, s in states.items())))
+    for name, code, wanted in (
+        ("user/ann", 4, {("index", "id", False): (1, ["a"])}),
+        ("user/cy", 4, {("state", "name", False): (1, ["e"]), ("index", "name", False): (1, ["e"])}),
+        ("user/41", 0, {("state", "number", False): (1, ["c"])}),
+        ("user/42", 4, {("state", "id", False): (1, ["d"])}),
+        ("user/an", 0, {}),
+    ):
+        found = purge(t, name, code)
+        expect(f"{name}: {found}", found == wanted)
+    found = purge(t, "user/bob", 4)
+    expect(f"each is counted once: {found}", [n for n, _ in found.values()] == [BOOKINGS, BOOKINGS])
+    said = t.troupe("purge", "user/42", "--everywhere", "--yes", codes=(4,))
+    expect(said, "1 state of booking with its id, in booking/d" in said)
 
 
 def failed_search_is_not_done(t: Tables) -> None:
@@ -76,14 +104,17 @@ def main() -> None:
 
         found = purge(t, "user/7", 4)
         expect(f"by name and by id: {found}", found == {("members", "name", False): (2, ["a"]), ("notes", "name", False): (1, ["b"]),
-                                                        ("members", "id", False): (MANY + 3, ["a", "c", "d"])})
+                                                        ("members", "id", False): (MANY + 2, ["a", "c", "d"]),
+                                                        ("members", "number", False): (1, ["d"])})
         said = t.troupe("purge", "user/é", "--everywhere", "--yes", codes=(4,))
         expect(said, "1 entry of org.members with its name, in org/a" in said and "Not searched: " in said)
+
+        states_and_indexes_are_searched(t)
 
         t.sql("CREATE TABLE org (id text PRIMARY KEY, owner text)")
         t.troupe("map", "use", write("org.sql", MAP))
         found = purge(t, "user/7", 0)
-        expect(f"the owners have forgotten the key: {found}", found["members", "id", True] == (MANY + 2, ["c", "d"]))
+        expect(f"the owners have forgotten the key: {found}", found["members", "id", True] == (MANY + 1, ["c", "d"]))
         (failed_search_is_not_done if t.postgres else each_search_has_its_own_deadline)(t)
 
         saved = f"SELECT count(*) FROM {t.own}entity WHERE kind = 'org' AND id = 'b'"

@@ -6,7 +6,7 @@
  *   2. the nodes save, so that the tables show who refers to it; these are called
  *   3. it is purged, and its rows are written
  *   4. step 2 once more, for what its last messages have brought to others meanwhile
- *   5. the rows and entries that still refer to it are counted */
+ *   5. the rows, states and entries that still refer to it are counted */
 #include "tools/map/data/forget.h"
 
 #include <stdlib.h>
@@ -115,7 +115,7 @@ static int run_with_view(struct forget *f, const struct view *view)
     if (rc != EXIT_OK)
         return rc;
     if (run_steps(f))
-        return forget__report(f, view->kinds);
+        return forget__report(f);
     db_fail(&s->db,
             "%s\n"
             "The purge is incomplete: fix the problem and run this command again.",

@@ -13,7 +13,8 @@ struct forget_subject {
     json_t *referrers;
     json_t *pending; /* by name, the unfinished entities: {status, message, kept_by_tables} */
     json_t *left;    /* rows that stay: [{table, column, rows, why, cared_for}] */
-    /* Entries that stay: [{kind, collection, match, entries, examples, cared_for}] */
+    /* Entries, states and index rows that stay: [{kind, in, collection, match, entries, examples,
+     * cared_for}] */
     json_t *entries;
     json_t *histories;      /* keys: the entities whose records are FORGET_MATCH_UNSURE */
     const char *unsearched; /* why some entries were not searched, or NULL */
@@ -43,21 +44,26 @@ static inline bool forget__is_referring(const struct refers_place *p)
 
 enum forget_match {
     FORGET_MATCH_NONE,
+    FORGET_MATCH_NUMBER, /* a number like the id, in a member whose name does not suggest one */
     FORGET_MATCH_ID,     /* the id alone, which may mean something else */
     FORGET_MATCH_NAME,   /* KIND/ID */
     FORGET_MATCH_UNSURE, /* the record of a forget call, which may have erased nothing of it */
 };
 
+enum forget_source { FORGET_IN_ENTRY, FORGET_IN_STATE, FORGET_IN_INDEX, FORGET_SOURCES_N };
+
+/* An entry, a state or an index row. */
 struct forget_entry {
-    const char *kind, *id, *collection;
+    enum forget_source source;
+    const char *kind, *id, *collection; /* the collection is "" unless the source is an entry */
     enum forget_match match;
     bool is_callable; /* false if the id has a NUL byte, which `id` shows as ? */
 };
 
 typedef void (*forget_entry_cb)(void *data, const struct forget_entry *entry);
 
-/* Calls `found` for each saved entry whose key or value mentions the subject, except in system
- * collections. `kind` selects the entries' owners; NULL means all. Each search has the whole
+/* Calls `found` for each saved state, index row and entry that mentions the subject, except in
+ * system collections. `kind` selects their owners; NULL means all. Each search has the whole
  * timeout. A failure sets s->unsearched, so that the subject is not done. */
 void forget__search_entries(struct forget *f, struct forget_subject *s, const char *kind,
                             forget_entry_cb found, void *data);
@@ -92,6 +98,6 @@ bool forget__await_rows(struct forget *f);
 /* Fills in `left`. False: see db.error. */
 bool forget__count_left(struct forget *f, struct forget_subject *s);
 /* Prints what has become of all subjects, and returns the exit code. */
-int forget__report(struct forget *f, const Troupe__Rpc__Kinds *kinds);
+int forget__report(struct forget *f);
 
 #endif

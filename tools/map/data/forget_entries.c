@@ -1,6 +1,7 @@
-/* Searches the collections and histories of other entities for a subject: see forget.h.
+/* Searches the states, indexes, collections and histories of other entities for a subject: see
+ * forget.h.
  *
- * Entries have no index by content, so the database reads all of them and returns those that
+ * These have no index by content, so the database reads all of them and returns those that
  * contain certain bytes. This file then decodes these candidates. Each query covers a slice of the
  * partitions, and the search stops between two queries when its time is over. */
 #include <ctype.h>
@@ -20,6 +21,7 @@ struct search {
     struct forget *f;
     struct troupe_bytes kind, id, name; /* of the subject */
     const char *method;                 /* searches for its records; NULL: searches for entries */
+    enum forget_source source;
     const char *sql;
     uint64_t until_ms;
     struct arena scratch;
@@ -77,13 +79,33 @@ static bool scan_number(struct search *s, struct json_scan *at)
     return troupe_bytes_equal(token, s->id) && is_integer((const char *)s->id.data);
 }
 
+/* Returns whether a member's name suggests that its number is an id of the subject's kind. */
+static bool names_id(const struct search *s, struct troupe_bytes name)
+{
+    char text[64], kind[INVENTORY_KIND_BYTES];
+    snprintf(text, sizeof text, "%.*s", (int)name.len, (const char *)name.data);
+    snprintf(kind, sizeof kind, "%.*s", (int)s->kind.len, (const char *)s->kind.data);
+    size_t len = strlen(text);
+    len -= len > 0 && text[len - 1] == 's';
+    const char *end = len >= 2 ? text + len - 2 : "";
+    bool is_word = len == 2 || (len > 2 && (end[-1] == '_' || isupper((unsigned char)*end)));
+    return strcasestr(text, kind) != NULL ||
+           (is_word && (strncasecmp(end, "id", 2) == 0 || strncasecmp(end, "by", 2) == 0));
+}
+
+static enum forget_match stronger(enum forget_match a, enum forget_match b)
+{
+    return a > b ? a : b;
+}
+
 static enum forget_match match_json(struct search *s, struct troupe_bytes json)
 {
     enum forget_match match = FORGET_MATCH_NONE;
-    struct troupe_bytes text;
+    struct troupe_bytes text = troupe_bytes_of("");
     for (struct json_scan at = json_scan(json); at.at < at.end;) {
         if (*at.at != '"') {
-            match = scan_number(s, &at) ? FORGET_MATCH_ID : match;
+            if (scan_number(s, &at))
+                match = stronger(match, names_id(s, text) ? FORGET_MATCH_ID : FORGET_MATCH_NUMBER);
             continue;
         }
         if (!json_scan_string(&at, &s->scratch, &text))
@@ -109,7 +131,7 @@ static enum forget_match match_entry(struct search *s, struct troupe_bytes key,
         match = FORGET_MATCH_NAME;
     else if (has_field(value, s->id) || troupe_bytes_equal(value, s->id))
         match = FORGET_MATCH_ID;
-    return match == FORGET_MATCH_NONE && has_word(key, s->id, false) ? FORGET_MATCH_ID : match;
+    return has_word(key, s->id, false) ? stronger(match, FORGET_MATCH_ID) : match;
 }
 
 /* ---- the record of a forget call ---- */
@@ -212,10 +234,13 @@ static void take_row(struct search *s, const struct db_rows *rows, size_t i)
     arena_rewind(&s->scratch);
     bool is_log = db_number(rows, i, IS_LOG) != 0;
     struct troupe_bytes key = from_hex(s, is_log ? "" : db_cell(rows, i, KEY));
+    if (s->source == FORGET_IN_INDEX) /* the group, which a zero ends */
+        key.len = strlen((const char *)key.data);
     struct troupe_bytes value = from_hex(s, db_cell(rows, i, VALUE));
     struct troupe_bytes id = from_hex(s, db_cell(rows, i, ID));
     struct troupe_bytes collection = from_hex(s, db_cell(rows, i, NAME));
-    struct forget_entry entry = {.match = s->method != NULL ? match_record(s, value)
+    struct forget_entry entry = {.source = s->source,
+                                 .match = s->method != NULL ? match_record(s, value)
                                                             : match_entry(s, key, value),
                                  .kind = db_cell(rows, i, KIND),
                                  .id = printable(s, id),
@@ -262,11 +287,11 @@ static bool may_be_escaped(const char *id)
 }
 
 /* Returns a condition that holds for every entry that match_entry accepts. */
-static const char *is_candidate(struct db *db, const char *id)
+static const char *is_candidate(struct db *db, const char *id, const char *has_key)
 {
     size_t len = strlen(id);
     const char *all = db_printf(
-        db, "c.low = 0 AND %s OR e.value = %s OR %s OR %s OR %s", contains(db, "e.key", id),
+        db, "%s AND %s OR e.value = %s OR %s OR %s OR %s", has_key, contains(db, "e.key", id),
         blob_of(db, id), contains(db, "e.value", db_printf(db, "/%s", id)),
         contains(db, "e.value", db_printf(db, "\"%s\"", id)),
         contains(db, "e.value", db_printf(db, "%c%s", (int)(len < 0x80 ? len : len >> 7), id)));
@@ -276,7 +301,8 @@ static const char *is_candidate(struct db *db, const char *id)
     return may_be_escaped(id) ? db_printf(db, "%s OR %s", all, contains(db, "e.value", "\\")) : all;
 }
 
-/* $2 and $3 are the slice's partitions. $4 to $6 are the last row of the previous page. */
+/* $2 and $3 are the slice's partitions. The further parameters are the last row of the previous
+ * page. */
 static const char *make_query(struct db *db, const char *kind, const char *condition)
 {
 #define QUERY(prefix, HEX, trimmed, after)                                                         \
@@ -302,18 +328,49 @@ static const char *make_query(struct db *db, const char *kind, const char *condi
         PAGE_ROWS);
 }
 
+/* Returns the query for states, which have no key, or for index rows. */
+static const char *make_row_query(struct db *db, enum forget_source source, const char *kind,
+                                  const char *id)
+{
+    bool is_sqlite = db->dialect == SQL_SQLITE;
+    const char *rows =
+        source == FORGET_IN_INDEX
+            ? db_printf(db, "%sindex_row", is_sqlite ? "troupe_" : "troupe.")
+            : db_printf(db,
+                        "(SELECT cluster_id, pid, kind, id, 0 AS number, %s AS key, state AS value"
+                        " FROM %sentity WHERE NOT deleted)",
+                        blob_of(db, ""), is_sqlite ? "" : "troupe.");
+#define ROW_QUERY(HEX, order, after)                                                               \
+    "SELECT e.pid, e.number, " HEX("e.key") ", " HEX("e.value") ", 0, e.kind, " HEX(               \
+        "e.id") ", '' FROM %s e WHERE e.cluster_id = $1 AND e.pid >= $2 AND e.pid < $3 AND "       \
+                "e.kind %s"                                                                        \
+                " AND (%s) AND (" order ") > (" after                                              \
+                ") ORDER BY e.pid, e.kind, e.id, e.number, e.key LIMIT %d"
+    return db_printf(
+        db,
+        is_sqlite ? ROW_QUERY(SQLITE_HEX, "e.pid, e.kind, hex(e.id), e.number, hex(e.key)",
+                              "CAST($4 AS int), $7, $8, CAST($5 AS int), $6")
+                  : ROW_QUERY(POSTGRES_HEX, "e.pid, e.kind, e.id, e.number, e.key",
+                              "$4, $7, decode($8, 'hex'), $5::int8, decode($6, 'hex')"),
+        rows, kind == NULL ? "IS NOT NULL" : db_printf(db, "= %s", db_literal(db, kind)),
+        is_candidate(db, id, "true"), PAGE_ROWS);
+}
+
 static bool search_slice(struct search *s, uint32_t from, uint32_t to)
 {
     struct map_session *session = &s->f->session;
     struct db *db = &session->db;
     const char *first = db_printf(db, "%u", from), *end = db_printf(db, "%u", to);
-    const char *pid = "-1", *number = "0", *key = "";
+    const char *pid = "-1", *number = "0", *key = "", *kind = "", *id = "";
     for (size_t n = PAGE_ROWS; n == PAGE_ROWS;) {
         struct db_rows rows;
         if (now_ms() >= s->until_ms)
             return db_fail(db, "the search did not finish in time; raise --timeout");
-        if (!db_query(db, s->sql, DB_PARAMS(session->cluster_id, first, end, pid, number, key),
-                      &rows))
+        const char *cluster = session->cluster_id;
+        if (!(s->source == FORGET_IN_ENTRY
+                  ? db_query(db, s->sql, DB_PARAMS(cluster, first, end, pid, number, key), &rows)
+                  : db_query(db, s->sql, DB_PARAMS(cluster, first, end, pid, number, key, kind, id),
+                             &rows)))
             return false;
         for (n = 0; n < rows.n; n++)
             take_row(s, &rows, n);
@@ -321,6 +378,8 @@ static bool search_slice(struct search *s, uint32_t from, uint32_t to)
             first = pid = db_printf(db, "%s", db_cell(&rows, n - 1, PID));
             number = db_printf(db, "%s", db_cell(&rows, n - 1, NUMBER));
             key = db_printf(db, "%s", db_cell(&rows, n - 1, KEY));
+            kind = db_printf(db, "%s", db_cell(&rows, n - 1, KIND));
+            id = db_printf(db, "%s", db_cell(&rows, n - 1, ID));
         }
         db_rows_free(&rows);
     }
@@ -330,12 +389,11 @@ static bool search_slice(struct search *s, uint32_t from, uint32_t to)
 static bool search_all(struct search *s)
 {
     struct map_session *session = &s->f->session;
-    const char *last =
-        db_value(&session->db,
-                 session->db.dialect == SQL_SQLITE
-                     ? "SELECT max(pid) FROM troupe_collection WHERE cluster_id = $1"
-                     : "SELECT max(pid) FROM troupe.collection WHERE cluster_id = $1",
-                 DB_PARAMS(session->cluster_id));
+    const char *last = db_value(&session->db,
+                                session->db.dialect == SQL_SQLITE
+                                    ? "SELECT max(pid) FROM partition WHERE cluster_id = $1"
+                                    : "SELECT max(pid) FROM troupe.partition WHERE cluster_id = $1",
+                                DB_PARAMS(session->cluster_id));
     if (last == NULL || last[0] == '\0')
         return last != NULL;
     uint32_t n = (uint32_t)strtoul(last, NULL, 10) + 1, step = n / SLICES + 1;
@@ -363,11 +421,15 @@ void forget__search_entries(struct forget *f, struct forget_subject *subject, co
                             forget_entry_cb found, void *data)
 {
     struct db *db = &f->session.db;
+    const char *id = subject->entry->id;
     const char *condition =
-        db_printf(db, "NOT %s AND (%s)", is_system(db, "\1"), is_candidate(db, subject->entry->id));
-    struct search s = {
-        .f = f, .sql = make_query(db, kind, condition), .found = found, .data = data};
-    search(&s, subject);
+        db_printf(db, "NOT %s AND (%s)", is_system(db, "\1"), is_candidate(db, id, "c.low = 0"));
+    for (enum forget_source source = 0; source < FORGET_SOURCES_N; source++) {
+        struct search s = {.f = f, .source = source, .found = found, .data = data};
+        s.sql = source == FORGET_IN_ENTRY ? make_query(db, kind, condition)
+                                          : make_row_query(db, source, kind, id);
+        search(&s, subject);
+    }
 }
 
 void forget__search_records(struct forget *f, struct forget_subject *subject,
@@ -403,18 +465,22 @@ static bool has_text(const json_t *object, const char *key, const char *text)
 
 static json_t *find_group(struct forget_subject *s, const struct forget_entry *entry)
 {
-    const char *match = entry->match == FORGET_MATCH_NAME ? "name" : "id";
+    static const char *const sources[] = {"collection", "state", "index"};
+    static const char *const matches[] = {
+        [FORGET_MATCH_NUMBER] = "number", [FORGET_MATCH_ID] = "id", [FORGET_MATCH_NAME] = "name"};
+    const char *match = matches[entry->match], *in = sources[entry->source];
     bool cared_for = entry->is_callable && forget__is_forgotten_by(s, entry->kind);
     for (size_t i = 0; i < json_array_size(s->entries); i++) {
         json_t *group = json_array_get(s->entries, i);
         if (has_text(group, "kind", entry->kind) && has_text(group, "match", match) &&
-            has_text(group, "collection", entry->collection) &&
+            has_text(group, "in", in) && has_text(group, "collection", entry->collection) &&
             json_is_true(json_object_get(group, "cared_for")) == cared_for)
             return group;
     }
-    json_t *group = db__must(json_pack("{s:s, s:o, s:s, s:i, s:[], s:b}", "kind", entry->kind,
-                                       "collection", view_text_json(entry->collection), "match",
-                                       match, "entries", 0, "examples", "cared_for", cared_for));
+    json_t *group =
+        db__must(json_pack("{s:s, s:s, s:o, s:s, s:i, s:[], s:b}", "kind", entry->kind, "in", in,
+                           "collection", view_text_json(entry->collection), "match", match,
+                           "entries", 0, "examples", "cared_for", cared_for));
     json_array_append_new(s->entries, group);
     return group;
 }
@@ -425,7 +491,7 @@ static void count_entry(void *data, const struct forget_entry *entry)
     json_t *examples = json_object_get(group, "examples"), *id = view_text_json(entry->id);
     size_t n = json_array_size(examples);
     json_integer_set(count, json_integer_value(count) + 1);
-    /* The entries of one collection are adjacent. */
+    /* The entries or rows of one entity are adjacent. */
     if (n == 0 || (n < EXAMPLES_MAX && !json_equal(json_array_get(examples, n - 1), id)))
         json_array_append(examples, id);
     json_decref(id);

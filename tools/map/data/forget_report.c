@@ -127,9 +127,14 @@ static void show_left(json_t *left)
            column[0] == '\0' ? "its own" : "by ", column, text_at(left, "why"));
 }
 
-static bool is_by_name(json_t *entries)
+static bool has(json_t *entries, const char *key, const char *text)
 {
-    return strcmp(text_at(entries, "match"), "name") == 0;
+    return strcmp(text_at(entries, key), text) == 0;
+}
+
+static bool is_left_over(json_t *entries)
+{
+    return !json_is_true(json_object_get(entries, "cared_for")) && !has(entries, "match", "number");
 }
 
 static void show_entries(json_t *entries)
@@ -139,18 +144,23 @@ static void show_entries(json_t *entries)
     json_t *examples = json_object_get(entries, "examples");
     uint64_t n = (uint64_t)json_integer_value(json_object_get(entries, "entries"));
     bool cared_for = json_is_true(json_object_get(entries, "cared_for"));
-    printf("  %-14s  %s entr%s of %s.%s with its %s, in",
-           cared_for             ? "stay"
-           : is_by_name(entries) ? "left over"
-                                 : "may refer",
-           output_number(n, number), n == 1 ? "y" : "ies", kind, text_at(entries, "collection"),
-           text_at(entries, "match"));
+    printf("  %-14s  %s ",
+           cared_for               ? "stay"
+           : is_left_over(entries) ? "left over"
+                                   : "may refer",
+           output_number(n, number));
+    if (has(entries, "in", "collection"))
+        printf("entr%s of %s.%s", n == 1 ? "y" : "ies", kind, text_at(entries, "collection"));
+    else
+        printf("%s%s of %s", has(entries, "in", "state") ? "state" : "index row", output_s(n),
+               kind);
+    printf(" with its %s, in", text_at(entries, "match"));
     for (size_t i = 0; i < json_array_size(examples) && i < EXAMPLES_SHOWN; i++)
         printf("%s %s/%s", i == 0 ? "" : ",", kind, json_string_value(json_array_get(examples, i)));
     printf("%s: %s\n", json_array_size(examples) > EXAMPLES_SHOWN ? " and others" : "",
-           cared_for             ? "retained by the forget method"
-           : is_by_name(entries) ? "remove them with a method of that kind"
-                                 : "check whether the id means this entity");
+           cared_for                       ? "retained by the forget method"
+           : has(entries, "match", "name") ? "remove them with a method of that kind"
+                                           : "if it means this entity, remove it with a method");
 }
 
 static void show_histories(const struct forget_subject *s)
@@ -210,7 +220,7 @@ static void show(struct forget *f, const struct forget_subject *s)
         show_entries(json_array_get(s->entries, i));
     show_histories(s);
     if (s->unsearched != NULL)
-        printf("  not searched    some or all entries of collections or histories: %s\n",
+        printf("  not searched    some or all states, indexes, collections or histories: %s\n",
                s->unsearched);
 }
 
@@ -226,30 +236,15 @@ static bool has_left_over(const struct forget_subject *s)
     for (size_t i = 0; i < json_array_size(s->left); i++)
         if (!json_is_true(json_object_get(json_array_get(s->left, i), "cared_for")))
             return true;
-    for (size_t i = 0; i < json_array_size(s->entries); i++) {
-        json_t *entries = json_array_get(s->entries, i);
-        if (is_by_name(entries) && !json_is_true(json_object_get(entries, "cared_for")))
+    for (size_t i = 0; i < json_array_size(s->entries); i++)
+        if (is_left_over(json_array_get(s->entries, i)))
             return true;
-    }
     return json_object_size(s->histories) > 0;
 }
 
 static bool has_dropped(const struct forget_subject *s)
 {
     return s->dropped.reminders + s->dropped.messages + s->dropped.parked > 0;
-}
-
-/* Returns the kinds whose states the tables do not show. */
-static json_t *find_unseen(const struct forget *f, const Troupe__Rpc__Kinds *kinds)
-{
-    json_t *all = json_array();
-    for (size_t i = 0; i < kinds->n_kinds; i++) {
-        const char *kind = kinds->kinds[i]->name;
-        const struct refers_map *m = refers_map_of(&f->refers, kind);
-        if (kind[0] != '$' && (m == NULL || m->map.out_n == 0))
-            json_array_append_new(all, json_string(kind));
-    }
-    return all;
 }
 
 /* Returns the names of the histories that were only reported, or NULL if there are none. */
@@ -262,7 +257,7 @@ static json_t *list_histories(const struct forget_subject *s)
     return names;
 }
 
-static void show_json(struct forget *f, const struct forget_subject *s, json_t *unseen)
+static void show_json(struct forget *f, const struct forget_subject *s)
 {
     const char *name = db_printf(&f->session.db, "%s/%s", s->entry->kind, s->entry->id);
     const struct purge_dropped *d = &s->dropped;
@@ -271,27 +266,21 @@ static void show_json(struct forget *f, const struct forget_subject *s, json_t *
             ? NULL
             : json_pack("{s:I, s:I, s:I}", "reminders", (json_int_t)d->reminders, "messages",
                         (json_int_t)d->messages, "parked", (json_int_t)d->parked);
-    view_print_json(stdout,
-                    json_pack("{s:s, s:b, s:b, s:I, s:O, s:O, s:O, s:O, s:o, s:o*, s:o*, s:o*}",
-                              "entity", name, "purged", s->purged, "done", is_done(f, s),
-                              "forgotten_by", (json_int_t)(f->unreached ? 0 : count_done(s)),
-                              "pending", s->pending, "left", s->left, "kinds_not_looked_at", unseen,
-                              "entries", s->entries, "entries_not_looked_at",
-                              s->unsearched == NULL ? json_null() : view_text_json(s->unsearched),
-                              "histories_not_looked_at", f->has_history ? json_true() : NULL,
-                              "histories_to_check", list_histories(s), "dropped", dropped));
+    view_print_json(
+        stdout, json_pack("{s:s, s:b, s:b, s:I, s:O, s:O, s:O, s:o, s:o*, s:o*, s:o*}", "entity",
+                          name, "purged", s->purged, "done", is_done(f, s), "forgotten_by",
+                          (json_int_t)(f->unreached ? 0 : count_done(s)), "pending", s->pending,
+                          "left", s->left, "entries", s->entries, "entries_not_looked_at",
+                          s->unsearched == NULL ? json_null() : view_text_json(s->unsearched),
+                          "histories_not_looked_at", f->has_history ? json_true() : NULL,
+                          "histories_to_check", list_histories(s), "dropped", dropped));
 }
 
-static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n)
+static void show_last_word(const struct forget *f, size_t open_n)
 {
     char done[OUTPUT_NUMBER_BYTES], all[OUTPUT_NUMBER_BYTES];
-    size_t n = json_array_size(unseen);
-    for (size_t i = 0; i < n; i++)
-        printf("%s%s%s", i == 0 ? "Not searched (no map with `out`): the states of " : ", ",
-               json_string_value(json_array_get(unseen, i)), i + 1 == n ? ".\n" : "");
-    printf(
-        "Not searched: unmapped fields of states, and entries of collections that have neither the "
-        "name nor the id as a string or JSON number.\n");
+    printf("Not searched: pending messages, and data that has neither the name nor the id as a "
+           "string or JSON number.\n");
     if (f->has_history)
         printf("A history is cleared only if its entity is known to have referred to it. Other "
                "histories can name it until their records expire.\n");
@@ -301,22 +290,20 @@ static void show_last_word(const struct forget *f, json_t *unseen, size_t open_n
         printf("The purge is incomplete: fix the problems above and run this command again.\n");
 }
 
-int forget__report(struct forget *f, const Troupe__Rpc__Kinds *kinds)
+int forget__report(struct forget *f)
 {
-    json_t *unseen = find_unseen(f, kinds);
     size_t open_n = 0;
     bool left_over = false;
     for (const struct forget_subject *s = f->subjects; s < f->subjects + f->n; s++) {
         open_n += !is_done(f, s);
         left_over |= has_left_over(s);
         if (f->order.common.json)
-            show_json(f, s, unseen);
+            show_json(f, s);
         else if (f->order.again == NULL || !is_done(f, s) || has_left_over(s) || has_dropped(s))
             show(f, s);
     }
     if (!f->order.common.json)
-        show_last_word(f, unseen, open_n);
-    json_decref(unseen);
+        show_last_word(f, open_n);
     if (open_n > 0)
         return f->unreached ? EXIT_UNREACHED : EXIT_ANSWERED;
     return left_over ? EXIT_DISAGREED : EXIT_OK;
