@@ -46,7 +46,7 @@ def listed(t: Tables, *words: str) -> Any:
 def check_reminders(t: Tables) -> None:
     expect("the table says what it leaves out", "and 100 more" in run(t, "reminders", "box/a"))
     expect("JSON has all reminders", len({r["name"] for r in listed(t, "reminders", "box/a")["reminders"]}) == MANY)
-    run(t, "export", "--all", "--fresh", "backup")
+    run(t, "export", "--all", "--drop-pending", "backup")
     expect("an export has all reminders", pathlib.Path("backup/pending.ndjson").read_text().count('"ring"') == MANY)
 
 

@@ -35,7 +35,7 @@ def fresh_saves_on_all_nodes(t: Tables) -> None:
 
 def export(t: Tables) -> None:
     t.troupe("call", "user/7", "set_profile", '{"name": "Late"}')
-    out = t.troupe("export", "--all", "--fresh", "all")
+    out = t.troupe("export", "--all", "all")
     expect("what is left out is said: " + out, all(word in out for word in ("600 states", "owned by SQL tables", "reminders", "request ids")))
     expect("the last change is in it", "Late" in read("all/user.jsonl"))
     expect("the files", sorted(os.listdir("all")) == ["manifest.json", "user.jsonl", "venue.jsonl"])

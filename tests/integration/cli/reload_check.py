@@ -123,7 +123,7 @@ def release(node, changes, code=CODE):
 
 def check_findings(node):
     offline = ("--export", "export", "--worker", WORKER)
-    troupe(node, 0, "export", "--all", "export")
+    troupe(node, 0, "export", "--all", "--drop-pending", "export")
     before = troupe(node, 0, "export", "account")
     expect(troupe(node, 0, "reload", "--check", cwd="/"), "Checked 2 states, 1 reminder and 1 message: 0 errors.\n")
 

@@ -54,7 +54,7 @@ def tools_ignore_backlogs(site: Site) -> None:
         assert sorted(r["id"] for r in records if "id" in r) == ["keys", "large", "small"], records
         assert "collection" not in export.read_text(), records
         directory = site.folder / ("old" if cli is OLD else "new")
-        new.troupe("export", "--all", str(directory), cli=cli)
+        new.troupe("export", "--all", *([] if cli is OLD else ["--drop-pending"]), str(directory), cli=cli)
         pending = (directory / "pending.ndjson").read_text()
         assert (pending.count('"take"'), pending.count('"ring"')) == (LARGE, LARGE), pending[:1000]
         new.troupe("import", str(directory), cli=cli)

@@ -24,8 +24,10 @@ struct export
     struct inventory all;
     struct manifest manifest;
     struct progress progress;
-    bool fresh;
+    bool drops_pending, is_saved;
     struct pending_file pending;
+    uint64_t pending_n; /* reminders, tasks and messages */
+    char pending_example[INVENTORY_KIND_BYTES + 4 * INVENTORY_ID_BYTES];
     /* Of the states that are being fetched. */
     const char *kind;
     struct export_writer writer;
@@ -105,16 +107,31 @@ static bool put_reserved(struct export *x, ProtobufCBinaryData id)
     return true;
 }
 
+/* Counts the entity's pending work, except for the SDKs' own reminders, whose names begin with $.
+ */
+static void note_pending(struct export *x, const Troupe__Rpc__ExportedEntity *e)
+{
+    uint32_t n = e->pending_total;
+    for (size_t i = 0; i < e->n_pending && n > 0; i++)
+        n -= e->pending[i]->to.len == 0 && e->pending[i]->name.len > 0 &&
+             e->pending[i]->name.data[0] == '$';
+    if (n > 0 && x->pending_n == 0)
+        snprintf(x->pending_example, sizeof x->pending_example, "%s/%.*s", x->kind, (int)e->id.len,
+                 (const char *)e->id.data);
+    x->pending_n += n;
+    pending_file_add(&x->pending, x->kind, e);
+}
+
 static bool put(void *data, const Troupe__Rpc__ExportedEntity *e)
 {
     struct export *x = data;
+    note_pending(x, e);
     if (e->deleted)
         return !e->reserved || put_reserved(x, e->id);
     struct manifest_kind *k = open_file(x, false, &x->writer.file);
     if (k == NULL || !export_put_entity(&x->writer, &x->all, k->kind, e))
         return false;
     k->entries += x->writer.entries_n;
-    pending_file_add(&x->pending, k->kind, e);
     k->entities++;
     return true;
 }
@@ -163,7 +180,7 @@ static int walk(struct export *x)
     int rc = EXIT_OK;
     progress_init(&x->progress, !x->all.common->json, now_ms());
     x->progress.what = "states";
-    while (rc == EXIT_OK && !x->all.ended) {
+    while (rc == EXIT_OK && !x->all.ended && (x->drops_pending || x->pending_n == 0)) {
         Troupe__Rpc__List *page = inventory_next(&x->all, &rc);
         if (page == NULL)
             break;
@@ -176,58 +193,59 @@ static int walk(struct export *x)
     return rc;
 }
 
-static bool put_if_deleted(void *data, const char *kind, const Troupe__Rpc__ExportedEntity *e)
+/* ---- pending work ---- */
+
+static int refuse_pending(const struct export *x, const char *entity)
 {
-    if (e->deleted)
-        pending_file_add(data, kind, e);
-    return true;
+    char why[sizeof x->pending_example + 320];
+    snprintf(why, sizeof why,
+             "%s has pending messages, reminders or tasks, which an export would lose. Let them "
+             "finish (see `troupe outbox`, `troupe reminders` and `troupe tasks`), or move "
+             "everything with `troupe-node copy`. To export without them, add --drop-pending",
+             entity);
+    return view_refuse(TROUPE_FAILED_PRECONDITION, why, x->all.common->json);
 }
 
-/* Adds the messages of deleted entities, which the walk leaves out, and closes the file. */
-static int finish_pending(struct export *x, int rc)
+/* Fails if messages are on their way. One that arrives during the walk could be in neither file. */
+static int check_outbox(struct export *x)
 {
-    bool more;
-    if (rc == EXIT_OK)
-        rc = pending_fetch_senders(&x->all, &more, &x->pending, put_if_deleted);
-    int error = pending_file_close(&x->pending);
-    return rc == EXIT_OK && error != 0 ? fail(PENDING_FILE, strerror(error)) : rc;
+    int rc = EXIT_OK;
+    Troupe__Rpc__Planned *planned = (Troupe__Rpc__Planned *)(void *)inventory_ask(
+        &x->all, "planned", NULL, &troupe__rpc__planned__descriptor, &rc);
+    if (planned == NULL)
+        return rc;
+    if (planned->n_entities > 0)
+        rc = refuse_pending(x, planned->entities[0]->entity);
+    troupe__rpc__planned__free_unpacked(planned, NULL);
+    return rc;
+}
+
+/* Empties the folder, so that the command can be repeated. */
+static void remove_files(const struct export *x)
+{
+    char path[PATH_MAX];
+    for (size_t i = 0; i < x->manifest.kinds_n; i++)
+        unlink(manifest_path(&x->manifest, &x->manifest.kinds[i], path));
+    snprintf(path, sizeof path, "%s/" PENDING_FILE, x->manifest.folder);
+    unlink(path);
 }
 
 /* ---- the last word ---- */
 
-/* Returns what is said of messages between entities that are not executed yet. */
-static const char *say_messages(struct export *x, char *text, size_t size)
-{
-    char number[OUTPUT_NUMBER_BYTES];
-    struct view view;
-    uint64_t n = 0;
-    Troupe__Rpc__Planned *planned = (Troupe__Rpc__Planned *)(void *)view_call(
-        x->all.client, "planned", NULL, &troupe__rpc__planned__descriptor,
-        x->all.common->timeout_ms, &view);
-    if (planned == NULL)
-        return "pending messages: see `troupe outbox`";
-    for (size_t i = 0; i < planned->n_entities; i++)
-        n += planned->entities[i]->messages;
-    snprintf(text, size, "pending messages: %s%s now (`troupe outbox`)",
-             planned->more ? "more than " : "", output_number(n, number));
-    troupe__rpc__planned__free_unpacked(planned, NULL);
-    return text;
-}
-
 static void tell(struct export *x)
 {
     const struct manifest *m = &x->manifest;
-    char number[OUTPUT_NUMBER_BYTES], messages[160];
+    char number[OUTPUT_NUMBER_BYTES], pending[96];
+    snprintf(pending, sizeof pending, "pending messages, reminders and tasks: %s",
+             output_number(x->pending_n, number));
     const char *left_out[] = {
         "entities owned by SQL tables (`troupe map`): dump the tables, or `troupe take` them first",
-        "reminders: the kind must schedule them again on import",
-        "unfinished tasks: see `troupe tasks`",
-        say_messages(x, messages, sizeof messages),
+        pending,
         "request ids: a call that is retried in the new cluster runs again",
         "which entities were deleted or purged, apart from reserved ids of kinds without a map",
-        x->fresh ? NULL : "unsaved changes: --fresh saves them first",
+        "unsaved changes: some node could not save them",
     };
-    size_t left_n = sizeof left_out / sizeof left_out[0] - x->fresh;
+    size_t left_n = sizeof left_out / sizeof left_out[0] - x->is_saved;
     uint64_t n = manifest_entities(m);
     if (x->all.common->json) {
         json_t *kinds = json_object(), *reserved = json_object(), *left = json_array();
@@ -256,7 +274,7 @@ static void tell(struct export *x)
         printf("  %s\n", left_out[i]);
 }
 
-int export_all(struct connection *connection, const char *folder, bool fresh)
+int export_all(struct connection *connection, const char *folder, bool drops_pending)
 {
     char why[CSV_WHY_BYTES];
     struct view view;
@@ -264,17 +282,27 @@ int export_all(struct connection *connection, const char *folder, bool fresh)
                                .common = connection->common,
                                .kind = "",
                                .with_reserved = true,
-                               .pending = true,
-                               .must_save = !fresh},
+                               .pending = true},
                        .pending.folder = folder,
                        .manifest.folder = folder,
-                       .fresh = fresh};
+                       .drops_pending = drops_pending};
     int rc = make_folder(folder);
     if (rc != EXIT_OK)
         return rc;
-    if (fresh && !fresh_save(x.all.client, x.all.common->timeout_ms, &view))
+    x.is_saved = fresh_save(x.all.client, x.all.common->timeout_ms, &view);
+    if (!x.is_saved && !drops_pending)
         return view_show_error(&view, x.all.common->json, stdout, stderr);
-    rc = finish_pending(&x, walk(&x));
+    rc = drops_pending ? EXIT_OK : check_outbox(&x);
+    if (rc == EXIT_OK)
+        rc = walk(&x);
+    int error = pending_file_close(&x.pending);
+    if (rc == EXIT_OK && error != 0)
+        rc = fail(PENDING_FILE, strerror(error));
+    if (rc == EXIT_OK && x.pending_n > 0 && !drops_pending) {
+        remove_files(&x);
+        manifest_close(&x.manifest);
+        return refuse_pending(&x, x.pending_example);
+    }
     if (rc == EXIT_OK && !manifest_write(&x.manifest, why))
         rc = fail(folder, why);
     if (rc == EXIT_OK)

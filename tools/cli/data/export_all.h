@@ -4,7 +4,8 @@
 
 #include "tools/cli/common/connect.h"
 
-/* Returns the exit code. fresh: the nodes save first. */
-int export_all(struct connection *connection, const char *folder, bool fresh);
+/* Has the nodes save, writes the folder and returns the exit code. Fails if work is pending, or if
+ * changes cannot be saved, unless drops_pending is set. */
+int export_all(struct connection *connection, const char *folder, bool drops_pending);
 
 #endif

@@ -37,7 +37,7 @@ static const char about_export[] =
     "Examples:\n"
     "  troupe export venue > venues.jsonl\n"
     "  troupe export venue --after 42 >> venues.jsonl   # resume\n"
-    "  troupe export --all --fresh DIR                  # all kinds, for troupe import DIR";
+    "  troupe export --all DIR                          # all kinds, for troupe import DIR";
 
 static const char epilogue[] =
     "If the command stops early, it prints the --after value with which to resume.\n"
@@ -49,7 +49,7 @@ struct listing {
     struct common common;
     const char *command, *after;
     const char *folder; /* of --all */
-    bool fresh;
+    bool fresh, drop_pending;
     struct export_writer writer;
     int (*print)(struct listing *l, const Troupe__Rpc__List *page);
     uint32_t limit, n; /* 0: all; how many have been printed */
@@ -198,7 +198,7 @@ static int show(struct connection *connection, void *data)
     struct view view;
     l->all.client = connection->client;
     if (l->folder != NULL)
-        return export_all(connection, l->folder, l->fresh);
+        return export_all(connection, l->folder, l->drop_pending);
     if (l->fresh && !fresh_save(connection->client, l->common.timeout_ms, &view))
         return view_show_error(&view, l->common.json, stdout, stderr);
     if (!l->common.json && l->print == list_page)
@@ -220,6 +220,9 @@ static int run(const char *command, const char *about, int argc, char **argv,
     bool exports = print == export_page, all = false;
     const struct option options[] = {
         FLAG_OPTION("all", &all, "export all kinds to the new directory DIR, with checksums"),
+        FLAG_OPTION("drop-pending", &l.drop_pending,
+                    "with --all: leave out pending messages, reminders and tasks,\n"
+                    "and changes that cannot be saved, instead of failing"),
         FLAG_OPTION("fresh", &l.fresh, "save pending changes first; requires the operate role"),
         TEXT_OPTION("after", &l.after, "ID",
                     "start after this id, which need not exist; KIND/ID also\n"
@@ -229,12 +232,14 @@ static int run(const char *command, const char *about, int argc, char **argv,
     };
     const struct usage usage =
         USAGE(command, exports ? "[OPTION]... KIND | --all DIR" : "[OPTION]... KIND", 1, 1,
-              &l.common, exports ? options : options + 1);
+              &l.common, exports ? options : options + 2);
     int rc = options_parse(&usage, argc, argv, arguments, &n);
     if (rc != OPTIONS_GO_ON)
         return rc;
     if (all && (l.after != NULL || l.limit > 0))
         return usage_error(command, "--after and --limit cannot be combined with --all");
+    if (l.drop_pending && !all)
+        return usage_error(command, "--drop-pending requires --all");
     l.folder = all ? arguments[0] : NULL;
     if (all)
         return command_connect(&usage, show, &l);
