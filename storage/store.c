@@ -1,7 +1,9 @@
 /* See store.h. The scheme of the url chooses the implementation; everything else is theirs. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "storage/contents.h"
 #include "storage/copy.h"
 #include "storage/maintenance.h"
 #include "storage/request.h"
@@ -168,4 +170,68 @@ int store_drop_cluster(const char *url, const char *cluster,
                        char errmsg[STORE_ERRMSG_BYTES])
 {
     return maintenance(url, cluster, maintenance_drop, report, data, errmsg);
+}
+
+struct contents_query {
+    bool is_sqlite;
+    enum store_contents found;
+};
+
+/* Sets *yes to whether the statement returns 1. */
+static int ask(const struct maintenance_db *db, const char *sql, bool *yes,
+               char errmsg[STORE_ERRMSG_BYTES])
+{
+    char *value = db->execute(db->db, sql, errmsg);
+    int rc = value == NULL ? TROUPE_EUNAVAILABLE : 0;
+    *yes = value != NULL && strcmp(value, "1") == 0;
+    free(value);
+    return rc;
+}
+
+static int read_contents(const struct maintenance_db *db, const char *cluster,
+                         store_report_cb report, void *data, char errmsg[STORE_ERRMSG_BYTES])
+{
+    struct contents_query *q = data;
+    const char *schema = q->is_sqlite ? "" : "troupe.";
+    char name[2 * STORE_NAME_BYTES_MAX + 1], sql[sizeof name + 192];
+    bool has_schema = true, has_cluster = false, has_entities = false;
+    size_t n = 0;
+    (void)report;
+    for (; *cluster != '\0' && n + 2 < sizeof name; name[n++] = *cluster++)
+        if (*cluster == '\'')
+            name[n++] = '\'';
+    name[n] = '\0';
+    int rc = q->is_sqlite
+                 ? 0
+                 : ask(db, "SELECT count(to_regclass('troupe.entity'))", &has_schema, errmsg);
+    snprintf(sql, sizeof sql, "SELECT 1 FROM %scluster_meta c WHERE name = '%s'", schema, name);
+    if (rc == 0 && has_schema)
+        rc = ask(db, sql, &has_cluster, errmsg);
+    n = strlen(sql);
+    snprintf(sql + n, sizeof sql - n,
+             " AND EXISTS (SELECT 1 FROM %sentity WHERE cluster_id = c.id)", schema);
+    if (rc == 0 && has_cluster)
+        rc = ask(db, sql, &has_entities, errmsg);
+    if (has_cluster)
+        q->found = has_entities ? STORE_HAS_ENTITIES : STORE_HAS_NO_ENTITIES;
+    return rc;
+}
+
+static void report_nothing(void *data, const char *line)
+{
+    (void)data, (void)line;
+}
+
+int store_read_contents(const char *url, const char *cluster, enum store_contents *contents,
+                        char errmsg[STORE_ERRMSG_BYTES])
+{
+    const struct scheme *scheme = find_scheme(url, errmsg);
+    if (scheme == NULL)
+        return TROUPE_EINVAL;
+    struct contents_query q = {.is_sqlite = scheme->open == store_sqlite_open};
+    bool exists = scheme->maintenance != NULL && store_find(url, errmsg) != TROUPE_EUNAVAILABLE;
+    int rc =
+        exists ? scheme->maintenance(url, cluster, read_contents, report_nothing, &q, errmsg) : 0;
+    *contents = q.found;
+    return rc;
 }

@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "node/shell/last_store.h"
 #include "node/shell/log/log.h"
 #include "node/shell/node_impl.h"
 #include "node/shell/system/clock.h"
@@ -70,6 +71,8 @@ static void on_serves(void *data, bool serves)
         node__remove_ready_file(n);
         return;
     }
+    if (!n->ready)
+        last_store_note(n->config);
     n->ready = true;
     security_look_at_kinds(&n->security);
     log_line(LOG_LEVEL_INFO, "ready", "address", n->bound, "advertised", n->advertised, "name",

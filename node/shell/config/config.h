@@ -50,6 +50,7 @@ struct config {
     char task_worker[CONFIG_TEXT_BYTES];
     uint64_t task_grace_ms;
     char ready_file[CONFIG_TEXT_BYTES], run_folder[CONFIG_TEXT_BYTES];
+    char data_folder[CONFIG_TEXT_BYTES];
     char log_level[CONFIG_TEXT_BYTES];
     char log_file[CONFIG_TEXT_BYTES];
     char log_format[CONFIG_TEXT_BYTES];

@@ -152,6 +152,9 @@ const struct config_option CONFIG_OPTIONS[] = {
     {"guardian", CONFIG_BOOL, AT(guardian), "on", 0, 0, NULL,
      "run the node under a supervisor process, the guardian, which restarts it immediately after a "
      "crash"},
+    {"data-folder", CONFIG_TEXT, AT(data_folder), "", 0, 1000, NULL,
+     "folder in which the node notes its store and cluster. It then refuses to start on another "
+     "store that is empty. `troupe start` sets it to its data directory"},
     {"run-folder", CONFIG_TEXT, AT(run_folder), "", 0, 1000, NULL,
      "directory in which the trail, crash diagnostics and the last hour of metrics outlive the "
      "guardian. Use a separate tmpfs directory for each node (default: none)"},

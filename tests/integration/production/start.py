@@ -147,6 +147,56 @@ def mistakes_are_named():
         assert code == 2 and cause in said and "hunter2" not in said, (variables, code, said)
 
 
+def an_env_file_rules_out_sqlite():
+    Path("src").mkdir()
+    Path("src/app.py").write_text(APP)
+    for name, text in [
+        (".env", "\ufeffDATABASE_URL=postgres://shop:hunter2@db/shop\r\n"),
+        (".env.production", "A=1\n export TROUPE_STORE = 'postgres://shop:hunter2@db/shop'"),
+    ]:
+        Path(name).write_text(text)
+        for file in ("app.py", "src/app.py"):
+            code, said = run("start", file)
+            assert code == 2 and f"{name} sets" in said and "hunter2" not in said, (code, said)
+        Path(name).unlink()
+    assert not list(Path().rglob("troupe.db"))
+    Path(".env").write_text('# DATABASE_URL=postgres://db\nDATABASE_URL=""\nDATABASE_URL_2=x\n')
+
+
+def it_never_forgets_its_data(database):
+    Path("moving").mkdir()
+    os.chdir("moving")
+    Path("app.py").write_text(APP)
+    url = database.url()
+    shared = {"DATABASE_URL": url, "TROUPE_SECRET": SECRET, "TROUPE_CLUSTER": "moving"}
+    alone = {"TROUPE_SECRET": SECRET, "TROUPE_CLUSTER": "moving"}
+
+    def adds(variables, expected):
+        with Started(**variables) as app:
+            assert app.ready().operate("call", "shop/1", "add") == expected
+            app.stop()
+
+    def refuses(variables, advice, *options):
+        code, said = run("start", "app.py", *options, PORT=str(free_port()), **variables)
+        assert code == 2 and "is empty" in said and advice in said, (variables, code, said)
+
+    adds(alone, "1")
+    refuses(alone | {"TROUPE_CLUSTER": "other"}, "TROUPE_CLUSTER")
+    refuses(alone, "troupe-data", "--data", "elsewhere")
+    Path("troupe-data/store").unlink()  # an earlier release wrote no note
+    refuses(shared, "troupe-node copy")
+    source = "sqlite:troupe-data/troupe.db"
+    copy = [BUILD / "bin/troupe-node", "copy", "--cluster", "moving", "--from", source, "--to", url]
+    subprocess.run(copy, check=True, timeout=DEADLINE_S)
+    adds(shared, "2")
+    for path in Path("troupe-data").glob("troupe.db*"):
+        path.unlink()
+    refuses(alone, "restore DATABASE_URL")
+    refuses(shared | {"TROUPE_CLUSTER": "other"}, "TROUPE_CLUSTER")
+    assert not Path("troupe-data/troupe.db").exists()
+    adds(shared, "3")
+
+
 def without_variables_it_is_closed():
     with Started() as app:
         assert app.ready().node == "127.0.0.1:7700"
@@ -311,8 +361,11 @@ def main():
             with Postgres(work) as database:
                 cluster(database)
                 a_backend_uses_certificates(database)
+            with tempfile.TemporaryDirectory() as other, Postgres(other) as empty:
+                it_never_forgets_its_data(empty)
             return
         mistakes_are_named()
+        an_env_file_rules_out_sqlite()
         without_variables_it_is_closed()
         it_serves_the_project()
         it_converts_typescript_pages()

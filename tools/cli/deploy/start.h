@@ -18,6 +18,7 @@ struct start {
     struct node_command given; /* on the command line */
     struct node_command node;
     char default_data[PROJECT_PATH_BYTES], acl[PROJECT_PATH_BYTES], web[START_URL_BYTES];
+    char earlier_data[PROJECT_PATH_BYTES];
     char store[START_URL_BYTES], secret_file[START_URL_BYTES];
     char http[START_ADDRESS_BYTES], listen[START_ADDRESS_BYTES], advertise[START_ADDRESS_BYTES];
     char name[64];

@@ -26,9 +26,8 @@ static size_t parent_len(const char *folder, size_t len)
     return is_name ? begin : len;
 }
 
-/* Writes the path of `name`, so many levels above the file's folder. Returns whether it exists. */
-static bool has_above(const struct project *p, unsigned levels, const char *name,
-                      char path[PROJECT_PATH_BYTES])
+bool project_has_above(const struct project *p, unsigned levels, const char *name,
+                       char path[PROJECT_PATH_BYTES])
 {
     static const char up[] = "../../../../../../../../";
     _Static_assert(sizeof up > 3 * DEPTH_MAX, "a path can lead up to any root");
@@ -47,7 +46,7 @@ static bool is_marked_as_root(const struct project *p, unsigned levels)
     static const char *const marks[] = {"package.json", "pyproject.toml", "requirements.txt"};
     char path[PROJECT_PATH_BYTES];
     for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++) {
-        if (has_above(p, levels, marks[i], path) && access(path, F_OK) == 0)
+        if (project_has_above(p, levels, marks[i], path) && access(path, F_OK) == 0)
             return true;
     }
     return false;
@@ -128,7 +127,7 @@ int project_open_data(const struct project *p, const char *folder, mode_t mode)
 
 bool project_has(const struct project *p, const char *name, char path[PROJECT_PATH_BYTES])
 {
-    return has_above(p, 0, name, path);
+    return project_has_above(p, 0, name, path);
 }
 
 bool project_find_acl(const struct project *p, char path[PROJECT_PATH_BYTES])
@@ -137,7 +136,7 @@ bool project_find_acl(const struct project *p, char path[PROJECT_PATH_BYTES])
     struct stat about;
     path[0] = '\0';
     for (unsigned levels = 0; levels <= p->depth; levels++) {
-        if (!has_above(p, levels, "acl", found) ||
+        if (!project_has_above(p, levels, "acl", found) ||
             (stat(found, &about) == 0 && S_ISDIR(about.st_mode)))
             continue;
         if (path[0] != '\0') {
@@ -155,5 +154,5 @@ bool project_has_pages(const struct project *p, unsigned levels, const char *nam
 {
     char index[64];
     snprintf(index, sizeof index, "%s/index.html", name);
-    return has_above(p, levels, index, path) && has_above(p, levels, name, path);
+    return project_has_above(p, levels, index, path) && project_has_above(p, levels, name, path);
 }

@@ -50,6 +50,9 @@ bool project_find_worker(struct project *project, bool strict);
 int project_open_data(const struct project *project, const char *folder, mode_t mode);
 /* Writes the path of `name` beside the file. Returns whether it exists; says nothing. */
 bool project_has(const struct project *project, const char *name, char path[PROJECT_PATH_BYTES]);
+/* Does the same so many levels above the file's directory. */
+bool project_has_above(const struct project *project, unsigned levels, const char *name,
+                       char path[PROJECT_PATH_BYTES]);
 /* Writes the path of the project's file `acl`, or "" if it has none. Fails if it has two. */
 bool project_find_acl(const struct project *project, char path[PROJECT_PATH_BYTES]);
 /* Returns whether the directory `name`, so many levels above the file's, has an index.html, and
