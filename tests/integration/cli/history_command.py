@@ -237,8 +237,8 @@ def purges_clear_only_the_histories_of_forget_calls(t):
     # The records of gig/3 have user/1 as a sender, and 1 as a number.
     call(t, "user/1", "visit", gig="3")
     kept = records(t, "gig/3")
-    report = json.loads(t.troupe("purge", "user/1", "--everywhere", "--yes", "--json"))
-    assert [found["collection"] for found in report["entries"]] == ["seats"]
+    report = json.loads(t.troupe("purge", "user/1", "--everywhere", "--yes", "--json", codes=(4,)))  # a seat has the key "1"
+    assert {found["collection"] for found in report["entries"]} == {"seats"}
     assert records(t, "gig/3") == kept
     # An interrupted purge has called the method, and has not cleared the history.
     call(t, "gig/3", "forget_user", kind="user", id="erin")

@@ -164,7 +164,7 @@ def export(node: str) -> None:
     relay(node, "ask", "room/1", "drop")  # leaves the kind without states
     relay(node, "send", "tenant/never", "decline")  # leaves a row with only a receipt
     wait("the message is parked", lambda: "NOT_FOUND" in troupe(node, "outbox", "relay/never", code=None))
-    summary = json.loads(troupe(node, "export", "--all", "--fresh", "all", "--json"))
+    summary = json.loads(troupe(node, "export", "--all", "--drop-pending", "all", "--json"))
     assert (summary["reserved"], summary["kinds"]["tenant"]) == ({"room": 1, "tenant": 1}, 1), summary
     assert any("tasks" in line for line in summary["left_out"]), summary
     assert summary["entities"] == sum(summary["kinds"].values()), summary
@@ -176,7 +176,7 @@ def export(node: str) -> None:
     relay(node, "ask", "room/3", "make")
     for entity in "branch/1", "aisle/1":
         troupe(node, "call", entity, "make")
-    troupe(node, "export", "--all", "--fresh", "family")
+    troupe(node, "export", "--all", "--drop-pending", "family")
 
 
 def a_rollback_keeps_the_id(pattern: str, folder: str) -> None:
@@ -186,7 +186,7 @@ def a_rollback_keeps_the_id(pattern: str, folder: str) -> None:
         assert "with --free-id" in troupe(node, "purge", "tenant/gone", "--yes", code=1)
         said = relay(node, "ask", "tenant/gone", "make", code=1)
         assert "its ID is reserved" in said, said
-        assert json.loads(troupe(node, "export", "--all", folder, "--json"))["reserved"]["tenant"] == 1
+        assert json.loads(troupe(node, "export", "--all", "--drop-pending", folder, "--json"))["reserved"]["tenant"] == 1
         assert "needs its parent" in troupe(node, "import", "room", folder, code=2)
         assert "whose states do not come first" in troupe(node, "import", folder, code=2)
     Path("app.py").write_text(APP)
@@ -205,7 +205,7 @@ def a_mapped_parent_needs_a_confirmation(node: str) -> None:
         db.execute("CREATE TABLE tenants (id text PRIMARY KEY, count int)")
     Path("tenant.sql").write_text(MAP)
     troupe(node, "map", "use", "tenant.sql", "--store", "sqlite:other.db")
-    troupe(node, "export", "--all", "mapped")
+    troupe(node, "export", "--all", "--drop-pending", "mapped")
     assert "tenant, which had a map" in troupe(node, "import", "mapped", code=2)
 
 

@@ -301,7 +301,7 @@ def exports(old: Member) -> Part:
         if RELEASE >= "0.4":
             copy.expect_noted("j", 50)
         if RELEASE >= "0.5":
-            copy.troupe("export", "--all", "again")
+            copy.troupe("export", "--all", "--drop-pending", "again")
             assert '"reserved"' in "".join(map(Path.read_text, (other.folder / "again").glob("vault*")))
 
 

@@ -129,8 +129,10 @@ static enum forget_match match_entry(struct search *s, struct troupe_bytes key,
         match = match_json(s, json);
     else if (has_word(value, s->name, true) || has_field(value, s->name))
         match = FORGET_MATCH_NAME;
-    else if (has_field(value, s->id) || troupe_bytes_equal(value, s->id))
+    else if (troupe_bytes_equal(value, s->id))
         match = FORGET_MATCH_ID;
+    else if (has_field(value, s->id)) /* protobuf has no member names, and digits are common */
+        match = is_integer((const char *)s->id.data) ? FORGET_MATCH_NUMBER : FORGET_MATCH_ID;
     return has_word(key, s->id, false) ? stronger(match, FORGET_MATCH_ID) : match;
 }
 

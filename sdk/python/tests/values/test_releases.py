@@ -1,4 +1,4 @@
-"""What a state and its entries keep when code with other members loads them."""
+"""Tests what a state and its entries keep when code with other members loads them."""
 
 import copy
 import itertools

@@ -24,7 +24,7 @@ export function varyingFields(cls: EntityClass, fields: Fields): string[] {
     }
   };
   for (let i = 0; i < SAMPLES; i++) add();
-  for (const random of [0, 1 - Number.EPSILON]) elsewhen(random, () => add({ name: "somebody", proof: "jwt" }));
+  for (const random of [0, 1 - Number.EPSILON]) elsewhen(random, () => add({ name: "sample", proof: "jwt" }));
   const [first = {}, ...others] = samples;
   return Object.keys(first).filter(
     (name) => fields.has(name) && others.some((other) => !isDeepStrictEqual(other[name], first[name])),

@@ -24,7 +24,7 @@ _CONTAINERS = (dict, list, tuple)  # of JSON, and of the arguments of a dataclas
 
 class _Field(NamedTuple):
     name: str
-    keys: tuple[str, ...]  # that it may have in JSON
+    keys: tuple[str, ...]  # the field's possible keys in JSON
     annotation: Any
     has_typed_dict: bool
 

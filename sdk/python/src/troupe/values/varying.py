@@ -71,7 +71,7 @@ def _factory_varies(factory: Any) -> bool:
     try:
         first, second = factory(), factory()
         differs = bool(first != second) and repr(first) != repr(second)  # a class may lack `==`
-    except Exception:  # noqa: BLE001  # whoever needs the default gets this error
+    except Exception:  # noqa: BLE001  # the load that needs the default reports this
         differs = False
     finally:
         sys.setprofile(previous if callable(previous) else None)
