@@ -180,11 +180,12 @@ struct gathering {
     json_t *set;
 };
 
-/* The id alone may mean something else: that is a reason to call, but not to clear a history. */
+/* The id alone may mean something else: that is a reason to call, but not to clear a history.
+ * Nor is a name in the state, which the forget method may have put there. Its record decides. */
 static void gather_owner(void *data, const struct forget_entry *entry)
 {
     struct gathering *g = data;
-    bool is_named = entry->match == FORGET_MATCH_NAME;
+    bool is_named = entry->match == FORGET_MATCH_NAME && entry->source == FORGET_IN_ENTRY;
     if (!entry->is_callable ||
         (strcmp(entry->kind, g->s->entry->kind) == 0 && strcmp(entry->id, g->s->entry->id) == 0))
         return;
