@@ -82,7 +82,7 @@ WRAP(bool, roster_list,
         if (n != own && n->state == STORE_NODE_ACTIVE)
             summarize(&listed, &(struct store_node){.name = n->name,
                                                     .generation = n->generation,
-                                                    .kinds = n->kinds,
+                                                    .kinds = n->kinds == NULL ? "" : n->kinds,
                                                     .ttl_ms = n->ttl_ms,
                                                     .outage_ms = n->outage_ms,
                                                     .draining = n->draining});

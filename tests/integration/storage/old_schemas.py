@@ -64,6 +64,8 @@ class Files:
                     file.execute("INSERT INTO %s (%s) VALUES (%s)" % (table, ",".join(columns), ",".join("?" * len(columns))),
                                  list(columns.values()))
                     columns.pop("schema_version", None)  # step 16 raises it
+                    if table == "cluster_meta":
+                        columns.pop("kinds", None)  # step 17 moves it to a table
                     self.rows[name, table] = columns
                 file.commit()
         return "sqlite:" + os.path.join(self.work, name)

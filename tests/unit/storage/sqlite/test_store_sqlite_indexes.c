@@ -25,10 +25,13 @@ static void the_version_is_found_by_the_tables(void **state)
     bed_open(&rig.store, bed);
     for (size_t i = 0; i < sizeof FILES / sizeof FILES[0]; i++) {
         contract_close(&rig.store);
-        sqlite_fixture_exec(bed->url, "ALTER TABLE node_lease DROP COLUMN protocol");
+        sqlite_fixture_exec(bed->url,
+                            "ALTER TABLE node_lease DROP COLUMN protocol; DROP TABLE "
+                            "troupe_kind_entry; DROP TABLE troupe_kind_layout;"
+                            "ALTER TABLE cluster_meta ADD COLUMN kinds TEXT NOT NULL DEFAULT ''");
         sqlite_fixture_exec(bed->url, FILES[i]);
         bed_open(&rig.store, bed);
-        assert_string_equal(version(bed), "16");
+        assert_string_equal(version(bed), "17");
     }
     index_rig_start(&rig);
     index_rig_change(&rig, (struct store_index_change){RIG_INDEX, STORE_INDEX_BUILD, 1});
