@@ -72,6 +72,8 @@ bool store__add_page_row(struct store_request *r, struct store_page *page,
                          const struct store_page_row *row, size_t *bytes);
 bool store__add_scanned(struct store_request *r, store_pid pid, struct troupe_bytes id,
                         bool deleted, size_t *examined_n);
+/* Returns the key of the placeholders that a scan lists. */
+struct troupe_bytes store__scanned_key(const struct store_index_scan *scan);
 /* Begins an INDEX_CHANGES in a store whose cursor is a counter, encoded by entry_seq_key. Returns
  * whether the caller must add the tags after *seen. */
 bool store__count_changes(struct store_request *r, uint64_t counter, uint64_t *seen);

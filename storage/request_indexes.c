@@ -122,7 +122,7 @@ static int check_scan(struct store_request *r)
     scan->keys = NULL;
     scan->keys_n = 0;
     scan->more = false;
-    if (scan->what > STORE_SCAN_STALE)
+    if (scan->what > STORE_SCAN_FAILED)
         return store__fail(r, TROUPE_EINVAL, "a scan must be for a kind or for placeholders");
     if (scan->rows_max == 0 || scan->rows_max > STORE_LIST_MAX || scan->pids_n > STORE_RECENT_MAX)
         return store__fail(r, TROUPE_EINVAL,
@@ -253,4 +253,11 @@ bool store__count_changes(struct store_request *r, uint64_t counter, uint64_t *s
     *seen = entry_key_seq(changes->seen);
     changes->all = *seen > counter;
     return r->error == 0 && changes->seen.len > 0 && *seen < counter;
+}
+
+struct troupe_bytes store__scanned_key(const struct store_index_scan *scan)
+{
+    if (scan->what == STORE_SCAN_FAILED)
+        return INDEX_KEY_FAILED;
+    return scan->what == STORE_SCAN_STALE ? INDEX_KEY_STALE : INDEX_KEY_MISSING;
 }

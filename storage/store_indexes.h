@@ -94,7 +94,7 @@ struct store_index_state {
     bool complete;      /* some build has ended since the last STORE_INDEX_BUILD */
     store_pid *pending; /* ascending: the partitions that the build has yet to visit */
     size_t pending_n;
-    uint32_t missing_n, stale_n; /* placeholders, up to STORE_PLACEHOLDERS_COUNTED each */
+    uint32_t missing_n, stale_n, failed_n; /* placeholders, up to STORE_PLACEHOLDERS_COUNTED each */
 };
 
 /* INDEX_STATES: reads the states of all indexes. */
@@ -113,6 +113,7 @@ struct store_index_scan {
         STORE_SCAN_KIND,    /* the entities of `kind` in `pids`, without tombstones, in key order */
         STORE_SCAN_MISSING, /* the entities with that placeholder in the index `number`, by id */
         STORE_SCAN_STALE,
+        STORE_SCAN_FAILED,
     } what;
     struct troupe_bytes kind; /* always set; the results point to it */
     const store_pid *pids;    /* ascending, distinct, at most STORE_RECENT_MAX */

@@ -3,26 +3,27 @@
 
 #include <endian.h>
 #include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "common/base/name.h"
 #include "common/base/utf8.h"
 
-enum { TYPE_NULL = 1, TYPE_FALSE, TYPE_TRUE, TYPE_NUMBER, TYPE_TEXT };
+enum { TYPE_NULL = 1, TYPE_FALSE, TYPE_TRUE, TYPE_NUMBER, TYPE_TEXT, MORE_DIGITS };
 enum { END_OF_TEXT = 1, ESCAPED_ZERO = 0xff };
 
-#define NUMBER_MAX 9007199254740991.0 /* 2^53 - 1: larger integers can round to each other */
+#define COARSE_FROM 0x1p43 /* larger doubles have at most COARSE_DECIMALS decimals */
+enum { COARSE_DECIMALS = 9, DOUBLE_DIGITS_MAX = 309 };
 
 static void put(struct index_key *key, uint8_t byte)
 {
     if (key->len < sizeof key->data)
         key->data[key->len++] = byte;
-    else if (key->wrong == NULL)
-        key->wrong = "the group and the order values exceed 512 bytes together";
 }
 
 static void put_text(struct index_key *key, struct troupe_bytes text, uint8_t end)
 {
-    for (size_t i = 0; i < text.len && key->wrong == NULL; i++) {
+    for (size_t i = 0; i < text.len && key->len < sizeof key->data; i++) {
         put(key, text.data[i]);
         if (text.data[i] == 0)
             put(key, ESCAPED_ZERO);
@@ -60,19 +61,75 @@ void index_key_add_bool(struct index_key *key, bool value)
     put(key, value ? TYPE_TRUE : TYPE_FALSE);
 }
 
-void index_key_add_number(struct index_key *key, double value)
+/* Returns the double's place among all doubles. Both zeros have the same. */
+static uint64_t rank_of(double value)
 {
     const uint64_t sign = UINT64_C(1) << 63;
     uint64_t bits;
-    if (isnan(value) || value > NUMBER_MAX || value < -NUMBER_MAX) {
-        key->wrong = "a number in an order must be above -2^53 and below 2^53";
-        return;
-    }
     memcpy(&bits, &value, sizeof bits);
-    bits = bits > sign ? ~bits : bits | sign; /* both zeros get the same bits */
+    return bits > sign ? ~bits : bits | sign;
+}
+
+static void put_rank(struct index_key *key, uint64_t rank)
+{
     put(key, TYPE_NUMBER);
     for (int shift = 56; shift >= 0; shift -= 8)
-        put(key, (uint8_t)(bits >> shift));
+        put(key, (uint8_t)(rank >> shift));
+}
+
+void index_key_add_number(struct index_key *key, double value)
+{
+    if (isnan(value))
+        index_key_add_null(key);
+    else
+        put_rank(key, rank_of(value));
+}
+
+/* The magnitude of a number without an exponent. */
+struct digits {
+    const char *text; /* with the point, if any */
+    size_t whole_n, len;
+};
+
+static struct digits digits_of(const char *number)
+{
+    struct digits d = {.text = number + (*number == '-')};
+    d.whole_n = strcspn(d.text, ".");
+    d.len = strlen(d.text);
+    while (d.len > d.whole_n && (d.text[d.len - 1] == '0' || d.text[d.len - 1] == '.'))
+        d.len--;
+    return d;
+}
+
+static int compare_digits(struct digits a, struct digits b)
+{
+    if (a.whole_n != b.whole_n)
+        return a.whole_n > b.whole_n ? 1 : -1;
+    int order = memcmp(a.text, b.text, a.len < b.len ? a.len : b.len);
+    return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
+}
+
+void index_key_add_decimal(struct index_key *key, const char *number)
+{
+    char printed[DOUBLE_DIGITS_MAX + COARSE_DECIMALS + sizeof "-."];
+    double value = strtod(number, NULL);
+    if ((value < COARSE_FROM && value > -COARSE_FROM) || strpbrk(number, "eE") != NULL) {
+        put_rank(key, rank_of(value));
+        return;
+    }
+    struct digits d = digits_of(number);
+    snprintf(printed, sizeof printed, "%.*f", COARSE_DECIMALS, value);
+    int order = isinf(value) ? -1 : compare_digits(d, digits_of(printed));
+    put_rank(key, rank_of(value) - (value < 0 ? order > 0 : order < 0));
+    if (order == 0)
+        return;
+    uint8_t flip = value < 0 ? UINT8_MAX : 0;
+    put(key, MORE_DIGITS);
+    for (int shift = 24; shift >= 0; shift -= 8)
+        put(key, (uint8_t)(d.whole_n >> shift) ^ flip);
+    for (size_t i = 0; i < d.len; i++)
+        put(key, (uint8_t)d.text[i] ^ flip);
+    put(key, flip);
 }
 
 void index_key_add_text(struct index_key *key, struct troupe_bytes text)

@@ -1,12 +1,15 @@
 /* The keys of index rows, whose byte order is the order of a query.
  *
  *   key     text (the group), values
- *   value   1 (null) | 2 (false) | 3 (true) | 4, 8 bytes (number) | 5, text
+ *   value   1 (null) | 2 (false) | 3 (true) | 4, 8 bytes, [6, digits] (number) | 5, text
  *   text    the bytes, with each zero as 00 ff, and then 00 01
  *
- * A number is a big-endian double with its sign bit flipped, or all bits if it is negative. No
- * value is a prefix of another, so a key with fewer values is a bound. This follows FoundationDB's
- * tuple layer. The two keys below all groups are placeholders: see index_set.h. */
+ * A number is a big-endian double with its sign bit flipped, or all bits if it is negative. A large
+ * number that no double holds has the next lower double, and then its digits. A key with fewer
+ * values is a bound. This follows FoundationDB's tuple layer.
+ *
+ * Keys are cut at INDEX_KEY_BYTES_MAX, so values that differ only beyond that are equal. The keys
+ * of one byte or none are outside of all groups, and serve as placeholders: see index_set.h. */
 #ifndef TROUPE_COMMON_BASE_INDEX_KEY_H
 #define TROUPE_COMMON_BASE_INDEX_KEY_H
 
@@ -22,10 +25,11 @@ enum {
 
 #define INDEX_KEY_MISSING troupe_bytes("", 0)
 #define INDEX_KEY_STALE   troupe_bytes("\0", 1)
+#define INDEX_KEY_FAILED  troupe_bytes("\xff", 1)
 
 struct index_key {
     size_t len;
-    const char *wrong; /* why the key is invalid, such as its length; NULL: it is valid */
+    const char *wrong; /* why the key is invalid; NULL: it is valid */
     uint8_t data[INDEX_KEY_BYTES_MAX];
 };
 
@@ -38,6 +42,9 @@ void index_key_end_of_group(struct index_key *key, struct troupe_bytes group);
 void index_key_add_null(struct index_key *key);
 void index_key_add_bool(struct index_key *key, bool value);
 void index_key_add_number(struct index_key *key, double value);
+/* Appends a JSON number, which is followed by a NUL. Unless it has an exponent, all digits count
+ * from 2^43 on, where doubles become too coarse for thousandths. */
+void index_key_add_decimal(struct index_key *key, const char *number);
 void index_key_add_text(struct index_key *key, struct troupe_bytes text);
 
 static inline struct troupe_bytes index_key_bytes(const struct index_key *key)
@@ -50,7 +57,7 @@ static inline bool index_key_is_placeholder(struct troupe_bytes key)
     return key.len < 2;
 }
 
-/* Returns the *tag* of the key's group, under which changes are logged. It is below 2^31. Both
+/* Returns the *tag* of the key's group, under which changes are logged. It is below 2^31. All
  * placeholders have one tag, which stands for the whole index. */
 uint32_t index_tag(uint64_t number, struct troupe_bytes key);
 

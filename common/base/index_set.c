@@ -49,6 +49,27 @@ bool index_set_find(struct troupe_bytes set, uint64_t number, struct index_part 
     return false;
 }
 
+struct troupe_bytes index_part_placeholder(struct index_part part)
+{
+    while (index_part_next(&part)) {
+        if (index_key_is_placeholder(part.row.key))
+            return part.row.key;
+    }
+    return troupe_bytes(NULL, 0);
+}
+
+bool index_sets_have_same_rows(struct troupe_bytes a, struct troupe_bytes b)
+{
+    struct index_part x, y;
+    if (a.len != b.len)
+        return false;
+    while (index_set_next(&a, &x)) {
+        if (!index_set_next(&b, &y) || x.number != y.number || !troupe_bytes_equal(x.rows, y.rows))
+            return false;
+    }
+    return true;
+}
+
 /* Validates the rows, and adds their number to *rows_n. */
 static bool check_rows(struct index_part part, size_t *rows_n)
 {

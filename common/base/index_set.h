@@ -5,9 +5,10 @@
  *   part   u64 number, u32 revision, u16 length of the rows, rows by ascending key
  *   row    u16 key length, u16 value length or 65535 for the previous row's value, key, value
  *
- * Integers are little-endian. A part can begin with a *placeholder*, which has no value.
+ * Integers are little-endian. A part can have one *placeholder*, which has no value.
  * INDEX_KEY_MISSING says that the rows are unknown, so queries must wait. INDEX_KEY_STALE says that
- * other code than the registered one has computed them. */
+ * other code than the registered one has computed them. INDEX_KEY_FAILED says that the registered
+ * code could not give all rows, which does not affect queries. */
 #ifndef TROUPE_COMMON_BASE_INDEX_SET_H
 #define TROUPE_COMMON_BASE_INDEX_SET_H
 
@@ -34,7 +35,7 @@ struct index_row {
 
 struct index_part {
     uint64_t number;          /* identifies the index; 1 to 2^63 - 1 */
-    uint32_t revision;        /* identifies the code that computed the rows; 0: none has */
+    uint32_t revision;        /* of some code that gives these rows for the state; 0: none has */
     struct troupe_bytes rows; /* the rows that index_part_next has not taken */
     struct index_row row;     /* the last one that index_part_next has taken */
 };
@@ -45,6 +46,10 @@ bool index_set_next(struct troupe_bytes *set, struct index_part *out);
 bool index_part_next(struct index_part *part);
 /* Finds the part of an index. */
 bool index_set_find(struct troupe_bytes set, uint64_t number, struct index_part *out);
+/* Returns the key of the part's placeholder, or NULL data if it has none. */
+struct troupe_bytes index_part_placeholder(struct index_part part);
+/* Returns whether the sets differ at most in their revisions. */
+bool index_sets_have_same_rows(struct troupe_bytes a, struct troupe_bytes b);
 /* Returns whether the set is well-formed, and within INDEX_SET_ROWS_MAX and INDEX_SET_BYTES_MAX. */
 bool index_set_is_valid(struct troupe_bytes set);
 /* Returns about how many bytes the store writes for the set of an envelope, with each value as

@@ -252,9 +252,9 @@ struct troupe_index {
     const char *name;  /* [a-z][a-z0-9_]*, at most 63 */
     const char *by;    /* names what the rows are grouped by; NULL: there is one group */
     const char *order; /* names up to three order values, separated by spaces; may be NULL */
-    uint32_t version;  /* change it when `rows` gives other results, to refresh stored rows */
+    uint32_t version;  /* a change refreshes the stored rows, as does a new plug-in file */
     /* Gives the entity's rows, with troupe_index_add. They may depend only on the state and the id.
-     * Runs after each change. A non-zero result fails the call, and rolls it back. */
+     * Runs after each change. A non-zero result leaves the entity out, and is reported. */
     int (*rows)(struct troupe_ctx *ctx, const void *state);
     const ProtobufCMessageDescriptor
         *value; /* describes the JSON values for OpenAPI; may be NULL */
@@ -444,8 +444,8 @@ struct troupe_order {
 
 /* Adds a row, and copies its parts. An index with `by` skips an empty group, and one without `by`
  * ignores the group. `order` has one value for each name in troupe_index.order. `json` is an
- * object, or NULL for an empty one. Of rows with the same group and order, the first counts. An
- * invalid argument or an exceeded limit fails the call. */
+ * object, or NULL for an empty one. Of rows with the same group and order, the first counts. Long
+ * values are shortened. An invalid argument leaves the entity out of the index, and is reported. */
 TROUPE_API void troupe_index_add(struct troupe_ctx *ctx, struct troupe_bytes group,
                                  const struct troupe_order *order, size_t order_n,
                                  const char *json);

@@ -107,6 +107,9 @@ struct runtime_config {
     /* Returns the memory of the plug-in that contains this address, as common/os/image.h does.
      * Returns NULL if it is unknown. */
     struct troupe_bytes (*image_of)(const void *address);
+    /* Returns a hash of the plug-in that has this kind, for index_revision. May be NULL. */
+    uint32_t (*code_of)(void *data, const struct troupe_kind *def);
+    void *code_data;
     /* What the node can tell of the world to those who look at it; must outlive the runtime. NULL:
      * nothing, and no history is kept. */
     const struct outside *outside;

@@ -234,7 +234,7 @@ static void put_index(struct doc *d, const char *kind, const struct troupe_index
            "\"partial\":{\"type\":\"boolean\"},\"stale\":{\"type\":\"boolean\"},"
            "\"rows\":{\"type\":\"array\",\"items\":{\"type\":\"object\","
            "\"required\":[\"id\",\"value\"],\"properties\":{"
-           "\"id\":{\"type\":\"string\"},\"value\":");
+           "\"id\":{\"type\":\"string\"},\"shortened\":{\"type\":\"boolean\"},\"value\":");
     if (index->value != NULL)
         json_schemas_put_ref(&d->schemas, &d->t, index->value);
     else

@@ -1,66 +1,68 @@
-/* Checks the values of a bound against the types of the order. Types sort apart, so a bound of
- * another type would silently select all rows or none. */
-#include "common/base/date.h"
+/* Checks a query's group and bounds against the types of the index. A value of another type would
+ * silently select all rows or none. */
 #include "node/indexes/indexes_impl.h"
 #include "proto/index/order.h"
 #include "proto/uri.h"
 
-/* ---- ISO 8601 ---- */
+/* ---- the group ---- */
 
-static bool skip(const char **at, const char *any_of)
+static bool is_integer(struct troupe_bytes text)
 {
-    bool found = **at != '\0' && strchr(any_of, **at) != NULL;
-    *at += found;
-    return found;
+    size_t from = text.len > 1 && text.data[0] == '-';
+    for (size_t i = from; i < text.len; i++) {
+        if (text.data[i] < '0' || text.data[i] > '9')
+            return false;
+    }
+    return text.len == 1 || (text.len > 1 && text.data[from] != '0');
 }
 
-static bool take(const char **at, int digits, int min, int max, int *n)
+static bool is_uuid(struct troupe_bytes text)
 {
-    for (*n = 0; digits > 0 && skip(at, "0123456789"); digits--)
-        *n = *n * 10 + (*at)[-1] - '0';
-    return digits == 0 && *n >= min && *n <= max;
+    static const char form[] = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
+    for (size_t i = 0; i < text.len && form[i] != '\0'; i++) {
+        if (text.data[i] == '\0' ||
+            strchr(form[i] == '-' ? "-" : "0123456789abcdef", text.data[i]) == NULL)
+            return false;
+    }
+    return text.len == strlen(form);
 }
 
-/* Adds HH:MM[:SS[.FFF]] to *ms. Further digits are dropped, as in the rows. */
-static bool add_time(const char **at, int64_t *ms)
+static bool check_choice(const char *const *choices, struct troupe_bytes group,
+                         struct query_problem *problem)
 {
-    int hour, minute, second = 0, digit;
-    if (!take(at, 2, 0, 23, &hour) || !skip(at, ":") || !take(at, 2, 0, 59, &minute) ||
-        (skip(at, ":") && !take(at, 2, 0, 59, &second)))
-        return false;
-    *ms += (hour * DATE_HOUR_S + minute * DATE_MINUTE_S + second) * 1000;
-    if (!skip(at, "."))
+    char listed[200] = "";
+    for (size_t i = 0, at = 0; choices[i] != NULL; i++) {
+        if (troupe_bytes_equal(group, troupe_bytes_of(choices[i])))
+            return true;
+        if (at + strlen(choices[i]) + sizeof ", , ..." <= sizeof listed)
+            at += (size_t)snprintf(listed + at, sizeof listed - at, "%s%s", i == 0 ? "" : ", ",
+                                   choices[i]);
+        else
+            snprintf(listed + at, sizeof listed - at, ", ...");
+    }
+    return problem__set(problem, TROUPE_INVALID_ARGUMENT, "option 'eq': expected one of: %s",
+                        listed);
+}
+
+bool bound__check_group(const struct query_target *t, struct query_problem *problem)
+{
+    struct troupe_bytes group = t->query->options[QUERY_EQ];
+    if (t->kind->worker == NULL || t->index->by == NULL)
         return true;
-    for (int64_t unit = 100; take(at, 1, 0, 9, &digit); unit /= 10)
-        *ms += digit * unit;
-    return true;
+    const struct worker_groups *groups = &t->kind->worker->groups[t->index - t->kind->def->indexes];
+    const char *expected = NULL;
+    if (strcmp(groups->type, "integer") == 0 && !is_integer(group))
+        expected = "an integer without quotes, a plus sign, leading zeros or decimals";
+    else if (strcmp(groups->type, "uuid") == 0 && !is_uuid(group))
+        expected = "a UUID in lower case, with its hyphens";
+    if (expected != NULL)
+        return problem__set(problem, TROUPE_INVALID_ARGUMENT, "option 'eq': expected %s", expected);
+    return groups->values == NULL || check_choice(groups->values, group, problem);
 }
 
-enum date_text { NOT_A_DATE, IS_DATE, LACKS_PLUS /* a URL turns + into a space */ };
+/* ---- bounds ---- */
 
-/* Reads a date, with an optional time and offset. The default is UTC. `text` is followed by a NUL.
- */
-static enum date_text read_date(struct troupe_bytes text, int64_t *ms)
-{
-    const char *at = (const char *)text.data, *end = at + text.len;
-    int year, month, day;
-    int64_t offset_ms = 0;
-    if (!take(&at, 4, 1, 9999, &year) || !skip(&at, "-") || !take(&at, 2, 1, 12, &month) ||
-        !skip(&at, "-") || !take(&at, 2, 1, date_month_length(year, month), &day))
-        return NOT_A_DATE;
-    *ms = (date_month_start(year, month) + day - 1) * DATE_DAY_S * 1000;
-    if (skip(&at, "T ") && !add_time(&at, ms))
-        return NOT_A_DATE;
-    char sign = *at;
-    if ((!skip(&at, "Z") && skip(&at, "+- ") && !add_time(&at, &offset_ms)) || at != end)
-        return NOT_A_DATE;
-    *ms += sign == '-' ? offset_ms : -offset_ms;
-    return sign == ' ' ? LACKS_PLUS : IS_DATE;
-}
-
-/* ---- values ---- */
-
-#define NUMBER_START "-0123456789"
+#define NUMBER_START "-0123456789{" /* a date is {"$date": TEXT} */
 
 enum order_type { TYPE_DATE, TYPE_NUMBER, TYPE_STRING, TYPE_BOOLEAN, TYPE_ANY };
 
@@ -84,55 +86,23 @@ static enum order_type take_type(struct troupe_bytes *types)
     return type;
 }
 
-/* If *json is {"$date": VALUE}, replaces it with VALUE. */
-static bool unwrap_date(struct troupe_bytes *json)
-{
-    struct json_scan s = json_scan(*json);
-    struct troupe_bytes name, value;
-    if (!json_scan_enter(&s, '{') || !json_scan_next(&s, '}') || !json_scan_name(&s, &name) ||
-        !troupe_bytes_equal(name, troupe_bytes_of("$date")) || !json_scan_value(&s, &value) ||
-        json_scan_next(&s, '}'))
-        return false;
-    *json = value;
-    return true;
-}
-
-/* Adds or refuses a value that is written as a date. Returns false for other values. */
-static bool add_date(struct index_key *key, struct troupe_bytes json, enum order_type type,
-                     struct arena *scratch)
-{
-    bool is_tagged = unwrap_date(&json);
-    struct json_scan s = json_scan(json);
-    struct troupe_bytes text;
-    enum date_text found = NOT_A_DATE;
-    int64_t ms = 0;
-    if (json_scan_string(&s, scratch, &text) && (text = arena_copy(scratch, text)).data != NULL)
-        found = read_date(text, &ms);
-    if (!is_tagged && (found == NOT_A_DATE || type == TYPE_NUMBER))
-        return false;
-    if (found == NOT_A_DATE)
-        key->wrong = "expected a valid date, such as 2027-03-01 or 2027-03-01T20:00Z";
-    else if (found == LACKS_PLUS)
-        key->wrong = "the date has a space before its offset: in a URL, write + as %2B";
-    else if (!is_tagged && type == TYPE_ANY)
-        key->wrong = "the bound is ambiguous, because the order could have dates or text. For a "
-                     "date, send milliseconds or {\"$date\": \"...\"}, or else declare the type "
-                     "of the order value";
-    else
-        index_key_add_number(key, (double)ms);
-    return true;
-}
-
 static void add_value(struct index_key *key, struct troupe_bytes json, enum order_type type,
                       struct arena *scratch)
 {
-    if (type != TYPE_STRING && type != TYPE_BOOLEAN && add_date(key, json, type, scratch))
-        return;
-    if (json.data[0] == '[')
-        key->wrong = "an order value cannot be an array";
-    if (type != TYPE_ANY && json.data[0] != 'n' && strchr(TYPES[type].starts, json.data[0]) == NULL)
+    bool is_date_text =
+        (type == TYPE_DATE || type == TYPE_ANY) && order_is_date_text(json, scratch);
+    if (is_date_text && type == TYPE_ANY)
+        key->wrong = "the bound is ambiguous, because the order could have dates or text. For a "
+                     "date, send milliseconds or {\"$date\": \"...\"}, or else declare the type "
+                     "of the order value";
+    else if (is_date_text)
+        index_key_add_date(key, json, scratch);
+    else if (type != TYPE_ANY && json.data[0] != 'n' &&
+             strchr(TYPES[type].starts, json.data[0]) == NULL)
         key->wrong = TYPES[type].expected;
-    if (key->wrong == NULL)
+    else if (json.data[0] == '[')
+        key->wrong = "an order value cannot be an array";
+    else
         index_key_add_json(key, json, scratch);
 }
 

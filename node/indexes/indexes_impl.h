@@ -69,6 +69,8 @@ struct store_page range__page(const struct query_range *range);
 
 /* ---- bound.c ---- */
 
+/* Returns whether the index can have the query's group. */
+bool bound__check_group(const struct query_target *t, struct query_problem *problem);
 /* Like index_key_add_json, but checks and converts the values by troupe_index.order_types. */
 size_t bound__add(struct index_key *key, struct troupe_bytes json, const char *types,
                   struct arena *scratch);

@@ -1,5 +1,6 @@
 /* Writes a page as JSON. The values were validated before they were stored. */
 #include "node/indexes/indexes_impl.h"
+#include "proto/index/shorten.h"
 
 /* With its last row and a stream's framing, a page stays below 1 MiB. */
 enum { FULL_BYTES = STORE_PAGE_BYTES_MAX - (32 << 10) };
@@ -16,7 +17,8 @@ struct troupe_bytes page__json(struct arena *arena, const struct query_range *ra
         json_text_put_mended(&t, row->id);
         json_text_put_literal(&t, ",\"value\":");
         json_text_put_on_one_line(&t, row->value.len == 0 ? troupe_bytes_of("{}") : row->value);
-        json_text_put_literal(&t, "}");
+        json_text_put_literal(&t,
+                              index_value_is_shortened(row->value) ? ",\"shortened\":true}" : "}");
     }
     json_text_put_literal(&t, "],\"next\":");
     if (i > 0 && (page->more || i < page->rows_n))

@@ -94,7 +94,7 @@ const struct query_range *range__make(const struct indexes *ix, const struct que
     r->number = t->number;
     r->stale = target__is_stale(ix, t);
     r->has_new_rule = target__has_new_rule(ix, t);
-    bool is_valid = read_limit(t->query, &r->limit, problem) &&
+    bool is_valid = bound__check_group(t, problem) && read_limit(t->query, &r->limit, problem) &&
                     read_flag(t->query, QUERY_REVERSE, &r->reverse, problem) &&
                     read_flag(t->query, QUERY_PARTIAL, &r->partial, problem) &&
                     read_keys(t, arena, r, problem);

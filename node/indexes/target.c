@@ -29,7 +29,7 @@ bool problem__incomplete(struct query_problem *problem, const struct query *quer
                             "current: see `troupe indexes`",
                             SHOWN(query->index), SHOWN(query->kind));
     return problem__set(problem, TROUPE_UNAVAILABLE,
-                        "index %.*s of %.*s has failing entities or is still being built: see "
+                        "index %.*s of %.*s is still being built: see "
                         "`troupe indexes`. Retry when it is complete, or set `partial`",
                         SHOWN(query->index), SHOWN(query->kind));
 }
@@ -144,7 +144,8 @@ bool target__is_ready(const struct indexes *ix, const struct query_target *t, bo
 bool target__is_stale(const struct indexes *ix, const struct query_target *t)
 {
     const struct registered_index *entry = registry_find(ix->kinds, t->number);
-    return entry != NULL && entry->revision != index_revision(t->kind->def, t->index);
+    return entry != NULL &&
+           entry->revision != index_revision(t->kind->def, t->index, t->kind->code);
 }
 
 bool target__has_new_rule(const struct indexes *ix, const struct query_target *t)

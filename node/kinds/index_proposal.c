@@ -52,8 +52,7 @@ bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
         snprintf(why, KINDS_WHY_BYTES, "node %s does not serve the kind: see `troupe kinds`",
                  kinds->self->config.name);
     else if (node != NULL)
-        snprintf(why, KINDS_WHY_BYTES,
-                 "node %s does not run the same version of the index as node %s", node,
+        snprintf(why, KINDS_WHY_BYTES, "node %s does not run the same code as node %s", node,
                  kinds->self->config.name);
     return why[0] != '\0';
 }
@@ -182,6 +181,8 @@ void registry__propose(struct kinds *kinds, struct kinds_list *list)
             change(kinds, list, entry, STORE_INDEX_REMOVE);
         else if (entry->request == INDEX_DROP)
             drop(kinds, list, *entry);
+        else if (entry->request == INDEX_REFRESH)
+            change(kinds, list, entry, STORE_INDEX_REFRESH);
     }
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
         for (size_t i = 0; i < k->def->indexes_n; i++)
@@ -194,6 +195,13 @@ void registry_request(struct kinds *kinds, const struct registered_index *index,
 {
     kinds->registry->all[index - kinds->registry->all].request = request;
     kinds__propose(kinds);
+}
+
+void registry_note_skipped(struct kinds *kinds, uint64_t number)
+{
+    struct index_registry *r = kinds->registry;
+    for (struct registered_index *index = r->all; index < r->all + r->n; index++)
+        index->has_skipped |= index->number == number;
 }
 
 void registry_note_fresh(struct kinds *kinds, const struct registered_index *index)

@@ -93,7 +93,7 @@ uint64_t registry_barrier(const struct registered_index *index)
 struct registered_index registry__declared(const struct kind *k, const struct troupe_index *index)
 {
     struct registered_index entry = {.number = index_number(k->def, index),
-                                     .revision = index_revision(k->def, index),
+                                     .revision = index_revision(k->def, index, k->code),
                                      .version = index->version,
                                      .rule = index_rule(index)};
     snprintf(entry.kind, sizeof entry.kind, "%s", k->def->name);
@@ -175,7 +175,9 @@ static void read_entries(struct kinds *kinds)
     size_t n = 0;
     for (const char *list = kinds->opened.open; n < REGISTRY_MAX && next_index(&list, &all[n]);
          n++) {
+        const struct registered_index *before = registry_find(kinds, all[n].number);
         all[n].request = request_for(kinds, &all[n]);
+        all[n].has_skipped = before != NULL && before->build == all[n].build && before->has_skipped;
     }
     qsort(all, n, sizeof *all, compare_entries);
     memcpy(r->all, all, n * sizeof *all);

@@ -19,7 +19,7 @@ enum {
 };
 
 /* A change of an entry that this node is to propose. */
-enum index_request { INDEX_KEEP, INDEX_DROP, INDEX_REMOVE };
+enum index_request { INDEX_KEEP, INDEX_REFRESH, INDEX_DROP, INDEX_REMOVE };
 
 /* A new rule is registered only when no stale rows are left, because they can have data that only
  * the old rule protects. The backfill finds that out on request. */
@@ -37,6 +37,7 @@ struct registered_index {
     uint32_t revision, build;
     uint32_t version, rule;     /* see index_conflicts */
     enum index_request request; /* lasts as long as `build` */
+    bool has_skipped;           /* lasts as long as `build`: see registry_note_skipped */
     enum index_freshness freshness;
 };
 
@@ -65,7 +66,7 @@ static inline bool registry_is_dropping(const struct registered_index *index)
 static inline bool registry_can_serve(const struct registered_index *entry,
                                       const struct troupe_index *declared)
 {
-    return !registry_is_dropping(entry) && entry->request == INDEX_KEEP &&
+    return !registry_is_dropping(entry) && entry->request < INDEX_DROP &&
            !index_conflicts(declared, entry->version, entry->rule);
 }
 
@@ -84,6 +85,8 @@ bool registry_obstacle(const struct kinds *kinds, const struct kind *k,
 /* Proposes a change of the entry, until it has another build. */
 void registry_request(struct kinds *kinds, const struct registered_index *index,
                       enum index_request request);
+/* Records that the current build has left out an entity, so that a refresh must follow it. */
+void registry_note_skipped(struct kinds *kinds, uint64_t number);
 /* Records that the store has no stale rows of the index, if a new rule waits for that. */
 void registry_note_fresh(struct kinds *kinds, const struct registered_index *index);
 

@@ -211,6 +211,10 @@ int kinds_init(struct kinds *kinds, const struct runtime_config *config, char *e
         k->write_version = def->state_version;
         list_init(&k->dirty);
         find_worker(k, config);
+        if (k->worker != NULL)
+            k->code = k->worker->code;
+        else if (config->code_of != NULL)
+            k->code = config->code_of(config->code_data, def);
         if (config->image_of != NULL && def->stop == NULL) /* `stop` may take such pointers out */
             k->image = config->image_of(def->state);
         if (!tally__reserve(kinds, k, def->methods_n) || !lay_out_state(k, kinds->self->arena))

@@ -83,6 +83,7 @@ struct kind {
     const struct worker_kind *worker; /* runs its callbacks; NULL: this process does */
     struct kind_slots *slots; /* holds `def` after workers have changed the kind; else NULL */
     uint32_t revision;        /* counts the changes of the workers' code */
+    uint32_t code;            /* a hash of the code, for index_revision */
     uint16_t program;         /* of that worker */
     uint64_t entities_n;      /* in memory; node/entities counts them … */
     uint64_t crashes_n;       /* crashes of entities; likewise */

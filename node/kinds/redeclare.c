@@ -187,6 +187,7 @@ static void apply(struct kind *k, const struct worker_kind *declared, uint16_t p
         return;
     }
     k->worker = declared;
+    k->code = declared->code;
     k->program = program;
     k->revision++;
     k->served = true;

@@ -27,6 +27,15 @@ static Troupe__Rpc__Index *add_index(struct listing *l, const char *kind, const 
     return index;
 }
 
+/* Returns whether this node runs a release that the cluster has not registered. */
+static bool has_other_code(const struct kinds *kinds, const struct registered_index *index)
+{
+    const struct kind *k = kinds_named(kinds, troupe_bytes_of(index->kind));
+    const struct troupe_index *own =
+        k == NULL || !k->served ? NULL : index_named(k->def, troupe_bytes_of(index->name));
+    return own != NULL && index_revision(k->def, own, k->code) != index->revision;
+}
+
 static const char *state_name(const struct kinds *kinds, const struct registered_index *index,
                               const struct store_index_state *state)
 {
@@ -38,7 +47,9 @@ static const char *state_name(const struct kinds *kinds, const struct registered
         return "building";
     if (state->missing_n > 0)
         return "incomplete";
-    return state->pending_n + state->stale_n > 0 ? "refreshing" : "ready";
+    if (state->pending_n + state->stale_n > 0 || index->has_skipped || has_other_code(kinds, index))
+        return "refreshing";
+    return state->failed_n > 0 ? "failing" : "ready";
 }
 
 static void add_registered(struct listing *l, const struct registered_index *entry,
@@ -55,7 +66,7 @@ static void add_registered(struct listing *l, const struct registered_index *ent
             continue;
         index->state = pack_text(state_name(l->kinds, entry, state));
         index->pending = (uint32_t)state->pending_n;
-        index->missing = state->missing_n;
+        index->missing = state->missing_n + state->failed_n;
         index->stale = state->stale_n;
     }
     if (entry->rule == REGISTRY_RULE_CHANGING)

@@ -7,7 +7,7 @@
 
 extern const struct node_answer ops__indexes;
 void ops__drop_index(struct ops *ops, struct message *m);
-/* Reports an entity that keeps an index incomplete or outdated. */
+/* Reports an entity for which an index fails. */
 void ops__diagnose_indexes(const struct ops *ops, struct troubles *list);
 
 #endif

@@ -19,6 +19,7 @@ const char *const worker_type_names[WORKER_TYPES_N] = {
 };
 
 struct reader {
+    uint32_t code; /* for worker_kind.code */
     struct arena *arena;
     char *why; /* WORKER_WHY_BYTES */
     const char *kind, *method;
@@ -302,20 +303,44 @@ static struct troupe_index read_index(struct reader *r, const json_t *from)
                                  .roles_of = text(r, from, "roles_of", NULL)};
 }
 
-static int read_indexes(struct reader *r, const json_t *from, struct troupe_kind *kind)
+static struct worker_groups read_groups(struct reader *r, const json_t *from)
+{
+    const json_t *all = json_object_get(from, "by_values");
+    struct worker_groups groups = {.type = text(r, from, "by_type", "")};
+    size_t n = json_array_size(all);
+    const char **values = n == 0 ? NULL : arena_calloc(r->arena, n + 1, sizeof *values);
+    if (n > 0 && values == NULL)
+        fail_memory(r);
+    for (size_t i = 0; r->rc == 0 && i < n; i++) {
+        const char *value = json_string_value(json_array_get(all, i));
+        if (value == NULL)
+            fail(r, "by_values", "expected a list of strings");
+        else if ((values[i] = arena_printf(r->arena, "%s", value)) == NULL)
+            fail_memory(r);
+    }
+    groups.values = values;
+    return groups;
+}
+
+static int read_indexes(struct reader *r, const json_t *from, struct worker_kind *k)
 {
     const json_t *all = json_object_get(from, "indexes");
     size_t n = json_array_size(all);
     if (all != NULL && !json_is_array(all))
         return fail(r, "indexes", "expected a list of objects");
     struct troupe_index *indexes = arena_calloc(r->arena, n, sizeof *indexes);
-    if (indexes == NULL)
+    struct worker_groups *groups = arena_calloc(r->arena, n, sizeof *groups);
+    if (indexes == NULL || groups == NULL)
         return fail_memory(r);
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 0; i < n; i++) {
         indexes[i] = read_index(r, json_array_get(all, i));
+        groups[i] = read_groups(r, json_array_get(all, i));
+    }
     r->method = "";
-    kind->indexes = n == 0 ? NULL : indexes;
-    kind->indexes_n = n;
+    k->kind.indexes = n == 0 ? NULL : indexes;
+    k->kind.indexes_n = n;
+    k->groups = groups;
+    k->code = n == 0 ? 0 : r->code;
     return r->rc;
 }
 
@@ -438,7 +463,7 @@ static int read_kind(struct reader *r, const json_t *from, const struct troupe_k
     k->has_varying_defaults = read_switch(r, from, "varying_defaults", false);
     k->kind.wants_watchers = (k->handles & (1U << WORKER_WATCHERS)) != 0;
     if (read_policy(r, from, k) != 0 || read_collections(r, from, &k->kind) != 0 ||
-        read_indexes(r, from, &k->kind) != 0 || read_history(r, from, k) != 0 ||
+        read_indexes(r, from, k) != 0 || read_history(r, from, k) != 0 ||
         read_layout(r, from, k) != 0)
         return r->rc;
     return read_methods(r, from, k);
@@ -461,6 +486,8 @@ static int read_kinds(struct reader *r, const json_t *from, const struct troupe_
     if (declared == NULL)
         return fail_memory(r);
     hello->digest = name_text_hash(troupe_bytes_of(declared));
+    for (size_t i = 0; i < n; i++)
+        hello->digest += kinds[i].code;
     free(declared);
     hello->kinds = kinds;
     hello->kinds_n = n;
@@ -561,6 +588,7 @@ int worker_hello_read(struct arena *arena, struct troupe_bytes bytes,
     }
     hello->program = text(&r, from, "program", "");
     hello->code = text(&r, from, "code", "");
+    r.code = index_worker_code(hello->code, text(&r, from, "packages", ""));
     hello->replaces = text(&r, from, "replaces", "");
     hello->has_tasks = json_is_true(json_object_get(from, "has_tasks"));
     hello->wants_causes = json_is_true(json_object_get(from, "causes"));

@@ -66,6 +66,12 @@ struct worker_layout {
     uint64_t hash;       /* of the kind's name, its state version and `text`; 1 to 2^63 - 1 */
 };
 
+/* The groups that an index can have. */
+struct worker_groups {
+    const char *type;          /* "integer", "uuid", or else any text */
+    const char *const *values; /* all groups, and then NULL; NULL: they are not known */
+};
+
 struct worker_kind {
     struct troupe_kind kind;   /* the kind as the node runs it; payloads and states are JSON */
     unsigned handles;          /* bit 1 << enum worker_type for each callback that the kind has */
@@ -75,6 +81,10 @@ struct worker_kind {
     const char *parent; /* the kind from which the policy inherits roles, or NULL */
     const struct worker_history *history; /* NULL: the kind keeps none */
     struct worker_layout layout;
+    const struct worker_groups *groups;   /* in the order of kind.indexes */
+    /* A hash of the program's code if the kind has indexes, or else 0. As a part of the
+     * declaration, it tells which code has computed the rows of a result. */
+    uint32_t code;
 };
 
 struct worker_task {

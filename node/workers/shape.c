@@ -56,7 +56,7 @@ uint64_t worker_kind_shape(const struct worker_kind *k)
 {
     uint64_t kind = worker_hash((uint64_t)k->kind.state_version << 32 | k->handles,
                                 troupe_bytes_of(k->kind.name));
-    uint64_t sum = kind + shape_of_policy(k, kind) + shape_of_indexes(&k->kind, kind) +
+    uint64_t sum = kind + k->code + shape_of_policy(k, kind) + shape_of_indexes(&k->kind, kind) +
                    shape_of_history(k->history, kind);
     for (size_t i = 0; i < k->kind.collections_n; i++) {
         const struct troupe_collection *c = &k->kind.collections[i];

@@ -19,6 +19,13 @@ uint32_t index_worker_version(uint32_t version, const char *where, const char *f
     return (uint32_t)mix(mix(version, troupe_bytes_of(where)), troupe_bytes_of(fields));
 }
 
+uint32_t index_worker_code(const char *code, const char *packages)
+{
+    if (code[0] == '\0' && packages[0] == '\0')
+        return 0;
+    return (uint32_t)mix(mix(0, troupe_bytes_of(code)), troupe_bytes_of(packages));
+}
+
 /* Takes the next name off a list, which may be NULL. Returns no bytes at its end. */
 static struct troupe_bytes next_name(const char **list)
 {
@@ -46,10 +53,12 @@ uint64_t index_number(const struct troupe_kind *def, const struct troupe_index *
     return hash >> 1 | 1;
 }
 
-uint32_t index_revision(const struct troupe_kind *def, const struct troupe_index *index)
+uint32_t index_revision(const struct troupe_kind *def, const struct troupe_index *index,
+                        uint32_t code)
 {
     uint64_t versions = (uint64_t)def->state_version << 32 | index->version;
-    return (uint32_t)mix(versions, troupe_bytes("", 0)) | 1;
+    uint32_t bytes = htole32(code);
+    return (uint32_t)mix(versions, troupe_bytes(&bytes, code == 0 ? 0 : sizeof bytes)) | 1;
 }
 
 uint32_t index_rule(const struct troupe_index *index)

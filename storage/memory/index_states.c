@@ -108,6 +108,8 @@ int index_states_read(const struct stored_indexes *x, struct store_request *r)
             return store__fail_memory(r);
         state->missing_n =
             stored_indexes_count(x, state->number, INDEX_KEY_MISSING, STORE_PLACEHOLDERS_COUNTED);
+        state->failed_n =
+            stored_indexes_count(x, state->number, INDEX_KEY_FAILED, STORE_PLACEHOLDERS_COUNTED);
         state->stale_n =
             stored_indexes_count(x, state->number, INDEX_KEY_STALE, STORE_PLACEHOLDERS_COUNTED);
     }

@@ -127,8 +127,9 @@ static const struct store_page_row *next_row(const struct stored_indexes *x, str
 
 static struct walk walk_placeholders(uint64_t number, struct troupe_bytes key)
 {
+    const char *next = troupe_bytes_equal(key, INDEX_KEY_FAILED) ? "\xff\0" : "\0\0";
     return (struct walk){.number = number,
-                         .ends = {{.key = key}, {.key = troupe_bytes("\0\0", key.len + 1)}}};
+                         .ends = {{.key = key}, {.key = troupe_bytes(next, key.len + 1)}}};
 }
 
 uint32_t stored_indexes_count(const struct stored_indexes *x, uint64_t number,
@@ -160,8 +161,7 @@ int stored_indexes_query(const struct stored_indexes *x, struct store_request *r
 int stored_indexes_scan(const struct stored_indexes *x, struct store_request *r)
 {
     const struct store_index_scan *scan = &r->u.index_scan;
-    struct walk w = walk_placeholders(
-        scan->number, scan->what == STORE_SCAN_MISSING ? INDEX_KEY_MISSING : INDEX_KEY_STALE);
+    struct walk w = walk_placeholders(scan->number, store__scanned_key(scan));
     size_t examined_n = 0;
     w.ends[0].id = scan->after.id;
     for (const struct store_page_row *row; (row = next_row(x, &w)) != NULL;) {

@@ -39,6 +39,7 @@ _Static_assert(STORE_BEHIND_RETRY_MS_MIN == 1000 && STORE_BEHIND_RETRY_MS_MAX ==
     " LIMIT ?2))"
 #define COUNT_MISSING COUNT_OF("x''")
 #define COUNT_STALE   COUNT_OF("x'00'")
+#define COUNT_FAILED  COUNT_OF("x'ff'")
 
 #define WAKE_COLUMNS "kind, id, due_ms, reminders_n, sends_n, parked_n, pid"
 
@@ -389,7 +390,7 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
     [SQL_LAST_INDEX_ROWS] = "SELECT key, id, value" ROWS_OF_INDEX
                             " AND (key, id) < (?4, ?3) AND key >= ?5 ORDER BY key DESC, id DESC",
     [SQL_SCAN_PLACEHOLDERS] =
-        "SELECT pid, id, 0" ROWS_OF_INDEX " AND key = iif(?3, x'00', x'') AND id > ?4 ORDER BY id",
+        "SELECT pid, id, 0" ROWS_OF_INDEX " AND key = CAST(?3 AS BLOB) AND id > ?4 ORDER BY id",
     [SQL_SCAN_KIND] = "SELECT pid, id, deleted FROM entity"
                       " WHERE cluster_id = ?1 AND pid = ?2 AND kind = ?3 AND id > ?4 ORDER BY id",
     [SQL_LOG_TAG] = "REPLACE INTO troupe_index_change (cluster_id, tag) VALUES (?1, ?2)",
@@ -405,7 +406,7 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
                            " OR EXISTS (SELECT 1" ROWS_OF_INDEX " AND key = x'00')",
     [SQL_INDEX_STATES] =
         "SELECT count(*) OVER (), number, build, complete, pending," COUNT_MISSING "," COUNT_STALE
-        " FROM troupe_index_state s WHERE cluster_id = ?1 ORDER BY number",
+        "," COUNT_FAILED " FROM troupe_index_state s WHERE cluster_id = ?1 ORDER BY number",
     [SQL_INDEX_PENDING] = "SELECT pending" STATE_OF_INDEX " AND build = ?3",
     [SQL_PUT_INDEX_STATE] =
         "INSERT INTO troupe_index_state VALUES (?1, ?2, ?3, 0, ?5) ON CONFLICT DO UPDATE"

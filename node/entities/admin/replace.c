@@ -63,15 +63,11 @@ static void end_waiting(struct troupe_ctx *ctx, size_t outcalls_n)
 
 /* ---- the offer ---- */
 
-bool replace__take_rows(struct troupe_ctx *ctx, const struct offer *o, struct index_update *update)
+bool replace__take_rows(struct troupe_ctx *ctx, struct index_update *update)
 {
     if (update == NULL) {
         ctx->crash[0] = '\0';
         context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node is out of memory: retry later");
-        return false;
-    }
-    if (update->status != TROUPE_OK && o->news == TROUPE_INFO_TAKEN) {
-        context__fail(ctx, TROUPE_INVALID_ARGUMENT, "%s", update->why);
         return false;
     }
     ctx->index_update = update;

@@ -86,7 +86,7 @@ enum offer_end replace__offer(struct troupe_ctx *ctx, struct offer *o);
  * the entity must crash; ctx->crash says why. */
 bool replace__look_before(struct troupe_ctx *ctx, struct offer *o);
 /* Takes the prepared index set of the offered state. Returns false if the offer is refused. */
-bool replace__take_rows(struct troupe_ctx *ctx, const struct offer *o, struct index_update *update);
+bool replace__take_rows(struct troupe_ctx *ctx, struct index_update *update);
 /* Returns the actions forbidden to the offer's `info` callback, as bits of enum context_bar. */
 uint8_t replace__bars(const struct offer *o);
 

@@ -118,33 +118,16 @@ static enum troupe_status status_of_effects(int rc)
     }
 }
 
-/* Prepares the index set of a result. If `upgrade` or `start` failed because of an index, no call
- * could correct the state. So these keep the old rows, and mark them as stale. */
-static enum troupe_status prepare_index(struct troupe_ctx *ctx, struct worker_entity *a,
-                                        const struct errand_result *r, char why[WORKER_WHY_BYTES])
+/* Prepares the index set of a result. Returns false if out of memory. */
+static bool prepare_index(struct troupe_ctx *ctx, const struct worker_entity *a,
+                          const struct errand_result *r)
 {
     bool changes = r->keep != TROUPE_UNCHANGED && r->state.len > 0;
     bool has_defaults = ctx->e->absent && a->state.len == 0 && r->index_rows.len > 0;
-    bool creates = ctx->e->absent && a->todo == 0 && start_effects__creates(r);
-    if (creates && !changes && a->has_failed_rows) {
-        snprintf(why, WORKER_WHY_BYTES,
-                 "an index fails for the state that the kind's `start` has set");
-        return TROUPE_INTERNAL;
-    }
     if (r->keep == TROUPE_DELETE || !(changes || has_defaults))
-        return TROUPE_OK;
-    bool keeps_old = a->todo != 0 && r->index_rows.len > 0;
-    struct index_update *update =
-        indexing__prepare_json(ctx, r->index_rows, keeps_old ? OLD_ROWS_STALE : OLD_ROWS_WRONG);
-    if (update == NULL)
-        return TROUPE_RESOURCE_EXHAUSTED;
-    if (update->status != TROUPE_OK && a->todo == 0 && (changes || creates)) {
-        snprintf(why, WORKER_WHY_BYTES, "%s", update->why);
-        return update->status;
-    }
-    a->has_failed_rows |= changes && update->status != TROUPE_OK;
-    ctx->index_update = update;
-    return TROUPE_OK;
+        return true;
+    ctx->index_update = indexing__prepare_json(ctx, r->index_rows, OLD_ROWS_WRONG);
+    return ctx->index_update != NULL;
 }
 
 /* Does what the result says, or nothing. Returns TROUPE_OK, or the status of the refusal, and why
@@ -199,9 +182,9 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
         ctx->view = a->batch_view;
         a->batch_view = NULL;
     }
-    enum troupe_status status = ctx->kind->is_indexed ? prepare_index(ctx, a, r, why) : TROUPE_OK;
-    if (status == TROUPE_OK)
-        status = take(ctx, a, r, why);
+    enum troupe_status status = ctx->kind->is_indexed && !prepare_index(ctx, a, r)
+                                    ? TROUPE_RESOURCE_EXHAUSTED
+                                    : take(ctx, a, r, why);
     ctx->undone = a->undone = status != TROUPE_OK;
     if (ctx->crash[0] != '\0')
         return TROUPE_CRASH;

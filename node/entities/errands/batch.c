@@ -9,7 +9,6 @@
 #include "node/entities/errands/errand.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/rollback/savepoint.h"
-#include "proto/index/builder.h"
 
 enum { PAUSE_RESULTS = 4096 }; /* so that at most 1 call in 64 runs twice */
 
@@ -131,14 +130,6 @@ static bool try_calls(const struct batch *b, struct troupe_ctx *ctx)
     return works;
 }
 
-static bool has_valid_rows(const struct batch *b)
-{
-    struct index_builder rows;
-    index_builder_init(&rows, &b->a->declared->kind, &b->a->es->scratch);
-    index_builder_read_json(&rows, b->results[b->n - 1].index_rows);
-    return rows.status == TROUPE_OK;
-}
-
 /* Returns whether all calls would run and all effects would work. Only the last view is kept: it
  * leaves with the first call, because a view must never be older than an event. */
 static bool try_batch(struct batch *b)
@@ -152,7 +143,7 @@ static bool try_batch(struct batch *b)
         context__close(&ctx);
         return false;
     }
-    bool works = has_valid_rows(b) && try_calls(b, &ctx);
+    bool works = try_calls(b, &ctx);
     if (works) {
         b->a->batch_view = ctx.view;
         ctx.view = NULL;

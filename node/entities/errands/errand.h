@@ -34,9 +34,8 @@ struct worker_entity {
     uint32_t version; /* state version; below the kind's until `upgrade` has run */
     unsigned todo;    /* bits for WORKER_UPGRADE, WORKER_START, WORKER_VIEW: due before any call */
     bool resumes;     /* the entity started from a saved state */
-    bool has_failed_rows; /* an index has failed for the state after `start` */
-    bool moved;           /* the entity came by handoff, and no timer has fired since */
-    uint64_t begun;       /* random seed, drawn when the entity started */
+    bool moved;       /* the entity came by handoff, and no timer has fired since */
+    uint64_t begun;   /* random seed, drawn when the entity started */
     struct start_effects *start_effects; /* held ones (start_effects.h); heap-allocated, or NULL */
 
     /* The next item to process. */

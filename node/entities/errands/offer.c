@@ -257,7 +257,7 @@ bool errands__run_offer(struct troupe_ctx *ctx, struct offer *o)
     if (o->read.data != NULL && o->told.data != NULL)
         return run_steps(ctx, a, k) &&
                (!ctx->kind->is_indexed ||
-                replace__take_rows(ctx, o,
+                replace__take_rows(ctx,
                                    indexing__prepare_json(ctx, k->index_rows, OLD_ROWS_WRONG)));
     context__fail(ctx, TROUPE_RESOURCE_EXHAUSTED, "the node has no memory for the state");
     return false;

@@ -193,10 +193,10 @@ static bool run_offer(struct troupe_ctx *ctx, struct offer *o)
     struct entity *e = ctx->e;
     void *own = e->state;
     e->state = NULL;
-    bool taken = start(ctx, o) && ((o->keeps && !o->wants_read) || capture(ctx, &o->read)) &&
-                 tell(ctx, o) && capture(ctx, &o->told) &&
-                 (!ctx->kind->is_indexed ||
-                  replace__take_rows(ctx, o, indexing__compute(ctx, OLD_ROWS_WRONG)));
+    bool taken =
+        start(ctx, o) && ((o->keeps && !o->wants_read) || capture(ctx, &o->read)) && tell(ctx, o) &&
+        capture(ctx, &o->told) &&
+        (!ctx->kind->is_indexed || replace__take_rows(ctx, indexing__compute(ctx, OLD_ROWS_WRONG)));
     void *kept = taken && o->keeps ? e->state : own;
     if (taken && o->keeps)
         e->state = own;

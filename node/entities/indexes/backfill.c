@@ -5,7 +5,7 @@
 enum {
     ROUND_REST_MS = 20,
     ROUND_IDLE_MS = 60000, /* also the longest pause before failed visits are repeated */
-    SCANS_N = 3,
+    SCANS_N = 4,
     JOBS_PER_INDEX = 1 + SCANS_N, /* a job for a barrier, and one for each kind of scan */
 };
 
@@ -53,10 +53,11 @@ uint64_t backfill__next_ns(const struct entities *es)
 
 void backfill__saved(struct entities *es, const struct entity *e)
 {
+    bool has_failed = false;
     if ((e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING) &&
-        !visit__is_current(&es->kinds->all[e->kind], e))
+        visit__can_repair(&es->kinds->all[e->kind], e, &has_failed))
         es->backfill->is_wanted = true;
-    else
+    else if (!has_failed)
         visits__forget_failure(es, e);
 }
 
@@ -122,10 +123,18 @@ static void begin_build(struct entities *es, const struct registered_index *firs
         job__begin(es, first->kind, STORE_SCAN_KIND, targets, n);
 }
 
+static uint32_t placeholders_n(const struct store_index_state *state, unsigned what)
+{
+    if (what == STORE_SCAN_FAILED)
+        return state->failed_n;
+    return what == STORE_SCAN_STALE ? state->stale_n : state->missing_n;
+}
+
 /* Missing rows are scanned first, because they stop the queries of an index that is in use. */
 static void begin_job(struct entities *es, size_t number)
 {
-    static const unsigned order[SCANS_N] = {STORE_SCAN_MISSING, STORE_SCAN_KIND, STORE_SCAN_STALE};
+    static const unsigned order[SCANS_N] = {STORE_SCAN_MISSING, STORE_SCAN_KIND, STORE_SCAN_STALE,
+                                            STORE_SCAN_FAILED};
     const struct index_registry *r = es->kinds->registry;
     const struct registered_index *index = &r->all[number % r->n];
     if (number < r->n) {
@@ -138,7 +147,7 @@ static void begin_job(struct entities *es, size_t number)
     unsigned what = order[number / r->n - 1];
     if (what == STORE_SCAN_KIND)
         begin_build(es, index);
-    else if (state != NULL && (what == STORE_SCAN_MISSING ? state->missing_n : state->stale_n) > 0)
+    else if (state != NULL && placeholders_n(state, what) > 0)
         job__begin(es, index->kind, what, &state, 1);
 }
 
@@ -177,6 +186,10 @@ static void take_states(struct entities *es)
             registry_request(es->kinds, index, INDEX_DROP);
         else if (registry_is_dropping(index) && state->pending_n == 0)
             registry_request(es->kinds, index, INDEX_REMOVE);
+        else if (index->has_skipped && state->pending_n == 0)
+            registry_request(es->kinds, index, INDEX_REFRESH);
+        else if (index->has_skipped)
+            b->has_found_work = true;
         else if (state->pending_n == 0 && state->stale_n == 0 && !awaits_barrier(b, index))
             registry_note_fresh(es->kinds, index);
     }

@@ -7,7 +7,7 @@
 
 enum { BACKFILL_FAILURES_MAX = 16, BACKFILL_WHY_BYTES = 320 };
 
-/* An entity whose last visit has failed. */
+/* An entity for which an index, or the last visit, has failed. */
 struct backfill_failure {
     char kind[NAME_KIND_BYTES_MAX + 1], why[BACKFILL_WHY_BYTES];
     uint8_t id[NAME_ID_BYTES_MAX], id_len;
@@ -30,6 +30,8 @@ int backfill__init(struct entities *es);
 void backfill__close(struct entities *es);
 void backfill__tick(struct entities *es);
 uint64_t backfill__next_ns(const struct entities *es);
+/* Lists and logs an entity for which an index has failed. */
+void backfill__note_failure(struct entities *es, const struct entity *e, const char *why);
 /* Schedules a round if a commit has left a placeholder that this node can remove. */
 void backfill__saved(struct entities *es, const struct entity *e);
 

@@ -1,5 +1,7 @@
 /* Calls $index on a page of entities, and keeps the failures: see backfill_impl.h. After a page,
  * the node rests for as long as the page took, so that its callers keep half of the time. */
+#include <stdio.h>
+
 #include "node/entities/indexes/backfill_impl.h"
 
 enum {
@@ -29,11 +31,11 @@ void visits__forget_failure(struct entities *es, const struct entity *e)
         *f = b->failures[--b->failures_n];
 }
 
-static void note_failure(struct entities *es, struct troupe_bytes id,
-                         const struct rpc_result *result)
+static void note_failure(struct entities *es, const char *kind, struct troupe_bytes id,
+                         struct troupe_bytes why, bool is_lasting)
 {
     struct backfill *b = es->backfill;
-    struct backfill_failure *f = find_failure(b, b->job.kind, id);
+    struct backfill_failure *f = find_failure(b, kind, id);
     uint64_t now_ns = es->fx->now.mono_ns;
     char shown[NAME_ID_BYTES_MAX + 1];
     if (f == NULL && b->failures_n == BACKFILL_FAILURES_MAX)
@@ -43,18 +45,23 @@ static void note_failure(struct entities *es, struct troupe_bytes id,
     f->round = b->round;
     f->id_len = (uint8_t)id.len;
     memcpy(f->id, id.data, id.len);
-    memcpy(f->kind, b->job.kind, sizeof f->kind);
-    name_escape(result->status == TROUPE_OK ? result->payload : result->message, f->why,
-                sizeof f->why);
-    f->is_lasting = result->status == TROUPE_OK || result->status == TROUPE_DATA_LOSS ||
-                    result->status == TROUPE_INTERNAL;
+    snprintf(f->kind, sizeof f->kind, "%s", kind);
+    name_escape(why, f->why, sizeof f->why);
+    f->is_lasting = is_lasting;
     if (!f->is_lasting ||
         (b->failure_logged_ns != 0 && now_ns - b->failure_logged_ns < LOG_MS * NS_PER_MS))
         return;
     b->failure_logged_ns = now_ns;
     name_escape(id, shown, sizeof shown);
-    log_add(es->fx, RUNTIME_WARN, "cannot index an entity; trying again. See: troupe indexes",
-            "kind", f->kind, "id", shown, "why", f->why, NULL);
+    log_add(es->fx, RUNTIME_ERROR,
+            "cannot index an entity, so a list lacks it. See: troupe indexes", "kind", f->kind,
+            "id", shown, "why", f->why, NULL);
+}
+
+void backfill__note_failure(struct entities *es, const struct entity *e, const char *why)
+{
+    note_failure(es, es->kinds->all[e->kind].def->name, troupe_bytes(e->id, e->id_len),
+                 troupe_bytes_of(why), true);
 }
 
 void visits__end_round(struct backfill *b)
@@ -80,6 +87,21 @@ static void leave_pending(struct entities *es, struct troupe_bytes id)
     job->epochs[name_partition(name_hash(job->scan.kind, id), es->self->partition_bits)] = 0;
 }
 
+/* Returns whether a build can end without an entity that cannot start, so that the others are
+ * listed. A refresh follows, which keeps the entity's partition pending. */
+static bool skip_in_build(struct entities *es)
+{
+    const struct backfill_job *job = &es->backfill->job;
+    bool skips = false;
+    for (size_t i = 0; i < job->targets_n; i++) {
+        const struct registered_index *index = registry_find(es->kinds, job->targets[i]->number);
+        skips |= index != NULL && !registry_is_dropping(index) && !job->targets[i]->complete;
+    }
+    for (size_t i = 0; skips && i < job->targets_n; i++)
+        registry_note_skipped(es->kinds, job->targets[i]->number);
+    return skips;
+}
+
 static void take_results(struct entities *es)
 {
     struct backfill *b = es->backfill;
@@ -88,12 +110,16 @@ static void take_results(struct entities *es)
     for (size_t i = 0; i < b->visits.rpc.calls_n; i++) {
         const struct rpc_result *result = &b->visits.request.reply.results[i];
         struct troupe_bytes id = b->visits.rpc.calls[i].id;
-        if (result->status != TROUPE_OK) {
-            refused_n++;
-            leave_pending(es, id);
+        if (result->status == TROUPE_OK) {
+            if (result->payload.len > 0)
+                note_failure(es, b->job.kind, id, result->payload, true);
+            continue;
         }
-        if (result->status != TROUPE_OK || result->payload.len > 0)
-            note_failure(es, id, result);
+        bool is_lasting = result->status == TROUPE_DATA_LOSS || result->status == TROUPE_INTERNAL;
+        refused_n++;
+        if (!is_lasting || !skip_in_build(es))
+            leave_pending(es, id);
+        note_failure(es, b->job.kind, id, result->message, is_lasting);
     }
     if (refused_n > BACKFILL_PAGE / 2 || rest_ns > REST_MS_MAX * NS_PER_MS)
         rest_ns = REST_MS_MAX * NS_PER_MS;

@@ -3,6 +3,7 @@
 
 #include "common/base/section.h"
 #include "node/entities/errands/errand.h"
+#include "node/entities/indexes/backfill.h"
 
 /* ---- memory ---- */
 
@@ -80,7 +81,7 @@ struct index_update *indexing__prepare(struct troupe_ctx *ctx, const struct inde
         troupe_crash(ctx, "the node has no memory for its index rows");
         return NULL;
     }
-    *update = (struct index_update){.set = set, .status = rows->status, .why = rows->why};
+    *update = (struct index_update){.set = set, .why = rows->why};
     return update;
 }
 
@@ -89,7 +90,7 @@ struct index_update *indexing__prepare_json(struct troupe_ctx *ctx, struct troup
 {
     const struct worker_entity *a = ctx->e->state;
     struct index_builder b;
-    index_builder_init(&b, &a->declared->kind, &ctx->es->scratch);
+    index_builder_init(&b, &a->declared->kind, a->declared->code, &ctx->es->scratch);
     index_builder_read_json(&b, rows);
     return indexing__prepare(ctx, &b, old);
 }
@@ -122,6 +123,9 @@ int indexing__record(struct troupe_ctx *ctx, int what)
         return what;
     struct troupe_bytes set =
         what == TROUPE_DELETE ? troupe_bytes(NULL, 0) : ctx->index_update->set;
+    bool exists = !e->absent || what == TROUPE_DIRTY || what == TROUPE_DURABLE;
+    if (what != TROUPE_DELETE && exists && ctx->index_update->why != NULL)
+        backfill__note_failure(ctx->es, e, ctx->index_update->why);
     if (!e->absent && troupe_bytes_equal(set, indexing__set(e)))
         return what;
     indexing__restore(e, set);

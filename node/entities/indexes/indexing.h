@@ -1,7 +1,7 @@
 /* Keeps an entity's index set (common/base/index_set.h) in step with its state: see README.md.
  *
- * A callback that changes the state first *prepares* the new set, which can fail. Recording its
- * outcome then installs the set, which cannot. */
+ * A callback that changes the state first *prepares* the new set, which needs memory. Recording its
+ * outcome then installs the set, which cannot fail. */
 #ifndef TROUPE_NODE_ENTITIES_INDEXES_INDEXING_H
 #define TROUPE_NODE_ENTITIES_INDEXES_INDEXING_H
 
@@ -18,16 +18,15 @@ struct entity_index {
 /* The treatment of the old rows of an index for which the code has given none. */
 enum old_rows {
     OLD_ROWS_WRONG, /* the state has changed: a placeholder replaces them */
-    OLD_ROWS_STALE, /* no call has changed the state: they serve until a backfill
-                     */
-    OLD_ROWS_VALID, /* the state has not changed */
+    OLD_ROWS_STALE, /* no call has changed the state: they serve until a backfill */
+    OLD_ROWS_VALID, /* the state has not changed, but a refresh may have missed the entity */
+    OLD_ROWS_KEPT,  /* the state has not changed, and a refresh checks them: the part stays */
 };
 
 /* A prepared set, in the scratch arena. */
 struct index_update {
     struct troupe_bytes set;
-    enum troupe_status status; /* not OK: an index has failed, and has a placeholder or old rows */
-    const char *why;
+    const char *why; /* an index has failed, and has a placeholder; else NULL */
 };
 
 static inline struct entity_index *entity__index(const struct entity *e)
@@ -105,9 +104,6 @@ static inline bool indexing__has_callbacks(const struct kind *k)
 struct index_update *indexing__compute(struct troupe_ctx *ctx, enum old_rows old);
 /* Updates the set after `start`, which may change the state. The next save stores both. */
 void indexing__started(struct troupe_ctx *ctx);
-/* Prepares the set after a handler, and returns the outcome to use. If an index fails, fails the
- * call; the caller must then roll the handler back. */
-int indexing__check_rows(struct troupe_ctx *ctx, int outcome);
 
 /* ---- visit.c: the built-in method $index ---- */
 
@@ -115,6 +111,9 @@ int indexing__check_rows(struct troupe_ctx *ctx, int outcome);
 bool visit__can_compute(const struct kind *k, const struct registered_index *index);
 /* Returns whether a visit could not improve the entity's set. */
 bool visit__is_current(const struct kind *k, const struct entity *e);
+/* Returns whether the set lacks a part or has a placeholder, and this node's code can replace it.
+ * Sets *has_failed if an index has failed for the entity. */
+bool visit__can_repair(const struct kind *k, const struct entity *e, bool *has_failed);
 /* Returns whether a visit is the first message that waits. */
 bool visit__is_next(const struct entity *e);
 /* Computes the set, and replies when it is saved. The reply is empty, or says what has failed. */

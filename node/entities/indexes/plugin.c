@@ -40,7 +40,7 @@ void troupe_index_add(struct troupe_ctx *ctx, struct troupe_bytes group,
     struct troupe_bytes value = arena_copy(b->arena, troupe_bytes_of(json == NULL ? "{}" : json));
     if (value.data == NULL || !utf8_is_valid(value) || !json_is_value(value, &value))
         value.len = 0;
-    index_builder_add(b, &key, n, value);
+    index_builder_add(b, &key, n, index_builder_fit(b, value));
 }
 
 static void call_rows(struct entities *es, struct entity *e, const struct troupe_index *index,
@@ -54,16 +54,16 @@ static void call_rows(struct entities *es, struct entity *e, const struct troupe
     int rc = index->rows(&ctx, e->state);
     callback_end(es);
     if (ctx.crash[0] != '\0')
-        index_builder_fail(b, TROUPE_INTERNAL, troupe_bytes_of(ctx.crash));
+        index_builder_fail(b, troupe_bytes_of(ctx.crash));
     else if (rc != 0 || ctx.status != TROUPE_OK)
-        index_builder_fail(b, TROUPE_INTERNAL, troupe_bytes_of("`rows` returned an error"));
+        index_builder_fail(b, troupe_bytes_of("`rows` returned an error"));
     context__close(&ctx);
 }
 
 struct index_update *indexing__compute(struct troupe_ctx *ctx, enum old_rows old)
 {
     struct index_builder b;
-    index_builder_init(&b, ctx->kind->def, &ctx->es->scratch);
+    index_builder_init(&b, ctx->kind->def, ctx->kind->code, &ctx->es->scratch);
     for (const struct troupe_index *index; (index = index_builder_next(&b)) != NULL;)
         call_rows(ctx->es, ctx->e, index, &b);
     return indexing__prepare(ctx, &b, old);
@@ -75,29 +75,9 @@ void indexing__started(struct troupe_ctx *ctx)
     if (!indexing__has_callbacks(ctx->kind) || indexing__set(e).len == 0 ||
         ctx->kind->registered_n == 0 || ctx->es->kinds->registry->is_unread)
         return;
-    const struct index_update *update = indexing__compute(ctx, OLD_ROWS_VALID);
-    if (update == NULL || troupe_bytes_equal(update->set, indexing__set(e)))
+    const struct index_update *update = indexing__compute(ctx, OLD_ROWS_KEPT);
+    if (update == NULL || index_sets_have_same_rows(update->set, indexing__set(e)))
         return;
     indexing__restore(e, update->set);
     indexing__distrust(e);
-}
-
-int indexing__check_rows(struct troupe_ctx *ctx, int outcome)
-{
-    if (!indexing__is_needed(ctx, outcome))
-        return outcome;
-    struct index_update *update = indexing__compute(ctx, OLD_ROWS_WRONG);
-    if (update == NULL)
-        return TROUPE_CRASH;
-    if (update->status == TROUPE_OK) {
-        ctx->index_update = update;
-        return outcome;
-    }
-    ctx->undone = true;
-    if (ctx->m == NULL)
-        troupe_log(ctx, TROUPE_LOG_ERROR, "%s", update->why);
-    return context__fail_as(ctx, update->status,
-                            update->status == TROUPE_INTERNAL ? MAY_HAVE_RUN(FAULT)
-                                                              : MAY_HAVE_RUN(NODE),
-                            "%s. Nothing was changed", update->why);
 }

@@ -8,13 +8,12 @@ bool visit__can_compute(const struct kind *k, const struct registered_index *ind
     const struct troupe_index *own =
         k == NULL || !k->served ? NULL : index_named(k->def, troupe_bytes_of(index->name));
     return own != NULL && index_number(k->def, own) == index->number &&
-           index_revision(k->def, own) == index->revision;
+           index_revision(k->def, own, k->code) == index->revision;
 }
 
 static bool is_up_to_date(struct index_part part, const struct registered_index *index)
 {
-    return part.revision == index->revision &&
-           !(index_part_next(&part) && index_key_is_placeholder(part.row.key));
+    return part.revision == index->revision && index_part_placeholder(part).data == NULL;
 }
 
 /* Returns whether the kind's code should compute rows for this set. */
@@ -30,38 +29,76 @@ static bool needs_rows(const struct kind *k, struct troupe_bytes set)
     return false;
 }
 
-bool visit__is_current(const struct kind *k, const struct entity *e)
+static bool has_dropped_part(const struct kind *k, struct troupe_bytes set)
 {
     struct index_part part;
-    if (e->absent || e->tabled)
-        return true;
     for (size_t i = 0; i < k->registered_n; i++) {
         if (registry_is_dropping(&k->registered[i]) &&
-            index_set_find(indexing__set(e), k->registered[i].number, &part))
-            return false;
+            index_set_find(set, k->registered[i].number, &part))
+            return true;
     }
-    return !needs_rows(k, indexing__set(e));
+    return false;
 }
 
+bool visit__is_current(const struct kind *k, const struct entity *e)
+{
+    return e->absent || e->tabled ||
+           (!has_dropped_part(k, indexing__set(e)) && !needs_rows(k, indexing__set(e)));
+}
+
+bool visit__can_repair(const struct kind *k, const struct entity *e, bool *has_failed)
+{
+    bool can_repair = has_dropped_part(k, indexing__set(e));
+    *has_failed = false;
+    for (size_t i = 0; i < k->registered_n; i++) {
+        struct index_part part;
+        struct troupe_bytes placeholder = INDEX_KEY_MISSING;
+        if (index_set_find(indexing__set(e), k->registered[i].number, &part))
+            placeholder = index_part_placeholder(part);
+        if (troupe_bytes_equal(placeholder, INDEX_KEY_FAILED))
+            *has_failed = true;
+        else if (placeholder.data != NULL)
+            can_repair |= visit__can_compute(k, &k->registered[i]);
+    }
+    return can_repair && !e->absent && !e->tabled;
+}
+
+/* Prepares a set in which all indexes have failed, because the worker has given no rows. */
+static struct index_update *prepare_failure(struct troupe_ctx *ctx,
+                                            const struct errand_result *result)
+{
+    struct index_builder b;
+    index_builder_init(&b, ctx->kind->def, ctx->kind->code, &ctx->es->scratch);
+    while (index_builder_next(&b) != NULL)
+        index_builder_fail(&b, result->what == ERRAND_WORKED
+                                   ? troupe_bytes_of("the worker returned no rows")
+                                   : result->text);
+    return indexing__prepare(ctx, &b, OLD_ROWS_KEPT);
+}
+
+/* If the rows are right, the set keeps its old revisions, so that nothing has to be saved. */
 static int compute(struct troupe_ctx *ctx, const struct worker_entity *a,
                    const struct errand_result *result)
 {
-    struct troupe_bytes rows = {0}, why = troupe_bytes_of("the worker returned no index rows");
-    if (a != NULL && needs_rows(ctx->kind, indexing__set(ctx->e))) {
-        if (result == NULL || a->revision != ctx->kind->revision)
-            return ERRAND_ASKED;
-        rows = result->index_rows;
-        why = result->what == ERRAND_WORKED ? why : result->text;
-    }
-    struct index_update *update = a == NULL ? indexing__compute(ctx, OLD_ROWS_VALID)
-                                            : indexing__prepare_json(ctx, rows, OLD_ROWS_VALID);
+    struct index_update *update;
+    if (a == NULL)
+        update = indexing__compute(ctx, OLD_ROWS_KEPT);
+    else if (!needs_rows(ctx->kind, indexing__set(ctx->e)))
+        update = indexing__prepare_json(ctx, troupe_bytes(NULL, 0), OLD_ROWS_KEPT);
+    else if (result == NULL || a->revision != ctx->kind->revision)
+        return ERRAND_ASKED;
+    else if (result->what != ERRAND_WORKED || result->index_rows.len == 0)
+        update = prepare_failure(ctx, result);
+    else
+        update = indexing__prepare_json(ctx, result->index_rows, OLD_ROWS_KEPT);
     if (update == NULL)
         return TROUPE_CRASH;
-    if (needs_rows(ctx->kind, update->set))
-        troupe_reply(ctx, update->why == NULL ? why : troupe_bytes_of(update->why));
+    if (update->why != NULL)
+        troupe_reply(ctx, troupe_bytes_of(update->why));
+    if (index_sets_have_same_rows(update->set, indexing__set(ctx->e)))
+        return TROUPE_UNCHANGED;
     ctx->index_update = update;
-    return troupe_bytes_equal(update->set, indexing__set(ctx->e)) ? TROUPE_UNCHANGED
-                                                                  : TROUPE_DURABLE;
+    return TROUPE_DURABLE;
 }
 
 /* Returns whether the store may have this version with another set, as after a failover. */

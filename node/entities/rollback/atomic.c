@@ -1,7 +1,6 @@
 /* See atomic.h. A participant needs no savepoint here, because its transaction has taken one. */
 #include "node/entities/rollback/atomic.h"
 
-#include "node/entities/indexes/indexing.h"
 #include "node/entities/rollback/savepoint.h"
 
 /* The kind's `start` runs with this context, and must neither see nor replace the error. */
@@ -31,28 +30,20 @@ static bool must_remember(const struct troupe_ctx *ctx, int outcome)
 
 int atomic__run(struct troupe_ctx *ctx, bool checks_first, atomic_cb callback, void *data)
 {
-    bool has_rows = indexing__has_callbacks(ctx->kind);
-    if (ctx->participant != NULL) {
-        int outcome = callback(ctx, data);
-        return has_rows && !returns_error(ctx, outcome) ? indexing__check_rows(ctx, outcome)
-                                                        : outcome;
-    }
+    if (ctx->participant != NULL)
+        return callback(ctx, data);
     struct savepoint before;
-    unsigned parts = SAVEPOINT_EFFECTS | (checks_first && !has_rows ? 0 : SAVEPOINT_STATE);
+    unsigned parts = SAVEPOINT_EFFECTS | (checks_first ? 0 : SAVEPOINT_STATE);
     bool is_bare = parts == SAVEPOINT_EFFECTS && ctx->e->extra == NULL;
     if (is_bare)
         savepoint_take_bare(&before, ctx);
     else if (savepoint_take(&before, ctx, parts) != 0)
         return TROUPE_CRASH;
     int outcome = callback(ctx, data);
-    if (!returns_error(ctx, outcome)) {
-        if (must_remember(ctx, outcome))
-            outcome |= TROUPE_DURABLE;
-        if (has_rows)
-            outcome = indexing__check_rows(ctx, outcome);
-    }
     if (returns_error(ctx, outcome))
         outcome = roll_back(ctx, &before, outcome);
+    else if (must_remember(ctx, outcome))
+        outcome |= TROUPE_DURABLE;
     if (!is_bare)
         savepoint_release(&before);
     return outcome;

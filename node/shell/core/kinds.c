@@ -38,6 +38,31 @@ static int fail_full(char errmsg[KINDS_ERRMSG_BYTES])
     return TROUPE_ELIMIT;
 }
 
+static uint32_t hash_file(const char *path)
+{
+    uint8_t block[16 << 10];
+    uint64_t hash = 0;
+    FILE *file = fopen(path, "rbe");
+    if (file == NULL)
+        return 0;
+    for (size_t len = sizeof block; len == sizeof block;) {
+        len = fread(block, 1, sizeof block, file);
+        hash = worker_hash(hash, troupe_bytes(block, len));
+    }
+    fclose(file);
+    return (uint32_t)hash;
+}
+
+uint32_t kinds_code_of(void *kinds, const struct troupe_kind *def)
+{
+    const struct kinds *loaded = kinds;
+    for (size_t i = 0; i < loaded->n; i++) {
+        if (loaded->all[i] == def)
+            return loaded->codes[i];
+    }
+    return 0;
+}
+
 static int load_one(struct kinds *kinds, const char *name, char errmsg[KINDS_ERRMSG_BYTES])
 {
     char path[PATH_MAX];
@@ -71,10 +96,12 @@ static int load_one(struct kinds *kinds, const char *name, char errmsg[KINDS_ERR
                  path, plugin->abi, TROUPE_ENTITY_ABI);
         return TROUPE_EVERSION;
     }
+    uint32_t code = hash_file(path);
     for (size_t i = 0; i < plugin->kinds_n; i++) {
         if (kinds->n == KINDS_LOADED_MAX)
             return fail_full(errmsg);
         kinds->objects[kinds->n] = object;
+        kinds->codes[kinds->n] = code;
         kinds->versions[kinds->n] = plugin->version;
         kinds->all[kinds->n++] = plugin->kinds[i];
     }

@@ -12,6 +12,7 @@ struct kinds {
     const struct troupe_kind *all[KINDS_LOADED_MAX];
     const char *versions[KINDS_LOADED_MAX]; /* of their plug-ins */
     void *objects[KINDS_LOADED_MAX];        /* the plug-ins, for dlsym */
+    uint32_t codes[KINDS_LOADED_MAX];       /* hashes of their files */
     size_t n;
     /* Copies of the kinds that were loaded under another name. */
     struct troupe_kind renamed[KINDS_LOADED_MAX];
@@ -26,5 +27,7 @@ int kinds_load(struct kinds *kinds, const char *files, char errmsg[KINDS_ERRMSG_
 /* Adds the kinds of a worker, whose hello must live as long as they. TROUPE_ELIMIT: too many. */
 int kinds_add_worker(struct kinds *kinds, const struct worker_hello *hello,
                      char errmsg[KINDS_ERRMSG_BYTES]);
+/* Implements runtime_config.code_of. */
+uint32_t kinds_code_of(void *kinds, const struct troupe_kind *def);
 
 #endif

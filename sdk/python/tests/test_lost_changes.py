@@ -392,10 +392,11 @@ class SharedResults(unittest.TestCase):
     def test_a_view_or_an_index_cannot_see_the_caller(self) -> None:
         with World(Game) as world:
             game: Any = world(Game, "a", caller="ann")
-            for place in "in_view", "in_index":
-                for code in "self.caller", "self.call", "self.key":
-                    with self.assertRaisesRegex(Internal, "use a @read method"):
-                        game.show(**{place: code})
+            for code in "self.caller", "self.call", "self.key":
+                with self.assertRaisesRegex(Internal, "use a @read method"):
+                    game.show(in_view=code)
+                [result] = results({}, ("call", {"in_index": code}))
+                self.assertIn("use a @read method", result[4][0])
             info = "[(c := current_call()).caller.name, c.request, c.trace, self.id]"
             game.show(info, info)
             self.assertEqual("['', None, None, 'a']", world.view(game))

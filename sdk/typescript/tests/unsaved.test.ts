@@ -264,7 +264,7 @@ test("an index getter has no caller", async () => {
     add() {}
   }
   act = (card: Card) => card.caller.name;
-  await expect(invoke(Card, null, "add"), /"read\\?" method/);
+  assert.match(JSON.stringify(await invoke(Card, null, "add")), /"durable".*"read\\?" method/);
   act = () => currentCall()!.caller.name;
   assert.doesNotMatch(JSON.stringify(await invoke(Card, null, "add")), /ann/);
 });

@@ -158,7 +158,7 @@ static void states_params(const struct pg_store *s, const struct store_request *
 
 static int states_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
 {
-    enum { NUMBER, BUILD, COMPLETE, PENDING, MISSING, STALE };
+    enum { NUMBER, BUILD, COMPLETE, PENDING, MISSING, STALE, FAILED };
     struct store_index_states *states = &r->u.index_states;
     states->n = 0;
     states->all = arena_calloc(r->arena, (size_t)PQntuples(result), sizeof *states->all);
@@ -170,7 +170,8 @@ static int states_result(const struct pg_store *s, struct store_request *r, cons
                                             .build = (uint32_t)pg_get_int(result, at, BUILD),
                                             .complete = pg_get_bool(result, at, COMPLETE),
                                             .missing_n = (uint32_t)pg_get_int(result, at, MISSING),
-                                            .stale_n = (uint32_t)pg_get_int(result, at, STALE)};
+                                            .stale_n = (uint32_t)pg_get_int(result, at, STALE),
+                                            .failed_n = (uint32_t)pg_get_int(result, at, FAILED)};
         if (store__read_pending(r, state, pg_get_bytes(result, at, PENDING)) != 0)
             return r->error;
     }
@@ -184,7 +185,7 @@ static void scan_params(const struct pg_store *s, const struct store_request *r,
     bool of_kind = scan->what == STORE_SCAN_KIND;
     pg_add_text(p, s->cluster);
     pg_add_int8(p, of_kind ? 0 : scan->number);
-    pg_add_bytes(p, PG_BYTEA, scan->what == STORE_SCAN_STALE ? INDEX_KEY_STALE : INDEX_KEY_MISSING);
+    pg_add_bytes(p, PG_BYTEA, store__scanned_key(scan));
     pg_add_bytes(p, PG_TEXT, scan->kind);
     add_pids(p, scan->pids, of_kind ? scan->pids_n : 0);
     pg_add_bytes(p, PG_BYTEA, scan->after.id);
@@ -239,10 +240,12 @@ static const struct pg_op OPS[PG_OPS] = {
                           .sql = "SELECT troupe.index_trim($1, $2::pg_snapshot, $3)",
                           .params = trim_params,
                           .result = trim_result},
-    [STORE_INDEX_STATES] = {.name = "troupe_index_states",
-                            .sql = "SELECT * FROM troupe.index_states($1, $2)",
-                            .params = states_params,
-                            .result = states_result},
+    [STORE_INDEX_STATES] =
+        {.name = "troupe_index_states",
+         .sql =
+             "SELECT *, troupe.index_failures($1, o_number, $2) FROM troupe.index_states($1, $2)",
+         .params = states_params,
+         .result = states_result},
     [STORE_INDEX_SCAN] = {.name = "troupe_index_scan",
                           .sql = "SELECT * FROM troupe.index_scan($1, $2, $3, $4, $5, $6, $7)",
                           .params = scan_params,

@@ -85,7 +85,7 @@ int sqlite__index_built(struct sqlite_connection *c, struct store_request *r)
 
 static int add_state(struct store_request *r, sqlite3_stmt *s)
 {
-    enum { STATES_N, NUMBER, BUILD, COMPLETE, PENDING, MISSING, STALE };
+    enum { STATES_N, NUMBER, BUILD, COMPLETE, PENDING, MISSING, STALE, FAILED };
     struct store_index_states *states = &r->u.index_states;
     if (states->n == 0)
         states->all =
@@ -97,7 +97,8 @@ static int add_state(struct store_request *r, sqlite3_stmt *s)
                                         .build = (uint32_t)sqlite3_column_int(s, BUILD),
                                         .complete = sqlite3_column_int(s, COMPLETE) != 0,
                                         .missing_n = (uint32_t)sqlite3_column_int(s, MISSING),
-                                        .stale_n = (uint32_t)sqlite3_column_int(s, STALE)};
+                                        .stale_n = (uint32_t)sqlite3_column_int(s, STALE),
+                                        .failed_n = (uint32_t)sqlite3_column_int(s, FAILED)};
     return store__read_pending(r, state, sqlite__column_bytes(s, PENDING));
 }
 
@@ -137,10 +138,10 @@ int sqlite__index_scan(struct sqlite_connection *c, struct store_request *r)
     size_t examined_n = 0;
     int rc = sqlite__find_cluster(c, r);
     if (rc == 0 && scan->what != STORE_SCAN_KIND) {
-        bool stale = scan->what == STORE_SCAN_STALE;
+        struct troupe_bytes key = store__scanned_key(scan);
         sqlite3_stmt *s =
             sqlite__bind(c, r, SQL_SCAN_PLACEHOLDERS,
-                         SQLITE_VALUES(VALUE(scan->number), VALUE(stale), VALUE(after)));
+                         SQLITE_VALUES(VALUE(scan->number), VALUE(key), VALUE(after)));
         return scan_rows(c, r, s, &examined_n);
     }
     for (size_t i = 0; rc == 0 && !scan->more && i < scan->pids_n; i++) {

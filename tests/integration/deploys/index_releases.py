@@ -88,16 +88,24 @@ def problems(node: str, index: str = INDEX, getter: str = GETTER) -> list[str]:
 def a_failing_entity_is_predicted_and_listed(node: str) -> None:
     place(node, "nowhere", "")
     assert problems(node, getter="self.city[0]") == ["index_invalid"]
-    release(node, "incomplete", getter="self.city[0]")
+    release(node, "failing", getter="self.city[0]")
+    assert len(ids(node, "b")) == GIGS
     assert "gig/nowhere" in troupe(node, "indexes")
     wait("the status names the entity", lambda: "gig/nowhere" in troupe(node, "status", code=None))
     release(node, "ready")
     assert len(ids(node, "b")) == GIGS
 
 
+def a_changed_getter_and_its_rollback_refresh_the_rows(node: str) -> None:
+    release(node, "ready", getter="self.city[:2]")
+    assert (ids(node, "b"), len(ids(node, "be"))) == ([], GIGS)
+    release(node, "ready")
+    assert (ids(node, "be"), len(ids(node, "b"))) == ([], GIGS)
+
+
 def changes_are_predicted(node: str) -> None:
     assert problems(node) == []
-    assert problems(node, getter="self.city[:2]") == ["index_changed"]
+    assert problems(node, getter="self.city[:2]") == []
     assert problems(node, INDEX.replace(")", ", version=1)"), "self.city[:2]") == ["index_refreshed"]
     assert problems(node, INDEX.replace(")", ', fields=["city"])')) == ["index_refreshed"]
     assert problems(node, INDEX.replace(")", ', order="city")')) == ["index_replaced"]
@@ -128,7 +136,7 @@ def rules_protect_rows() -> None:
         assert ids(node, "b") == ["1"]
         assert "no policy lets" in troupe(node, "query", "gig", "unlisted", code=None)
         await_states(node, "ready", "ready")
-        for rule, version, pauses in ("@user", 1, False), ("@anybody", 2, False), ("@user", 2, True):
+        for rule, version, pauses in ("@user", 1, True), ("@anybody", 2, False):
             write_protected_app(rule, version)
             assert ("index_paused" in troupe(node, "reload", "--check", WORKER, "--json")) == pauses
 
@@ -143,6 +151,7 @@ def main() -> None:
         with serving("sqlite:first.db") as node:
             troupe(node, "import", "gigs")
             a_failing_entity_is_predicted_and_listed(node)
+            a_changed_getter_and_its_rollback_refresh_the_rows(node)
             changes_are_predicted(node)
             release(node, "unused", "")
             place(node, "1", "oslo")

@@ -40,6 +40,8 @@ static enum troupe_outcome pin_call(struct troupe_ctx *ctx, void *state, size_t 
                                                           [LEND] = TROUPE_TRANSIENT,
                                                           [ERASE] = TROUPE_DELETE,
                                                           [PAIR] = TROUPE_DURABLE};
+    if (method == PUT && troupe_bytes_equal(text, troupe_bytes_of("?")))
+        return troupe_fail(ctx, TROUPE_ABORTED, "refused");
     if (method == PAIR) {
         assert_int_equal(troupe_also(ctx, "pin", troupe_bytes(text.data, 1), "put",
                                      troupe_bytes(text.data + 1, text.len - 1)),

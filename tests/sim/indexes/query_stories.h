@@ -35,14 +35,23 @@ static inline void deploy(uint32_t n, const struct troupe_kind *show,
     start_node(n);
 }
 
+static bool scans_fail;
 static const struct troupe_kind plain_show_kind = SHOW_KIND("show");
 
-/* Leaves show/a out of the indexes, until `rows_fail` is cleared. */
+static inline void fail_scans(struct testcluster *tc, uint32_t n, const struct store_request *r,
+                              struct testcluster_fate *fate)
+{
+    if (scans_fail && r->op == STORE_INDEX_SCAN)
+        *fate = (struct testcluster_fate){.lost = true, .error = TROUPE_EUNAVAILABLE};
+}
+
+/* Leaves show/a out of the indexes, until `scans_fail` is cleared. */
 static inline void start_incomplete(void)
 {
     deploy(0, &plain_show_kind, &sale_kind);
     put("show", "a", "x 1");
-    rows_fail = true;
+    scans_fail = true;
+    t.on_store = fail_scans;
     deploy(0, &show_kind, &sale_kind);
 }
 

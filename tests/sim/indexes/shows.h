@@ -11,8 +11,6 @@
 
 enum { SHOW_PUT, SHOW_ERASE, SHOW_PEEK, SHOW_BYTES = 300 };
 
-static bool rows_fail;
-
 static int show_start(struct troupe_ctx *ctx, struct troupe_bytes saved, bool is_new, void **state)
 {
     *state = calloc(1, SHOW_BYTES);
@@ -52,7 +50,7 @@ static int show_rows(struct troupe_ctx *ctx, const void *state)
                                  .number = strtod((const char *)state + group.len, &rest)};
     snprintf(value, sizeof value, "{\"pad\":\"%*s\"}", (int)strtol(rest, NULL, 10), "");
     troupe_index_add(ctx, group, &order, 1, value);
-    return rows_fail;
+    return 0;
 }
 
 static int team_roles(struct troupe_ctx *ctx, const void *state)

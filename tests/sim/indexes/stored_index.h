@@ -21,7 +21,7 @@ static inline const struct stored_index *stored_index(struct testcluster *cluste
     struct arena arena;
     struct store_page page = {.number = index_number(&(struct troupe_kind){.name = kind}, index),
                               .from = troupe_bytes("\0\1", 2),
-                              .to = troupe_bytes_of("\xff\xff"),
+                              .to = troupe_bytes_of("\xfe\xff"),
                               .limit = STORE_PAGE_ROWS_MAX,
                               .bytes_max = STORE_PAGE_BYTES_MAX};
     struct store_request read = {

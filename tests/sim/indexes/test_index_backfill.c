@@ -128,15 +128,15 @@ static void old_rows_serve_during_a_refresh(void **state)
     assert_true(testcluster_until(&t, is_refreshed, 0, 10000));
 }
 
-static void failing_entities_are_listed_and_block_queries(void **state)
+static void failing_entities_are_listed_and_block_no_queries(void **state)
 {
     deploy(0, PLAIN);
     pin("1", "put", "a");
     pin("2", "put", "b!");
     deploy(0, INDEXED);
     testcluster_run(&t, 200000);
-    assert_letters("incomplete a:1 ");
-    assert_string_equal(listed(), "incomplete 2 ");
+    assert_letters("a:1 ");
+    assert_string_equal(listed(), "failing 2 ");
     assert_int_equal(stored_version(&t, 0, "pin", "2"), 2);
     struct troupe_bytes status = ask_node(0, "status").payload;
     assert_non_null(memmem(status.data, status.len, "index_failing", 13));
@@ -153,7 +153,8 @@ static void an_entity_that_cannot_start_keeps_its_partition_pending(void **state
     pin("2", "put", "broken");
     deploy(0, INDEXED);
     testcluster_run(&t, 5000);
-    assert_string_equal(listed(), "building 2 ");
+    assert_letters("stale a:1 ");
+    assert_string_equal(listed(), "refreshing 2 ");
     pin("2", "$purge", "");
     await_ready();
     assert_letters("a:1 ");
@@ -325,7 +326,7 @@ int main(void)
         STORY(a_build_survives_a_crash_and_failed_requests),
         STORY(after_a_rollback_only_changed_entities_are_rebuilt),
         STORY(old_rows_serve_during_a_refresh),
-        STORY(failing_entities_are_listed_and_block_queries),
+        STORY(failing_entities_are_listed_and_block_no_queries),
         STORY(an_entity_that_cannot_start_keeps_its_partition_pending),
         STORY(a_drop_leaves_no_sets_and_no_entry),
         STORY(another_grouping_replaces_the_index),

@@ -2,9 +2,11 @@
 #include "indexes.pb-c.h"
 #include "tests/sim/indexes/indexed_worker.h"
 
-#define GUARDED(fields, roles) GUARDED_KIND("", fields, roles)
-#define GUARDED_KIND(members, fields, roles)                                                       \
-    "{'protocol':1,'kinds':[{'name':'till'," members "'policy':{'calls':{'pay':'@anybody'}},"      \
+#define GUARDED(fields, roles)               GUARDED_KIND("", fields, roles)
+#define GUARDED_KIND(members, fields, roles) GUARDED_CODE("", members, fields, roles)
+#define GUARDED_CODE(code, members, fields, roles)                                                 \
+    "{'protocol':1,'code':'" code "','kinds':[{'name':'till'," members                             \
+    "'policy':{'calls':{'pay':'@anybody'}},"                                                       \
     "'indexes':[{'name':'by_shop','by':'shop','order':'sum','fields':'" fields "','roles':'" roles \
     "'}],"                                                                                         \
     "'methods':[{'name':'pay'}]}]}"
@@ -75,7 +77,7 @@ static void a_new_rule_waits_for_unscanned_partitions(void **state)
     assert_string_equal(partial_page(), "partial ");
 }
 
-static void a_new_rule_waits_for_rows_that_fail_to_refresh(void **state)
+static void a_new_rule_neither_shows_nor_waits_for_rows_that_fail(void **state)
 {
     store_mail_for_users();
     reload(GUARDED("", "@user"));
@@ -83,7 +85,7 @@ static void a_new_rule_waits_for_rows_that_fail_to_refresh(void **state)
     reload(GUARDED("", "@anybody"));
     for (int i = 0; i < 3; i++)
         answer_visit("index", "['read',null,null,[],['threw']]");
-    assert_string_equal(partial_page(), "partial ");
+    assert_string_equal(partial_page(), "");
 }
 
 static void a_new_rule_shows_fresh_rows_before_it_is_registered(void **state)
@@ -131,7 +133,7 @@ static void a_new_rule_checks_the_rows_again_after_a_rollback(void **state)
     assert_int_equal(t.fault.n, 0);
     reload(for_users);
     testcluster_run(&t, 5000);
-    pay("['volatile',null,{'n':2},[],['threw']],['read',7,null,[]]", TROUPE_OK, "7");
+    reload(GUARDED_CODE("b", "'handles':['start'],", "", "@user")); /* begins a refresh */
     assert_shops("stale x:a ");
     reload(for_all);
     assert_string_equal(partial_page(), "partial ");
@@ -653,7 +655,7 @@ int main(void)
         TEST(a_new_rule_never_shows_the_rows_that_its_deploy_removes),
         TEST(a_new_rule_waits_for_an_earlier_refresh),
         TEST(a_new_rule_waits_for_unscanned_partitions),
-        TEST(a_new_rule_waits_for_rows_that_fail_to_refresh),
+        TEST(a_new_rule_neither_shows_nor_waits_for_rows_that_fail),
         TEST(a_new_rule_shows_fresh_rows_before_it_is_registered),
         TEST(a_new_rule_is_registered_soon_after_all_nodes_run_it),
         TEST(a_new_rule_checks_the_rows_again_after_a_rollback),

@@ -75,20 +75,16 @@ static void an_unchanged_set_is_not_written_again(void **state)
     assert_int_equal(index_writes_n, 1);
 }
 
-static void a_failing_index_undoes_the_callback(void **state)
+static void a_failing_index_loses_only_its_rows(void **state)
 {
     begin(1);
-    pin("1", "soon", "ab1");
-    struct testcluster_answer a = try_pin("1", "put", "x!");
-    assert_int_equal(a.status, TROUPE_INTERNAL);
-    assert_non_null(strstr(a.message, "index by_letter"));
-    assert_state("ab1");
-    reminded_n = 0;
-    pin("1", "remind", "y!");
-    testcluster_run(&t, 20000);
-    assert_in_range(reminded_n, 2, 10);
-    assert_state("ab1");
-    assert_letters("a:1 b:1 ");
+    pin("2", "put", "z");
+    pin("1", "put", "x!");
+    assert_state("x!");
+    assert_letters("z:2 ");
+    pin("1", "remind", "y");
+    testcluster_run(&t, 1000);
+    assert_letters("y:1 z:2 ");
 }
 
 static void a_transaction_writes_all_rows_or_none(void **state)
@@ -100,7 +96,7 @@ static void a_transaction_writes_all_rows_or_none(void **state)
         snprintf(expected, sizeof expected, "%s:1 z:%s ", other, other);
         pin("1", "pair", text);
         assert_letters(expected);
-        assert_int_equal(try_pin("1", "pair", "x!").status, TROUPE_INTERNAL);
+        assert_int_equal(try_pin("1", "pair", "x?").status, TROUPE_ABORTED);
         pin("1", "remind", other); /* saves the set in memory, without computing it */
         assert_letters(expected);
         testcluster_run(&t, 500);
@@ -123,11 +119,11 @@ static enum troupe_status import(const char *text, bool dry_run)
 static void an_import_replaces_the_rows(void **state)
 {
     begin(1);
-    assert_int_equal(import("x!", true), TROUPE_INVALID_ARGUMENT);
-    assert_int_equal(import("x!", false), TROUPE_INVALID_ARGUMENT);
     assert_int_equal(import("x", true), TROUPE_OK);
     testcluster_run(&t, 500);
     assert_letters("a:1 b:1 ");
+    assert_int_equal(import("x!", false), TROUPE_OK);
+    assert_letters("");
     assert_int_equal(import("y", false), TROUPE_OK);
     assert_letters("y:1 ");
 }
@@ -279,7 +275,7 @@ int main(void)
         STORY(other_changes_are_saved_early_only_if_rows_change),
         STORY(only_an_entity_that_exists_has_rows),
         STORY(an_unchanged_set_is_not_written_again),
-        STORY(a_failing_index_undoes_the_callback),
+        STORY(a_failing_index_loses_only_its_rows),
         STORY(a_transaction_writes_all_rows_or_none),
         STORY(an_import_replaces_the_rows),
         STORY(lost_rows_are_written_again_after_a_failover),

@@ -1,8 +1,9 @@
 /* Index rows in the worker protocol. */
 #include "tests/sim/indexes/indexed_worker.h"
 
-#define HELLO(members)                                                                             \
-    "{'protocol':1,'code':'b','kinds':[{'name':'till'," members                                    \
+#define HELLO(members) RELEASE("b", members)
+#define RELEASE(code, members)                                                                     \
+    "{'protocol':1,'code':'" code "','kinds':[{'name':'till'," members                             \
     "'indexes':[{'name':'by_shop','by':'shop','order':'sum'}],"                                    \
     "'methods':[{'name':'pay'},{'name':'get','keep':'read'},"                                      \
     "{'name':'tip','repeatable':true,'batch_bytes':1}]}]}"
@@ -22,7 +23,7 @@ static void a_backfill_asks_for_the_rows(void **state)
     cause("['stop']");
     reload(HELLO("'handles':['start'],"));
     answer_visit("index", "['read',null,null,[],['a getter threw']]");
-    assert_shops("incomplete ");
+    assert_shops("");
     answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
     assert_shops("x:a ");
     expect_no_invocation();
@@ -45,8 +46,6 @@ static void a_refused_result_changes_no_rows(void **state)
 {
     reload(HELLO(""));
     pay("['durable',7,{'n':1},[]," ROWS("x") "]", TROUPE_OK, "7");
-    pay("['durable',7,{'n':2},[],[[['y'],[1e300],{}]]]", TROUPE_INVALID_ARGUMENT, "2^53");
-    pay("['durable',7,{'n':2},[],[]]", TROUPE_INTERNAL, "invalid rows");
     pay("['durable',7,{'n':2},[['nonsense']]," ROWS("y") "]", TROUPE_INTERNAL, "");
     pay("['durable',7,null,[['view',1]]]", TROUPE_OK, "7");
     expect(begin(0, "$get", 0, LONG_MS), TROUPE_OK, "1");
@@ -69,13 +68,6 @@ static void a_batch_has_the_rows_of_its_last_state(void **state)
     finish(next_invocation(), "['batched',1,[]],['durable',2,{'n':3},[]," ROWS("y") "]");
     expect(p, TROUPE_OK, "2");
     assert_shops("y:a ");
-
-    p = testcluster_begin(&t, 0, calls, 2, LONG_MS);
-    finish(next_invocation(), "['batched',1,[]],['durable',2,{'n':5},[],['too large']]");
-    finish(next_invocation(),
-           "['durable',1,{'n':4},[]," ROWS("z") "],['durable',2,{'n':5},[],['too large']]");
-    expect(p, TROUPE_INTERNAL, "too large");
-    assert_shops("z:a ");
 }
 
 static void a_call_behind_a_visit_runs_once(void **state)
@@ -90,24 +82,65 @@ static void a_call_behind_a_visit_runs_once(void **state)
     expect(p, TROUPE_OK, "7");
 }
 
-static void rows_that_fail_after_start_stop_no_queries(void **state)
+static void a_failing_index_keeps_the_change(void **state)
 {
-    reload(HELLO("'handles':['start'],"));
-    pay("['volatile',null,{'n':0},[],['threw']],['durable',7,null,[['publish',null,1]]]",
-        TROUPE_INTERNAL, "`start`");
-    pay("['durable',7,{'n':1},[['stop']]," ROWS("x") "]", TROUPE_OK, "7");
-    assert_shops("x:a ");
-    pay("['volatile',null,{'n':2},[],['threw']],['read',7,null,[]]", TROUPE_OK, "7");
-    assert_shops("stale x:a ");
+    reload(HELLO(""));
+    pay("['durable',7,{'n':1},[]," ROWS("x") "]", TROUPE_OK, "7");
+    pay("['durable',7,{'n':2},[],['threw']]", TROUPE_OK, "7");
+    expect(begin(0, "$get", 0, LONG_MS), TROUPE_OK, "2");
+    assert_shops("");
+    pay("['durable',7,{'n':3},[]," ROWS("y") "]", TROUPE_OK, "7");
+    assert_shops("y:a ");
 }
 
-static void a_failed_visit_leaves_old_rows_stale(void **state)
+static void store_row_in_x(void)
 {
-    reload(HELLO("'handles':['start'],"));
-    pay("['read',null,null,[]],['durable',7,{'n':1},[['stop']]," ROWS("x") "]", TROUPE_OK, "7");
-    pay("['volatile',null,{'n':2},[],['threw']],['read',7,null,[]]", TROUPE_OK, "7");
-    answer_visit("index", "['read',null,null,[],['threw']]");
+    reload(HELLO(""));
+    pay("['durable',7,{'n':1},[['stop']]," ROWS("x") "]", TROUPE_OK, "7");
+    testcluster_run(&t, 1000);
+}
+
+static void a_failed_visit_removes_the_rows_of_earlier_code(void **state)
+{
+    store_row_in_x();
+    reload(RELEASE("c", ""));
+    answer_visit("index", "['failed','the state does not load']");
+    assert_shops("");
+}
+
+static void a_release_saves_only_rows_that_differ(void **state)
+{
+    store_row_in_x();
+    uint64_t version = stored_version(&t, 0, "till", "a");
+    reload(RELEASE("c", ""));
     assert_shops("stale x:a ");
+    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
+    assert_shops("x:a ");
+    assert_int_equal(stored_version(&t, 0, "till", "a"), version);
+
+    reload(RELEASE("c", ""));
+    testcluster_run(&t, 70000);
+    expect_no_invocation();
+
+    reload(RELEASE("d", ""));
+    answer_visit("index", "['read',null,null,[]," ROWS("y") "]");
+    assert_shops("y:a ");
+    reload(RELEASE("c", ""));
+    answer_visit("index", "['read',null,null,[]," ROWS("x") "]");
+    assert_shops("x:a ");
+}
+
+static void rows_from_a_worker_of_the_earlier_release_are_computed_again(void **state)
+{
+    reload(HELLO(""));
+    struct testcluster_peer *p = begin(0, "pay", 0, LONG_MS);
+    struct invocation slow = next_invocation();
+    reload(RELEASE("c", ""));
+    finish(slow, "['durable',7,{'n':1},[]," ROWS("x") "]");
+    expect(p, TROUPE_OK, "7");
+    assert_shops("stale x:a ");
+    answer_visit("index", "['read',null,null,[]," ROWS("y") "]");
+    assert_shops("y:a ");
 }
 
 static void a_change_by_code_without_the_index_removes_old_rows(void **state)
@@ -129,8 +162,10 @@ int main(void)
         TEST(an_entity_without_a_state_has_the_rows_of_its_defaults),
         TEST(a_batch_has_the_rows_of_its_last_state),
         TEST(a_call_behind_a_visit_runs_once),
-        TEST(rows_that_fail_after_start_stop_no_queries),
-        TEST(a_failed_visit_leaves_old_rows_stale),
+        TEST(a_failing_index_keeps_the_change),
+        TEST(a_failed_visit_removes_the_rows_of_earlier_code),
+        TEST(a_release_saves_only_rows_that_differ),
+        TEST(rows_from_a_worker_of_the_earlier_release_are_computed_again),
         TEST(a_change_by_code_without_the_index_removes_old_rows),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

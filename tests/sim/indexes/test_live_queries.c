@@ -199,7 +199,7 @@ static void watchers_wait_for_an_incomplete_index(void **state)
     follow(&p, 2000);
     assert_string_equal(all[0].last.text, "the query is temporarily unavailable");
     assert_string_equal(all[1].last.text, "partial ");
-    rows_fail = false;
+    scans_fail = false;
     follow(&p, 20000);
     assert_string_equal(all[0].last.text, "");
     assert_string_equal(all[1].last.text, "a ");

@@ -94,7 +94,6 @@ static void bad_queries_are_refused_at_once(void **state)
         {"all", "{\"reverse\":1}", "true or false"},
         {"all", "{\"from\":[1,2]}", "ordered only by: starts"},
         {"all", "{\"to\":{}}", "a number or a string"},
-        {"all", "{\"to\":1e99}", "2^53"},
         {"all", "{\"after\":7}", "the previous page"},
         {"all", "[]", "a JSON object"},
         {"all", "{}}", "a JSON object"},
@@ -146,7 +145,7 @@ static void an_incomplete_index_answers_only_if_asked_to(void **state)
     assert_has(r->text, "still being built: see `troupe indexes`");
     assert_in_range(stats_of(0).query_reads, 1, 50);
     assert_string_equal(shows("all", "{\"partial\":true}")->text, "partial ");
-    rows_fail = false;
+    scans_fail = false;
     testcluster_run(&t, 60000);
     assert_string_equal(shows("all", "{\"partial\":true}")->text, "a ");
 }
@@ -157,7 +156,7 @@ static void queries_wait_for_a_deploy(void **state)
     put("show", "a", "x 1");
     start_node(1);
     const struct result *r = end_query(begin_query((struct client){.node = 1}, "show", "all", ""));
-    assert_has(r->text, "node n0 does not run the same version of the index as node n1");
+    assert_has(r->text, "node n0 does not run the same code as node n1");
     assert_int_equal(shows("all", "")->status, TROUPE_UNAVAILABLE);
     struct testcluster_peer *p = begin_query((struct client){.node = 1}, "show", "all", "");
     struct testcluster_peer *stopped = begin_query(BACKEND, "show", "all", "");

@@ -21,7 +21,8 @@ static void a_date_bound_must_be_unambiguous(void **state)
     assert_string_equal(shows("all", "{\"to\":{\"$date\":\"2027-03-01\"}}")->text, "a ");
     assert_string_equal(shows("dates", "{\"to\":[{\"$date\":\"2027-03-01\"}]}")->text, "a ");
     assert_has(shows("all", "{\"to\":{\"$date\":7}}")->text, "a valid date");
-    assert_has(shows("dates", "{\"to\":{\"$date\":\"2027-03-01\",\"x\":1}}")->text, "has a date");
+    assert_has(shows("dates", "{\"to\":{\"$date\":\"2027-03-01\",\"x\":1}}")->text,
+               "a date, a number");
 }
 
 static void a_topic_takes_common_spellings(void **state)
@@ -52,10 +53,10 @@ static void a_topic_takes_common_spellings(void **state)
     }
 }
 
-static void an_incomplete_index_mentions_failing_entities(void **state)
+static void an_incomplete_index_says_so(void **state)
 {
     start_incomplete();
-    assert_has(shows("all", "")->text, "has failing entities");
+    assert_has(shows("all", "")->text, "is still being built");
 }
 
 int main(void)
@@ -63,7 +64,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(a_date_bound_must_be_unambiguous),
         STORY(a_topic_takes_common_spellings),
-        STORY(an_incomplete_index_mentions_failing_entities),
+        STORY(an_incomplete_index_says_so),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -206,7 +206,6 @@ static bool take_entity(void *data, const Troupe__Rpc__ExportedEntity *e)
         precheck_item(s->check, &(struct precheck_item){.kind = troupe_bytes_of(kind),
                                                         .id = bytes_of(e->id),
                                                         .json = state,
-                                                        .index_set = bytes_of(e->index_set),
                                                         .version = e->state_version});
     if (!e->deleted && precheck_find(s->check, kind) != NULL)
         check_entries(s, e);

@@ -1,4 +1,4 @@
-/* Compares the indexes of the new code with the deployed ones, and with the stored rows. */
+/* Compares the indexes of the new code with the deployed ones, and tries them on stored states. */
 #include <string.h>
 
 #include "indexes.pb-c.h"
@@ -52,10 +52,7 @@ static const char *problem_of(const struct troupe_kind *kind, const Troupe__Rpc_
     if (index_number(kind, index) != deployed->number ||
         index_conflicts(index, deployed->version, deployed->rule))
         return "index_replaced";
-    bool will_refresh =
-        strcmp(deployed->state, "refreshing") == 0 ||
-        (deployed->revision != 0 && index_revision(kind, index) != deployed->revision);
-    if (will_refresh && index_rule(index) != deployed->rule)
+    if (index_rule(index) != deployed->rule)
         return "index_paused";
     return deployed->revision != 0 && index->version != deployed->version ? "index_refreshed"
                                                                           : NULL;
@@ -90,55 +87,23 @@ void precheck_indexes(struct precheck *c, struct troupe_client *client)
 
 /* ---- rows ---- */
 
-static bool is_same_value(struct troupe_bytes a, struct troupe_bytes b)
-{
-    enum { FLAGS = JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL };
-    json_t *x = json_loadb((const char *)a.data, a.len, FLAGS, NULL);
-    json_t *y = json_loadb((const char *)b.data, b.len, FLAGS, NULL);
-    bool is_same = json_equal(x, y) != 0;
-    json_decref(x);
-    json_decref(y);
-    return is_same;
-}
-
-/* Returns whether index i gives other rows than the stored ones, which no refresh will replace. */
-static bool has_changed(const struct index_builder *b, size_t i, struct troupe_bytes stored)
-{
-    const struct index_row *rows = b->rows + b->parts[i].from;
-    struct index_part part;
-    size_t n = 0;
-    if (!index_set_find(stored, index_number(b->def, &b->def->indexes[i]), &part) ||
-        part.revision != index_revision(b->def, &b->def->indexes[i]))
-        return false;
-    for (; index_part_next(&part); n++) {
-        if (index_key_is_placeholder(part.row.key))
-            return false;
-        if (n == b->parts[i].n || !troupe_bytes_equal(part.row.key, rows[n].key) ||
-            !is_same_value(part.row.value, rows[n].value))
-            return true;
-    }
-    return n != b->parts[i].n;
-}
-
-void precheck_index_rows(struct precheck *c, const char *rows, struct troupe_bytes stored,
-                         struct precheck_finding f)
+void precheck_index_rows(struct precheck *c, const char *rows, struct precheck_finding f)
 {
     struct arena arena;
     struct index_builder b;
     struct declaration d;
     read_declaration(precheck_worker_kind(precheck_find(c, f.kind), f.kind), &d);
     arena_init(&arena, 0, 0);
-    index_builder_init(&b, &d.kind, &arena);
+    index_builder_init(&b, &d.kind, 0, &arena);
     index_builder_read_json(&b, troupe_bytes_of(rows));
-    const char *why = b.why; /* of the first failure */
+    f.problem = "index_invalid";
+    f.details = b.why; /* of the first failure */
     for (size_t i = 0; i < b.parts_n; i++) {
-        bool has_failed = b.parts[i].has_failed;
+        if (!b.parts[i].has_failed)
+            continue;
         f.member = d.indexes[i].name;
-        f.problem = has_failed ? "index_invalid" : "index_changed";
-        f.details = has_failed ? why : NULL;
-        why = has_failed ? NULL : why;
-        if (has_failed || has_changed(&b, i, stored))
-            precheck_report_add(&c->report, f);
+        precheck_report_add(&c->report, f);
+        f.details = NULL;
     }
     arena_close(&arena);
 }

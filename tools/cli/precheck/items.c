@@ -166,7 +166,7 @@ void precheck_item(struct precheck *c, const struct precheck_item *item)
         else
             report_result(c, result, f);
         if (json_is_string(json_array_get(result, 4)))
-            precheck_index_rows(c, text_at(result, 4), item->index_set, f);
+            precheck_index_rows(c, text_at(result, 4), f);
         json_decref(result);
     }
 }

@@ -35,14 +35,13 @@ enum { PRECHECK_ENTRIES = 10 }; /* from each end of a collection, unless everyth
 
 struct precheck_item {
     enum precheck_type type;
-    struct troupe_bytes kind, id;  /* of the entity that stores the item */
-    struct troupe_bytes to;        /* the kind that receives a message */
-    struct troupe_bytes method;    /* for an entry: its collection */
-    struct troupe_bytes json;      /* the state, the value or the arguments; empty: unknown */
-    struct troupe_bytes index_set; /* stored with a state; may be empty */
-    uint32_t version;              /* of a state or an entry */
-    bool is_done;                  /* the reminder is the `done` method of a counted task */
-    bool is_log;                   /* for an entry */
+    struct troupe_bytes kind, id; /* of the entity that stores the item */
+    struct troupe_bytes to;       /* the kind that receives a message */
+    struct troupe_bytes method;   /* for an entry: its collection */
+    struct troupe_bytes json;     /* the state, the value or the arguments; empty: unknown */
+    uint32_t version;             /* of a state or an entry */
+    bool is_done;                 /* the reminder is the `done` method of a counted task */
+    bool is_log;                  /* for an entry */
 };
 
 /* ---- items.c ---- */
@@ -73,8 +72,7 @@ int precheck_tasks(struct precheck *check, struct connection *connection, json_t
 /* Compares the cluster's indexes with those that the new code declares. */
 void precheck_indexes(struct precheck *check, struct troupe_client *client);
 /* Checks the rows that the new code gives for a state. `f` names the kind and the entity. */
-void precheck_index_rows(struct precheck *check, const char *rows, struct troupe_bytes stored,
-                         struct precheck_finding f);
+void precheck_index_rows(struct precheck *check, const char *rows, struct precheck_finding f);
 
 /* ---- maps.c ---- */
 

@@ -55,18 +55,16 @@ static const struct problem {
      "Keep the method until these messages are delivered; see `troupe outbox`. " TRY_FRESH},
     {"message_invalid", true, "the method rejects the arguments of a pending message",
      "Keep the old parameters for these messages, and give new ones a default. " TRY_FRESH},
-    {"index_invalid", true, "the index fails for a stored state, so its queries would be refused",
+    {"index_invalid", true,
+     "the index fails for a stored state, so its lists would lack that entity",
      "Make its getters accept this state, and keep its rows within the limits."},
-    {"index_changed", true, "the index gives other rows than the stored ones",
-     "Increase the index's `version`, so that all rows are refreshed. Its getters may depend only "
-     "on the state."},
     {"index_replaced", false,
      "the index has another `by` or `order`, or both other rows and another rule, so its queries "
      "wait until it is rebuilt",
      "To avoid that, add it under a new name, and remove the old index later."},
     {"index_paused", false,
-     "the index gets another rule while its rows are refreshed, so its queries wait for that",
-     "To avoid that, deploy the rule separately, while the index is ready."},
+     "the index gets another rule, so its queries wait until its rows are checked",
+     "For a large kind, add the index under a new name instead, and remove the old one later."},
     {"index_refreshed", false,
      "the index has other `fields`, `where` or `version`, so queries return old and new rows "
      "until all are refreshed",

@@ -128,6 +128,8 @@ void combined_configure(struct world *w, uint32_t node, struct runtime_config *c
     if (w->combined == NULL)
         return;
     sim_kinds_add(&w->combined->story, config, combined__kind_for(w, node));
+    config->code_of = combined__code_of;
+    config->code_data = w;
     config->task_grace_ms = world_chance(w, 500) ? TASK_GRACE_MS : 0;
     if (w->combined->has_relays)
         config->backlog.bytes_max = SMALL_BACKLOG_BYTES;

@@ -103,6 +103,11 @@ void releases_open(struct world *w)
         rs->disks[rs->next_node++] = rs->current;
 }
 
+uint32_t releases_made_n(const struct world *w)
+{
+    return w->releases == NULL ? 0 : w->releases->made_n;
+}
+
 void releases_close(struct world *w)
 {
     free(w->releases);

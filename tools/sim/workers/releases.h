@@ -41,6 +41,8 @@ static inline bool release_has(const struct release *r, enum feature feature)
 struct world;
 
 void releases_open(struct world *w);
+/* Returns the highest number of a release so far. */
+uint32_t releases_made_n(const struct world *w);
 void releases_close(struct world *w);
 /* Starts the releases and their workload. */
 void releases_begin(struct world *w);

@@ -57,6 +57,8 @@ class Program:
         code = self._code = sources.version(app.files)
         reloads = self._succession.is_possible and not self._parent
         self._about = {"program": " ".join(files), "code": code, "reloads": reloads, "checks": True}
+        if any(kind.indexes for kind in app.kinds.values()):
+            self._about["packages"] = sources.packages()
         if self._succession.replaces:
             self._about["replaces"] = self._succession.replaces
         self._sources = sources

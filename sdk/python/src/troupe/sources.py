@@ -14,7 +14,7 @@ from hashlib import blake2b
 from importlib.machinery import SourceFileLoader
 from importlib.util import cache_from_source
 from pathlib import Path
-from types import CodeType
+from types import BuiltinFunctionType, CodeType, FunctionType, ModuleType
 
 _LIBRARIES = tuple(os.path.dirname(file) + os.sep for file in (__file__, py_compile.__file__))
 _INSTALLED = ("/site-packages/", "/dist-packages/")
@@ -58,6 +58,7 @@ class Sources:
         """Note where links lead now. ``names`` are the files and modules of the command line."""
         self._packages = {name.partition(".")[0] for name in names}
         self._digests: dict[str, bytes] = {}
+        self._modules: set[str] = set()
         self._verdicts: dict[str, tuple[tuple[int, ...], bool]] = {}
         self._links: dict[Path, Path] = {}  # from resolved paths to the paths as given
         for name in (".", *names):
@@ -80,6 +81,7 @@ class Sources:
             if is_library(file) and loader.name.partition(".")[0] not in self._packages:
                 return usual(loader, fullname)
             self._add(file)
+            self._modules.add(loader.name)
             if not sys.dont_write_bytecode and not _has_checked_cache(file):
                 with suppress(OSError):
                     mode = py_compile.PycInvalidationMode.CHECKED_HASH
@@ -112,6 +114,28 @@ class Sources:
         for file in kind_files:
             self._add(file)
         return blake2b(b"".join(sorted(set(self._digests.values()))), digest_size=4).hexdigest()
+
+    def packages(self) -> str:
+        """Return a short hash of the versions of the installed packages that the modules import.
+
+        What these import in turn can depend on the machine, and is left out.
+        """
+        names: set[str] = set()
+        for module in map(sys.modules.get, self._modules.copy()):
+            for value in list(getattr(module, "__dict__", {}).values()):
+                if type(value) is ModuleType:
+                    names.add(value.__name__.partition(".")[0])
+                elif issubclass(type(value), (type, FunctionType, BuiltinFunctionType)):
+                    names.add(str(value.__module__).partition(".")[0])
+        files = {name: str(getattr(sys.modules.get(name), "__file__", "")) for name in names}
+        used = [name for name in names - {__package__} if any(p in files[name] for p in _INSTALLED)]
+        if not used:
+            return ""
+        from importlib import metadata
+
+        owners = metadata.packages_distributions()
+        versions = {f"{of} {metadata.version(of)}" for name in used for of in owners.get(name, ())}
+        return blake2b(" ".join(sorted(versions)).encode(), digest_size=4).hexdigest()
 
     def digests(self) -> set[str]:
         """Return short hashes of the path and of the content of each file that is recorded so far."""

@@ -59,8 +59,7 @@ SURELY_FITS = FRAME_MAX // 4 - 1000
 # Timers and subscriptions are in memory only, so what they change needs no commit each time.
 _KEEP = {"timer": "soon", "event": "soon"}
 OFFERS = frozenset(("judge", "taken", "reread"))  # types of calls about a state from outside
-_LOADS = frozenset(("start", "upgrade", "index"))  # call types that succeed even if an index fails
-PREPARES = OFFERS | _LOADS | {"view", UNREADABLE}  # call types without a method
+PREPARES = OFFERS | {"start", "upgrade", "index", "view", UNREADABLE}  # call types without a method
 _HOOKS = {  # by call type
     "start": "on_start",
     "taken": "on_taken",
@@ -477,10 +476,9 @@ class Turn:
         """Return the index rows of a state as a further element of a result, or ""."""
         if not self.kind.indexes:
             return ""
-        tolerant = self.call.type in _LOADS
         self.shared_hook = "index"
         try:
-            return f",{write_rows(self.kind, self.id, state, entity, tolerant=tolerant)}"
+            return f",{write_rows(self.kind, self.id, state, entity)}"
         finally:
             self.shared_hook = ""
 
@@ -492,7 +490,7 @@ class Turn:
     def _rows_of_read(self) -> str:
         """Return the rows for a result that only reads. The check of a state has them as a string."""
         if self.call.type == "check" and (state := state_to_check(self.kind, self.call.request)):
-            return f",{write(write_rows(self.kind, self.id, state, None, tolerant=True))}"
+            return f",{write(write_rows(self.kind, self.id, state, None))}"
         return self._rows_if_new() if self.effects else ""
 
     def _prepared(self, state: str, keep: str = "volatile") -> str:

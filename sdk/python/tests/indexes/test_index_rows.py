@@ -7,8 +7,9 @@ import unittest
 from collections.abc import Callable
 from datetime import UTC, date, datetime
 from decimal import Decimal
+from enum import Enum
 from http import HTTPStatus
-from typing import Any
+from typing import Any, Literal
 from unittest.mock import Mock
 from uuid import UUID
 
@@ -111,6 +112,21 @@ class Declarations(unittest.TestCase):
         for hint in date | None, list[list[str]]:
             self.assertRaisesRegex(Mistake, "cannot be a group", described, hint, by="k")
 
+    def test_a_hint_limits_the_groups(self) -> None:
+        cases: list[tuple[object, dict[str, object]]] = [
+            (bool | None, {"by_values": ["true", "false"]}),
+            (Enum("Status", {"OPEN": "open", "DONE": 2}) | None, {"by_values": ["open", "2"]}),
+            (list[Literal["a", "b"]], {"by_values": ["a", "b"]}),
+            (int, {"by_type": "integer"}),
+            (set[UUID], {"by_type": "uuid"}),
+            (int | str | None, {}),
+            (list[Any], {}),
+        ]
+        for hint, expected in cases:
+            kind = declared({"__annotations__": {"k": hint}}, indexes={"a": Index(by="k")})
+            about = kind.describe()["indexes"][1]
+            self.assertEqual(expected, {k: v for k, v in about.items() if k.startswith("by_")})
+
     def test_a_return_annotation_gives_the_order_type(self) -> None:
         def due(_: object) -> datetime | None:
             return None
@@ -160,7 +176,7 @@ class Rows(unittest.TestCase):
         for empty in None, "", ():
             self.assertIsNone(self.converted(empty, by="p"))
         self.assertIsNone(self.converted(False, where="p"))
-        for wrong in 1.5, 2**53, float("nan"), Decimal(1), date(2030, 1, 1):
+        for wrong in 1.5, float("nan"), Decimal(1), date(2030, 1, 1):
             self.assertIn("a group must be", self.converted(wrong, by="p"))
 
     def test_order_values(self) -> None:
@@ -168,21 +184,16 @@ class Rows(unittest.TestCase):
         for at in day, day.replace(tzinfo=None), day.date():
             item = self.converted(at, order="p", fields=["p"])
             self.assertEqual([[""], [86_400_000], {"p": at.isoformat()}], item)
-        for wrong in 2**53, -(2**53), float("nan"), Decimal(1), [1]:
+        exact = day.replace(microsecond=1)
+        for given, sent in (exact, {"$date": exact.isoformat()}), (2**53 + 1, 2**53 + 1):
+            self.assertEqual([sent], self.converted(given, order="p")[1])
+        for wrong in Decimal(1), [1]:
             self.assertIn("an order value must be", self.converted(wrong, order="p"))
 
-    def test_an_exceeded_limit_refuses_only_its_own_call(self) -> None:
-        limits: list[Callable[[int], list[Any]]] = [
-            lambda more: change(g="é" * 127 + "x" * (1 + more)),
-            lambda more: change(o="\0" + "x" * (504 + more)),
-            lambda more: change(v="x" * (4088 + more)),
-            lambda more: change(g=list(range(128 + more))),
-            lambda more: change(g=[f"{i:149}" for i in range(100)], o=1, v="x" * (376 + more)),
-        ]
-        for at in limits:
-            past, after, within = invoke(declared(), {}, at(1), change(), at(0))
-            self.assertEqual(["refused", "RESOURCE_EXHAUSTED"], past[:2])
-            self.assertEqual((only("x"), "durable"), (after[4], within[0]))
+    def test_derived_values_are_repaired(self) -> None:
+        for given, repaired in ("a\ud83c", "a\ufffd"), (float("nan"), None):
+            item = self.converted(given, order="p", fields=["p"])
+            self.assertEqual([[""], [repaired], {"p": repaired}], item)
 
     def test_rows_accompany_every_state(self) -> None:
         kind = declared(
@@ -216,7 +227,7 @@ class Rows(unittest.TestCase):
         self.assertEqual([only("x"), None, only("x")], rows(declared(), None, *calls))
         self.assertEqual([None] * 3, rows(declared(), {}, *calls))
 
-    def test_a_faulty_property_fails_a_change_but_not_loading(self) -> None:
+    def test_a_faulty_property_fails_only_its_index(self) -> None:
         cases: list[tuple[Callable[[Gig], object], str]] = [
             (lambda _: 1 / 0, "ZeroDivisionError"),
             (lambda _: asyncio.sleep(0), "must be synchronous"),
@@ -226,11 +237,10 @@ class Rows(unittest.TestCase):
         ]
         for getter, message in cases:
             kind = computing(getter, where="p")
-            self.assertIn(message, invoke(kind, {}, change())[0][1])
-            for first, why in rows(kind, {}, hook("upgrade"), hook("index")):
+            for first, why in rows(kind, {}, hook("upgrade"), hook("index"), change()):
                 self.assertEqual(only("x"), [first])
                 self.assertIn(message, why)
 
     def test_a_property_cannot_change_the_state(self) -> None:
         kind = computing(lambda gig: gig.v.pop(), order=["p", "id"])
-        self.assertIn("cannot change the fields", invoke(kind, {"v": [1]}, change())[0][1])
+        self.assertIn("cannot change the fields", rows(kind, {"v": [1]}, change())[0][1])

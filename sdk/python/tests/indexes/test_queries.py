@@ -52,7 +52,7 @@ class InWorld(unittest.TestCase):
     def test_a_wrong_option_is_refused(self) -> None:
         wrong: dict[str, list[Any]] = {
             "eq": [None, "", ["rome"], 1.5, "x" * 256, "\ud800"],
-            "from_": [float("nan"), Decimal(1), 2**53, [1, 2, 3]],
+            "from_": [float("nan"), Decimal(1), [1, 2, 3]],
             "limit": [0, 1001, "5"],
             "after": ["?", 7],
         }

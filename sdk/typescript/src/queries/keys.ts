@@ -1,34 +1,35 @@
 /** Converts groups and order values for the node. Workers and clients share this, so that a query matches its rows. */
 import { BadValue } from "../badvalue.ts";
-import { isWellFormed } from "../unicode.ts";
+import { toWellFormed } from "../unicode.ts";
 
 export const GROUP_BYTES_MAX = 255;
 
+export type OrderValue = string | number | bigint | boolean | null;
+
 /** Returns the text of a group, or `""` for none. Throws a BadValue that begins with `name`. */
 export function groupText(value: unknown, name: string): string {
-  if (typeof value === "string") return checkedText(value, name);
+  if (typeof value === "string") return toWellFormed(value);
   if (value === null || value === undefined) return "";
-  if (typeof value === "boolean") return String(value);
-  if ((typeof value === "number" || typeof value === "bigint") && Number.isSafeInteger(Number(value)))
-    return String(value);
-  throw new BadValue(`${name} is ${shown(value)}, but a group must be a string, a boolean or an integer below 2^53`);
+  if (typeof value === "boolean" || typeof value === "bigint") return String(value);
+  if (Number.isInteger(value) && !String(value as number).includes("e")) return String(value as number);
+  throw new BadValue(`${name} is ${shown(value)}, but a group must be a string, a boolean or an integer`);
 }
 
-/** Returns an order value as JSON has it. Throws a BadValue that begins with `name`. */
-export function orderValue(value: unknown, name: string): string | number | boolean | null {
-  if (typeof value === "string") return checkedText(value, name);
+/** Returns whether a value is NaN or an invalid date. */
+export function isNotANumber(value: unknown): boolean {
+  return (typeof value === "number" || tagOf(value) === "Date") && Number.isNaN(Number(value));
+}
+
+/** Returns an order value that `write` turns into plain JSON. Throws a BadValue that begins with `name`. */
+export function orderValue(value: unknown, name: string): OrderValue {
+  if (typeof value === "string") return toWellFormed(value);
   if (value === null || value === undefined || typeof value === "boolean") return value ?? null;
-  const isNumeric = typeof value === "number" || typeof value === "bigint" || tagOf(value) === "Date";
-  if (isNumeric && Math.abs(Number(value)) <= Number.MAX_SAFE_INTEGER) return Number(value);
+  if (typeof value === "bigint") return String(Number(value)) === String(value) ? Number(value) : value;
+  if ((typeof value === "number" || tagOf(value) === "Date") && !isNotANumber(value))
+    return Math.max(-Number.MAX_VALUE, Math.min(Number(value), Number.MAX_VALUE));
   throw new BadValue(
-    `${name} is ${shown(value)}, but an order value must be null, a boolean, a string, a valid date ` +
-      "or a number between -2^53 and 2^53",
+    `${name} is ${shown(value)}, but an order value must be null, a boolean, a string, a valid date or a number`,
   );
-}
-
-function checkedText(text: string, name: string): string {
-  if (!isWellFormed(text)) throw new BadValue(`${name} contains an unpaired surrogate`);
-  return text;
 }
 
 /** Returns the name of a value's built-in class. Fake timers and frames have their own `Date`. */

@@ -6,6 +6,7 @@ import { checkOptions, type OptionRules } from "../options/check.ts";
 import { SELECTION } from "../options/clients.ts";
 import type { KindClass } from "../types.ts";
 import { isWellFormed } from "../unicode.ts";
+import { write } from "../values.ts";
 import { GROUP_BYTES_MAX, groupText, orderValue } from "./keys.ts";
 import type { QueryOptions } from "./types.ts";
 
@@ -49,6 +50,7 @@ function checkedName(name: unknown, what: string): string {
 /** Returns the text of `eq`. The node refuses a query without it if the index has groups. */
 function groupOf(eq: unknown): string | undefined {
   if (eq === undefined || eq === null) return undefined;
+  if (typeof eq === "string" && !isWellFormed(eq)) throw new BadValue("`eq` contains an unpaired surrogate");
   const group = groupText(eq, "`eq`");
   if (group === "" || new TextEncoder().encode(group).length > GROUP_BYTES_MAX)
     throw new BadValue(`\`eq\` must have 1 to ${GROUP_BYTES_MAX} bytes`);
@@ -88,7 +90,8 @@ export function idOf({ index, eq }: Query): string {
 
 /** Returns the part of a query's URL after `/v1/query/`. */
 export function pathOfQuery({ kind, index, eq, request }: Query): string {
-  const options = Object.entries({ eq, ...request, from: JSON.stringify(request.from), to: JSON.stringify(request.to) })
+  const json = (bound: unknown) => (bound === undefined ? undefined : write(bound, "a bound"));
+  const options = Object.entries({ eq, ...request, from: json(request.from), to: json(request.to) })
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`)
     .join("&");

@@ -7,6 +7,8 @@ import type { Index } from "../worker/indexes/api.ts";
 export interface Row<Value = any> {
   readonly id: string;
   readonly value: Value;
+  /** Present if the fields exceed 4 KiB, so that the longest strings and lists were cut. */
+  readonly shortened?: true;
 }
 
 /** The result of a query: one snapshot of committed rows. */
@@ -16,7 +18,7 @@ export interface Page<Value = any> {
   readonly next: string | null;
   /** Present if the index is still being built, so rows may be missing. Needs the option `partial`. */
   readonly partial?: true;
-  /** Present while some rows may have been computed by another version of the index. */
+  /** Present while some rows may have been computed by an earlier release. */
   readonly stale?: true;
 }
 

@@ -471,7 +471,7 @@ export class World extends Opaque {
   ): PageOf<K, Name>;
   async query(kind: KindClass | string, index: string, options: QueryOptions = {}): Promise<Page> {
     const query = queryOf(WORLD_QUERY, kind, index, options);
-    const request = JSON.stringify(query.request);
+    const request = write(query.request, "the query");
     return (await this.#call(`${query.kind}/${idOf(query)}`, "$query", request, otherOptions(options))) as Page;
   }
 

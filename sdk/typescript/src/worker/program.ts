@@ -241,7 +241,12 @@ export class Program {
       kinds.size === 0
         ? this.#serveTasks(node)
         : new this.classes.Worker(
-            { ...this.#about, changed_ms: this.#sources.changedMs, has_tasks: tasks.size > 0 || undefined },
+            {
+              ...this.#about,
+              packages: this.#sources.packages,
+              changed_ms: this.#sources.changedMs,
+              has_tasks: tasks.size > 0 || undefined,
+            },
             kinds,
             node,
           ));

@@ -11,6 +11,7 @@ import { loadedScripts } from "./scripts.ts";
 import { typeSources } from "./typing/lookup.ts";
 
 const SHORT_DIGEST = 8; // hex digits, so that those of 7,000 files fit into one environment variable
+const IMPORTED = /\b(?:from|import|require)[\s(]*["']((?:@[\w.-]+\/)?[\w.-]+)/g;
 
 interface Source {
   /** Where a new worker would find the file. */
@@ -59,11 +60,29 @@ function packageOf(file: string): string {
   return /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? "";
 }
 
+/** Lists the loaded packages that the sources name. What these load in turn can depend on the machine. */
+function importedVersions(loaded: readonly string[], sources: readonly Buffer[]): string[] {
+  const specifiers = sources.flatMap((source) => [...source.toString().matchAll(IMPORTED)]);
+  const names = new Set(specifiers.map(([, name]) => name));
+  const versions = [...new Set(loaded.map(packageOf))].flatMap((root) => {
+    const name = root.split("/node_modules/").at(-1)!;
+    if (!names.has(name)) return [];
+    try {
+      return `${name}@${(JSON.parse(readFileSync(`${root}/package.json`, "utf8")) as { version?: string }).version}`;
+    } catch {
+      return [];
+    }
+  });
+  return versions.sort();
+}
+
 /** The files that the application has imported. */
 export class Sources {
   readonly #entries: string[];
   readonly #links = new Map<string, string>(); // from resolved paths to the paths as given
   readonly #sources: Source[] = [];
+  /** A short hash of the versions of the installed packages that the recorded files import. */
+  packages = "";
 
   /** Notes where links lead before the files of the command line are loaded. */
   constructor(files: readonly string[], directory: string) {
@@ -82,15 +101,19 @@ export class Sources {
     // This package may be linked instead of installed, and one copy may have started another.
     const own = loaded.flatMap((file) => /^(.*\/)worker\/surroundings\.[jt]s$/.exec(file)?.[1] ?? []);
     const files = loaded.filter((file) => packages.has(packageOf(file)) && !own.some((root) => file.startsWith(root)));
+    const contents: Buffer[] = [];
     for (const file of new Set([...this.#entries, ...files])) {
       const part = upFrom(file).find((part) => this.#links.has(part));
       const path = part === undefined ? file : this.#links.get(part)! + file.slice(part.length);
       try {
-        this.#sources.push({ path, digest: digestOf(readFileSync(file)) });
+        const content = readFileSync(file);
+        contents.push(content);
+        this.#sources.push({ path, digest: digestOf(content) });
       } catch {
         // Generated code may name a file that does not exist.
       }
     }
+    this.packages = digestOf(importedVersions(loaded, contents).join()).slice(0, 8);
     return digestOf([...new Set(this.#sources.map(({ digest }) => digest))].sort().join()).slice(0, 8);
   }
 

@@ -31,7 +31,7 @@ const call = (name: string, request: unknown = null, extra = {}): CallFrame => [
 const set = (to: object) => call("set", to);
 const indexesOf = (kind: Kind): any[] => JSON.parse(JSON.stringify(describe(kind))).indexes;
 const only = (group: string) => [[[group], [null], { v: null }]];
-const groups = (n: number, bytes = 0) => Array.from({ length: n }, (_, i) => String(i).padEnd(bytes, "x"));
+const groups = (n: number) => Array.from({ length: n }, (_, i) => String(i));
 
 function invoke(kind: Kind, state: State | null, ...calls: CallFrame[]): any[][] {
   const errands = new Errands(new Map([["k", kind]]), { ...NOBODY, failed() {} });
@@ -130,25 +130,31 @@ test("groups, order values and fields", () => {
   for (const [to, item] of cases) assert.deepEqual(rowsOf(declared(LIST), {}, set(to)), [[item]]);
 });
 
-test("a wrong value or an exceeded limit refuses only its own call", () => {
-  const kind = declared(LIST);
-  const refuses = (to: object, status: string) => {
-    const [first, second] = invoke(kind, {}, set(to), set({}));
-    assert.deepEqual([first![0], first![1], second![4]], ["refused", status, only("x")]);
-  };
-  for (const to of [{ g: 1.5 }, { g: 2 ** 53 }, { g: new Date() }, { o: 2 ** 53 }, { o: -(2n ** 53n) }, { o: [1] }])
-    refuses(to, "INVALID_ARGUMENT");
-  const limits: ((more: number) => object)[] = [
-    (more) => ({ g: "é".repeat(127) + "x".repeat(1 + more) }),
-    (more) => ({ o: `\0${"x".repeat(504 + more)}` }),
-    (more) => ({ v: "x".repeat(4088 + more) }),
-    (more) => ({ g: groups(128 + more) }),
-    (more) => ({ g: groups(100, 149), o: 1, v: "x".repeat(376 + more) }),
-  ];
-  for (const at of limits) {
-    assert.equal(invoke(kind, {}, set(at(0)))[0]![0], "durable");
-    refuses(at(1), "RESOURCE_EXHAUSTED");
-  }
+test("a wrong value fails only the index", () => {
+  for (const to of [{ g: 1.5 }, { g: new Date() }, { o: [1] }])
+    assert.match(invoke(declared(LIST), {}, set(to))[0]!.join(), /^durable,.*but an? \w+( value)? must be/);
+});
+
+test("derived values are repaired", () => {
+  const rowsFor = (code: string) =>
+    rowsOf(declared(`static a = index(this, { order: "p", fields: ["p"] }); get p() { return ${code}; }`), {}, set({}));
+  assert.deepEqual(rowsFor('"a🎉".slice(0, 2)'), [[[[""], ["a\uFFFD"], { p: "a\uFFFD" }]]]);
+  for (const code of ["0 / 0", 'new Date("x")']) assert.deepEqual(rowsFor(code), [[[[""], [null], { p: null }]]]);
+  assert.deepEqual(rowsFor("-1 / 0"), [[[[""], [-Number.MAX_VALUE], { p: null }]]]);
+});
+
+test("the type of a group is declared and checked", () => {
+  const kind = declared(`n = 0;
+    static a = index(this, { by: "open" });
+    static b = index(this, { by: "n" });
+    static c = index(this, { by: "n", types: { n: "string" } });`);
+  assert.deepEqual(
+    indexesOf(kind).map((about) => about.by_values ?? about.by_type),
+    [["true", "false"], "integer", undefined],
+  );
+  const [, wrong, right] = rowsOf(kind, {}, set({ n: "x" }))[0];
+  assert.match(wrong, /the groups have the type number/);
+  assert.deepEqual(right[0], ["x"]);
 });
 
 test("an order value must be null or have its declared or initial type", () => {
@@ -156,7 +162,7 @@ test("an order value must be null or have its declared or initial type", () => {
   assert.equal(indexesOf(kind)[0].order_types, "date number string");
   assert.deepEqual(rowsOf(kind, {}, set({ o: new Date(5), n: null })), [[[[""], [5, null, "x"], {}]]]);
   for (const to of [{ o: "2020-01-01" }, { n: "0" }, { g: true }])
-    assert.match(invoke(kind, {}, set(to))[0]!.join(), /^refused,INVALID_ARGUMENT,.*but the index sorts it as a/);
+    assert.match(invoke(kind, {}, set(to))[0]!.join(), /^durable,.*but the index sorts it as a/);
 });
 
 test("rows accompany every state, and results that could create the entity", () => {
@@ -180,10 +186,9 @@ test("rows accompany every state, and results that could create the entity", () 
   assert.deepEqual([first, last![4]], [["batched", null, []], only("b")]);
 });
 
-test("a faulty getter fails a change, but not the loading of the entity or other indexes", () => {
+test("a faulty getter fails only its index", () => {
   const cases: [string, RegExp][] = [
     ["throw new Error('broken')", /broken/],
-    ["return NaN", /bad is NaN/],
     ["return Promise.reject(new Error())", /must be synchronous/],
     ["return this.now", /can only read the fields/],
     ["this.publish(1)", /can only read the fields/],
@@ -191,9 +196,7 @@ test("a faulty getter fails a change, but not the loading of the entity or other
   ];
   for (const [code, message] of cases) {
     const kind = declared(`${LIST} l = log(); static a = index(this, { order: "bad" }); get bad() { ${code} }`);
-    const result = invoke(kind, {}, set({}))[0]!;
-    assert.match(result.at(result[0] === "refused" ? 2 : -1), message);
-    for (const [list, why] of rowsOf(kind, {}, hook("upgrade"), hook("index"))) {
+    for (const [list, why] of rowsOf(kind, {}, hook("upgrade"), hook("index"), set({}))) {
       assert.deepEqual([list], only("x"));
       assert.match(why, message);
     }
@@ -208,7 +211,7 @@ test("a getter sees only the saved state, and cannot change it", () => {
     get least() { return this.v.sort()[0]; }`);
   const [sorted, unsorted] = invoke(kind, {}, set({ v: [1, 2] }), set({ v: [2, 1] }));
   assert.deepEqual(sorted![4], [[[""], [0, 1, "7"], {}]]);
-  assert.match(unsorted![1], /cannot change its fields/);
+  assert.match(unsorted![4][0], /cannot change its fields/);
 });
 
 test("a view that changes the entity does not change the rows", () => {

@@ -34,7 +34,7 @@ test("a wrong option is refused, and never lists other groups", WORLD, async (t)
   const query = (options: object) => world.query(Show, "byCity", { eq: "rome", ...options });
   const wrong = {
     eq: [undefined, null, "", ["rome"], 1.5, "x".repeat(256), "\ud800"],
-    from: [NaN, new Date(NaN), 2 ** 53, {}, [1, 2, 3]],
+    from: [NaN, new Date(NaN), {}, [1, 2, 3]],
     limit: [0, 1001, NaN, "5"],
     after: ["?", 7],
   };

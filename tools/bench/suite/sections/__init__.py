@@ -26,6 +26,7 @@ SECTIONS = {
     "reload": Section([*native.RELOAD, tasks.hung_method]),
     "collections": Section([entries.long_log]),
     "indexes": Section([indexes.writes, indexes.pages, indexes.live, indexes.backfill]),
+    "index-release": Section([indexes.release]),
     "history": Section([history.rates, history.latencies]),
     "transactions": Section([transfers.typescript, *native.TRANSACTIONS]),
     "tasks": Section([tasks.tasks]),

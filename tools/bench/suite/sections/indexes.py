@@ -1,12 +1,14 @@
-"""Indexes of a TypeScript kind on PostgreSQL: writes, pages, live queries and backfill."""
+"""Indexes of a TypeScript kind on PostgreSQL: writes, pages, live queries, backfill and releases."""
 
 import time
 from collections.abc import Iterator
+from pathlib import Path
+from statistics import median
 
 import servers
 from database import Database
-from machine import memory_mb
-from results import MS, RATE, Sample, expect
+from machine import cpu_seconds, memory_mb
+from results import MS, RATE, BenchError, Sample, expect
 from sandbox import Sandbox, wait_until
 from turns import Side, rounds, settled, turns
 
@@ -16,6 +18,7 @@ WRITES = {
     "Durable calls that change a row's key": ("move", 0.3),
 }
 GROUP_ROWS, ENTITY_ROWS, FEW_ROWS = 40, 20, 2000
+REFRESH_S_MAX = 1800
 TABLE = """
 CREATE TABLE gigs AS SELECT (n / {per_entity})::text AS id, 'c' || n % {groups} AS city,
     n / {per_entity} AS starts, repeat('t', 80) AS title, 0 AS free FROM generate_series(0, {rows} - 1) n;
@@ -141,3 +144,57 @@ def backfill(box: Sandbox) -> Iterator[Sample]:
         )
         for title, unit, ours, small in figures:
             yield Sample(title, unit, ours, f"{few:,} entities", small)
+
+
+def family_cpu_s(pid: int) -> float:
+    """Return the CPU time of a process's descendants."""
+    lists = Path(f"/proc/{pid}/task").glob("*/children")
+    children = [int(child) for each in lists for child in each.read_text().split()]
+    return sum(cpu_seconds(child) + family_cpu_s(child) for child in children)
+
+
+def refresh(
+    database: Database, node: servers.Node, query: Side, title: str
+) -> Iterator[Sample]:
+    """Restart with the code on the disk, and measure until the index is ready again."""
+    database.quiet_down()
+    build = database.number("SELECT build FROM troupe.index_state")
+    since, wal = database.number("SELECT pg_current_xact_id()"), database.wal_bytes()
+    node.restart()
+    began, rates = time.monotonic(), []
+    ready = f"SELECT count(*) FROM troupe.index_state WHERE build <> {build} AND pending = ''"
+    while not database.number(ready):
+        if time.monotonic() - began > REFRESH_S_MAX:
+            raise BenchError("the refresh does not end")
+        rates.append(query(0.1))
+        time.sleep(0.9)
+    yield Sample(f"{title}: time", " s", time.monotonic() - began)
+    yield Sample(f"{title}: worker CPU", " s", family_cpu_s(node.pid()))
+    yield Sample(f"{title}: node CPU", " s", cpu_seconds(node.pid()))
+    yield Sample(f"{title}: WAL", " MB", (database.wal_bytes() - wal) / 1e6)
+    for table, name in ("entity", "entities"), ("index_row", "index rows"):
+        written = (
+            f"SELECT count(*) FROM troupe.{table} WHERE xmin::text::bigint > {since}"
+        )
+        yield Sample(f"{title}: {name} written", "", database.number(written))
+    after = [query(0.1) for _ in range(10)]
+    during = median(rates or after)
+    yield Sample(
+        f"{title}: pages, one caller", RATE, during, "Afterwards", median(after)
+    )
+
+
+def release(box: Sandbox) -> Iterator[Sample]:
+    entities, database = box.options.size(1_000_000, 4000), Database(box)
+    node, driver = start(box, database)
+    groups, code = entities // GROUP_ROWS, box.folder / "indexes.mjs"
+    driver.run("fill", kind="gig", entities=entities, groups=groups)
+    query = side(driver, "pages", groups=groups, callers=1)
+    for title, old, new in (
+        ("No row differs", "++this.visits", "this.visits += 1"),
+        ("All rows differ", '["title", "free"]', '["title", "visits"]'),
+    ):
+        if box.options.wants(title):
+            expect("places to change", code.read_text().count(old), 1)
+            code.write_text(code.read_text().replace(old, new))
+            yield from refresh(database, node, query, title)

@@ -51,8 +51,7 @@ static bool is_built(const struct world *w)
     for (enum member_index i = 0; i < MEMBER_INDEXES; i++)
         built &= !x->current[i]->incomplete && !x->current[i]->stale;
     for (const struct member *m = w->combined->members; m != NULL; m = m->next)
-        built &= m->parts == NULL || !m->parts->exists ||
-                 editions__is_revised(w, RANKED, m->parts->of[RANKED].revision);
+        built &= m->parts == NULL || !m->parts->exists || m->parts->of[RANKED].agrees[true];
     return built;
 }
 

@@ -2,6 +2,7 @@
  * state's head, so that many saves leave the set unchanged. */
 #include "proto/index/declared.h"
 #include "tools/sim/combined/indexes/model.h"
+#include "tools/sim/workers/releases.h"
 
 struct member_rows editions__rows(enum edition edition, enum member_index index,
                                   const struct member_state *s)
@@ -63,7 +64,7 @@ static const struct troupe_index declared[EDITIONS][MEMBER_INDEXES] = {
     [EDITION_ONE] = {{BY_MEMBER_INDEX}},
     [EDITION_BOTH] = {{BY_MEMBER_INDEX}, {.name = "ranked", .order = "rank", .rows = ranked}},
     [EDITION_REVISED] = {{BY_MEMBER_INDEX},
-                         {.name = "ranked", .order = "rank", .version = 1, .rows = ranked_revised}},
+                         {.name = "ranked", .order = "rank", .rows = ranked_revised}},
 };
 
 static size_t count_declared(uint32_t edition)
@@ -89,14 +90,32 @@ uint64_t editions__number(enum member_index index)
     return index_number(&member_kind, &declared[EDITION_BOTH][index]);
 }
 
+uint32_t combined__code_of(void *world, const struct troupe_kind *def)
+{
+    const struct troupe_kind *kinds = ((struct world *)world)->combined->indexes->kinds;
+    for (uint32_t edition = 0; edition < EDITIONS; edition++) {
+        if (def == &kinds[edition])
+            return edition;
+    }
+    return 0;
+}
+
 bool editions__is_revised(const struct world *w, enum member_index index, uint32_t revision)
 {
+    uint32_t versions_n = w->combined->member_version + 1;
     struct troupe_index seen = declared[EDITION_REVISED][index];
-    struct troupe_kind upgraded = {.state_version = w->combined->member_version};
-    if (group_is_on(w, GROUP_WORKERS))
-        seen.version = index_worker_version(seen.version, NULL, NULL);
-    return revision == index_revision(&member_kind, &seen) ||
-           revision == index_revision(&upgraded, &seen);
+    if (!group_is_on(w, GROUP_WORKERS))
+        return revision == index_revision(&member_kind, &seen, EDITION_REVISED);
+    seen.version = index_worker_version(seen.version, NULL, NULL);
+    for (uint32_t i = 0; i < (releases_made_n(w) + 1) * versions_n; i++) {
+        char code[48];
+        struct troupe_kind kind = {.state_version = i % versions_n};
+        snprintf(code, sizeof code, "%u.%u.%u", i / versions_n, EDITION_REVISED,
+                 kind.state_version);
+        if (revision == index_revision(&kind, &seen, index_worker_code(code, "")))
+            return true;
+    }
+    return false;
 }
 
 /* ---- in a worker ---- */

@@ -23,6 +23,8 @@ void combined_test_indexes(struct world *w);
 void combined__open_indexes(struct world *w);
 /* Returns the C kind with which a node starts. */
 const struct troupe_kind *combined__kind_for(struct world *w, uint32_t node);
+/* Implements runtime_config.code_of for that kind. */
+uint32_t combined__code_of(void *world, const struct troupe_kind *def);
 /* Checks the index set of a member's stored row; NULL: it has none. */
 void combined__check_index_set(struct world *w, struct member *m, const struct store_row *row);
 /* Checks the store's index rows, after the sets that a request or failover has changed. */

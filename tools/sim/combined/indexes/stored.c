@@ -34,13 +34,14 @@ static bool read_part(const struct world *w, struct index_part part, enum member
     bool is_revised = editions__is_revised(w, index, part.revision);
     bool has_row = index_part_next(&part);
     out->is_present = true;
-    out->revision = part.revision;
     out->is_missing = has_row && troupe_bytes_equal(part.row.key, INDEX_KEY_MISSING);
     out->is_stale = has_row && troupe_bytes_equal(part.row.key, INDEX_KEY_STALE);
     if (out->is_missing || out->is_stale)
         has_row = index_part_next(&part);
     if (!out->is_missing)
         out->rows = editions__rows(is_revised ? EDITION_REVISED : EDITION_BOTH, index, state);
+    out->agrees[is_revised] = !out->is_missing;
+    out->agrees[!is_revised] = !out->is_missing && (index == BY_MEMBER || out->rows.groups == 0);
     for (uint32_t group = 0; group < MEMBERS_PERMANENT; group++) {
         if ((out->rows.groups >> group & 1) == 0)
             continue;
@@ -93,6 +94,7 @@ static uint32_t check_flags(struct world *w, enum member_index index, const stru
     int64_t missing_n = stored_indexes_count(stored, page->number, INDEX_KEY_MISSING, UINT32_MAX);
     int64_t stale_n = stored_indexes_count(stored, page->number, INDEX_KEY_STALE, UINT32_MAX);
     database_leave(in);
+    bool is_revised = editions__is_revised(w, index, revision);
     for (const struct member *m = w->combined->members; m != NULL; m = m->next) {
         if (m->parts == NULL || !m->parts->exists)
             continue;
@@ -100,10 +102,10 @@ static uint32_t check_flags(struct world *w, enum member_index index, const stru
         missing_n -= part->is_missing;
         stale_n -= part->is_stale;
         if (revision != 0 && !page->incomplete &&
-            (!part->is_present || (part->revision != revision && !page->stale)))
+            (!part->is_present || (!part->agrees[is_revised] && !page->stale)))
             world_fail(w, "member/%s: index %s counts as built, but %s", m->id,
                        editions__index_name(index),
-                       part->is_present ? "has another revision of it" : "lacks it");
+                       part->is_present ? "has the rows of other code" : "lacks it");
     }
     if (missing_n != 0 || stale_n != 0)
         world_fail(w, "index %s: the table differs from the sets in its placeholders",

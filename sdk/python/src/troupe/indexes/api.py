@@ -36,4 +36,4 @@ class Index:
     fields: Sequence[str] = ()
     """The members of each row's ``value``."""
     version: int = 0
-    """Increase it after changing a property, so that the stored rows are refreshed."""
+    """Changing it refreshes the rows, as every release does. Use it for a changed setting."""

@@ -13,7 +13,7 @@ from ..values.hints import hint_of
 from ..values.jsontext import code
 from ..values.records import Hint, Record, Schema, Unsuitable
 from .api import Index
-from .key_types import can_group, order_type
+from .key_types import can_group, describe_groups, order_type
 
 if TYPE_CHECKING:
     from ..kinds import Kind
@@ -67,6 +67,7 @@ class DeclaredIndex:
         hints = {field: self._hint(field) for field in self._members("fields", index.fields)}
         self.value = Record(hints, (), open=True)
         self._check_key_types()
+        self.groups = describe_groups(self._annotation(self.by)) if self.by else {}
 
     def _check_key_types(self) -> None:
         if self.by and not can_group(self._annotation(self.by)):
@@ -131,6 +132,7 @@ class DeclaredIndex:
             "fields": " ".join(self.value.members),
             "version": self._version,
             "value": self.value.schema() | {"required": list(self.value.members)},
+            **self.groups,
         }
         if self.order:
             about["order_types"] = " ".join(order_type(self._annotation(n)) for n in self.order)

@@ -21,7 +21,10 @@ class Row(NamedTuple):
 
     id: str
     value: dict[str, Any]
-    """The index's ``fields``. They have their declared types if the query names a class."""
+    """The index's ``fields``. They have their declared types if the query names a class.
+
+    A row that does not fit those types remains plain JSON, so that it cannot fail the page.
+    """
 
 
 @dataclass(frozen=True)
@@ -34,7 +37,9 @@ class Page:
     partial: bool = False
     """The index is still being built, so rows may be missing. Needs ``partial=True``."""
     stale: bool = False
-    """Some rows may come from another version of the index. Unfit values remain plain JSON."""
+    """Some rows may come from an earlier release."""
+    shortened: frozenset[str] = frozenset()
+    """The IDs of the rows whose fields exceed 4 KiB. Their longest strings and lists were cut."""
 
 
 class QueryOptions(TypedDict, total=False):
@@ -66,6 +71,8 @@ def _group(eq: object) -> str | None:
     """Return the text of ``eq``. The node refuses a query without it if the index has groups."""
     if eq is None:
         return None
+    if isinstance(eq, str) and not is_whole(eq):
+        raise BadValue("`eq` has an unpaired surrogate")
     group = group_text(eq, "`eq`")
     if not 1 <= len(group.encode()) <= INDEX_GROUP_BYTES_MAX:
         raise BadValue(f"`eq` must have 1 to {INDEX_GROUP_BYTES_MAX} bytes")
@@ -126,17 +133,19 @@ class Query:
         return f"$query/{self.kind}/{self._index}{options and '?'}{options}"
 
     def read_reply(self, reply: Any) -> Page:
-        """Return the page in a reply. Raises TypeError if a value does not fit the class."""
+        """Return the page in a reply. Raises TypeError if the class fits none of its rows."""
         stale = reply.get("stale", False)
-        rows = [Row(row["id"], self._read_value(row["value"], stale)) for row in reply["rows"]]
-        return Page(rows, reply["next"], reply.get("partial", False), stale)
-
-    def _read_value(self, value: dict[str, Any], stale: bool) -> dict[str, Any]:
-        if self._declared is None:
-            return value
-        try:
-            return self._declared.value.read(value)
-        except Misfit as misfit:
-            if stale:
-                return value
-            raise TypeError(f"{self._declared.title} has an unexpected value: {misfit}") from None
+        shortened = frozenset(row["id"] for row in reply["rows"] if row.get("shortened"))
+        rows: list[Row] = []
+        misfits: list[str] = []
+        for row in reply["rows"]:
+            value = row["value"]
+            try:
+                value = value if self._declared is None else self._declared.value.read(value)
+            except Misfit as misfit:
+                if not stale and row["id"] not in shortened:
+                    misfits.append(str(misfit))
+            rows.append(Row(row["id"], value))
+        if self._declared is not None and misfits and len(misfits) == len(rows):
+            raise TypeError(f"{self._declared.title} has an unexpected value: {misfits[0]}")
+        return Page(rows, reply["next"], reply.get("partial", False), stale, shortened)

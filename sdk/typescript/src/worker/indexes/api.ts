@@ -17,13 +17,13 @@ export interface IndexOptions<Name = string, By = Name, Order = Name | readonly 
   readonly by?: By;
   /** Up to three values that sort a group: `null`, booleans, numbers, dates or strings. The ID breaks ties. */
   readonly order?: Order;
-  /** The types of names in `order`. Declare them for getters and for fields that start as `null`. */
+  /** The types of names in `order` and `by`. Declare them for getters and for fields that start as `null`. */
   readonly types?: { readonly [Key in Name & string]?: "date" | "number" | "string" | "boolean" };
   /** The entity has rows only while this value is truthy and not empty. */
   readonly where?: Name;
   /** The members of each row's `value`. Default: none. */
   readonly fields?: readonly Field[];
-  /** Increase it after changing a getter, so that the stored rows are refreshed. Default: 0. */
+  /** Changing it refreshes the rows. Every release does that too, so this is for settings that a getter reads. */
   readonly version?: number;
 }
 

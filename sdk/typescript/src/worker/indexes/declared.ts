@@ -18,6 +18,8 @@ export class DeclaredIndex {
   /** The name in messages: `Gig.byCity`. */
   readonly title: string;
   readonly by: string | undefined;
+  /** A word of `types`, or "any". */
+  readonly groupType: string;
   readonly order: readonly string[];
   readonly orderTypes: readonly string[];
   readonly where: string | undefined;
@@ -46,8 +48,9 @@ export class DeclaredIndex {
     if (!NAME.test(this.outside)) throw new TypeError("its name must have up to 63 letters and digits");
     if (this.order.length > ORDER_MAX) throw new TypeError(`\`order\` can name ${ORDER_MAX} values at most`);
     if (version !== version >>> 0) throw new TypeError("`version` must be an integer from 0 to 4294967295");
-    if (by !== undefined) groupsOf(this.#initial(by), by);
-    const declared = declaredTypes(types, this.order);
+    const declared = declaredTypes(types, [by, ...this.order]);
+    this.groupType = by === undefined ? "any" : (declared.get(by) ?? orderType(this.#initial(by)));
+    if (by !== undefined) groupsOf(this.#initial(by), this.groupType, by);
     this.orderTypes = this.order.map((member) => declared.get(member) ?? orderType(this.#initial(member)));
     for (const [i, member] of this.order.entries()) typedOrderValue(this.#initial(member), this.orderTypes[i]!, member);
   }
@@ -68,6 +71,8 @@ export class DeclaredIndex {
     return {
       name: this.outside,
       by: this.by && word(this.by),
+      by_type: this.groupType === "number" ? "integer" : undefined,
+      by_values: this.groupType === "boolean" ? ["true", "false"] : undefined,
       order: this.order.map(word).join(" "),
       order_types: this.orderTypes.join(" ") || undefined,
       where: this.where && word(this.where),

@@ -1,6 +1,6 @@
 /** The types of order values. Types sort apart, so a value of another type would put its row in the wrong place. */
 import { BadValue } from "../../badvalue.ts";
-import { orderValue } from "../../queries/keys.ts";
+import { isNotANumber, type OrderValue, orderValue } from "../../queries/keys.ts";
 import { classOf } from "../../values.ts";
 
 const DECLARABLE: readonly unknown[] = ["date", "number", "string", "boolean"];
@@ -13,20 +13,23 @@ export function orderType(value: unknown): string {
 }
 
 /** Returns the entries of the option `types`. Throws a TypeError if it is invalid. */
-export function declaredTypes(types: unknown, order: readonly string[]): Map<string, string> {
+export function declaredTypes(types: unknown, names: readonly (string | undefined)[]): Map<string, string> {
   if (typeof types !== "object" || types === null || Array.isArray(types))
     throw new TypeError('`types` expects an object, such as { due: "date" }');
   const declared = new Map(Object.entries(types as Record<string, string>));
   for (const [name, type] of declared) {
-    if (!order.includes(name)) throw new TypeError(`\`types\` names ${name}, which is not in \`order\``);
+    if (!names.includes(name)) throw new TypeError(`\`types\` names ${name}, which is not in \`order\` or \`by\``);
     if (!DECLARABLE.includes(type)) throw new TypeError(`the type of ${name} must be date, number, string or boolean`);
   }
   return declared;
 }
 
-/** As `orderValue`, but also refuses another type. Dates and numbers sort together, so either fits both types. */
-export function typedOrderValue(value: unknown, type: string, name: string): ReturnType<typeof orderValue> {
-  const json = orderValue(value, name);
-  if (json === null || type === "any" || typeof json === (type === "date" ? "number" : type)) return json;
+/**
+ * As `orderValue`, but refuses another type, and sorts NaN and invalid dates as null. Dates and numbers sort together, so
+ * either fits both types.
+ */
+export function typedOrderValue(value: unknown, type: string, name: string): OrderValue {
+  const json = isNotANumber(value) ? null : orderValue(value, name);
+  if (json === null || type === "any" || orderType(json) === (type === "date" ? "number" : type)) return json;
   throw new BadValue(`${name} is a ${orderType(value)}, but the index sorts it as a ${type}: convert it first`);
 }
