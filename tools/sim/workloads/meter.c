@@ -49,14 +49,15 @@ static void declare_method(struct json_text *t, const struct release *r, enum fe
                                        t->data[t->len - 1] == '[' ? "" : ",", methods[f].name, by));
 }
 
-/* Each release replaces a member of `notes`, and declares that. Renaming `jobs` is not declared. */
+/* Each release replaces a member of `notes`, and declares that. Renaming `jobs` is not declared.
+ * `gauge` has no layout, because a node that lacks another kind would refuse it as new. */
 static const char *layout_of(struct arena *arena, const struct release *r)
 {
-    return arena_printf(
-        arena,
-        "{\"removed\":[\"notes\",\"work\"],\"schema\":{\"type\":\"object\",\"properties\":{"
-        "\"%s\":{},\"notes\":{\"type\":\"object\",\"properties\":{\"n%u\":{}}}}}}",
-        r->hides_data ? "work" : "jobs", r->number);
+    return arena_printf(arena,
+                        "\"layout\":{\"removed\":[\"notes\",\"work\"],\"schema\":{\"type\":"
+                        "\"object\",\"properties\":{"
+                        "\"%s\":{},\"notes\":{\"type\":\"object\",\"properties\":{\"n%u\":{}}}}}},",
+                        r->hides_data ? "work" : "jobs", r->number);
 }
 
 static void begin_kind(struct json_text *t, const struct release *r, const char *name,
@@ -66,8 +67,9 @@ static void begin_kind(struct json_text *t, const struct release *r, const char 
         t,
         arena_printf(t->arena,
                      ",{\"name\":\"%s\",\"state_version\":%u,\"options\":{\"idle_timeout_ms\":%u},"
-                     "\"layout\":%s,\"handles\":[\"upgrade\",\"reminder\",\"sent\"],\"methods\":[",
-                     name, version, 500U << r->number % 4, layout_of(t->arena, r)));
+                     "%s\"handles\":[\"upgrade\",\"reminder\",\"sent\"],\"methods\":[",
+                     name, version, 500U << r->number % 4,
+                     strcmp(name, "meter") == 0 ? layout_of(t->arena, r) : ""));
 }
 
 void meter_declare(struct json_text *t, const struct release *r)
