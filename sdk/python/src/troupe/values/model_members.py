@@ -183,7 +183,8 @@ class Keeper(NamedTuple):
         with suppress(Exception):
             rest = self.write({key: item for key, item in stored.items() if key != name})
             again = made.model_validate_json(rest, extra="ignore")
-            compared = set[str](vars(again)) - _layout_of(made.__class__).varying
+            layout = _layout_of(made.__class__)
+            compared = {field.name for field in layout.fields} - layout.varying
             return all(getattr(again, field) == getattr(made, field) for field in compared)
         return False
 
