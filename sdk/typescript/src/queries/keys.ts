@@ -11,7 +11,7 @@ export function groupText(value: unknown, name: string): string {
   if (typeof value === "string") return toWellFormed(value);
   if (value === null || value === undefined) return "";
   if (typeof value === "boolean" || typeof value === "bigint") return String(value);
-  if (Number.isInteger(value) && !String(value as number).includes("e")) return String(value as number);
+  if (typeof value === "number" && Number.isInteger(value) && !String(value).includes("e")) return String(value);
   throw new BadValue(`${name} is ${shown(value)}, but a group must be a string, a boolean or an integer`);
 }
 
