@@ -169,7 +169,8 @@ enum troupe_method_flags {
     /* The method never changes anything, so its request ids need not be remembered. */
     TROUPE_METHOD_READ = 1,
     /* The method usually returns TROUPE_DURABLE. The node rejects it immediately while the store is
-     * down and the write queue is full. */
+     * down and the write queue is full. If the kind's map has `in` and `out`, a table that rejects
+     * the changed rows refuses the call. */
     TROUPE_METHOD_DURABLE = 2,
     /* Disables request IDs, so retries run again. Use it where repeats are harmless and the IDs
      * would need more memory than the state. */
@@ -709,8 +710,9 @@ TROUPE_API void troupe_unsubscribe(struct troupe_ctx *ctx, const char *topic);
 /* Sets the entity's view to a copy of up to 64 KiB. Clients read it through $view without running a
  * handler, and new subscribers receive it first. The last view set in a callback applies, and must
  * reflect all events that the callback published. Views are not saved, so also set the view in
- * `start`. Errors: TROUPE_EINVAL (not allowed in this callback), TROUPE_ELIMIT (too large),
- * TROUPE_ENOMEM. */
+ * `start`. A larger view does not fail the callback: the node logs an error, and readers and
+ * watchers get INTERNAL until the next view is set. Errors: TROUPE_EINVAL (not allowed in this
+ * callback), TROUPE_ENOMEM. */
 TROUPE_RESULT TROUPE_API int troupe_view_set(struct troupe_ctx *ctx, struct troupe_bytes view);
 /* Like troupe_view_set, with a protobuf message. */
 TROUPE_RESULT TROUPE_API int troupe_view_set_message(struct troupe_ctx *ctx,

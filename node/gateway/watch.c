@@ -143,7 +143,7 @@ static bool pack_poll(struct arena *arena, const struct stream *s, struct rpc_ca
         watches[i].topic = pack_text((const char *)s->topics[i].name.data);
         watches[i].token = pack_text(stream__poll_token(&s->topics[i]));
         watches[i].lag = s->lag;
-        watches[i].faults = s->topics[i].token.len == 0 && !s->topics[i].is_faulty;
+        watches[i].faults = !s->topics[i].is_faulty;
         watches[i].views = s->topics[i].wants_views;
         if (s->topics[i].view_token != NULL)
             watches[i].view_token = pack_text(s->topics[i].view_token);

@@ -81,8 +81,9 @@ static bool hear(struct topics *ts, struct source *s, const Troupe__Peer__TopicN
         view__forget(ts, t);
         t->view->state = VIEW_ASKED; /* it comes without being asked for again */
         t->view->late = true;
-        t->view->fault = news->view_fault < TROUPE_STATUS_COUNT ? (uint8_t)news->view_fault : 0;
     }
+    if ((news->view_told || news->view_late) && t->view != NULL)
+        t->view->fault = news->view_fault < TROUPE_STATUS_COUNT ? (uint8_t)news->view_fault : 0;
     if (news->moved)
         topic__lose_source(ts, t);
     topic__wake(ts, t);

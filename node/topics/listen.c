@@ -127,6 +127,7 @@ static void add_view(struct answer *a, Troupe__Peer__TopicNews *out, struct inte
     out->view_told = true;
     out->has_view = view.data != NULL;
     out->view = pack_binary(view);
+    out->view_fault = view__has_failed(i->topic) ? i->topic->view->fault : 0;
     a->bytes += view.len;
     i->view_due = false;
 }
@@ -181,7 +182,8 @@ static bool tell(struct answer *a, struct interest *i)
     if (!leaves && ready && i->view_due)
         add_view(a, out, i);
     out->view_late = !ready;
-    out->view_fault = ready ? 0 : t->view->fault;
+    if (!ready)
+        out->view_fault = t->view->fault;
     out->moved = leaves;
     if (leaves)
         interest__forget(i);

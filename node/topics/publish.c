@@ -147,6 +147,8 @@ static void take_view(struct topics *ts, const struct letter *l)
         return;
     }
     view__set(ts, t, l->status == TROUPE_OK ? l->payload : none);
+    if (l->status != TROUPE_OK && cause_of(letter_error(l)).reason == TROUPE_REASON_FAULT)
+        t->view->fault = TROUPE_INTERNAL;
     interest__wake(t, true);
     topic__wake(ts, t);
 }

@@ -68,8 +68,10 @@ struct topic_view {
     uint64_t digest; /* of data; 0: not computed yet */
     uint32_t len;
     uint8_t state;
-    bool late;              /* the entity could not answer when it was asked last */
-    uint8_t fault;          /* the status with which the entity keeps failing to start, or 0 */
+    bool late; /* the entity could not answer when it was asked last */
+    /* A status, or 0. With VIEW_KNOWN, the view has failed; otherwise the entity keeps failing to
+     * start. */
+    uint8_t fault;
     struct list fault_link; /* in topics.faults, until the entity is asked again at retry_ns */
     uint64_t failing_ns, retry_ns; /* failing_ns: when its first start failed, or 0 */
     uint64_t used_ns;
@@ -256,6 +258,8 @@ void view__free(struct topics *ts, struct topic *t);
 void view__refused(struct topics *ts, struct topic *t, struct rpc_error error);
 /* Asks broken entities again, when that is due. */
 void view__retry_faults(struct topics *ts);
+/* Returns whether the entity runs, but could not compute its view. */
+bool view__has_failed(const struct topic *t);
 /* Returns whether the entity could not say what its view is: nobody is to wait for that. */
 bool view__is_late(const struct topic *t);
 /* Returns whether the topic's view is known; if not, it is asked for, and topic__wake comes later.

@@ -75,6 +75,11 @@ void view__retry_faults(struct topics *ts)
     }
 }
 
+bool view__has_failed(const struct topic *t)
+{
+    return t->view != NULL && t->view->state == VIEW_KNOWN && t->view->fault != 0;
+}
+
 bool view__is_late(const struct topic *t)
 {
     return t->view != NULL && t->view->late && t->view->state != VIEW_KNOWN;

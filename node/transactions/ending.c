@@ -155,7 +155,7 @@ void ending__abort(struct transaction *t, enum troupe_status status, struct trou
     struct message *m = take_message(t);
     ts->figures.aborted++;
     if (m != NULL && m->type == MESSAGE_CAST)
-        log_add(ts->fx, RUNTIME_WARN, "the transaction of a cast failed", "entity", t->coordinator,
+        log_add(ts->fx, RUNTIME_ERROR, "the transaction of a cast failed", "entity", t->coordinator,
                 "why", text, NULL);
     /* A worker may have seen the call, but it cannot have asked another entity. */
     if (m != NULL && m->type == MESSAGE_REQUEST && !m->unsure && !m->sent)

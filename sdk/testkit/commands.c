@@ -418,13 +418,6 @@ static void run_state(struct run *r)
         put_value(r, world_state_bytes(r->w, name));
 }
 
-static void run_view(struct run *r)
-{
-    const char *name = entity(r);
-    if (!has_failed(r))
-        put_value(r, world_view_bytes(r->w, name));
-}
-
 static void run_is_running(struct run *r)
 {
     const char *name = entity(r);
@@ -733,6 +726,7 @@ static void run_repeat(struct run *r)
 
 static void run_crash(struct run *r)
 {
+    r->w->p->has_injected_fault = true;
     const char *name = entity_or_null(r);
     if (has_failed(r))
         return;
@@ -742,6 +736,7 @@ static void run_crash(struct run *r)
 
 static void run_fence(struct run *r)
 {
+    r->w->p->has_injected_fault = true;
     const char *name = entity(r);
     if (has_failed(r))
         return;
@@ -814,7 +809,6 @@ static const struct {
     {"now", run_now},
     {"advance", run_advance},
     {"state", run_state},
-    {"view", run_view},
     {"is_running", run_is_running},
     {"timers", run_timers},
     {"reminders", run_reminders},
@@ -901,6 +895,17 @@ static void on_mistake(struct world *w, const char *text)
     answer_text(((const struct commands *)w->data)->frames, "mistake", text);
 }
 
+/* Sends the errors that the nodes have logged during the command, newest first. */
+static void send_errors(const struct commands *c)
+{
+    for (struct line *line = c->w->p->lines; line != NULL && line->is_new; line = line->next) {
+        line->is_new = false;
+        if (line->is_error)
+            answer_text(c->frames, "logged", line->text);
+    }
+    c->w->p->has_injected_fault = false;
+}
+
 bool commands_run(struct commands *c, struct troupe_bytes frame)
 {
     struct troupe_bytes text;
@@ -917,6 +922,7 @@ bool commands_run(struct commands *c, struct troupe_bytes frame)
     run(&r);
     if (remote_sync_tasks(c->w))
         rest(&r);
+    send_errors(c);
     if (has_failed(&r))
         answer_text(c->frames, "error", r.error);
     else

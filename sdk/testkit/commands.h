@@ -1,9 +1,10 @@
 /* Commands of a test to troupe-world: the functions of troupe/test.h, as messages.
  *
  * {"test": [command, argument, ...]} gets {"result": value} or {"error": text}, possibly after a
- * {"mistake": text}. Trailing null arguments can be omitted. A command that runs entities returns
- * when all is done that needs no waiting. A task that never waits has then ended, and its outcome
- * is delivered; other tasks keep running.
+ * {"mistake": text}, and after a {"logged": text} for each error in the nodes' log. Trailing null
+ * arguments can be omitted. A command that runs entities returns when all is done that needs no
+ * waiting. A task that never waits has then ended, and its outcome is delivered; other tasks keep
+ * running.
  *
  * ["call", entity, method, request, timeout_ms, user, proof, claims, through, on_behalf, trusted]
  *     If on_behalf is true, the call comes from an entity, and may reach internal methods. The

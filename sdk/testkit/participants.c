@@ -28,6 +28,7 @@ enum troupe_status participants__record(void *data, const char *entity, const ch
     if (!(*at)->shown.failed)
         return TROUPE_OK;
     p->failing_participant = 0;
+    p->has_injected_fault = true;
     return p->participant_failure == WORLD_CRASHES ? TROUPE_INTERNAL : TROUPE_FAILED_PRECONDITION;
 }
 

@@ -54,7 +54,8 @@ void record__log(struct world *w, const struct runtime_effects *fx)
 {
     for (size_t i = 0; i < fx->logs_n; i++) {
         const struct runtime_log *l = &fx->logs[i];
-        if (l->level < RUNTIME_WARN && strcmp(l->message, "entity says") != 0)
+        bool is_of_application = strcmp(l->message, "entity says") == 0;
+        if (l->level < RUNTIME_WARN && !is_of_application)
             continue;
         char text[WORLD_TEXT_BYTES];
         int len = snprintf(text, sizeof text, "%s", l->message);
@@ -68,6 +69,11 @@ void record__log(struct world *w, const struct runtime_effects *fx)
         if (line == NULL)
             world__misuse("out of memory");
         memcpy(line->text, text, size);
+        line->is_error =
+            l->level == RUNTIME_ERROR && !is_of_application && !w->p->has_injected_fault;
+        line->is_new = true;
+        if (w->p->remote == NULL && strcmp(l->message, "an entity's view failed") == 0)
+            world__mistake(w, "%s", text); /* troupe_view_set has returned no error */
         line->next = w->p->lines;
         w->p->lines = line;
     }

@@ -79,6 +79,8 @@ struct sent {
 
 struct line {
     struct line *next;
+    bool is_error; /* of the node; an application may log errors on purpose */
+    bool is_new;   /* no command of a remote test has ended since */
     char text[];
 };
 
@@ -173,7 +175,8 @@ struct world_private {
     struct world_event **published; /* as it is shown */
     size_t published_n, published_cap;
     struct line *lines;
-    struct rule *rules; /* in the order in which they were made */
+    bool has_injected_fault; /* in this command, as the test has asked; so errors are expected */
+    struct rule *rules;      /* in the order in which they were made */
     struct late_letter *held;
     struct seen_participant *participants; /* in `record` */
     size_t failing_participant;            /* a place in `participants`, from 1; 0: none */

@@ -21,7 +21,7 @@ foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop en
     errands__answered plans__new_send
     archive_finish archive_write
     aside_add conflicts__find remote__prepare dedup_trial__end undo__effects savepoint__merge
-    savepoint_restore
+    savepoint_restore errands__classes_of
     errands__same_caller joint__set dedup_parse relay_ask tasks__renew_locked plans_roll_back
     plans_look receiving__knows plans_hold_sends plans_write_entries system__read planning__conclude
     access_take_replies access_time_of cache__entry cache__store_roles cache__store_rules fetch__probe

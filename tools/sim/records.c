@@ -97,7 +97,7 @@ void records_made(const struct entities *es, const struct entity *e, const struc
         return;
     struct arena arena;
     arena_init(&arena, 1 << 10, 0);
-    uint32_t state_version = record->deleted ? deletion__mark(es, e) : format_version_of(es, e);
+    uint32_t state_version = record->deleted ? deletion__mark(e) : format_version_of(es, e);
     size_t bit =
         window_bit(record->id, e->version,
                    entries__seal(e, &arena, state_version, dedup_write(e->dedup, &arena), false));

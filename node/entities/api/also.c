@@ -18,8 +18,9 @@ static bool may_add(const struct troupe_ctx *ctx)
     const struct message *m = ctx->m;
     if (ctx->participant == NULL || !ctx->callable || ctx->barred != 0)
         return false;
-    unsigned flags =
-        m == NULL ? TROUPE_METHOD_TRANSACTION : ctx->kind->def->methods[m->method].flags;
+    if (m == NULL)
+        return ctx->kind->worker != NULL || ctx->kind->def->reminders_are_transactions;
+    unsigned flags = ctx->kind->def->methods[m->method].flags;
     return (flags & TROUPE_METHOD_READ) == 0 &&
            (ctx->kind->worker != NULL || (flags & TROUPE_METHOD_TRANSACTION) != 0);
 }

@@ -78,11 +78,19 @@ static struct deferred *make_own(struct troupe_ctx *ctx)
     return l;
 }
 
+/* Has a call that is a transaction only because of its tables run again without one. */
+static void note_use_in_transaction(struct troupe_ctx *ctx)
+{
+    if (ctx->m != NULL && locks__is_for_tables(ctx->es, ctx->m))
+        ctx->m->defers = true;
+}
+
 uint64_t troupe_reply_later(struct troupe_ctx *ctx)
 {
     if (ctx->m == NULL || !ctx->callable)
         return 0;
     if (ctx->participant != NULL) {
+        note_use_in_transaction(ctx);
         context__fail(ctx, TROUPE_FAILED_PRECONDITION, "a transaction cannot defer its reply");
         locks__spoil_with(ctx, context__error(ctx));
         return 0;
@@ -110,6 +118,7 @@ static struct deferred *owed(struct troupe_ctx *ctx, uint64_t number, bool *now)
 {
     struct deferred *l = ctx->callable ? deferred__find(ctx->e, number) : NULL;
     if (l != NULL && ctx->participant != NULL) {
+        note_use_in_transaction(ctx);
         locks__spoil(ctx, TROUPE_FAILED_PRECONDITION, "a transaction cannot give a deferred reply");
         l = NULL;
     }

@@ -3,6 +3,7 @@
  * Events and views are outputs, and go through the entity's gate as letters to node/topics. A view
  * stays with the entity: the letter that let it out is its memory. It goes first of what a callback
  * has sent, so that it is never older than an event that others have seen. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/task_event.h"
@@ -48,22 +49,32 @@ int troupe_publish_message(struct troupe_ctx *ctx, const char *topic,
 
 /* ---- the view ---- */
 
+static int replace_view(struct troupe_ctx *ctx, struct letter *view)
+{
+    if (view == NULL)
+        return TROUPE_ENOMEM;
+    letter_free(ctx->view);
+    ctx->view = view;
+    return 0;
+}
+
+int api__fail_view(struct troupe_ctx *ctx, struct troupe_bytes why)
+{
+    return replace_view(ctx, view__failure(ctx->es, ctx->e, why));
+}
+
 int troupe_view_set(struct troupe_ctx *ctx, struct troupe_bytes view)
 {
     if (!ctx->callable && !ctx->starts)
         return api__refuse_here(ctx, __func__);
-    if (view.len > TROUPE_VIEW_BYTES_MAX)
-        return api__refuse(
-            ctx, TROUPE_ELIMIT, __func__,
-            "a view is limited to 64 KiB: show a summary, and publish the changes as events");
-    struct letter *l = entity__extra(ctx->e) == NULL ? NULL
-                                                     : publish__letter(ctx->es, ctx->e, TOPIC_VIEW,
-                                                                       troupe_bytes("-", 1), view);
-    if (l == NULL)
-        return TROUPE_ENOMEM;
-    letter_free(ctx->view);
-    ctx->view = l;
-    return 0;
+    if (view.len <= TROUPE_VIEW_BYTES_MAX)
+        return replace_view(ctx, view__new(ctx->es, ctx->e, view));
+    char why[160];
+    snprintf(why, sizeof why,
+             "the view has %zu bytes; the limit is %d. Show a summary, and publish the changes as "
+             "events",
+             view.len, TROUPE_VIEW_BYTES_MAX);
+    return api__fail_view(ctx, troupe_bytes_of(why));
 }
 
 int troupe_view_set_message(struct troupe_ctx *ctx, const ProtobufCMessage *message)

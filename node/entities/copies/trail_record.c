@@ -58,7 +58,7 @@ static inline int add_window(struct entities *es, struct entity *e, enum dedup_l
     struct arena *arena = &es->record_arena;
     if (!dedup_record(e->dedup, log, have, arena, record))
         return TROUPE_ENOMEM;
-    uint32_t state_version = record->deleted ? deletion__mark(es, e) : format_version_of(es, e);
+    uint32_t state_version = record->deleted ? deletion__mark(e) : format_version_of(es, e);
     if (state_version != 0 || entity__entries(e) != NULL || entity__index(e) != NULL)
         record->dedup = entries__seal(e, arena, state_version, record->dedup, false);
     if (record->dedup.data == NULL && record->dedup.len > 0)

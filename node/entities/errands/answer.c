@@ -24,7 +24,10 @@ static void run_todo(struct entities *es, struct worker_entity *a)
     handler__info(es, a->e, &none, (struct info_origin){0}, INPUT_RESULT);
     if (es->worker_entity != a)
         return;
-    if (type == WORKER_VIEW) { /* after a failure, the entity keeps its old view */
+    if (type == WORKER_VIEW) {
+        struct letter *failure = a->undone ? view__failure(es, a->e, troupe_bytes_of(why)) : NULL;
+        if (failure != NULL)
+            view__output(es, a->e, failure);
         a->todo = 0;
         a->undone = false;
         return;

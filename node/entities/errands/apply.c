@@ -7,7 +7,9 @@
 #include "node/entities/errands/start_effects.h"
 #include "node/entities/history/history.h"
 #include "node/entities/indexes/indexing.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/rollback/savepoint.h"
+#include "node/entities/run/provenance.h"
 
 enum { LOG_BYTES_MAX = 400 };
 
@@ -63,6 +65,13 @@ static enum troupe_outcome refuse(struct troupe_ctx *ctx, const struct worker_en
     return context__fail_with(ctx, api__refusal(&refusal, &room));
 }
 
+static void log_rejection(struct troupe_ctx *ctx, enum troupe_status status, const char *why)
+{
+    log_add(ctx->es->fx, RUNTIME_ERROR, "the result of a handler was rejected", "entity",
+            entity__name(ctx->es, ctx->e), "method", provenance__of(ctx).method, "status",
+            troupe_status_name((int)status), "why", why, NULL);
+}
+
 /* Refuses a call whose result the node cannot apply. */
 static enum troupe_outcome reject(struct troupe_ctx *ctx, const struct worker_entity *a,
                                   enum troupe_status status, const char *why)
@@ -71,7 +80,8 @@ static enum troupe_outcome reject(struct troupe_ctx *ctx, const struct worker_en
     ctx->index_update = NULL;
     if (status == TROUPE_INTERNAL)
         history__note_error(ctx, troupe_bytes_of(why));
-    log_unheard(ctx, status, troupe_bytes_of(why));
+    if (ctx->m == NULL || ctx->m->type == MESSAGE_CAST) /* there is no caller to tell */
+        log_rejection(ctx, status, why);
     if (ctx->m != NULL)
         errands__describe_rollback(a, rollback);
     return context__fail_as(
@@ -151,7 +161,7 @@ static enum troupe_status take(struct troupe_ctx *ctx, struct worker_entity *a,
     if (ctx->m != NULL) /* before the effects: one may be another answer, or a later one */
         troupe_reply(ctx, r->reply);
     int rc = run_effects(ctx, a, r, why);
-    if (a->declared->history != NULL && rc == 0 &&
+    if (a->declared->history != NULL && rc == 0 && !ctx->keeps_absent &&
         (r->keep != TROUPE_UNCHANGED || r->effects.len > 2))
         history__note_change(ctx, r->effects);
     if (ctx->wrote) /* older code must not load an entity with newer entries */
@@ -168,6 +178,27 @@ static enum troupe_status take(struct troupe_ctx *ctx, struct worker_entity *a,
     return TROUPE_OK;
 }
 
+/* Returns whether the result gives an absent entity nothing that needs a state. */
+static bool leaves_absent(const struct troupe_ctx *ctx, const struct worker_entity *a,
+                          const struct errand_result *r)
+{
+    if (!deletion__needs_change(ctx->e, ctx->m) || a->todo != 0 || errands__is_offering(a) ||
+        r->keep == TROUPE_DELETE)
+        return false;
+    unsigned classes = errands__classes_of(r->effects);
+    return (classes & (EFFECT_PLANS | EFFECT_PUTS)) == 0 &&
+           (r->keep == TROUPE_UNCHANGED || r->state.len == 0 || (classes & EFFECT_UNCHANGED) != 0 ||
+            troupe_bytes_equal(r->state, a->state));
+}
+
+/* Returns whether a result that leaves its entity absent has done something that a retry must not
+ * repeat. The entity's row then stores the request id, without a state. */
+static bool has_acted(const struct errand_result *r)
+{
+    enum { IDLE = EFFECT_CANCELS | EFFECT_REMOVES | EFFECT_VIEW | EFFECT_UNCHANGED };
+    return r->keep != TROUPE_TRANSIENT && (errands__classes_of(r->effects) & ~(unsigned)IDLE) != 0;
+}
+
 /* A call with effects counts as a change, and is remembered: a retry would have them again. */
 enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity *a,
                                    const struct errand_result *r)
@@ -182,6 +213,7 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
         ctx->view = a->batch_view;
         a->batch_view = NULL;
     }
+    ctx->keeps_absent = leaves_absent(ctx, a, r);
     enum troupe_status status = ctx->kind->is_indexed && !prepare_index(ctx, a, r)
                                     ? TROUPE_RESOURCE_EXHAUSTED
                                     : take(ctx, a, r, why);
@@ -195,5 +227,7 @@ enum troupe_outcome errands__apply(struct troupe_ctx *ctx, struct worker_entity 
     /* Fields that `start` sets must not make a removed entity count as existing. */
     if (start_effects__is_start(a) && start_effects__was_removed(ctx->e))
         counts = false;
+    if (ctx->keeps_absent)
+        counts = has_acted(r);
     return (enum troupe_outcome)((counts ? (int)r->keep : TROUPE_UNCHANGED) | a->stops);
 }

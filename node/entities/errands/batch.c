@@ -33,12 +33,13 @@ static bool is_batchable(const struct worker_entity *a, const struct message *m)
     return from != 0 && a->state.len >= from && (flags_of(a, m) & TROUPE_METHOD_READ) == 0;
 }
 
-/* Mapped tables, deferred replies, held effects of `start` and the test kit each handle a call in
+/* Mapped tables, deferred replies, an entity's creation and the test kit each handle a call in
  * ways that no trial shows. A history needs the state after each call. */
 static bool takes_batches(const struct worker_entity *a)
 {
-    return !a->e->tabled && !a->e->owes && !(a->e->absent && a->start_effects != NULL) &&
-           a->es->watch == NULL && a->declared->history == NULL;
+    bool may_be_created = a->e->absent && (!a->e->transient || a->start_effects != NULL);
+    return !a->e->tabled && !a->e->owes && !may_be_created && a->es->watch == NULL &&
+           a->declared->history == NULL;
 }
 
 /* Calls with different durability stay apart, so that none waits longer than it has to. */

@@ -327,10 +327,16 @@ static int run_publish(struct reader *r)
 static int run_view(struct reader *r)
 {
     struct troupe_bytes view = value(r);
-    int rc = r->s.failed ? 0 : troupe_view_set(r->ctx, view);
-    if (rc != 0)
-        errands__why_no_view(view, r->why);
-    return rc;
+    return r->s.failed ? 0 : troupe_view_set(r->ctx, view);
+}
+
+static int run_view_failed(struct reader *r)
+{
+    struct troupe_bytes why;
+    if (json_scan_next(&r->s, ']') && json_scan_string(&r->s, &r->ctx->es->scratch, &why))
+        return api__fail_view(r->ctx, why);
+    r->s.failed = true;
+    return 0;
 }
 
 static int run_subscribe(struct reader *r)
@@ -392,36 +398,45 @@ static int run_stop(struct reader *r)
     return 0;
 }
 
+/* apply.c has looked for this effect before. */
+static int run_unchanged(struct reader *r)
+{
+    (void)r;
+    return 0;
+}
+
 /* ---- all of them ---- */
 
 static const struct effect {
     const char *name;
     int (*run)(struct reader *r);
-    uint8_t of_class; /* enum effect_class */
-    uint8_t bar;      /* of enum context_bar */
-    bool in_batches;  /* a trial predicts the real run, and can be undone without a trace */
+    uint16_t of_class; /* enum effect_class */
+    uint8_t bar;       /* of enum context_bar */
+    bool in_batches;   /* a trial predicts the real run, and can be undone without a trace */
 } all_effects[] = {
-    {"send", run_send, EFFECT_SAVED, BAR_SEND, true},
+    {"send", run_send, EFFECT_SENDS, BAR_SEND, true},
     {"cast", run_cast, EFFECT_OTHER, BAR_CAST, true},
     {"also", run_also, EFFECT_OTHER, 0, false},
-    {"remind", run_remind, EFFECT_SAVED, BAR_REMIND, true},
-    {"schedule", run_schedule, EFFECT_SAVED, BAR_REMIND, true},
-    {"forget", run_forget, EFFECT_SAVED, 0, true},
-    {"task", run_task, EFFECT_SAVED, 0, true},
-    {"cancel_task", run_cancel_task, EFFECT_SAVED, 0, false},
+    {"remind", run_remind, EFFECT_PLANS, BAR_REMIND, true},
+    {"schedule", run_schedule, EFFECT_PLANS, BAR_REMIND, true},
+    {"forget", run_forget, EFFECT_CANCELS, 0, true},
+    {"task", run_task, EFFECT_PLANS, 0, true},
+    {"cancel_task", run_cancel_task, EFFECT_CANCELS, 0, false},
     {"timer", run_timer, EFFECT_WAKES, 0, true},
     {"publish", run_publish, EFFECT_OTHER, BAR_PUBLISH, true},
-    {"view", run_view, EFFECT_OTHER, 0, true},
-    {"put", run_put, EFFECT_OTHER, 0, true},
-    {"remove", run_remove, EFFECT_OTHER, 0, true},
-    {"trim", run_trim, EFFECT_OTHER, 0, true},
-    {"clear", run_clear, EFFECT_OTHER, 0, true},
+    {"view", run_view, EFFECT_VIEW, 0, true},
+    {"put", run_put, EFFECT_PUTS, 0, true},
+    {"remove", run_remove, EFFECT_REMOVES, 0, true},
+    {"trim", run_trim, EFFECT_REMOVES, 0, true},
+    {"clear", run_clear, EFFECT_REMOVES, 0, true},
     {"subscribe", run_subscribe, EFFECT_WAKES, 0, false},
-    {"later", run_later, EFFECT_OTHER, 0, false},
-    {"answer", run_answer, EFFECT_OTHER, 0, false},
-    {"refuse", run_refuse, EFFECT_OTHER, 0, false},
+    {"later", run_later, EFFECT_REPLIES, 0, false},
+    {"answer", run_answer, EFFECT_REPLIES, 0, false},
+    {"refuse", run_refuse, EFFECT_REPLIES, 0, false},
     {"stop", run_stop, EFFECT_OTHER, 0, false},
     {"unsubscribe", run_unsubscribe, EFFECT_WAKES, 0, false},
+    {"unchanged", run_unchanged, EFFECT_UNCHANGED, 0, true},
+    {"view_failed", run_view_failed, EFFECT_VIEW, 0, true},
 };
 
 static const struct effect *effect_named(const char *name)

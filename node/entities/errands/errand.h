@@ -229,6 +229,8 @@ bool errands__result_has_also(const struct errand_result *r);
 bool errands__names_transaction(const struct kind *k, const struct troupe_info *i);
 /* Returns whether a->result, which is that of the reminder, has to be applied as a transaction. */
 bool errands__reminder_transacts(const struct worker_entity *a, const struct troupe_info *i);
+/* Returns whether the entity's current result is durable, and a transaction could roll it back. */
+bool errands__result_can_transact(const struct worker_entity *a);
 /* Returns whether the entity runs in a worker, and no handler has run for its current callback. */
 bool errands__lacks_result(const struct entities *es, const struct entity *e);
 /* Makes the call a transaction if its result has `also`. */
@@ -407,9 +409,18 @@ int errands__run_effects(struct troupe_ctx *ctx, struct worker_entity *a,
                          struct troupe_bytes effects, char why[WORKER_WHY_BYTES]);
 
 enum effect_class {
-    EFFECT_SAVED = 1, /* changes the entity's plans, which are saved with it */
-    EFFECT_WAKES = 2, /* leads to later callbacks while the entity is in memory */
-    EFFECT_OTHER = 4,
+    EFFECT_SENDS = 1,
+    EFFECT_PLANS = 2,   /* sets a reminder, or starts a task */
+    EFFECT_CANCELS = 4, /* the opposite of EFFECT_PLANS */
+    EFFECT_WAKES = 8,   /* leads to later callbacks while the entity is in memory */
+    EFFECT_PUTS = 16,   /* writes an entry */
+    EFFECT_REMOVES = 32,
+    EFFECT_VIEW = 64,
+    EFFECT_UNCHANGED = 128, /* says that the result's state has only the defaults */
+    EFFECT_REPLIES = 256,   /* defers a reply, or gives a deferred one */
+    EFFECT_OTHER = 512,
+    /* The classes that change the entity's plans, which are saved with it. */
+    EFFECT_SAVED = EFFECT_SENDS | EFFECT_PLANS | EFFECT_CANCELS,
 };
 /* Returns the classes that occur among the effects. */
 unsigned errands__classes_of(struct troupe_bytes effects);
@@ -436,7 +447,6 @@ void errands__why_no_timer(const struct troupe_ctx *ctx, const char *name,
                            struct troupe_bytes payload, char why[WORKER_WHY_BYTES]);
 void errands__why_not_told(const struct troupe_ctx *ctx, const char *topic,
                            struct troupe_bytes event, int rc, char why[WORKER_WHY_BYTES]);
-void errands__why_no_view(struct troupe_bytes view, char why[WORKER_WHY_BYTES]);
 void errands__why_not_subscribed(const char *topic, int rc, char why[WORKER_WHY_BYTES]);
 
 #endif

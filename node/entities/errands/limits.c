@@ -165,13 +165,6 @@ void errands__why_not_told(const struct troupe_ctx *ctx, const char *topic,
         say_letters(ctx, "the event", "watchers", why);
 }
 
-void errands__why_no_view(struct troupe_bytes view, char why[WORKER_WHY_BYTES])
-{
-    if (view.len > TROUPE_VIEW_BYTES_MAX)
-        advise(say_size(why, "the view", view.len, TROUPE_VIEW_BYTES_MAX),
-               "Show a summary, and publish the changes as events");
-}
-
 void errands__why_not_subscribed(const char *topic, int rc, char why[WORKER_WHY_BYTES])
 {
     const char *topic_why;

@@ -69,6 +69,10 @@ int start_effects__run(struct troupe_ctx *ctx, struct worker_entity *a,
     INVARIANT(a->e->absent);
     if (start_effects__is_start(a) && !a->e->tabled)
         return hold(ctx, a, r->effects, why);
+    if (ctx->keeps_absent) /* there are no entries to remove */
+        return r->effects.len == 0
+                   ? 0
+                   : errands__run_some_effects(ctx, a, r->effects, ~(unsigned)EFFECT_REMOVES, why);
     int rc = a->start_effects != NULL && a->todo == 0 && start_effects__creates(r)
                  ? release(ctx, a, why)
                  : 0;

@@ -47,6 +47,15 @@ bool errands__reminder_transacts(const struct worker_entity *a, const struct tro
             errands__names_transaction(&a->es->kinds->all[a->e->kind], i));
 }
 
+bool errands__result_can_transact(const struct worker_entity *a)
+{
+    const struct errand_result *r = a->result;
+    if (r == NULL || r->what != ERRAND_WORKED || a->in_batch)
+        return false;
+    bool is_durable = r->keep == TROUPE_DURABLE || r->keep == TROUPE_DELETE;
+    return is_durable && (errands__classes_of(r->effects) & EFFECT_REPLIES) == 0;
+}
+
 bool errands__lacks_result(const struct entities *es, const struct entity *e)
 {
     const struct worker_entity *a = errands__worker_entity(es, e);

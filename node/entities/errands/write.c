@@ -5,11 +5,13 @@
 #include "node/entities/errands/entries.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/policy/guard.h"
 #include "node/entities/run/provenance.h"
 #include "node/entities/tables/tables_in.h"
+#include "node/entities/tables/tables_out.h"
 #include "node/entities/tasks/record.h"
 
 enum { ERRAND_BYTES = 256 << 10 /* no call is added to an errand that has so many */ };
@@ -425,7 +427,14 @@ static bool must_not_follow(const struct writer *w, const struct message *m)
 static bool is_left_to_worker(const struct writer *w, const struct message *m)
 {
     return w->a->errand.has_room && w->a->joins == 0 && !w->a->e->in_transaction &&
-           !locks__is_transaction(w->es, m);
+           !locks__is_transaction(w->es, m) && !tables_out__may_transact(w->es, m);
+}
+
+/* Only the worker knows the defaults, so it has to say whether the handler has changed them. */
+static void put_absence(const struct writer *w, const struct message *m)
+{
+    if (w->a->state.len == 0 && deletion__needs_change(w->a->e, m))
+        put_flag(w->t, "\"absent\":true");
 }
 
 /* Messages, up to the first one that the node answers by itself, or whose payload is no JSON. */
@@ -478,6 +487,7 @@ static void put_messages(struct writer *w)
             w->a->participates_in = p == NULL ? 0 : p->identity;
             put_flag(w->t, "\"transaction\":true");
         }
+        put_absence(w, m);
         if (m->sent && w->a->errand.has_room)
             put_flag(w->t, "\"message\":true");
         if (access == RULE_NEEDS_ROLES) {
@@ -552,6 +562,7 @@ static void put_found(struct writer *w)
     next_call(w, WORKER_TIMEOUT_MS);
     put_info(w->es, w->t, w->a->info, random);
     put_trace(w->t, &w->a->origin->trace);
+    put_absence(w, NULL);
     if (errands__names_transaction(w->k, w->a->info)) {
         w->a->transaction_call = random;
         put_flag(w->t, "\"transaction\":true");

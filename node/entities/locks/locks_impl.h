@@ -65,6 +65,9 @@ void lock__count_waits(struct entities *es, struct entity_lock *lock, uint32_t w
 
 /* Returns whether the message always runs as a transaction. */
 bool locks__is_transaction(const struct entities *es, const struct message *m);
+/* Returns whether only its kind's tables can have made the call a transaction: tables/out_refuse.c.
+ */
+bool locks__is_for_tables(const struct entities *es, const struct message *m);
 /* Returns whether the message may well run as a transaction; a worker decides that. */
 bool locks__may_be_transaction(const struct entities *es, const struct message *m);
 /* Moves waiting messages to the front of the mailbox, behind the calls of participants. */

@@ -5,6 +5,7 @@
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/tables/tables_out.h"
 
 /* A mailbox can hold 65,535 messages. Only a restart looks at all of them, and only if one may be
  * an ask (let_rivals_pass). */
@@ -37,10 +38,18 @@ bool locks__is_transaction(const struct entities *es, const struct message *m)
            (m->type == MESSAGE_REQUEST && m->method == METHOD_TRANSACTION);
 }
 
+bool locks__is_for_tables(const struct entities *es, const struct message *m)
+{
+    return es->kinds->all[m->kind].map != 0 && is_own_call(m) &&
+           (m->transaction & ~(MESSAGE_ALONE | MESSAGE_APART)) == 0 &&
+           (flags_of(es, m) & TROUPE_METHOD_TRANSACTION) == 0;
+}
+
 bool locks__may_be_transaction(const struct entities *es, const struct message *m)
 {
     return locks__is_transaction(es, m) ||
-           (is_own_call(m) && es->kinds->all[m->kind].uses_also[m->method]);
+           (is_own_call(m) &&
+            (es->kinds->all[m->kind].uses_also[m->method] || tables_out__may_transact(es, m)));
 }
 
 /* The asks of a participant have its transaction's identity as their chain. */
@@ -272,6 +281,8 @@ void locks__put_first(struct entities *es, struct entity *e, struct list *messag
 
 void locks_restart(struct entities *es, struct message *m)
 {
+    if (locks__is_for_tables(es, m)) /* the next run decides again whether it is a transaction */
+        m->transaction = 0;
     if (aside__takes_restart(es, m))
         return;
     struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));

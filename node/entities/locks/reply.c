@@ -90,11 +90,11 @@ bool locks_remember(struct entities *es, struct message *m, struct troupe_bytes 
 void locks_refuse(struct entities *es, struct message *m, struct rpc_error error)
 {
     struct entity *e = free_entity_of(es, m);
-    if (e == NULL) {
+    if (e == NULL || m->defers) {
         m->transaction |= MESSAGE_ALONE;
         if (error.status == TROUPE_INTERNAL) /* the entity itself has crashed */
             message_refuse_with(es->calls, m, error);
-        else /* only the entity can remember a refusal */
+        else /* only the entity can remember a refusal, or defer a reply */
             locks_restart(es, m);
         return;
     }
@@ -102,7 +102,7 @@ void locks_refuse(struct entities *es, struct message *m, struct rpc_error error
     context__open(&ctx, es, e, m);
     bool has_id = has_request_id(&ctx);
     if (m->type == MESSAGE_CAST)
-        log_add(es->fx, RUNTIME_WARN, "the transaction of a cast failed", "entity",
+        log_add(es->fx, RUNTIME_ERROR, "the transaction of a cast failed", "entity",
                 entity__name(es, e), "why", (const char *)error.text.data, NULL);
     if (!is_answered(&ctx, has_id)) {
         context__fail_with(&ctx, error);
@@ -120,8 +120,11 @@ void locks_retry_reminder(struct entities *es, const struct store_key *entity, u
                                   (uint8_t)(k - es->kinds->all), entity->id);
     if (e == NULL || e->phase != ENTITY_ACTIVE || e->in_transaction || entity__plans(e) == NULL)
         return;
-    if (why != NULL)
-        log_add(es->fx, RUNTIME_WARN, "the transaction of a reminder failed; it will run again",
+    if (why != NULL && how == RETRY_FAILED)
+        log_add(es->fx, RUNTIME_ERROR, "the transaction of a reminder failed; it will run again",
                 "entity", entity__name(es, e), "why", why, NULL);
+    else if (why != NULL)
+        log_add(es->fx, RUNTIME_WARN, "the transaction of a reminder is postponed", "entity",
+                entity__name(es, e), "why", why, NULL);
     planning__retry(es, e, plan, how, restarts_n);
 }

@@ -72,11 +72,10 @@ enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, 
     return TROUPE_OK;
 }
 
-static struct troupe_bytes old_envelope(const struct kind *k, const struct entity *e,
-                                        const struct savepoint *s, bool deleted,
-                                        struct arena *arena)
+static struct troupe_bytes old_envelope(const struct entity *e, const struct savepoint *s,
+                                        bool deleted, struct arena *arena)
 {
-    uint32_t mark = deletion__mark_for(k, e->had_state || s->recorded.tombstone);
+    uint32_t mark = deletion__mark_for(e->had_state || s->recorded.tombstone);
     struct envelope parts = {
         .version = deleted ? mark : s->state_version,
         .section = s->recorded.section,
@@ -105,7 +104,7 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
     row->wake.changed = true;
     if (!row->deleted)
         row->state = arena_copy(arena, s->state);
-    row->dedup = old_envelope(k, e, s, row->deleted, arena);
+    row->dedup = old_envelope(e, s, row->deleted, arena);
     struct troupe_bytes envelope = row->dedup;
     if (envelope.data != NULL) /* the envelope may point into the savepoint */
         row->dedup = arena_copy(arena, envelope);

@@ -8,6 +8,7 @@
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/results.h"
+#include "node/entities/tables/tables_out.h"
 
 #define OUT_OF_MEMORY "the node is out of memory: retry later"
 
@@ -233,8 +234,10 @@ bool locks__begin_reminder(struct entities *es, struct entity *e, uint64_t plan,
 {
     const struct kind *k = &es->kinds->all[e->kind];
     const struct lock_owner *owner = &es->locks->owner;
-    if (k->worker != NULL ? !errands__reminder_transacts(errands__worker_entity(es, e), info)
-                          : !k->def->reminders_are_transactions || k->def->info == NULL)
+    bool is_declared = k->worker != NULL
+                           ? errands__reminder_transacts(errands__worker_entity(es, e), info)
+                           : k->def->reminders_are_transactions;
+    if (k->def->info == NULL || (!is_declared && !tables_out__reminder_transacts(es, e)))
         return true;
     const struct due_reminder reminder = {
         .entity = {.pid = entity__pid(es, e), .kind = k->name, .id = {e->id, e->id_len}},

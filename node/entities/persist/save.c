@@ -74,7 +74,7 @@ static int make_row(struct entities *es, struct entity *e, struct arena *arena,
     int rc = row->deleted ? 0 : context__capture(es, e, arena, &row->state, why, why_bytes);
     if (rc != 0)
         return rc;
-    uint32_t state_version = row->deleted ? deletion__mark(es, e) : format_version_of(es, e);
+    uint32_t state_version = row->deleted ? deletion__mark(e) : format_version_of(es, e);
     rc = k->map == 0 ? planning__write(es, e, arena, row) : keeper__write_plans(es, e, arena, row);
     if (rc == 0)
         row->dedup = entries__seal(e, arena, state_version, dedup_write(e->dedup, arena), false);

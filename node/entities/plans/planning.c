@@ -71,6 +71,18 @@ static void log_new_reminders(const struct troupe_ctx *ctx, const struct plans *
     }
 }
 
+bool planning__adds_reminder(const struct entity *e)
+{
+    const struct plans *p = entity__plans(e);
+    if (p == NULL)
+        return false;
+    for (struct list *l = p->fresh.next; l != &p->fresh; l = l->next) {
+        if (LIST_ENTRY(l, struct plan, added)->type == PLAN_REMINDER)
+            return true;
+    }
+    return false;
+}
+
 static int conclude_changes(struct troupe_ctx *ctx, int outcome)
 {
     struct entity *e = ctx->e;

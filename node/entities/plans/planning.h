@@ -71,6 +71,8 @@ struct plans *planning__plans(struct entity *e);
 int planning__read(struct entities *es, struct entity *e, struct troupe_bytes bytes);
 /* Begins to use plans that are complete. Returns 0 or TROUPE_ENOMEM. */
 int planning__loaded(struct entities *es, struct entity *e);
+/* Returns whether the running callback has set a reminder or started a task. */
+bool planning__adds_reminder(const struct entity *e);
 /* Finishes a callback that changed the plans, received a durable send or deleted the entity: keeps
  * the changes, or undoes them if the handler refused the call. Returns the outcome to use (enum
  * troupe_outcome without TROUPE_STOP). */

@@ -93,10 +93,11 @@ struct troupe_ctx {
     uint8_t barred;            /* bits of enum context_bar */
     /* Replies that this callback has deferred, and deferred replies that it has given. */
     struct deferred *deferred_replies;
-    bool undone;    /* the callback was rolled back, or its worker's result not applied */
-    bool planned;   /* the callback has changed the entity's plans */
-    bool wrote;     /* the callback has changed the entity's collections */
-    bool scratched; /* the callback has asked for scratch memory */
+    bool undone;       /* the callback was rolled back, or its worker's result not applied */
+    bool planned;      /* the callback has changed the entity's plans */
+    bool wrote;        /* the callback has changed the entity's collections */
+    bool keeps_absent; /* the callback's outcome does not create the entity: persist/deletion.h */
+    bool scratched;    /* the callback has asked for scratch memory */
     char crash[160];
     struct troupe_bytes behalf;  /* the identity that `info` runs for: see context__behalf */
     struct troupe_caller caller; /* filled in on demand, as is caller_room */
@@ -399,6 +400,13 @@ struct letter *publish__letter(struct entities *es, const struct entity *e,
 
 /* Publishes the view and notifies its watchers. Takes ownership of the letter. */
 void view__show(struct entities *es, struct entity *e, struct letter *view);
+/* Returns a view that is not published yet, or NULL if out of memory. */
+struct letter *view__new(struct entities *es, struct entity *e, struct troupe_bytes payload);
+/* The same for a failure, which readers and watchers get in place of a view. The letter has an
+ * error status, and the reason as its payload. */
+struct letter *view__failure(struct entities *es, struct entity *e, struct troupe_bytes why);
+/* Like troupe_view_set, for a view that could not be computed. */
+int api__fail_view(struct troupe_ctx *ctx, struct troupe_bytes why);
 /* Removes the published view and all views that wait in the gate. */
 void view__withdraw(struct entities *es, struct entity *e);
 /* Notifies the watchers of the entity's topic that earlier events are void, because the entity was

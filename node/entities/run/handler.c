@@ -14,6 +14,7 @@
 #include "node/entities/history/history.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/persist/deletion.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/policy/guard.h"
@@ -21,6 +22,7 @@
 #include "node/entities/run/dangling.h"
 #include "node/entities/run/results.h"
 #include "node/entities/tables/tables_in.h"
+#include "node/entities/tables/tables_out.h"
 #include "node/entities/tasks/tasks_impl.h"
 
 enum { OUTCOME_MASK = 15 };
@@ -111,6 +113,14 @@ static inline bool outcome_check(struct troupe_ctx *ctx, int outcome)
     return false;
 }
 
+/* Returns whether a C callback has given its absent entity nothing that needs a state. For a
+ * worker's callback, errands/apply.c decides that before the effects run. */
+static bool leaves_absent(const struct troupe_ctx *ctx, int what)
+{
+    return what == TROUPE_UNCHANGED && deletion__needs_change(ctx->e, ctx->m) && !ctx->wrote &&
+           !planning__adds_reminder(ctx->e);
+}
+
 /* Records the change in the entity: its version, request id, plans, and when it is to be saved.
  * Nothing leaves the entity yet. Returns the outcome that was recorded, which tables and plans may
  * have changed. */
@@ -118,6 +128,8 @@ __attribute__((always_inline)) static inline int outcome_record(struct troupe_ct
 {
     struct entities *es = ctx->es;
     struct entity *e = ctx->e;
+    if (__builtin_expect(e->absent, 0) && ctx->kind->worker == NULL)
+        ctx->keeps_absent = leaves_absent(ctx, what);
     if (e->tabled)
         what = tables_in__conclude(ctx, what);
     if (ctx->wrote || what == TROUPE_DELETE)
@@ -130,7 +142,7 @@ __attribute__((always_inline)) static inline int outcome_record(struct troupe_ct
         history__record(ctx, what);
     /* A user who recreates a deleted entity must not be able to replay its earlier events. */
     if (__builtin_expect(e->absent, 0) && ctx->kind->is_protected && e->version > 0 &&
-        !e->transient && what != TROUPE_UNCHANGED && what != TROUPE_DELETE)
+        !e->transient && !ctx->keeps_absent && what != TROUPE_UNCHANGED && what != TROUPE_DELETE)
         view__reset(es, e);
     if (what == TROUPE_TRANSIENT) {
         e->transient = true;
@@ -143,7 +155,8 @@ __attribute__((always_inline)) static inline int outcome_record(struct troupe_ct
             dedup_call__remember(ctx, durable ? TROUPE_DURABLE : TROUPE_DIRTY);
         else if (ctx->m != NULL && ctx->m->sent)
             receiving__note(ctx);
-        e->tombstone = e->absent = what == TROUPE_DELETE;
+        if (!ctx->keeps_absent)
+            e->tombstone = e->absent = what == TROUPE_DELETE;
         save__changed(es, e, durable);
         if (e->slowed && ctx->m != NULL)
             backlog__spend(es, e);
@@ -433,7 +446,8 @@ void handler__run(struct entities *es, struct entity *e, struct message *m, enum
     if (step == GUARD_TAKEN)
         return;
     if (__builtin_expect((flags & TROUPE_METHOD_TRANSACTION) != 0 || m->transaction != 0 ||
-                             e->in_transaction,
+                             e->in_transaction ||
+                             (ctx.kind->map != 0 && tables_out__transacts(es, e, m)),
                          0)) {
         locks__run(&ctx, step == GUARD_DENY ? guard__deny : run_callback, input);
         return;

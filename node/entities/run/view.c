@@ -1,7 +1,9 @@
 /* What entities have told, and want to be told, while they are in memory: their views and their
  * subscriptions. */
+#include <stdio.h>
 #include <stdlib.h>
 
+#include "common/base/utf8.h"
 #include "node/entities/entities_impl.h"
 #include "node/entities/tasks/ended.h"
 
@@ -36,6 +38,46 @@ struct letter *publish__letter(struct entities *es, const struct entity *e,
 
 /* ---- views ---- */
 
+enum { VIEW_REASON_BYTES = 400 };
+
+struct letter *view__new(struct entities *es, struct entity *e, struct troupe_bytes payload)
+{
+    return entity__extra(e) == NULL
+               ? NULL
+               : publish__letter(es, e, TOPIC_VIEW, troupe_bytes("-", 1), payload);
+}
+
+struct letter *view__failure(struct entities *es, struct entity *e, struct troupe_bytes why)
+{
+    struct letter *l = view__new(es, e, troupe_bytes(why.data, utf8_cut(why, VIEW_REASON_BYTES)));
+    if (l != NULL)
+        l->status = TROUPE_INTERNAL;
+    return l;
+}
+
+static bool has_failed(const struct letter *view)
+{
+    return view != NULL && view->status != TROUPE_OK;
+}
+
+static void log_failure(struct entities *es, const struct entity *e, const struct letter *view)
+{
+    char why[VIEW_REASON_BYTES + 1];
+    snprintf(why, sizeof why, "%.*s", (int)view->payload.len, (const char *)view->payload.data);
+    log_add(es->fx, RUNTIME_ERROR, "an entity's view failed", "entity", entity__name(es, e), "why",
+            why, NULL);
+}
+
+/* node/topics retries an error, unless it is NOT_FOUND. The cause says that the view has failed. */
+static void answer_failure(struct entities *es, const struct entity *e, struct message *m)
+{
+    const struct letter *view = e->extra->view;
+    bool for_topic = m->type == MESSAGE_CALL && letter_of(m)->caller_kind == KIND_TOPIC;
+    message_refuse_as(es->calls, m, for_topic ? TROUPE_NOT_FOUND : TROUPE_INTERNAL,
+                      NOT_STARTED(FAULT), "the view of %s failed: %.*s", entity__name(es, e),
+                      (int)view->payload.len, (const char *)view->payload.data);
+}
+
 static void drop_view(struct entities *es, struct entity *e)
 {
     if (e->extra == NULL || e->extra->view == NULL)
@@ -67,9 +109,11 @@ void view__reset(struct entities *es, const struct entity *e)
 
 void view__show(struct entities *es, struct entity *e, struct letter *view)
 {
-    INVARIANT(e->extra != NULL); /* made by troupe_view_set, and there as long as the entity */
+    INVARIANT(e->extra != NULL); /* made by view__new, and there as long as the entity */
     if (e->extra->gated_view == view)
         e->extra->gated_view = NULL;
+    if (has_failed(view) && !has_failed(e->extra->view))
+        log_failure(es, e, view);
     drop_view(es, e);
     e->extra->view = view;
     es->entity_bytes += view->payload.len;
@@ -117,6 +161,10 @@ void view__answer(struct entities *es, const struct entity *e, struct message *m
         message_refuse(
             es->calls, m, TROUPE_NOT_FOUND,
             "the entity has no view. Define a `view` method or, in C, call troupe_view_set");
+        return;
+    }
+    if (has_failed(view)) {
+        answer_failure(es, e, m);
         return;
     }
     if (m->type == MESSAGE_REQUEST) {

@@ -107,7 +107,7 @@ static bool begin_move(struct entities *es, struct entity *e, struct message *m,
         .version = versions__last(es, e) + 1,
         .deleted = true,
         .stored = e->saved > 0,
-        .dedup = state_version__seal(&es->scratch, deletion__mark(es, e),
+        .dedup = state_version__seal(&es->scratch, deletion__mark(e),
                                      dedup_write(e->dedup, &es->scratch)),
     };
     struct store_keeper_move to = {.verify = m != NULL && !keeper__is_provisional(es, e) &&

@@ -135,7 +135,7 @@ static void start(struct entities *es, struct entity *e, const struct troupe_byt
     static const struct tombstone nothing;
     const struct tombstone *b =
         e->extra == NULL || e->extra->tombstone == NULL ? &nothing : e->extra->tombstone;
-    uint32_t mark = b->had_state ? 0 : DELETION_NEVER_EXISTED;
+    uint32_t mark = deletion__mark_for(b->had_state);
     uint32_t version = saved == NULL ? mark : es->kinds->all[e->kind].def->state_version;
     struct store_row row = {.deleted = saved == NULL,
                             .dedup = state_version__seal(arena, version, b->window),

@@ -38,6 +38,19 @@ int tables_out__say(struct entities *es, const struct kind *k, struct entity *e,
 int tables_out__to_json(struct entities *es, struct entity *e, struct troupe_bytes saved,
                         struct troupe_bytes *json);
 
+/* ---- out_refuse.c ---- */
+
+/* Returns whether a table that rejects the entity's rows refuses its durable changes. */
+bool tables_out__may_refuse(const struct entities *es, uint8_t kind);
+/* Returns whether the message is a durable call whose change such a table may refuse. */
+bool tables_out__may_transact(const struct entities *es, const struct message *m);
+/* Returns whether the call runs as a transaction for that reason. A worker's result must be there.
+ */
+bool tables_out__transacts(const struct entities *es, const struct entity *e,
+                           const struct message *m);
+/* The same for the reminder or task outcome that is due. */
+bool tables_out__reminder_transacts(const struct entities *es, const struct entity *e);
+
 /* ---- out_backlog.c ---- */
 
 enum { REFUSAL_BYTES = 800 /* of the text that says why a table refuses */ };

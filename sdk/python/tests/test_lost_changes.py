@@ -402,12 +402,13 @@ class SharedResults(unittest.TestCase):
             self.assertEqual("['', None, None, 'a']", world.view(game))
             self.assertEqual({"shown": world.view(game)}, world.query(Game, "all").rows[0].value)
 
-    def test_a_view_that_always_asks_fails_the_write_and_not_the_start(self) -> None:
+    def test_a_view_that_always_asks_fails_neither_the_write_nor_the_start(self) -> None:
         with self.assertLogs("troupe"):
             start, write = results(
                 {"in_view": "self.caller"}, ("start", None), ("call", {"in_view": "self.caller"})
             )
-        self.assertEqual(["read", "failed"], [start[0], write[0]])
+        self.assertEqual(["read", "durable"], [start[0], write[0]])
+        self.assertEqual(["view_failed"] * 2, [start[3][0][0], write[3][0][0]])
 
     def test_the_next_call_does_not_save_what_a_view_has_changed(self) -> None:
         change = "call", {"in_view": "self.seen.append(1)"}

@@ -204,10 +204,10 @@ class Effects(unittest.TestCase):
 
     def test_a_view_that_is_too_large(self) -> None:
         self.node.call("sign/a", "write", text="x" * 65_534)
-        with self.assertRaisesRegex(
-            Refused, "the return value of Sign.view has 65,537 bytes; the limit is 65,536"
-        ):
-            self.node.call("sign/a", "write", text="x" * 65_535)
+        self.node.call("sign/a", "write", text="x" * 65_535)
+        ((name, text),) = self.node.effects
+        self.assertEqual("view_failed", name)
+        self.assertIn("the return value of Sign.view has 65,537 bytes; the limit is 65,536", text)
 
     def test_an_answer_that_comes_later(self) -> None:
         (result,) = self.node.run("box/a", self.node.request("wait"))

@@ -102,6 +102,7 @@ test("after a deletion, the timers and subscriptions of onStart wait for a write
     static override calls = { open: "durable", move: "volatile", erase: "durable", look: "read" } as const;
     loaded = false;
     heard = 0;
+    visits = 0;
     override onStart() {
       this.loaded = true;
       this.startTimer(this.hear, { after: 1000 });
@@ -113,8 +114,12 @@ test("after a deletion, the timers and subscriptions of onStart wait for a write
     hear() {
       this.heard++;
     }
-    open() {}
-    move() {}
+    open() {
+      this.visits++;
+    }
+    move() {
+      this.visits++;
+    }
     erase() {
       this.delete();
     }

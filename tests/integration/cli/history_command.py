@@ -57,7 +57,7 @@ class Gig(Entity, history=keep_history()):
         self.owner = owner
         self.also(Booking, "7").set_price(cents=4000)
 
-    @durable
+    @soon
     def assign(self, owner: str) -> None:
         self.owner = owner
 
@@ -330,11 +330,12 @@ def mapped_entities(t):
     start(t)
     t.troupe("history", "gig/3", "--clear", "--yes")
     assert t.sql("SELECT writes FROM gig WHERE id = '3'") == "1"
-    call(t, "gig/3", "assign", owner="bad")  # a purge also calls entities whose rows are behind
+    # A purge also calls entities whose rows are behind.
+    t.troupe("call", "gig/3", "assign", '{"owner": "bad"}', "--ack", "durable", "--timeout", "60s")
     assert "until their records expire" in t.troupe("purge", "user/annabel", "--everywhere", "--yes")
     assert records(t, "gig/1") == []
     assert len(records(t, "gig/3")) == 1
-    call(t, "gig/3", "assign", owner="dora")
+    t.troupe("call", "gig/3", "assign", '{"owner": "dora"}', "--ack", "durable", "--timeout", "60s")
     purges_clear_only_the_histories_of_forget_calls(t)
     purges_only_list_redacted_forget_calls(t)
     purges_report_unfinished_tasks(t)

@@ -130,7 +130,7 @@ def everywhere(t: Tables) -> None:
 def refused_rows_are_not_done(t: Tables) -> None:
     t.sql("ALTER TABLE app.bookings ADD CONSTRAINT unwritten CHECK (user_id <> 4 OR venue_id <> 10)" if t.postgres else
           "CREATE TRIGGER unwritten BEFORE INSERT ON bookings WHEN new.user_id = 4 AND new.venue_id = 10 BEGIN SELECT RAISE(ABORT, 'no'); END")
-    t.troupe("call", "venue/10", "book", '{"slot": "2099-02-01T20:00Z", "user": "4"}')  # no row tells of this booking
+    t.troupe("call", "venue/10", "book", '{"slot": "2099-02-01T20:00Z", "user": "4"}', codes=(1,))
     if t.postgres:
         t.sql("ALTER TABLE app.bookings ADD CONSTRAINT stays CHECK (user_id <> 4 OR status <> 'cancelled')")
     else:
@@ -138,7 +138,6 @@ def refused_rows_are_not_done(t: Tables) -> None:
     out = purge(t, "user/4", 1)
     expect("the table's words: " + out, "is not purged yet" in out and "venue/4" in out and "stays" in out)
     t.sql("ALTER TABLE app.bookings DROP CONSTRAINT stays" if t.postgres else "DROP TRIGGER stays")
-    wait("the rows are written", lambda: t.sql(f"SELECT count(*) FROM {t.app}bookings WHERE user_id = 4 AND status <> 'cancelled'") == "0")
     purge(t, "user/4")
     expect("then it is done", is_forgotten(t, 4))
 

@@ -97,7 +97,7 @@ def a_person_chooses(t: Tables) -> None:
     set_note(t, 2, "c")
     wait("the change is written", lambda: row(t, 2) == "c|100")
     expect("both choices hold", (row(t, 1), row(t, 2)) == ("a|600", "c|100") and not conflicts(t))
-    wait("status recovers", lambda: "conflict" not in t.troupe("status", codes=range(6)))
+    wait("status recovers", lambda: "troupe map conflicts" not in t.troupe("status", codes=range(6)))
 
 
 def a_deleted_entity_can_be_swept(t: Tables) -> None:

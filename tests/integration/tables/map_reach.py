@@ -11,11 +11,11 @@ from behind import wait_refused, wait_written
 from tables_fixture import MAPS, expect, tables, wait, write
 
 KINDS = """
-from troupe import Entity, durable
+from troupe import Entity, soon
 class Shelf(Entity):
     label: str
     total: int
-    @durable
+    @soon
     def put(self, label: str, total: int = 0) -> None: self.label, self.total = label, total
 class Book(Shelf):
     pass
@@ -69,7 +69,7 @@ def trigger(t, table, statement, deferred=False):
 
 def put(t, entity, label, total=0, refused=""):
     """Change an entity, and wait until its rows are written, or refused for the given reason."""
-    t.troupe("call", entity, "put", json.dumps({"label": label, "total": total}), "--timeout", "60s")
+    t.troupe("call", entity, "put", json.dumps({"label": label, "total": total}), "--ack", "durable", "--timeout", "60s")
     if refused:
         wait_refused(t, entity, refused)
     else:

@@ -18,7 +18,7 @@ class {}(Entity):
     note: str
     price: str = "0"
 
-    @durable
+    @soon
     def put(self, price: str) -> None:
         self.price = price
 '''
@@ -73,7 +73,7 @@ def widen(t, kind):
 
 
 def put(t, name, value, codes=(0,)):
-    return t.troupe("call", name, "put", json.dumps({"price": value}), "--timeout", "60s", codes=codes)
+    return t.troupe("call", name, "put", json.dumps({"price": value}), "--ack", "durable", "--timeout", "60s", codes=codes)
 
 
 def price(t, kind):
@@ -266,7 +266,7 @@ def main():
             if "a_virtual_id_is_refused" in sys.argv[3:]:  # run by newer_map_schema, on the newest PostgreSQL
                 cases.append(a_virtual_id_is_refused)
             t.sql("CREATE ROLE node LOGIN; GRANT ALL ON DATABASE postgres TO node; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO node")
-        write("kinds.py", "from troupe import Entity, durable\n" + "".join(KIND.format(kind.title()) for kind in KINDS) + JOURNAL)
+        write("kinds.py", "from troupe import Entity, durable, soon\n" + "".join(KIND.format(kind.title()) for kind in KINDS) + JOURNAL)
         t.node("n1", "--worker", f"{sys.executable} -m troupe kinds.py", "--worker-copies", "1",
                "--store", t.url_of("node") if t.postgres else t.url, kinds=None)
         wait("the kinds are there", lambda: "widened" in t.troupe("kinds", codes=(0, 1)))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Constraints of mapped tables: `map check` lists them, and clients are warned of refused rows.
+"""Constraints of mapped tables: `map check` lists them, they refuse durable calls, and clients are warned of lagging rows.
 
 refused_rows.py BUILD postgres|sqlite"""
 
@@ -32,6 +32,22 @@ class Person(Entity):
     @durable
     def edit(self, email: str = "", age: int = 0) -> None:
         self.email, self.age = email or self.email, age or self.age
+
+    @durable
+    async def celebrate(self) -> None:
+        await self.ask(Party, "all").add()
+        self.age += 1
+
+    @durable
+    def write_to(self, id: str, email: str) -> None:
+        self.send(Person, id).edit(email)
+
+class Party(Entity):
+    n: int
+
+    @durable
+    def add(self) -> None:
+        self.n += 1
 """
 
 TYPES = "CREATE DOMAIN years AS int CHECK (VALUE < 200); CREATE TYPE mood AS ENUM ('good', 'bad');"
@@ -140,6 +156,23 @@ def typescript_clients_warn(t, warning):
         expect(done, done.stdout == warning + "\n" and done.stderr.count(warning) == 1)
 
 
+def durable_calls_are_refused(t):
+    row = "SELECT email, age FROM person WHERE id = 2"
+    said = t.troupe("call", "person/2", "edit", '{"email": "ann@x"}', "--timeout", "60s", codes=range(1, 10))
+    expect(said, "ALREADY_EXISTS" in said and t.get("person/2")["email"] == "bob@x")
+    t.troupe("call", "person/1", "write_to", '{"id": "2", "email": "ann@x"}', "--timeout", "60s")
+    wait("a message is refused too", lambda: "ALREADY_EXISTS" in t.troupe("outbox", "person/1", codes=range(10)))
+    t.troupe("call", "person/2", "celebrate", "--timeout", "60s")
+    expect("a method may still ask a writing method", t.sql(row) == "bob@x|21" and t.get("party/all")["n"] == 1)
+
+
+def use_as_report(t):
+    """Remove `in` from the map."""
+    draft = pathlib.Path("person.sql").read_text()
+    report = "-- kind: person\n" + draft[draft.index("\n-- out") :]
+    t.troupe("map", "use", write("report.sql", report), "--overwrite", "--timeout", "60s")
+
+
 def replies_warn(t):
     wait("a valid change has no warning", lambda: edit(t, age=30) is None)
     warning = edit(t, email="ann@x") or ""
@@ -179,6 +212,8 @@ def main():
         check_lists_constraints(t)
         t.troupe("map", "use", "person.sql")
         t.troupe("take", "person")
+        durable_calls_are_refused(t)
+        use_as_report(t)
         replies_warn(t)
 
 

@@ -10,7 +10,7 @@ from tables_fixture import DEADLINE_S, expect, read, tables, wait, write
 
 ROOT = os.path.normpath(os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", ".."))
 
-BAND = """from troupe import Entity, durable
+BAND = """from troupe import Entity, durable, soon
 
 class Band(Entity):
     name: str = ""
@@ -18,6 +18,10 @@ class Band(Entity):
     @durable
     def rename(self, name: str) -> None:
         self.name = name
+
+    @soon
+    def clear(self) -> None:
+        self.name = ""
 """
 
 
@@ -61,7 +65,7 @@ def reference(t):
     t.troupe("map", "check", write("sample.sql", sample + "\n"))
     t.troupe("map", "use", "sample.sql")
     rename(t, "By the sample")
-    t.troupe("call", "band/42", "rename", '{"name": ""}')
+    t.troupe("call", "band/42", "clear", "--ack", "durable")
     wait("the rejected row is listed", lambda: "band|42|" in t.sql(behind))
 
 

@@ -55,10 +55,10 @@ def writes_in_the_commit(t):
 
 
 def a_refused_row_stops_nothing(t):
-    book(t, 102, 1, user=999)
-    expect("named", "FOREIGN KEY" in t.troupe("map", codes=range(5)))
+    expect("named", "FOREIGN KEY" in book(t, 102, 1, user=999, codes=(1,)))
     t.sql("INSERT INTO users (id, email) VALUES (999, 'late@example.org')")
-    wait("tried again", lambda: t.sql("SELECT user_id FROM bookings WHERE venue_id = 102") == "999")
+    book(t, 102, 1, user=999)
+    expect("the slot was free", t.sql("SELECT user_id FROM bookings WHERE venue_id = 102") == "999")
 
 
 def a_table_that_is_made_anew_is_noticed(t):
@@ -119,10 +119,13 @@ def takes_and_gives_back(t):
 
 def refused_rows_are_given_back_only_to_discard_them(t):
     t.troupe("take", "venue", "11")
-    book(t, 11, 3, user=998)
+    t.sql("CREATE TRIGGER closed BEFORE INSERT ON bookings WHEN new.venue_id = 11 BEGIN SELECT RAISE(ABORT, 'closed'); END")
+    # The method is not durable, so the table cannot refuse the call.
+    t.troupe("call", "venue/11", "open_slots", '{"slots": ["2099-02-01T03:00Z"]}', "--ack", "durable")
     t.troupe("give-back", "venue", "11", codes=range(1, 5))
     expect("Troupe still keeps it", kept_by_troupe(t) == {11})
     t.troupe("give-back", "venue", "11", "--discard")
+    t.sql("DROP TRIGGER closed")
     expect("the state is that of the rows", len(t.get("venue/11")["slots"]) == 3)
     expect("nothing is behind", t.sql("SELECT count(*) FROM troupe_behind") == "0")
 

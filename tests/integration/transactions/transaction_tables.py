@@ -99,7 +99,7 @@ def participants_conflict_with_each_other(t: Tables, client: Client, one: str, o
 def an_unchanged_entity_does_not_refuse(t: Tables, client: Client, person: str, clerk: str) -> None:
     """The table refuses the person's state, but the transactions do not change that state."""
     files = client(Clerk, clerk).file()
-    client(Person, person).edit({"age": 5})
+    client(Person, person, ack="durable").edit_soon({"age": 5})
     with client.transaction() as read_first:
         read_first(Person, person).node()
         read_first(Clerk, clerk).file()

@@ -55,8 +55,11 @@ class Room(Entity):
             self.publish({"text": text})
         self.start_task(speak, texts=self.texts)
 
-    def view(self) -> list[str]:
+    def on_start(self) -> None:
         assert self.id != "broken"
+
+    def view(self) -> list[str]:
+        assert self.id != "blind"
         return self.texts
 """
 TYPESCRIPT_APP = f"""
@@ -163,14 +166,14 @@ def watch_all(node: Node, topic: str) -> dict[str, Updates]:
     }
 
 
-def check_broken(node: Node) -> None:
-    for name, updates in watch_all(node, "room:broken").items():
+def check_broken(node: Node, topic: str, status: str) -> None:
+    for name, updates in watch_all(node, topic).items():
         with contextlib.closing(updates):
             update = next(updates)
         if name == "CLI":
-            assert update["end"] == "UNAVAILABLE", update
+            assert update["end"] == status, update
         else:
-            assert (update["problem"]["title"], update["problem"]["reason"]) == ("UNAVAILABLE", "FAULT"), (name, update)
+            assert (update["problem"]["title"], update["problem"]["reason"]) == (status, "FAULT"), (name, update)
 
 
 def check(worker: str, files: dict[str, str]) -> None:
@@ -187,7 +190,8 @@ def check(worker: str, files: dict[str, str]) -> None:
             assert events == [{"text": text} for text in texts], f"seed {SEED}: the events differ in the {name} client: {events!a}"
             assert output == texts, f"seed {SEED}: the task's output differs in the {name} client: {output!a}"
         if "app.py" in files:
-            check_broken(node)
+            check_broken(node, "room:broken", "UNAVAILABLE")
+            check_broken(node, "room:blind", "INTERNAL")
 
 
 if not os.path.isdir(PACKAGE):

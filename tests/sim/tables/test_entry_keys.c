@@ -33,6 +33,8 @@ static void keys_wait_for_a_running_errand(void **state)
     assert_true(store_memory_set_rows(t.store, "jar", "a", "{\"n\":[{}]}", 0));
     testcluster_run(&t, 1100);
     expect(call("a", "put", "{\"n\":0}"), TROUPE_OK, NULL);
+    store_memory_map(t.store, "jar", false, true); /* without `in`, calls run during a save */
+    testcluster_run(&t, 2100);
     t.on_store = assign_keys;
     next_keys = "[[[\"n\"], [\"id\"], {\"0\": 17}]]";
     fakes.answer_ns = 50 * TESTCLUSTER_MS;

@@ -151,7 +151,6 @@ static void an_effect_says_which_limit_it_exceeds(void **state)
         {"[\"publish\",\"%s\",1]", 256, 1, "a topic is 1 to 255 bytes of UTF-8"},
         {"[\"publish\",\"x\",\"%s\"]", 1, 10001,
          "the event would be number 10001 sent by this call; 10000 is the limit"},
-        {"[\"view\",\"%s\"]", 65535, 1, "the view has 65537 bytes; 65536 is the limit"},
         {"[\"subscribe\",\"%s\"]", 256, 1, "a topic is 1 to 255 bytes of UTF-8"},
         {"[\"subscribe\",null,\"%s\"]", 1, 101,
          "the subscription would be number 101 of this entity; 100 is the limit"},

@@ -141,7 +141,7 @@ void check__print_topic(struct check *c, enum topic topic)
                "Entities would overwrite them. Add `-- in`, or pass --overwrite to `map use`");
     if (topic == TOPIC_CONSTRAINTS && c->counts[topic] > 0)
         printf("%-*s%s\n", LABEL_WIDTH, "",
-               "Or declare the method a transaction: a constraint then refuses the call");
+               "They refuse a durable call. Without `in`, declare the method a transaction");
 }
 
 static void print_for_people(struct check *c, bool is_ready)

@@ -219,6 +219,15 @@ static int cast_in_c(struct troupe_ctx *ctx, const struct step *step, const stru
                        REQUEST(step, child));
 }
 
+static struct member *choose_nudged(struct world *w, struct order *o)
+{
+    struct member *m = w->combined->members;
+    (void)o;
+    while (m != NULL && !m->is_deleted)
+        m = m->next;
+    return m;
+}
+
 /* ---- reminder and task ---- */
 
 static void remind_in_worker(struct script_call *c, const struct step *step,
@@ -343,6 +352,8 @@ const struct effect member_effects[EFFECTS] = {
                           send_in_c},
     [EFFECT_RELAY] = {"relay", 1000, SEND, ALL, choose_relayed, NULL, relay_in_worker, relay_in_c},
     [EFFECT_CAST] = {"cast", 120, MESSAGE, LOCAL, choose_any, NULL, cast_in_worker, cast_in_c},
+    [EFFECT_NUDGE] = {"nudge", 60, MESSAGE | CHILD_IDLE, 0, choose_nudged, NULL, cast_in_worker,
+                      cast_in_c},
     [EFFECT_REMINDER] = {"reminder", 120, MESSAGE | CHILD_ARRIVES | CHILD_IN_ROW, ALL, choose_self,
                          NULL, remind_in_worker, remind_in_c},
     [EFFECT_TASK] = {"task", 50, MESSAGE | CHILD_ARRIVES | CHILD_IN_ROW | CHILD_AFTER_COMMIT, ALL,
@@ -361,5 +372,5 @@ const char *combined_effect_name(enum effect_id effect)
 
 bool combined_effect_causes_call(enum effect_id effect)
 {
-    return (member_effects[effect].flags & EFFECT_CAUSES) != 0;
+    return (member_effects[effect].flags & (EFFECT_CAUSES | CHILD_IDLE)) == EFFECT_CAUSES;
 }

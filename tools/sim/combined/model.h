@@ -204,6 +204,7 @@ enum effect_flag {
     CHILD_INLINE = 32,       /* the child runs before the parent's commit */
     CHILD_ANONYMOUS = 64,    /* the child has neither a caller nor a stable key */
     CHILD_SENT = 128,        /* the child is a durable message, and keeps its order */
+    CHILD_IDLE = 256,        /* the child changes nothing, so the store never shows it */
 };
 
 struct effect {

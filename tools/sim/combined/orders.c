@@ -58,7 +58,7 @@ static struct order *add_child(struct world *w, struct order *o, enum effect_id 
     child->delay_ms = (uint32_t)world_while(w, DELAY_MS_MAX);
     if (effect == EFFECT_ALSO)
         join(o, child);
-    else if (!must_read(child))
+    else if (!must_read(child) && (flags & CHILD_IDLE) == 0)
         child->effects = EFFECT_BIT(EFFECT_STATE); /* so that the store shows its arrival */
     if ((flags & CHILD_IN_ROW) != 0 && !group_is_on(w, GROUP_WORKERS))
         join(child, child); /* the C kind has reminders_are_transactions */
@@ -97,7 +97,7 @@ static void draw_effect(struct world *w, struct order *o, enum effect_id id)
 static void draw_refusal(struct world *w, struct order *o)
 {
     const struct order *first = o->transaction != NULL ? o->transaction : o;
-    if (order_is_via(o, EFFECT_ASK) || order_is_via(o, EFFECT_EVENT) ||
+    if (order_is_via(o, EFFECT_ASK) || order_is_via(o, EFFECT_EVENT) || order_is(o, CHILD_IDLE) ||
         !world_chance(w, REFUSE_PER_MILLE))
         return;
     o->refusals = order_is(first, CHILD_IN_ROW) ? 1 : UINT32_MAX;
@@ -107,6 +107,8 @@ static void draw_refusal(struct world *w, struct order *o)
 /* For reminders, outcomes and events, the method only stands for the ack level. */
 static enum member_method draw_method(struct world *w, const struct order *o)
 {
+    if (order_is(o, CHILD_IDLE))
+        return MEMBER_DURABLE;
     if ((o->effects & ~EFFECT_BIT(EFFECT_READ)) == 0)
         return MEMBER_READ;
     if (order_has(o, EFFECT_ALSO) && !group_is_on(w, GROUP_WORKERS))

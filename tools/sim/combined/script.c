@@ -87,6 +87,10 @@ static enum script_outcome finish(struct script_call *c, struct step *step)
     }
     if (order_has(o, EFFECT_STATE))
         c->state = troupe_bytes(&step->state, sizeof step->state);
+    if (order_is(o, CHILD_IDLE) && c->state.len == 0) { /* an SDK returns the defaults */
+        c->state = troupe_bytes(&step->state, sizeof step->state);
+        script_effect(c, "[\"unchanged\"]");
+    }
     return o->method == MEMBER_READ   ? SCRIPT_READ
            : o->method == MEMBER_SOON ? SCRIPT_SOON
                                       : SCRIPT_DURABLE;

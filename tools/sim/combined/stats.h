@@ -16,6 +16,7 @@ enum effect_id {
     EFFECT_NEXT_SEND, /* to the recipient of EFFECT_SEND */
     EFFECT_RELAY,     /* a send that fills half a backlog */
     EFFECT_CAST,
+    EFFECT_NUDGE, /* casts an order that changes nothing to a deleted member */
     EFFECT_REMINDER,
     EFFECT_TASK,
     EFFECT_EVENT,
@@ -57,7 +58,7 @@ struct combined_stats {
 
 /* Returns the name of an effect. */
 const char *combined_effect_name(enum effect_id effect);
-/* Returns whether the effect causes another order. */
+/* Returns whether the effect causes another order that the store shows. */
 bool combined_effect_causes_call(enum effect_id effect);
 
 #endif

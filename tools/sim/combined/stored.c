@@ -100,6 +100,8 @@ static void read_row(struct world *w, struct member *m, bool failed_over)
     m->version = failed_over ? m->version : row.version;
     if (head != m->stored || head == NULL)
         take_head(w, m, head, failed_over);
+    if (found && !row.deleted && head == NULL && m->is_deleted)
+        combined__fail(w, m->deletion, "its member exists again, although no step has changed it");
     combined__note_head(w, m, failed_over);
     combined__check_stored_plans(w, m, &row);
     combined__check_history(w, m, &row);

@@ -61,8 +61,10 @@ struct trace_context traces__passed_on(const struct world *w, const struct order
 /* Returns "" if no entity has made a call. */
 static const char *via_of(const struct order *o)
 {
-    static const char *const names[EFFECTS] = {
-        [EFFECT_ALSO] = "also", [EFFECT_ASK] = "ask", [EFFECT_CAST] = "cast"};
+    static const char *const names[EFFECTS] = {[EFFECT_ALSO] = "also",
+                                               [EFFECT_ASK] = "ask",
+                                               [EFFECT_CAST] = "cast",
+                                               [EFFECT_NUDGE] = "cast"};
     if (order_is(o, CHILD_SENT))
         return "send";
     return o->parent == NULL || names[o->via] == NULL ? "" : names[o->via];

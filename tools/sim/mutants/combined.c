@@ -99,6 +99,14 @@ WRAP(int, savepoint_restore, (struct savepoint * s, struct troupe_ctx *ctx))
     return __real_savepoint_restore(s, ctx);
 }
 
+/* ---- deleted entities ---- */
+
+WRAP(unsigned, errands__classes_of, (struct troupe_bytes effects))
+{
+    unsigned ignored = is == MUTANT_IDLE_REVIVES ? EFFECT_UNCHANGED : 0;
+    return __real_errands__classes_of(effects) & ~ignored;
+}
+
 /* ---- tasks ---- */
 
 WRAP(bool, tasks__renew_locked, (struct entities * es, struct entity *e, struct message *m))

@@ -137,6 +137,7 @@ const char *const mutant_names[MUTANTS] = {
     [MUTANT_PLAN_ENTRY_STAYS] = "plan-entry-stays",
     [MUTANT_PLANS_NOT_UNDONE] = "plans-not-undone",
     [MUTANT_ERROR_KEEPS_STATE] = "error-keeps-state",
+    [MUTANT_IDLE_REVIVES] = "idle-revives",
     [MUTANT_ERROR_KEEPS_CASTS] = "error-keeps-casts",
     [MUTANT_PLANS_UNREAD] = "plans-unread",
     [MUTANT_DELETION_DROPS] = "deletion-drops",

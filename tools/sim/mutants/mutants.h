@@ -149,6 +149,7 @@ enum mutant {
     MUTANT_PLAN_ENTRY_STAYS,   /* the entry of a removed plan stays in the store */
     MUTANT_PLANS_NOT_UNDONE,   /* a rollback keeps the transaction's plans */
     MUTANT_ERROR_KEEPS_STATE,  /* a C handler's error leaves its change to the state */
+    MUTANT_IDLE_REVIVES,       /* a message that changes nothing creates a deleted entity */
     MUTANT_ERROR_KEEPS_CASTS,  /* a C handler's error leaves its casts and events */
     MUTANT_PLANS_UNREAD,       /* an entity runs without the plans in its entries */
     MUTANT_DELETION_DROPS,     /* a deletion drops the messages in entries */

@@ -628,7 +628,8 @@ class Entity(metaclass=EntityType):
         """Return the view, which clients can read without running a method.
 
         Subscribers receive the view first. It is recomputed after each call that changes the state.
-        All callers get the same view, so it cannot use ``caller``.
+        All callers get the same view, so it cannot use ``caller``. If it raises or exceeds 64 KiB,
+        the call still succeeds, and the view's readers get the error.
         """
 
     @classmethod

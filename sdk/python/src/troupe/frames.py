@@ -110,6 +110,11 @@ class ErrandCall:
         return bool((self.extra or _NOTHING).get("again"))
 
     @property
+    def is_absent(self) -> bool:
+        """Whether the entity has no state, and gets one only if the call changes the defaults."""
+        return "absent" in (self.extra or _NOTHING)
+
+    @property
     def joins(self) -> bool:
         """Whether the call can join the batch of the previous one."""
         return "joins" in (self.extra or _NOTHING)

@@ -130,14 +130,13 @@ def _cancel(_: Room, effect: str) -> bool:
 
 
 _JUDGES: dict[str, Callable[[Room, str], bool]] = {
-    "view": lambda _, effect: _size(effect) <= limits.VIEW_BYTES_MAX,
     "send": _send,
     "cast": _cast,
     "remind": _remind,
     "timer": _timer,
     "publish": _publish,
     "later": lambda room, _: room.use("deferred"),
-    "answer": lambda _room, _: True,
+    **dict.fromkeys(("answer", "view", "view_failed", "unchanged"), lambda _room, _: True),
     "refuse": lambda _, effect: "\\u0000" not in effect,
     **dict.fromkeys(("put", "remove", "trim", "clear"), _entry),
     **dict.fromkeys(("forget", "unsubscribe", "cancel_task"), _cancel),

@@ -71,6 +71,7 @@ LATER = '["later"]'
 _USED: Any = object()  # in place of a state that an entity has taken over
 _REFUSED: Any = object()  # in place of a state from outside that the class does not take
 _NOTHING: dict[str, Any] = {}
+_UNOBSERVED = nullcontext()
 _OVER = "over"  # replaces the type of the last call when an errand of several calls has ended
 _NO_CALL = local_errand("", "", 0).calls[0]  # of a turn in which none has begun
 
@@ -82,10 +83,6 @@ def _quickly(text: Callable[[Any], str | None], value: Any) -> str | None:
     except TypeError, ValueError, RecursionError:
         return None
     return written if written is not None and is_whole(written) else None
-
-
-class NoCallerError(TypeError):
-    """Code whose result all callers share has asked for the caller."""
 
 
 @dataclass(frozen=True)
@@ -123,6 +120,7 @@ class Turn:
 
     __slots__ = (
         "_before",
+        "_defaults",
         "_ended",
         "_first",
         "_loaded",
@@ -169,6 +167,7 @@ class Turn:
         self._others: dict[str, Any] | None = None  # of the state: what the class has no field for
         self._violations: dict[str, str]  # see Fields.violations; set if there are constraints
         self._loaded: dict[str, Any]  # the fields as they were loaded; set if a call may follow
+        self._defaults: str | None = None  # the state before the call, if the entity has none
         self._saved = ""  # the result of the last good call, which has the state after it
         self.has_several = len(errand.calls) > 1
         if self.has_several:
@@ -213,7 +212,7 @@ class Turn:
     def _check_is_personal(self, name: str) -> None:
         """Raise TypeError if the running code has one result for all callers."""
         if self.shared_hook:
-            raise NoCallerError(
+            raise TypeError(
                 f"{self.kind.cls.__name__}.{self.shared_hook} cannot use `self.{name}`, because all "
                 "callers get its result; use a @read method for what depends on the caller"
             )
@@ -349,7 +348,16 @@ class Turn:
         entity._turn = self
         self.entity = self.made = entity
         self.ends = False
+        if state is None and self.call.is_absent:
+            self._note_defaults()
         return entity
+
+    def _note_defaults(self) -> None:
+        """Note the state of a new entity, unless only a method can make it valid."""
+        try:
+            self._defaults = self._write_state()
+        except TypeError, ValueError, RecursionError:
+            self._defaults = None
 
     def hand_over(self) -> None:
         """Move the fields to a new object, because the next call has another caller.
@@ -398,7 +406,9 @@ class Turn:
             self._check_started()
         if method.reads:
             self._end_reading()
-        if self._others is None and not self.effects and not self.ends:  # nearly always
+        if self._others is None and not (
+            self.effects or self.ends or self._defaults
+        ):  # nearly always
             try:
                 result = method.answer(reply, _NOTHING if method.reads else self.entity.__dict__)
             except TypeError, ValueError, RecursionError:
@@ -459,6 +469,9 @@ class Turn:
             state = usual or self._write_any_state()
             if self.kind.indexes:
                 rows = self._rows(state, self.entity if usual else None)
+            if state == self._defaults:
+                effects.append('["unchanged"]')
+            self._defaults = None  # the node has the state from now on
             if self.kind.view:
                 effects.append(self._view())
             if usual is None and self._others is None:
@@ -495,6 +508,7 @@ class Turn:
 
     def _prepared(self, state: str, keep: str = "volatile") -> str:
         """Return the result of a call that has prepared this state."""
+        self._defaults = None
         self._saved = f'["{keep}",null,{state},[{",".join(self.effects)}]{self._rows(state)}]'
         return self._saved
 
@@ -529,7 +543,22 @@ class Turn:
             )
         return text or "null"
 
-    def _view(self) -> str:
+    def _view(self, *, is_observed: bool = False) -> str:
+        """Return the view as an effect. A failure is the view's alone, and does not undo the call."""
+        participants, effects = self.participants, self.effects[:]
+        try:
+            with self._observe_hook("view") if is_observed else _UNOBSERVED:
+                return self._compute_view()
+        except Exception as why:  # noqa: BLE001  # logged by log_fault
+            self.entity = None  # which the view may have changed
+            self.participants, self.effects[:] = participants, effects
+            text = one_line(why, self.kind.where)
+            self._annotate(write_error(why, self.kind.where, text))
+            place = f"{self.kind.name}/{self.id}", "view"
+            log_fault(why, "%s.view failed", self.kind.cls.__name__, troupe_hook=place)
+            return f'["view_failed",{write_line(text)}]'
+
+    def _compute_view(self) -> str:
         participants = self.participants
         entity, hook = self.entity, self.kind.hooks.get("view")
         noted = before(hook, entity.__dict__) if hook and self.has_several else None
@@ -611,12 +640,7 @@ class Turn:
         self._check_started()
         after = self._write_state() if changed(noted, entity.__dict__) else None
         if self.kind.view:
-            try:
-                self.effects.append(self._view())
-            except NoCallerError as why:  # a failed start would tell callers to retry
-                self.blame_caught(why, self.kind.where)
-                place = f"{self.kind.name}/{self.id}", "view"
-                log_fault(why, "%s.view failed", self.kind.cls.__name__, troupe_hook=place)
+            self.effects.append(self._view())
         if after is None:
             self.entity = None  # the next call starts from what is saved
             return f'["read",null,null,[{",".join(self.effects)}]{self._rows_if_new()}]'
@@ -637,8 +661,7 @@ class Turn:
         self.effects = []
         self.method = self.kind.hooks["view"]
         self._load()
-        with self._observe_hook("view"):
-            effect = self._view()
+        effect = self._view(is_observed=True)
         self.entity = None
         return f'["read",null,null,[{effect}]]'
 

@@ -85,8 +85,6 @@ class InWorld(unittest.TestCase):
             "self.texts.push(1)": r"INTERNAL .*Diary.texts\[2\] = 1 is not of type str",
             "setattr(self, 'texts', [])": "INTERNAL .*cannot be assigned",
             "setattr(self, 'other', self.days)": "INTERNAL .*collection Diary.days",
-            "setattr(self, 'other', 'self.days')": "INTERNAL .*collection Diary.days",
-            "setattr(self, 'other', 'self.days.clear()')": "INTERNAL .*`view` cannot change",
             "self.days": "INTERNAL .*collection Diary.days",
             "bool(self.days.has('a'))": r"INTERNAL .*has\(\) is async: `await` is missing",
             "self.days.get(1)": "INVALID_ARGUMENT .*must be a string",
@@ -105,6 +103,14 @@ class InWorld(unittest.TestCase):
         self.assertRaisesRegex(Internal, "is @read", self.diary.look, "self.days.clear()")
         self.assertRaisesRegex(Internal, "async def", self.diary.look, "self.days.has('')")
         self.assertEqual([], self.world.entries(self.diary, "texts"))
+
+    def test_a_view_can_neither_return_nor_change_a_collection(self) -> None:
+        for code, expected in {
+            "self.days": "collection Diary.days",
+            "self.days.clear()": "`view` cannot change",
+        }.items():
+            run = f"setattr(self, 'other', {code!r})"
+            self.assertRaisesRegex(Internal, f"view: .*{expected}", self.diary.run, run)
 
     def test_a_truncated_read_is_an_error(self) -> None:
         self.diary.run("[self.texts.push('x' * 850_000) for _ in range(5)]")

@@ -123,8 +123,11 @@ class Effects(unittest.TestCase):
         self.check_error(call(TAKE, "look"), "failed", "Shop.look is @read and cannot use `also`")
         self.check_error(call(TAKE, sort="timer"), "failed", "Shop.run runs as a timer")
         self.check_error(["event", "news", TAKE, 0, 1, {}], "failed", "on_event runs as a hook")
-        self.check_error(call(), "failed", "`view` cannot use `also`", "window")
-        self.check_error(["start", "", None, 0, 1, {}], "failed", "cannot use `also`", "window")
+        start: list[Any] = ["start", "", None, 0, 1, {}]
+        for frame in (call(), start):
+            ((name, text),) = self.results(frame, kind="window")[0][3]
+            self.assertEqual("view_failed", name)
+            self.assertIn("cannot use `also`", text)
 
     def test_limits(self) -> None:
         many = "for i in range({}): self.also(Wallet, str(i)).take(1)"

@@ -22,7 +22,7 @@ export function pollRequest(wanted: readonly Wanted[], waitMs: number, leave = f
         .text(1, topic)
         .text(2, token)
         .number(3, latest ? 1 : 0)
-        .number(4, token ? 0 : 1)
+        .number(4, 1)
         .number(5, Number(viewToken !== undefined))
         .text(6, viewToken ?? "")
         .finish(),

@@ -109,7 +109,7 @@ export class Hand extends Worker {
 
   /** Keeps a fault for the test, which shows it. */
   override failed(turn: Turn, thrown: unknown): void {
-    const method = turn.call.name || turn.call.type;
+    const method = turn.isInView ? "view" : turn.call.name || turn.call.type;
     this.#faults.add(`${turn.kind.name}/${turn.id} ${method}`, oneLine(thrown, turn.about), thrown);
   }
 

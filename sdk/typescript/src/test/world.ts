@@ -220,6 +220,7 @@ export class World extends Opaque {
         else if (message.type === "error") reject(new Error(message.text));
         else if (message.type === "refused") reject(new Error(`troupe-world: ${message.reason}`));
         else if (message.type === "mistake") this.#faults.add("an error", message.text, undefined);
+        else if (message.type === "logged") this.#faults.addLogged(message.text);
       };
     });
     this.#program.busy(true);
@@ -375,10 +376,9 @@ export class World extends Opaque {
     return (await this.#tell("state", this.#nameOf(entity))) !== null;
   }
 
-  /** Returns the entity's view, or `null` if it has none yet. A policy applies to the proxy's caller. */
+  /** Returns the entity's view, or `null` if it has none yet. Rejects if it has failed. A policy applies to the proxy's caller. */
   view(entity: AnyInWorld): Promise<any> {
-    const { name, kind, terms } = this.#named(entity);
-    if (kind.policy === undefined) return this.#tell("view", this.#nameOf(entity));
+    const { name, terms } = this.#named(entity);
     return this.#call(name, "$view", "null", terms).then(
       (view) => view ?? null,
       (error: unknown) => {

@@ -12,7 +12,6 @@ import type { InternalProxy, Keep, KindClass, Receiver, Terms } from "../types.t
 import { write } from "../values.ts";
 import type { Caller } from "./caller.ts";
 import { askStandIn, requestOf, standIn } from "./calls.ts";
-import { NoCaller } from "./faults.ts";
 import { wholeMs } from "./frames.ts";
 import { kindOf } from "./kinds.ts";
 import { writeRefusal } from "./refusals.ts";
@@ -141,7 +140,7 @@ export class Entity {
   #personal(member: string): Turn {
     const turn = this.#live;
     if (turn.isInView)
-      throw new NoCaller(
+      throw new TypeError(
         `${this.constructor.name}.view cannot use \`${member}\`, because all clients get the same view: use a "read" method`,
       );
     return turn;
@@ -487,7 +486,8 @@ export class Entity {
    * Returns the view, which clients can read without running a method.
    *
    * Subscribers receive the view first. It is recomputed after each call that changes the state. All clients get the
-   * same view, so it cannot use the caller.
+   * same view, so it cannot use the caller. If it throws or exceeds 64 KiB, the call still succeeds, and the view's
+   * readers get the error.
    */
   view(): unknown {
     return undefined;

@@ -19,9 +19,6 @@ export class TookTooLong extends Error {
   override readonly name = "TookTooLong";
 }
 
-/** A view uses the caller, although all clients get the same view. */
-export class NoCaller extends TypeError {}
-
 /** Code that no handler has awaited uses an entity whose call is over. */
 export class UsedTooLate extends Error {
   /** Whether the worker exits if nothing catches this error. False for entities with collections. */

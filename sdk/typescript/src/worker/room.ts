@@ -8,7 +8,7 @@ import type { RoomFrame } from "./protocol/messages.ts";
 
 const MESSAGE_BYTES_MAX = 256 << 10;
 const PLAN_BYTES_MAX = 4096;
-const EVENT_BYTES_MAX = 64 << 10; // also of a view
+const EVENT_BYTES_MAX = 64 << 10;
 const ENTRY_BYTES_MAX = 1 << 20;
 const NAME_BYTES_MAX = 255; // of an id or a topic
 const PERIOD_MIN = 1000;
@@ -48,8 +48,6 @@ export class Room {
   /** Counts an effect. Returns false if the node might refuse it. */
   take(effect: string): boolean {
     switch (effect.slice(2, effect.indexOf('"', 2))) {
-      case "view":
-        return fits(effect, EVENT_BYTES_MAX);
       case "send":
         return (
           this.#isDeliverable(effect) &&
@@ -73,6 +71,9 @@ export class Room {
       case "later":
         return this.#use("deferred", 1);
       case "answer":
+      case "view":
+      case "view_failed":
+      case "unchanged":
         return true;
       case "refuse":
         return !effect.includes("\\u0000");

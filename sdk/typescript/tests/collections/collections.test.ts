@@ -228,11 +228,8 @@ test("hooks", async () => {
   const calls = [frame("start"), call((box) => (box.other = 1)), frame("watchers", "", { users: ["ann", "bob"] })];
   const [start, view, watch] = await invoke(calls, undefined, Hooks);
   assert.match(start![1], /Hooks.onStart cannot write/);
-  assert.match(view![1], /Hooks.view cannot write/);
-  assert.deepEqual(watch![3].slice(1), [
-    ["put", "l", 5, "bob"],
-    ["view", 6],
-  ]);
+  assert.match(String(view![3]), /^view_failed,.*Hooks.view cannot write/);
+  assert.deepEqual(watch![3].slice(1, -1), [["put", "l", 5, "bob"]]);
 });
 
 test("an entity created with `new` keeps its entries in memory", async () => {

@@ -138,7 +138,7 @@ test("also is an error in reads, timers, hooks and views", async () => {
       also(this);
     }
   }
-  assert.match((await worker(Viewed).run(call("add")))[0]![1], /Viewed\.view cannot use `also`/);
+  assert.match(String((await worker(Viewed).run(call("add")))[0]![3]), /^view_failed,.*Viewed\.view cannot use `also`/);
 });
 
 test("a transaction has at most 16 entities, each once", async () => {

@@ -99,8 +99,10 @@ class Scenario:
         self.counts["writes"] += 1
         self.record(edit)
 
-    def send(self, edit: Edit) -> bool:
-        return APPLIED in self.troupe("call", f"{self.kind}/{edit.id}", "change", edit.arguments(), *TIMEOUT, codes=(0, 1))
+    def send(self, edit: Edit, method: str = "change") -> bool:
+        """Return whether a call succeeds. No table can refuse `change`, which is not durable."""
+        words = "call", f"{self.kind}/{edit.id}", method, edit.arguments(), "--ack", "durable"
+        return APPLIED in self.troupe(*words, *TIMEOUT, codes=(0, 1))
 
     def call(self, edit: Edit) -> None:
         """Make an edit with a call, which must succeed if Troupe keeps the entity or can take it."""
@@ -193,7 +195,9 @@ class Scenario:
     def step_constraint(self, entity: int) -> None:
         """Violate a constraint with a call. The entity must stay with Troupe until another call corrects it."""
         self.take(entity)
-        expect("the call succeeds", self.send(Edit(entity, "set", values={self.schema.stock: "-1"})))
+        violation = Edit(entity, "set", values={self.schema.stock: "-1"})
+        expect("a durable call is refused", not self.send(violation, "try_change"))
+        expect("the call succeeds", self.send(violation))
         expect("an unwritten state is not given back", self.move("give-back", entity))
         self.call(self.unrelated_edit(entity))
 

@@ -20,7 +20,7 @@ from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any
 from uuid import UUID
-from troupe import Entity, durable
+from troupe import Entity, durable, soon
 import edits
 """
 
@@ -97,7 +97,8 @@ class Schema:
         lines = f"dict[str, {name}Line]" if self.shape == "dictionary" else f"list[{name}Line]"
         return (f"\n@dataclass\nclass {name}Line:\n{''.join(c.annotation() for c in self.line)}{keys}"
                 f"\nclass {name}(Entity):\n{''.join(c.annotation() for c in self.main + self.counters)}    lines: {lines}\n"
-                f"    @durable\n    def change(self, edit: Any) -> str:\n        return edits.apply(self, {name}Line, edit)\n")
+                f"    @soon\n    def change(self, edit: Any) -> str:\n        return edits.apply(self, {name}Line, edit)\n"
+                f"    @durable\n    def try_change(self, edit: Any) -> str:\n        return edits.apply(self, {name}Line, edit)\n")
 
     def create_main(self, name: str) -> str:
         columns = [c.definition() for c in self.main] + [c.definition() + " DEFAULT 1" for c in self.counters]

@@ -2,7 +2,7 @@
 #include "probe.h"
 #include "troupe/error.h"
 
-enum act { REMIND, VIEW, SEND, PUBLISH, SUBSCRIBE, TIMER, CAST, CALL, ACTS_N };
+enum act { REMIND, SEND, PUBLISH, SUBSCRIBE, TIMER, CAST, CALL, ACTS_N };
 enum handling {
     IGNORES,
     FAILS,
@@ -20,7 +20,6 @@ enum handling {
 
 static const char *const SAYS[ACTS_N] = {
     [REMIND] = "troupe_remind, which returned EINVAL: the kind has no `info`",
-    [VIEW] = "troupe_view_set, which returned ELIMIT: a view is limited to 64 KiB",
     [SEND] = "troupe_send, which returned ELIMIT: a message is limited to 256 KiB",
     [PUBLISH] = "an event is limited to 64 KiB",
     [SUBSCRIBE] = "a topic is 1 to 255 bytes",
@@ -36,8 +35,6 @@ static int be_refused(struct troupe_ctx *ctx, enum act act)
     switch (act) {
     case REMIND:
         return troupe_remind(ctx, "close", troupe_now_ms(ctx), 0, TROUPE_CATCH_UP_ONCE, none);
-    case VIEW:
-        return troupe_view_set(ctx, troupe_bytes(large, TROUPE_VIEW_BYTES_MAX + 1));
     case SEND:
         return troupe_send(ctx, "probe", troupe_bytes_of("1"), "set",
                            troupe_bytes(large, sizeof large), 60000);
@@ -134,7 +131,7 @@ static void each_ignored_refusal_is_found(void **state)
 static void a_heeded_refusal_is_no_mistake(void **state)
 {
     for (enum handling how = FAILS; how < HANDLINGS_N; how++) {
-        tell(*state, "deaf/1", "act", (uint64_t)how * ACTS_N + VIEW, "");
+        tell(*state, "deaf/1", "act", (uint64_t)how * ACTS_N + PUBLISH, "");
         assert_string_equal(mistake, "");
     }
 }

@@ -129,7 +129,10 @@ static void judge_refusal(struct asker *a, struct troupe_bytes message)
                   a->now.ask == ASK_TAKE && r->was_unreadable && message.len > 0 &&
                       memmem(message.data, message.len, UNREADABLE, strlen(UNREADABLE)) != NULL))
         return;
-    if (!is_change(a->now.ask) || (r->troupe && r->changed_ns < a->attempt_ns))
+    static const char REJECTED[] = "the table rejects the row";
+    bool is_rejected = r->was_unreadable && is_change(a->now.ask) && message.len > 0 &&
+                       memmem(message.data, message.len, REJECTED, strlen(REJECTED)) != NULL;
+    if (!is_change(a->now.ask) || (!is_rejected && r->troupe && r->changed_ns < a->attempt_ns))
         world_fail(a->w, "shelf/%s, which %s: %s is refused: %.*s", r->id,
                    r->troupe ? "Troupe keeps" : "the tables keep", methods[a->now.ask],
                    (int)message.len, (const char *)message.data);

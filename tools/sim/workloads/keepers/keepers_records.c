@@ -233,6 +233,9 @@ void keepers_judge(struct world *w, const struct run *run, const struct store_re
 {
     if (request->op == STORE_SAVE)
         look_at_rows(w, run, request->u.save.rows, request->u.save.rows_n, "a save", false);
+    else if (request->op == STORE_TRANSACT)
+        look_at_rows(w, run, request->u.transact.rows, request->u.transact.rows_n, "a durable call",
+                     false);
     else if (request->op == STORE_TABLES_WRITE)
         look_at_rows(w, run, request->u.tables_write.rows, request->u.tables_write.rows_n,
                      "a write of rows", false);

@@ -365,7 +365,7 @@ def poll_request(
             put_bytes(1, topic.encode())
             + put_bytes(2, token.encode())
             + put_number(3, latest)
-            + put_number(4, not token)
+            + put_number(4, 1)
             + (b"" if view is None else put_number(5, 1) + put_bytes(6, view.encode())),
         )
         for topic, token, latest, view in watches

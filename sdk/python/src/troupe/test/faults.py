@@ -18,6 +18,7 @@ from ..frames import Answers, Do, Done, Errand, ErrandCall, Message, Result
 from ..turn import OFFERS
 
 _TEXT_MAX = 400  # of what a caller is told, so much is surely there
+_LOGGED_MAX = 80  # of an exception's text, so much is surely in a line of the node's log
 
 
 @dataclass
@@ -41,6 +42,7 @@ class Faults(logging.Filter):
         self._errors: list[BaseException] = []  # logged by the package
         self._errands: dict[int, Errand] = {}  # errands without results yet
         self._faults: list[Fault] = []
+        self._raised: set[str] = set()  # the starts of the exceptions' texts
         self._asked: dict[str, BaseException | None] = {}  # of faults that other methods heard of
 
     # ---- exceptions ----
@@ -54,7 +56,7 @@ class Faults(logging.Filter):
         if task and not isinstance(error, AssertionError):
             return True  # attempts are allowed to fail
         if place := task or hook:
-            self._faults.append(Fault(place[0], place[1], one_line(error, place[1]), error))
+            self._add(Fault(place[0], place[1], one_line(error, place[1]), error))
         else:
             self._errors.append(error)
         return False
@@ -106,11 +108,21 @@ class Faults(logging.Filter):
             error = self._take_error(text)
             if isinstance(error, Internal) and error.__cause__ is None:
                 error.__cause__ = self._asked.pop(error.text, None)
-            self._faults.append(Fault(entity, call.name or call.type, text, error))
+            self._add(Fault(entity, call.name or call.type, text, error))
         for effect in result.effects:
             if effect.name in ("send", "cast", "also") and effect.subject not in self._kinds:
                 text = f"this world has no kind {effect.subject}: pass its class to World"
-                self._faults.append(Fault(entity, call.name or call.type, text))
+                self._add(Fault(entity, call.name or call.type, text))
+
+    def _add(self, fault: Fault) -> None:
+        self._faults.append(fault)
+        self._raised.add(fault.text.rpartition(" (")[0][:_LOGGED_MAX] or fault.text[:_LOGGED_MAX])
+
+    def add_logged(self, text: str) -> None:
+        """Keep an error of the node's log, unless it repeats an exception or a line that is kept."""
+        fault = Fault("the node", "logged an error", text)
+        if not any(key in text for key in self._raised) and fault not in self._faults:
+            self._faults.append(fault)
 
     # ---- what the test is told ----
 

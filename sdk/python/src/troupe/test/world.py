@@ -282,6 +282,8 @@ class World:
         if name == "mistake":
             where, _, text = body.partition(": ")
             self._mistakes.append(Mistake(text, where))
+        elif name == "logged":
+            self._faults.add_logged(body)
         elif name in ("result", "error"):
             self._answers.append((name, body))
         elif name == "task":
@@ -590,16 +592,13 @@ class World:
     def view(self, entity: Entity) -> Any:
         """Return the entity's view, or ``None`` if it has none yet.
 
-        A policy applies to the proxy's caller.
+        Raises ``Internal`` if the view has failed. A policy applies to the proxy's caller.
         """
-        name, kind = _name(entity), self._kind_of(entity)
         try:
-            shown = (
-                self._call_built_in(entity, "$view") if kind.policy else self._tell("view", name)
-            )
+            shown = self._call_built_in(entity, "$view")
         except NotFound:
             return None
-        view = kind.own("view")
+        view = self._kind_of(entity).own("view")
         return shown if shown is None or view is None else view.reply.read(shown)
 
     def _call_built_in(self, entity: Entity, method: str) -> Any:

@@ -24,7 +24,7 @@ export type Message =
   | { type: "wake"; now: number }
   | { type: "task"; messages: Message[] }
   | { type: "result"; value: unknown }
-  | { type: "error" | "mistake"; text: string };
+  | { type: "error" | "mistake" | "logged"; text: string };
 
 /** An entity's state and its next calls. */
 export interface Errand {
@@ -76,6 +76,8 @@ export interface ErrandCall {
 export interface Extra {
   readonly again?: boolean;
   readonly joins?: boolean;
+  /** The entity has no state, and gets one only if the call changes the defaults. */
+  readonly absent?: boolean;
   readonly transaction?: boolean;
   /** Present if the call needs a role. A pair is the node's verdict on the roles inherited from a parent. */
   readonly access?: true | readonly [parent: string, allows: boolean];
@@ -238,6 +240,7 @@ function decodeMessage(type: string, body: any, mayOverflow: boolean): Message |
       return { type, value: body };
     case "error":
     case "mistake":
+    case "logged":
       return { type, text: body };
     default:
       return undefined;
