@@ -22,7 +22,7 @@ struct interface {
 /* Writes the filter for these kinds, and returns its length. */
 size_t interface_build(const struct worker_kind *const *kinds, size_t n,
                        uint8_t filter[INTERFACE_FILTER_BYTES_MAX]);
-/* Appends the entry to a list of kinds, if it fits into `bytes` in all. */
+/* Appends the entry to a list of kinds. */
 void interface_write(const struct interface *i, struct kinds_list *list);
 /* Returns the entry of a list of kinds, which may be NULL. The filter points into the list. */
 struct interface interface_read(const char *list);

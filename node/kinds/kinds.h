@@ -267,7 +267,7 @@ enum { KINDS_REPLACED_MAX = 8 };
 
 struct kinds_open {
     /* For whoever shows it: see kinds_opened. */
-    char *open;             /* what has opened, as the store last told */
+    char *open;             /* the cluster's list, as last read */
     char *mine;             /* this node's row: see rows.c */
     struct kinds_row *rows; /* of the others, as of the last renewal */
     size_t rows_n;

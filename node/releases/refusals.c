@@ -7,7 +7,7 @@
 
 enum { LINE_BYTES = 200, PATHS_BYTES = 130 };
 
-/* What comes before and after the value of a class's setting. */
+/* The text around the name and the value of a class's setting. */
 struct syntax {
     const char *language, *before, *equals, *after;
 };
@@ -47,6 +47,16 @@ static const char *version_advice(const struct review_kind *k, char text[LINE_BY
     char version[16];
     snprintf(version, sizeof version, "%u", k->version + 1);
     return advice(syntax_of(k), "version", version, text);
+}
+
+/* Returns the hook that can convert the member. */
+static const char *hook_for(const struct review_kind *k, const char *path)
+{
+    const json_t *members = review_members(review_fields(k->layout));
+    if (review_collection(json_object_getn(members, path, strcspn(path, "."))) == NULL ||
+        strchr(path, '.') == NULL)
+        return "upgrade";
+    return is_python(syntax_of(k)) ? "upgrade_entry" : "upgradeEntry";
 }
 
 void refuse__for(struct review *review, const char *format, ...)
@@ -92,58 +102,83 @@ static void list_paths(json_t *paths, char text[PATHS_BYTES])
     snprintf(text + len, PATHS_BYTES - len, "]");
 }
 
-/* Returns the added field that is most likely the new name of a stored one, or NULL. */
-static const char *find_new_name(json_t *added, const json_t *stored)
+/* Returns the new name of the hidden field, or a placeholder if there are several candidates. A
+ * wrong guess would give a field another's data. */
+static const char *find_new_name(json_t *hidden, json_t *added)
 {
-    const char *path, *first = NULL;
+    const json_t *stored = json_object_iter_value(json_object_iter(hidden));
+    const char *path, *found = NULL;
     json_t *declared;
+    size_t n = 0;
     json_object_foreach(added, path, declared)
     {
-        if (strchr(path, '.') != NULL)
-            continue;
-        if (layout_compare(declared, stored, NULL) != LAYOUT_MISMATCH)
-            return path;
-        first = first == NULL ? path : first;
+        if (strchr(path, '.') == NULL &&
+            layout_compare(declared, stored, NULL) != LAYOUT_MISMATCH) {
+            found = path;
+            n++;
+        }
     }
-    return first;
+    return n == 0 ? NULL : n == 1 && json_object_size(hidden) == 1 ? found : "NEW_NAME";
 }
 
 void refuse__hidden_members(struct review *review, const struct review_kind *k, json_t *hidden,
                             json_t *added)
 {
-    char value[PATHS_BYTES], keep[LINE_BYTES], drop[LINE_BYTES];
+    char value[PATHS_BYTES], keep[LINE_BYTES], drop[LINE_BYTES], hook[LINE_BYTES] = "";
     const struct syntax *s = syntax_of(k);
     const char *old = json_object_iter_key(json_object_iter(hidden));
-    const char *new =
-        strchr(old, '.') != NULL ? NULL : find_new_name(added, json_object_get(hidden, old));
+    const char *new = strchr(old, '.') != NULL ? NULL : find_new_name(hidden, added);
     if (new != NULL) {
         snprintf(value, sizeof value,
                  is_python(s) ? "{\"%.60s\": \"%.60s\"}" : "{ %.60s: \"%.60s\" }", new, old);
         advice(s, "renamed", value, keep);
     } else {
         version_advice(k, keep);
+        snprintf(hook, sizeof hook, " and move it in `%s`", hook_for(k, old));
     }
     list_paths(hidden, value);
-    refuse__for(review,
-                "this code would hide the stored data of %s.%s: it lacks that field, and adds %s. "
-                "If you renamed it, %s%s. If you no longer need it, %s%s",
-                k->name, old, new != NULL ? new : json_object_iter_key(json_object_iter(added)),
-                keep, new != NULL ? "" : " and move it in `upgrade`",
-                advice(s, "removed", value, drop), fresh_start(review));
+    refuse__for(
+        review,
+        "this code would hide the stored data of %s.%s: it lacks that field, and adds %s%s. "
+        "If you renamed it, %s%s. If you no longer need it, %s%s%s",
+        k->name, old, json_object_iter_key(json_object_iter(added)),
+        json_object_size(added) > 1 ? " and others" : "", keep, hook,
+        advice(s, "removed", value, drop),
+        json_array_size(k->removed) > 0 ? ". If the class has such a line, extend it" : "",
+        fresh_start(review));
 }
 
 void refuse__changed_type(struct review *review, const struct review_kind *k,
                           const struct layout_mismatch *mismatch, struct troupe_bytes id)
 {
     char line[LINE_BYTES], where[LINE_BYTES] = "";
+    if (strcmp(mismatch->stored, "a table") == 0 || strcmp(mismatch->stored, "a log") == 0)
+        refuse__for(review,
+                    "this code cannot read the stored data of %s.%s: it is %s, but the code "
+                    "expects %s. Restore its "
+                    "type, or use another name and list this one in `removed`%s",
+                    k->name, mismatch->path, mismatch->stored, mismatch->declared,
+                    fresh_start(review));
     if (id.len > 0)
         snprintf(where, sizeof where, " in %s/%.*s", k->name, (int)utf8_cut(id, 60),
                  (const char *)id.data);
     refuse__for(review,
                 "this code cannot read the stored data of %s.%s: it %s %s%s, but the code expects "
-                "%s. Declare a type that accepts both, or %s and convert it in `upgrade`%s",
+                "%s. Declare a type that accepts both, or %s and convert it in `%s`%s",
                 k->name, mismatch->path, id.len > 0 ? "is" : "can be", mismatch->stored, where,
-                mismatch->declared, version_advice(k, line), fresh_start(review));
+                mismatch->declared, version_advice(k, line), hook_for(k, mismatch->path),
+                fresh_start(review));
+}
+
+void refuse__lost_hook(struct review *review, const struct review_kind *k, enum stored_part part,
+                       struct troupe_bytes id)
+{
+    const char *entry_hook = is_python(syntax_of(k)) ? "upgrade_entry" : "upgradeEntry";
+    refuse__for(review,
+                "this code would misread the stored data of %s/%.*s, which is older than version "
+                "%u. Restore the class's `%s`%s",
+                k->name, (int)utf8_cut(id, 60), (const char *)id.data, k->unconverted_below[part],
+                part == STORED_STATES ? "upgrade" : entry_hook, fresh_start(review));
 }
 
 void refuse__hidden_kind(struct review *review, const struct review_kind *gone)

@@ -53,7 +53,6 @@ static void add_changed(struct review *review, const struct worker_kind *declare
         .removed = json_loads(declared->layout.removed, 0, NULL),
         .hash = declared->layout.hash,
         .version = declared->kind.state_version,
-        .upgrades = (declared->handles & 1U << WORKER_UPGRADE) != 0,
         .names = {.read = json_object(), .missed = json_object(), .hidden = json_object()},
     };
     snprintf(k->name, sizeof k->name, "%s", declared->kind.name);

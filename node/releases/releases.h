@@ -23,7 +23,7 @@ struct release_guard {
     struct review *review; /* the code that is being judged, or NULL */
     struct store_slot read, write;
     struct recorded_layouts *recorded; /* by kind */
-    uint64_t server;                   /* that has confirmed `recorded` */
+    uint64_t server;                   /* the database server that has confirmed `recorded` */
     struct json_t *inherited;          /* see review_kind.inherits: a set of hashes */
 };
 

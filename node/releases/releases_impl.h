@@ -1,9 +1,12 @@
-/* What the files of this folder share. */
+/* Declarations that the files of this folder share. */
 #ifndef TROUPE_NODE_RELEASES_IMPL_H
 #define TROUPE_NODE_RELEASES_IMPL_H
 
 #include "node/releases/releases.h"
 #include "proto/layout/layout.h"
+
+/* Stored data, by the hook that converts it to a higher version. */
+enum stored_part { STORED_STATES, STORED_ENTRIES, STORED_PARTS };
 
 /* A kind whose layout the code changes, or a kind of the cluster that the code lacks. */
 struct review_kind {
@@ -12,7 +15,9 @@ struct review_kind {
     json_t *removed;
     uint64_t hash;
     uint32_t version;
-    bool upgrades; /* the code converts states of earlier versions */
+    /* If the code lacks a hook that earlier code had: the version up to which that hook converted.
+     */
+    uint32_t unconverted_below[STORED_PARTS];
 
     struct layout_names names;
     bool needs_sample; /* the record cannot decide */
@@ -55,8 +60,26 @@ static inline const json_t *review_fields(const json_t *layout)
     return json_object_get(layout, "fields");
 }
 
+/* Returns whether the code with this layout has `upgrade`, or `upgradeEntry`. */
+static inline bool review_has_hook(const json_t *layout, enum stored_part part)
+{
+    return json_is_true(
+        json_object_get(layout, part == STORED_STATES ? "upgrade" : "upgrade_entry"));
+}
+
+/* Returns the layouts of the fields and collections, by name. */
+static inline json_t *review_members(const json_t *fields)
+{
+    return json_object_get(json_array_get(fields, 0), "members");
+}
+
+/* Returns the option with the array of a collection's values, or NULL if the layout is another. */
+json_t *review_collection(const json_t *layout);
+
 /* ---- verdict.c ---- */
 
+/* Removes from the layout of data of that version what the code converts before it reads it. */
+void verdict__skip_converted(const struct review_kind *k, json_t *stored, uint32_t version);
 /* Judges the kinds by the record: refuses the review, or marks those that need a sample. Adds the
  * kinds that the code lacks, if they matter. */
 void verdict__by_record(struct review *review, const struct store_layouts *record);
@@ -80,6 +103,8 @@ void refuse__hidden_members(struct review *review, const struct review_kind *k, 
 /* `id` names an entity that has the stored type; len 0: the record shows it. */
 void refuse__changed_type(struct review *review, const struct review_kind *k,
                           const struct layout_mismatch *mismatch, struct troupe_bytes id);
+void refuse__lost_hook(struct review *review, const struct review_kind *k, enum stored_part part,
+                       struct troupe_bytes id);
 void refuse__hidden_kind(struct review *review, const struct review_kind *gone);
 
 /* ---- record.c ---- */

@@ -40,31 +40,27 @@ static json_t *parse(struct troupe_bytes text)
     return json_loadb((const char *)text.data, text.len, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
 }
 
-static bool is_collection(const json_t *layout)
+/* Returns whether the code reads data of that version as it is. Refuses the review if the data
+ * needs a hook that the code has lost. */
+static bool reads_unconverted(struct review *review, enum stored_part part, uint32_t version,
+                              struct troupe_bytes id)
 {
-    const char *tag = layout_tag(json_array_get(layout, 0));
-    return tag != NULL && (strcmp(tag, "$table") == 0 || strcmp(tag, "$log") == 0);
+    const struct review_kind *k = &review->kinds[review->at];
+    if (version < k->unconverted_below[part])
+        refuse__lost_hook(review, k, part, id);
+    return version == k->version || (version < k->version && !review_has_hook(k->layout, part));
 }
 
-/* A field may become a collection without an upgrade, while it is empty. */
-static void compare_state(struct review *review, struct troupe_bytes id, json_t *state)
+static void compare_state(struct review *review, struct troupe_bytes id, struct troupe_bytes text,
+                          uint32_t version)
 {
-    const json_t *declared = json_array_get(review_fields(review->kinds[review->at].layout), 0);
-    json_t *stored = layout_of_value(state), *each;
-    json_t *members = json_object_get(json_array_get(stored, 0), "members");
-    const char *name;
-    json_object_foreach(json_object_get(declared, "members"), name, each)
-    {
-        if (is_collection(each) && layout_is_empty(json_object_get(members, name)))
-            json_object_del(members, name);
+    json_t *state = reads_unconverted(review, STORED_STATES, version, id) ? parse(text) : NULL;
+    if (json_is_object(state)) {
+        json_t *stored = layout_of_value(state);
+        verdict__skip_converted(&review->kinds[review->at], stored, version);
+        compare(review, id, stored);
     }
-    compare(review, id, stored);
-}
-
-/* Returns whether the code converts data of that version before it reads it, or never reads it. */
-static bool is_of_other_version(const struct review_kind *k, uint32_t version)
-{
-    return version > k->version || (version < k->version && k->upgrades);
+    json_decref(state);
 }
 
 static void compare_entries(struct review *review, const struct sampled_collection *c,
@@ -73,7 +69,7 @@ static void compare_entries(struct review *review, const struct sampled_collecti
     json_t *values = json_array();
     for (const struct store_entry *e = range->entries; e < range->entries + range->entries_n; e++) {
         json_t *value =
-            is_of_other_version(&review->kinds[review->at], e->version) ? NULL : parse(e->value);
+            reads_unconverted(review, STORED_ENTRIES, e->version, c->id) ? parse(e->value) : NULL;
         json_array_append_new(values, value == NULL ? json_array() : layout_of_value(value));
         json_decref(value);
         review->sample.bytes += e->value.len;
@@ -153,13 +149,9 @@ static void take_rows(struct review *review, struct store_slot *slot)
     for (size_t i = 0; i < load->keys_n; i++) {
         const struct store_row *row = &load->rows[i];
         struct envelope envelope;
-        if (!load->found[i] || row->deleted || !envelope_read(row->dedup, &envelope) ||
-            is_of_other_version(&review->kinds[review->at], envelope.version))
+        if (!load->found[i] || row->deleted || !envelope_read(row->dedup, &envelope))
             continue;
-        json_t *state = parse(row->state);
-        if (json_is_object(state))
-            compare_state(review, s->keys[i].id, state);
-        json_decref(state);
+        compare_state(review, s->keys[i].id, row->state, envelope.version);
         plan_ranges(s, &s->keys[i], row->dedup);
     }
     s->next = s->ranges_n > 0 ? STORE_ENTRIES : STORE_LIST;
@@ -190,7 +182,7 @@ bool sample__take(struct review *review, struct store_slot *slot)
     if (s->next != STORE_LIST ||
         (s->has_more && s->states_n < SAMPLE_STATES && s->bytes < SAMPLE_BYTES))
         return false;
-    k->inherits = !k->has_saved && s->states_n > 0;
+    k->inherits |= !k->has_saved && s->states_n > 0;
     verdict__by_names(review, k);
     return true;
 }

@@ -4,7 +4,7 @@
 
 #include "node/releases/releases_impl.h"
 
-/* What the record has about one kind. */
+/* The record's part about one kind. */
 struct kind_record {
     const struct store_layout *all;
     size_t n;
@@ -48,19 +48,50 @@ void verdict__by_names(struct review *review, const struct review_kind *k)
 
 /* ---- a kind that the code has ---- */
 
-/* Finds the highest version, up to the code's, that has a saved layout. Returns false if none has.
- */
-static bool find_saved_version(const struct kind_record *r, uint32_t most, uint32_t *version)
+json_t *review_collection(const json_t *layout)
 {
-    bool is_found = false;
-    *version = 0;
-    for (size_t i = 0; i < r->n; i++) {
-        if (r->all[i].saved && r->all[i].version <= most && r->all[i].version >= *version) {
-            *version = r->all[i].version;
-            is_found = true;
+    const char *tag = layout_tag(json_array_get(layout, 0));
+    bool is_collection = tag != NULL && (strcmp(tag, "$table") == 0 || strcmp(tag, "$log") == 0);
+    return is_collection ? json_array_get(json_object_get(review_members(layout), tag), 0) : NULL;
+}
+
+static bool is_converted(const struct review_kind *k, enum stored_part part, uint32_t version)
+{
+    return version < (review_has_hook(k->layout, part) ? k->version : k->unconverted_below[part]);
+}
+
+/* A layout without options is read by any. The SDKs move a field into a collection by themselves:
+ * if the version rises, or if the field is empty. */
+void verdict__skip_converted(const struct review_kind *k, json_t *stored, uint32_t version)
+{
+    json_t *members = review_members(stored), *each;
+    const char *name;
+    void *next;
+    json_object_foreach_safe(members, next, name, each)
+    {
+        const json_t *ours = json_object_get(review_members(review_fields(k->layout)), name);
+        json_t *values = review_collection(each);
+        bool moves =
+            review_collection(ours) != NULL && (version < k->version || layout_is_empty(each));
+        if (values != NULL && is_converted(k, STORED_ENTRIES, version))
+            json_array_clear(json_object_get(values, "items"));
+        else if (values == NULL && ours != NULL &&
+                 (moves || is_converted(k, STORED_STATES, version)))
+            json_array_clear(each);
+        else if (values == NULL && is_converted(k, STORED_STATES, version))
+            json_object_del(members, name);
+    }
+}
+
+static void note_hooks(struct review_kind *k, const json_t *saved, uint32_t version)
+{
+    for (enum stored_part part = 0; part < STORED_PARTS; part++) {
+        if (review_has_hook(saved, part) && !review_has_hook(k->layout, part) &&
+            version > k->unconverted_below[part]) {
+            k->unconverted_below[part] = version;
+            k->needs_sample = true;
         }
     }
-    return is_found;
 }
 
 /* In development, only code that has saved a state passes without a look at the states. */
@@ -76,33 +107,49 @@ static bool was_accepted(const struct review *review, const struct review_kind *
 
 /* Types of different languages say little about each other: a TypeScript number may always have
  * been an integer. */
-static void compare_with(struct review *review, struct review_kind *k, const char *text)
+static void compare_with(struct review *review, struct review_kind *k, json_t *saved,
+                         uint32_t version)
 {
     struct layout_mismatch mismatch;
-    json_t *saved = json_loads(text, 0, NULL);
-    const json_t *ours = review_fields(k->layout), *theirs = review_fields(saved);
+    const json_t *ours = review_fields(k->layout);
+    json_t *theirs = json_object_get(saved, "fields");
+    verdict__skip_converted(k, theirs, version);
     enum layout_fit fit = layout_compare(ours, theirs, &mismatch);
     bool is_certain = !review->is_development && json_equal(json_object_get(saved, "language"),
                                                             json_object_get(k->layout, "language"));
-    if (saved == NULL || !layout_collect_names(ours, theirs, &k->names))
+    if (!layout_collect_names(ours, theirs, &k->names))
         refuse__for_memory(review);
     else if (fit == LAYOUT_MISMATCH && is_certain)
         refuse__changed_type(review, k, &mismatch, troupe_bytes("", 0));
     k->needs_sample |= fit != LAYOUT_READS;
-    json_decref(saved);
+}
+
+static void compare_with_saved(struct review *review, struct review_kind *k,
+                               const struct kind_record *r)
+{
+    json_t *all = json_array();
+    for (size_t i = 0; i < r->n; i++) {
+        bool counts = r->all[i].saved && r->all[i].version <= k->version;
+        if (json_array_append_new(all,
+                                  counts ? json_loads(r->all[i].text, 0, NULL) : json_null()) != 0)
+            refuse__for_memory(review);
+        note_hooks(k, json_array_get(all, i), r->all[i].version);
+    }
+    for (size_t i = 0; i < r->n; i++) {
+        if (json_is_object(json_array_get(all, i)))
+            compare_with(review, k, json_array_get(all, i), r->all[i].version);
+    }
+    json_decref(all);
 }
 
 static void judge_kind(struct review *review, struct review_kind *k, const struct kind_record *r)
 {
-    uint32_t version;
-    k->has_saved = find_saved_version(r, k->version, &version);
-    k->inherits = k->has_saved && version < k->version && k->upgrades;
-    if (k->inherits || was_accepted(review, k, r))
+    k->has_saved = k->inherits = r->has_saved;
+    for (size_t i = 0; i < r->n; i++)
+        k->inherits &= !r->all[i].saved || r->all[i].version < k->version;
+    if (was_accepted(review, k, r))
         return;
-    for (size_t i = 0; i < r->n; i++) {
-        if (r->all[i].saved && r->all[i].version == version && k->has_saved)
-            compare_with(review, k, r->all[i].text);
-    }
+    compare_with_saved(review, k, r);
     if (!review->is_development)
         verdict__by_names(review, k);
     json_object_clear(k->names.hidden); /* a sample shows which members really have data */

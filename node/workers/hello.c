@@ -429,8 +429,11 @@ static int read_layout(struct reader *r, const json_t *kind, struct worker_kind 
         return r->rc;
     if (!json_is_object(schema) || (removed != NULL && !json_is_array(removed)))
         return fail(r, "layout", "expected an object with a `schema`, whose `removed` is a list");
-    k->layout.text = dump(r, json_pack("{ss so}", "language", text(r, from, "language", ""),
-                                       "fields", layout_of_schema(schema)));
+    k->layout.text =
+        dump(r, json_pack("{ss sb sb so}", "language", text(r, from, "language", ""), "upgrade",
+                          read_switch(r, from, "upgrade", false), "upgrade_entry",
+                          read_switch(r, from, "upgrade_entry", false), "fields",
+                          layout_of_schema(schema)));
     k->layout.removed = dump(r, removed == NULL ? json_array() : json_incref(removed));
     uint64_t hash = worker_hash(k->kind.state_version, troupe_bytes_of(k->kind.name));
     k->layout.hash = worker_hash(hash, troupe_bytes_of(k->layout.text)) >> 1 | 1;

@@ -61,7 +61,9 @@ struct worker_history {
 
 /* The stored form of a kind's fields and collections: see proto/layout/layout.h. */
 struct worker_layout {
-    const char *text; /* JSON: {"language": …, "fields": LAYOUT}. NULL: the worker gives none */
+    /* JSON with `language`, `upgrade`, `upgrade_entry` and `fields`; NULL: the worker gives none.
+     */
+    const char *text;
     const char *removed; /* JSON: the paths of the stored members that the code no longer needs */
     uint64_t hash;       /* of the kind's name, its state version and `text`; 1 to 2^63 - 1 */
 };
@@ -81,7 +83,7 @@ struct worker_kind {
     const char *parent; /* the kind from which the policy inherits roles, or NULL */
     const struct worker_history *history; /* NULL: the kind keeps none */
     struct worker_layout layout;
-    const struct worker_groups *groups;   /* in the order of kind.indexes */
+    const struct worker_groups *groups; /* in the order of kind.indexes */
     /* A hash of the program's code if the kind has indexes, or else 0. As a part of the
      * declaration, it tells which code has computed the rows of a result. */
     uint32_t code;

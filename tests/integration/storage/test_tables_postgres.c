@@ -59,7 +59,8 @@ static void destroy(const struct store_fixture *fixture, const char *url)
                    "SET client_min_messages = warning; DROP SCHEMA public CASCADE;"
                    "CREATE SCHEMA public; DROP FUNCTION IF EXISTS troupe.map_in_1, "
                    "troupe.map_out_1, troupe.map_out_2;"
-                   "TRUNCATE troupe.cluster_meta, troupe.entity, troupe.keeper, troupe.changed, "
+                   "TRUNCATE troupe.kind_entry, troupe.cluster_meta, troupe.entity, troupe.keeper, "
+                   "troupe.changed, "
                    "troupe.conflict,"
                    " troupe.entry_key, troupe.behind, troupe.wrote, troupe.wake, troupe.purge_mark "
                    "RESTART IDENTITY CASCADE");

@@ -312,6 +312,30 @@ def the_line_of_a_refusal_cures_it():
         follow_refusals(language)
 
 
+HOOKS = {
+    "upgrade": "def upgrade(cls, state, version): return {'funds': state['cents']}",
+    "upgrade_entry": "def upgrade_entry(cls, name, value, version): return {'cost': value['price']}",
+}
+
+
+def a_version_settles_only_what_a_hook_converts():
+    def source(*hooks):
+        renamed = WALLETS["py"].replace("cents", "funds").replace("price", "cost").replace("(Entity, ", "(Entity, version=1")
+        return renamed + "".join(f"    @classmethod\n    {HOOKS[hook]}\n" for hook in hooks)
+
+    with Site("py", WALLETS["py"]) as site:
+        for id in ("ann", "bob"):
+            site.node.ask(f"wallet/{id}", "add")
+        assert "wallet.cents" in site.reload(source("upgrade_entry"))
+        assert re.search(r"wallet\.items\.\*\.price.*`upgrade_entry`", site.reload(source("upgrade")))
+        assert site.reload(source(*HOOKS)) is None
+        assert site.node.ask("wallet/ann", "add") == 1000
+        assert re.search("wallet/bob.*Restore the class's `upgrade`", site.reload(source("upgrade_entry")))
+        assert site.node.ask("wallet/bob", "add") == 1000
+        assert site.reload(source("upgrade_entry")) is None
+        assert '{"NEW_NAME": "funds"}' in site.reload(source("upgrade_entry").replace("funds: int = 0", "a: int; b: int"))
+
+
 def a_cluster_without_a_record_checks_its_states():
     source = WALLETS["py"]
     with Site("py", source) as site:
@@ -337,7 +361,7 @@ def development_judges_by_the_states():
         try:
             add = dev.wait_for(r"troupe .*call wallet/1 add").group()
             assert call(add, env) == "500"
-            change(file, "note", "remark")  # it is saved, but empty
+            change(file, "note", "remark")  # the field is saved, but empty
             dev.wait_for("the new code has taken over")
             change(file, "cents", "funds")
             dev.wait_for(r"rejected the new code: .*wallet\.cents.*delete \.troupe/")
@@ -357,6 +381,7 @@ run_scenes(
         random_python,
         random_typescript,
         the_line_of_a_refusal_cures_it,
+        a_version_settles_only_what_a_hook_converts,
         a_cluster_without_a_record_checks_its_states,
         development_judges_by_the_states,
     ]

@@ -4,6 +4,7 @@
  */
 import { jsonSchemaOfShape, tagged } from "../shapes/jsonschema.ts";
 import type { Shape } from "../shapes/shape.ts";
+import { Entity } from "./entity.ts";
 import type { Kind } from "./kind.ts";
 import { jsonSchemaOf } from "./jsonschema.ts";
 
@@ -25,6 +26,8 @@ export function layoutOf({ cls, fields, types }: Kind): object {
   const isTyped = types !== undefined && (types.methods.size > 0 || types.fields.size > 0);
   return {
     language: isTyped ? "typescript" : "javascript",
+    upgrade: cls.upgrade !== Entity.upgrade,
+    upgrade_entry: cls.upgradeEntry !== undefined,
     schema: withoutChecks({ type: "object", properties: Object.fromEntries(properties) }),
     removed: [...fields.removed, ...renames.stored.keys()], // a field also reads a member with its new name
   };
