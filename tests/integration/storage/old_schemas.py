@@ -41,6 +41,9 @@ def schemas(store):
             yield commit[:9], sorted(texts.items()), functions
 
 
+KINDS = "b:4294967295,$bound_keys:0,a:1,$map.a/changed:1"  # a column until SQLite's step 17 and PostgreSQL's step 31
+
+
 class Files:
     """SQLite."""
     store = "sqlite"
@@ -59,13 +62,11 @@ class Files:
             if steps:
                 file.executescript("PRAGMA user_version = %d; PRAGMA application_id = %d" % (len(steps), 0x54525550))
                 for table in "cluster_meta", "node_lease":
-                    columns = {at[1]: {"partitions": 4096}.get(at[1], 1 if at[2] == "INTEGER" else "of " + at[1])
+                    columns = {at[1]: {"partitions": 4096, "kinds": KINDS}.get(at[1], 1 if at[2] == "INTEGER" else "of " + at[1])
                                for at in file.execute("PRAGMA table_info(%s)" % table)}
                     file.execute("INSERT INTO %s (%s) VALUES (%s)" % (table, ",".join(columns), ",".join("?" * len(columns))),
                                  list(columns.values()))
                     columns.pop("schema_version", None)  # step 16 raises it
-                    if table == "cluster_meta":
-                        columns.pop("kinds", None)  # step 17 moves it to a table
                     self.rows[name, table] = columns
                 file.commit()
         return "sqlite:" + os.path.join(self.work, name)
@@ -77,7 +78,8 @@ class Files:
             parts = {part for one in file.execute("SELECT name, sql FROM sqlite_schema WHERE sql IS NOT NULL")
                      for part in definitions(*one)}
             for table in "cluster_meta", "node_lease":
-                row = file.execute("SELECT * FROM " + table).fetchone()
+                row = file.execute("SELECT *, (SELECT group_concat(name || ':' || number) FROM (SELECT * FROM troupe_kind_entry"
+                                   " ORDER BY place)) AS kinds FROM " + table).fetchone()
                 for column, value in self.rows.get((name, table), {}).items():
                     if row is None or row[column] != value:
                         parts.add("the row of %s has lost its %s" % (table, column))
@@ -103,7 +105,7 @@ class Databases:
     store = "postgres"
 
     def __init__(self, work):
-        self.server = Postgres(work)
+        self.server, self.with_kinds = Postgres(work), set()
         self.server.start()
 
     def make(self, name, steps, functions):
@@ -113,10 +115,17 @@ class Databases:
             self.server.sql("SET client_min_messages = warning; CREATE SCHEMA troupe; CREATE TABLE troupe.schema_version (version int "
                             "PRIMARY KEY, name text NOT NULL, applied_at timestamptz NOT NULL DEFAULT now());"
                             + "".join(sql + notes % (i + 1, step) for i, (step, sql) in enumerate(steps)) + functions, database=name)
+        if 5 <= len(steps) < 31:
+            self.with_kinds.add(name)
+            self.server.sql("INSERT INTO troupe.cluster_meta (name, uid, partitions, schema_version, kinds)"
+                            " VALUES ('c', 'u', 256, 1, '%s')" % KINDS, database=name)
         return self.server.url(database=name)
 
     def schema(self, name):
         """The lines of a dump, each with the name of its object, as columns may stand in another order."""
+        if name in self.with_kinds:
+            kinds = self.server.sql("SELECT troupe.kinds_list(id) FROM troupe.cluster_meta", database=name)
+            assert kinds.strip() == KINDS, kinds
         dump = subprocess.run(["pg_dump", "--schema-only", "-h", "127.0.0.1", "-p", str(self.server.port), "-U", "postgres", name],
                               env=dict(os.environ, PGPASSWORD="admin"), stdout=subprocess.PIPE, text=True, check=True)
         return {"%s: %s" % (part.partition(";")[0], line.rstrip(","))
