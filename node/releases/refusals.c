@@ -42,13 +42,6 @@ static const char *advice(const struct syntax *s, const char *name, const char *
     return text;
 }
 
-static const char *version_advice(const struct review_kind *k, char text[LINE_BYTES])
-{
-    char version[16];
-    snprintf(version, sizeof version, "%u", k->version + 1);
-    return advice(syntax_of(k), "version", version, text);
-}
-
 /* Returns the hook that can convert the member. */
 static const char *hook_for(const struct review_kind *k, const char *path)
 {
@@ -57,6 +50,22 @@ static const char *hook_for(const struct review_kind *k, const char *path)
         strchr(path, '.') == NULL)
         return "upgrade";
     return is_python(syntax_of(k)) ? "upgrade_entry" : "upgradeEntry";
+}
+
+/* Returns how to convert the member. The SDKs move a field into a collection without a hook. */
+static const char *conversion_advice(const struct review_kind *k, const char *path,
+                                     char text[LINE_BYTES])
+{
+    char version[16], line[LINE_BYTES];
+    snprintf(version, sizeof version, "%u", k->version + 1);
+    advice(syntax_of(k), "version", version, line);
+    if (review_collection(json_object_get(review_members(review_fields(k->layout)), path)) != NULL)
+        snprintf(text, LINE_BYTES, "%s", line);
+    else if (k->inherits) /* the version is new already */
+        snprintf(text, LINE_BYTES, "convert it in `%s`", hook_for(k, path));
+    else
+        snprintf(text, LINE_BYTES, "%.100s and convert it in `%s`", line, hook_for(k, path));
+    return text;
 }
 
 void refuse__for(struct review *review, const char *format, ...)
@@ -124,7 +133,7 @@ static const char *find_new_name(json_t *hidden, json_t *added)
 void refuse__hidden_members(struct review *review, const struct review_kind *k, json_t *hidden,
                             json_t *added)
 {
-    char value[PATHS_BYTES], keep[LINE_BYTES], drop[LINE_BYTES], hook[LINE_BYTES] = "";
+    char value[PATHS_BYTES], keep[LINE_BYTES], drop[LINE_BYTES];
     const struct syntax *s = syntax_of(k);
     const char *old = json_object_iter_key(json_object_iter(hidden));
     const char *new = strchr(old, '.') != NULL ? NULL : find_new_name(hidden, added);
@@ -133,17 +142,15 @@ void refuse__hidden_members(struct review *review, const struct review_kind *k, 
                  is_python(s) ? "{\"%.60s\": \"%.60s\"}" : "{ %.60s: \"%.60s\" }", new, old);
         advice(s, "renamed", value, keep);
     } else {
-        version_advice(k, keep);
-        snprintf(hook, sizeof hook, " and move it in `%s`", hook_for(k, old));
+        conversion_advice(k, old, keep);
     }
     list_paths(hidden, value);
     refuse__for(
         review,
         "this code would hide the stored data of %s.%s: it lacks that field, and adds %s%s. "
-        "If you renamed it, %s%s. If you no longer need it, %s%s%s",
+        "If you renamed it, %s. If you no longer need it, %s%s%s",
         k->name, old, json_object_iter_key(json_object_iter(added)),
-        json_object_size(added) > 1 ? " and others" : "", keep, hook,
-        advice(s, "removed", value, drop),
+        json_object_size(added) > 1 ? " and others" : "", keep, advice(s, "removed", value, drop),
         json_array_size(k->removed) > 0 ? ". If the class has such a line, extend it" : "",
         fresh_start(review));
 }
@@ -164,9 +171,9 @@ void refuse__changed_type(struct review *review, const struct review_kind *k,
                  (const char *)id.data);
     refuse__for(review,
                 "this code cannot read the stored data of %s.%s: it %s %s%s, but the code expects "
-                "%s. Declare a type that accepts both, or %s and convert it in `%s`%s",
+                "%s. Declare a type that accepts both, or %s%s",
                 k->name, mismatch->path, id.len > 0 ? "is" : "can be", mismatch->stored, where,
-                mismatch->declared, version_advice(k, line), hook_for(k, mismatch->path),
+                mismatch->declared, conversion_advice(k, mismatch->path, line),
                 fresh_start(review));
 }
 

@@ -249,7 +249,10 @@ class Game extends Entity {
 
 test("a view has no caller", async () => {
   for (act of [(game: Game) => game.caller.name, (game: Game) => game.call.caller.name])
-    assert.match(String((await invoke(Game, null, "add"))[0]![3]), /^view_failed,.*Game.view cannot use .*"read" method/);
+    assert.match(
+      String((await invoke(Game, null, "add"))[0]![3]),
+      /^view_failed,.*Game.view cannot use .*"read" method/,
+    );
   act = () => currentCall()!.caller.name;
   assert.deepEqual((await invoke(Game, null, "add"))[0]![3], [["view", ""]]);
 });

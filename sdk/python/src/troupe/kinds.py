@@ -342,7 +342,11 @@ class Kind:
             "options": self.options.limits,
             "methods": [self._describe_method(method) for method in self.methods.values()],
             "state": self.fields.record.schema() | {"title": self.name},  # marks it as complete
-            "layout": self.fields.layout() | {"upgrade": "upgrade" in self.hooks, "upgrade_entry": self._entry_upgrader() is not None},
+            "layout": self.fields.layout()
+            | {
+                "upgrade": "upgrade" in self.hooks,
+                "upgrade_entry": self._entry_upgrader() is not None,
+            },
         }
         if self.presence:
             about["watchers_table"] = True

@@ -44,7 +44,7 @@ def removed_paths(cls: type[Any], mistake: Callable[[str, str], Mistake]) -> lis
     paths: list[str] = []
     for owner in reversed(cls.__mro__):
         given: Any = getattr(vars(owner).get("__troupe_options__"), "removed", ())
-        if not isinstance(given, (list, tuple, set, frozenset)) or any(type(p) is not str for p in given):
+        if given.__class__ not in (list, tuple, set, frozenset) or {*map(type, given)} - {str}:
             raise mistake('has an invalid `removed`: expected ["old_name"]', "")
         paths += sorted(given)
     return paths

@@ -113,9 +113,13 @@ class Declarations(unittest.TestCase):
             self.assertRaisesRegex(Mistake, "cannot be a group", described, hint, by="k")
 
     def test_a_hint_limits_the_groups(self) -> None:
+        class Status(Enum):
+            OPEN = "open"
+            DONE = 2
+
         cases: list[tuple[object, dict[str, object]]] = [
             (bool | None, {"by_values": ["true", "false"]}),
-            (Enum("Status", {"OPEN": "open", "DONE": 2}) | None, {"by_values": ["open", "2"]}),
+            (Status | None, {"by_values": ["open", "2"]}),
             (list[Literal["a", "b"]], {"by_values": ["a", "b"]}),
             (int, {"by_type": "integer"}),
             (set[UUID], {"by_type": "uuid"}),

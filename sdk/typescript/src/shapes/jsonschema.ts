@@ -92,11 +92,15 @@ class Writer {
     const isList = shape.is !== "object" && shape.is !== "map";
     this.isCut ||= around.length >= this.#depth;
     const isLayout = this.#form === "layout";
-    if (around.includes(shape) || around.length >= this.#depth) return isLayout ? {} : { type: isList ? "array" : "object" };
+    if (around.includes(shape) || around.length >= this.#depth)
+      return isLayout ? {} : { type: isList ? "array" : "object" };
     const write = (part: Shape) => this.write(part, [...around, shape]);
     if (isLayout && shape.is === "set") return tagged("$set", { type: "array", items: write(shape.item) });
     if (isLayout && shape.is === "map")
-      return tagged("$map", { type: "array", items: { type: "array", prefixItems: [shape.key, shape.item].map(write) } });
+      return tagged("$map", {
+        type: "array",
+        items: { type: "array", prefixItems: [shape.key, shape.item].map(write) },
+      });
     switch (shape.is) {
       case "array":
       case "set": {

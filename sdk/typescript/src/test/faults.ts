@@ -30,7 +30,8 @@ export class Faults {
 
   /** Keeps an error of the node's log, unless it only repeats a handler's exception or a line that is still kept. */
   addLogged(text: string): void {
-    if ([...this.#thrown].some((key) => text.includes(key)) || this.#faults.some((fault) => fault.text === text)) return;
+    if ([...this.#thrown].some((key) => text.includes(key)) || this.#faults.some((fault) => fault.text === text))
+      return;
     this.#faults.push({ title: LOGGED, text, error: undefined });
   }
 

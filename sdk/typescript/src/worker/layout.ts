@@ -37,10 +37,9 @@ function schemaOf(shape: Shape): object {
   return jsonSchemaOfShape(shape, "layout");
 }
 
-/** Removes what a state need not satisfy to be loaded: it may lack members, and its strings may have any format. */
+/** Removes the formats of strings, which are not checked when a value is loaded, and doc comments. */
 function withoutChecks(schema: object): object {
-  const isCheck = (key: string, value: unknown) =>
-    key === "required" ? Array.isArray(value) : ["format", "description"].includes(key) && typeof value === "string";
+  const isCheck = (key: string, value: unknown) => ["format", "description"].includes(key) && typeof value === "string";
   return JSON.parse(JSON.stringify(schema, (key, value) => (isCheck(key, value) ? undefined : value))) as object;
 }
 

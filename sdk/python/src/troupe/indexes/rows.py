@@ -104,7 +104,8 @@ def _repaired(value: Any) -> Any:
     if cls is float:
         return value if math.isfinite(value) else None
     if cls in (list, tuple, set, frozenset):
-        return cls(map(_repaired, value))
+        make: Any = cls
+        return make(map(_repaired, value))
     return (
         {_repaired(key): _repaired(item) for key, item in value.items()} if cls is dict else value
     )
