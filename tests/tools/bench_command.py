@@ -170,7 +170,7 @@ class Runs(WithBuild):
 
     def test_the_real_page_has_the_markers_of_every_section(self) -> None:
         text = (ROOT / "docs/performance.md").read_text()
-        self.assertEqual(re.findall(r"<!-- bench: (\w+) -->", text), list(SECTIONS))
+        self.assertEqual(re.findall(r"<!-- bench: ([\w-]+) -->", text), list(SECTIONS))
         for name in SECTIONS:
             page.replaced(text, name, "")
 

@@ -50,6 +50,10 @@ class Account(Entity, renamed={"funds": "cents"}):
     funds: int = 0
 
 
+class Customer(Entity, removed=["nickname", "address.fax", "orders.*.note"]):
+    funds: int = 0
+
+
 access = Policy(
     roles="roles_of",
     calls={"create": "@user", "share": "owner", "show": ["owner", "reader"]},

@@ -6,7 +6,7 @@ import unittest
 from datetime import UTC, datetime
 from typing import Any, ClassVar
 
-from troupe import Entity, NotFound, Outcome, Task, Unavailable, durable, task
+from troupe import Entity, Internal, NotFound, Outcome, Task, Unavailable, durable, task
 from troupe.test import World
 
 FAIL = "self.start_task(mail); self.start_task(mail)"  # an exception would fail the test
@@ -73,6 +73,15 @@ class Case(unittest.TestCase):
 
 
 class Occurrences(Case):
+    def during(self, code: str, **time: Any) -> None:
+        """Expect the errors that the node logs for failed occurrences. World raises one per step."""
+        while True:
+            try:
+                return super().during(code, **time)
+            except Internal as error:
+                self.assertRegex(str(error), "logged an error: .*(was rejected|reminder)")
+                time = {"seconds": 0}
+
     def check(self, schedule: str, code: str, minutes: int, turns: list[tuple[int, int]]) -> None:
         """Fail for some minutes, then succeed for an hour."""
         self.user.run(f"self.remind(self.tick, {schedule})")
@@ -115,8 +124,8 @@ class Occurrences(Case):
         start, bob = "self.start_task(mail, done=self.mailed)", self.world(User, "bob")
         for entity, code in ((bob, RELAY + start), (self.user, start)):
             User.code = FAIL
-            entity.run(start)
-            self.world.advance(hours=2)
+            self.assertRaisesRegex(Internal, "method=mailed .*has not ended", entity.run, start)
+            self.during(FAIL, hours=2)
             self.assertRaisesRegex(Exception, "is parked", entity.run, start)
             sent.clear()
             self.user.run("self.remind(self.tick, every=3600)")
@@ -134,7 +143,7 @@ class Occurrences(Case):
             for _ in range(20):  # 16 attempts take less time, unless a load resets their count
                 self.world.reload(user)
                 user.run(User.start_code if n == 0 else "")
-                self.world.advance(minutes=4)
+                self.during(FAIL, minutes=4)
             self.during("", minutes=40)
             self.assertEqual([(240 * (n + 1), 1)], self.world.state(user).turns)
             user.run("self.delete()")

@@ -15,7 +15,7 @@ const PORTABLE: Record<string, string[]> = {
   "node:path": ["relative", "resolve"],
   "node:tls": ["TLSSocket", "connect", "createSecureContext"],
   "node:url": ["fileURLToPath"],
-  "node:util": ["format", "inspect"],
+  "node:util": ["format", "inspect", "isDeepStrictEqual"],
 };
 
 test("the package imports only what Deno and Bun have", async () => {
