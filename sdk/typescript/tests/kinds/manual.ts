@@ -19,6 +19,7 @@ export class Cart extends Entity {
 export class Account extends Entity {
   static override renamed = { funds: "cents" };
   funds = 0;
+  static removed = ["nickname", "address.fax", "orders.*.note"];
   static override calls = { balance: "read" } satisfies Calls<Account>;
 
   balance() {
