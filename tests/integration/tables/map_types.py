@@ -126,8 +126,8 @@ def put(t, name, state):
 
 
 def refused(t, name, state, *parts):
-    put(t, name, state)
-    has(t.troupe("diff", name, codes=(NOT_READY,)), "its rows cannot be written", *parts)
+    has(t.troupe("call", name, "put", json.dumps(state), codes=(1,)), "FAILED_PRECONDITION", *parts)
+    t.troupe("diff", name)
 
 
 def values_survive_both_ways(t):
