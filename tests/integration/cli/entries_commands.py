@@ -181,7 +181,7 @@ def renamed_members_get_fitting_advice(node: Node) -> None:
 
 
 def a_retired_kind_is_exported_without_entries(node: Node) -> None:
-    node.write("app.py", CODE.replace("Chat", "Other"))
+    node.write("app.py", CODE[: CODE.index("class Chat")] + CODE[CODE.index("class Box") :])
     troupe(node, "reload")
     lines = troupe(node, "export", "chat", "--limit", "1", code=1, says="cannot read the entries")
     load(node, lines, refused=1, says="entries_error")

@@ -14,13 +14,15 @@ from typing import Any
 from tables_fixture import Tables, expect, tables, wait, write
 
 KIND = """
-from troupe import Entity, durable
+from troupe import Entity, durable, soon
 class Wallet(Entity):
     note: str
     cents: int
     tags: list[str]
     @durable
     def set_note(self, note: str) -> None: self.note = note
+    @soon
+    def set_note_soon(self, note: str) -> None: self.note = note
     @durable
     def close(self) -> None: self.delete()
 """
@@ -46,6 +48,11 @@ def row(t: Tables, wallet: int) -> str:
 
 def set_note(t: Tables, wallet: int, note: str, codes: tuple[int, ...] = (0,)) -> None:
     t.troupe("call", f"wallet/{wallet}", "set_note", json.dumps({"note": note}), "--timeout", "60s", codes=codes)
+
+
+def set_note_soon(t: Tables, wallet: int, note: str) -> None:
+    """Change the state even if its row cannot be written."""
+    t.troupe("call", f"wallet/{wallet}", "set_note_soon", json.dumps({"note": note}), "--ack", "durable", "--timeout", "60s")
 
 
 def set_up(t: Tables) -> None:
@@ -124,7 +131,8 @@ def recover_compares(t: Tables) -> None:
     for part in (f"{WALLETS - 3} match their rows, 3 differ", "3 can only be compared", "triggers are missing"):
         expect(f"{part} is in: {said}", part in said)
     start(t)
-    set_note(t, 6, "held")
+    set_note(t, 6, "refused", codes=(1,))
+    set_note_soon(t, 6, "held")
     changed = {"wallet/3", "wallet/4", "wallet/5", "venue/1"}
     wait("the conflicts are recorded", lambda: set(conflicts(t)) == changed)
     expect("no rows are written without triggers", row(t, 6) == "aaaaaa|100")
@@ -140,7 +148,7 @@ def recover_compares(t: Tables) -> None:
 def a_restored_dump_is_noticed_without_recover(t: Tables) -> None:
     restore_store_only(t, "UPDATE wallet SET cents = 600 WHERE id = 8")
     start(t)
-    set_note(t, 8, "later")
+    set_note_soon(t, 8, "later")
     wait("it conflicts", lambda: "wallet/8" in conflicts(t))
     expect("both writes exist", row(t, 8).endswith("a|600") and conflicts(t)["wallet/8"]["troupe"]["note"] == "later")
     wait("the owner reloads it", lambda: '600' in t.troupe("get", "wallet/8", codes=(0, 1)))

@@ -58,7 +58,7 @@ def unchanged_code_writes_rows(t: Tables) -> None:
 
 
 def reload_refuses_a_rename_without_a_version(t: Tables) -> None:
-    write("app.mjs", (CODE % "static version = 1;").replace("city", "town"))
+    write("app.mjs", (CODE % "static version = 1;").replace("city", "town").replace("  address = {", 'static removed = ["address.city"]; address = {'))
     said = t.troupe("reload", "--check", "--worker", f"node '{MAIN}' app.mjs", codes=(1,))
     expect(said, "address.city" in said and "map" in said)
     said = t.troupe("reload", codes=(1,))

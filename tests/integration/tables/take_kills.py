@@ -226,16 +226,17 @@ def sells_twice_beside_an_open_transaction(s: Stage, commits: bool) -> bool:
     old.run("BEGIN; " + booking.insert())
     with s.started(TAKE, "venue") as command:
         wait("the others are taken meanwhile", lambda: s.sides()[1:] == ["troupe"] * (VENUES - 1))
-        early = s.call(booking._replace(user=2)) if s.sides()[0] == "troupe" else None
         if commits:
             old.run("COMMIT")
         old.close()
         command.wait(DEADLINE_S)
     s.t.troupe(TAKE, "venue")
-    outcome = early or s.call(booking._replace(user=2))
+    outcome = s.call(booking._replace(user=2))
     expect(f"the slot of a dead transaction is free: {outcome}", commits or outcome == b.BOOKED)
+    if commits and outcome == b.BOOKED:
+        return True
     s.t.troupe(GIVE_BACK, "venue")
-    return commits and outcome == b.BOOKED
+    return False
 
 
 def an_old_snapshot_lets_nothing_through(s: Stage) -> None:

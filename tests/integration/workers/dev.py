@@ -61,9 +61,11 @@ def check_code(dev, app, env):
         fail(f"the new method says {said}")
 
     change(app, "changes", "edits")
-    dev.wait_for(r"warning: shop.changes: the field has data.*shop/1")
+    dev.wait_for(r"rejected the new code: .*stored data of shop.changes.*delete .troupe/")
+    dev.wait_for("the old code keeps running")
     change(app, "class Shop(Entity", "class Store(Entity")
-    dev.wait_for(r"warning: shop: the kind has data")
+    dev.wait_for(r"rejected the new code: .*stored entities of the kind shop")
+    dev.wait_for("the old code keeps running")
     change(app, "class Store(Entity", 'class Shop(Entity, renamed={"edits": "changes"}')
     dev.wait_for("the new code has taken over")
     return put

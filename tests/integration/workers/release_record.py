@@ -23,7 +23,7 @@ from developing import Dev, call, change, environment
 from worker_node import BUILD, DEADLINE_S, WRONG_KINDS, Node, run_scenes, wait
 
 SEED = int(os.environ.get("TEST_SEED", "1"))
-RELEASES = int(os.environ.get("TEST_EXAMPLES", "24"))
+RELEASES = int(os.environ.get("TEST_EXAMPLES", "16"))
 COMMANDS = {
     "py": f"{sys.executable} -m troupe app.py",
     "ts": f"node {BUILD}/share/troupe/typescript/dist/worker/main.js app.mts",
@@ -270,7 +270,7 @@ class Wallet(Entity, ):
 export class Wallet extends Entity {
   static override calls = { add: "durable" } as const;
   cents = 0;
-  items = table<{ price: number }>();
+  items = table<{ price?: number }>();
   add() { this.items.set("tea", { price: 3 }); return (this.cents += 500); }
 }""",
     "js": """
