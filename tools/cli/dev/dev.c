@@ -234,7 +234,7 @@ static void hear(struct dev *d, enum dev_news news, const char *text)
             say("the old code keeps running", "");
         break;
     case DEV_REFUSED:
-        dev_check_stop(&d->check); /* its findings would repeat the reason */
+        dev_check_stop(&d->check); /* the check's findings would repeat the reason */
         if (renews)
             say("the node rejected the new code: ", text);
         return;
