@@ -115,7 +115,7 @@ class Databases:
             self.server.sql("SET client_min_messages = warning; CREATE SCHEMA troupe; CREATE TABLE troupe.schema_version (version int "
                             "PRIMARY KEY, name text NOT NULL, applied_at timestamptz NOT NULL DEFAULT now());"
                             + "".join(sql + notes % (i + 1, step) for i, (step, sql) in enumerate(steps)) + functions, database=name)
-        if 5 <= len(steps) < 31:
+        if 10 <= len(steps) < 31:
             self.with_kinds.add(name)
             self.server.sql("INSERT INTO troupe.cluster_meta (name, uid, partitions, schema_version, kinds)"
                             " VALUES ('c', 'u', 256, 1, '%s')" % KINDS, database=name)
