@@ -52,6 +52,10 @@ class Gig(Entity, history=keep_history()):
     def note(self, key: str, text: str) -> None:
         self.notes.set(key, text)
 
+    @soon
+    def note_soon(self, key: str, text: str) -> None:
+        self.notes.set(key, text)
+
     @durable
     def change(self, owner: str) -> None:
         self.owner = owner
@@ -270,7 +274,7 @@ def purges_spare_histories_without_a_reference(t):
     assert report["histories_to_check"] == ["gig/5"] and len(records(t, "gig/5")) == 2
     assert [records(t, f"gig/{n}") for n in (4, 6)] == [kept, []] and kept
     t.troupe("map", "use", write("gig.sql", MAP.replace("-- in", "-- changes: take\n-- in")))
-    line = json.dumps({"entity": "gig/4\0x", "method": "note", "ack": "durable", "payload": {"key": "a", "text": "user/78"}})
+    line = json.dumps({"entity": "gig/4\0x", "method": "note_soon", "ack": "durable", "payload": {"key": "a", "text": "user/78"}})
     t.troupe("load", write("calls.jsonl", line))
     assert "gig/4?x" in t.troupe("purge", "user/78", "--everywhere", "--yes", codes=(4,))
     assert records(t, "gig/4") == kept

@@ -177,7 +177,7 @@ class Login(Case):
             file.write("bind admin jwt:bob\n")
         dev.wait_for("the new ACL is in effect")
         self.assertEqual(who(dev, "dev:bob"), "bob|jwt|")
-        change(app, "n: int", "m: int", "self.n", "self.m")
+        change(app, "n: int", "# n: int")
         dev.wait_for("warning: box.n: the field has data")
 
     def test_other_nodes_have_no_login(self) -> None:
