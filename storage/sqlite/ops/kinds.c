@@ -41,7 +41,7 @@ int sqlite__kinds(struct sqlite_connection *c, struct store_request *r)
         rc = sqlite__check_active(c, r, k->name, k->generation);
     if (rc == 0)
         rc = sqlite__list_kinds(c, r, &list);
-    k->done = rc == 0 && strcmp(list, k->was) == 0;
+    k->done = rc == 0 && list != NULL && strcmp(list, k->was) == 0;
     return k->done ? replace_list(c, r) : rc;
 }
 
