@@ -311,7 +311,7 @@ static struct worker_groups read_groups(struct reader *r, const json_t *from)
     const char **values = n == 0 ? NULL : arena_calloc(r->arena, n + 1, sizeof *values);
     if (n > 0 && values == NULL)
         fail_memory(r);
-    for (size_t i = 0; r->rc == 0 && i < n; i++) {
+    for (size_t i = 0; r->rc == 0 && values != NULL && i < n; i++) {
         const char *value = json_string_value(json_array_get(all, i));
         if (value == NULL)
             fail(r, "by_values", "expected a list of strings");

@@ -690,6 +690,21 @@ static int run_tables_write(struct cluster *c, uint64_t now_ms, struct store_req
     return 0;
 }
 
+static int run_on_kinds(struct cluster *c, struct store_request *r)
+{
+    if (r->op == STORE_KINDS)
+        return stored_kinds_replace(c, r);
+    return r->op == STORE_LAYOUTS ? stored_kinds_read(c, r) : stored_kinds_add(c, r);
+}
+
+static int run_on_entries(struct cluster *c, struct store_request *r)
+{
+    if (r->op == STORE_ENTRIES)
+        return stored_entries_read(&c->entries, r);
+    stored_entries_reap(&c->entries, &r->u.reap);
+    return 0;
+}
+
 static int run_on_indexes(struct cluster *c, struct store_request *r)
 {
     switch (r->op) {
@@ -743,11 +758,9 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
     case STORE_RECENT:
         return recent_find(c, now_ms(db), r);
     case STORE_KINDS:
-        return stored_kinds_replace(c, r);
     case STORE_LAYOUTS:
-        return stored_kinds_read(c, r);
     case STORE_LAYOUTS_ADD:
-        return stored_kinds_add(c, r);
+        return run_on_kinds(c, r);
     case STORE_BLAMES:
         return blames_list(c, now_ms(db), r);
     case STORE_RELEASE:
@@ -782,10 +795,8 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
     case STORE_KEEPER:
         return tables_move(c, now_ms(db), r);
     case STORE_ENTRIES:
-        return stored_entries_read(&c->entries, r);
     case STORE_REAP:
-        stored_entries_reap(&c->entries, &r->u.reap);
-        return 0;
+        return run_on_entries(c, r);
     case STORE_QUERY:
     case STORE_INDEX_CHANGES:
     case STORE_INDEX_TRIM:
