@@ -33,11 +33,16 @@ void verdict__by_names(struct review *review, const struct review_kind *k)
     json_t *hidden = json_object(), *added = json_object(), *layout;
     const char *path;
     int rc = 0;
-    json_object_foreach(k->names.hidden, path, layout) rc |=
-        layout_lists(k->removed, path) ? 0 : json_object_set_nocheck(hidden, path, layout);
-    json_object_foreach(k->names.missed, path, layout) rc |=
-        json_object_get(k->names.read, path) != NULL ? 0
-                                                     : json_object_set_nocheck(added, path, layout);
+    json_object_foreach(k->names.hidden, path, layout)
+    {
+        if (!layout_lists(k->removed, path))
+            rc |= json_object_set_nocheck(hidden, path, layout);
+    }
+    json_object_foreach(k->names.missed, path, layout)
+    {
+        if (json_object_get(k->names.read, path) == NULL)
+            rc |= json_object_set_nocheck(added, path, layout);
+    }
     if (rc != 0)
         refuse__for_memory(review);
     else if (json_object_size(hidden) > 0 && json_object_size(added) > 0)
@@ -60,7 +65,7 @@ static bool is_converted(const struct review_kind *k, enum stored_part part, uin
     return version < (review_has_hook(k->layout, part) ? k->version : k->unconverted_below[part]);
 }
 
-/* A layout without options is read by any. The SDKs move a field into a collection by themselves:
+/* A layout without options is read by any. The SDKs move a field into a collection automatically:
  * if the version rises, or if the field is empty. */
 void verdict__skip_converted(const struct review_kind *k, json_t *stored, uint32_t version)
 {

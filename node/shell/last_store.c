@@ -147,7 +147,7 @@ enum node_exit last_store_check(const struct config *config)
                 other.url, errmsg);
         return NODE_EXIT_STORE;
     }
-    /* One server can have several URLs, and its cluster may never have had entities. */
+    /* A server can have several URLs, and its cluster may never have had entities. */
     bool may_be_same = !begins_with(now.url, SQLITE) && !begins_with(other.url, SQLITE) &&
                        strcmp(now.cluster, other.cluster) == 0;
     if (contents == STORE_HAS_ENTITIES || (contents == STORE_HAS_NO_ENTITIES && may_be_same))

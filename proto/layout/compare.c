@@ -89,8 +89,8 @@ static enum layout_fit missing(const char *name, const json_t *declared, struct 
 
 /* ---- options ---- */
 
-/* These return LAYOUT_MISMATCH without touching `m` if the options themselves differ, and not their
- * parts. */
+/* The functions of this section return LAYOUT_MISMATCH without touching `m` if the options
+ * themselves differ, and not their parts. */
 
 static enum layout_fit compare_arrays(const json_t *declared, const json_t *stored,
                                       struct layout_mismatch *m)

@@ -29,8 +29,8 @@ const char *layout_tag(const json_t *option)
     return NULL;
 }
 
-/* These take the references to their JSON arguments, which may be NULL, and return NULL if out of
- * memory. A failure thereby reaches the outermost caller. */
+/* The with_ functions take the references to their JSON arguments, which may be NULL, and return
+ * NULL if out of memory. A failure thereby reaches the outermost caller. */
 
 static json_t *with_member(json_t *object, const char *name, json_t *value)
 {

@@ -1,7 +1,7 @@
 /* Searches the states, indexes, collections and histories of other entities for a subject: see
  * forget.h.
  *
- * These have no index by content, so the database reads all of them and returns those that
+ * The data has no index by content, so the database reads it all and returns the rows that
  * contain certain bytes. This file then decodes these candidates. Each query covers a slice of the
  * partitions, and the search stops between two queries when its time is over. */
 #include <ctype.h>
