@@ -176,6 +176,10 @@ void kinds_list_own(const struct kinds *kinds, char *text, size_t bytes);
 void kinds_serve(struct kinds *kinds, struct kind *kind, bool serves);
 /* Returns whether the kind can write states of that version. */
 bool state_version_can_write(const struct troupe_kind *def, uint32_t version);
+/* The format of a refusal. It takes the kind's name, the code's version and the cluster's. */
+#define KINDS_LOWER_VERSION                                                                        \
+    "kind '%s' has state version %u in this code, but its states have version %u: deploy code "    \
+    "with that version or a higher one"
 /* Returns whether the kind's version has been raised under a map, or its map may be ahead of its
  * code (maps.c). */
 bool kinds_may_differ_from_map(const struct kinds *kinds, const struct kind *k);

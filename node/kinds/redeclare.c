@@ -113,10 +113,7 @@ static bool reads_states(const struct kinds *kinds, const struct troupe_kind *de
     if (!kinds_find(kinds->opened.open, name, &version) || def->state_version >= version ||
         (k != NULL && k->def->state_version < version))
         return true;
-    snprintf(why, WORKER_WHY_BYTES,
-             "kind '%s' has state version %u in this code, but its states have version %u: deploy "
-             "code with that version or a higher one",
-             def->name, def->state_version, version);
+    snprintf(why, WORKER_WHY_BYTES, KINDS_LOWER_VERSION, def->name, def->state_version, version);
     return false;
 }
 

@@ -188,6 +188,11 @@ void refuse__lost_hook(struct review *review, const struct review_kind *k, enum 
                 part == STORED_STATES ? "upgrade" : entry_hook, fresh_start(review));
 }
 
+void refuse__lower_version(struct review *review, const struct review_kind *k, uint32_t stored)
+{
+    refuse__for(review, KINDS_LOWER_VERSION "%s", k->name, k->version, stored, fresh_start(review));
+}
+
 void refuse__hidden_kind(struct review *review, const struct review_kind *gone)
 {
     char value[PATHS_BYTES], line[LINE_BYTES];

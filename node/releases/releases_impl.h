@@ -105,6 +105,7 @@ void refuse__changed_type(struct review *review, const struct review_kind *k,
                           const struct layout_mismatch *mismatch, struct troupe_bytes id);
 void refuse__lost_hook(struct review *review, const struct review_kind *k, enum stored_part part,
                        struct troupe_bytes id);
+void refuse__lower_version(struct review *review, const struct review_kind *k, uint32_t stored);
 void refuse__hidden_kind(struct review *review, const struct review_kind *gone);
 
 /* ---- record.c ---- */

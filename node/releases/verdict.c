@@ -8,14 +8,14 @@
 struct kind_record {
     const struct store_layout *all;
     size_t n;
+    uint32_t version; /* of the cluster's states, if the kind is open */
     bool is_open, has_saved;
 };
 
 static struct kind_record record_of(const struct store_layouts *record, const char *kind)
 {
-    uint32_t version;
-    struct kind_record r = {.is_open =
-                                kinds_find(record->kinds_open, troupe_bytes_of(kind), &version)};
+    struct kind_record r = {0};
+    r.is_open = kinds_find(record->kinds_open, troupe_bytes_of(kind), &r.version);
     for (size_t i = 0; i < record->n; i++) {
         if (strcmp(record->all[i].kind, kind) != 0)
             continue;
@@ -152,7 +152,9 @@ static void judge_kind(struct review *review, struct review_kind *k, const struc
     k->has_saved = k->inherits = r->has_saved;
     for (size_t i = 0; i < r->n; i++)
         k->inherits &= !r->all[i].saved || r->all[i].version < k->version;
-    if (was_accepted(review, k, r))
+    if (r->is_open && k->version < r->version)
+        refuse__lower_version(review, k, r->version);
+    if (review->verdict == WORKER_REFUSED || was_accepted(review, k, r))
         return;
     compare_with_saved(review, k, r);
     if (!review->is_development)

@@ -330,10 +330,22 @@ def a_version_settles_only_what_a_hook_converts():
         assert re.search(r"wallet\.items\.\*\.price.*`upgrade_entry`", site.reload(source("upgrade")))
         assert site.reload(source(*HOOKS)) is None
         assert site.node.ask("wallet/ann", "add") == 1000
+        assert "its states have version 1" in site.restart(WALLETS["py"])
         assert re.search("wallet/bob.*Restore the class's `upgrade`", site.reload(source("upgrade_entry")))
         assert site.node.ask("wallet/bob", "add") == 1000
         assert site.reload(source("upgrade_entry")) is None
         assert '{"NEW_NAME": "funds"}' in site.reload(source("upgrade_entry").replace("funds: int = 0", "a: int; b: int"))
+
+
+def a_new_member_of_entries_needs_a_constant_default():
+    def source(default):
+        member = f"price: int = 0\n    code: str = {default}"
+        return "import dataclasses, secrets\n" + WALLETS["py"].replace("price: int = 0", member)
+
+    with Site("py", WALLETS["py"]) as site:
+        site.node.ask("wallet/ann", "add")
+        assert re.search(r"wallet\.items\.\*\.code.*`upgrade_entry`", site.reload(source("dataclasses.field(default_factory=secrets.token_hex)")))
+        assert site.reload(source('""')) is None
 
 
 def a_cluster_without_a_record_checks_its_states():
@@ -382,6 +394,7 @@ run_scenes(
         random_typescript,
         the_line_of_a_refusal_cures_it,
         a_version_settles_only_what_a_hook_converts,
+        a_new_member_of_entries_needs_a_constant_default,
         a_cluster_without_a_record_checks_its_states,
         development_judges_by_the_states,
     ]

@@ -87,7 +87,7 @@ class Fields:
         # Tells whether the mutable fields of two states are the same objects. None: there are none.
         self.same_objects = identity_test_of(mutable) if mutable else None
         self.depths = tuple((name, depth_of(self.members[name])) for name in mutable)
-        nested = {n for n, hint in self.members.items() if any(h.varies for h in hint.walk())}
+        nested = {n for n, hint in self.members.items() if any(h.varying for h in hint.walk())}
         self._varying = varying_members(cls, {name: self._given(name) for name in self.members})
         self._varying |= {name for name in nested if self._defaults[name]()}
         self.varies = bool(self._varying or nested)  # a default does, at any depth
@@ -161,7 +161,7 @@ class Fields:
         """Return how the fields and collections are stored, as ``layout`` in ``hello`` has it."""
         schema = self.record.schema()
         for of in self.collections.values():
-            values = {"$log" if of.is_log else "$table": {"type": "array", "items": of.hint.schema}}
+            values = {"$log" if of.is_log else "$table": {"type": "array", "items": of.layout()}}
             schema["properties"][of.name] = {"type": "object", "properties": values}
         # A field also reads a member with its new name.
         return {"language": "python", "schema": schema, "removed": [*self.removed, *self.renamed]}

@@ -22,6 +22,18 @@ from ..values.tags import restore
 from ..values.varying import filled_defaults
 
 
+def _requiring(schema: Any, keys: set[str]) -> Any:
+    """Return a schema in which each object requires those of its members that have these keys."""
+    if schema.__class__ is list:
+        return [_requiring(each, keys) for each in schema]
+    if schema.__class__ is not dict:
+        return schema
+    made = {name: _requiring(each, keys) for name, each in schema.items()}
+    if made.get("type") == "object" and (more := keys.intersection(made.get("properties", ()))):
+        made["required"] = sorted(more.union(made.get("required", ())))
+    return made
+
+
 @dataclass(eq=False)
 class Declared:
     """One table or log of a kind."""
@@ -40,8 +52,13 @@ class Declared:
         return depth_of(self.hint)
 
     @cached_property
-    def _varies(self) -> bool:
-        return any(part.varies for part in self.hint.walk())
+    def _varying(self) -> set[str]:
+        return {key for part in self.hint.walk() for key in part.varying}
+
+    def layout(self) -> Schema:
+        """Return the schema of a stored value, which must have each member whose default varies."""
+        schema: Schema = _requiring(self.hint.schema, self._varying)
+        return schema
 
     def describe(self) -> Schema:
         """Return the collection for ``hello``."""
@@ -84,7 +101,7 @@ class Declared:
                 stored = self.upgraded(stored, version)
             if jsontext.has_read_tag:
                 stored = restore(stored)
-            return self._read_stable(key, stored) if self._varies else self.hint.read(stored)
+            return self._read_stable(key, stored) if self._varying else self.hint.read(stored)
         except Misfit as misfit:
             raise TypeError(
                 f"the saved entry {self.title}[{code(key)}] does not match its type: {misfit}; "
@@ -105,7 +122,7 @@ class Declared:
 
     def decode_all(self, rows: list[Row]) -> list[Any]:
         """Return the values of some rows as the declared type. Raises TypeError."""
-        is_plain = self.upgrade is None and not jsontext.has_read_tag and not self._varies
+        is_plain = self.upgrade is None and not jsontext.has_read_tag and not self._varying
         if self.hint.read_all and is_plain:
             with suppress(Misfit):  # `decode` names the entry
                 return self.hint.read_all([row.value for row in rows])

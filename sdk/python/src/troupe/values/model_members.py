@@ -90,21 +90,21 @@ def _layout_of(kind: Any) -> _Layout:
     return _Layout(fields, keys, varying_members(kind, declared))
 
 
-def has_varying_default(kind: Any) -> bool:
-    """Tell whether a model, or a class at any depth inside of it, has a default that varies."""
-    todo, seen = [kind], set[Any]()
+def varying_keys(kind: Any) -> frozenset[str]:
+    """Return the keys whose default varies, in a model or in a class at any depth inside of it."""
+    todo, seen, found = [kind], set[Any](), set[str]()
     while todo:
         for each in _types_in(todo.pop()):
             if not isinstance(each, type) or each in seen:
                 continue
             seen.add(each)
             if _is_record(each):
-                if _layout_of(each).varying:
-                    return True
-                todo += (field.annotation for field in _layout_of(each).fields)
+                fields, _, varying = _layout_of(each)
+                found.update(key for field in fields if field.name in varying for key in field.keys)
+                todo += (field.annotation for field in fields)
             elif hasattr(each, "__required_keys__") or hasattr(each, "_fields"):
                 todo += _annotations(each).values()
-    return False
+    return frozenset(found)
 
 
 def _parts(plain: Any, value: Any, typed: bool) -> Iterator[tuple[Any, Any, bool]]:

@@ -10,7 +10,7 @@ from typing import Annotated, Any, cast
 from . import jsontext
 from .conversions import Use, current
 from .jsontext import dump_model, read, write
-from .model_members import Keeper, has_varying_default
+from .model_members import Keeper, varying_keys
 from .records import Hint, Misfit, Schema, Unsuitable
 from .roundtrip import with_trial
 
@@ -139,7 +139,6 @@ def model_of(kind: type[Any], look: Callable[[Any], Hint], open: bool) -> Hint:
 
     name = f"an object ({kind.__name__})" if is_model else f"of type {kind.__name__}"
     members = frozenset(schema.get("properties", ()))
-    varies = is_model and has_varying_default(kind)
     hint = Hint(
         name,
         schema,
@@ -148,6 +147,6 @@ def model_of(kind: type[Any], look: Callable[[Any], Hint], open: bool) -> Hint:
         members=members,
         unbounded=True,
         is_model=is_model,
-        varies=varies,
+        varying=varying_keys(kind) if is_model else frozenset(),
     )
     return with_trial(hint, "pydantic's JSON loses that, so keep it outside of the model")

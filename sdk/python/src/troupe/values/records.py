@@ -81,7 +81,7 @@ class Hint:
     validates: bool = False  # `fits` reads the value back, which runs its validators
     unbounded: bool = False  # values can be nested to any depth
     is_model: bool = False  # of pydantic: even a closed hint may accept unknown members
-    varies: bool = False  # `read` may use a default that varies; see varying.py
+    varying: frozenset[str] = frozenset()  # the keys whose default varies; see varying.py
 
     @property
     def accepts(self) -> Callable[[Any], bool]:
