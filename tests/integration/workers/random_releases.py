@@ -17,7 +17,8 @@ from release_site import Site
 from worker_node import run_scenes, wait
 
 SEED = int(os.environ.get("TEST_SEED", "1"))
-RELEASES = int(os.environ.get("TEST_EXAMPLES", "16"))
+RELEASES = int(os.environ.get("TEST_EXAMPLES", "18"))
+CHANGES = ["add", "remove", "replace", "rename", "declared rename", "retype", "widen", "default", "back"]
 TYPES = {  # in Python and in TypeScript, and the classes of their values
     "int": ("int", "number", (int,)),
     "str": ("str", "string", (str,)),
@@ -85,7 +86,7 @@ class Story:
     def __init__(self, language):
         self.dice, self.names = random.Random(f"{SEED} {language}"), (f"f{n}" for n in range(10**6))
         self.accepted = [Code([self.new_field() for _ in range(3)])]
-        self.states = {}
+        self.states, self.deck = {}, []
 
     def value(self, type):
         n = self.dice.randint(1, 99)
@@ -100,7 +101,8 @@ class Story:
         code, stored = copy.deepcopy(self.accepted[-1]), {name for state in self.states.values() for name in state}
         one = self.dice.choice(code.fields)
         at_risk = one.stored if one.stored in stored else None
-        what = self.dice.choice(["add", "remove", "replace", "rename", "declared rename", "retype", "widen", "default", "back"])
+        self.deck = self.deck or self.dice.sample(CHANGES, len(CHANGES))
+        what = self.deck.pop()
         if what == "back":  # a narrower type cannot load the wider values, although its release is accepted
             return what, self.dice.choice([c for c in self.accepted if all(map(c.reads, self.states.values()))]), None
         if what in ("remove", "replace") and len(code.fields) > 1:

@@ -108,6 +108,14 @@ def a_new_member_of_entries_needs_a_constant_default():
         assert site.reload(source('""')) is None
 
 
+def only_accepted_code_may_narrow_a_type():
+    with Site("py", WALLETS["py"]) as site:
+        assert site.reload(WALLETS["py"].replace("cents: int", "cents: int | None")) is None
+        site.node.ask("wallet/ann", "add")
+        assert "wallet.cents: it can be null" in site.reload(WALLETS["py"].replace("cents: int = 0", "cents: int = 0; note: str"))
+        assert site.reload(WALLETS["py"]) is None
+
+
 def a_cluster_without_a_record_checks_its_states():
     source = WALLETS["py"]
     with Site("py", source) as site:
@@ -153,6 +161,7 @@ run_scenes(
         the_line_of_a_refusal_cures_it,
         a_version_settles_only_what_a_hook_converts,
         a_new_member_of_entries_needs_a_constant_default,
+        only_accepted_code_may_narrow_a_type,
         a_cluster_without_a_record_checks_its_states,
         development_judges_by_the_states,
     ]

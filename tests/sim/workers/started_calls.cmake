@@ -3,3 +3,4 @@ troupe_test(test_internal_methods LABELS sim SOURCES test_internal_methods.c LIB
 troupe_test(test_worker_batches LABELS sim SOURCES test_worker_batches.c LIBS sim_fake_worker)
 troupe_test(test_worker_errors LABELS sim SOURCES test_worker_errors.c LIBS sim_fake_worker)
 troupe_test(test_start_effects LABELS sim SOURCES test_start_effects.c LIBS sim_fake_worker)
+troupe_test(test_layout_record LABELS sim SOURCES test_layout_record.c LIBS sim_fake_worker)
