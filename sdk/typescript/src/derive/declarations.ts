@@ -18,7 +18,7 @@ import {
   type SourceFile,
   SyntaxKind,
 } from "typescript/ast";
-import { type Checker, type Signature, type Symbol as TypeSymbol, SymbolFlags, type Type } from "typescript/sync";
+import { type Checker, type Signature, type Symbol as TypeSymbol, SymbolFlags, type Type, TypeFlags } from "typescript/sync";
 import type { Parameter } from "../shapes/input.ts";
 import type { Literal, Shape } from "../shapes/shape.ts";
 import { Converter, widen } from "./convert.ts";
@@ -95,6 +95,7 @@ export class Reader {
       is: "class",
       methods: new Map(),
       fields: new Map(),
+      getters: new Map(),
       entries: new Map(),
       testedPromises: this.#promises.find(type, instance),
     };
@@ -108,8 +109,11 @@ export class Reader {
   }
 
   #addMember(types: ClassTypes, member: TypeSymbol, isScheduled: boolean): void {
-    if (member.flags & SymbolFlags.Accessor) return;
     const type = this.#checker.getTypeOfSymbol(member);
+    if (member.flags & SymbolFlags.Accessor) {
+      if (!(type.flags & TypeFlags.Object)) types.getters.set(member.name, this.#converter.shapeOf(type));
+      return;
+    }
     const signatures = type.getCallSignatures();
     if (signatures.length > 0) {
       const text = member.getDocumentationComment(this.#checker);

@@ -2,7 +2,7 @@
 /* eslint-disable @typescript-eslint/no-misused-promises -- these mistakes are under test */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Caller, Entity, policy, table, task } from "../../src/index.ts";
+import { type Caller, Entity, index, policy, table, task } from "../../src/index.ts";
 import type { EntityClass } from "../../src/worker/entity.ts";
 import { kindOf } from "../../src/worker/kinds.ts";
 import { applyTypes } from "../../src/worker/typing/typing.ts";
@@ -38,6 +38,32 @@ test("a type that cannot be converted asks for a schema", () => {
     format(_: Intl.Collator) {}
   }
   assert.doesNotThrow(load(Helped));
+});
+
+test("the type of `by` limits an index's groups", () => {
+  class Ticket extends Entity {
+    state: "open" | "done" | null = null;
+    tags: ("red" | "blue")[] = [];
+    title = "";
+    static byState = index(this, { by: "state" });
+    static byTag = index(this, { by: "tags" });
+    static byTitle = index(this, { by: "title" });
+    static byDone = index(this, { by: "isDone" });
+    static bySize = index(this, { by: "size" });
+    static byText = index(this, { by: "size", types: { size: "string" } });
+    get isDone() {
+      return this.state === "done";
+    }
+    get size() {
+      return this.title.length;
+    }
+  }
+  load(Ticket)();
+  const all = kindOf(Ticket).indexes!.map((each) => each.describe() as { by_values?: string[]; by_type?: string });
+  assert.deepEqual(
+    all.map((about) => about.by_values?.toSorted() ?? about.by_type),
+    [["done", "open"], ["blue", "red"], undefined, ["false", "true"], "integer", undefined],
+  );
 });
 
 const { maybe, later, cache, helpers, cached, assigned } = staff;

@@ -2,6 +2,7 @@
 import { NAME, snake } from "../../names.ts";
 import { checkOptions } from "../../options/check.ts";
 import { INDEX } from "../../options/entities.ts";
+import type { Shape } from "../../shapes/shape.ts";
 import { jsonSchemaLike } from "../jsonschema.ts";
 import type { Kind } from "../kind.ts";
 import { type IndexOptions, isIndex, OPTIONS } from "./api.ts";
@@ -26,6 +27,7 @@ export class DeclaredIndex {
   readonly fields: readonly string[];
   /** Whether computing the rows runs the author's code. */
   readonly hasGetter: boolean;
+  readonly #hasDeclaredGroupType: boolean;
   readonly #version: number;
   readonly #kind: Kind;
 
@@ -50,6 +52,7 @@ export class DeclaredIndex {
     if (version !== version >>> 0) throw new TypeError("`version` must be an integer from 0 to 4294967295");
     const declared = declaredTypes(types, [by, ...this.order]);
     this.groupType = by === undefined ? "any" : (declared.get(by) ?? orderType(this.#initial(by)));
+    this.#hasDeclaredGroupType = by !== undefined && declared.has(by);
     if (by !== undefined) groupsOf(this.#initial(by), this.groupType, by);
     this.orderTypes = this.order.map((member) => declared.get(member) ?? orderType(this.#initial(member)));
     for (const [i, member] of this.order.entries()) typedOrderValue(this.#initial(member), this.orderTypes[i]!, member);
@@ -65,14 +68,22 @@ export class DeclaredIndex {
     return name === "id" ? "" : fields.has(name) ? fields.initial[this.#stored(name)] : undefined;
   }
 
+  /** Returns the type of `by`: the one in `types`, or else the compiler's, or else that of the initial value. */
+  #groupShape(): Shape {
+    const { by, groupType } = this;
+    const types = by === undefined || this.#hasDeclaredGroupType ? undefined : this.#kind.types;
+    const derived = types?.fields.get(by!) ?? types?.getters.get(by!);
+    if (derived !== undefined && derived.is !== "any") return derived;
+    return { is: groupType === "number" || groupType === "boolean" ? groupType : "any" };
+  }
+
   /** Returns the index as `hello` has it. Renaming a field keeps the index, because its stored name counts. */
   describe(): object {
     const word = (name: string) => this.#stored(name).replace(/[ ,]/g, "_");
     return {
       name: this.outside,
       by: this.by && word(this.by),
-      by_type: this.groupType === "number" ? "integer" : undefined,
-      by_values: this.groupType === "boolean" ? ["true", "false"] : undefined,
+      ...describeGroups(this.#groupShape()),
       order: this.order.map(word).join(" "),
       order_types: this.orderTypes.join(" ") || undefined,
       where: this.where && word(this.where),
@@ -82,6 +93,24 @@ export class DeclaredIndex {
       ...this.#kind.policy?.describeQuery(this.name),
     };
   }
+}
+
+/** Returns the types that one group of a value can have. */
+function choicesOf(shape: Shape): Shape[] {
+  if (shape.is === "union") return shape.options.flatMap(choicesOf);
+  if (shape.is === "array" || shape.is === "set") return shape.item.is === "union" ? shape.item.options : [shape.item];
+  return [shape];
+}
+
+/** Returns `by_values` or `by_type`, if the type limits the groups. */
+function describeGroups(shape: Shape): object {
+  const choices = choicesOf(shape).filter((choice) => choice.is !== "literal" || choice.value !== null);
+  const values = choices.flatMap((choice) =>
+    choice.is === "literal" ? [String(choice.value)] : choice.is === "boolean" ? ["true", "false"] : [undefined],
+  );
+  if (choices.length === 0) return {};
+  if (values.every((value) => value?.includes("\0") === false)) return { by_values: values };
+  return choices.every(({ is }) => is === "number" || is === "bigint") ? { by_type: "integer" } : {};
 }
 
 /** Returns a class's own and inherited indexes, or `undefined` if it has none. Throws a Mistake. */

@@ -26,7 +26,7 @@ export function applyTypes(
 }
 
 function typesOfKind(kind: Kind, own: Found | undefined): KindTypes {
-  const result: KindTypes = { methods: new Map(), fields: new Map(), entries: new Map(), isComplete: true };
+  const result: KindTypes = { methods: new Map(), fields: new Map(), getters: new Map(), entries: new Map(), isComplete: true };
   for (const found of [own && { ...own, base: undefined }, ...hiddenBases(kind, own)]) {
     if (found?.types.is !== "class") continue;
     refuseTestedPromises(kind, found.types);
@@ -76,7 +76,8 @@ function addMethods(kind: Kind, result: KindTypes, found: Found, base: Function 
 }
 
 function addState(kind: Kind, result: KindTypes, found: Found): void {
-  const { fields, entries } = found.types as ClassTypes;
+  const { fields, getters, entries } = found.types as ClassTypes;
+  result.getters = new Map([...getters, ...result.getters]);
   for (const [name, shape] of fields)
     if (!result.fields.has(name) && unsupportedParts(shape).next().done) result.fields.set(name, shape);
   for (const { name, type, schema } of kind.fields.collections?.all ?? []) {
