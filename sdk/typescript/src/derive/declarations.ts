@@ -18,7 +18,14 @@ import {
   type SourceFile,
   SyntaxKind,
 } from "typescript/ast";
-import { type Checker, type Signature, type Symbol as TypeSymbol, SymbolFlags, type Type, TypeFlags } from "typescript/sync";
+import {
+  type Checker,
+  type Signature,
+  type Symbol as TypeSymbol,
+  SymbolFlags,
+  type Type,
+  TypeFlags,
+} from "typescript/sync";
 import type { Parameter } from "../shapes/input.ts";
 import type { Literal, Shape } from "../shapes/shape.ts";
 import { Converter, widen } from "./convert.ts";

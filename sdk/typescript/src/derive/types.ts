@@ -27,7 +27,7 @@ export interface ClassTypes {
   /** The methods with types, including inherited ones. Those written in JavaScript are missing. */
   methods: Map<string, MethodTypes>;
   fields: Map<string, Shape>;
-  /** The getters whose type is no object type. */
+  /** The getters, except those that return an object. */
   getters: Map<string, Shape>;
   /** The type of the values in each table and log. */
   entries: Map<string, Shape>;

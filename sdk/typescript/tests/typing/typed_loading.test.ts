@@ -61,7 +61,7 @@ test("the type of `by` limits an index's groups", () => {
   load(Ticket)();
   const all = kindOf(Ticket).indexes!.map((each) => each.describe() as { by_values?: string[]; by_type?: string });
   assert.deepEqual(
-    all.map((about) => about.by_values?.toSorted() ?? about.by_type),
+    all.map((about) => about.by_values?.sort() ?? about.by_type),
     [["done", "open"], ["blue", "red"], undefined, ["false", "true"], "integer", undefined],
   );
 });

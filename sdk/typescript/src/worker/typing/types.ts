@@ -7,7 +7,7 @@ export interface KindTypes {
   methods: Map<string, { input: Input | undefined; text: string }>;
   /** The fields whose types can be converted, by their names in the class. */
   fields: Map<string, Shape>;
-  /** The getters whose type is no object type. */
+  /** The getters, except those that return an object. */
   getters: Map<string, Shape>;
   /** The values of the tables and logs that have no schema, by their names in the class. */
   entries: Map<string, Shape>;

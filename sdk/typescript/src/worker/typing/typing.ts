@@ -26,7 +26,13 @@ export function applyTypes(
 }
 
 function typesOfKind(kind: Kind, own: Found | undefined): KindTypes {
-  const result: KindTypes = { methods: new Map(), fields: new Map(), getters: new Map(), entries: new Map(), isComplete: true };
+  const result: KindTypes = {
+    methods: new Map(),
+    fields: new Map(),
+    getters: new Map(),
+    entries: new Map(),
+    isComplete: true,
+  };
   for (const found of [own && { ...own, base: undefined }, ...hiddenBases(kind, own)]) {
     if (found?.types.is !== "class") continue;
     refuseTestedPromises(kind, found.types);
