@@ -1,5 +1,6 @@
-/* Adds this node's layouts to the cluster's record: as accepted when the code begins to run, and as
- * saved when the first entity changes. The write leaves no later than that entity's save. */
+/* Adds this node's code and layouts to the cluster's record: as accepted when the code begins to
+ * run, and a layout as saved when the first entity changes. The write leaves no later than that
+ * entity's save. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -57,6 +58,43 @@ static size_t find_unrecorded(struct release_guard *g, struct kind *k, struct st
     return n;
 }
 
+/* A program keeps only the beginning of a long `code`, up to the end of a character. */
+uint64_t record__code_hash(const char *code)
+{
+    return name_text_hash(troupe_bytes(code, strnlen(code, WORKER_CODE_BYTES - 4))) >> 1 | 1;
+}
+
+/* Adds the code of the programs that the record may lack to n layouts. Returns their number. */
+static size_t add_codes(const struct release_guard *g, struct store_layout *all, size_t n)
+{
+    for (const struct kind *k = g->kinds->all; k < g->kinds->all + g->kinds->n; k++) {
+        if (k->worker == NULL || k->removed || k->worker->layout.text == NULL)
+            continue;
+        uint64_t code = record__code_hash(g->workers->programs[k->program].code);
+        bool is_new = code != g->recorded_codes[k->program];
+        for (size_t i = n; is_new && i > 0; i--)
+            is_new = all[i - 1].hash != code;
+        if (is_new)
+            all[n++] = (struct store_layout){.kind = ACCEPTED_CODE, .hash = code, .text = ""};
+    }
+    return n;
+}
+
+static void note_written(struct release_guard *g, const struct store_layout *l)
+{
+    const struct kind *k = kinds_named(g->kinds, troupe_bytes_of(l->kind));
+    if (k != NULL) {
+        struct recorded_layouts *recorded = &g->recorded[k - g->kinds->all];
+        recorded->accepted = l->hash;
+        recorded->saved = l->saved ? l->hash : recorded->saved;
+        return;
+    }
+    for (size_t p = 0; p < g->workers->programs_n; p++) {
+        if (record__code_hash(g->workers->programs[p].code) == l->hash)
+            g->recorded_codes[p] = l->hash;
+    }
+}
+
 void record__write(struct release_guard *g)
 {
     struct kinds *kinds = g->kinds;
@@ -65,14 +103,19 @@ void record__write(struct release_guard *g)
     kinds->has_news_for_record = false;
     if (g->self->generation == 0 || g->self->phase > RUNTIME_STOPPING)
         return;
-    if (g->server != g->self->server) /* a failover may have lost layouts */
+    if (g->server != g->self->server) { /* a failover may have lost layouts */
         memset(g->recorded, 0, kinds->n * sizeof *g->recorded);
+        memset(g->recorded_codes, 0, sizeof g->recorded_codes);
+    }
     g->server = g->self->server;
     arena_reset(&g->write.arena);
-    struct store_layout *all = arena_calloc(&g->write.arena, 2 * kinds->n, sizeof *all);
+    struct store_layout *all = arena_calloc(&g->write.arena, 3 * kinds->n, sizeof *all);
     size_t n = 0;
-    for (size_t i = 0; all != NULL && i < kinds->n; i++)
+    if (all == NULL)
+        return;
+    for (size_t i = 0; i < kinds->n; i++)
         n += find_unrecorded(g, &kinds->all[i], all + n);
+    n = add_codes(g, all, n);
     if (n == 0)
         return;
     g->write.request.u.layouts_add = (struct store_layouts_add){.all = all, .n = n};
@@ -89,11 +132,7 @@ void record__written(void *guard, struct store_slot *slot)
         return;
     }
     slot_worked(slot);
-    for (const struct store_layout *l = add->all; l < add->all + add->n; l++) {
-        struct recorded_layouts *recorded =
-            &g->recorded[kinds_named(g->kinds, troupe_bytes_of(l->kind)) - g->kinds->all];
-        recorded->accepted = l->hash;
-        recorded->saved = l->saved ? l->hash : recorded->saved;
-    }
+    for (size_t i = 0; i < add->n; i++)
+        note_written(g, &add->all[i]);
     record__write(g); /* before a stopping node finds that nothing is left to do */
 }

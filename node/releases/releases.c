@@ -45,13 +45,14 @@ static void add_present(struct review *review, const char *kind)
         refuse__for_memory(review);
 }
 
-static void add_changed(struct review *review, const struct worker_kind *declared)
+static void add_changed(struct review *review, const struct worker_kind *declared, const char *code)
 {
     struct review_kind *k = &review->kinds[review->kinds_n++];
     *k = (struct review_kind){
         .layout = json_loads(declared->layout.text, 0, NULL),
         .removed = json_loads(declared->layout.removed, 0, NULL),
         .hash = declared->layout.hash,
+        .code = record__code_hash(code),
         .version = declared->kind.state_version,
         .names = {.read = json_object(), .missed = json_object(), .hidden = json_object()},
     };
@@ -76,7 +77,7 @@ static void add_hello(struct release_guard *g, struct review *review, size_t pro
     for (size_t i = 0; i < hello->kinds_n; i++) {
         add_present(review, hello->kinds[i].kind.name);
         if (changes_layout(g->kinds, &hello->kinds[i]))
-            add_changed(review, &hello->kinds[i]);
+            add_changed(review, &hello->kinds[i], hello->code);
     }
     for (size_t p = 0; p < g->workers->programs_n; p++) {
         const struct worker_hello *other = g->workers->programs[p].hello;
@@ -213,7 +214,7 @@ int release_guard_init(struct release_guard *g)
     for (const struct kind *k = kinds->all; k < kinds->all + kinds->n; k++) {
         add_present(g->review, k->def->name);
         if (k->worker != NULL && k->worker->layout.text != NULL)
-            add_changed(g->review, k->worker);
+            add_changed(g->review, k->worker, g->self->config.programs[k->program]->code);
     }
     kinds->awaits_verdict = g->review->kinds_n > 0;
     if (!kinds->awaits_verdict) {

@@ -7,6 +7,7 @@
 #define TROUPE_NODE_RELEASES_H
 
 #include "node/kinds/kinds.h"
+#include "node/workers/workers.h"
 
 /* The hashes of the last layouts of one kind that the store has confirmed; 0: none. */
 struct recorded_layouts {
@@ -22,9 +23,10 @@ struct release_guard {
     /* Of this part. */
     struct review *review; /* the code that is being judged, or NULL */
     struct store_slot read, write;
-    struct recorded_layouts *recorded; /* by kind */
-    uint64_t server;                   /* the database server that has confirmed `recorded` */
-    struct json_t *inherited;          /* see review_kind.inherits: a set of hashes */
+    struct recorded_layouts *recorded;            /* by kind */
+    uint64_t recorded_codes[WORKER_PROGRAMS_MAX]; /* by program */
+    uint64_t server;                              /* the database server that has confirmed both */
+    struct json_t *inherited;                     /* see review_kind.inherits: a set of hashes */
 };
 
 /* Begins to judge the configured programs. Call after kinds_init. Returns 0 or TROUPE_ENOMEM. */

@@ -5,6 +5,9 @@
 #include "node/releases/releases.h"
 #include "proto/layout/layout.h"
 
+/* The record lists all accepted code as the layouts of this name, which have only a hash. */
+#define ACCEPTED_CODE "$code"
+
 /* Stored data, by the hook that converts it to a higher version. */
 enum stored_part { STORED_STATES, STORED_ENTRIES, STORED_PARTS };
 
@@ -13,7 +16,7 @@ struct review_kind {
     char name[NAME_KIND_BYTES_MAX + 1];
     json_t *layout; /* worker_layout.text; NULL: the code lacks the kind */
     json_t *removed;
-    uint64_t hash;
+    uint64_t hash, code; /* of the layout; see record__code_hash */
     uint32_t version;
     /* If the code lacks a hook that earlier code had: the version up to which that hook converted.
      */
@@ -110,6 +113,8 @@ void refuse__hidden_kind(struct review *review, const struct review_kind *gone);
 
 /* ---- record.c ---- */
 
+/* Returns the hash under which the record lists the `code` of a hello. */
+uint64_t record__code_hash(const char *code);
 /* Notes that a layout that was accepted is to be recorded as saved: see review_kind.inherits. */
 void record__inherit(struct release_guard *g, uint64_t hash);
 /* Writes the layouts that the record lacks, if the slot is free. */

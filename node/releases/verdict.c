@@ -99,15 +99,23 @@ static void note_hooks(struct review_kind *k, const json_t *saved, uint32_t vers
     }
 }
 
-/* In development, only code that has saved a state passes without a look at the states. */
-static bool was_accepted(const struct review *review, const struct review_kind *k,
-                         const struct kind_record *r)
+static const struct store_layout *find_hash(const struct kind_record *r, uint64_t hash)
 {
     for (size_t i = 0; i < r->n; i++) {
-        if (r->all[i].hash == k->hash)
-            return r->all[i].saved || !review->is_development;
+        if (r->all[i].hash == hash)
+            return &r->all[i];
     }
-    return false;
+    return NULL;
+}
+
+/* A rollback or a restart must work, so it passes even if later code has widened a type. New code
+ * with an earlier layout does not. In development, any code passes whose layout has saved a state.
+ */
+static bool was_accepted(const struct review *review, const struct review_kind *k,
+                         const struct kind_record *r, const struct kind_record *codes)
+{
+    const struct store_layout *own = find_hash(r, k->hash);
+    return own != NULL && (review->is_development ? own->saved : find_hash(codes, k->code) != NULL);
 }
 
 /* Types of different languages say little about each other: a TypeScript number may always have
@@ -147,14 +155,15 @@ static void compare_with_saved(struct review *review, struct review_kind *k,
     json_decref(all);
 }
 
-static void judge_kind(struct review *review, struct review_kind *k, const struct kind_record *r)
+static void judge_kind(struct review *review, struct review_kind *k, const struct kind_record *r,
+                       const struct kind_record *codes)
 {
     k->has_saved = k->inherits = r->has_saved;
     for (size_t i = 0; i < r->n; i++)
         k->inherits &= !r->all[i].saved || r->all[i].version < k->version;
     if (r->is_open && k->version < r->version)
         refuse__lower_version(review, k, r->version);
-    if (review->verdict == WORKER_REFUSED || was_accepted(review, k, r))
+    if (review->verdict == WORKER_REFUSED || was_accepted(review, k, r, codes))
         return;
     compare_with_saved(review, k, r);
     if (!review->is_development)
@@ -198,12 +207,13 @@ static void judge_gone(struct review *review, size_t added, const struct store_l
 
 void verdict__by_record(struct review *review, const struct store_layouts *record)
 {
+    struct kind_record codes = record_of(record, ACCEPTED_CODE);
     size_t added = SIZE_MAX;
     for (size_t i = 0; i < review->kinds_n && review->verdict == WORKER_UNDECIDED; i++) {
         struct kind_record r = record_of(record, review->kinds[i].name);
         if (!r.is_open && r.n == 0 && added == SIZE_MAX)
             added = i;
-        judge_kind(review, &review->kinds[i], &r);
+        judge_kind(review, &review->kinds[i], &r, &codes);
     }
     if (added != SIZE_MAX)
         judge_gone(review, added, record);

@@ -109,11 +109,12 @@ def a_new_member_of_entries_needs_a_constant_default():
 
 
 def only_accepted_code_may_narrow_a_type():
-    with Site("py", WALLETS["py"]) as site:
+    with Site("py", WALLETS["py"].replace("500", "400")) as site:
+        assert site.reload(WALLETS["py"]) is None
         assert site.reload(WALLETS["py"].replace("cents: int", "cents: int | None")) is None
         site.node.ask("wallet/ann", "add")
-        assert "wallet.cents: it can be null" in site.reload(WALLETS["py"].replace("cents: int = 0", "cents: int = 0; note: str"))
-        assert site.reload(WALLETS["py"]) is None
+        assert "wallet.cents: it can be null" in site.reload(WALLETS["py"].replace("500", "600"))
+        assert site.restart(WALLETS["py"]) is None
 
 
 def a_cluster_without_a_record_checks_its_states():
