@@ -412,7 +412,8 @@ static void perform(struct run *run)
         world_trace(w, "%s has %s%s", n->client,
                     run->fx.phase == RUNTIME_FAILED ? "failed: " : "stopped",
                     run->fx.phase == RUNTIME_FAILED ? run->fx.failure : "");
-        if (run->fx.phase == RUNTIME_FAILED && run->fx.failure_code != TROUPE_EBUSY)
+        if (run->fx.phase == RUNTIME_FAILED && run->fx.failure_code != TROUPE_EBUSY &&
+            !processes_retry_outdated(run))
             world_fail(w, "%s has failed: %s", n->client, run->fx.failure);
         run->gave_up = run->fx.phase == RUNTIME_STOPPED && run->ended && !run->left;
         end(run, true);

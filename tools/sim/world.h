@@ -109,15 +109,16 @@ struct run {
     uint64_t number, generation; /* generation: 0 until it has registered */
     struct runtime_effects fx;
     uint64_t started_ns;
-    uint64_t reclaimed_ns; /* the time of its last claim of a partition that it had lost */
-    uint64_t wake_ns;      /* the time of the scheduled wakeup */
-    uint32_t hasty;        /* how often in a row it had to be woken at once: busy_loop.h */
-    bool dead;             /* killed, or stopped */
-    bool ended;            /* by the store's word: left, evicted, superseded */
-    bool left;             /* of its own accord */
-    bool stopping;         /* told to */
-    bool gave_up;          /* the run stops after an eviction, which drops what is unsaved */
-    bool doomed;           /* the run has died in a callback, and sends nothing more */
+    uint32_t meter_version; /* of the code with which it started */
+    uint64_t reclaimed_ns;  /* the time of its last claim of a partition that it had lost */
+    uint64_t wake_ns;       /* the time of the scheduled wakeup */
+    uint32_t hasty;         /* how often in a row it had to be woken at once: busy_loop.h */
+    bool dead;              /* killed, or stopped */
+    bool ended;             /* by the store's word: left, evicted, superseded */
+    bool left;              /* of its own accord */
+    bool stopping;          /* told to */
+    bool gave_up;           /* the run stops after an eviction, which drops what is unsaved */
+    bool doomed;            /* the run has died in a callback, and sends nothing more */
     uint64_t lacks_ns; /* it has said then that it takes no partitions, for want of a kind; or 0 */
     uint64_t asked_ns; /* when the request was sent that the store has executed last */
     uint64_t accepted_on[PARTITIONS]; /* 1 + the timeline that committed an accepted handover */

@@ -326,6 +326,7 @@ void processes_start(struct run *run, struct runtime_config *config)
     if (!group_is_on(w, GROUP_WORKERS))
         return;
     struct release release = releases_on_disk(w, run->node->index);
+    run->meter_version = release.version;
     const struct worker_hello *hello = !has_releases(w) ? ps->hello : read_hello(w, &release);
     const struct worker_hello **programs = arena_alloc(&ps->story, sizeof(struct worker_hello *));
     const struct troupe_kind **kinds =
@@ -483,6 +484,25 @@ static void take_answer(struct process *p, struct troupe_bytes json)
 static bool mentions(struct troupe_bytes text, const char *words)
 {
     return text.len > 0 && memmem(text.data, text.len, words, strlen(words)) != NULL;
+}
+
+static void start_node_again(struct world *w, void *data)
+{
+    struct node *n = data;
+    (void)w;
+    if (n->run == NULL && !n->is_twin)
+        node_start(n);
+}
+
+bool processes_retry_outdated(const struct run *run)
+{
+    struct world *w = run->node->w;
+    struct release started = {.version = run->meter_version, .member_version = UINT32_MAX};
+    if (!mentions(troupe_bytes_of(run->fx.failure), "has state version") ||
+        !releases_is_outdated(w, &started))
+        return false;
+    world_at(w, w->now_ns + RESTART_MS * WORLD_MS, start_node_again, run->node);
+    return true;
 }
 
 /* A node that wakes from a pause may read a `hello` from before the last change of a version. */

@@ -21,6 +21,9 @@ void processes_open(struct world *w);
 void processes_close(struct world *w);
 /* Replaces kinds of the configuration by those of the workers, and starts the run's workers. */
 void processes_start(struct run *run, struct runtime_config *config);
+/* Returns whether the run has failed because its state version is outdated. If so, its node starts
+ * again, with the code that is then on its disk. */
+bool processes_retry_outdated(const struct run *run);
 /* Replaces the run's workers by ones with the code on its disk. */
 void processes_reload(struct run *run);
 /* Delivers the frames of a run's effects, and frees them. run NULL: only frees them. */
