@@ -146,7 +146,7 @@ static void assert_record(struct contract_store *s, const char *expected)
 static void layouts_grow_until_their_kind_is_forgotten(void **state)
 {
     const struct store_layout first[] = {
-        {"b", 2, 0, true, "ä"}, {"a", INT64_MAX, UINT32_MAX, false, "x"}, {"c", 1, 0, false, "z"}};
+        {"b", 2, 0, true, "ä"}, {"a", INT64_MAX, UINT32_MAX, false, "x"}, {"c", 1, 0, false, ""}};
     const struct store_layout again[] = {{"b", 2, 0, false, "ä"},
                                          {"a", INT64_MAX, UINT32_MAX, true, "x"}};
     struct contract_store s;
@@ -157,13 +157,12 @@ static void layouts_grow_until_their_kind_is_forgotten(void **state)
     assert_int_equal(set(&s, "a", 1, "", "b:0,a:1", &done), 0);
     add_layouts(&s, first, 3);
     assert_record(
-        &s,
-        "b:0,a:1; a 7fffffffffffffff v4294967295 accepted x; b 2 v0 saved ä; c 1 v0 accepted z");
+        &s, "b:0,a:1; a 7fffffffffffffff v4294967295 accepted x; b 2 v0 saved ä; c 1 v0 accepted ");
     add_layouts(&s, again, 2);
     assert_record(
-        &s, "b:0,a:1; a 7fffffffffffffff v4294967295 saved x; b 2 v0 saved ä; c 1 v0 accepted z");
+        &s, "b:0,a:1; a 7fffffffffffffff v4294967295 saved x; b 2 v0 saved ä; c 1 v0 accepted ");
     assert_int_equal(set(&s, "a", 1, "b:0,a:1", "b:1", &done), 0);
-    assert_record(&s, "b:1; b 2 v0 saved ä; c 1 v0 accepted z");
+    assert_record(&s, "b:1; b 2 v0 saved ä; c 1 v0 accepted ");
     contract_close(&s);
 }
 
