@@ -169,6 +169,18 @@ class Book(BaseModel):
     notes: dict[str, Note]
 
 
+@dataclass
+class Coupon:
+    code: str = ""
+    percent: int = 0
+
+
+@dataclass
+class Basket:
+    coupon: Coupon = field(default_factory=Coupon)
+    code: UUID = field(default_factory=uuid4)
+
+
 class Team(
     Entity,
     indexes={"by_code": Index(by="code")},
@@ -252,3 +264,14 @@ class VaryingDefaults(unittest.TestCase):
         self.assertEqual("a", archive.decode("k", {"item": "a", "code": str(uuid4())}, 0).item)
         with self.assertRaisesRegex(TypeError, r"lacks Line\.code, whose default varies"):
             archive.decode("k", {"item": "a"}, 0)
+
+    def test_the_layout_of_entries_requires_only_those_members(self) -> None:
+        class Shop(Entity):
+            baskets: Table[Basket]
+            books: Table[Book]
+
+        layout = kind_of(Shop).collections["baskets"].layout()
+        self.assertEqual(["code"], layout["required"])
+        self.assertNotIn("required", layout["properties"]["coupon"])
+        notes = kind_of(Shop).collections["books"].layout()["properties"]["notes"]
+        self.assertEqual(["day"], notes["additionalProperties"]["required"])

@@ -45,6 +45,8 @@ test("the type of `by` limits an index's groups", () => {
     state: "open" | "done" | null = null;
     tags: ("red" | "blue")[] = [];
     title = "";
+    flags: 1 | 2 = 1;
+    static byFlags = index(this, { by: "flags" });
     static byState = index(this, { by: "state" });
     static byTag = index(this, { by: "tags" });
     static byTitle = index(this, { by: "title" });
@@ -62,7 +64,7 @@ test("the type of `by` limits an index's groups", () => {
   const all = kindOf(Ticket).indexes!.map((each) => each.describe() as { by_values?: string[]; by_type?: string });
   assert.deepEqual(
     all.map((about) => about.by_values?.sort() ?? about.by_type),
-    [["done", "open"], ["blue", "red"], undefined, ["false", "true"], "integer", undefined],
+    ["integer", ["done", "open"], ["blue", "red"], undefined, ["false", "true"], "integer", undefined],
   );
 });
 

@@ -22,14 +22,15 @@ from ..values.tags import restore
 from ..values.varying import filled_defaults
 
 
-def _requiring(schema: Any, keys: set[str]) -> Any:
-    """Return a schema in which each object requires those of its members that have these keys."""
+def _requiring(schema: Any, varying: list[tuple[frozenset[str], frozenset[str]]]) -> Any:
+    """Return a schema whose objects require their members with a default that varies."""
     if schema.__class__ is list:
-        return [_requiring(each, keys) for each in schema]
+        return [_requiring(each, varying) for each in schema]
     if schema.__class__ is not dict:
         return schema
-    made = {name: _requiring(each, keys) for name, each in schema.items()}
-    if made.get("type") == "object" and (more := keys.intersection(made.get("properties", ()))):
+    made = {name: _requiring(each, varying) for name, each in schema.items()}
+    own = set(made.get("properties", ())) if made.get("type") == "object" else set[str]()
+    if more := {key for keys, varies in varying if own <= keys for key in own & varies}:
         made["required"] = sorted(more.union(made.get("required", ())))
     return made
 
@@ -52,8 +53,8 @@ class Declared:
         return depth_of(self.hint)
 
     @cached_property
-    def _varying(self) -> set[str]:
-        return {key for part in self.hint.walk() for key in part.varying}
+    def _varying(self) -> list[tuple[frozenset[str], frozenset[str]]]:
+        return [each for part in self.hint.walk() for each in part.varying]
 
     def layout(self) -> Schema:
         """Return the schema of a stored value, which must have each member whose default varies."""

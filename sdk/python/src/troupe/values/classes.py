@@ -281,7 +281,7 @@ def dataclass_of(kind: type[Any], look: Look, open: bool) -> Hint:
         parts=lambda: [*members.values(), *about.late.values()],
         members=frozenset(members),
         warning=about.warning,
-        varying=about.varying,
+        varying=((frozenset(members), about.varying),) if about.varying else (),
     )
     if _runs_own_code(kind):
         return with_trial(hint, f"{kind.__name__}(…) runs each time that the value is read")

@@ -90,21 +90,23 @@ def _layout_of(kind: Any) -> _Layout:
     return _Layout(fields, keys, varying_members(kind, declared))
 
 
-def varying_keys(kind: Any) -> frozenset[str]:
-    """Return the keys whose default varies, in a model or in a class at any depth inside of it."""
-    todo, seen, found = [kind], set[Any](), set[str]()
+def varying_keys(kind: Any) -> tuple[tuple[frozenset[str], frozenset[str]], ...]:
+    """Return ``Hint.varying`` for a model, and for the classes at any depth inside of it."""
+    todo, seen = [kind], set[Any]()
+    found: list[tuple[frozenset[str], frozenset[str]]] = []
     while todo:
         for each in _types_in(todo.pop()):
             if not isinstance(each, type) or each in seen:
                 continue
             seen.add(each)
             if _is_record(each):
-                fields, _, varying = _layout_of(each)
-                found.update(key for field in fields if field.name in varying for key in field.keys)
+                fields, keys, names = _layout_of(each)
+                if varying := frozenset(k for f in fields if f.name in names for k in f.keys):
+                    found.append((keys, varying))
                 todo += (field.annotation for field in fields)
             elif hasattr(each, "__required_keys__") or hasattr(each, "_fields"):
                 todo += _annotations(each).values()
-    return frozenset(found)
+    return tuple(found)
 
 
 def _parts(plain: Any, value: Any, typed: bool) -> Iterator[tuple[Any, Any, bool]]:

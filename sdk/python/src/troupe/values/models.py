@@ -147,6 +147,6 @@ def model_of(kind: type[Any], look: Callable[[Any], Hint], open: bool) -> Hint:
         members=members,
         unbounded=True,
         is_model=is_model,
-        varying=varying_keys(kind) if is_model else frozenset(),
+        varying=varying_keys(kind) if is_model else (),
     )
     return with_trial(hint, "pydantic's JSON loses that, so keep it outside of the model")

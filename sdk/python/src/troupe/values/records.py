@@ -81,7 +81,8 @@ class Hint:
     validates: bool = False  # `fits` reads the value back, which runs its validators
     unbounded: bool = False  # values can be nested to any depth
     is_model: bool = False  # of pydantic: even a closed hint may accept unknown members
-    varying: frozenset[str] = frozenset()  # the keys whose default varies; see varying.py
+    # For each class with a default that varies: all its keys, and those that do. See varying.py.
+    varying: tuple[tuple[frozenset[str], frozenset[str]], ...] = ()
 
     @property
     def accepts(self) -> Callable[[Any], bool]:

@@ -105,12 +105,13 @@ function choicesOf(shape: Shape): Shape[] {
 /** Returns `by_values` or `by_type`, if the type limits the groups. */
 function describeGroups(shape: Shape): object {
   const choices = choicesOf(shape).filter((choice) => choice.is !== "literal" || choice.value !== null);
+  const isNumeric = (choice: Shape) => /number|bigint/.test(choice.is === "literal" ? typeof choice.value : choice.is);
+  if (choices.length === 0) return {};
+  if (choices.every(isNumeric)) return { by_type: "integer" }; // the members of an enum can be combined as flags
   const values = choices.flatMap((choice) =>
     choice.is === "literal" ? [String(choice.value)] : choice.is === "boolean" ? ["true", "false"] : [undefined],
   );
-  if (choices.length === 0) return {};
-  if (values.every((value) => value?.includes("\0") === false)) return { by_values: values };
-  return choices.every(({ is }) => is === "number" || is === "bigint") ? { by_type: "integer" } : {};
+  return values.every((value) => value?.includes("\0") === false) ? { by_values: values } : {};
 }
 
 /** Returns a class's own and inherited indexes, or `undefined` if it has none. Throws a Mistake. */
