@@ -80,7 +80,7 @@ class Code:
         return all(isinstance(state.get(f.stored, f.default), TYPES[f.type][2]) for f in self.fields)
 
 
-class Story:
+class Scenario:
     """Makes releases and calls, and knows what the entities must have stored."""
 
     def __init__(self, language):
@@ -144,24 +144,24 @@ class Story:
 
 
 def run_releases(language):
-    story, refused_n = Story(language), 0
-    with Site(language, story.accepted[0].source(language)) as site:
+    scenario, refused_n = Scenario(language), 0
+    with Site(language, scenario.accepted[0].source(language)) as site:
         for number in range(RELEASES):
-            for _ in range(story.dice.choice([0, 1, 2, 2]) if number > 0 else 3):
-                story.write(site)
-            what, code, at_risk = story.next_release()
-            refusal = story.dice.choice([site.reload, site.reload, site.restart])(code.source(language))
+            for _ in range(scenario.dice.choice([0, 1, 2, 2]) if number > 0 else 3):
+                scenario.write(site)
+            what, code, at_risk = scenario.next_release()
+            refusal = scenario.dice.choice([site.reload, site.reload, site.restart])(code.source(language))
             print(f"seed {SEED}, {language}: {what}: {'accepted' if refusal is None else 'refused'}")
             if refusal is None:
-                assert at_risk is None or code in story.accepted, f"{at_risk} is hidden by {code}"
-                story.accepted.append(code)
+                assert at_risk is None or code in scenario.accepted, f"{at_risk} is hidden by {code}"
+                scenario.accepted.append(code)
             else:
-                is_doubtful = what in ("retype", "widen") or (what in ("add", "replace", "rename") and not story.declares_all(code))
-                has_narrowed = any(f.type == "int or str" for earlier in story.accepted for f in earlier.fields)
+                is_doubtful = what in ("retype", "widen") or (what in ("add", "replace", "rename") and not scenario.declares_all(code))
+                has_narrowed = any(f.type == "int or str" for earlier in scenario.accepted for f in earlier.fields)
                 assert is_doubtful or (has_narrowed and "cannot read" in refusal), f"{what} is refused: {refusal}"
                 assert re.search(r"card\.f\d+", refusal), refusal
                 refused_n += 1
-            story.check(site)
+            scenario.check(site)
     return f"{refused_n} of {RELEASES} refused"
 
 
