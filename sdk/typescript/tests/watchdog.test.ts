@@ -41,7 +41,8 @@ describe("the watchdog", { concurrency: true }, () => {
 
   test("lets many retried calls time out in a row", () =>
     withWorker([process.execPath], async (node) => {
-      const retried = (n: number) => [n, "blocker", String(n), null, 0, true, [node.request("loop")]];
+      // Not `loop`: V8 can take 0.3 s of CPU time to terminate a loop, which a busy machine stretches past the watchdog's limit.
+      const retried = (n: number) => [n, "blocker", String(n), null, 0, true, [node.request("wait")]];
       const errands = Array.from({ length: 40 }, (_, i) => retried(i + 1));
       node.send({ do: errands });
       for (let n = 0; n < errands.length;) n += (await node.receive("done")).length;
