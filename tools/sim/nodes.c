@@ -235,6 +235,14 @@ void node_start(struct node *n)
         start(n);
 }
 
+void node_start_again(struct world *w, void *data)
+{
+    struct node *n = data;
+    (void)w;
+    if (n->run == NULL && !n->is_twin)
+        node_start(n);
+}
+
 static void end(struct run *run, bool is_buried)
 {
     struct node *n = run->node;

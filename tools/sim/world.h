@@ -473,6 +473,8 @@ void nodes_open(struct world *w, uint32_t nodes);
 void nodes_close(struct world *w);
 /* Starts a run, as soon as the crash recovery of the last one has ended. */
 void node_start(struct node *n);
+/* An event for world_at: starts the node in `data`, unless it runs or is the twin. */
+void node_start_again(struct world *w, void *data);
 /* Kills the process. */
 void node_kill(struct node *n);
 /* Kills the machine, with the run or the crash recovery on it, if there is one. */

@@ -44,21 +44,13 @@ static struct node *draw_node(struct world *w)
 
 /* ---- processes ---- */
 
-static void start_again(struct world *w, void *data)
-{
-    struct node *n = data;
-    (void)w;
-    if (n->run == NULL && !n->is_twin)
-        node_start(n);
-}
-
 static void watch(struct world *w, void *data)
 {
     struct node *n = data;
     if (w->quiet)
         return;
     if (n->run == NULL) {
-        world_at(w, w->now_ns + draw_ms(w, DOWN_MS_MAX), start_again, n);
+        world_at(w, w->now_ns + draw_ms(w, DOWN_MS_MAX), node_start_again, n);
         world_at(w, w->now_ns + (DOWN_MS_MAX + 500) * WORLD_MS, watch, n);
         return;
     }
@@ -493,5 +485,5 @@ void faults_end(struct world *w)
 void faults_restart(struct world *w)
 {
     for (uint32_t i = 0; i < w->nodes_n; i++)
-        start_again(w, &w->nodes[i]);
+        node_start_again(w, &w->nodes[i]);
 }

@@ -30,14 +30,6 @@ static void is_killed(struct world *w, void *data)
         node_kill(n);
 }
 
-static void is_back(struct world *w, void *data)
-{
-    struct node *n = data;
-    (void)w;
-    if (n->run == NULL && !n->is_twin)
-        node_start(n);
-}
-
 static void within(struct world *w, uint64_t ms, agenda_cb happen, struct node *n)
 {
     world_at(w, w->now_ns + world_while(w, ms * WORLD_MS), happen, n);
@@ -69,7 +61,7 @@ static void strike_pair(struct world *w, struct node *owner, struct node *backup
         break;
     case 1: /* the owner may take the next run for the last one */
         is_killed(w, backup);
-        within(w, BACK_MS_MAX, is_back, backup);
+        within(w, BACK_MS_MAX, node_start_again, backup);
         break;
     case 2:
         faults_cut(w, owner, backup, world_while(w, CUT_MS_MAX * WORLD_MS));
@@ -119,7 +111,7 @@ void strikes_aim(struct world *w, uint32_t pid)
     if (how == 2)
         within(w, BACK_MS_MAX, dies, owner); /* perhaps during the crash recovery */
     else if (how == 3)
-        within(w, BACK_MS_MAX, is_back, owner);
+        within(w, BACK_MS_MAX, node_start_again, owner);
 }
 
 static void unlock_rows(struct world *w, void *data)

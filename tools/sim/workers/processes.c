@@ -486,14 +486,6 @@ static bool mentions(struct troupe_bytes text, const char *words)
     return text.len > 0 && memmem(text.data, text.len, words, strlen(words)) != NULL;
 }
 
-static void start_node_again(struct world *w, void *data)
-{
-    struct node *n = data;
-    (void)w;
-    if (n->run == NULL && !n->is_twin)
-        node_start(n);
-}
-
 bool processes_retry_outdated(const struct run *run)
 {
     struct world *w = run->node->w;
@@ -501,7 +493,7 @@ bool processes_retry_outdated(const struct run *run)
     if (!mentions(troupe_bytes_of(run->fx.failure), "has state version") ||
         !releases_is_outdated(w, &started))
         return false;
-    world_at(w, w->now_ns + RESTART_MS * WORLD_MS, start_node_again, run->node);
+    world_at(w, w->now_ns + RESTART_MS * WORLD_MS, node_start_again, run->node);
     return true;
 }
 
