@@ -15,10 +15,13 @@ enum { ACCEPT_REST_MS = 100 /* after an error */ };
 
 /* ---- accepting ---- */
 
-static void accept_next(struct rpc_server *s)
+static void accept_after(struct rpc_server *s, nng_duration rest_ms)
 {
-    s->accept_rests = false;
-    nng_stream_listener_accept(s->listener, s->accept_aio);
+    s->accept_rests = rest_ms > 0;
+    if (s->accept_rests)
+        nng_sleep_aio(rest_ms, s->accept_aio);
+    else
+        nng_stream_listener_accept(s->listener, s->accept_aio);
 }
 
 static void accept_failed(struct rpc_server *s, int rc)
@@ -28,12 +31,7 @@ static void accept_failed(struct rpc_server *s, int rc)
         rest_ms = rpc__no_descriptor(s);
     else
         log_line(LOG_LEVEL_WARN, "cannot accept a client", "why", nng_strerror(rc), NULL);
-    if (rest_ms == 0) {
-        accept_next(s);
-        return;
-    }
-    s->accept_rests = true;
-    nng_sleep_aio(rest_ms, s->accept_aio);
+    accept_after(s, rest_ms);
 }
 
 static void take_in(struct rpc_server *s, nng_stream *stream)
@@ -59,14 +57,14 @@ static void on_accept(void *server)
     }
     if (!s->accept_rests)
         take_in(s, nng_aio_get_output(s->accept_aio, 0));
-    accept_next(s);
+    accept_after(s, rpc__accept_delay(s));
 }
 
 void rpc_start(struct rpc_server *s, struct core *core)
 {
     s->core = core;
     rpc__slots_start(s);
-    accept_next(s);
+    accept_after(s, 0);
 }
 
 void rpc_start_without_core(struct rpc_server *s,

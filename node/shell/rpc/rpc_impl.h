@@ -180,6 +180,9 @@ void rpc__slots_init(struct rpc_server *server);
 void rpc__slots_start(struct rpc_server *server);
 void rpc__slots_tick(void *server);
 void rpc__slots_close(struct rpc_server *server);
+/* Returns how long to wait before accepting, so that a client is not refused merely because the
+ * reaper is behind. */
+nng_duration rpc__accept_delay(struct rpc_server *server);
 /* Takes a slot for the new connection, at another's expense if need be, and puts it on the
  * server's list. Returns false if it has to go. */
 bool rpc__slot_take(struct rpc_conn *c);

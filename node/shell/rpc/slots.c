@@ -106,6 +106,20 @@ void rpc_met(struct rpc_server *s, const uint8_t *host)
     pthread_mutex_unlock(&s->lock);
 }
 
+/* A closed connection has no slot, but keeps its descriptor until it is freed. Under the lock. */
+static bool has_descriptor_left(const struct rpc_server *s)
+{
+    return s->conns_n <= 2 * (uint64_t)s->options.connections_max;
+}
+
+nng_duration rpc__accept_delay(struct rpc_server *s)
+{
+    pthread_mutex_lock(&s->lock);
+    bool waits = !has_descriptor_left(s) && !list_is_empty(&s->dead);
+    pthread_mutex_unlock(&s->lock);
+    return waits ? REST_MS : 0;
+}
+
 bool rpc__slot_take(struct rpc_conn *c)
 {
     struct rpc_server *s = c->server;
@@ -115,9 +129,7 @@ bool rpc__slot_take(struct rpc_conn *c)
     pthread_mutex_lock(&s->lock);
     c->slot.known = s->ipc || slots_is_loopback(c->slot.host) || is_met(s, c->slot.host);
     enum slots_room room = slots_ask(&s->slots, c->slot.host, c->slot.known, c->opened_ms, &victim);
-    /* Who has gone and is not freed yet has a descriptor all the same. */
-    bool taken = room != SLOTS_FULL && !atomic_load(&s->closing) &&
-                 s->conns_n <= 2 * (uint64_t)s->options.connections_max;
+    bool taken = room != SLOTS_FULL && !atomic_load(&s->closing) && has_descriptor_left(s);
     if (taken && room == SLOTS_ROOM_IF)
         evicted = evict(s, victim);
     if (taken) {

@@ -7,6 +7,7 @@
 #include <nng/supplemental/util/platform.h>
 #include <poll.h>
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <stddef.h>
@@ -25,7 +26,7 @@
 /* last: cmocka wants the ones above */
 #include <cmocka.h>
 
-enum { SLOTS = 64, CROWD = 300, IDLE_MS = 200, ROUNDS = 3 };
+enum { SLOTS = 64, CROWD = 300, IDLE_MS = 200, ROUNDS = 3, STALL_MS = 200 };
 
 static struct shell_fixture node;
 static int crowd[CROWD];
@@ -65,12 +66,21 @@ static void wait_for_slots(uint32_t n)
 
 /* ---- crowds ---- */
 
+static void stall(int signal)
+{
+    (void)signal;
+    poll(NULL, 0, STALL_MS);
+}
+
 static void a_silent_crowd_keeps_nobody_out(void **state)
 {
     (void)state;
     shell_start(&node, (struct rpc_options){.connections_max = SLOTS});
     int before = shell_dial(&node);
     assert_true(answers(before, 1));
+    /* As on a busy machine, closed connections are freed late. */
+    assert_int_equal(sigaction(SIGUSR1, &(struct sigaction){.sa_handler = stall}, NULL), 0);
+    assert_int_equal(pthread_kill(node.rpc->reaper, SIGUSR1), 0);
     for (size_t i = 0; i < CROWD; i++) /* half of them shake hands, and say no more */
         crowd[i] = i % 2 == 0 ? shell_connect(&node) : shell_dial(&node);
     int after = shell_dial(&node);
