@@ -22,7 +22,6 @@ static void table_close(struct ring_table *t)
 {
     free(t->nodes);
     free(t->owners);
-    free(t->backups);
     free(t->shares);
 }
 
@@ -31,13 +30,12 @@ static bool table_init(struct ring_table *t, uint32_t partitions, uint32_t membe
     *t = (struct ring_table){
         .nodes = calloc(members_max, sizeof *t->nodes),
         .owners = malloc(partitions * sizeof *t->owners),
-        .backups = malloc(partitions * sizeof *t->backups),
         .shares = calloc(members_max, sizeof *t->shares),
     };
-    if (t->nodes == NULL || t->owners == NULL || t->backups == NULL || t->shares == NULL)
+    if (t->nodes == NULL || t->owners == NULL || t->shares == NULL)
         return false;
     for (uint32_t pid = 0; pid < partitions; pid++)
-        t->owners[pid] = t->backups[pid] = RING_NONE;
+        t->owners[pid] = RING_NONE;
     return true;
 }
 
@@ -51,11 +49,10 @@ int ring_init(struct ring *ring, uint32_t partitions, uint32_t members_max)
     ring->bits = (uint8_t)bits;
     b->askers = malloc(members_max * sizeof *b->askers);
     b->caps = malloc(members_max * sizeof *b->caps);
-    b->zone_left = malloc(members_max * sizeof *b->zone_left);
     b->taken = malloc(partitions * sizeof *b->taken);
     bool tables = table_init(&ring->tables[0], partitions, members_max) &&
                   table_init(&ring->tables[1], partitions, members_max);
-    if (tables && b->askers != NULL && b->caps != NULL && b->zone_left != NULL && b->taken != NULL)
+    if (tables && b->askers != NULL && b->caps != NULL && b->taken != NULL)
         return 0;
     ring_close(ring);
     return TROUPE_ENOMEM;
@@ -67,7 +64,6 @@ void ring_close(struct ring *ring)
     table_close(&ring->tables[1]);
     free(ring->build.askers);
     free(ring->build.caps);
-    free(ring->build.zone_left);
     free(ring->build.taken);
     *ring = (struct ring){.partitions = 0};
 }
@@ -80,26 +76,17 @@ static int compare_names(struct troupe_bytes a, struct troupe_bytes b)
     return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
 }
 
-static bool name_is_less(const void *members, uint16_t a, uint16_t b)
+static bool is_less(const struct ring_member *members, uint16_t a, uint16_t b)
 {
-    const struct ring_member *m = members;
-    return compare_names(m[a].name, m[b].name) < 0;
+    return compare_names(members[a].name, members[b].name) < 0;
 }
 
-static bool zone_is_less(const void *nodes, uint16_t a, uint16_t b)
-{
-    const struct ring_node *n = nodes;
-    return n[a].zone < n[b].zone;
-}
-
-typedef bool (*less_fn)(const void *things, uint16_t a, uint16_t b);
-
-static void sift(uint16_t *heap, uint32_t at, uint32_t n, less_fn less, const void *things)
+static void sift(uint16_t *heap, uint32_t at, uint32_t n, const struct ring_member *members)
 {
     for (uint32_t child; (child = 2 * at + 1) < n; at = child) {
-        if (child + 1 < n && less(things, heap[child], heap[child + 1]))
+        if (child + 1 < n && is_less(members, heap[child], heap[child + 1]))
             child++;
-        if (!less(things, heap[at], heap[child]))
+        if (!is_less(members, heap[at], heap[child]))
             return;
         uint16_t moved = heap[at];
         heap[at] = heap[child];
@@ -107,18 +94,18 @@ static void sift(uint16_t *heap, uint32_t at, uint32_t n, less_fn less, const vo
     }
 }
 
-/* 0 to n - 1 in the order of things: a heapsort, as qsort may allocate. */
-static void sort(uint16_t *order, uint32_t n, less_fn less, const void *things)
+/* 0 to n - 1 in the order of the members' names: a heapsort, as qsort may allocate. */
+static void sort(uint16_t *order, uint32_t n, const struct ring_member *members)
 {
     for (uint32_t i = 0; i < n; i++)
         order[i] = (uint16_t)i;
     for (uint32_t i = n / 2; i-- > 0;)
-        sift(order, i, n, less, things);
+        sift(order, i, n, members);
     for (uint32_t end = n; end-- > 1;) {
         uint16_t greatest = order[0];
         order[0] = order[end];
         order[end] = greatest;
-        sift(order, 0, end, less, things);
+        sift(order, 0, end, members);
     }
 }
 
@@ -127,22 +114,9 @@ static void sort(uint16_t *order, uint32_t n, less_fn less, const void *things)
 static void keep(struct ring_node *node, const struct ring_member *member)
 {
     node->hash = XXH3_64bits_withSeed(member->name.data, member->name.len, RING_TURN_SEED);
-    node->zone = member->zone;
     node->weight = (uint8_t)member->weight;
     node->name_len = (uint8_t)member->name.len;
     memcpy(node->name, member->name.data, member->name.len);
-}
-
-/* How many zones there are. order: room for n numbers. */
-static uint32_t number_zones(struct ring_node *nodes, uint32_t n, uint16_t *order)
-{
-    uint32_t zones = 0;
-    sort(order, n, zone_is_less, nodes);
-    for (uint32_t i = 0; i < n; i++) {
-        zones += i == 0 || nodes[order[i]].zone != nodes[order[i - 1]].zone;
-        nodes[order[i]].zone_index = (uint16_t)(zones - 1);
-    }
-    return zones;
 }
 
 static uint64_t hash_set(const struct ring_table *t)
@@ -150,9 +124,8 @@ static uint64_t hash_set(const struct ring_table *t)
     uint64_t hash = t->members_n;
     for (uint32_t i = 0; i < t->members_n; i++) {
         const struct ring_node *node = &t->nodes[i];
-        uint64_t rest = (uint64_t)node->zone << 32 | node->weight;
         hash = XXH3_64bits_withSeed(node->name, node->name_len, hash);
-        hash = ring_turn_mix(hash ^ rest);
+        hash = ring_turn_mix(hash ^ node->weight);
     }
     return hash;
 }
@@ -207,7 +180,7 @@ int ring_build_start(struct ring *ring, const struct ring_member *members, uint3
             return TROUPE_EINVAL;
     }
     b->phase = RING_IDLE;
-    sort(b->askers, n, name_is_less, members);
+    sort(b->askers, n, members);
     for (uint32_t i = 0; i < n; i++) {
         const struct ring_member *m = &members[b->askers[i]];
         if (i > 0 && troupe_bytes_equal(m->name, members[b->askers[i - 1]].name))
@@ -216,7 +189,6 @@ int ring_build_start(struct ring *ring, const struct ring_member *members, uint3
     }
     t->members_n = n;
     t->hash = hash_set(t);
-    b->zones_n = number_zones(t->nodes, n, b->askers);
     set_caps(ring, t);
     b->phase = RING_CLEAR;
     return 0;

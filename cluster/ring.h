@@ -1,4 +1,4 @@
-/* The ring: which member should own each partition, and which should hold its backup. The ring is a
+/* The ring: which member should own each partition. The ring is a
  * pure function of the set of members, so nodes that know the same members agree on it without
  * talking. It only proposes; the store says who does own a partition.
  *
@@ -53,14 +53,11 @@ enum {
 struct ring_member {
     struct troupe_bytes name; /* 1 to RING_NAME_BYTES_MAX bytes */
     uint32_t weight;          /* 1 to RING_WEIGHT_MAX; its share is in proportion */
-    uint32_t zone; /* the same number = fails together; 0, not told, is a zone like any other */
 };
 
 /* A member as it is kept. Members are in the order of their names (memcmp, the shorter first). */
 struct ring_node {
     uint64_t hash; /* of the name */
-    uint32_t zone;
-    uint16_t zone_index; /* zones numbered from 0 */
     uint8_t weight;
     uint8_t name_len;
     uint8_t name[RING_NAME_BYTES_MAX];
@@ -69,13 +66,13 @@ struct ring_node {
 /* One complete ring. */
 struct ring_table {
     struct ring_node *nodes;
-    uint16_t *owners, *backups; /* per partition: index of a member, or RING_NONE */
-    uint32_t *shares;           /* per member: partitions owned */
+    uint16_t *owners; /* per partition: index of a member, or RING_NONE */
+    uint32_t *shares; /* per member: partitions owned */
     uint32_t members_n;
     uint64_t hash;
 };
 
-enum ring_phase { RING_IDLE, RING_CLEAR, RING_OWNERS, RING_BACKUPS };
+enum ring_phase { RING_IDLE, RING_CLEAR, RING_OWNERS };
 
 /* The work under way on the next one; see ring_build.c. */
 struct ring_build {
@@ -84,13 +81,11 @@ struct ring_build {
     uint32_t at;        /* … from this place in askers on */
     uint16_t *askers;   /* members that still ask, heaviest first */
     uint32_t askers_n;
-    uint32_t prefix_n;   /* the askers of this sub-turn: those with weight > sub */
-    bool askers_stale;   /* somebody may have dropped out */
-    uint32_t left;       /* partitions without owner, then without backup */
-    uint32_t *caps;      /* per member */
-    uint32_t *zone_left; /* per zone: partitions owned in it that have no backup */
-    uint32_t zones_n;
-    uint32_t *taken; /* per partition: at which sub-turn, counted from 0 through all turns */
+    uint32_t prefix_n; /* the askers of this sub-turn: those with weight > sub */
+    bool askers_stale; /* somebody may have dropped out */
+    uint32_t left;     /* partitions without owner */
+    uint32_t *caps;    /* per member */
+    uint32_t *taken;   /* per partition: at which sub-turn, counted from 0 through all turns */
     uint32_t sub_turn;
 };
 
@@ -136,13 +131,6 @@ static inline uint32_t ring_owner(const struct ring *ring, uint32_t pid)
     return ring_table(ring)->owners[pid];
 }
 
-/* Returns the member with the best score besides the owner, out of another zone if there is one.
- * RING_NONE: there are no two members. Backups have no cap. */
-static inline uint32_t ring_backup(const struct ring *ring, uint32_t pid)
-{
-    return ring_table(ring)->backups[pid];
-}
-
 /* Returns how many partitions the member should own. */
 static inline uint32_t ring_share(const struct ring *ring, uint32_t index)
 {
@@ -159,7 +147,7 @@ static inline struct troupe_bytes ring_name(const struct ring *ring, uint32_t in
 /* Returns the index of the member with this name, or RING_NONE. */
 uint32_t ring_find(const struct ring *ring, struct troupe_bytes name);
 
-/* Returns a hash of the sorted (name, weight, zone) set: nodes with the same hash have the same
+/* Returns a hash of the sorted (name, weight) set: nodes with the same hash have the same
  * ring. */
 static inline uint64_t ring_hash(const struct ring *ring)
 {

@@ -3,16 +3,14 @@
  * weight > k ask. As a member asks once in a sub-turn, the order in which members ask within one
  * makes no difference, and a build may stop and go on anywhere.
  *
- * First everybody asks for partitions to own: a free one goes to who asks, and of several that ask
- * in the same sub-turn to the one with the greatest tie hash; who is at its cap stops asking. Then
- * all over again for backups: whoever is the first to ask, is not the owner and is in another zone.
- * Who cannot get anything any more drops out, and so most partitions cost a few claims only: some
- * ten per partition all told, however many members there are. */
+ * A free partition goes to who asks, and of several that ask in the same sub-turn to the one with
+ * the greatest tie hash. A member at its cap drops out, and so most partitions cost a few claims
+ * only, however many members there are. */
 #include "cluster/ring.h"
 #include "cluster/ring_turn.h"
 #include "common/base/invariant.h"
 
-/* Everybody asks again from the first turn on, the heaviest first. */
+/* Everybody asks from the first turn on, the heaviest first. */
 static void first_turn(struct ring *ring, const struct ring_table *t)
 {
     struct ring_build *b = &ring->build;
@@ -27,28 +25,15 @@ static void first_turn(struct ring *ring, const struct ring_table *t)
     b->turn = b->sub = b->at = 0;
     b->askers_stale = false;
     b->left = ring->partitions;
-    b->sub_turn++;
+    b->sub_turn = 1;
 }
 
 static void clear(struct ring *ring, struct ring_table *t)
 {
     for (uint32_t pid = 0; pid < ring->partitions; pid++)
-        t->owners[pid] = t->backups[pid] = RING_NONE;
+        t->owners[pid] = RING_NONE;
     for (uint32_t i = 0; i < t->members_n; i++)
         t->shares[i] = 0;
-    ring->build.sub_turn = 0;
-    first_turn(ring, t);
-}
-
-static void start_backups(struct ring *ring, struct ring_table *t)
-{
-    struct ring_build *b = &ring->build;
-    for (uint32_t z = 0; z < b->zones_n; z++)
-        b->zone_left[z] = 0;
-    for (uint32_t i = 0; i < t->members_n; i++) {
-        INVARIANT(t->shares[i] <= b->caps[i]);
-        b->zone_left[t->nodes[i].zone_index] += t->shares[i];
-    }
     first_turn(ring, t);
 }
 
@@ -89,31 +74,6 @@ static void claim_owner(struct ring *ring, struct ring_table *t, uint32_t m)
     b->taken[pid] = b->sub_turn;
 }
 
-/* False: all that is left is owned in its own zone. */
-static bool may_back_up(const struct ring *ring, const struct ring_table *t, uint32_t m)
-{
-    const struct ring_build *b = &ring->build;
-    return b->zones_n == 1 || b->left > b->zone_left[t->nodes[m].zone_index];
-}
-
-static void claim_backup(struct ring *ring, struct ring_table *t, uint32_t m)
-{
-    struct ring_build *b = &ring->build;
-    uint32_t pid = asked_for(ring, &t->nodes[m]);
-    uint32_t owner = t->owners[pid], has = t->backups[pid];
-    uint16_t zone = t->nodes[owner].zone_index;
-    if (m == owner || (b->zones_n > 1 && t->nodes[m].zone_index == zone))
-        return;
-    if (has == RING_NONE) {
-        b->left--;
-        b->zone_left[zone]--;
-    } else if (!goes_before(ring, t, m, has, pid)) {
-        return;
-    }
-    t->backups[pid] = (uint16_t)m;
-    b->taken[pid] = b->sub_turn;
-}
-
 /* ---- turns ---- */
 
 /* Asks for one member. One that can get nothing any more drops out at the end of the sub-turn;
@@ -121,14 +81,10 @@ static void claim_backup(struct ring *ring, struct ring_table *t, uint32_t m)
 static void ask(struct ring *ring, struct ring_table *t, uint32_t m)
 {
     struct ring_build *b = &ring->build;
-    if (b->phase == RING_BACKUPS) {
-        b->askers_stale |= !may_back_up(ring, t, m);
-        claim_backup(ring, t, m);
-    } else if (may_own(ring, t, m)) {
+    if (may_own(ring, t, m))
         claim_owner(ring, t, m);
-    } else {
+    else
         b->askers_stale = true;
-    }
 }
 
 static void drop_out(struct ring *ring, const struct ring_table *t)
@@ -137,7 +93,7 @@ static void drop_out(struct ring *ring, const struct ring_table *t)
     uint32_t n = 0;
     for (uint32_t i = 0; i < b->askers_n; i++) {
         uint16_t m = b->askers[i];
-        if (b->phase == RING_OWNERS ? may_own(ring, t, m) : may_back_up(ring, t, m))
+        if (may_own(ring, t, m))
             b->askers[n++] = m;
     }
     b->askers_n = b->prefix_n = n;
@@ -171,9 +127,6 @@ static void next_phase(struct ring *ring, struct ring_table *t)
     if (b->phase == RING_CLEAR) {
         clear(ring, t);
         b->phase = t->members_n > 0 ? RING_OWNERS : RING_IDLE;
-    } else if (b->phase == RING_OWNERS && t->members_n > 1) {
-        start_backups(ring, t);
-        b->phase = RING_BACKUPS;
     } else {
         b->phase = RING_IDLE;
     }

@@ -28,7 +28,6 @@ enum peer_priority {
     X(PREPARE, "prepare", PEER_RELAYED, PEER_URGENT)                                               \
     X(VALIDATE, "validate", PEER_RELAYED, PEER_URGENT)                                             \
     X(FINISH, "finish", PEER_RELAYED, PEER_URGENT)                                                 \
-    X(COPY, "copy", PEER_DIRECT, PEER_URGENT)                                                      \
     X(LISTEN, "listen", PEER_RELAYED_NAMED, PEER_URGENT)                                           \
     X(PROBE, "probe", PEER_RELAYED, PEER_URGENT)                                                   \
     X(RELAY, "relay", PEER_DIRECT, PEER_URGENT)                                                    \
@@ -36,8 +35,7 @@ enum peer_priority {
     X(GIVEN, "given", PEER_DIRECT, PEER_URGENT)                                                    \
     X(KEEP, "keep", PEER_DIRECT, PEER_URGENT)                                                      \
     X(VOUCH, "vouch", PEER_DIRECT, PEER_URGENT)                                                    \
-    X(PROMISE, "promise", PEER_DIRECT, PEER_URGENT)                                                \
-    X(RELEASE, "release", PEER_DIRECT, PEER_URGENT)
+    X(PROMISE, "promise", PEER_DIRECT, PEER_URGENT)
 
 enum peer_method {
 #define X(id, name, route, priority) PEER_METHOD_##id,

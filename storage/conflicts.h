@@ -1,7 +1,7 @@
 /* Lost takes, restores and conflicts. Part of the specification in store_tables.h.
  *
  * A take stores a *fingerprint* of the table rows that it has read, as the last bytes of the row's
- * `plans`. The fingerprint therefore follows the entity through handoffs, the trail and backups.
+ * `plans`. The fingerprint therefore follows the entity through handoffs and the trail.
  *
  * A failover or restore can lose a take while a node still has the entity. So a SAVE with data for
  * the tables, a rescue and TABLES_WRITE check the `keeper` entry of a map with `in`. If the entry

@@ -417,38 +417,24 @@ static int check_transfer(struct store_request *r)
     return 0;
 }
 
-static int check_pair(struct store_request *r)
+static int check_hold(struct store_request *r)
 {
-    const struct store_backup *b = &r->u.backup;
-    int rc = check_run(r, b->backup, b->backup_generation);
-    if (rc == 0 && strcmp(b->name, b->backup) == 0)
-        rc = store__fail(r, TROUPE_EINVAL, "a backup must be a different node");
-    if (rc == 0 && b->number == STORE_BACKUP_LAST)
-        rc = store__fail(r, TROUPE_EINVAL, "the highest number is reserved for clearing");
-    return rc;
-}
-
-static int check_backup(struct store_request *r)
-{
-    const struct store_backup *b = &r->u.backup;
-    int rc = check_run(r, b->name, b->generation);
+    const struct store_hold *h = &r->u.hold;
+    int rc = check_name(r, h->name);
     if (rc != 0)
         return rc;
-    if (b->what < STORE_BACKUP_PAIR || b->what > STORE_BACKUP_HOLD_END)
-        return store__fail(r, TROUPE_EINVAL,
-                           "the backup action must be pair, clear, release or hold");
-    if (b->what < STORE_BACKUP_RELEASE && (b->number == 0 || b->number > STORE_BACKUP_LAST))
-        return store__fail(r, TROUPE_EINVAL, "a request's number must be nonzero and below 2^63");
-    if (b->partitions_n > STORE_PIDS_MAX)
+    if (h->what < STORE_HOLD_BEGIN || h->what > STORE_HOLD_END)
+        return store__fail(r, TROUPE_EINVAL, "the action of a hold must be begin, renew or end");
+    if (h->partitions_n > STORE_PIDS_MAX)
         return store__fail(r, TROUPE_EINVAL, "expected at most %d partitions per request",
                            STORE_PIDS_MAX);
-    for (size_t i = 0; i < b->partitions_n; i++) {
-        if (i > 0 && b->partitions[i].pid <= b->partitions[i - 1].pid)
+    for (size_t i = 0; i < h->partitions_n; i++) {
+        if (i > 0 && h->partitions[i].pid <= h->partitions[i - 1].pid)
             return store__fail(r, TROUPE_EINVAL, "the partitions must ascend");
-        if (b->partitions[i].epoch > INT64_MAX)
+        if (h->partitions[i].epoch > INT64_MAX)
             return store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
     }
-    return b->what == STORE_BACKUP_PAIR ? check_pair(r) : 0;
+    return 0;
 }
 
 static int check_kinds(struct store_request *r, const char *kinds)
@@ -552,8 +538,8 @@ int store__check_request(struct store_request *r)
         return 0;
     case STORE_KEEPER:
         return check_keeper(r);
-    case STORE_BACKUP:
-        return check_backup(r);
+    case STORE_HOLD:
+        return check_hold(r);
     case STORE_ENTRIES:
         return store__check_entries(r);
     case STORE_REAP:
@@ -592,13 +578,13 @@ bool store__miss(struct store_request *r, store_pid pid, uint64_t epoch, struct 
     return true;
 }
 
-bool store__await(struct store_request *r, struct store_awaited awaited, struct troupe_bytes backup)
+bool store__await(struct store_request *r, struct store_awaited awaited, struct troupe_bytes owner)
 {
     struct store_claim *claim = &r->u.claim;
     if (claim->awaited_n == 0)
         claim->awaited = arena_calloc(r->arena, claim->pids_n, sizeof *claim->awaited);
-    awaited.backup = (const char *)arena_copy(r->arena, backup).data;
-    if (claim->awaited == NULL || awaited.backup == NULL)
+    awaited.owner = (const char *)arena_copy(r->arena, owner).data;
+    if (claim->awaited == NULL || awaited.owner == NULL)
         return false;
     claim->awaited[claim->awaited_n++] = awaited;
     return true;

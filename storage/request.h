@@ -81,10 +81,9 @@ bool store__count_changes(struct store_request *r, uint64_t counter, uint64_t *s
 /* Returns whether the row belongs in the list: see struct store_list. */
 bool store__is_listed(const struct store_list *list, const struct store_listed *row);
 
-/* Adds a partition to those that a claim awaits, with a copy of its backup's name. awaited_n is 0
+/* Adds a partition to those that a claim awaits, with a copy of its owner's name. awaited_n is 0
  * before the first. False: the arena is full. */
-bool store__await(struct store_request *r, struct store_awaited awaited,
-                  struct troupe_bytes backup);
+bool store__await(struct store_request *r, struct store_awaited awaited, struct troupe_bytes owner);
 /* Adds a partition to a claim's `missed`. Returns false if out of memory. */
 bool store__miss(struct store_request *r, store_pid pid, uint64_t epoch, struct troupe_bytes owner);
 

@@ -6,17 +6,14 @@ struct store_claimed {
     store_pid pid;
     uint64_t epoch;      /* the epoch after the claim */
     uint64_t epoch_prev; /* the epoch before the claim */
-    bool lost;           /* the row still named a backup, whose records may not be in the store */
-    const char *backup;  /* with lost: the backup's name, in the arena */
 };
 
-/* A partition whose owner has ended and whose backup or hold has not released it yet. */
+/* A partition whose owner has ended and whose crash recovery holds it; see HOLD. */
 struct store_awaited {
     store_pid pid;
-    uint64_t epoch;     /* the ended owner's epoch */
-    const char *backup; /* the backup's name, in the arena; with `hold`, the owner's */
-    uint64_t backup_generation;
-    uint64_t hold; /* nonzero: only a hold is in the way. Each renewal changes the value */
+    uint64_t epoch;    /* the ended owner's epoch */
+    const char *owner; /* the ended owner's name, in the arena */
+    uint64_t hold;     /* never 0; each renewal changes the value */
 };
 
 /* A partition that a claim has missed because another active run owns it. */
@@ -30,16 +27,14 @@ struct store_missed {
  * Sets owner = the caller and epoch = max(epoch, timeline << 40) + 1. The caller's lease row must
  * be active, checked and locked in the same transaction; otherwise TROUPE_EFENCED. Rows are locked
  * in pid order. Partitions of other active owners are returned in `missed`. A partition whose owner
- * ends during the claim may be in none of the lists.
+ * ends, or that gets a hold, during the claim may be in none of the lists.
  *
  * A partition that the caller's run already owns is returned again with epoch_prev == epoch, so a
  * retry after an unknown outcome is safe. Submit loads of the claimed partitions only after the
  * claim is done; only then are they sure to see the old owner's last write.
  *
- * If a partition's row names an active backup run (see BACKUP), even the caller itself, the
- * partition is not claimed but returned in `awaited`, unless the claim is `impatient`. A partition
- * that is claimed while its row names a backup is `lost`, also in the answer to a retry. The row
- * names no backup afterwards. A partition with a hold (STORE_BACKUP_HOLD) is awaited likewise. */
+ * A partition that has a hold (see HOLD) and no active owner is not claimed but returned in
+ * `awaited`, unless the claim is `impatient`. */
 struct store_claim {
     /* in */
     const char *name;
@@ -73,9 +68,9 @@ struct store_move {
 
 /* TRANSFER: gives partitions to another run. For each move whose partition (name, generation) owns
  * at exactly move.epoch, sets owner = (to, to_generation) and epoch = max(epoch, timeline << 40) +
- * 1. A moved partition has no backup. Both lease rows are checked and locked in the same
- * transaction. If the caller's row is not active: TROUPE_EFENCED. If the receiver's row is not
- * active, nothing moves. Rows are locked in pid order.
+ * 1. Both lease rows are checked and locked in the same transaction. If the caller's row is not
+ * active: TROUPE_EFENCED. If the receiver's row is not active, nothing moves. Rows are locked in
+ * pid order.
  *
  * A partition that (to, to_generation) already owns at an epoch above move.epoch is returned with
  * its current epoch, even if that run is no longer active. So a retry after an unknown outcome is
@@ -94,74 +89,37 @@ struct store_transfer {
     size_t moved_n;
 };
 
-/* BACKUP: records which other run holds copies of a partition's unsaved changes. A partition's row
- * names at most one backup run, and stores the number of the owner's request that last changed the
- * backup. Both belong to the epoch: a claim or a transfer resets them to no backup and number 0.
+/* HOLD: makes claims wait while a crash recovery still has records to write. It applies to each
+ * partition that a run of `name` owns at the given epoch; the run may have ended. A hold belongs to
+ * the epoch, so a claim or a transfer removes it. LEAVE and EVICT do not.
  *
- * The owner numbers its PAIR and CLEAR requests in increasing order from 1; a retry keeps its
- * number. A row ignores a request with a number below the stored number, so a late attempt never
- * overwrites a newer request. A BACKUP request either waits for a concurrent claim or transfer of
- * its partitions, or is visible to it. Rows are locked in pid order.
- *
- * A failover can lose any of these requests, so the owner repeats PAIR or CLEAR on a later server.
- * LEAVE and EVICT change no partition row: an owner that has saved everything sends CLEAR before it
- * leaves. */
-enum store_backup_what {
-    /* Sets the backup to (backup, backup_generation) in each partition that (name, generation) owns
-     * at the given epoch. The caller's lease row must be active, checked and locked in the same
-     * transaction; otherwise TROUPE_EFENCED. If the backup's run is not active, nothing is
-     * paired. */
-    STORE_BACKUP_PAIR = 1,
-    /* Removes the backup from each partition that (name, generation) owns at the given epoch. The
-     * run may have ended; a caller that clears on its behalf passes the number
-     * STORE_BACKUP_LAST. */
-    STORE_BACKUP_CLEAR,
-    /* Removes (name, generation) as the backup of each partition at the given epoch, and increments
-     * the row's number so that a repeat of the same PAIR is ignored. The backup run may have ended.
-     * `number` is unused. Every `done` is true: afterwards no row names the caller at that
-     * epoch. */
-    STORE_BACKUP_RELEASE,
-    /* Puts a hold on each partition that a run of `name` owns at the given epoch: claims wait,
-     * because a crash recovery still has records to write. The backup stays. A hold is stored as
-     * the row's number, so it outranks every PAIR. The three hold actions ignore `number`. */
-    STORE_BACKUP_HOLD,
-    /* Increments existing holds, which shows claimants that the recovery is alive. May skip a
-     * locked row. `done`: the partition has a hold. */
-    STORE_BACKUP_HOLD_RENEW,
-    /* Removes existing holds. `done`: the partition had one. */
-    STORE_BACKUP_HOLD_END,
+ * A HOLD request either waits for a concurrent claim or transfer of its partitions, or is visible
+ * to it. Rows are locked in pid order. */
+enum store_hold_what {
+    /* Puts a hold on each partition, or renews the one that it has. A hold that has ended stays
+     * ended for the rest of the epoch, so a late attempt delays no claim. `done`: the partition
+     * has a hold, or its hold has ended. */
+    STORE_HOLD_BEGIN = 1,
+    /* Changes the value of existing holds, which shows claimants that the recovery is alive. May
+     * skip a locked row. `done`: the partition has a hold. */
+    STORE_HOLD_RENEW,
+    /* Ends existing holds. `done`: the partition had one. */
+    STORE_HOLD_END,
 };
 
-/* A row's number when a hold begins, and after it. The SQL of both databases repeats these. */
-#define STORE_HOLD_FIRST (UINT64_C(1) << 62)
-#define STORE_HOLD_ENDED (UINT64_C(1) << 61)
-
-static inline bool store_is_hold(uint64_t number)
-{
-    return number >> 61 == 2;
-}
-
-/* A number for CLEAR after which every PAIR of the same epoch is ignored. */
-#define STORE_BACKUP_LAST ((uint64_t)INT64_MAX)
-
-struct store_backed {
+struct store_held {
     store_pid pid;
     uint64_t epoch;
 };
 
-struct store_backup {
+struct store_hold {
     /* in */
     const char *name;
-    uint64_t generation;
-    enum store_backup_what what;
-    uint64_t number;
-    const char *backup; /* PAIR only: the backup's name, which must differ from `name` */
-    uint64_t backup_generation;
+    enum store_hold_what what;
     /* Distinct pids, ascending; must stay valid until done. */
-    const struct store_backed *partitions;
+    const struct store_held *partitions;
     size_t partitions_n;
-    /* out: in the arena */
-    /* done[i]: partitions[i] is in the requested state, through this or an earlier attempt. */
+    /* out: one for each partition, in the arena */
     bool *done;
 };
 
@@ -171,9 +129,7 @@ struct store_change {
     uint64_t epoch;
     const char *owner, *previous; /* previous: "" = none */
     enum store_cause cause;
-    uint64_t at_ms;     /* since 1970, by the store's clock */
-    bool lost;          /* see store_claimed */
-    const char *backup; /* with lost: the backup that the row named; otherwise "" */
+    uint64_t at_ms; /* since 1970, by the store's clock */
 };
 
 struct store_history {
@@ -186,10 +142,8 @@ struct store_history {
 
 struct store_owner {
     uint64_t epoch;
-    uint64_t generation;        /* of the owning run; 0 when there is no owner */
-    uint32_t node;              /* index into nodes, UINT32_MAX when there is no owner */
-    uint32_t backup;            /* index into nodes, UINT32_MAX when the row names no backup */
-    uint64_t backup_generation; /* of the backup run, which may have ended; 0: no backup */
+    uint64_t generation; /* of the owning run; 0 when there is no owner */
+    uint32_t node;       /* index into nodes, UINT32_MAX when there is no owner */
 };
 
 /* OWNERS: returns one snapshot of all partitions' owners and of all lease rows, in any state. If

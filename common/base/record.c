@@ -144,25 +144,3 @@ struct record_log record_log_after(const struct record *r)
     return (struct record_log){r->earlier.len + (uint32_t)r->changes.len,
                                crc32c_extend(r->earlier.crc, r->changes.data, r->changes.len)};
 }
-
-void record_chain_add(struct record_chain *c, uint8_t *buffer, const struct record *r,
-                      struct troupe_bytes bytes)
-{
-    INVARIANT(record_can_follow(r, c->log));
-    uint32_t at = record_earlier_len(r);
-    if (at > 0) /* of the previous record, only its changes remain */
-        memmove(buffer + c->record_at, buffer + c->record_at + RECORD_HEAD_BYTES + RECORD_LOG_BYTES,
-                at - c->record_at);
-    memcpy(buffer + at, bytes.data, bytes.len);
-    *c = (struct record_chain){at, at + (uint32_t)bytes.len, record_log_after(r)};
-}
-
-struct troupe_bytes record_chain_read(const struct record_chain *c, const uint8_t *buffer,
-                                      struct record *r)
-{
-    struct troupe_bytes bytes = troupe_bytes(buffer + c->record_at, c->len - c->record_at);
-    size_t len = record_read(bytes, r);
-    INVARIANT(len > 0 && len == bytes.len);
-    r->earlier_data = buffer;
-    return bytes;
-}

@@ -1,5 +1,5 @@
 /* A record: one entity's row as a save would write it, as bytes with a length and a checksum. The
- * same bytes lie in the trail (common/base/trail.h), go to the backup, and are kept there.
+ * trail (common/base/trail.h) consists of records.
  *
  *    0  u32 CRC32C of all that follows     24  u32 partition
  *    4  u32 length of the whole record     28  u32 length of the state
@@ -55,7 +55,7 @@ struct record {
     bool logged; /* if false, the remaining members are ignored */
     struct record_log earlier;
     uint32_t earlier_place;
-    const uint8_t *earlier_data; /* set by trail_next and record_chain_read only */
+    const uint8_t *earlier_data; /* set by trail_next only */
     struct troupe_bytes changes;
 };
 
@@ -74,41 +74,16 @@ void record_write(const struct record *r, uint8_t *to);
  * its length; 0: it is cut off, damaged, or of an unknown format. */
 size_t record_read(struct troupe_bytes from, struct record *r);
 
-/* Returns whether a is a later state of its entity than b. */
-static inline bool record_is_newer(const struct record *a, const struct record *b)
-{
-    return a->epoch != b->epoch ? a->epoch > b->epoch : a->version > b->version;
-}
-
 /* ---- logs ---- */
-
-/* Returns the length of the earlier changes that the record depends on. */
-static inline uint32_t record_earlier_len(const struct record *r)
-{
-    return r->logged ? r->earlier.len : 0;
-}
 
 /* Returns whether the holder of `log` has all the earlier changes that the record depends on. */
 static inline bool record_can_follow(const struct record *r, struct record_log log)
 {
-    return record_earlier_len(r) == 0 || (r->earlier.len == log.len && r->earlier.crc == log.crc);
+    return !r->logged || r->earlier.len == 0 ||
+           (r->earlier.len == log.len && r->earlier.crc == log.crc);
 }
 
 /* Returns the log that ends with the record's own changes; the empty log if it is not logged. */
 struct record_log record_log_after(const struct record *r);
-
-/* Describes a buffer that holds an entity's earlier changes, and then its latest record. */
-struct record_chain {
-    uint32_t record_at, len;
-    struct record_log log; /* including the latest record's changes */
-};
-
-/* Replaces the latest record with `r`, serialized as `bytes`, which must be able to follow c->log.
- * The buffer needs record_earlier_len(r) + bytes.len bytes, and may have been cut to that size. */
-void record_chain_add(struct record_chain *c, uint8_t *buffer, const struct record *r,
-                      struct troupe_bytes bytes);
-/* Reads the latest record, with its earlier changes, and returns its bytes. */
-struct troupe_bytes record_chain_read(const struct record_chain *c, const uint8_t *buffer,
-                                      struct record *r);
 
 #endif

@@ -140,13 +140,6 @@ void trail_read(struct trail_reader *r, const void *memory, size_t bytes);
  * trail. False: there are no more. */
 bool trail_next(struct trail_reader *r, struct record *record, struct troupe_bytes *bytes);
 
-/* Returns whether the records that were read to the end are all that the run had acknowledged and
- * not saved. */
-static inline bool trail_is_whole(const struct trail_reader *r)
-{
-    return r->state == TRAIL_KNOWN && !r->missing && r->damaged_n == 0;
-}
-
 /* Makes a trail empty, whatever it was. The bytes of states stay in the memory. */
 void trail_erase(void *memory, size_t bytes);
 

@@ -191,7 +191,7 @@ groups:
           action: "Durable calls are delayed. Check the database's disk, load and network latency."
           runbook_url: "docs/reference/alerts.md#troupecommitsslow"
 
-      # Copies of unsaved changes.
+      # Unsaved changes.
 
       # Not increase(): a node counts its losses as soon as it starts, mostly before it is scraped for the first time.
       - alert: TroupeCopiesLost
@@ -201,8 +201,8 @@ groups:
               troupe_copies_lost_total > 0 unless troupe_copies_lost_total == troupe_copies_lost_total offset 15m))
         labels: {severity: page}
         annotations:
-          summary: "Changes that {{ $labels.cluster }} acknowledged at level replica may be lost"
-          action: "`troupe status` names the owner and its backup node. `troupe why KIND/ID` shows whether an entity is affected."
+          summary: "A crash recovery in {{ $labels.cluster }} did not finish, so unsaved changes may be lost"
+          action: "`troupe status` names the crashed node. The log of the node that took over names the partitions."
           runbook_url: "docs/reference/alerts.md#troupecopieslost"
 
       - alert: TroupeChangesLost
@@ -258,19 +258,6 @@ groups:
           summary: "The trail of {{ $labels.instance }} is full, so replies wait for the database"
           action: "Raise `trail-max`, or save kinds with large states more often."
           runbook_url: "docs/reference/alerts.md#troupetrailfull"
-
-      - alert: TroupeReplicaAsDurable
-        expr: |
-          sum by (job, namespace, cluster, reason) (
-            rate(troupe_replica_as_durable_total{reason=~"no_room|slow|unpaired"}[5m])
-            * on (job, namespace, instance) group_left (cluster) troupe:node:up) > 0.1
-          unless on (job, namespace, cluster) troupe:cluster:trouble{cause=~"store_.*|node_dead|overloaded"}
-        for: 30m
-        labels: {severity: ticket}
-        annotations:
-          summary: "Calls at level replica are waiting for the database of {{ $labels.cluster }}: {{ $labels.reason }}"
-          action: "The calls are safe, but slower. Run `troupe status` for the reason."
-          runbook_url: "docs/reference/alerts.md#troupereplicaasdurable"
 
       # Transactions.
 

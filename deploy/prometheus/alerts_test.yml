@@ -383,20 +383,15 @@ tests:
           - {labels: '{alertname="TroupeTaskUnserved", task="reply"}', value: 1}
       - {expr: *firing, eval_time: 4m, exp_samples: []}
 
-  - name: a full trail, and a backup without room
+  - name: a full trail
     interval: 1m
     input_series:
       - {series: 'up{job="t", instance="n1"}', values: "1x35"}
       - {series: 'troupe_info{job="t", instance="n1", cluster="c"}', values: "1x35"}
       - {series: 'troupe_trouble{job="t", instance="n1", cause="trail_full"}', values: "1x3 0x30"}
-      - {series: 'troupe_replica_as_durable_total{job="t", instance="n1", reason="no_room"}', values: "0+60x35"}
-      - {series: 'troupe_replica_as_durable_total{job="t", instance="n1", reason="alone"}', values: "0+60x35"}
     promql_expr_test:
       - expr: *firing
         eval_time: 2m
         exp_samples:
           - {labels: '{alertname="TroupeTrailFull", severity="ticket", cluster="c", instance="n1"}', value: 1}
-      - expr: *firing
-        eval_time: 33m
-        exp_samples:
-          - {labels: '{alertname="TroupeReplicaAsDurable", severity="ticket", cluster="c", reason="no_room"}', value: 1}
+      - {expr: *firing, eval_time: 33m, exp_samples: []}

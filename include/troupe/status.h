@@ -88,11 +88,10 @@ struct troupe_cause {
 };
 
 /* Ack levels: the durability of a change when the reply is sent. The caller requests a minimum, and
- * the reply reports the level reached. REPLICA falls back to DURABLE if no backup node can confirm.
- * See docs/guarantees.md. */
+ * the reply reports the level reached. See docs/guarantees.md. */
 enum troupe_ack {
     TROUPE_ACK_MEMORY = 0,  /* in the owner's memory and trail (journal) */
-    TROUPE_ACK_REPLICA = 1, /* also in a backup node's memory */
+    TROUPE_ACK_REPLICA = 1, /* survives the owner's machine: met and reported as DURABLE */
     TROUPE_ACK_DURABLE = 2, /* committed in the store */
 };
 

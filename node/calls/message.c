@@ -242,7 +242,6 @@ bool message_wait(struct calls *calls, struct message *m, struct list *in)
 void message_gate(struct calls *calls, struct message *m, struct list *gate, uint64_t version)
 {
     m->gate_version = version;
-    m->gate_slack = 0;
     m->gated = true;
     m->committing_at = MESSAGE_IN_GATE;
     calls->gated_n++;

@@ -38,7 +38,8 @@ int runtime_request_init(struct runtime_request *r, struct arena *arena,
         m->kind = KIND_NONE;
         m->request = r;
         m->index = (uint32_t)i;
-        m->ack = rpc->calls[i].ack;
+        /* Only a commit outlasts the owner's machine. */
+        m->ack = rpc->calls[i].ack == TROUPE_ACK_REPLICA ? TROUPE_ACK_DURABLE : rpc->calls[i].ack;
     }
     return 0;
 }

@@ -7,9 +7,16 @@
 #include <string.h>
 
 #include "common/base/histogram.h"
-#include "node/effects/copies.h"
+#include "node/effects/holds.h"
 #include "node/effects/outside.h"
 #include "node/effects/self.h"
+
+struct trail_figures {
+    uint64_t records, bytes;
+    uint64_t bytes_max; /* 0: the node has no trail */
+    uint64_t full;      /* records that found no room, so far */
+    uint64_t missing;   /* entities whose acknowledged changes are in neither trail nor store */
+};
 
 /* Figures on collections. */
 struct entry_figures {
@@ -105,7 +112,7 @@ struct runtime_stats {
     uint64_t live_queries, live_query_polls, live_query_bytes, live_query_lag_ms;
 
     struct trail_figures trail;
-    struct copies_figures copies;
+    struct hold_figures holds;
 
     struct outside_figures outside;
 };

@@ -67,8 +67,6 @@ enum entity_woken entities_wake(struct entities *es, const struct store_key *key
  * Callers should wake no more entities once the result reaches ENTITIES_WAKING_MAX. */
 uint32_t entities_waking(const struct entities *es);
 enum { ENTITIES_WAKING_MAX = 256 };
-/* Returns whether the cluster has begun to use collections. */
-bool entities_may_have_entries(const struct entities *es);
 
 /* ---- at each collect ---- */
 
@@ -91,7 +89,7 @@ void partition_resume(struct entities *es, uint32_t pid);
  * or call in progress. Times out the entities' calls made at or before waited_ns, and recalls their
  * errands. With waited_ns 0, calls and errands keep running. */
 bool partition_rest(struct entities *es, uint32_t pid, uint64_t waited_ns);
-/* Saves the changes of a frozen partition that must not move unsaved: a trail or backup record is
+/* Saves the changes of a frozen partition that must not move unsaved: a trail record is
  * valid only in its own epoch, which the move ends. Call repeatedly until the result is true. */
 bool partition_save(struct entities *es, uint32_t pid);
 /* Returns whether a locked or unwritable row blocks the partition's handoff, because an output or
@@ -385,9 +383,8 @@ struct entities {
     struct behind *behind;       /* see tables/tables_out.h */
     struct keepers *keepers;     /* see tables/keeper.h */
     struct purge *purges;        /* see admin/purge.h */
-    struct trailing *trailing;   /* see copies/trail.h; NULL: the node has no trail */
-    struct copies *copies;       /* see copies/copies.h */
-    struct arena record_arena;   /* holds the latest trail or backup record */
+    struct trailing *trailing;   /* see trail/trail.h; NULL: the node has no trail */
+    struct arena record_arena;   /* holds the latest trail record */
     uint64_t doubt_ns;           /* time of the last write with an unknown outcome; 0: never */
     /* When save__go_on_without last turned unsent replies into UNKNOWN. */
     uint64_t doubted_ns;

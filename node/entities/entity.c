@@ -26,8 +26,6 @@
 #include <stdlib.h>
 
 #include "node/entities/collections/entries.h"
-#include "node/entities/copies/copies_impl.h"
-#include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
 #include "node/entities/indexes/indexing.h"
@@ -35,6 +33,7 @@
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/announced.h"
 #include "node/entities/tables/tables_in.h"
+#include "node/entities/trail/trail.h"
 
 /* ---- making and freeing ---- */
 
@@ -87,9 +86,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
         (reason == TROUPE_STOP_MOVED || reason == TROUPE_STOP_CRASH))
         losses__add(es, e, reason);
     e->acked = e->acked_late = false;
-    trail__forget(es, e, e->has_copy && reason == TROUPE_STOP_CRASH);
-    if (e->has_copy && reason != TROUPE_STOP_CRASH)
-        copies__free(es, e);
+    trail__forget(es, e);
     entity__end_state(es, e, reason);
     if (!entity__is_clean(e)) {
         INVARIANT(es->dirty_n > 0);
@@ -221,7 +218,6 @@ void entity__load(struct entities *es, struct entity *e)
 void entity__drop(struct entities *es, struct entity *e, bool uncertain)
 {
     uncertain |= e->saving != 0 || e->unsure; /* that save may be applied yet, or have been */
-    uncertain |= copies__offered(e) != 0;     /* the backup writes what it has */
     save__abort_gate(
         es, e, 0, uncertain ? TROUPE_UNKNOWN : TROUPE_ABORTED, MAY_HAVE_RUN(RETRY_SAME_ID),
         uncertain ? "this node lost the entity while the commit's outcome was unknown: retry with "

@@ -176,9 +176,8 @@ struct entity {
     bool owes : 1;      /* has deferred replies: see deferred/deferred.h */
     bool locked : 1;    /* another database session has locked this entity's row */
     bool told : 1;      /* the row lock has been logged */
-    bool has_copy : 1;  /* `copy` is valid */
     bool stop_idle : 1; /* stop once saved, unless the entity is used first */
-    /* acked: a reply has reported a change that neither the store nor a backup has. acked_late: the
+    /* acked: a reply has reported a change that the store lacks. acked_late: the
      * save in flight does not include that change. */
     bool acked : 1, acked_late : 1;
     bool in_transaction : 1; /* a transaction has locked the entity */
@@ -224,7 +223,6 @@ struct entity {
     bool moving : 1;          /* paused for a change of keeper: see tables/keeper.h */
     bool skips : 1;           /* the next change skips lost versions: see versions__skip */
     bool had_state : 1;       /* existed at or before its start: see persist/deletion.h */
-    struct copy *copy;        /* replication to a backup: see copies/copies.h */
     uint32_t slot;            /* slot of the entity's trail record; 0: none */
     uint32_t changed_at : 29; /* 1-based index in es->trailing->changed; 0: not listed */
     bool stale_wake : 1;      /* the next save writes the wake row, and a resume starts one */
@@ -234,7 +232,7 @@ struct entity {
 };
 
 _Static_assert(offsetof(struct entity, mailbox) == 64, "the first cache line");
-_Static_assert(sizeof(struct entity) == 200, "every resident entity costs this much");
+_Static_assert(sizeof(struct entity) == 192, "every resident entity costs this much");
 
 /* ---- queues: only these three functions change `ready` and `queue` ---- */
 

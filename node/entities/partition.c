@@ -1,13 +1,12 @@
 /* The entities of one partition, together: they go on, come to rest before they move, or are lost.
  */
 #include "node/entities/collections/entries.h"
-#include "node/entities/copies/copies_impl.h"
-#include "node/entities/copies/trail.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/tasks/tasks_impl.h"
+#include "node/entities/trail/trail.h"
 
 /* Entities that were set aside while the partition was in doubt go on. */
 void partition_resume(struct entities *es, uint32_t pid)
@@ -134,14 +133,13 @@ uint32_t partition_entities(const struct entities *es, uint32_t pid)
     return es->partitions[pid].count;
 }
 
-/* A change that moves unsaved has no backup, and is in no trail that counts until the receiver
+/* A change that moves unsaved is in no trail that counts until the receiver
  * hears of the transfer. The receiver of stale index rows could overlook their save when it
  * reports to a rule's barrier. */
 static bool must_be_saved(const struct entities *es, const struct entity *e)
 {
-    return e->has_copy ||
-           (e->phase == ENTITY_ACTIVE && !entity__is_clean(e) &&
-            (es->trailing != NULL || unsaved__has_stale_rows(&es->kinds->all[e->kind], e)));
+    return e->phase == ENTITY_ACTIVE && !entity__is_clean(e) &&
+           (es->trailing != NULL || unsaved__has_stale_rows(&es->kinds->all[e->kind], e));
 }
 
 bool partition_is_held(const struct entities *es, uint32_t pid)
@@ -164,10 +162,8 @@ bool partition_save(struct entities *es, uint32_t pid)
         struct entity *e = t->slots[s];
         if (e == NULL || !must_be_saved(es, e))
             continue;
-        if (!e->has_copy)
-            save__want_first(es, e);
-        if (!e->has_copy || copies__holds_move(es, e))
-            saved = false;
+        save__want_first(es, e);
+        saved = false;
     }
     es->hurried |= !saved;
     return saved;

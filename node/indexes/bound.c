@@ -1,5 +1,7 @@
 /* Checks a query's group and bounds against the types of the index. A value of another type would
  * silently select all rows or none. */
+#include <stdio.h>
+
 #include "node/indexes/indexes_impl.h"
 #include "proto/index/order.h"
 #include "proto/uri.h"

@@ -96,9 +96,6 @@ struct node_info {
     uint64_t promise_lease_ns;   /* the renewal of this node that the promise prolongs */
     uint64_t promise_generation; /* the run that has promised */
 
-    /* Of node/ownership: the node is not told again before that a claim waits for it. */
-    uint64_t release_ask_ns;
-
     /* Of node/ownership: the node's row in the store (failover.c). */
     uint64_t row_generation, row_seq; /* run, and number of its last renewal */
     uint64_t row_since_ns;            /* the row has been seen unchanged since */
@@ -370,9 +367,8 @@ void members_outdate_ring(struct members *m);
 /* Returns whether the ring that stands is that of the present members. True for a cluster by
  * itself. */
 bool members_ring_is_settled(const struct members *m);
-/* Returns which node should own the partition, and which one should follow it; NODE_NONE: none. */
+/* Returns which node should own the partition; NODE_NONE: none. */
 uint32_t members_owner(const struct members *m, uint32_t pid);
-uint32_t members_backup(const struct members *m, uint32_t pid);
 /* Returns whether this node should own the partition. */
 bool members_is_mine(const struct members *m, uint32_t pid);
 /* Returns how many partitions this node should own. */

@@ -26,11 +26,6 @@ void members__close_ring(struct members *m)
     m->ring_node = NULL;
 }
 
-static uint32_t zone_of(const struct node_info *n)
-{
-    return n->zone[0] == '\0' ? 0 : (uint32_t)XXH3_64bits(n->zone, strlen(n->zone)) | 1;
-}
-
 static void begin_ring(struct members *m)
 {
     uint32_t n = 0;
@@ -38,8 +33,8 @@ static void begin_ring(struct members *m)
         const struct node_info *node = m->nodes.all[i];
         if (!node_is_in_ring(node))
             continue;
-        m->ring_members[n++] = (struct ring_member){
-            .name = troupe_bytes_of(node->name), .weight = node->weight, .zone = zone_of(node)};
+        m->ring_members[n++] =
+            (struct ring_member){.name = troupe_bytes_of(node->name), .weight = node->weight};
     }
     int rc = ring_build_start(&m->ring, m->ring_members, n);
     INVARIANT(rc == 0); /* names are distinct and weights in range, whoever told them */
@@ -98,12 +93,6 @@ uint64_t members_ring_hash(const struct members *m)
 uint32_t members_owner(const struct members *m, uint32_t pid)
 {
     uint32_t at = ring_owner(&m->ring, pid);
-    return at == RING_NONE ? NODE_NONE : m->ring_node[at];
-}
-
-uint32_t members_backup(const struct members *m, uint32_t pid)
-{
-    uint32_t at = ring_backup(&m->ring, pid);
     return at == RING_NONE ? NODE_NONE : m->ring_node[at];
 }
 

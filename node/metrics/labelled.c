@@ -180,21 +180,11 @@ void labelled__commits(struct metrics_text *t, const struct metric *m,
         text__histogram(t, m->name, "", s->stats->commit_latency, NULL);
 }
 
-/* ---- of backups ---- */
-
-void labelled__fallbacks(struct metrics_text *t, const struct metric *m,
-                         const struct metrics_source *s)
-{
-    char labels[LABEL_BYTES];
-    for (int why = 0; why < FALLBACKS; why++) {
-        snprintf(labels, sizeof labels, "reason=\"%s\"", fallback_name((enum fallback)why));
-        text__sample(t, m->name, labels, (double)s->stats->copies.fallbacks[why]);
-    }
-}
+/* ---- of holds ---- */
 
 void labelled__lost(struct metrics_text *t, const struct metric *m, const struct metrics_source *s)
 {
-    const struct copies_losses *losses = s->stats->copies.losses;
+    const struct hold_losses *losses = s->stats->holds.losses;
     text__sample(t, m->name, "", losses == NULL ? 0 : (double)losses->partitions);
 }
 

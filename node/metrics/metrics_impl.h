@@ -72,8 +72,6 @@ void labelled__task_durations(struct metrics_text *t, const struct metric *m,
                               const struct metrics_source *s);
 void labelled__commits(struct metrics_text *t, const struct metric *m,
                        const struct metrics_source *s);
-void labelled__fallbacks(struct metrics_text *t, const struct metric *m,
-                         const struct metrics_source *s);
 void labelled__lost(struct metrics_text *t, const struct metric *m, const struct metrics_source *s);
 void labelled__open(struct metrics_text *t, const struct metric *m, const struct metrics_source *s);
 void labelled__accepted(struct metrics_text *t, const struct metric *m,

@@ -124,7 +124,7 @@ const struct metric metrics_table[] = {
      "level memory if the machine fails.",
      GAUGE_MS(loss_window_ms)},
 
-    /* The trail, and backups. */
+    /* The trail, and holds. */
     {"troupe_trail_records", "Entities whose unsaved changes are in the trail.",
      GAUGE(trail.records)},
     {"troupe_trail_bytes", "Bytes used in the trail.", GAUGE(trail.bytes)},
@@ -137,25 +137,9 @@ const struct metric metrics_table[] = {
     {"troupe_trail_missing",
      "Entities with acknowledged changes that are in neither trail nor store.",
      GAUGE(trail.missing)},
-    {"troupe_partitions_paired", "Partitions of this node that have a backup.",
-     GAUGE(copies.partitions_paired)},
-    {"troupe_replica_replies_total", "Replies sent after a backup confirmed the change.",
-     COUNTER(copies.replies)},
-    {"troupe_replica_as_durable_total", "Calls at level replica that waited for the store instead.",
-     METRIC_COUNTER, "reason", .write = labelled__fallbacks},
-    {"troupe_copies_sent_total", "Records sent to backups.", COUNTER(copies.sent)},
-    {"troupe_copies_sent_bytes_total", "Bytes of records sent to backups.",
-     COUNTER(copies.sent_bytes)},
-    {"troupe_copies_held", "Records held as a backup for other nodes.", GAUGE(copies.held)},
-    {"troupe_copies_held_bytes", "Memory used by records held as a backup.",
-     GAUGE(copies.held_bytes)},
-    {"troupe_copies_limit_bytes", "The setting copies-max.", GAUGE(copies.held_bytes_max)},
-    {"troupe_copies_refused_total", "Copies rejected for lack of space.", COUNTER(copies.no_room)},
-    {"troupe_copies_written_total", "Backup records written to the store on behalf of their owner.",
-     COUNTER(copies.rescued)},
     {"troupe_copies_lost_total",
-     "Partitions claimed without the changes that their backup had confirmed.", METRIC_COUNTER,
-     NULL, .write = labelled__lost},
+     "Partitions claimed before a crash recovery had written their unsaved changes.",
+     METRIC_COUNTER, NULL, .write = labelled__lost},
 
     /* Plans. */
     {"troupe_reminders_total", "Reminders executed.", COUNTER(reminders)},

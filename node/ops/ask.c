@@ -89,8 +89,6 @@ static struct troupe_bytes pack_history(struct ops *ops, const struct store_requ
         all[i].previous = pack_text(c->previous == NULL ? "" : c->previous);
         all[i].cause = pack_text(cause_name(c->cause));
         all[i].at_ms = c->at_ms;
-        all[i].lost = c->lost;
-        all[i].backup = pack_text(c->backup == NULL ? "" : c->backup);
         out.changes[out.n_changes++] = &all[i];
     }
     out.partition = h->pid;
@@ -132,12 +130,6 @@ static bool list_nodes(const struct store_owners *map, struct arena *arena,
     return true;
 }
 
-static bool has_backup(const struct store_owners *map, const struct store_owner *o)
-{
-    return o->backup < map->nodes_n && map->nodes[o->backup].state == STORE_NODE_ACTIVE &&
-           map->nodes[o->backup].generation == o->backup_generation;
-}
-
 static struct troupe_bytes pack_owners(struct ops *ops, const struct store_request *request,
                                        struct arena *arena)
 {
@@ -148,18 +140,16 @@ static struct troupe_bytes pack_owners(struct ops *ops, const struct store_reque
     out.owner = arena_calloc(arena, n + 1, sizeof *out.owner);
     out.epoch = arena_calloc(arena, n + 1, sizeof *out.epoch);
     out.generation = arena_calloc(arena, n + 1, sizeof *out.generation);
-    out.backup = arena_calloc(arena, n + 1, sizeof *out.backup);
-    if (!list_nodes(map, arena, &out) || out.backup == NULL || out.owner == NULL ||
-        out.epoch == NULL || out.generation == NULL)
+    if (!list_nodes(map, arena, &out) || out.owner == NULL || out.epoch == NULL ||
+        out.generation == NULL)
         return troupe_bytes(NULL, 0);
     for (size_t pid = 0; pid < n; pid++) {
         const struct store_owner *o = &map->owners[pid];
         out.owner[pid] = o->node < map->nodes_n ? o->node + 1 : 0;
         out.epoch[pid] = o->epoch;
         out.generation[pid] = o->generation;
-        out.backup[pid] = has_backup(map, o) ? o->backup + 1 : 0;
     }
-    out.n_backup = out.n_owner = out.n_epoch = out.n_generation = n;
+    out.n_owner = out.n_epoch = out.n_generation = n;
     return pack_message(arena, &out.base);
 }
 

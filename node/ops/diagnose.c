@@ -155,7 +155,7 @@ static void diagnose_load(const struct ops *ops, struct troubles *list)
     ops__tell_busy(ops, list);     /* first: others may follow from it */
     if (health_is_well(ops->view)) /* else they follow from that */
         strain_judge(&sums, c->slow_commit_ms, c->slow_call_ms, list);
-    strain_judge_copies(&sums, list);
+    strain_judge_trail(&sums, list);
 }
 
 static void diagnose_entities(const Troupe__Rpc__NodeStatus *s, struct troubles *list)
@@ -277,47 +277,40 @@ static void diagnose_tables(const struct ops *ops, struct troubles *list)
     }
 }
 
-/* ---- backups ---- */
+/* ---- holds ---- */
 
 /* The claimant knows which partitions wait; the node that has the records knows why. */
 static void diagnose_unwritten(const struct ops *ops, struct troubles *list)
 {
-    const char *owner = NULL, *why = held_obstacle(ops->held, &owner);
-    if (why != NULL)
-        troubles_add(list, CAUSE_BACKUP_AWAITED, "",
-                     "cannot write its copies of %s's unsaved changes: %s", owner, why);
-    why = ops->self->config.recovery_trouble;
+    const char *why = ops->self->config.recovery_trouble;
     if (why != NULL && why[0] != '\0')
-        troubles_add(list, CAUSE_BACKUP_AWAITED, "",
+        troubles_add(list, CAUSE_HOLD_AWAITED, "",
                      "cannot write the unsaved changes of its previous run: %s", why);
     for (uint32_t i = 0; i < ops->members->nodes.n; i++) {
         uint32_t first = 0, n = claims_awaiting(ops->ownership_part, i, &first);
         const char *name = ops->members->nodes.all[i]->name;
         if (n > 0)
-            troubles_add(list, CAUSE_BACKUP_AWAITED, "",
+            troubles_add(list, CAUSE_HOLD_AWAITED, "",
                          "%" PRIu32 " partitions (first: %" PRIu32 ") are waiting for %s to write "
                          "unsaved changes; `troupe abandon %s` discards the changes",
                          n, first, name, name);
     }
 }
 
-static void diagnose_copies(const struct ops *ops, const Troupe__Rpc__NodeCopies *c,
-                            struct troubles *list)
+static void diagnose_holds(const struct ops *ops, const Troupe__Rpc__NodeCopies *c,
+                           struct troubles *list)
 {
     uint64_t now_ms = ops->fx->now.wall_ms;
     diagnose_unwritten(ops, list);
     for (size_t i = 0; i < c->n_losses; i++) {
         const Troupe__Rpc__CopiesLoss *l = c->losses[i];
-        troubles_add(list, CAUSE_COPIES_LOST, "",
-                     "changes at level replica may be LOST in %" PRIu32
-                     " partitions that it took over %s ago: "
-                     "their owner %s died, and their backup %s %s; `troupe why --partition %" PRIu32
-                     "` shows one",
-                     l->partitions, span(now_ms > l->at_ms ? now_ms - l->at_ms : 0).text,
-                     l->owner[0] == '\0' ? "(unknown)" : l->owner,
-                     l->backup[0] == '\0' ? "(unknown)" : l->backup,
-                     l->backup_lived ? "was abandoned by an operator" : "also died",
-                     l->first_partition);
+        troubles_add(
+            list, CAUSE_COPIES_LOST, "",
+            "unsaved changes may be LOST in %" PRIu32 " partitions (first: %" PRIu32
+            ") that it took over %s ago: the crash recovery of %s %s",
+            l->partitions, l->first_partition, span(now_ms > l->at_ms ? now_ms - l->at_ms : 0).text,
+            l->owner[0] == '\0' ? "(unknown)" : l->owner,
+            l->abandoned ? "was abandoned by an operator" : "stopped before it had written them");
     }
 }
 
@@ -422,7 +415,7 @@ void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
     diagnose_parked(ops, list);
     diagnose_schedules(ops, list);
     diagnose_tables(ops, list);
-    diagnose_copies(ops, status->copies, list);
+    diagnose_holds(ops, status->copies, list);
     diagnose_security(ops, status, list);
     diagnose_cluster(ops, status, list);
 }

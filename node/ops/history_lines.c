@@ -67,14 +67,6 @@ static float connections(const struct history_window *w)
     return (float)n;
 }
 
-static float fallbacks(const struct history_window *w)
-{
-    uint64_t n = 0;
-    for (size_t i = 0; i < FALLBACKS; i++)
-        n += w->now->stats.copies.fallbacks[i] - w->before->stats.copies.fallbacks[i];
-    return (float)((double)n / w->seconds);
-}
-
 static float lock_wait_ms(const struct history_window *w)
 {
     const struct transaction_figures *now = &w->now->stats.transactions;
@@ -133,9 +125,6 @@ const struct history_line history_lines[] = {
     {"process_memory", "bytes", NOW(outside.memory_bytes)},
     {"descriptors", "", NOW(outside.descriptors)},
     {"trail", "bytes", PEAK(trail.bytes, 1)},
-    {"copies_held", "bytes", PEAK(copies.held_bytes, 1)},
-    {"replica", "/s", RATE(copies.replies)},
-    {"replica_as_durable", "/s", .reckon = fallbacks},
     {"transactions", "/s", RATE(transactions.committed)},
     {"transactions_refused", "/s", RATE(transactions.refused)},
     {"transactions_aborted", "/s", RATE(transactions.aborted)},

@@ -39,8 +39,6 @@ static void fill_owner(const struct ops *ops, uint32_t pid, Troupe__Rpc__Inspect
     out->epoch = (double)ops->ownership->entries[pid].epoch;
     out->proposed = pack_text(name_of(
         ops, members_is_on(ops->members) ? members_owner(ops->members, pid) : ops->members->me));
-    out->backup = pack_text(name_of(ops, members_backup(ops->members, pid)));
-    out->paired = pack_text(name_of(ops, replicas_backup(ops->replicas, pid)));
 }
 
 static double age_ms(const struct ops *ops, uint64_t since_ns)

@@ -11,8 +11,6 @@
 #include "node/ops/history.h"
 #include "node/ops/strain.h"
 #include "node/reminders/reminders.h"
-#include "node/replicas/held.h"
-#include "node/replicas/replicas.h"
 #include "node/routing/routing.h"
 #include "node/transactions/transactions.h"
 
@@ -59,8 +57,6 @@ struct ops {
     struct handoffs *handoffs;
     struct reminders *reminders;
     struct topics *topics;
-    const struct replicas *replicas;
-    const struct held *held;
     const struct ownership *ownership;
     struct lease *lease;
 

@@ -51,11 +51,11 @@ void ops__access(struct ops *ops, struct message *m);
 /* Adds what keeps the node busy, if something does. */
 void ops__tell_busy(const struct ops *ops, struct troubles *list);
 
-/* ---- copies.c ---- */
+/* ---- holds.c ---- */
 
 /* Answers `abandon`. */
 void ops__abandon(struct ops *ops, struct message *m);
-/* Returns the node's trail and backups, in the arena; NULL: out of memory. */
+/* Returns the node's trail and the holds that it has met, in the arena; NULL: out of memory. */
 Troupe__Rpc__NodeCopies *ops__copies(const struct ops *ops, const struct runtime_stats *stats,
                                      struct arena *arena);
 

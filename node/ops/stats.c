@@ -74,7 +74,5 @@ void ops_stats(const struct ops *ops, struct runtime_time now, struct runtime_st
     transactions_stats(ops->transactions, &stats->transactions);
     stats->entries.reaped += ops->reaped_n;
     reminders_stats(ops->reminders, stats);
-    replicas_stats(ops->replicas, stats);
-    held_stats(ops->held, stats);
     claims_stats(ops->ownership_part, stats);
 }

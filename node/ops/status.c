@@ -169,9 +169,7 @@ struct troupe_bytes ops__ring(struct ops *ops, struct arena *arena)
     ring.owner = arena_calloc(arena, n, sizeof *ring.owner);
     ring.epoch = arena_calloc(arena, n, sizeof *ring.epoch);
     ring.proposed = arena_calloc(arena, n, sizeof *ring.proposed);
-    ring.backup = arena_calloc(arena, n, sizeof *ring.backup);
-    if (ring.nodes == NULL || ring.owner == NULL || ring.epoch == NULL || ring.proposed == NULL ||
-        ring.backup == NULL)
+    if (ring.nodes == NULL || ring.owner == NULL || ring.epoch == NULL || ring.proposed == NULL)
         return troupe_bytes(NULL, 0);
     for (uint32_t i = 0; i < m->nodes.n; i++)
         ring.nodes[ring.n_nodes++] = pack_text(m->nodes.all[i]->name);
@@ -179,9 +177,8 @@ struct troupe_bytes ops__ring(struct ops *ops, struct arena *arena)
         ring.owner[pid] = one_based(ops, ops__owner_of(ops, pid));
         ring.epoch[pid] = ops->ownership->entries[pid].epoch;
         ring.proposed[pid] = one_based(ops, proposed_of(ops, pid));
-        ring.backup[pid] = one_based(ops, members_backup(ops->members, pid));
     }
-    ring.n_owner = ring.n_epoch = ring.n_proposed = ring.n_backup = n;
+    ring.n_owner = ring.n_epoch = ring.n_proposed = n;
     ring.ring_hash = members_ring_hash(ops->members);
     ring.owners_hash = owner_gossip_hash(ops->ownership_part);
     return pack_message(arena, &ring.base);

@@ -5,8 +5,7 @@
 
 void strain_note(struct strain *strain, const struct runtime_stats *stats)
 {
-    struct strain_second *second = &strain->seconds[strain->n++ % (STRAIN_SECONDS + 1)];
-    *second = (struct strain_second){
+    strain->seconds[strain->n++ % (STRAIN_SECONDS + 1)] = (struct strain_second){
         .commits = stats->commits,
         .commits_us = stats->commits_us,
         .rows_saved = stats->rows_saved,
@@ -19,7 +18,6 @@ void strain_note(struct strain *strain, const struct runtime_stats *stats)
         .trail_full = stats->trail.full,
         .loop_lag_us = stats->outside.loop_lag_us,
     };
-    memcpy(second->fallbacks, stats->copies.fallbacks, sizeof second->fallbacks);
 }
 
 struct strain_sums strain_sum(const struct strain *strain, uint64_t late_ms)
@@ -41,8 +39,6 @@ struct strain_sums strain_sum(const struct strain *strain, uint64_t late_ms)
     for (size_t i = 0; i < STRAIN_LIMITS; i++)
         sums.refused[i] = last->refused[i] - first->refused[i];
     sums.trail_full = last->trail_full - first->trail_full;
-    for (size_t i = 0; i < FALLBACKS; i++)
-        sums.fallbacks[i] = last->fallbacks[i] - first->fallbacks[i];
     for (uint64_t i = 1; i < seconds; i++) {
         const struct strain_second *s = &strain->seconds[(strain->n - i) % (STRAIN_SECONDS + 1)];
         sums.late_seconds += late_ms != 0 && s->loop_lag_us >= late_ms * 1000;
@@ -68,15 +64,8 @@ static void judge_refusals(const struct strain_sums *s, struct troubles *list)
                          s->refused[i], STRAIN_SECONDS, advice[i]);
 }
 
-void strain_judge_copies(const struct strain_sums *s, struct troubles *list)
+void strain_judge_trail(const struct strain_sums *s, struct troubles *list)
 {
-    static const char *const reasons[FALLBACKS] = {
-        [FALLBACK_ALONE] = "there is no other node to act as the backup",
-        [FALLBACK_UNPAIRED] = "their partitions had no backup yet, or were changing it",
-        [FALLBACK_LARGE] = "states above 64 KiB are not copied",
-        [FALLBACK_SLOW] = "the backup did not confirm in time",
-        [FALLBACK_NO_ROOM] = "the backup is full; raise copies-max",
-    };
     if (s->trail_full > 0)
         troubles_add(
             list, CAUSE_TRAIL_FULL, "",
@@ -84,11 +73,6 @@ void strain_judge_copies(const struct strain_sums *s, struct troubles *list)
             " changes in the last %d s, so their replies waited for the store: raise trail-max, "
             "free space in run-folder or, if the log names a kind, reduce its state size",
             s->trail_full, STRAIN_SECONDS);
-    for (size_t i = 0; i < FALLBACKS; i++)
-        if (s->fallbacks[i] > 0)
-            troubles_add(list, CAUSE_REPLICA_AS_DURABLE, "",
-                         "level replica was served as durable (%" PRIu64 " in the last %d s): %s",
-                         s->fallbacks[i], STRAIN_SECONDS, reasons[i]);
 }
 
 /* Returns the cause and subject of what is slow: the first of a busy kind, a node without time and

@@ -24,7 +24,7 @@ enum strain_limit { STRAIN_MEMORY, STRAIN_ENTITIES, STRAIN_RPC_MEMORY, STRAIN_LI
 /* The figures of a second; all but the lag count from the node's start. */
 struct strain_second {
     uint64_t commits, commits_us, rows_saved, calls, slow_calls, cpu_us, refused[STRAIN_LIMITS];
-    uint64_t trail_full, fallbacks[FALLBACKS];
+    uint64_t trail_full;
     uint64_t loop_lag_us; /* at worst */
 };
 
@@ -37,7 +37,7 @@ struct strain {
 struct strain_sums {
     uint64_t commits, commit_mean_us, rows_saved, calls, slow_calls, loop_lag_us,
         refused[STRAIN_LIMITS];
-    uint64_t trail_full, fallbacks[FALLBACKS];
+    uint64_t trail_full;
     uint32_t late_seconds, cpu_percent;
 };
 
@@ -49,7 +49,7 @@ struct strain_sums strain_sum(const struct strain *strain, uint64_t late_ms);
  * struct runtime_config: 0 is none. */
 void strain_judge(const struct strain_sums *sums, uint64_t slow_commit_ms, uint64_t slow_call_ms,
                   struct troubles *list);
-/* Adds a full trail, and why calls at level replica have waited for the store. */
-void strain_judge_copies(const struct strain_sums *sums, struct troubles *list);
+/* Adds a trouble if the trail was full. */
+void strain_judge_trail(const struct strain_sums *sums, struct troubles *list);
 
 #endif

@@ -131,20 +131,17 @@ const struct cause_info causes[CAUSES] = {
                              "", "kind"},
     [CAUSE_TRAIL_FULL] = {"trail_full", DEGRADED, "A node's trail is full",
                           "Raise trail-max, or save kinds with large states more often.", ""},
-    [CAUSE_REPLICA_AS_DURABLE] =
-        {"replica_as_durable", NOTE, "Calls at level replica wait for the database",
-         "The calls are just as safe, but slower. If this persists, fix the reported cause.", ""},
-    [CAUSE_BACKUP_AWAITED] =
-        {"backup_awaited", CRITICAL, "Partitions wait for their backup",
+    [CAUSE_HOLD_AWAITED] =
+        {"backup_awaited", CRITICAL, "Partitions wait for a crash recovery",
          "If this persists, end the database lock or fix the error that the writing node reports.",
-         "Do not kill the backup: it has the only copy."},
-    [CAUSE_COPIES_LOST] = {"copies_lost", NOTE, "Changes at level replica may be lost",
-                           "`troupe why KIND/ID` shows whether an entity is affected. Put nodes "
-                           "that can fail together in the same zone.",
+         "Do not kill that node's guardian: its trail has the only copy of the changes."},
+    [CAUSE_COPIES_LOST] = {"copies_lost", NOTE, "A crash recovery did not finish",
+                           "Check the recent changes in the partitions that the node's log names. "
+                           "`troupe why KIND/ID` shows an entity's partition.",
                            ""},
     [CAUSE_CHANGES_LOST] = {"changes_lost", NOTE, "Acknowledged changes may be lost",
-                            "Check the entities that the node's log names. Use ack level replica "
-                            "or durable for changes that must survive.",
+                            "Check the entities that the node's log names. Use ack level durable "
+                            "for changes that must survive.",
                             ""},
     [CAUSE_SECURITY] = {"security", NOTE, "A node has an unsafe setting or an unusable file",
                         "Fix the reported setting or file.", ""},

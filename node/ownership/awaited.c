@@ -1,10 +1,9 @@
-/* Partitions whose owner has ended, and which the store does not give away until their backup has
- * written what it holds (docs/internals/ownership.md). The claimant tells that backup, and keeps
- * asking the store. A hold by the owner's crash recovery is waited for in the same way.
+/* Partitions whose owner has ended, and which its crash recovery holds until it has written the
+ * trail (docs/internals/ownership.md). The claimant keeps asking the store.
  *
- * The wait has no time limit while the backup or the recovery is alive; an operator can end it. A
- * recovery counts as dead when its hold stays unchanged although the store keeps answering. A
- * partition that is taken without its records may lack acknowledged changes, which is reported. */
+ * The wait has no time limit while the recovery is alive; an operator can end it. A recovery counts
+ * as dead when its hold stays unchanged although the store keeps answering. A partition that is
+ * taken without its records may lack acknowledged changes, which is reported. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -15,9 +14,8 @@ enum {
     GAP_MS_MAX = 1000, /* of the time between two answers, so much counts */
     AGAIN_MS_MIN = 20,
     AGAIN_MS_MAX = 400,
-    TELL_MS = 250,       /* how often a backup is told */
-    USUAL_MS = 1000,     /* a shorter wait is not logged, and a node that starts sits it out */
-    LOST_RANGES_MAX = 8, /* in a line of the log; the store's history has all partitions */
+    LOSS_SAME_MS = 60000, /* claims that follow each other so closely count as one loss */
+    LOST_RANGES_MAX = 8,  /* in a line of the log */
 };
 
 struct awaited {
@@ -25,7 +23,7 @@ struct awaited {
     uint64_t seen_ns, waited_ns;
     uint64_t hold, hold_ns; /* see store_awaited; waited_ns when it last changed */
     bool abandoned;         /* by an operator */
-    uint32_t backup;        /* index into the table of nodes, or NODE_NONE */
+    uint32_t owner;         /* index into the table of nodes, or NODE_NONE */
 };
 
 static const struct awaited *find(const struct ownership_part *st, uint32_t pid)
@@ -41,19 +39,6 @@ static const char *name_of(const struct ownership_part *st, uint32_t node)
 
 /* ---- waiting ---- */
 
-static void tell_backup(struct ownership_part *st, uint32_t node)
-{
-    struct node_info *n = members_node(st->members, node);
-    uint64_t now = st->fx->now.mono_ns;
-    if (n == NULL || now < n->release_ask_ns)
-        return;
-    n->release_ask_ns = now + TELL_MS * NS_PER_MS;
-    if (node == st->members->me)
-        claims_wait_for_us(st);
-    else if (members_is_on(st->members) && n->peer[0] != '\0')
-        release__ask(st, n);
-}
-
 bool awaited__note(struct ownership_part *st, const struct store_awaited *row)
 {
     uint64_t now = st->fx->now.mono_ns;
@@ -62,21 +47,16 @@ bool awaited__note(struct ownership_part *st, const struct store_awaited *row)
     if (st->awaited == NULL)
         return false;
     struct awaited *a = &st->awaited[row->pid];
-    if (a->epoch == 0 && st->awaited_n++ == 0)
-        st->awaited_since_ns = now;
+    st->awaited_n += a->epoch == 0;
     if (a->epoch != row->epoch)
         *a = (struct awaited){.epoch = row->epoch, .seen_ns = now};
     uint64_t gap_ns = now - a->seen_ns;
     a->waited_ns += gap_ns < GAP_MS_MAX * NS_PER_MS ? gap_ns : GAP_MS_MAX * NS_PER_MS;
     a->seen_ns = now;
-    a->backup = nodes_take(st->members, troupe_bytes_of(row->backup));
+    a->owner = nodes_take(st->members, troupe_bytes_of(row->owner));
     if (row->hold != a->hold)
         a->hold_ns = a->waited_ns;
     a->hold = row->hold;
-    if (a->hold == 0)
-        tell_backup(st, a->backup);
-    else /* a hold is never brief, so a starting node does not sit it out */
-        st->awaited_since_ns = now - USUAL_MS * NS_PER_MS;
 
     uint64_t again_ms = a->waited_ns / NS_PER_MS / 8;
     again_ms = again_ms < AGAIN_MS_MIN ? AGAIN_MS_MIN : again_ms;
@@ -103,8 +83,7 @@ void awaited__begin_anew(struct ownership_part *st)
 static bool is_overdue(const struct ownership_part *st, uint32_t pid)
 {
     const struct awaited *a = find(st, pid);
-    return a != NULL &&
-           (a->abandoned || (a->hold != 0 && a->waited_ns - a->hold_ns >= HOLD_TTL_MS * NS_PER_MS));
+    return a != NULL && (a->abandoned || a->waited_ns - a->hold_ns >= HOLD_TTL_MS * NS_PER_MS);
 }
 
 bool awaited__pick_overdue(struct ownership_part *st, store_pid *pids, size_t *n)
@@ -125,20 +104,13 @@ bool awaited__pick_overdue(struct ownership_part *st, store_pid *pids, size_t *n
     return true;
 }
 
-bool awaited__is_brief(const struct ownership_part *st)
-{
-    return st->awaited_n > 0 && st->fx->now.mono_ns - st->awaited_since_ns < USUAL_MS * NS_PER_MS;
-}
-
 static void log_waiting(struct ownership_part *st, uint32_t pid)
 {
     char partitions[LOG_NUMBER_BYTES];
-    const char *backup = awaited__backup(st, pid);
     st->awaited_told = true;
     log_add(st->fx, RUNTIME_WARN,
-            "partitions are waiting for their backup to write unsaved changes", "backup",
-            backup == NULL ? "" : backup, "partitions", log_number(partitions, st->awaited_n),
-            NULL);
+            "partitions are waiting for a crash recovery to write unsaved changes", "owner",
+            awaited__owner(st, pid), "partitions", log_number(partitions, st->awaited_n), NULL);
 }
 
 void awaited__tick(struct ownership_part *st)
@@ -153,7 +125,7 @@ void awaited__tick(struct ownership_part *st)
         enum ownership_state state = st->ownership->entries[pid].state;
         if (state != OWNERSHIP_WANTED && state != OWNERSHIP_CLAIMING)
             awaited__end(st, pid);
-        else if (!st->awaited_told && !awaited__is_brief(st))
+        else if (!st->awaited_told)
             log_waiting(st, pid);
     }
     /* A new ring may take the partitions off the next claim, whose answer then sets no time. */
@@ -161,19 +133,19 @@ void awaited__tick(struct ownership_part *st)
         st->awaited_again_ns = st->fx->now.mono_ns + AGAIN_MS_MAX * NS_PER_MS;
 }
 
-const char *awaited__backup(const struct ownership_part *st, uint32_t pid)
+const char *awaited__owner(const struct ownership_part *st, uint32_t pid)
 {
     const struct awaited *a = find(st, pid);
     if (a == NULL)
         return NULL;
-    return name_of(st, a->backup);
+    return name_of(st, a->owner);
 }
 
 uint32_t claims_awaiting(const struct ownership_part *st, uint32_t node, uint32_t *first_pid)
 {
     uint32_t n = 0;
     for (uint32_t pid = 0; st->awaited_n > 0 && pid < st->self->config.partitions; pid++) {
-        if (find(st, pid) != NULL && st->awaited[pid].backup == node && n++ == 0)
+        if (find(st, pid) != NULL && st->awaited[pid].owner == node && n++ == 0)
             *first_pid = pid;
     }
     return n;
@@ -183,7 +155,7 @@ uint32_t claims_abandon(struct ownership_part *st, const char *name)
 {
     uint32_t n = 0;
     for (uint32_t pid = 0; st->awaited_n > 0 && pid < st->self->config.partitions; pid++) {
-        if (find(st, pid) == NULL || strcmp(name_of(st, st->awaited[pid].backup), name) != 0)
+        if (find(st, pid) == NULL || strcmp(name_of(st, st->awaited[pid].owner), name) != 0)
             continue;
         st->awaited[pid].abandoned = true;
         n++;
@@ -191,17 +163,11 @@ uint32_t claims_abandon(struct ownership_part *st, const char *name)
     return n;
 }
 
-void claims_wait_for_us(struct ownership_part *st)
-{
-    st->waits_for_us_n++;
-}
-
 /* ---- losses ---- */
 
 /* Partitions that one line of the log tells of. */
 struct loss_line {
-    char owner[STORE_NAME_BYTES_MAX + 1];
-    const char *backup;
+    const char *owner;
     bool abandoned;
     struct {
         uint32_t first, last;
@@ -238,66 +204,69 @@ static const char *which(char text[WHICH_BYTES], const struct loss_line *line)
     return text;
 }
 
-/* A node that has just started may not have heard who owned a partition. */
-static const char *or_unknown(const char *name)
-{
-    return name[0] == '\0' ? "(unknown)" : name;
-}
-
 static void log_loss(struct ownership_part *st, struct loss_line *line)
 {
     char n[LOG_NUMBER_BYTES], pids[WHICH_BYTES];
     if (line->n == 0)
         return;
     log_add(st->fx, RUNTIME_ERROR,
-            "partitions were taken over without their backup's copies: unsaved changes may be "
-            "lost, including those acknowledged at level replica",
-            "why", line->abandoned ? "an operator abandoned them" : "the backup also exited",
-            "owner", or_unknown(line->owner), "backup", or_unknown(line->backup), "partitions",
-            log_number(n, line->n), "which", which(pids, line), NULL);
+            "partitions were taken over before their crash recovery finished: unsaved changes may "
+            "be lost",
+            "why", line->abandoned ? "an operator abandoned them" : "the recovery has died",
+            "owner", line->owner, "partitions", log_number(n, line->n), "which", which(pids, line),
+            NULL);
     line->ranges_n = line->n = 0;
 }
 
 static bool is_lost(const struct ownership_part *st, const struct store_claimed *c)
 {
-    bool past_hold = is_overdue(st, c->pid) && st->awaited[c->pid].hold != 0;
     /* An evicted owner that gets its partition back has everything in memory. */
-    return (c->lost || past_hold) && claims__had_other_owner(st, c);
+    return is_overdue(st, c->pid) && claims__had_other_owner(st, c);
 }
 
-/* Adds the partition to the line. False: it is of another owner or backup than those before. */
-static bool add_loss(struct ownership_part *st, struct loss_line *line,
-                     const struct store_claimed *c)
+static void count_loss(struct hold_losses *all, uint32_t pid, const struct loss_line *line,
+                       uint64_t wall_ms)
 {
-    uint32_t pid = c->pid;
-    char owner[sizeof line->owner] = "";
-    struct troupe_bytes last = owner_map_get(&st->owner_map, pid).name;
-    const struct awaited *a = find(st, pid);
-    const char *backup = c->lost ? c->backup : awaited__backup(st, pid);
-    backup = backup == NULL ? "" : backup;
-    if (last.len > 0)
-        snprintf(owner, sizeof owner, "%.*s", (int)last.len, (const char *)last.data);
-    if (line->n > 0 && (strcmp(line->owner, owner) != 0 || strcmp(line->backup, backup) != 0))
+    struct hold_loss *l = all->latest, *end = l + all->n;
+    while (l < end && (strcmp(l->owner, line->owner) != 0 || l->abandoned != line->abandoned ||
+                       wall_ms > l->wall_ms + LOSS_SAME_MS))
+        l++;
+    if (l == end) {
+        if (all->n == HOLD_LOSSES_MAX)
+            memmove(all->latest, all->latest + 1, --all->n * sizeof *l);
+        l = &all->latest[all->n++];
+        *l = (struct hold_loss){.first_pid = pid, .abandoned = line->abandoned};
+        snprintf(l->owner, sizeof l->owner, "%s", line->owner);
+    }
+    l->partitions++;
+    l->wall_ms = wall_ms;
+    all->partitions++;
+}
+
+/* Adds the partition to the line. False: it is of another owner than those before. */
+static bool add_loss(struct ownership_part *st, struct loss_line *line, uint32_t pid)
+{
+    const char *owner = awaited__owner(st, pid);
+    if (line->n > 0 && strcmp(line->owner, owner) != 0)
         return false;
-    memcpy(line->owner, owner, sizeof owner);
-    line->backup = backup;
-    line->abandoned = a != NULL && a->abandoned;
+    line->owner = owner;
+    line->abandoned = st->awaited[pid].abandoned;
     add_to_ranges(line, pid);
-    copies_losses_add(&st->losses, pid, owner, backup, line->abandoned, st->fx->now.wall_ms);
+    count_loss(&st->losses, pid, line, st->fx->now.wall_ms);
     return true;
 }
 
 void awaited__tell_losses(struct ownership_part *st, const struct store_claim *claim)
 {
     bool told[CLAIM_PIDS_MAX] = {0};
-    struct loss_line line = {.backup = ""};
+    struct loss_line line = {.owner = ""};
     INVARIANT(claim->claimed_n <= CLAIM_PIDS_MAX);
     for (bool more = true; more;) {
         more = false;
         for (size_t i = 0; i < claim->claimed_n; i++) {
             if (told[i] || !is_lost(st, &claim->claimed[i]))
                 continue;
-            told[i] = add_loss(st, &line, &claim->claimed[i]);
+            told[i] = add_loss(st, &line, claim->claimed[i].pid);
             more |= !told[i];
         }
         log_loss(st, &line);
@@ -306,6 +275,6 @@ void awaited__tell_losses(struct ownership_part *st, const struct store_claim *c
 
 void claims_stats(const struct ownership_part *st, struct runtime_stats *stats)
 {
-    stats->copies.partitions_awaited = st->awaited_n;
-    stats->copies.losses = &st->losses;
+    stats->holds.partitions_awaited = st->awaited_n;
+    stats->holds.losses = &st->losses;
 }

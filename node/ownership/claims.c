@@ -186,8 +186,7 @@ bool claims_are_settled(const struct ownership_part *st)
         return false;
     /* Without gossip, only the map tells who owns the partitions that a claim has missed. */
     bool known = members_is_on(m) ? m->others == 0 || m->map_known : !st->want_map;
-    return st->claims_begun && known && !st->claim.out &&
-           st->ownership->in[OWNERSHIP_WANTED] == 0 && !awaited__is_brief(st);
+    return st->claims_begun && known && !st->claim.out && st->ownership->in[OWNERSHIP_WANTED] == 0;
 }
 
 /* The sweep finds the proposed partitions that are free without this node knowing it. Other claims

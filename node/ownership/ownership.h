@@ -80,14 +80,12 @@ struct ownership_part {
     uint64_t claim_doubt_ns; /* when to read the map to learn whether a claim whose answer was lost
                                 took effect; UINT64_MAX: there is none */
 
-    /* Partitions that wait for their backup (awaited.c). */
+    /* Partitions that wait for a hold (awaited.c). */
     struct awaited *awaited; /* by partition; NULL: none has waited yet */
     uint32_t awaited_n;
     bool awaited_told;         /* the log has told of them */
-    uint64_t awaited_since_ns; /* some have waited ever since */
     uint64_t awaited_again_ns; /* when they are claimed again; UINT64_MAX: never */
-    uint64_t waits_for_us_n;   /* see claims_wait_for_us; for all to read */
-    struct copies_losses losses;
+    struct hold_losses losses;
 
     /* The map. */
     bool want_map;         /* the map is to be read */
@@ -190,13 +188,11 @@ void claims_fenced(struct ownership_part *st, uint32_t pid, bool uncertain);
 /* Notes that a partition has become ours by a handover. */
 void claims_won_one(struct ownership_part *st);
 
-/* Returns how many partitions wait for that node to write records, and the first of them. */
+/* Returns how many partitions that node's crash recovery holds, and the first of them. */
 uint32_t claims_awaiting(const struct ownership_part *st, uint32_t node, uint32_t *first_pid);
 /* Claims the partitions that wait for the named node, without its records. Returns how many. */
 uint32_t claims_abandon(struct ownership_part *st, const char *name);
-/* Counts that a claim, of any node, waits for this node as a backup. */
-void claims_wait_for_us(struct ownership_part *st);
-/* Fills in stats->copies: partitions_awaited and losses. */
+/* Fills in stats->holds. */
 void claims_stats(const struct ownership_part *st, struct runtime_stats *stats);
 
 /* Claims nothing more but partitions that may have been handed to this node, which stops. */

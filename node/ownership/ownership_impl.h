@@ -25,9 +25,9 @@ void claims__hear(struct ownership_part *st);
 /* Returns whether another run may have owned the partition since the epoch of what is in memory. */
 bool claims__had_other_owner(const struct ownership_part *st, const struct store_claimed *c);
 
-/* ---- awaited.c, release.c: partitions that wait for their backup ---- */
+/* ---- awaited.c: partitions that a crash recovery holds ---- */
 
-/* Notes that a claim has left the partition out, and tells its backup. False: out of memory. */
+/* Notes that a claim has left the partition out. False: out of memory. */
 bool awaited__note(struct ownership_part *st, const struct store_awaited *row);
 /* Notes that the partition does not wait, or not any more. */
 void awaited__end(struct ownership_part *st, uint32_t pid);
@@ -38,14 +38,10 @@ void awaited__tick(struct ownership_part *st);
 /* Returns whether some partitions of a claim have waited long enough. Then only these stay in it,
  * and the others go back to the next claim. */
 bool awaited__pick_overdue(struct ownership_part *st, store_pid *pids, size_t *n);
-/* Returns whether partitions wait, and for no longer yet than backups usually take. */
-bool awaited__is_brief(const struct ownership_part *st);
-/* Returns for whom the partition waits; NULL: it does not. */
-const char *awaited__backup(const struct ownership_part *st, uint32_t pid);
-/* Logs and counts what a claim has won without a backup's copies. Before the claim is applied. */
+/* Returns whose crash recovery holds the partition, or NULL. */
+const char *awaited__owner(const struct ownership_part *st, uint32_t pid);
+/* Logs and counts what a claim has won in spite of a hold. Before the claim is applied. */
 void awaited__tell_losses(struct ownership_part *st, const struct store_claim *claim);
-/* Tells a backup that a claim waits for it. */
-void release__ask(struct ownership_part *st, const struct node_info *backup);
 
 /* ---- review.c: which partitions to claim ---- */
 

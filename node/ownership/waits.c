@@ -96,12 +96,12 @@ bool waits_text(const struct ownership_part *st, uint32_t pid, char *text, size_
                  duration(time, waits_holder_left_ms(st)), st->self->config.name);
         return true;
     }
-    const char *backup = awaited__backup(st, pid);
-    if (backup != NULL) {
+    const char *owner = awaited__owner(st, pid);
+    if (owner != NULL) {
         snprintf(text, size,
-                 "the entity's node has exited, and node %s has yet to write its "
-                 "unsaved changes. Retry later; `troupe status` shows the cause",
-                 backup);
+                 "node %s has exited, and its crash recovery has yet to write the unsaved changes "
+                 "of the entity's partition. Retry later; `troupe status` shows the cause",
+                 owner);
         return true;
     }
     if (ownership_is_held(st->ownership, pid) || !waits_is_silent(st, node))

@@ -21,7 +21,7 @@ enum {
     REJECTED_MS = 1000, /* before rows that the store has rejected are written again */
 };
 
-enum step { STEP_LOOK, STEP_TRACE, STEP_FIND_HOLDS, STEP_WRITE, STEP_HOLD, STEP_CLEAR };
+enum step { STEP_LOOK, STEP_TRACE, STEP_FIND_HOLDS, STEP_WRITE, STEP_HOLD, STEP_DONE };
 
 /* A request of which one is out at a time. */
 struct single {
@@ -54,14 +54,13 @@ struct redo {
 
     enum redo_outcome outcome;
     enum step step;
-    struct single ask; /* OWNERS, HISTORY, then BACKUP */
+    struct single ask; /* OWNERS, HISTORY, then HOLD */
     struct single renew;
-    bool renews;         /* the run's lease is active, as far as is known */
-    uint64_t server;     /* the latest that has answered */
-    bool outdated;       /* the answer to OWNERS may not hold any more */
-    uint64_t give_up_ns; /* on clearing; 0: it has not failed yet */
-    struct store_backed *backed;
-    size_t backed_n, cleared_n;
+    bool renews;              /* the run's lease is active, as far as is known */
+    uint64_t server;          /* the latest that has answered */
+    bool outdated;            /* the answer to OWNERS may not hold any more */
+    struct store_held *asked; /* the partitions of a request for holds */
+    size_t asked_n;
     char trouble[STORE_ERRMSG_BYTES];
 
     bool *held;            /* by pid: the partition has a hold for this trail, or is about to */
@@ -99,7 +98,7 @@ static enum redo_outcome begin(struct redo *e)
     e->outdated = false;
     /* At once: every moment lets others come closer to an eviction. */
     e->renews = !e->options.torn && !e->options.resumed;
-    e->records_n = e->give_up_ns = e->partitions_n = 0;
+    e->records_n = e->partitions_n = 0;
     while (trail_next(&e->reader, &record, NULL)) {
         if (is_blamed(e, &record)) {
             e->left_out = true;
@@ -119,8 +118,6 @@ struct redo *redo_open(const struct redo_options *options)
     e->options = *options;
     if (options->lease_ttl_ms == 0)
         e->options.lease_ttl_ms = 5000;
-    if (options->patience_ms == 0)
-        e->options.patience_ms = 10000;
     arena_init(&e->ask.arena, 0, 0);
     arena_init(&e->renew.arena, 0, 0);
     if (options->resumed)
@@ -141,7 +138,7 @@ void redo_close(struct redo *e)
     free(e->partitions);
     free(e->unwritten);
     free(e->held);
-    free(e->backed);
+    free(e->asked);
     free(e);
 }
 
@@ -152,9 +149,9 @@ static bool note_owned(struct redo *e, const struct store_owners *map)
 {
     free(e->owned);
     free(e->held);
-    free(e->backed);
+    free(e->asked);
     e->held = calloc(map->owners_n + 1, sizeof *e->held);
-    e->backed = calloc(map->owners_n + 1, sizeof *e->backed);
+    e->asked = calloc(map->owners_n + 1, sizeof *e->asked);
     e->owned = calloc(map->owners_n + 1, sizeof *e->owned);
     e->owned_n = e->owned == NULL ? 0 : map->owners_n;
     for (size_t pid = 0; pid < e->owned_n; pid++) {
@@ -162,7 +159,7 @@ static bool note_owned(struct redo *e, const struct store_owners *map)
         if (o->node < map->nodes_n && strcmp(map->nodes[o->node].name, e->options.name) == 0)
             e->owned[pid] = *o;
     }
-    return e->owned != NULL && e->held != NULL && e->backed != NULL;
+    return e->owned != NULL && e->held != NULL && e->asked != NULL;
 }
 
 /* Continues under the generation that a migration has given the trail's run, if there is one. */
@@ -254,9 +251,7 @@ static enum redo_outcome begin_rescue(struct redo *e, uint64_t generation)
         &(struct rescue_options){.name = e->options.name,
                                  .generation = generation,
                                  .mark_secret = name_text_hash(troupe_bytes_of(e->reader.uid)),
-                                 .borrows = true,
-                                 .rows_max = e->options.rows_max,
-                                 .patience_ms = UINT32_MAX});
+                                 .rows_max = e->options.rows_max});
     if (e->rescue == NULL)
         return REDO_NO_MEMORY;
     trail_read(&reader, e->options.trail, e->options.trail_bytes);
@@ -269,7 +264,7 @@ static enum redo_outcome begin_rescue(struct redo *e, uint64_t generation)
         if (its < generation && its > e->next_generation)
             e->next_generation = its;
         if (its == generation && !is_blamed(e, &record) &&
-            rescue_add_under(e->rescue, &record, bytes, epoch_of(e, &record)) == TROUPE_ENOMEM)
+            rescue_add(e->rescue, &record, bytes, epoch_of(e, &record)) == TROUPE_ENOMEM)
             return REDO_NO_MEMORY;
     }
     e->step = STEP_WRITE;
@@ -312,26 +307,7 @@ static bool end_rescue(struct redo *e)
     return true;
 }
 
-/* ---- which backups have nothing to add ---- */
-
-/* Chooses the run's partitions that have a backup, and of which the store has everything now. */
-static enum redo_outcome begin_clearing(struct redo *e)
-{
-    const struct rescue_partition *p = e->partitions;
-    size_t n = e->partitions_n, at = 0;
-    bool whole = trail_is_whole(&e->reader) && !e->options.torn && !e->options.resumed;
-    e->backed_n = 0;
-    for (store_pid pid = 0; whole && pid < e->owned_n; pid++) {
-        const struct store_owner *o = &e->owned[pid];
-        bool lacks = e->left_out && pid == e->blamed_pid;
-        for (; at < n && p[at].pid == pid; at++)
-            lacks |= p[at].outcome != RESCUE_WRITTEN || p[at].dropped_n > 0;
-        if (!lacks && o->backup_generation != 0 && o->generation == e->reader.generation)
-            e->backed[e->backed_n++] = (struct store_backed){pid, o->epoch};
-    }
-    e->step = STEP_CLEAR;
-    return REDO_PENDING;
-}
+/* ---- after the writing ---- */
 
 /* Returns whether an earlier generation has lost a partition since OWNERS has answered: a claim of
  * the dead run may have been on its way. */
@@ -351,7 +327,7 @@ static bool may_hold(const struct redo *e)
     return !e->options.resumed && !e->options.never_holds;
 }
 
-/* Goes on to hold the partitions with unwritten records, to write these again, or to clear. */
+/* Goes on to hold the partitions with unwritten records, or to write these again. */
 static enum redo_outcome after_writing(struct redo *e, uint64_t now_ns)
 {
     bool unwritten = false;
@@ -362,10 +338,8 @@ static enum redo_outcome after_writing(struct redo *e, uint64_t now_ns)
         else if (p->written_n < p->rows_n)
             unwritten = e->held[p->pid] = true;
     }
-    if (!unwritten)
-        return begin_clearing(e);
-    e->step = STEP_HOLD;
-    if (!may_hold(e)) {
+    e->step = unwritten ? STEP_HOLD : STEP_DONE;
+    if (unwritten && !may_hold(e)) {
         e->outdated = true;
         e->ask.due_ns = now_ns + REJECTED_MS * MS;
     }
@@ -418,31 +392,27 @@ static struct store_request *ask_history(struct redo *e)
     return request;
 }
 
-static struct store_request *ask_backup(struct redo *e, enum store_backup_what what)
+static struct store_request *ask_hold(struct redo *e, enum store_hold_what what)
 {
-    struct store_request *request = prepare(&e->ask, STORE_BACKUP);
-    request->u.backup = (struct store_backup){.name = e->options.name,
-                                              .generation = e->reader.generation,
-                                              .what = what,
-                                              .number = STORE_BACKUP_LAST,
-                                              .partitions = e->backed,
-                                              .partitions_n = e->backed_n};
+    struct store_request *request = prepare(&e->ask, STORE_HOLD);
+    request->u.hold = (struct store_hold){
+        .name = e->options.name, .what = what, .partitions = e->asked, .partitions_n = e->asked_n};
     return request;
 }
 
-static struct store_request *ask_holds(struct redo *e, enum store_backup_what what)
+static struct store_request *ask_holds(struct redo *e, enum store_hold_what what)
 {
-    e->backed_n = 0;
+    e->asked_n = 0;
     for (store_pid pid = 0; pid < e->owned_n; pid++) {
         if (e->held[pid])
-            e->backed[e->backed_n++] = (struct store_backed){pid, e->owned[pid].epoch};
+            e->asked[e->asked_n++] = (struct store_held){pid, e->owned[pid].epoch};
     }
-    e->has_held |= what == STORE_BACKUP_HOLD;
-    return ask_backup(e, what);
+    e->has_held |= what == STORE_HOLD_BEGIN;
+    return ask_hold(e, what);
 }
 
 /* Returns how many held partitions are written. Lists them, unless `list` is NULL. */
-static size_t holds_to_end(const struct redo *e, struct store_backed *list)
+static size_t holds_to_end(const struct redo *e, struct store_held *list)
 {
     size_t n, found = 0;
     const struct rescue_partition *p = rescue_partitions(e->rescue, &n);
@@ -450,7 +420,7 @@ static size_t holds_to_end(const struct redo *e, struct store_backed *list)
         if (p[i].outcome != RESCUE_WRITTEN || !e->held[p[i].pid])
             continue;
         if (list != NULL)
-            list[found] = (struct store_backed){p[i].pid, p[i].epoch};
+            list[found] = (struct store_held){p[i].pid, p[i].epoch};
         found++;
     }
     return found;
@@ -482,9 +452,9 @@ static struct store_request *next_write(struct redo *e, uint64_t now_ns)
     if (rescue_flights(e->rescue) > 0 || !is_due(&e->ask, now_ns))
         return NULL;
     if (now_ns >= e->holds_due_ns)
-        return ask_holds(e, STORE_BACKUP_HOLD_RENEW);
-    e->backed_n = holds_to_end(e, e->backed);
-    return ask_backup(e, STORE_BACKUP_HOLD_END);
+        return ask_holds(e, STORE_HOLD_RENEW);
+    e->asked_n = holds_to_end(e, e->asked);
+    return ask_hold(e, STORE_HOLD_END);
 }
 
 static uint64_t write_deadline(const struct redo *e)
@@ -510,7 +480,7 @@ struct store_request *redo_next(struct redo *e, uint64_t now_ns)
         e->outcome = begin(e);
     if (e->outdated || e->outcome != REDO_PENDING)
         return NULL;
-    if (e->step == STEP_CLEAR && e->backed_n == 0) {
+    if (e->step == STEP_DONE) {
         if (is_quiet(e)) /* a renewal may yet tell of a failover */
             e->outcome = e->has_held ? REDO_HELD : REDO_SETTLED;
         return NULL;
@@ -524,14 +494,13 @@ struct store_request *redo_next(struct redo *e, uint64_t now_ns)
     if (e->step == STEP_TRACE)
         return ask_history(e);
     if (e->step == STEP_HOLD || e->step == STEP_FIND_HOLDS)
-        return ask_holds(e, e->step == STEP_HOLD ? STORE_BACKUP_HOLD : STORE_BACKUP_HOLD_RENEW);
-    return e->step == STEP_LOOK ? prepare(&e->ask, STORE_OWNERS)
-                                : ask_backup(e, STORE_BACKUP_CLEAR);
+        return ask_holds(e, e->step == STEP_HOLD ? STORE_HOLD_BEGIN : STORE_HOLD_RENEW);
+    return prepare(&e->ask, STORE_OWNERS);
 }
 
 uint64_t redo_deadline(const struct redo *e)
 {
-    if (e->outdated || e->outcome != REDO_PENDING || (e->step == STEP_CLEAR && e->backed_n == 0))
+    if (e->outdated || e->outcome != REDO_PENDING || e->step == STEP_DONE)
         return UINT64_MAX;
     uint64_t renew_ns = e->renews && !e->renew.out ? e->renew.due_ns : UINT64_MAX;
     uint64_t step_ns = e->ask.out              ? UINT64_MAX
@@ -577,40 +546,25 @@ static void traced(struct redo *e, const struct store_request *request, uint64_t
     e->outcome = trace_on(e);
 }
 
-/* A backup that stays named only makes a claim wait for it: no reason to keep the node down. */
-static void cleared(struct redo *e, const struct store_request *request, uint64_t now_ns)
-{
-    e->cleared_n = 0;
-    for (size_t i = 0; request->error == 0 && i < e->backed_n; i++)
-        e->cleared_n += request->u.backup.done[i];
-    if (e->give_up_ns == 0)
-        e->give_up_ns = now_ns + e->options.patience_ms * MS;
-    if (request->error == 0 || now_ns >= e->give_up_ns)
-        e->backed_n = 0;
-    else
-        e->ask.due_ns = now_ns + RETRY_MS * MS;
-}
-
 static void holds_changed(struct redo *e, const struct store_request *request, uint64_t now_ns)
 {
-    const struct store_backup *b = &request->u.backup;
+    const struct store_hold *b = &request->u.hold;
     if (request->error != 0) {
         e->ask.due_ns = now_ns + RETRY_MS * MS;
         return;
     }
     for (size_t i = 0; i < b->partitions_n; i++) {
-        e->held[b->partitions[i].pid] = b->done[i] && b->what != STORE_BACKUP_HOLD_END;
+        e->held[b->partitions[i].pid] = b->done[i] && b->what != STORE_HOLD_END;
         /* A claim has taken the partition. */
-        e->outdated |=
-            !b->done[i] && b->what != STORE_BACKUP_HOLD_END && e->step != STEP_FIND_HOLDS;
+        e->outdated |= !b->done[i] && b->what != STORE_HOLD_END && e->step != STEP_FIND_HOLDS;
     }
-    if (b->what == STORE_BACKUP_HOLD_RENEW)
+    if (b->what == STORE_HOLD_RENEW)
         e->holds_due_ns = now_ns + HOLD_RENEW_MS * MS;
     if (e->step == STEP_FIND_HOLDS) {
         e->records_n = 0;
         e->outcome = begin_rescue(e, e->reader.generation);
     } else if (e->step == STEP_HOLD) {
-        e->outcome = begin_clearing(e);
+        e->step = STEP_DONE;
     }
 }
 
@@ -649,10 +603,8 @@ void redo_answer(struct redo *e, struct store_request *request, uint64_t now_ns)
         looked(e, request, now_ns);
     else if (request->op == STORE_HISTORY)
         traced(e, request, now_ns);
-    else if (request->op == STORE_BACKUP && e->step != STEP_CLEAR)
+    else if (request->op == STORE_HOLD)
         holds_changed(e, request, now_ns);
-    else if (request->op == STORE_BACKUP)
-        cleared(e, request, now_ns);
     else
         renewed(e, request);
 }
@@ -680,7 +632,6 @@ void redo_report(const struct redo *e, struct redo_report *report)
                                    .missing = e->reader.missing,
                                    .left_out = e->left_out,
                                    .blamed_pid = e->blamed_pid,
-                                   .cleared_n = e->cleared_n,
                                    .trouble = e->trouble,
                                    .partitions = e->partitions,
                                    .partitions_n = e->partitions_n};

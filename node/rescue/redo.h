@@ -1,14 +1,13 @@
 /* Redo: writes the trail (common/base/trail.h) of a dead run to the store during crash recovery.
  * The guardian and the simulator drive a redo like a rescue (rescue.h).
  *
- *   1. OWNERS tells whether the store has the trail's cluster, and which partitions have a backup.
+ *   1. OWNERS tells whether the store has the trail's cluster, and which partitions the run owns.
  *   2. The records are written, but for that of the entity which is blamed for the death: its state
  *      may be what ends nodes. Those of partitions that the run has not claimed again since it was
  *      evicted go in the name of the generation that had them; those of partitions that it has just
  *      claimed again go under the new epoch. After a failover, HISTORY tells which these are.
  *   3. Partitions whose records the store does not take soon get a hold, so that claims of them
  *      wait. A second redo, `resumed`, writes these records, however long that takes.
- *   4. Partitions of which nothing is missing now lose their backup, so that no claim waits for it.
  *
  * Meanwhile the run's lease is renewed, so that nobody evicts it. Each step is retried while the
  * store is unavailable, and all steps are repeated after a failover. The next run may register, or
@@ -26,11 +25,10 @@ struct redo_options {
     struct store_key blamed; /* kind.len 0: nobody; pid is not read */
     /* The trail is from before the machine's last boot, so any page of it may be older than the
      * others. Each sound record is still a state that the entity had, and is written. But nothing
-     * vouches for the whole: no backup is cleared, and no lease is renewed. */
+     * vouches for the whole: no lease is renewed. */
     bool torn;
     uint32_t lease_ttl_ms; /* 0 = 5,000 */
     uint32_t rows_max;     /* as in struct rescue_options */
-    uint32_t patience_ms;  /* with clearing backups; 0 = 10,000 */
     /* Continues after REDO_HELD: writes only the held partitions, and renews their holds in place
      * of the lease. Each hold ends when its partition is written. */
     bool resumed;
@@ -59,7 +57,6 @@ struct redo_report {
     bool missing;         /* the run had acknowledged changes that are not in the trail */
     bool left_out;        /* the blamed entity had a record */
     store_pid blamed_pid; /* with left_out */
-    size_t cleared_n;     /* partitions that have lost their backup */
     const struct rescue_partition
         *partitions; /* with records, ascending; all, once it is settled */
     size_t partitions_n;

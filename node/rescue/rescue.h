@@ -1,5 +1,5 @@
 /* A rescue writes records (common/base/record.h) into the store in the name of the run that made
- * them, which may be dead. Crash recovery does so with a trail, and a backup with its copies.
+ * them, which may be dead. Crash recovery does so with a trail (redo.h).
  *
  * The caller opens a rescue, adds all records, and then submits what rescue_next returns and hands
  * each answer to rescue_answer, until rescue_is_done. Records that come later need another rescue.
@@ -41,12 +41,10 @@ struct rescue_options {
     const char *name; /* of the run whose records these are; copied */
     uint64_t generation;
     uint64_t mark_secret; /* see store_mark_hash */
-    bool borrows;         /* records stay the caller's, unchanged until rescue_close; else copied */
     /* 0 = the default in brackets. */
     uint32_t rows_max;    /* [1,000] of one save */
     uint32_t bytes_max;   /* [4 MiB] of one save, reached by the row that exceeds it */
     uint32_t flights_max; /* [3] saves under way, at most 8 */
-    uint32_t patience_ms; /* [10,000] until locked or refused rows are left to another rescue */
 };
 
 enum rescue_outcome {
@@ -74,14 +72,13 @@ struct rescue *rescue_open(const struct rescue_options *options);
 /* Frees the rescue, whose requests the store must not touch any more. NULL is fine. */
 void rescue_close(struct rescue *r);
 
-/* Adds a record, before the first rescue_next. Of several for one entity the newest counts.
- * Returns 0, TROUPE_EINVAL if the bytes are no whole record, or TROUPE_ENOMEM. */
-int rescue_add(struct rescue *r, struct troupe_bytes record);
-/* Adds a record that was read from `bytes`, and may be logged. It is written under `epoch`. The
- * store takes it for newer than any row of an earlier epoch, so the caller has to know that it is.
- */
-int rescue_add_under(struct rescue *r, const struct record *record, struct troupe_bytes bytes,
-                     uint64_t epoch);
+/* Adds a record, before the first rescue_next. It was read from `bytes`, which must stay unchanged
+ * until rescue_close. Of several records for one entity the newest counts.
+ *
+ * The record is written under `epoch`. The store takes it for newer than any row of an earlier
+ * epoch, so the caller has to know that it is. Returns 0, TROUPE_EINVAL or TROUPE_ENOMEM. */
+int rescue_add(struct rescue *r, const struct record *record, struct troupe_bytes bytes,
+               uint64_t epoch);
 
 /* Returns a save to submit now, or NULL; call it until then. The request is the rescue's memory,
  * and its `data`, `done`, `next` and `driver` are the caller's to set. */
@@ -98,8 +95,6 @@ bool rescue_is_done(const struct rescue *r);
 /* Returns the partitions that have records, ascending, from the first rescue_next on. An outcome
  * can go back to pending, by a failover of the store, as long as the rescue is not done. */
 const struct rescue_partition *rescue_partitions(const struct rescue *r, size_t *n);
-/* Returns why rows have failed, or else the store's last error; "": there was none. */
-const char *rescue_errmsg(const struct rescue *r);
 /* Returns why a row had to wait last, such as who has locked it; "": none had to. */
 const char *rescue_obstacle(const struct rescue *r);
 

@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "common/base/query_name.h"
-#include "node/entities/copies/copies.h"
 #include "node/kinds/internal.h"
 #include "node/routing/routing_impl.h"
 
@@ -217,8 +216,7 @@ static bool refuse_durable(struct router *router, struct message *m, const struc
         return false;
     if (!method_has(m->method, BUILT_IN_DURABLE) &&
         (k->def->methods[m->method].flags & TROUPE_METHOD_DURABLE) == 0 &&
-        (m->ack == TROUPE_ACK_MEMORY ||
-         (m->ack == TROUPE_ACK_REPLICA && copies_are_taken(router->entities, m->pid))))
+        m->ack == TROUPE_ACK_MEMORY)
         return false;
     message_decline(router->calls, m, TROUPE_UNAVAILABLE,
                     "the store is not accepting writes (%s), and %llu calls are already "

@@ -48,8 +48,6 @@ static void fill_defaults(struct runtime_config *c)
     c->drain_ms = or_default(c->drain_ms, 30000);
     if (c->warm_entities_max == 0)
         c->warm_entities_max = 100000;
-    if (c->copies_bytes_max == 0)
-        c->copies_bytes_max = 256 << 20;
     if (c->handoff_concurrency > HANDOFFS_MAX)
         c->handoff_concurrency = HANDOFFS_MAX;
     c->members_max = or_default(c->members_max, MEMBERS_MAX_DEFAULT);

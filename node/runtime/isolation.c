@@ -96,8 +96,7 @@ static bool save_all(struct runtime *rt)
         idle = true;
     }
     return idle && entities_are_persisted(&rt->entities) && !request_has_replies(&rt->calls) &&
-           !incoming_has_whole(&rt->handoffs) && !claims_are_out(&rt->ownership_part) &&
-           !replicas_are_busy(&rt->replicas) && !held_has_last_copies(&rt->held);
+           !incoming_has_whole(&rt->handoffs) && !claims_are_out(&rt->ownership_part);
 }
 
 static void continue_saving(struct runtime *rt)

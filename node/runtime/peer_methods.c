@@ -95,20 +95,6 @@ static struct peer_answer take_promise(struct runtime *rt, struct asked *asked,
     return promise_asked(&rt->ownership_part, (const Troupe__Peer__Promise *)(const void *)message);
 }
 
-static struct peer_answer take_copy(struct runtime *rt, struct asked *asked,
-                                    const ProtobufCMessage *message)
-{
-    return held_copy(&rt->held, (const Troupe__Peer__Copy *)(const void *)message, asked->arena,
-                     &asked->reply);
-}
-
-static struct peer_answer take_release(struct runtime *rt, struct asked *asked,
-                                       const ProtobufCMessage *message)
-{
-    claims_wait_for_us(&rt->ownership_part);
-    return (struct peer_answer){TROUPE_OK, ""};
-}
-
 static struct peer_answer take_validate(struct runtime *rt, struct asked *asked,
                                         const ProtobufCMessage *message)
 {
@@ -170,16 +156,6 @@ static struct troupe_bytes from_promise(const ProtobufCMessage *message)
     return name_in(((const Troupe__Peer__Promise *)(const void *)message)->from);
 }
 
-static struct troupe_bytes from_copy(const ProtobufCMessage *message)
-{
-    return name_in(((const Troupe__Peer__Copy *)(const void *)message)->from);
-}
-
-static struct troupe_bytes from_release(const ProtobufCMessage *message)
-{
-    return name_in(((const Troupe__Peer__Release *)(const void *)message)->from);
-}
-
 /* ---- dispatch ---- */
 
 static void serve_relay(struct runtime *rt, struct message *m)
@@ -223,8 +199,6 @@ static struct handler handler_of(enum peer_method method)
         return (struct handler){&troupe__peer__validate__descriptor, take_validate, NULL, NULL};
     case PEER_METHOD_FINISH:
         return (struct handler){&troupe__peer__finish__descriptor, take_finish, NULL, NULL};
-    case PEER_METHOD_COPY:
-        return (struct handler){&troupe__peer__copy__descriptor, take_copy, from_copy, NULL};
     case PEER_METHOD_LISTEN:
         return (struct handler){.serve = serve_listen};
     case PEER_METHOD_PROBE:
@@ -241,9 +215,6 @@ static struct handler handler_of(enum peer_method method)
         return (struct handler){&troupe__peer__vouch__descriptor, take_vouch, from_vouch, NULL};
     case PEER_METHOD_PROMISE:
         return (struct handler){&troupe__peer__promise__descriptor, take_promise, from_promise,
-                                NULL};
-    case PEER_METHOD_RELEASE:
-        return (struct handler){&troupe__peer__release__descriptor, take_release, from_release,
                                 NULL};
     case PEER_METHOD_UNKNOWN:
         break;

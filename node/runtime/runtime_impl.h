@@ -10,8 +10,6 @@
 #include "node/ops/ops.h"
 #include "node/releases/releases.h"
 #include "node/reminders/reminders.h"
-#include "node/replicas/held.h"
-#include "node/replicas/replicas.h"
 #include "node/routing/routing.h"
 #include "node/runtime/runtime.h"
 
@@ -56,8 +54,6 @@ struct runtime {
     struct transactions transactions;
     struct handoffs handoffs;
     struct reminders reminders;
-    struct replicas replicas;
-    struct held held;
     struct ops ops;
 
     /* Its life. */

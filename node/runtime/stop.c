@@ -132,8 +132,7 @@ static bool is_busy(const struct runtime *rt)
     return awaits_turns(rt) || awaits_retry(rt) || !entities_are_persisted(&rt->entities) ||
            !calls_are_delivered(&rt->calls) || !intake_is_empty(&rt->router) ||
            handoff_is_out(&rt->handoffs) || (incoming_has_whole(&rt->handoffs) && rt->lease.held) ||
-           transactions_are_busy(&rt->transactions) || awaits_answers(rt) ||
-           replicas_are_busy(&rt->replicas) || held_is_busy(&rt->held);
+           transactions_are_busy(&rt->transactions) || awaits_answers(rt);
 }
 
 static bool is_asking(const struct runtime *rt)

@@ -112,29 +112,8 @@ static void wire_above(struct runtime *rt)
     rt->ops.handoffs = &rt->handoffs;
     rt->ops.reminders = &rt->reminders;
     rt->ops.topics = &rt->topics;
-    rt->ops.replicas = &rt->replicas;
-    rt->ops.held = &rt->held;
     rt->ops.ownership = &rt->ownership;
     rt->ops.lease = &rt->lease;
-}
-
-static void wire_replicas(struct runtime *rt)
-{
-    rt->replicas.self = &rt->self;
-    rt->replicas.fx = &rt->fx;
-    rt->replicas.view = &rt->view;
-    rt->replicas.peers = &rt->peers;
-    rt->replicas.members = &rt->members;
-    rt->replicas.entities = &rt->entities;
-    rt->replicas.ownership = &rt->ownership;
-    rt->replicas.lease = &rt->lease;
-
-    rt->held.self = &rt->self;
-    rt->held.fx = &rt->fx;
-    rt->held.members = &rt->members;
-    rt->held.ownership_part = &rt->ownership_part;
-    rt->held.ownership = &rt->ownership;
-    rt->held.lease = &rt->lease;
 }
 
 static void wire_transactions(struct runtime *rt)
@@ -176,7 +155,6 @@ void wire(struct runtime *rt)
     wire_below(rt);
     wire_access(rt);
     wire_indexes(rt);
-    wire_replicas(rt);
     wire_transactions(rt);
     wire_above(rt);
 }

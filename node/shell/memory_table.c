@@ -54,35 +54,30 @@ static uint64_t least(uint64_t a, uint64_t b)
 }
 
 /* Returns what a limit gets of the room that all others have left in the container. */
-static uint64_t fit(const struct memory_table *t, uint64_t wanted, uint64_t part)
+static uint64_t fit(const struct memory_table *t, uint64_t wanted)
 {
     if (t->container_mib == MEMORY_UNLIMITED)
         return wanted;
-    uint64_t mib = t->container_mib > t->sum_mib ? (t->container_mib - t->sum_mib) / part : 0;
+    uint64_t mib = t->container_mib > t->sum_mib ? t->container_mib - t->sum_mib : 0;
     uint64_t mib_min = t->container_mib / LEAST_PART + 1;
     return least(wanted, (mib > mib_min ? mib : mib_min) << 20);
 }
 
-/* Adds the two limits that may be lowered: a node that meets them saves sooner, and refuses
+/* Adds the only limit that may be lowered: a node that meets it saves sooner, and refuses
  * nothing. */
-static void add_copies(struct memory_table *t, const struct config *c)
+static void add_trail(struct memory_table *t, const struct config *c)
 {
     t->trail_bytes = c->trail_max;
-    t->copies_bytes = c->copies_max;
-    if (c->guardian && c->trail_max > 0 && strncmp(c->store, "memory:", 7) != 0) {
-        uint64_t room = trail_file_room(c->run_folder);
-        if (c->nodes > 1) { /* the nodes share the file system */
-            uint64_t others = (c->nodes - 1) * regions_bytes();
-            room = room > others ? (room - others) / c->nodes : 0;
-        }
-        t->trail_bytes = least(fit(t, c->trail_max, config_is_alone(c) ? 1 : 2),
-                               room > TRAIL_FILE_BYTES_MIN ? room : TRAIL_FILE_BYTES_MIN);
-        add(t, "the trail", "trail-max", mib_of(t->trail_bytes));
+    if (!c->guardian || c->trail_max == 0 || strncmp(c->store, "memory:", 7) == 0)
+        return;
+    uint64_t room = trail_file_room(c->run_folder);
+    if (c->nodes > 1) { /* the nodes share the file system */
+        uint64_t others = (c->nodes - 1) * regions_bytes();
+        room = room > others ? (room - others) / c->nodes : 0;
     }
-    if (!config_is_alone(c) && c->copies_max > 0) {
-        t->copies_bytes = fit(t, c->copies_max, 1);
-        add(t, "copies for other nodes", "copies-max", mib_of(t->copies_bytes));
-    }
+    t->trail_bytes =
+        least(fit(t, c->trail_max), room > TRAIL_FILE_BYTES_MIN ? room : TRAIL_FILE_BYTES_MIN);
+    add(t, "the trail", "trail-max", mib_of(t->trail_bytes));
 }
 
 void memory_table_make(struct memory_table *t, const struct config *c, uint64_t container_bytes)
@@ -116,7 +111,7 @@ void memory_table_make(struct memory_table *t, const struct config *c, uint64_t 
     if (c->guardian)
         add(t, "crash diagnostics and metrics history", "", mib_of(regions_bytes()));
     add(t, "the program", "", PROGRAM_MIB);
-    add_copies(t, c);
+    add_trail(t, c);
 }
 
 static bool has_unlimited(const struct memory_table *t)
@@ -174,20 +169,14 @@ void memory_table_check(const struct memory_table *t)
              NULL);
 }
 
-static void lower(const char *setting, uint64_t *bytes, uint64_t to)
-{
-    char wanted[NUMBER_BYTES], taken[NUMBER_BYTES];
-    if (to < *bytes)
-        log_line(LOG_LEVEL_INFO, "lowered a limit to fit the container or run-folder", "setting",
-                 setting, "from", show(mib_of(*bytes), wanted), "to", show(mib_of(to), taken),
-                 NULL);
-    *bytes = to;
-}
-
 void memory_table_apply(const struct memory_table *t, struct config *config)
 {
-    lower("trail-max", &config->trail_max, t->trail_bytes);
-    lower("copies-max", &config->copies_max, t->copies_bytes);
+    char from[NUMBER_BYTES], to[NUMBER_BYTES];
+    if (t->trail_bytes < config->trail_max)
+        log_line(LOG_LEVEL_INFO, "lowered a limit to fit the container or run-folder", "setting",
+                 "trail-max", "from", show(mib_of(config->trail_max), from), "to",
+                 show(mib_of(t->trail_bytes), to), NULL);
+    config->trail_max = t->trail_bytes;
 }
 
 static void print_row(FILE *out, const char *what, uint64_t mib, const char *note)

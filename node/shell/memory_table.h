@@ -22,8 +22,8 @@ struct memory_table {
     size_t rows_n;
     uint64_t sum_mib;       /* of the rows that have a limit */
     uint64_t container_mib; /* or MEMORY_UNLIMITED */
-    /* trail-max and copies-max, as far as the container and the run folder have room for them. */
-    uint64_t trail_bytes, copies_bytes;
+    /* trail-max, as far as the container and the run folder have room for it. */
+    uint64_t trail_bytes;
 };
 
 /* Makes the table. container_bytes: as procfs_memory_limit returns it. */
@@ -33,7 +33,7 @@ void memory_table_make(struct memory_table *t, const struct config *config,
 bool memory_table_fits(const struct memory_table *t);
 /* Logs a warning that names the settings, unless it fits. */
 void memory_table_check(const struct memory_table *t);
-/* Lowers trail-max and copies-max to what there is room for, and logs that. */
+/* Lowers trail-max to what there is room for, and logs that. */
 void memory_table_apply(const struct memory_table *t, struct config *config);
 /* Prints the table as comments of a file of settings. */
 void memory_table_print(const struct memory_table *t, FILE *out);

@@ -157,11 +157,6 @@ static void on_stop_timeout(uv_timer_t *timer)
         extend_stop(n, saving_ms(n));
         return;
     }
-    if (s.copies.held_orphaned > 0 && s.lease_age_ms < n->config->lease_ttl_ms) {
-        /* A backup may have the only copies, and claims wait for it while it has a lease. */
-        extend_stop(n, NODE_TICK_MS);
-        return;
-    }
     if (s.entities_dirty == 0 && s.saves_in_flight == 0) {
         log_line(LOG_LEVEL_WARN,
                  "everything is persisted, but the lease could not be released; it will expire",

@@ -6,6 +6,8 @@
  *
  * Other threads read declarations without a lock, so a declaration that has been in effect is kept
  * until the node ends. A return to earlier code reuses its declaration. */
+#include <stdio.h>
+
 #include "common/base/utf8.h"
 #include "node/workers/workers_impl.h"
 #include "proto/worker_features.h"

@@ -6,6 +6,8 @@
  *
  * An errand cannot be taken back from a silent worker, which may have started it. So a worker that
  * has errands, and has been silent for a moment, must answer a ping before it gets more. */
+#include <stdio.h>
+
 #include "node/workers/workers_impl.h"
 
 enum {

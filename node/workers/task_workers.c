@@ -2,6 +2,7 @@
 #include "node/workers/task_workers.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/invariant.h"

@@ -1,6 +1,7 @@
 /* See workers.h. Here workers come, speak and go; errands.c sends them something to do. */
 #include "node/workers/workers_impl.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/utf8.h"

@@ -304,7 +304,7 @@ static int create_cluster(struct database *db, struct cluster *c, uint32_t parti
     if (c->partitions == NULL)
         return TROUPE_ENOMEM;
     for (uint32_t pid = 0; pid < partitions; pid++)
-        c->partitions[pid].node = c->partitions[pid].backup = UINT32_MAX;
+        c->partitions[pid].node = UINT32_MAX;
     c->partitions_n = partitions;
     return 0;
 }
@@ -522,11 +522,8 @@ static int run_owners(struct database *db, struct cluster *c, struct store_reque
     map->nodes_n = c->nodes_n;
     for (uint32_t pid = 0; pid < c->partitions_n; pid++) {
         const struct cluster_partition *p = &c->partitions[pid];
-        map->owners[pid] = (struct store_owner){.epoch = p->epoch,
-                                                .generation = p->generation,
-                                                .node = p->node,
-                                                .backup = p->backup,
-                                                .backup_generation = p->backup_generation};
+        map->owners[pid] =
+            (struct store_owner){.epoch = p->epoch, .generation = p->generation, .node = p->node};
     }
     for (uint32_t i = 0; i < c->nodes_n; i++) {
         const struct cluster_node *n = &c->nodes[i];
@@ -751,8 +748,8 @@ static int run(struct database *db, struct cluster *c, uint32_t partitions, stru
         return run_evict(db, c, r);
     case STORE_TRANSFER:
         return partitions_transfer(c, now_ms(db), r);
-    case STORE_BACKUP:
-        return partitions_backup(c, r);
+    case STORE_HOLD:
+        return partitions_hold(c, r);
     case STORE_HISTORY:
         return partitions_history(c, r);
     case STORE_RECENT:

@@ -48,14 +48,14 @@ struct cluster_mark {
 /* Nodes are indexes into cluster.nodes, from which nothing is ever removed; UINT32_MAX: none. */
 struct cluster_change {
     uint64_t epoch, at_ms;
-    uint32_t node, previous, lost_backup;
+    uint32_t node, previous;
     enum store_cause cause;
 };
 
 struct cluster_partition {
     uint64_t epoch, generation;
-    uint64_t backup_generation, backup_number; /* generation 0: there is no backup */
-    uint32_t node, backup;
+    int64_t hold; /* 0: none; positive: held, and counts the renewals; -1: the hold has ended */
+    uint32_t node;
     uint32_t changes_n; /* that there have been; the last ones are kept, as a ring */
     struct cluster_change changes[STORE_HISTORY_MAX];
 };
@@ -144,7 +144,7 @@ void stored_kinds_close(struct cluster *c);
 /* ---- partitions.c ---- */
 int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r);
 int partitions_transfer(struct cluster *c, uint64_t now_ms, struct store_request *r);
-int partitions_backup(struct cluster *c, struct store_request *r);
+int partitions_hold(struct cluster *c, struct store_request *r);
 int partitions_history(const struct cluster *c, struct store_request *r);
 
 /* ---- transact.c ---- */

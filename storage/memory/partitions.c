@@ -1,5 +1,5 @@
-/* The owners and backups of partitions: claim, transfer, backup, history. Each is one turn under
- * the database's lock, so there is nothing to wait for and nothing to undo. */
+/* The owners of partitions: claim, transfer, hold, history. Each is one turn under the database's
+ * lock, so there is nothing to wait for and nothing to undo. */
 #include "storage/memory/database.h"
 #include "storage/request.h"
 
@@ -17,25 +17,6 @@ static int cause_to_take(const struct cluster *c, const struct cluster_partition
     return n->state == STORE_NODE_LEFT ? STORE_CAUSE_LEFT : STORE_CAUSE_DEAD;
 }
 
-static void set_backup(struct cluster_partition *p, uint32_t node, uint64_t generation,
-                       uint64_t number)
-{
-    p->backup = node;
-    p->backup_generation = generation;
-    p->backup_number = number;
-}
-
-static bool has_active_backup(const struct cluster *c, const struct cluster_partition *p)
-{
-    return p->backup != UINT32_MAX && c->nodes[p->backup].state == STORE_NODE_ACTIVE &&
-           c->nodes[p->backup].generation == p->backup_generation;
-}
-
-static bool is_awaited(const struct cluster *c, const struct cluster_partition *p)
-{
-    return has_active_backup(c, p) || store_is_hold(p->backup_number);
-}
-
 static bool copy_name(const struct cluster *c, struct arena *a, uint32_t node, const char **name)
 {
     const char *text = node == UINT32_MAX ? "" : c->nodes[node].name;
@@ -49,19 +30,14 @@ static void give(const struct cluster *c, struct cluster_partition *p,
     uint32_t node = (uint32_t)(to - c->nodes);
     uint64_t floor = cluster_epoch_floor(c);
     p->epoch = (p->epoch > floor ? p->epoch : floor) + 1;
-    p->changes[p->changes_n++ % STORE_HISTORY_MAX] =
-        (struct cluster_change){.epoch = p->epoch,
-                                .at_ms = now_ms,
-                                .node = node,
-                                .previous = p->node,
-                                .cause = cause,
-                                .lost_backup = cause < STORE_CAUSE_JOIN ? p->backup : UINT32_MAX};
-    set_backup(p, UINT32_MAX, 0, 0);
+    p->changes[p->changes_n++ % STORE_HISTORY_MAX] = (struct cluster_change){
+        .epoch = p->epoch, .at_ms = now_ms, .node = node, .previous = p->node, .cause = cause};
+    p->hold = 0;
     p->node = node;
     p->generation = to->generation;
 }
 
-/* Lists the partitions that the claim must leave to their owners or backups. Returns false if the
+/* Lists the partitions that the claim must leave to their owners or holds. Returns false if the
  * arena is full. */
 static bool find_unavailable(const struct cluster *c, const struct cluster_node *own,
                              struct store_request *r)
@@ -73,13 +49,11 @@ static bool find_unavailable(const struct cluster *c, const struct cluster_node 
         if (cause_to_take(c, p) == 0 && &c->nodes[p->node] != own &&
             !store__miss(r, claim->pids[i], p->epoch, troupe_bytes_of(c->nodes[p->node].name)))
             return false;
-        if (claim->impatient || cause_to_take(c, p) == 0 || !is_awaited(c, p))
+        if (claim->impatient || cause_to_take(c, p) == 0 || p->hold <= 0)
             continue;
         struct store_awaited awaited = {
-            .pid = claim->pids[i], .epoch = p->epoch, .backup_generation = p->backup_generation};
-        awaited.hold = has_active_backup(c, p) ? 0 : p->backup_number;
-        uint32_t node = awaited.hold != 0 ? p->node : p->backup;
-        if (!store__await(r, awaited, troupe_bytes_of(c->nodes[node].name)))
+            .pid = claim->pids[i], .epoch = p->epoch, .hold = (uint64_t)p->hold};
+        if (!store__await(r, awaited, troupe_bytes_of(c->nodes[p->node].name)))
             return false;
     }
     return true;
@@ -99,17 +73,13 @@ int partitions_claim(struct cluster *c, uint64_t now_ms, struct store_request *r
         struct cluster_partition *p = &c->partitions[claim->pids[i]];
         bool ours = cluster_is_owned_by(c, p, own, claim->generation);
         int cause = cause_to_take(c, p);
-        if (!ours && (cause == 0 || (!claim->impatient && is_awaited(c, p))))
+        if (!ours && (cause == 0 || (!claim->impatient && p->hold > 0)))
             continue;
         struct store_claimed *won = &claim->claimed[claim->claimed_n++];
         *won = (struct store_claimed){.pid = claim->pids[i], .epoch_prev = p->epoch};
         if (!ours)
             give(c, p, own, (enum store_cause)cause, now_ms);
         won->epoch = p->epoch;
-        uint32_t backup = p->changes[(p->changes_n - 1) % STORE_HISTORY_MAX].lost_backup;
-        won->lost = backup != UINT32_MAX;
-        if (won->lost && !copy_name(c, r->arena, backup, &won->backup))
-            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the result of a claim");
     }
     return 0;
 }
@@ -140,51 +110,28 @@ int partitions_transfer(struct cluster *c, uint64_t now_ms, struct store_request
     return 0;
 }
 
-static bool change_hold(struct cluster_partition *p, enum store_backup_what what)
+/* Returns store_hold.done for a partition of the right owner and epoch. */
+static bool change_hold(struct cluster_partition *p, enum store_hold_what what)
 {
-    if (store_is_hold(p->backup_number))
-        p->backup_number = what == STORE_BACKUP_HOLD_END ? STORE_HOLD_ENDED : p->backup_number + 1;
-    else if (what == STORE_BACKUP_HOLD)
-        p->backup_number = STORE_HOLD_FIRST;
-    else
-        return false;
-    return true;
+    bool done = what == STORE_HOLD_BEGIN || p->hold > 0;
+    if (done && p->hold >= 0)
+        p->hold = what == STORE_HOLD_END ? -1 : p->hold + 1;
+    return done;
 }
 
-int partitions_backup(struct cluster *c, struct store_request *r)
+int partitions_hold(struct cluster *c, struct store_request *r)
 {
-    struct store_backup *b = &r->u.backup;
-    bool pair = b->what == STORE_BACKUP_PAIR, release = b->what == STORE_BACKUP_RELEASE;
-    if (pair && cluster_find_run(c, b->name, b->generation) == NULL)
-        return cluster_fail_fenced(r, b->name, b->generation);
-    b->done = arena_calloc(r->arena, b->partitions_n, sizeof *b->done);
-    if (b->done == NULL)
+    struct store_hold *h = &r->u.hold;
+    h->done = arena_calloc(r->arena, h->partitions_n, sizeof *h->done);
+    if (h->done == NULL)
         return store__fail_memory(r);
-    const struct cluster_node *own = cluster_find_node(c, b->name);
-    const struct cluster_node *to =
-        pair ? cluster_find_run(c, b->backup, b->backup_generation) : NULL;
-    for (size_t i = 0; i < b->partitions_n; i++) {
-        store_pid pid = b->partitions[i].pid;
-        b->done[i] = release;
-        if (own == NULL || pid >= c->partitions_n ||
-            c->partitions[pid].epoch != b->partitions[i].epoch)
-            continue;
-        struct cluster_partition *p = &c->partitions[pid];
-        if (b->what >= STORE_BACKUP_HOLD) {
-            b->done[i] = p->node == (uint32_t)(own - c->nodes) && change_hold(p, b->what);
-            continue;
-        }
-        if (release && p->backup == (uint32_t)(own - c->nodes) &&
-            p->backup_generation == b->generation)
-            set_backup(p, UINT32_MAX, 0, p->backup_number + 1);
-        if (release || !cluster_is_owned_by(c, p, own, b->generation) ||
-            b->number < p->backup_number)
-            continue;
-        if (!pair)
-            set_backup(p, UINT32_MAX, 0, b->number);
-        else if (to != NULL)
-            set_backup(p, (uint32_t)(to - c->nodes), to->generation, b->number);
-        b->done[i] = !pair || to != NULL;
+    const struct cluster_node *own = cluster_find_node(c, h->name);
+    for (size_t i = 0; own != NULL && i < h->partitions_n; i++) {
+        if (h->partitions[i].pid >= c->partitions_n)
+            break;
+        struct cluster_partition *p = &c->partitions[h->partitions[i].pid];
+        h->done[i] = p->epoch == h->partitions[i].epoch && p->node == (uint32_t)(own - c->nodes) &&
+                     change_hold(p, h->what);
     }
     return 0;
 }
@@ -203,13 +150,10 @@ int partitions_history(const struct cluster *c, struct store_request *r)
         uint32_t slot = (p->changes_n - 1 - (uint32_t)h->changes_n) % STORE_HISTORY_MAX;
         const struct cluster_change *from = &p->changes[slot];
         struct store_change *to = &h->changes[h->changes_n++];
-        *to = (struct store_change){.epoch = from->epoch,
-                                    .cause = from->cause,
-                                    .at_ms = from->at_ms,
-                                    .lost = from->lost_backup != UINT32_MAX};
+        *to =
+            (struct store_change){.epoch = from->epoch, .cause = from->cause, .at_ms = from->at_ms};
         if (!copy_name(c, r->arena, from->node, &to->owner) ||
-            !copy_name(c, r->arena, from->previous, &to->previous) ||
-            !copy_name(c, r->arena, from->lost_backup, &to->backup))
+            !copy_name(c, r->arena, from->previous, &to->previous))
             return store__fail_memory(r);
     }
     return 0;

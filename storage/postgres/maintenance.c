@@ -48,8 +48,7 @@ static const struct maintenance_sql SQL = {
                ", ((" EPOCH_KNOWN " >> 32) + 1) << 32) - troupe.epoch_floor()"
                " WHERE name = $cluster;"
                "UPDATE troupe.partition SET epoch = (SELECT troupe.epoch_floor(" ID ")),"
-               " backup = NULL, backup_generation = NULL, backup_number = 0"
-               " WHERE cluster_id = " ID ";"
+               " hold = 0 WHERE cluster_id = " ID ";"
                "UPDATE troupe.node_lease SET state = 2 WHERE cluster_id = " ID " AND state = 0;"
                "SELECT troupe.epoch_floor(" ID ")",
     .recover_maps = "SELECT troupe.recover_maps(" ID ")",

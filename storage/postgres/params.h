@@ -9,7 +9,7 @@
 
 #include "common/base/arena.h"
 
-enum { PG_PARAMS_MAX = 45 };
+enum { PG_PARAMS_MAX = 46 };
 
 enum pg_oid {
     PG_BOOL = 16,

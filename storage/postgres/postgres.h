@@ -30,7 +30,7 @@
  *   sections.c entries.c             the requests of store_entries.h
  *   index_sets.c indexes.c           the requests of store_indexes.h
  *   held.c                           which partitions a save need not look at
- *   lease.c partitions.c backup.c rows.c wakes.c blames.c waits.c inventory.c
+ *   lease.c partitions.c hold.c rows.c wakes.c blames.c waits.c inventory.c
  *                                    parameters and results of the other operations */
 #ifndef TROUPE_POSTGRES_POSTGRES_H
 #define TROUPE_POSTGRES_POSTGRES_H
@@ -90,7 +90,7 @@ enum {
     PG_SECTIONS,               /* applies the sections, after the rows */
     PG_INDEX_OPEN,             /* before rows with index_changed: ops/index_sets.c */
     PG_INDEX,                  /* applies their sets, after the rows */
-    PG_CHECK_HISTORY,          /* before rows that build on a transaction: ops/left_out.h */
+    PG_CHECK_HISTORY,          /* checks the server, and finds gaps: ops/left_out.h */
     PG_SAVE_RESCUE,            /* a save with `rescue` */
     PG_BY_PLACE,               /* before the next two */
     PG_TRANSACT_OWN,           /* a TRANSACT as one UPDATE: see ops/transact.c */
@@ -139,6 +139,7 @@ struct pg_task {
     bool blocked;   /* this attempt has met one */
     bool tried_one; /* PG_SAVE_ONE, or a TRANSACT as one UPDATE, has declined */
     bool fences;    /* PG_SAVE_OWN has declined, or rows are left out: lock the partitions */
+    bool suspects;  /* troupe.save_rows has met a row that may have a gap: ops/left_out.h */
     bool declined;  /* by this attempt */
     bool left_out;  /* this attempt has failed for rows that the next one leaves out */
     bool refused;   /* the server has said that it changed nothing */
@@ -422,8 +423,8 @@ int pg_claim_result(const struct pg_store *s, struct store_request *r, const PGr
 void pg_transfer_params(const struct pg_store *s, const struct store_request *r,
                         struct pg_params *p);
 int pg_transfer_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
-void pg_backup_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
-int pg_backup_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
+void pg_hold_params(const struct pg_store *s, const struct store_request *r, struct pg_params *p);
+int pg_hold_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
 void pg_history_params(const struct pg_store *s, const struct store_request *r,
                        struct pg_params *p);
 int pg_history_result(const struct pg_store *s, struct store_request *r, const PGresult *result);
@@ -448,8 +449,10 @@ void pg_save_fenced_params(const struct pg_store *s, const struct store_request 
                            struct pg_params *p);
 int pg_save_fenced_result(const struct pg_store *s, struct store_request *r,
                           const PGresult *result);
-/* Adds the arrays that the function troupe.save_rows takes. */
+/* Adds the arrays of troupe.save_rows from p_stored to p_parked. */
 void pg_save_rows_params(const struct store_save *save, struct pg_params *p);
+/* Returns whether the next attempt of a SAVE writes its rows by INSERT ... ON CONFLICT. */
+bool pg_save_upserts(const struct pg_store *s, const struct store_request *r);
 /* The arrays of troupe.save_rows from p_pids to p_dedups. */
 void pg_add_rows(const struct store_save *save, struct pg_params *p);
 /* The first five arguments of troupe.save_own. */

@@ -40,8 +40,7 @@ static const struct maintenance_sql SQL = {
     .recover = "UPDATE cluster_meta SET incarnation = max(" EPOCH_OF_NOW
                ", ((max(incarnation, " EPOCH_KNOWN ") >> 8) + 1) << 8) WHERE name = $cluster;"
                "UPDATE partition SET epoch = (SELECT incarnation FROM cluster_meta"
-               " WHERE name = $cluster), backup = NULL, backup_generation = NULL,"
-               " backup_number = 0 WHERE cluster_id = " ID ";"
+               " WHERE name = $cluster), hold = 0 WHERE cluster_id = " ID ";"
                "UPDATE node_lease SET state = 2 WHERE cluster_id = " ID " AND state = 0;"
                "SELECT incarnation FROM cluster_meta WHERE name = $cluster",
     .recover_maps = "UPDATE troupe_restored SET guarded = 0 WHERE cluster_id = " ID ";"

@@ -84,7 +84,7 @@ int sqlite__list_kinds(struct sqlite_connection *c, struct store_request *r, con
 int sqlite__drain(struct sqlite_connection *c, struct store_request *r);
 int sqlite__claim(struct sqlite_connection *c, struct store_request *r);
 int sqlite__transfer(struct sqlite_connection *c, struct store_request *r);
-int sqlite__backup(struct sqlite_connection *c, struct store_request *r);
+int sqlite__hold(struct sqlite_connection *c, struct store_request *r);
 int sqlite__owners(struct sqlite_connection *c, struct store_request *r);
 int sqlite__history(struct sqlite_connection *c, struct store_request *r);
 int sqlite__load(struct sqlite_connection *c, struct store_request *r);

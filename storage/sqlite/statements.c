@@ -127,45 +127,29 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
     [SQL_FORGET_DEATH] = "DELETE FROM node_death WHERE cluster_id = ?1 AND name = ?2",
 
     /* The fourth column: why somebody else may take it, an enum store_cause; 0: its owner is
-     * active. The last one: its backup is active. */
+     * active. */
     [SQL_FIND_PARTITION] =
         "SELECT p.epoch, p.owner, p.owner_generation, CASE WHEN p.owner IS NULL THEN 1"
         " WHEN n.name IS NULL THEN 3 WHEN n.generation IS NOT p.owner_generation THEN 4"
-        " WHEN n.state = 1 THEN 2 WHEN n.state = 2 THEN 3 ELSE 0 END,"
-        " p.backup, p.backup_generation, p.backup IS NOT NULL AND EXISTS (SELECT 1 FROM"
-        " node_lease b WHERE b.cluster_id = ?1 AND b.name = p.backup"
-        " AND b.generation = p.backup_generation AND b.state = 0), p.backup_number"
+        " WHEN n.state = 1 THEN 2 WHEN n.state = 2 THEN 3 ELSE 0 END, p.hold"
         " FROM partition p LEFT JOIN node_lease n ON n.cluster_id = p.cluster_id"
         " AND n.name = p.owner WHERE p.cluster_id = ?1 AND p.pid = ?2",
     /* Before the change: the row still tells who the previous owner is. The ring has as many slots
      * as the history is long (STORE_HISTORY_MAX). */
-    [SQL_NOTE_CHANGE] =
-        "INSERT OR REPLACE INTO partition_history"
-        " (cluster_id, pid, slot, epoch, owner, previous, cause, at, lost_backup)"
-        " SELECT cluster_id, pid, changes % 8, ?3, ?4, owner, ?5, ?6, iif(?7, backup, NULL)"
-        " FROM partition WHERE cluster_id = ?1 AND pid = ?2",
+    [SQL_NOTE_CHANGE] = "INSERT OR REPLACE INTO partition_history"
+                        " (cluster_id, pid, slot, epoch, owner, previous, cause, at)"
+                        " SELECT cluster_id, pid, changes % 8, ?3, ?4, owner, ?5, ?6"
+                        " FROM partition WHERE cluster_id = ?1 AND pid = ?2",
     [SQL_GIVE_PARTITION] = "UPDATE partition SET epoch = ?3, owner = ?4, owner_generation = ?5,"
-                           " backup = NULL, backup_generation = NULL, backup_number = 0,"
-                           " changes = changes + 1 WHERE cluster_id = ?1 AND pid = ?2",
-    [SQL_WAS_LOST] =
-        "SELECT lost_backup FROM partition_history"
-        " WHERE cluster_id = ?1 AND pid = ?2 AND epoch = ?3 AND lost_backup IS NOT NULL",
-    [SQL_SET_BACKUP] = "UPDATE partition SET backup_number = ?6, backup = ?7,"
-                       " backup_generation = iif(?7 IS NULL, NULL, ?8)"
-                       " WHERE cluster_id = ?1 AND pid = ?2 AND epoch = ?3 AND owner = ?4"
-                       " AND owner_generation = ?5 AND backup_number <= ?6",
-    [SQL_RELEASE_BACKUP] = "UPDATE partition SET backup = NULL, backup_generation = NULL,"
-                           " backup_number = backup_number + 1 WHERE cluster_id = ?1 AND pid = ?2"
-                           " AND epoch = ?3 AND backup = ?4 AND backup_generation = ?5",
+                           " hold = 0, changes = changes + 1 WHERE cluster_id = ?1 AND pid = ?2",
     /* ?5: begins a hold; ?6: ends it. */
-    [SQL_CHANGE_HOLD] = "UPDATE partition SET backup_number = CASE WHEN ?6 THEN 1 << 61"
-                        " WHEN backup_number >> 61 = 2 THEN backup_number + 1 ELSE 1 << 62 END"
+    [SQL_CHANGE_HOLD] = "UPDATE partition SET hold = iif(?6 OR hold < 0, -1, hold + 1)"
                         " WHERE cluster_id = ?1 AND pid = ?2 AND epoch = ?3 AND owner = ?4"
-                        " AND (?5 OR backup_number >> 61 = 2)",
-    [SQL_HISTORY] = "SELECT epoch, owner, coalesce(previous, ''), cause, at, lost_backup"
+                        " AND (?5 OR hold > 0)",
+    [SQL_HISTORY] = "SELECT epoch, owner, coalesce(previous, ''), cause, at"
                     " FROM partition_history"
                     " WHERE cluster_id = ?1 AND pid = ?2 ORDER BY epoch DESC",
-    [SQL_ALL_PARTITIONS] = "SELECT pid, epoch, owner, owner_generation, backup, backup_generation"
+    [SQL_ALL_PARTITIONS] = "SELECT pid, epoch, owner, owner_generation"
                            " FROM partition WHERE cluster_id = ?1 ORDER BY pid",
 
     [SQL_FIND_MAP] = "SELECT id, revision, in_sql, out_sql, takes, noted FROM troupe_map"
@@ -294,6 +278,11 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
         " version = excluded.version, deleted = excluded.deleted, state = excluded.state,"
         " dedup = excluded.dedup, saved_at = excluded.saved_at, plans = excluded.plans"
         " WHERE (excluded.epoch, excluded.version) >= (entity.epoch, entity.version)",
+    /* Takes the same values, and store_joint.version. Writes only a row that has that version. */
+    [SQL_UPDATE_ENTITY] =
+        "UPDATE entity SET epoch = ?5, version = ?6, deleted = ?7, state = ?8, dedup = ?9,"
+        " saved_at = ?10, plans = ?11 WHERE cluster_id = ?1 AND pid = ?2 AND kind = ?3 AND id = ?4"
+        " AND (epoch, version) <= (?5, ?6) AND version >= ?12",
     [SQL_NEXT_ENTITIES] = "SELECT kind, id, deleted, saved_at FROM entity WHERE cluster_id = ?1"
                           " AND pid = ?2 AND (kind, id) > (?3, ?4) ORDER BY kind, id LIMIT ?5",
 

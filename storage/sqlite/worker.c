@@ -133,8 +133,8 @@ static int execute(struct sqlite_connection *c, struct store_request *r)
         return sqlite__behind(c, r);
     case STORE_KEEPER:
         return sqlite__keeper(c, r);
-    case STORE_BACKUP:
-        return sqlite__backup(c, r);
+    case STORE_HOLD:
+        return sqlite__hold(c, r);
     case STORE_ENTRIES:
         return sqlite__entries(c, r);
     case STORE_REAP:

@@ -10,8 +10,7 @@ sys.path.insert(0, sys.argv[1])
 from losses import MACHINE, PROCESS, Judge  # noqa: E402
 
 WALL_S, ACKNOWLEDGED, NOTICED = 1000, 50, 60
-OWNER, BACKUP, SAID = "its owner's machine has not died", "its backup has not died", "the cluster has not said so"
-ONE_BY_ONE = "one at a time"
+OWNER, NEVER = "its owner's machine has not died", "nothing excuses"
 BOTH = {"n1": MACHINE, "n2": MACHINE}
 
 
@@ -19,13 +18,13 @@ def kill(deaths, t=55):
     return {"what": "fault", "id": t, "t": t, "done": t + 0.1, "skipped": "", "on": list(deaths), "deaths": deaths}
 
 
-def pause(node, t, end, sole=False):
-    return [dict(kill({}, t), on=[node], sole=sole), {"what": "fault-end", "id": t, "t": end}]
+def pause(node, t, end):
+    return [dict(kill({}, t), on=[node]), {"what": "fault-end", "id": t, "t": end}]
 
 
-def claim(t=58, **members):
+def claim(t=58):
     """From n1; as in the JSON of `$node`."""
-    return dict({"owner": "n3", "previous": "n1", "at_ms": str((WALL_S + t) * 1000)}, **members)
+    return {"owner": "n3", "previous": "n1", "at_ms": str((WALL_S + t) * 1000)}
 
 
 # The level, the lines before the loss, the partition's history, and the objection; "": none.
@@ -42,20 +41,10 @@ CASES = [
     ("memory", pause("n1", 45, 57), [claim()], ""),
     ("memory", pause("n1", 20, 30), [claim()], OWNER),
     ("memory", pause("n2", 45, 57), [claim()], OWNER),
-    ("replica", [kill({"n1": MACHINE})], [claim(lost=True)], BACKUP),
-    ("replica", [kill({"n1": MACHINE})], [claim(lost=True, backup="n2")], BACKUP),
-    ("replica", [kill({"n1": MACHINE, "n3": MACHINE})], [claim(lost=True, backup="n2")], BACKUP),
-    ("replica", [kill({"n2": MACHINE}, t=45), kill({"n1": MACHINE})], [claim(lost=True, backup="n2")], BACKUP),
-    ("replica", [kill({"n1": PROCESS, "n2": MACHINE})], [claim(lost=True, backup="n2")], OWNER),
-    ("replica", [kill(BOTH)], [claim()], SAID),
-    ("replica", [kill(BOTH)], [claim(), claim(t=40, lost=True, backup="n2")], SAID),
-    ("replica", [kill(BOTH)], [claim(lost=True, backup="n2")], ""),
-    ("replica", [kill({"n1": MACHINE, "n2": PROCESS})], [claim(lost=True, backup="n2")], ""),
-    ("memory", pause("n1", 45, 57, sole=True), [claim()], ""),
-    ("replica", pause("n2", 45, 57) + pause("n1", 51, 57), [claim(lost=True, backup="n2")], ""),
-    ("replica", pause("n2", 45, 47, sole=True) + pause("n1", 51, 57, sole=True), [claim(lost=True, backup="n2")], ONE_BY_ONE),
-    ("replica", [kill({"n2": MACHINE}, t=51)] + pause("n1", 52, 57, sole=True), [claim(lost=True, backup="n2")], ""),
-    ("durable", [kill(BOTH)], [claim(lost=True, backup="n2")], "nothing excuses"),
+    ("memory", [kill(BOTH)], [claim()], ""),
+    ("durable", [kill({"n1": MACHINE})], [claim()], NEVER),
+    ("durable", [kill(BOTH)], [claim()], NEVER),
+    ("durable", pause("n2", 45, 57) + pause("n1", 51, 57), [claim()], NEVER),
 ]
 
 
@@ -67,7 +56,7 @@ def main():
             judge.note(line)
         verdicts = judge.verdicts()
         if [objection in verdict for verdict in verdicts] != [True] * bool(objection) or \
-                judge.excused[ack] != (0 if objection else 3):
+                judge.excused != (0 if objection else 3):
             sys.exit("case %d: expected '%s', got %s" % (number, objection, verdicts))
 
 

@@ -32,7 +32,7 @@ ALL = [
 # Cases for the judge of losses: the mistake in the kinds, settings of two nodes, the kill, and the verdict.
 LOSSES = [
     ("", ["--trail-max", "0"], "process killed", r"acknowledged at memory, .* has not died since, but the process of n\d$"),
-    ("short", [], "machine killed, and back at once", r"acknowledged at replica, .*: its backup has not died since"),
+    ("short", [], "machine killed, and back at once", r"acknowledged at durable, .*: nothing excuses that"),
 ]
 
 
@@ -90,7 +90,7 @@ def find_loss(planted, options, kill, verdict, folder):
     try:
         cluster.start(["acks"])
         clients = cluster.clients
-        cluster.wait("replies say replica", lambda: clients.copied > 100, FOUND_S)
+        cluster.wait("calls at replica succeed", lambda: clients.replica_calls > 100, FOUND_S)
         fault = next(f for f in kills.kill_faults(cluster, 5) if f.name == kill)
         play.begin(fault)
         play.end(fault)

@@ -152,18 +152,10 @@ for (const [name, [hash, text]] of Object.entries(pages))
   );
 
 test(
-  "trails_and_backups_are_shown",
+  "trails_are_shown",
   look("#/store", async (page) => {
-    const rows = page.getByRole("region", { name: "Copies", exact: true }).getByRole("row");
+    const rows = page.getByRole("region", { name: "Trails", exact: true }).getByRole("row");
     await until(async () => (await rows.filter({ hasText: "of 256" }).count()) === 3, "each node shows its trail");
-    await until(async () => {
-      await fetch(`${first.url}/v1/call/user/ann/set_profile?ack=replica`, {
-        method: "POST",
-        headers: { "Content-Type": "application/json" },
-        body: '{"name": "Ann"}',
-      });
-      return (await rows.filter({ hasText: /\S+ \([\d,]+\)/ }).count()) === 1;
-    }, "the owner of that user shows its backups");
   }),
   PATIENCE,
 );

@@ -43,7 +43,7 @@ int bench_single(struct bench *b);
 int bench_batch(struct bench *b);
 int bench_memory(struct bench *b);
 int bench_durable(struct bench *b);
-int bench_replica(struct bench *b);
+int bench_trail(struct bench *b);
 int bench_cold(struct bench *b);
 int bench_join(struct bench *b);
 int bench_warm(struct bench *b);
@@ -60,7 +60,7 @@ int bench_http(struct bench *b);
 int bench_workers(struct bench *b);
 int bench_reload(struct bench *b);
 int bench_transactions(struct bench *b);
-/* The part of `replica` that has the runtime alone: the processor time of a record. */
+/* The part of `trail` that has the runtime alone: the processor time of a record. */
 int bench_runtime_trail(struct bench *b);
 
 /* What troupe-bench does when it is started by itself: as the echo server, and as the process that

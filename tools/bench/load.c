@@ -96,10 +96,7 @@ static void refill(struct load *l, struct slot *slot)
 /* Under the lock. */
 static void note_answer(struct load_answers *a, const struct troupe_call_result *r)
 {
-    if (r->status != TROUPE_OK || r->ack > TROUPE_ACK_DURABLE)
-        return;
-    a->at[r->ack]++;
-    a->unexpected += a->expected.len > 0 && !troupe_bytes_equal(a->expected, r->payload);
+    a->unexpected += r->status == TROUPE_OK && !troupe_bytes_equal(a->expected, r->payload);
 }
 
 static void on_answer(struct troupe_batch *batch, void *data)

@@ -25,10 +25,9 @@ double latencies_quantile_us(struct latencies *l, double quantile);
 /* Fills an empty batch; false: there is nothing more to send. Called by one thread at a time. */
 typedef bool (*load_fill_cb)(void *data, struct troupe_batch *batch);
 
-/* Counts of the answers with OK. To be read when the load has ended. */
+/* Counts the answers with OK and another payload than expected. Read it after the load. */
 struct load_answers {
-    uint64_t at[TROUPE_ACK_DURABLE + 1]; /* by the level that was reached */
-    struct troupe_bytes expected;        /* as their payload; empty: anything */
+    struct troupe_bytes expected;
     uint64_t unexpected;
 };
 

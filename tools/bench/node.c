@@ -26,8 +26,6 @@ enum {
     POPULATE_IN_FLIGHT = 8,
     GATHER_TIMEOUT_S = 60,
     BALANCE_TIMEOUT_S = 120,
-    PAIRS_TIMEOUT_S = 30,
-    PAIRS_CALLS = 1000,
     PARTITIONS = 4096,
 };
 
@@ -264,28 +262,6 @@ int node_await_balance(struct bench *b, struct node *nodes, unsigned n)
         sleep_s(0.02);
     }
     return bench_fail(b, "%u nodes are not balanced after %d s", n, BALANCE_TIMEOUT_S);
-}
-
-int node_await_pairs(struct bench *b, struct node *n, uint32_t entities)
-{
-    for (double until_s = now_s() + PAIRS_TIMEOUT_S; now_s() < until_s; sleep_s(0.02)) {
-        struct load_answers answers = {0};
-        struct every_call calls = {.entities = entities < PAIRS_CALLS ? entities : PAIRS_CALLS,
-                                   .batch = POPULATE_BATCH,
-                                   .method = troupe_bytes_of("set"),
-                                   .payload = SET_64,
-                                   .ack = TROUPE_ACK_REPLICA};
-        struct load *load = load_start(b, &(struct load_options){.client = n->client,
-                                                                 .in_flight = 1,
-                                                                 .fill = every_call_fill,
-                                                                 .data = &calls,
-                                                                 .answers = &answers});
-        if (load == NULL || load_finish(b, load) != 0)
-            return -1;
-        if (answers.at[TROUPE_ACK_REPLICA] == calls.entities)
-            return 0;
-    }
-    return bench_fail_with_log(b, n->log, "calls at level `replica` are still served as `durable`");
 }
 
 int node_wait_persisted(struct bench *b, struct node *n, double timeout_s)

@@ -39,8 +39,6 @@ int node_look(struct bench *b, struct node *n, struct node_figures *figures);
 int node_own_all(struct bench *b, struct node *n, struct node *other);
 /* Waits until each of the nodes knows all others, and owns what the ring proposes. */
 int node_await_balance(struct bench *b, struct node *nodes, unsigned n);
-/* Calls `set` on counters at level `replica` until a thousand replies in a row say that level. */
-int node_await_pairs(struct bench *b, struct node *n, uint32_t entities);
 /* Waits until everything is persisted and nothing is on its way to the store. */
 int node_wait_persisted(struct bench *b, struct node *n, double timeout_s);
 /* Calls `set` on every counter from 0 on, so that all are resident. flags: as troupe_batch_add. */

@@ -14,7 +14,7 @@ const struct benchmark BENCHMARKS[BENCHMARKS_N] = {
     {"batch", bench_batch, "64 calls per message, against an echo of the same size"},
     {"memory", bench_memory, "memory used by an idle entity"},
     {"durable", bench_durable, "committed calls, against the bare database"},
-    {"replica", bench_replica, "cost of the trail and of ack level replica; crash recovery"},
+    {"trail", bench_trail, "cost of the trail; crash recovery"},
     {"cold", bench_cold, "creating venues from real places on an empty node"},
     {"join", bench_join, "a third node joins two under load"},
     {"warm", bench_warm, "background loading of active entities after a node fails"},
@@ -46,12 +46,12 @@ static void print_help(void)
         "  --rounds N       repeat each measurement N times, 1 to %d (default: 5)\n"
         "  --seconds S      length of one measurement (default: 2)\n"
         "  --entities N     entities that calls are spread over (default: 100000)\n"
-        "  --clients N      clients for `batch`, `replica`, `ids` and `transactions`, 1 to %d\n"
+        "  --clients N      clients for `batch`, `trail`, `ids` and `transactions`, 1 to %d\n"
         "                   (default: 1)\n"
         "  --resident N     entities for `memory`, `join` and `warm` (default: 1000000)\n"
         "  --places FILE    TSV of places for `cold`, plain or .gz (default: gigbook's sample)\n"
         "  --rows TEXT      only the rows of `transactions` whose names contain TEXT;\n"
-        "                   for `replica`, `writes` or `kill`\n"
+        "                   for `trail`, `writes` or `kill`\n"
         "  --brief          skip the measurements that docs/performance.md does not show\n"
         "  --store URL      the node's store (default: a new SQLite file; `durable` also uses\n"
         "                   a private Postgres). The benchmark's data is not removed\n"

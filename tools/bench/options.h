@@ -23,7 +23,7 @@ struct options {
     const char *places;       /* TSV, perhaps gzipped */
     const char *dir;          /* where temporary data go */
     const char *store;        /* NULL: files and servers of our own */
-    const char *rows;         /* selects rows of `transactions` and `replica` */
+    const char *rows;         /* selects rows of `transactions` and `trail` */
     uint32_t rounds;
     double seconds;    /* of one window of measuring */
     uint32_t entities; /* that calls are spread over */

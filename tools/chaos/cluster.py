@@ -24,7 +24,7 @@ class Clients:
                  own=()):
         """form: of requests and replies; "json" is that of kinds.py."""
         self.record, self.violations, self.verdicts, self.served, self.failed, self.calls = record, [], [], {}, 0, 0
-        self.copied = 0  # replies at `replica`
+        self.replica_calls = 0  # counts only successful calls
         self.machine = machine
         self.process = machine.spawn(
             [os.path.join(programs, "troupe-chaos-clients"), ",".join(addresses), ",".join(loads),
@@ -42,7 +42,7 @@ class Clients:
                 continue
             if line["what"] == "calls":
                 self.failed += line["failed"]
-                self.copied += line["replica"]
+                self.replica_calls += line["replica"]
                 self.calls += line["ok"] + line["refused"] + line["failed"]
             if line["what"] == "violation":
                 self.violations.append(line)

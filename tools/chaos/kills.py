@@ -9,7 +9,7 @@ from nodes import RUN_FOLDER
 
 CONTAINER = "container"
 READY_S = 60
-COPIED_MIN = 60  # replies at `replica` before each kill: without them it would prove nothing
+REPLICA_CALLS_MIN = 60  # before each kill: without them it would prove nothing
 # In a row, of one guardian. It pauses for 1 s after the sixth, so that others take over, and ever longer after more.
 PROCESS_DEATHS_MAX = 6
 
@@ -71,22 +71,22 @@ def kill_faults(cluster, ttl_s):
             one("machine and a process killed", MACHINE, PROCESS, share=3)]
 
 
-def await_whole(play, copies):
-    """Returns whether all nodes run; with `copies`, also that replies say `replica` again."""
+def await_whole(play, has_acks):
+    """Returns whether all nodes run; with `has_acks`, also that calls at `replica` succeed again."""
     cluster, clients = play.cluster, play.cluster.clients
     if not cluster.wait(None, lambda: all(node.is_ready() for node in cluster.nodes), READY_S):
         play.fail("not all nodes are ready again after %d s" % READY_S)
-    before = clients.copied
-    if copies and not cluster.wait(None, lambda: clients.copied >= before + COPIED_MIN or play.is_broken(), READY_S):
-        play.fail("for %d s calls at `replica` were served as `durable`: faults would prove nothing" % READY_S)
+    wanted = clients.replica_calls + REPLICA_CALLS_MIN
+    if has_acks and not cluster.wait(None, lambda: clients.replica_calls >= wanted or play.is_broken(), READY_S):
+        play.fail("too few calls at `replica` succeeded in %d s: faults would prove nothing" % READY_S)
     return not play.is_broken()
 
 
-def kill_many(play, faults, kills, copies):
-    """The faults in their order, then by their shares, until so many processes and machines have died. copies: some
-    clients ask for `replica`."""
+def kill_many(play, faults, kills, has_acks):
+    """The faults in their order, then by their shares, until so many processes and machines have died. has_acks: the
+    load `acks` runs."""
     first, done = list(faults), 0
-    while done < kills and await_whole(play, copies):
+    while done < kills and await_whole(play, has_acks):
         possible = [fault for fault in faults if fault.is_possible()]
         if not possible:  # --faults has left only those of processes
             play.one(Kill("container killed", play.cluster, faults[0].in_a_row, [CONTAINER], 0))

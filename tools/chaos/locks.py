@@ -1,5 +1,4 @@
 """Long locks in PostgreSQL, alone and while a node is killed or stopped."""
-import json
 import os
 import random
 import shutil
@@ -25,20 +24,8 @@ class Lock(Fault):
     def __init__(self, cluster: Cluster, target: str, event: str) -> None:
         super().__init__(target + " locked" + EVENTS[event], self.lock, self.unlock, seconds=(13, 16), alone=True)
         self.cluster, self.target, self.event, self.lossless = cluster, target, event, event != MACHINE
-        self.saved: set[str] = set()  # nodes that were seen without a pending commit
-
-    def is_possible(self) -> bool:
-        """If the previous fault has killed a backup, its owner has the only copy of a change until a commit is retried.
-        Killing the owner's machine before that would be a double failure, which may lose the change."""
-        if self.event != MACHINE:
-            return True
-        report = self.cluster.troupe(self.cluster.nodes, "status", "--json").stdout
-        nodes = json.JSONDecoder().raw_decode(report)[0].get("nodes", []) if report.startswith("{") else []
-        self.saved |= {node["name"] for node in nodes if (node.get("status") or {}).get("saves_in_flight") == "0"}
-        return self.saved >= {node.name for node in self.cluster.nodes}
 
     def lock(self, dice: random.Random) -> str:
-        self.saved.clear()
         store = self.cluster.store
         self.session = store.machine.spawn([store.bin + "/psql", "-XAtq", "-v", "ON_ERROR_STOP=1", store.url()], log="locks",
                                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)

@@ -1,8 +1,7 @@
 """Judges the losses that the load `acks` reports (acks.c), by what has befallen whom, and when.
 
-The death of a process excuses nothing. A change at `memory` may be lost if its owner's machine died after it. A change at
-`replica` may be lost only if its backup died as well, and the cluster has said that it lost the partition's copies.
-Cuts and pauses count like deaths of machines, but one at a time they excuse nothing at `replica`."""
+The death of a process excuses nothing. A change at `memory` may be lost if its owner's machine died after it. Cuts and
+pauses count like deaths of machines. Nothing excuses the loss of a change that was asked for at `replica` or `durable`."""
 import collections
 import time
 
@@ -10,7 +9,7 @@ PROCESS, MACHINE = "process", "machine"
 AFTERMATH_S = 10  # of a fault that is no death: a node that was paused or cut off is evicted up to a lease later
 CLOCKS_S = 0.05  # the store's clock against the record's
 
-Harm = collections.namedtuple("Harm", "node what begin end sole")  # node None: any; sole: a cut or pause on its own
+Harm = collections.namedtuple("Harm", "node what begin end")  # node None: any
 
 
 class Judge:
@@ -19,7 +18,7 @@ class Judge:
     def __init__(self, wall_s):
         """wall_s: when the record began, since 1970."""
         self.wall_s, self.faults, self.ends, self.waiting = wall_s, [], {}, collections.deque()
-        self.deaths, self.excused = collections.Counter(), collections.Counter()
+        self.deaths, self.excused = collections.Counter(), 0
 
     @classmethod
     def of(cls, record):
@@ -42,15 +41,15 @@ class Judge:
             if fault.get("lossless"):
                 continue
             if fault.get("deaths"):
-                harms = [Harm(node, what, fault["t"], fault["done"], False) for node, what in fault["deaths"].items()]
+                harms = [Harm(node, what, fault["t"], fault["done"]) for node, what in fault["deaths"].items()]
             else:
                 end = self.ends.get(fault["id"], until) + AFTERMATH_S
-                harms = [Harm(node, MACHINE, fault["t"], end, fault.get("sole", False)) for node in fault["on"] or [None]]
+                harms = [Harm(node, MACHINE, fault["t"], end) for node in fault["on"] or [None]]
             yield from (harm for harm in harms if harm.begin <= until and harm.end >= since)
 
     def objection(self, loss):
         """Returns why the loss must not be; "": it may."""
-        if loss["ack"] == "durable":
+        if loss["ack"] != "memory":
             return "nothing excuses that"
         harms = list(self.harms(loss["newest"], loss["t"]))
         befell = lambda node: [harm for harm in harms if harm.node in (node, None)]
@@ -58,17 +57,7 @@ class Judge:
                   if int(change.get("at_ms", 0)) / 1000 - self.wall_s >= loss["newest"] - CLOCKS_S
                   and any(harm.what == MACHINE for harm in befell(change.get("previous", "")))]
         died = ", ".join("the %s of %s" % (harm.what, harm.node or "any node") for harm in harms) or "nothing"
-        if not claims:
-            return "its owner's machine has not died since, but " + died
-        if loss["ack"] == "memory":
-            return ""
-        if all(harm.sole for harm in harms):
-            return "nothing has died since, and cuts and pauses came one at a time"
-        both = [claim for claim in claims if (befell(claim["backup"]) if claim.get("backup") else
-                                              any(harm.node != claim["previous"] for harm in harms))]
-        if not both:
-            return "its backup has not died since, but " + died
-        return "" if any(claim.get("lost") for claim in both) else "the cluster has not said so, though there died " + died
+        return "" if claims else "its owner's machine has not died since, but " + died
 
     def verdicts(self):
         """Returns a text for each loss since the last time that must not be."""
@@ -80,10 +69,9 @@ class Judge:
                 wrong.append("%s (partition %d) has lost %d changes that were acknowledged at %s, the last at %.2f s: %s" % (
                     loss["entity"], loss["partition"], loss["changes"], loss["ack"], loss["newest"], why))
             else:
-                self.excused[loss["ack"]] += loss["changes"]
+                self.excused += loss["changes"]
         return wrong
 
     def summary(self):
         killed = "%d processes and %d machines were killed; " % (self.deaths[PROCESS], self.deaths[MACHINE])
-        return (killed if self.deaths else "") + "lost with their machines: %d changes at memory; with owner and backup: %d at replica" % (
-            self.excused["memory"], self.excused["replica"])
+        return (killed if self.deaths else "") + "lost with their machines: %d changes at memory" % self.excused

@@ -46,12 +46,12 @@ class Play:
             clients.violations.append({"load": "acks", "text": text})
             self.record.say("violation", load="acks", text=text)
 
-    def begin(self, fault, sole=False):
+    def begin(self, fault):
         Play.number += 1
         at = self.record.now()
         fault.id, fault.text = Play.number, fault.begin(self.dice)
         self.record.say("fault", t=at, id=fault.id, name=fault.name, text=fault.text, on=fault.on, skipped="",
-                        deaths=fault.deaths, done=round(self.record.now(), 4), sole=sole, lossless=fault.lossless)
+                        deaths=fault.deaths, done=round(self.record.now(), 4), lossless=fault.lossless)
         self.say(fault.text)
 
     def end(self, fault):
@@ -80,7 +80,7 @@ class Play:
             self.fail("%s: it has not become possible in %d s" % (fault.name, SERVED_S))
             return
         failed = self.cluster.clients.failed
-        self.begin(fault, sole=fault.silences)
+        self.begin(fault)
         if fault.lasting:
             seconds = self.served(self.mark())
             if seconds is not None and not self.cluster.wait(None, lambda: fault.may_end(fault), SERVED_S):

@@ -24,7 +24,7 @@ LOADS = {
     "sends": "messages between entities: each is executed once, in order",
     "watches": "topic events: in order, and none is missing",
     "bookings": "seats that many want: none is given away twice",
-    "acks": "changes that are not saved yet: none is lost with a process, none at replica with one machine",
+    "acks": "no change is lost with a process, and none at replica with any number of machines",
 }
 LEGEND = [("--hue-2", "a fault, until all clients are served again"), ("--hue-4", "… later than promised"),
           ("--bad", "a call that failed, a node that is down, a fault that was not survived, a broken promise"),

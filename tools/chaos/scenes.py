@@ -63,8 +63,8 @@ def of_kills(cluster):
 
 
 def of_cuts(cluster):
-    """A node stays away until the others have all its partitions. Back sooner, it would bring from its memory what a backup
-    has failed to write."""
+    """A node stays away until the others have all its partitions. Back sooner, it would save the changes in its memory,
+    which would hide a reply that was sent before its commit."""
     cuts = [f for f in faults.node_faults(cluster, TTL_S) + faults.network_faults(cluster, TTL_S) if f.silences]
     for cut in cuts:
         cut.may_end = lambda fault: cluster.store.owners().isdisjoint(fault.on)

@@ -10,13 +10,12 @@ target_link_libraries(cluster_sim PUBLIC project_messages shelf_messages gigbook
 foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop entity__stop_soon evict__flush save__output
     sending__flush sending__gives_up gate__post plans_note
     events__restart source__attach losses__add partition_drop_moved entity__start
-    record_write record_chain_add trail_put trail__flush trail__make trail__copy copies_take copies__outlive versions__lose partition_save
+    record_write trail_put trail__flush trail__make versions__lose
     interface_lists_parameters mixed_judge_unfit errands__take_code
     attempt__reserve plans_wake task_output_truncate tasks__conclude tasks__untrack tasks_take_replies
     stored_entries_save collections_add collections_write collections_undo collections_section collections_rewind
     collections_forget page_add entries__load entries__gap entities_resave
     cache_read cache_update collections_roll_back collections_reveal entity__forget_state entries__forget caching__touch
-    held_copy members_is_listed held__is_overtaken held__is_sealed held__is_saved held__is_for_this_run
     cluster_may_write doubt__begin lock_take_row lock_take_old_row lock_roll_back batch__seal batch__review
     errands__answered plans__new_send
     archive_finish archive_write

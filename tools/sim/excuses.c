@@ -8,7 +8,6 @@ const struct excuse_info excuse_infos[EXCUSES] = {
     [EXCUSE_EVICTED] = {"evicted alive", "paused or cut off"},
     [EXCUSE_OVERTAKEN] = {"recovery late", "after a takeover"},
     [EXCUSE_BLAMED] = {"blamed", "own C handler crashes"},
-    [EXCUSE_BOTH] = {"backup gone", "backup node also fails"},
     [EXCUSE_COMMITS] = {"commits lost", "the owner has died or unloaded the entity"},
     [EXCUSE_MESSAGES] = {"messages rolled back", "the owner has died or unloaded the entity"},
     [EXCUSE_TRANSACTIONS] = {"transactions lost whole", "The transaction is whole or gone"},

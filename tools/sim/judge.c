@@ -9,12 +9,12 @@
 #include "common/base/invariant.h"
 #include "common/base/name.h"
 #include "tools/sim/combined/combined.h"
-#include "tools/sim/copies.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/trails.h"
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/peek.h"
+#include "tools/sim/promises.h"
 #include "tools/sim/tasks/tasks.h"
 #include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workers/processes.h"
@@ -256,7 +256,7 @@ static bool continues(struct troupe_bytes old, struct troupe_bytes new)
     return old.len <= new.len && (old.len == 0 || memcmp(old.data, new.data, old.len) == 0);
 }
 
-/* Returns whether the row may be a record from before a failover, which a backup has written when
+/* Returns whether the row may be a record from before a failover, which a rescue has written when
  * the owner had gone on from the older state. */
 static bool is_revenant(struct world *w, const struct store_key *key)
 {
@@ -515,7 +515,7 @@ void judge_executed(struct run *run, const struct runtime_request *request, uint
         const struct owner *owner = &w->owners[pid];
         const struct store_key key = {.pid = pid, .kind = call->kind, .id = call->id};
         bool owns = owner->run_number == run->number && !run->ended;
-        promises_made(run, &key, call, result, owns && (n == 1 || owner->since_ns < since_ns));
+        promises_made(run, &key, result, owns && (n == 1 || owner->since_ns < since_ns));
         if (owns) {
             failover_answered(w, run, &key, request->rpc->client);
             journals_answered(run, &key);
@@ -558,18 +558,6 @@ static bool add_loss(struct history *h, uint64_t at_ns)
     return true;
 }
 
-/* Has a call at level replica count as a durable one, unless its copy may have been lost since. */
-static void trust_copies(const struct owner *owner, struct key *key)
-{
-    for (uint32_t i = 0; i < key->history.ops_n; i++) {
-        struct history_op *op = &key->history.ops[i];
-        if (op->begin_ns <= owner->uncopied_ns)
-            continue;
-        op->durable |= op->outcome == HISTORY_DONE && (key->copied >> i & 1) != 0;
-        op->binds |= (key->bound >> i & 1) != 0;
-    }
-}
-
 void judge_key(struct world *w, struct key *key)
 {
     const struct owner *owner = &w->owners[key->pid];
@@ -580,7 +568,6 @@ void judge_key(struct world *w, struct key *key)
         if (excuse_if(w, EXCUSE_TAKEOVER, at > key->born_ns) && !add_loss(h, at))
             break;
     }
-    trust_copies(owner, key);
     w->stats.keys++;
     w->stats.losses += h->losses_n;
     if (h->losses_n == HISTORY_LOSSES_MAX) { /* some are not known: no verdict */

@@ -6,9 +6,9 @@
 #include "node/entities/dedup/joint.h"
 #include "node/entities/entities_impl.h"
 #include "tools/sim/combined/combined.h"
-#include "tools/sim/copies.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/peek.h"
+#include "tools/sim/promises.h"
 
 enum { ACKS_MAX = 64 }; /* entities that are watched per run at a time */
 

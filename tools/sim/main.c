@@ -221,14 +221,12 @@ static bool read_option(int option, struct request *r)
     }
 }
 
-static void add_copies(struct world_stats *sum, const struct world_stats *s)
+static void add_trails(struct world_stats *sum, const struct world_stats *s)
 {
     sum->crashes += s->crashes;
     sum->recoveries += s->recoveries;
     sum->recovered += s->recovered;
     sum->torn += s->torn;
-    sum->replicated += s->replicated;
-    sum->no_room += s->no_room;
     sum->rescued += s->rescued;
     sum->awaited += s->awaited;
     sum->purged += s->purged;
@@ -236,14 +234,12 @@ static void add_copies(struct world_stats *sum, const struct world_stats *s)
         sum->lost[why] += s->lost[why];
 }
 
-static void print_copies(const struct world_stats *s)
+static void print_trails(const struct world_stats *s)
 {
-    printf("copies: %" PRIu64 " deaths, %" PRIu64 " inside a record; %" PRIu64
-           " recoveries of %" PRIu64 " records; %" PRIu64 " replies at replica, %" PRIu64
-           " copies without room, %" PRIu64 " rows rescued, %" PRIu64 " claims waited, %" PRIu64
-           " purges; entities behind:",
-           s->crashes, s->torn, s->recoveries, s->recovered, s->replicated, s->no_room, s->rescued,
-           s->awaited, s->purged);
+    printf("trails: %" PRIu64 " deaths, %" PRIu64 " inside a record; %" PRIu64
+           " recoveries of %" PRIu64 " records; %" PRIu64 " rows rescued, %" PRIu64
+           " claims waited, %" PRIu64 " purges; entities behind:",
+           s->crashes, s->torn, s->recoveries, s->recovered, s->rescued, s->awaited, s->purged);
     for (int why = LOSS_NONE + 1; why < LOSSES; why++)
         printf(" %" PRIu64 " %s%s", s->lost[why], loss_names[why], why + 1 < LOSSES ? "," : "\n");
 }
@@ -355,7 +351,7 @@ static int run(void *data)
         hash = (hash ^ w.hash) * UINT64_C(0x100000001B3);
         virtual_ns += w.now_ns - WORLD_BEGIN_NS;
         failed += !well;
-        add_copies(&sum, &w.stats);
+        add_trails(&sum, &w.stats);
         add_verdicts(&sum, &w.stats);
         if (options.plugin != NULL && (!r->quiet || !well))
             telling_print_line(&w, seed, stdout);
@@ -372,7 +368,7 @@ static int run(void *data)
     if (r->options.plugin != NULL && !r->quiet)
         plugin_print(r->options.plugin, stdout);
     if (r->options.plugin == NULL) {
-        print_copies(&sum);
+        print_trails(&sum);
         print_verdicts(&sum);
     }
     bool undecided = r->to > r->from && excuse_too_many_undecided(sum.undecided, sum.keys);

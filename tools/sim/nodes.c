@@ -5,7 +5,6 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/combined/combined.h"
-#include "tools/sim/copies.h"
 #include "tools/sim/faults/busy_loop.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/fatal_callbacks.h"
@@ -15,6 +14,7 @@
 #include "tools/sim/losses.h"
 #include "tools/sim/mutants/product.h"
 #include "tools/sim/peek.h"
+#include "tools/sim/promises.h"
 #include "tools/sim/rosters.h"
 #include "tools/sim/tasks/tasks.h"
 #include "tools/sim/wallets/wallets.h"
@@ -26,7 +26,6 @@ enum {
     BATCH_US_MAX = 300,
     ENTITIES_MAX = 5,
     MEMBERS_MIN = 32,
-    SMALL_COPIES_BYTES = 4000,
     SMALL_CACHE_BYTES = 4000, /* some dozen entries */
     MONO_BASE_S_MIN = 10000,  /* more than all standstills of a story together */
 };
@@ -69,7 +68,6 @@ void nodes_open(struct world *w, uint32_t nodes)
     list_init(&w->exchanges);
     list_init(&w->frames);
     w->nodes_n = nodes + 1; /* the last place is the twin's */
-    uint64_t zones = group_is_on(w, GROUP_REPLICAS) ? 1 + dice_below(&w->dice, 3) : 1;
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         struct node *n = &w->nodes[i];
         *n = (struct node){.w = w, .index = i, .is_twin = i == nodes};
@@ -83,8 +81,6 @@ void nodes_open(struct world *w, uint32_t nodes)
         n->wall_offset_ms = (int64_t)dice_below(&w->dice, 20000) - 10000;
         n->outage_grace_ms = OUTAGE_GRACE_MS >> dice_below(&w->dice, 2);
         n->outage_fence = dice_below(&w->dice, 6) == 0;
-        if (zones > 1)
-            snprintf(n->zone, sizeof n->zone, "z%c", (char)('0' + dice_below(&w->dice, zones)));
     }
 }
 
@@ -171,7 +167,6 @@ static void start(struct node *n)
         .address = n->client,
         .gossip_address = n->gossip,
         .peer_address = n->peer,
-        .zone = n->zone,
         .proof = proof,
         .incarnation = run->number,
         .seed = dice_throw(&w->dice),
@@ -212,8 +207,6 @@ static void start(struct node *n)
     wallets_configure(w, &config);
     processes_start(run, &config);
     trails_make(run, &config);
-    if (group_is_on(w, GROUP_REPLICAS) && dice_below(&w->dice, 5) == 0)
-        config.copies_bytes_max = 1 + dice_below(&w->dice, SMALL_COPIES_BYTES);
     int rc = runtime_open(&run->rt, &config, errmsg);
     INVARIANT(rc == 0);
     n->run = run;
@@ -469,7 +462,6 @@ static void collect(struct world *w, void *data)
         return;
     }
     records_collected(run);
-    promises_held(run);
     losses_collected(run);
     ports_let_out(run, run->fx.replies);
     bool has_effects = run->fx.replies != NULL || run->fx.store != NULL || run->fx.peers != NULL;

@@ -6,7 +6,6 @@
 #include "common/base/name.h"
 #include "node/entities/collections/entries.h"
 #include "node/entities/tasks/tasks.h"
-#include "node/replicas/held_impl.h"
 #include "node/runtime/runtime_impl.h"
 #include "proto/gossip.h"
 #include "proto/transaction.h"
@@ -165,7 +164,7 @@ bool peek_is_giving(const struct runtime *giver, uint32_t pid, const struct runt
 {
     for (uint32_t i = 0; giver != NULL && i < HANDOFFS_MAX; i++) {
         const struct handoff *h = handoff_at(&giver->handoffs, i);
-        if (h->phase != HANDOFF_COMMITTING || h->to_generation != peek_generation(taker) ||
+        if (h->phase != HANDOFF_COMMITTING || h->to_generation != taker->self.generation ||
             strcmp(members_node(&giver->members, h->node)->name, taker->self.config.name) != 0)
             continue;
         for (uint32_t k = 0; k < h->moves_n; k++) {
@@ -182,42 +181,6 @@ uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid)
     return ownership_is_held(&rt->ownership, pid) ? entry->epoch : entry->kept;
 }
 
-uint64_t peek_generation(const struct runtime *rt)
-{
-    return rt->self.generation;
-}
-
-uint64_t peek_held(const struct runtime *rt, const struct store_key *key, uint64_t epoch)
-{
-    const struct held_state *s = rt->held.state;
-    const struct backup_partition *g = s == NULL ? NULL : s->partitions[key->pid].epochs;
-    uint64_t hash = name_hash(key->kind, key->id);
-    for (; g != NULL; g = g->next) {
-        for (uint32_t i = 0; g->epoch == epoch && i <= g->mask; i++) {
-            for (const struct held_record *r = g->buckets[i]; r != NULL; r = r->next) {
-                if (r->hash == hash)
-                    return r->version;
-            }
-        }
-    }
-    return 0;
-}
-
-uint64_t peek_server(const struct runtime *rt)
-{
-    return rt->self.server;
-}
-
-uint64_t peek_held_epoch(const struct runtime *rt, uint32_t pid)
-{
-    const struct held_state *s = rt->held.state;
-    uint64_t epoch = 0;
-    for (const struct backup_partition *g = s == NULL ? NULL : s->partitions[pid].epochs; g != NULL;
-         g = g->next)
-        epoch = g->count > 0 && g->epoch > epoch ? g->epoch : epoch;
-    return epoch;
-}
-
 void peek_age_changes(struct runtime *rt, uint32_t seconds)
 {
     if (rt->entities.entries != NULL)
@@ -228,14 +191,6 @@ void peek_age_entity(struct runtime *rt, const struct store_key *key, uint32_t s
 {
     uint64_t then_ns = rt->fx.now.mono_ns - seconds * NS_PER_S;
     struct entity *e = peek_entity(rt, key);
-    struct held_state *s = rt->held.state;
     if (e != NULL && entity__is_clean(e) && e->dirty_ns != 0)
         e->dirty_ns = then_ns;
-    for (struct backup_partition *g = s == NULL ? NULL : s->partitions[key->pid].epochs; g != NULL;
-         g = g->next) {
-        if (g->round == NULL && g->count > 0) {
-            g->due = true;
-            held__look_in(&rt->held, 0);
-        }
-    }
 }

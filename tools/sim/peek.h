@@ -64,18 +64,10 @@ bool peek_is_giving(const struct runtime *giver, uint32_t pid, const struct runt
 
 /* Returns the epoch under which the run has the partition's entities; 0: it has none. */
 uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid);
-uint64_t peek_generation(const struct runtime *rt);
-/* Returns the store's server that the run believes. */
-uint64_t peek_server(const struct runtime *rt);
-/* Returns the highest epoch of the partition of which the run holds a record; 0: none. */
-uint64_t peek_held_epoch(const struct runtime *rt, uint32_t pid);
-/* Returns the version of an entity that the run holds as a backup of that epoch; 0: none. */
-uint64_t peek_held(const struct runtime *rt, const struct store_key *key, uint64_t epoch);
 
 /* Advances the clock by which the run forgets applied changes of collections. */
 void peek_age_changes(struct runtime *rt, uint32_t seconds);
-/* Sets the age of the entity's last commit. Also makes the run write the records that it holds for
- * that partition, as a backup does with old ones. */
+/* Sets the age of the entity's last commit. */
 void peek_age_entity(struct runtime *rt, const struct store_key *key, uint32_t seconds);
 
 #endif

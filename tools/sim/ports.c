@@ -5,7 +5,6 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/combined/combined.h"
-#include "tools/sim/copies.h"
 #include "tools/sim/mutants/wire.h"
 #include "tools/sim/workers/processes.h"
 #include "tools/sim/world.h"
@@ -13,9 +12,7 @@
 enum {
     LATE_MS_MAX = 2000,
     RESET_MS_MAX = 50,
-    TWICE_PER_MILLE = 60, /* of Copies */
     TRANSACTION_PER_MILLE = 10,
-    TWICE_SOON_MS_MAX = 500,
     STRAY_MS_MAX = 8000,
     SETTLE_S = 3600,
     SETTLE_ROUNDS_MAX = 100
@@ -227,11 +224,29 @@ static bool is_awaited(const struct exchange *x)
     return x->peer != NULL && !x->asker->dead;
 }
 
+/* Level replica means durable, and no reply reports it. */
+static void check_levels(struct world *w, const struct rpc_request *rpc,
+                         const struct rpc_reply *reply)
+{
+    for (size_t i = 0; i < reply->results_n; i++) {
+        const struct rpc_call *call = &rpc->calls[i];
+        const struct rpc_result *result = &reply->results[i];
+        if (result->status != TROUPE_OK || result->ack == TROUPE_ACK_DURABLE ||
+            (result->ack == TROUPE_ACK_MEMORY && call->ack == TROUPE_ACK_MEMORY))
+            continue;
+        world_fail(w, "%.*s/%.*s: %.*s asks for level %u, and is acknowledged at level %u",
+                   (int)call->kind.len, (const char *)call->kind.data, (int)call->id.len,
+                   (const char *)call->id.data, (int)call->method.len,
+                   (const char *)call->method.data, call->ack, result->ack);
+    }
+}
+
 static void answer_arrives(struct world *w, void *data)
 {
     struct exchange *x = data;
     if (x->answered != NULL) {
         if (x->error == 0) {
+            check_levels(w, &x->rpc, &x->request.reply);
             processes_decode_reply(w, &x->rpc, &x->request.reply, &x->arena);
             x->answered(x->data, x->ticket, &x->request.reply, x->let_out_ns);
         }
@@ -366,11 +381,6 @@ static bool is_peer_call(const struct rpc_request *rpc, const char *method)
            troupe_bytes_equal(rpc->calls[0].method, troupe_bytes_of(method));
 }
 
-bool ports_is_copy(const struct rpc_request *rpc)
-{
-    return rpc->calls_n == 1 && is_peer_call(rpc, "copy");
-}
-
 /* The messages of transactions also fail while the rest of the network is well. */
 static bool breaks_transaction(struct world *w, const struct rpc_request *rpc)
 {
@@ -378,16 +388,6 @@ static bool breaks_transaction(struct world *w, const struct rpc_request *rpc)
                    is_peer_call(rpc, "finish");
     return belongs && !w->quiet && group_is_on(w, GROUP_LINK_BREAKS) &&
            world_chance(w, TRANSACTION_PER_MILLE);
-}
-
-/* The protocol lets a Copy arrive twice, and after later ones. Nobody waits for the second. */
-static void send_twice(struct run *from, uint32_t to, const struct rpc_request *rpc)
-{
-    struct world *w = from->node->w;
-    struct exchange *x = exchange_new(w, to, rpc);
-    uint64_t most_ms = dice_below(&w->dice, 2) == 0 ? TWICE_SOON_MS_MAX : STRAY_MS_MAX;
-    x->asker = from;
-    exchange_at(x, w->now_ns + dice_below(&w->dice, most_ms * WORLD_MS), request_arrives);
 }
 
 void ports_send_peers(struct run *from, struct runtime_peer_request *peers)
@@ -407,13 +407,8 @@ void ports_send_peers(struct run *from, struct runtime_peer_request *peers)
         exchange_at(x, end < w->now_ns ? w->now_ns : end, deadline);
         if (!carry(w, from->node->index, to->index, &at))
             continue;
-        if (ports_is_copy(&p->rpc) && group_is_on(w, GROUP_LINK_BREAKS) && !w->quiet &&
-            world_chance(w, TWICE_PER_MILLE))
-            send_twice(from, to->index, &p->rpc);
         if (world_chance(w, w->break_per_mille) || breaks_transaction(w, &p->rpc))
             break_link(x, &at);
-        else if (w->now_ns < from->node->copies_late_until_ns && ports_is_copy(&p->rpc))
-            at += from->node->copies_late_ns;
         else
             at = in_order(w, from, to->index, at);
         if (at != UINT64_MAX)
@@ -429,7 +424,6 @@ void ports_let_out(struct run *run, struct runtime_request *replies)
         struct exchange *x = r->data;
         x->let_out_ns = run->node->w->now_ns;
         judge_executed(run, r, x->arrived_ns);
-        records_confirmed(run, r, x->arrived_ns);
     }
 }
 

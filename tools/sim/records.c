@@ -1,4 +1,4 @@
-/* See copies.h: records and rows as they are written, sent and confirmed. The linker leads the
+/* See promises.h: records and rows as they are written. The linker leads the
  * product's calls of record_write and trail_put through here, so that a run can also die in the
  * middle of them. */
 #include "tools/sim/records.h"
@@ -14,11 +14,9 @@
 #include "node/entities/persist/deletion.h"
 #include "node/rescue/rescue.h"
 #include "node/rescue/window.h"
-#include "peer.pb-c.h"
-#include "tools/sim/copies.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/trails.h"
-#include "tools/sim/peek.h"
+#include "tools/sim/promises.h"
 #include "tools/sim/wallets/wallets.h"
 
 static struct run *the_run; /* inside a step or a collect */
@@ -92,7 +90,7 @@ static size_t window_bit(struct troupe_bytes id, uint64_t version, struct troupe
 
 void records_made(const struct entities *es, const struct entity *e, const struct record *record)
 {
-    struct copies_judge *judge = the_run == NULL ? NULL : the_run->node->w->copies;
+    struct promises *judge = the_run == NULL ? NULL : the_run->node->w->promises;
     if (judge == NULL)
         return;
     struct arena arena;
@@ -105,24 +103,10 @@ void records_made(const struct entities *es, const struct entity *e, const struc
     arena_close(&arena);
 }
 
-int __real_trail__copy(struct entities *es, struct entity *e, const struct record_log *have,
-                       struct record *record, struct troupe_bytes *bytes);
-int __wrap_trail__copy(struct entities *es, struct entity *e, const struct record_log *have,
-                       struct record *record, struct troupe_bytes *bytes);
-
-int __wrap_trail__copy(struct entities *es, struct entity *e, const struct record_log *have,
-                       struct record *record, struct troupe_bytes *bytes)
-{
-    int rc = __real_trail__copy(es, e, have, record, bytes);
-    if (rc == 0)
-        records_made(es, e, record);
-    return rc;
-}
-
 static void check_window(struct world *w, const struct store_row *row)
 {
     size_t bit = window_bit(row->key.id, row->version, row->dedup);
-    if (w->copies != NULL && (w->copies->windows[bit / 8] >> bit % 8 & 1) == 0)
+    if (w->promises != NULL && (w->promises->windows[bit / 8] >> bit % 8 & 1) == 0)
         world_fail(w,
                    "%.*s/%.*s: the recorded request ids of version %" PRIu64 " are not the owner's",
                    (int)row->key.kind.len, (const char *)row->key.kind.data, (int)row->key.id.len,
@@ -141,22 +125,6 @@ static void check_log(struct record record)
     struct store_row row = rescue_row(&record);
     check_window(the_run->node->w, &row);
     arena_close(&arena);
-}
-
-void __real_record_chain_add(struct record_chain *c, uint8_t *buffer, const struct record *r,
-                             struct troupe_bytes bytes);
-void __wrap_record_chain_add(struct record_chain *c, uint8_t *buffer, const struct record *r,
-                             struct troupe_bytes bytes);
-
-void __wrap_record_chain_add(struct record_chain *c, uint8_t *buffer, const struct record *r,
-                             struct troupe_bytes bytes)
-{
-    struct record kept;
-    __real_record_chain_add(c, buffer, r, bytes);
-    if (!r->logged)
-        return;
-    record_chain_read(c, buffer, &kept);
-    check_log(kept);
 }
 
 /* ---- the trail ---- */
@@ -194,7 +162,7 @@ bool __wrap_trail_put(struct trail *t, trail_slot *slot, const struct record *re
 bool __wrap_trail_put(struct trail *t, trail_slot *slot, const struct record *record)
 {
     if (the_run != NULL && the_run->node->w->mutant == MUTANT_FREED_FIRST &&
-        record_earlier_len(record) == 0)
+        (!record->logged || record->earlier.len == 0))
         trail_drop(t, slot);
     if (the_run != NULL) {
         struct store_key key = key_of(record);
@@ -213,31 +181,26 @@ bool __wrap_trail_put(struct trail *t, trail_slot *slot, const struct record *re
 
 /* ---- the store ---- */
 
-static void note_release(struct run *run, const struct store_backup *b)
-{
-    struct world *w = run->node->w;
-    for (size_t i = 0; i < b->partitions_n; i++) {
-        struct seal *seal = &w->copies->seals[run->node->index][b->partitions[i].pid];
-        *seal = (struct seal){b->generation, b->partitions[i].epoch, w->timeline, w->now_ns};
-        if (excuse_if(w, EXCUSE_OLD_OWNER, failover_is_shaking(w)))
-            seal->epoch = 0;
-    }
-}
-
 static void asked(struct run *run, const struct store_request *r)
 {
     struct world *w = run->node->w;
-    if (r->op == STORE_BACKUP && r->u.backup.what == STORE_BACKUP_RELEASE)
-        note_release(run, &r->u.backup);
     size_t rows_n;
     const struct store_row *rows = disk_rows(r, &rows_n);
     for (size_t i = 0; i < rows_n; i++)
         sight(w, &rows[i].key, rows[i].epoch, rows[i].version, rows[i].state);
     struct noted *e = r->op == STORE_PURGE ? promises_note(w, &r->u.purge.key) : NULL;
     if (e != NULL) {
-        promises_void(e);
+        e->memory = 0;
         e->purging = e->top;
     }
+}
+
+void records_collected(struct run *run)
+{
+    if (run->node->w->promises == NULL)
+        return;
+    for (const struct store_request *r = run->fx.store; r != NULL; r = r->next)
+        asked(run, r);
 }
 
 static void check_stays_away(struct world *w, const struct store_row *row)
@@ -275,104 +238,4 @@ void records_committed(struct world *w, const struct store_request *r)
         e->purged = e->purging;
         w->stats.purged++;
     }
-}
-
-/* ---- backups ---- */
-
-static Troupe__Peer__Copy *unpack_copy(const struct rpc_request *rpc)
-{
-    struct troupe_bytes payload = rpc->calls[0].payload;
-    Troupe__Peer__Copy *copy = troupe__peer__copy__unpack(NULL, payload.len, payload.data);
-    INVARIANT(copy != NULL);
-    return copy;
-}
-
-/* Reads the record at *at, and goes behind it. False: there are no more. */
-static bool next_record(const Troupe__Peer__Copy *copy, size_t *at, struct record *r)
-{
-    if (*at == copy->records.len)
-        return false;
-    size_t len = record_read(troupe_bytes(copy->records.data + *at, copy->records.len - *at), r);
-    INVARIANT(len > 0);
-    *at += len;
-    return true;
-}
-
-static void sent(struct world *w, const struct rpc_request *rpc)
-{
-    Troupe__Peer__Copy *copy = unpack_copy(rpc);
-    struct record r;
-    for (size_t at = 0; next_record(copy, &at, &r);) {
-        struct store_key key = key_of(&r);
-        sight(w, &key, r.epoch, r.version, r.state);
-        wallets_recorded(w, &key, r.state);
-    }
-    troupe__peer__copy__free_unpacked(copy, NULL);
-}
-
-void records_collected(struct run *run)
-{
-    if (run->node->w->copies == NULL)
-        return;
-    for (const struct runtime_peer_request *p = run->fx.peers; p != NULL; p = p->next) {
-        if (ports_is_copy(&p->rpc))
-            sent(run->node->w, &p->rpc);
-    }
-    for (const struct store_request *r = run->fx.store; r != NULL; r = r->next)
-        asked(run, r);
-}
-
-static bool is_refused(const Troupe__Peer__Copied *answer, const struct record *r)
-{
-    for (size_t i = 0; i < answer->n_sealed; i++) {
-        if (answer->sealed[i]->pid == r->pid && answer->sealed[i]->epoch >= r->epoch)
-            return true;
-    }
-    return answer->full;
-}
-
-static void confirmed(struct run *run, const struct record *r, uint64_t since_ns)
-{
-    struct world *w = run->node->w;
-    const struct seal *seal = &w->copies->seals[run->node->index][r->pid];
-    struct run_name name = {node_name(run->node), peek_generation(run->rt)};
-    struct store_key key = key_of(r);
-    if (seal->generation == name.generation && seal->at_ns < since_ns && r->epoch <= seal->epoch &&
-        !excuse_if(w, EXCUSE_OLD_OWNER, seal->timeline != w->timeline))
-        world_fail(w,
-                   "%s has released epoch %" PRIu64 " of partition %u, and confirms a record of "
-                   "epoch %" PRIu64,
-                   run->node->client, seal->epoch, r->pid, r->epoch);
-    /* Only if this Copy is the last thing that the run has been given. */
-    uint64_t held = since_ns == w->now_ns && run->stepped_ns == w->now_ns
-                        ? peek_held_epoch(run->rt, r->pid)
-                        : 0;
-    if (r->epoch < held)
-        world_fail(w,
-                   "%s holds epoch %" PRIu64
-                   " of partition %u, and confirms a record of epoch %" PRIu64,
-                   run->node->client, held, r->pid, r->epoch);
-    struct noted *e = promises_note(w, &key);
-    if (e != NULL)
-        e->arrivals[e->arrivals_n++ % ARRIVALS_KEPT] = (struct arrival){name, r->version};
-}
-
-void records_confirmed(struct run *run, const struct runtime_request *request, uint64_t since_ns)
-{
-    const struct rpc_result *result = &request->reply.results[0];
-    if (!ports_is_copy(request->rpc) || request->reply.results_n != 1 ||
-        result->status != TROUPE_OK)
-        return;
-    Troupe__Peer__Copy *copy = unpack_copy(request->rpc);
-    Troupe__Peer__Copied *answer =
-        troupe__peer__copied__unpack(NULL, result->payload.len, result->payload.data);
-    INVARIANT(answer != NULL);
-    run->node->w->stats.no_room += answer->full != 0;
-    struct record r;
-    for (size_t at = 0; next_record(copy, &at, &r);) {
-        if (!is_refused(answer, &r))
-            confirmed(run, &r, since_ns);
-    }
-    troupe__peer__copy__free_unpacked(copy, NULL);
-    troupe__peer__copied__free_unpacked(answer, NULL);
 }

@@ -1,4 +1,4 @@
-/* The entry to records.c for wrappers of the product. They cannot include copies.h: the world's
+/* The entry to records.c for wrappers of the product. They cannot include promises.h: the world's
  * names clash with the product's. */
 #ifndef TROUPE_TOOLS_SIM_RECORDS_H
 #define TROUPE_TOOLS_SIM_RECORDS_H

@@ -3,14 +3,14 @@
 #include "tools/sim/combined/combined.h"
 #include "tools/sim/combined/history.h"
 #include "tools/sim/combined/indexes/indexes.h"
-#include "tools/sim/copies.h"
 #include "tools/sim/faults/ending.h"
 #include "tools/sim/faults/false_owners.h"
 #include "tools/sim/faults/lasting_cuts.h"
-#include "tools/sim/faults/pair_deaths.h"
+#include "tools/sim/faults/strikes.h"
 #include "tools/sim/faults/trails.h"
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/peek.h"
+#include "tools/sim/promises.h"
 #include "tools/sim/tasks/tasks.h"
 #include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workloads/accounts.h"
@@ -68,17 +68,14 @@ bool story_is_served(const struct world *w, uint32_t pid)
 
 /* Returns whether all unserved partitions are held by a dead recovery, and a node has started too
  * recently to know that it is dead. Fatal callbacks and slow stops restart nodes during the calm.
- * Nodes see a hold only after the partition's backup has written, which a fault can delay too.
  * A handoff shows that the ring has changed, so that another node may have begun to watch. */
 static bool is_watching_dead_holds(const struct world *w)
 {
     bool held = false;
-    bool recent = w->copies != NULL && w->now_ns < w->copies->unlocked_ns + DEAD_HOLD_S * WORLD_S;
-    recent |= w->now_ns < w->handed_off_ns + DEAD_HOLD_S * WORLD_S;
+    bool recent = w->now_ns < w->handed_off_ns + DEAD_HOLD_S * WORLD_S;
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         const struct run *run = w->nodes[i].run;
         recent |= run != NULL && w->now_ns < run->started_ns + DEAD_HOLD_S * WORLD_S;
-        recent |= w->now_ns < w->nodes[i].rescues_fail_until_ns + DEAD_HOLD_S * WORLD_S;
     }
     for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
         if (story_is_served(w, pid))
@@ -175,7 +172,7 @@ bool story_tell(struct world *w, const struct world_options *options)
         calm_down(w);
     if (!w->failed && group_is_on(w, GROUP_LASTING_CUTS)) {
         /* The cut must be the only fault, and a row lock can outlast the others. */
-        while (!w->failed && w->copies != NULL && w->copies->rows_locked)
+        while (!w->failed && w->promises != NULL && w->promises->rows_locked)
             world_run(w, w->now_ns + LOOK_MS * WORLD_MS);
         lasting_cuts_run(w);
         calm_down(w);

@@ -8,9 +8,9 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/combined/combined.h"
-#include "tools/sim/copies.h"
 #include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/journals/journals.h"
+#include "tools/sim/promises.h"
 #include "tools/sim/tasks/tasks.h"
 #include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workers/processes.h"

@@ -36,7 +36,8 @@
  *     its reader allows (watchers.c);
  *   - never may both the tables and Troupe change an entity, and no write of either is lost
  *     (keepers.h);
- *   - a process that is killed loses nothing, and a machine nothing at level replica (copies.h);
+ *   - a process that is killed loses nothing (promises.h);
+ *   - a call that asks for level replica or durable is acknowledged as durable (ports.c);
  *   - a transaction takes effect in all of its entities or in none (wallets/README.md);
  *   - the features keep their guarantees when one entity uses them all (combined/README.md);
  *   - no slot is booked twice, no booking that was acknowledged is gone;
@@ -178,11 +179,8 @@ struct node {
     bool is_twin; /* bears the name of node 0 */
     uint32_t outage_grace_ms;
     bool outage_fence;
-    char zone[8];
     struct run *recovering;  /* the run whose crash recovery is under way; NULL: none */
     bool waits_for_recovery; /* the next run starts after the crash recovery */
-    uint64_t copies_late_ns, copies_late_until_ns; /* Copies take so much longer, until then */
-    uint64_t rescues_fail_until_ns;                /* the store takes none of its rescues before */
 };
 
 /* ---- the store ---- */
@@ -210,9 +208,8 @@ struct owner {
     /* Its owner until a failover lost that: it may not know yet. */
     uint64_t displaced, displaced_until_ns; /* by its run; 0: nobody */
     bool undone;                            /* and nobody who is there has it since then */
-    uint64_t waiter; /* it, while it can claim it again, and has all that it had in memory */
-    /* When a reply at level replica, or a killed process, could last lose changes without fault. */
-    uint64_t uncopied_ns, unsure_ns;
+    uint64_t waiter;    /* the displaced run, while it can claim again and keep its memory */
+    uint64_t unsure_ns; /* when a killed process could last lose changes without fault */
 };
 
 /* The row of an entity, and who could write it again if a failover lost the last commits. */
@@ -235,7 +232,6 @@ struct key {
     uint64_t born_ns, last_value;
     struct history history; /* its losses: of commits only, until it is judged */
     struct watch watch;
-    uint64_t copied, bound; /* bits of its ops: acknowledged at level replica; asked for at it */
 };
 
 struct booking {
@@ -290,8 +286,6 @@ enum loss {
     LOSS_BLAMED,    /* the entity has ended the process */
     /* At any level; counts what a failover finds unsaved, of which most is saved later. */
     LOSS_FAILOVER,
-    /* At level replica: */
-    LOSS_BOTH, /* the backup has died or lost its lease, too */
     LOSSES,
 };
 
@@ -310,9 +304,8 @@ struct world_stats {
     uint64_t taken, given_back;
     uint64_t retaken, conflicts; /* outcomes of takes that a failover had lost */
     uint64_t recoveries, recovered,
-        torn;                     /* trails written, their records; deaths inside a record */
-    uint64_t replicated, no_room; /* replies at level replica; Copies that found no room */
-    uint64_t rescued, awaited;    /* rows written in another's name; claims that have waited */
+        torn;                  /* trails written, their records; deaths inside a record */
+    uint64_t rescued, awaited; /* rows written in another's name; claims that have waited */
     uint64_t purged;
     uint64_t partial_renewals, roster_resets; /* answers that omit a row; wrong digests */
     uint64_t excused[EXCUSES], synchronous_failovers;
@@ -406,7 +399,7 @@ struct world {
     struct planners *planners;
     struct watchers *watchers;
     struct traps *traps;
-    struct copies_judge *copies; /* NULL: the story has neither trails nor backups */
+    struct promises *promises;   /* NULL: the story has no trails */
     struct keepers *keepers;     /* NULL: the story has none */
     struct processes *processes; /* NULL: the story has no workers */
     struct projects *projects;   /* NULL: the story has no tasks */
@@ -514,7 +507,6 @@ void ports_forget(struct run *run);                                   /* it has 
 void ports_settle(struct run *run);                                   /* before it is closed */
 void ports_free_dead(struct run *run); /* the run's runtime is closed */
 void ports_drop_frames(struct runtime_frame *frames);
-bool ports_is_copy(const struct rpc_request *rpc);
 void ports_close(struct world *w);
 
 /* ---- disk.c ---- */
@@ -585,6 +577,9 @@ bool failover_is_settled(struct world *w, char why[64]);
 /* ---- clients.c ---- */
 void clients_open(struct world *w);
 void clients_close(struct world *w);
+/* Draws the level of a call that need not be durable. It is sometimes `replica` in stories with
+ * trails, whose strikes aim at owners. */
+enum troupe_ack clients_draw_ack(struct world *w);
 /* A call of a ledger, as those in batches.c do it, too. */
 struct ledger_op {
     struct key *key;
@@ -621,8 +616,6 @@ void faults_open(struct world *w);
 void faults_end(struct world *w);
 /* Starts what is down. */
 void faults_restart(struct world *w);
-/* Cuts one direction between two nodes, for so long. */
-void faults_cut(struct world *w, const struct node *from, const struct node *to, uint64_t ns);
 
 /* ---- story.c ---- */
 /* Opens the world and tells the story of a seed; false: a promise was broken. */

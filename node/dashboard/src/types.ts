@@ -71,11 +71,7 @@ export interface NodeStatus {
 export interface NodeCopies {
   trail_bytes?: Big;
   trail_bytes_max?: Big;
-  replica_replies?: Big;
-  replica_as_durable?: Big;
   partitions_awaited?: number;
-  held_bytes?: Big;
-  peers?: { node: string; partitions?: number }[];
 }
 
 export interface Member {
@@ -107,7 +103,6 @@ export interface Ring {
   owner?: number[];
   epoch?: Big[];
   proposed?: number[];
-  backup?: number[];
 }
 
 export interface TransferBatch {
@@ -131,7 +126,6 @@ export interface Transfers {
 }
 
 export interface OwnerChange {
-  lost?: boolean;
   epoch?: Big;
   owner?: string;
   previous?: string;
@@ -265,8 +259,6 @@ export interface Inspect {
   owner_address?: string;
   epoch?: number;
   proposed?: string;
-  backup?: string;
-  paired?: string;
   phase?: string;
   version?: number;
   saved_version?: number;

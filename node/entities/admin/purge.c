@@ -5,7 +5,6 @@
 
 #include "inventory.pb-c.h"
 #include "node/entities/collections/entries.h"
-#include "node/entities/copies/copies_impl.h"
 #include "node/entities/locks/locks.h"
 #include "node/kinds/failures.h"
 #include "node/kinds/policy_record.h"
@@ -317,7 +316,7 @@ static bool must_wait(struct entities *es, struct message *m, struct entity *e)
     }
     unsigned waits = e == NULL ? partition__waits(es, m->pid) : entity__waits(es, e);
     if (free_purge(es) != NULL && (waits & input_stopped_by[INPUT_PURGE]) == 0 &&
-        (e == NULL || (!copies__holds_purge(es, e) && entity__pending(e, PENDING_FOR_PURGE) == 0)))
+        (e == NULL || entity__pending(e, PENDING_FOR_PURGE) == 0))
         return false;
     if (e != NULL && e->in_transaction)
         e->extra->lock->delays_purge = true;

@@ -6,8 +6,7 @@
  *
  * No late write may restore the entity. A purge waits for a save in flight. The store may still
  * execute a save of unknown outcome, so purges are refused for DOUBT_MS after such a save. The
- * epoch fences other nodes' saves. A record that a backup may hold is saved first, so that the
- * purge mark also fences a late write of that record.
+ * epoch fences other nodes' saves.
  *
  * No late purge may delete the entity's successor. After a purge of unknown outcome, the entity is
  * not loaded under the same epoch for DOUBT_MS. Its calls wait, or are refused at their deadlines.

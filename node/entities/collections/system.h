@@ -3,7 +3,7 @@
  *
  * The data itself stays in memory, with its *owner*. An owner notes what has changed. Just before a
  * row, record, image or savepoint is made, system__write lets it write those changes as entries. So
- * they share the row's commit, trail, backups, rollback and purge, like those of any collection.
+ * they share the row's commit, trail, rollback and purge, like those of any collection.
  *
  * An entity whose row announces such entries is *partial* until all of them are read, and runs
  * nothing meanwhile (WAIT_PLANS). It can be saved or moved, with its entries unchanged.

@@ -60,8 +60,7 @@ static void reply_again(struct troupe_ctx *ctx, const struct dedup_reply *reply)
 {
     enum troupe_status status = (enum troupe_status)reply->status;
     ctx->m->durable = reply->durable;
-    ctx->m->unsure |= ctx->e->has_copy; /* the change may outlive the version that is waited for */
-    if (reply->status == DEDUP_OWED)    /* not UNKNOWN: clients would go on trying */
+    if (reply->status == DEDUP_OWED) /* not UNKNOWN: clients would go on trying */
         context__fail(ctx, TROUPE_ALREADY_EXISTS,
                       "this request was executed but never answered: the entity has since stopped, "
                       "or had too many deferred replies. Read the state before trying again");

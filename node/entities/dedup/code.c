@@ -108,9 +108,8 @@ static uint8_t *put_changes(uint8_t *out, const struct dedup *d, struct dedup_ma
     return put_entries(out, d, mark.end > d->head ? mark.end : d->head, true);
 }
 
-__attribute__((flatten)) bool dedup_record(struct dedup *d, enum dedup_log log,
-                                           const struct record_log *have, struct arena *arena,
-                                           struct record *record)
+__attribute__((flatten)) bool dedup_record(struct dedup *d, const struct record_log *have,
+                                           struct arena *arena, struct record *record)
 {
     record->logged = d != NULL && have != NULL && d->n >= LOG_ENTRIES_MIN;
     if (!record->logged) {
@@ -119,7 +118,7 @@ __attribute__((flatten)) bool dedup_record(struct dedup *d, enum dedup_log log,
     }
     _Static_assert(WIRE_SHORT_BYTES_MAX + WINDOW_ENTRY_BYTES_MAX <= 2 * ENTRY_BYTES,
                    "an added entry takes at most twice its size in the block");
-    struct dedup_mark mark = have->len == 0 ? (struct dedup_mark){0} : d->marks[log];
+    struct dedup_mark mark = have->len == 0 ? (struct dedup_mark){0} : d->mark;
     size_t most =
         2 * (size_t)(d->end - mark.end) + (size_t)d->holes / ENTRY_BYTES * WIRE_SHORT_BYTES_MAX;
     uint8_t *header = arena_alloc(arena, HEADER_BYTES + REPLY_BYTES + most);
@@ -132,7 +131,7 @@ __attribute__((flatten)) bool dedup_record(struct dedup *d, enum dedup_log log,
     record->earlier_place = 0;
     record->changes = troupe_bytes(changes, (size_t)(put_changes(changes, d, mark) - changes));
     INVARIANT(record->changes.len <= most);
-    d->marks[log] = (struct dedup_mark){d->end, d->removed};
+    d->mark = (struct dedup_mark){d->end, d->removed};
     return true;
 }
 
@@ -145,10 +144,10 @@ size_t dedup_record_room(const struct dedup *d)
     return HEADER_BYTES + REPLY_BYTES + d->capacity + growth;
 }
 
-void dedup_restart_log(struct dedup *d, enum dedup_log log)
+void dedup_restart_log(struct dedup *d)
 {
     if (d != NULL)
-        d->marks[log].end = 0;
+        d->mark.end = 0;
 }
 
 /* ---- reading ---- */

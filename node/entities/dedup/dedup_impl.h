@@ -59,7 +59,7 @@ struct dedup {
     uint32_t end;            /* bytes of the block in use, including holes */
     uint32_t capacity;       /* bytes allocated for the block */
     uint32_t removed;        /* 1 + the offset of the latest hole; 0: none */
-    struct dedup_mark marks[DEDUP_LOGS];
+    struct dedup_mark mark;
     _Alignas(ENTRY_ALIGN) uint8_t block[];
 };
 
@@ -73,14 +73,12 @@ static inline uint32_t dedup__offset(const struct dedup *d, const struct entry *
     return (uint32_t)((const uint8_t *)e - d->block);
 }
 
-/* Restarts the logs that contain the entry at this offset, because the entry is being modified.
- * Offset 0 restarts all logs. */
+/* Restarts the log if it contains the entry at this offset, because the entry is being modified.
+ * Offset 0 always restarts it. */
 static inline void dedup__modify(struct dedup *d, uint32_t at)
 {
-    for (size_t i = 0; i < DEDUP_LOGS; i++) {
-        if (at < d->marks[i].end)
-            d->marks[i].end = 0;
-    }
+    if (at < d->mark.end)
+        d->mark.end = 0;
 }
 
 /* Iterates over the entries, skipping holes. */

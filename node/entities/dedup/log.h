@@ -11,17 +11,14 @@
 #include "common/base/record.h"
 #include "node/entities/dedup/dedup.h"
 
-/* Each destination has its own log. */
-enum dedup_log { DEDUP_LOG_TRAIL, DEDUP_LOG_BACKUP, DEDUP_LOGS };
-
 /* Sets the record's window, in the arena: the whole window if it is small or `have` is NULL, else
- * the changes since the last call. `have` is the log that the destination has; an empty one starts
+ * the changes since the last call. `have` is the log that the trail has; an empty one starts
  * the log over. Returns false if out of memory. */
-bool dedup_record(struct dedup *d, enum dedup_log log, const struct record_log *have,
-                  struct arena *arena, struct record *record);
+bool dedup_record(struct dedup *d, const struct record_log *have, struct arena *arena,
+                  struct record *record);
 /* Estimates how many bytes the window will need in the trail. Accepts NULL. */
 size_t dedup_record_room(const struct dedup *d);
-/* Starts the log over, because the last record did not reach its destination. Accepts NULL. */
-void dedup_restart_log(struct dedup *d, enum dedup_log log);
+/* Starts the log over, because the last record did not reach the trail. Accepts NULL. */
+void dedup_restart_log(struct dedup *d);
 
 #endif

@@ -2,7 +2,6 @@
  * when they come later than that. */
 #include <stdlib.h>
 
-#include "node/entities/copies/copies_impl.h"
 #include "node/entities/dedup/overflow.h"
 #include "node/entities/dedup/scope.h"
 #include "node/entities/deferred/deferred.h"
@@ -128,7 +127,7 @@ bool deferred__joins(struct entities *es, struct entity *e, struct message *m)
         wait(es, l, m);
         return true;
     }
-    copies__want(es, e, m->ack); /* the answer was given when nobody had asked for that */
+    save__meet(es, e, m->ack); /* the answer was given when nobody had asked for that */
     answer(es, e, l, m, e->version);
     if (l->coming_n == 0)
         deferred__free(e, l);
@@ -194,7 +193,7 @@ static uint64_t settle(struct troupe_ctx *ctx, bool changed)
     }
     if (!changed && remembered && !e->tabled)
         save__changed(es, e, wanted);
-    copies__want(es, e, ack);
+    save__meet(es, e, ack);
     return version;
 }
 

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 
 #include "common/base/query_name.h"
-#include "node/entities/copies/copies_impl.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/policy/guard.h"
 #include "node/entities/run/provenance.h"
@@ -20,7 +19,6 @@ struct question {
     struct worker_entity *worker_entity; /* of the entity that asks; NULL: it has ended */
     uint64_t errand, number;             /* by which the worker knows both */
     uint64_t version;                    /* of the asking entity, which is to be saved before */
-    uint64_t copied;                     /* version that is to be at its backup before, or saved */
     struct attempt *attempt;             /* set instead of worker_entity while a task asks */
     uint64_t asking_call;                /* the `random` of the call that asks; 0: unknown */
     uint64_t place;                      /* of that call in its errand; UINT64_MAX: unknown */
@@ -34,8 +32,7 @@ struct question {
 
 static bool may_leave(const struct question *q)
 {
-    return q->version <= q->worker_entity->e->saved &&
-           copies__is_safe(q->worker_entity->e, q->copied);
+    return q->version <= q->worker_entity->e->saved;
 }
 
 static void free_question(struct entities *es, struct question *q)
@@ -284,7 +281,6 @@ bool errands__asks(void *entities, struct errand *r, uint64_t number, struct jso
     a->questions_n++;
     q->errand = r->number;
     q->version = a->e->durable;
-    q->copied = copies__wanted(a->e);
     bool good = read_question(q, a->e->hash, s);
     if (!good || !inherit(es, q) || !is_allowed(es, q) || !convert(es, q)) {
         free_question(es, q);

@@ -3,7 +3,7 @@
  * results or none.
  *
  * The node first tries the whole batch and undoes it. Then each call runs on the usual path, all in
- * one step, so that no save, trail record or backup sees a part of the batch. The calls of a
+ * one step, so that no save or trail record sees a part of the batch. The calls of a
  * rejected batch stay in the mailbox, and go to the worker again without batching. */
 #include "node/entities/dedup/trial.h"
 #include "node/entities/errands/errand.h"

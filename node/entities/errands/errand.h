@@ -384,7 +384,7 @@ bool errands__task_asks(struct entities *es, struct attempt *a, uint64_t number,
 void errands__forget_task_questions(struct entities *es, struct attempt *a);
 /* Returns whether errands__send_questions has work. */
 bool errands__have_questions(const struct entities *es);
-/* Sends the questions whose entity's earlier changes are now saved or replicated. Frees unsent
+/* Sends the questions whose entity's earlier changes are now saved. Frees unsent
  * questions whose errand has ended. */
 void errands__send_questions(struct entities *es);
 /* Cancels the entity's questions. Answers that arrive later are discarded. */

@@ -2,7 +2,6 @@
  * too often is left alone for a while, longer each time. */
 #include <stdio.h>
 
-#include "node/entities/copies/copies_impl.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/run/results.h"
 #include "node/entities/tables/tables_in.h"
@@ -87,7 +86,7 @@ void entity__damaged(struct entities *es, struct entity *e, const char *why)
     results__note_crash(es, e, "load", why);
     if (!note(es, e, why, true))
         e->extra->damaged = true;
-    save__abort_gate(es, e, copies__offered(e), TROUPE_DATA_LOSS, MAY_HAVE_RUN(NODE),
+    save__abort_gate(es, e, 0, TROUPE_DATA_LOSS, MAY_HAVE_RUN(NODE),
                      "the entity's stored data is damaged; see the log. Nothing is overwritten");
     entity__begin_anew(es, e);
 }
@@ -98,7 +97,7 @@ void entity__outgrown(struct entities *es, struct entity *e)
     log_add(es->fx, RUNTIME_ERROR,
             "an entity's state is too large to be saved: reverting to the last saved state",
             "entity", entity__name(es, e), NULL);
-    save__abort_gate(es, e, copies__offered(e), TROUPE_RESOURCE_EXHAUSTED, NOT_STARTED(NODE),
+    save__abort_gate(es, e, 0, TROUPE_RESOURCE_EXHAUSTED, NOT_STARTED(NODE),
                      "the state of the entity would be too large to be saved");
     entity__begin_anew(es, e);
 }

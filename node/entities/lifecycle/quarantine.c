@@ -1,5 +1,5 @@
 /* Entities that have crashed start anew, or are left alone for a while. */
-#include "node/entities/copies/copies_impl.h"
+#include "node/entities/entities_impl.h"
 
 void entity__leave_alone(struct entities *es, struct entity *e)
 {
@@ -12,8 +12,6 @@ void entity__leave_alone(struct entities *es, struct entity *e)
 void entity__crash_settle(struct entities *es, struct entity *e)
 {
     INVARIANT(e->phase == ENTITY_CRASHED && e->saving == 0);
-    if (copies__save_record(es, e))
-        return;
     struct entity_extra *x = e->extra;
     if (x == NULL || !x->quarantine) {
         entity__load(es, e);
@@ -27,8 +25,6 @@ void entity__begin_anew(struct entities *es, struct entity *e)
 {
     if (!entity__is_clean(e) || e->transient) /* watchers may have heard of what is lost now */
         view__reset(es, e);
-    if (e->has_copy)
-        copies__outlive(es, e);
     entity__forget_state(es, e, TROUPE_STOP_CRASH);
     entity__move(es, e, ENTITY_CRASHED);
     if (e->saving == 0)

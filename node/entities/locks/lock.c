@@ -4,13 +4,12 @@
 
 #include "common/base/utf8.h"
 #include "node/entities/collections/entries_read.h"
-#include "node/entities/copies/copies_impl.h"
-#include "node/entities/copies/trail.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tasks/tasks_impl.h"
+#include "node/entities/trail/trail.h"
 
 /* ---- beginning ---- */
 
@@ -151,7 +150,7 @@ void lock__lose(struct entities *es, struct entity *e)
 
 void lock__queue_save(struct entities *es, struct entity *e)
 {
-    bool is_urgent = e->durable > e->saved || copies__is_due(e);
+    bool is_urgent = e->durable > e->saved;
     if (entity__is_clean(e) || e->undecided ||
         (e->queue != QUEUE_NONE && (!is_urgent || e->queue == QUEUE_DURABLE)))
         return;

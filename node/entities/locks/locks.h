@@ -1,8 +1,8 @@
 /* The entities' side of transactions. node/transactions decides, and its README has the protocol.
  *
  * A *participant* is one callback of one entity in a transaction. It locks the entity, takes a
- * savepoint, and runs as any callback does. Its change is *undecided*: no save, trail record or
- * backup gets it, and its outputs wait in the gate. The lock ends with a commit or a rollback.
+ * savepoint, and runs as any callback does. Its change is *undecided*: no save or trail record gets
+ * it, and its outputs wait in the gate. The lock ends with a commit or a rollback.
  *
  * A participant can hand its lock over to a transaction batch. The next participant then runs on
  * top of the undecided state, so a lock has up to two savepoints: the batch's and its holder's.

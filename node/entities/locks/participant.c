@@ -1,7 +1,6 @@
 /* Participants, before and after their callback. See locks.h. */
 #include <stdio.h>
 
-#include "node/entities/copies/copies_impl.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
@@ -217,10 +216,9 @@ bool participant_has_safe_state(struct entities *es, const struct participant *p
     if (e == NULL || (e->undecided && p->lock != NULL)) /* the commit of its batch has the state */
         return true;
     uint64_t needed = durable ? p->version : e->durable < p->version ? e->durable : p->version;
-    uint64_t wanted = copies__wanted(e);
-    if (needed <= e->saved && copies__is_safe(e, wanted < p->version ? wanted : p->version))
+    if (needed <= e->saved)
         return true;
-    if (needed > e->saved && (e->durable < needed || e->late) && !e->undecided) {
+    if ((e->durable < needed || e->late) && !e->undecided) {
         e->late = false;
         e->durable = e->version;
         save__enqueue(es, e);

@@ -18,8 +18,6 @@
 #include <string.h>
 
 #include "node/entities/collections/entries.h"
-#include "node/entities/copies/copies_impl.h"
-#include "node/entities/copies/trail.h"
 #include "node/entities/dedup/joint.h"
 #include "node/entities/indexes/backfill.h"
 #include "node/entities/plans/backlog.h"
@@ -27,6 +25,7 @@
 #include "node/entities/run/results.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_out.h"
+#include "node/entities/trail/trail.h"
 #include "node/rescue/window.h"
 
 /* The entity's row is no longer on its way: what is next for it. */
@@ -128,7 +127,6 @@ void save__committed(struct entities *es, struct entity *e, const struct store_r
 static void row_lost(struct entities *es, struct store_row *row)
 {
     struct entity *e = row->data;
-    copies__refused(es, e, row->version);
     ownership_note_loss(es->ownership, row->key.pid);
     e->unsure = true;
     if (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) {
@@ -144,11 +142,6 @@ static void row_lost(struct entities *es, struct store_row *row)
 static void row_superseded(struct entities *es, struct store_row *row)
 {
     struct entity *e = row->data;
-    if (copies__offered(e) > row->version) { /* a backup has written a later record of ours */
-        row->tables = STORE_TABLES_NOTHING;
-        row_applied(es, row);
-        return;
-    }
     log_add(es->fx, RUNTIME_ERROR,
             "the store has a newer version of an entity than its owner; reloading", "entity",
             entity__name(es, e), NULL);
@@ -269,7 +262,7 @@ void save__next_part(const struct entities *es, struct save_batch *b)
 static void row_locked(struct entities *es, const struct save_batch *b, struct store_row *row)
 {
     struct entity *e = row->data;
-    if (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING || e->has_copy)
+    if (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING)
         locked__found(es, e, row->locked_by);
     if (b->uncertain_n > b->done_n)
         return;
@@ -432,7 +425,6 @@ static void row_rejected(struct entities *es, struct save_batch *b)
     snprintf(why, sizeof why, "the store rejected its state: %.120s", b->request.errmsg);
     results__note_crash(es, e, "save", why);
     b->moved_ns = es->fx->now.mono_ns;
-    copies__refused(es, e, e->saving);
     e->saving = 0;
     if (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING)
         entity__crash(es, e, why);

@@ -1,9 +1,8 @@
 /* Entities with changes that are not persisted yet, and when it is their turn: those that somebody
  * waits for, those whose change is old enough, and, oldest first, the others. */
 #include "node/entities/collections/system.h"
-#include "node/entities/copies/copies_impl.h"
-#include "node/entities/copies/trail.h"
 #include "node/entities/indexes/indexing.h"
+#include "node/entities/trail/trail.h"
 
 uint32_t dirty__low_ms(const struct entities *es)
 {
@@ -20,7 +19,7 @@ void save__enqueue(struct entities *es, struct entity *e)
     e->waiting_ms = dirty__low_ms(es);
     if (e->locked)
         entity__enqueue(e, QUEUE_LOCKED, &es->locked.queue, false);
-    else if ((e->durable > e->saved && !e->late) || copies__is_due(e))
+    else if (e->durable > e->saved && !e->late)
         entity__enqueue(e, QUEUE_DURABLE, &es->durable_queue, false);
     else if (e->late || e->phase != ENTITY_ACTIVE || e->stop_idle || e->slowed ||
              indexing__is_unsaved(e) || es->self->phase == RUNTIME_STOPPING ||
@@ -71,7 +70,7 @@ void save__want_durable(struct entities *es, struct entity *e)
 void save__want_soon(struct entities *es, struct entity *e)
 {
     INVARIANT(!entity__is_clean(e));
-    if (e->saving != 0 || e->durable > e->saved || e->locked || copies__is_due(e))
+    if (e->saving != 0 || e->durable > e->saved || e->locked)
         return;
     entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
 }

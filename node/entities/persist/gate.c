@@ -1,11 +1,9 @@
 /* Output gates: a reply or a letter of an entity with uncommitted durable changes waits in its gate
  * until the highest version it could have seen is committed (node/entities/README.md). Because
- * whole states are saved, one commit settles all versions up to its own. For changes at level
- * `replica` a backup's confirmation is enough (copies/copies.h). The gate is one queue: nothing
- * overtakes its head. */
+ * whole states are saved, one commit settles all versions up to its own. The gate is one queue:
+ * nothing overtakes its head. */
 #include <stdlib.h>
 
-#include "node/entities/copies/copies_impl.h"
 #include "node/entities/tables/rows_warning.h"
 
 void gate__post(struct entities *es, const struct entity *e, struct message *m)
@@ -23,7 +21,7 @@ static void let_out(struct entities *es, struct entity *e, struct message *m)
         return;
     }
     if (m->type != MESSAGE_REQUEST) {
-        if (m->type == MESSAGE_REPLY && e->durable <= e->saved && !copies__is_safe(e, e->version))
+        if (m->type == MESSAGE_REPLY && e->durable <= e->saved && !entity__is_clean(e))
             losses__acked(e, e->version);
         gate__post(es, e, m);
         return;
@@ -32,10 +30,6 @@ static void let_out(struct entities *es, struct entity *e, struct message *m)
     if (m->durable && result->version > e->saved) /* the saved version has the change */
         result->version = e->saved;
     result->ack = result->version <= e->saved ? TROUPE_ACK_DURABLE : TROUPE_ACK_MEMORY;
-    if (result->ack == TROUPE_ACK_MEMORY && copies__is_safe(e, result->version)) {
-        result->ack = TROUPE_ACK_REPLICA;
-        es->copies->replies_n += m->ack == TROUPE_ACK_REPLICA;
-    }
     if (result->ack == TROUPE_ACK_MEMORY)
         losses__acked(e, result->version);
     if (rows_warning__of(e) != NULL)
@@ -45,7 +39,7 @@ static void let_out(struct entities *es, struct entity *e, struct message *m)
 
 static inline bool is_open(const struct entity *e)
 {
-    return e->durable <= e->saved && (!e->has_copy || copies__is_safe(e, e->copy->wanted));
+    return e->durable <= e->saved;
 }
 
 void save__output(struct entities *es, struct entity *e, struct message *m)
@@ -58,20 +52,17 @@ void save__output(struct entities *es, struct entity *e, struct message *m)
         e->late = false;
         save__enqueue(es, e);
     }
-    uint64_t commit = e->durable > e->saved ? e->durable : e->saved, wanted = copies__wanted(e);
-    message_gate(es->calls, m, &e->gate, wanted > commit ? wanted : commit);
-    if (wanted > commit)
-        m->gate_slack = wanted - commit < UINT32_MAX ? (uint32_t)(wanted - commit) : UINT32_MAX;
+    message_gate(es->calls, m, &e->gate, e->durable);
 }
 
 /* A view that waits for the same commit is replaced where it stands, so that an entity keeps few of
  * them, however many calls a commit has. Its commit cannot have been taken yet if it is not the one
- * under way; the next one has both changes. Not so with copies: each view has its own level. */
+ * under way; the next one has both changes. */
 void view__output(struct entities *es, struct entity *e, struct letter *view)
 {
     struct letter *waiting = e->extra->gated_view;
     bool gated = !is_open(e);
-    if (gated && !e->has_copy && waiting != NULL && waiting->m.gate_version > e->saving) {
+    if (gated && waiting != NULL && waiting->m.gate_version > e->saving) {
         message_gate(es->calls, &view->m, &waiting->m.link, waiting->m.gate_version);
         message_unlink(es->calls, &waiting->m);
         letter_free(waiting);
@@ -81,23 +72,16 @@ void view__output(struct entities *es, struct entity *e, struct letter *view)
     e->extra->gated_view = gated ? view : NULL;
 }
 
-void gate__pass(struct entities *es, struct entity *e, uint32_t committing_at)
+void gate__open(struct entities *es, struct entity *e)
 {
     while (!list_is_empty(&e->gate)) {
         struct message *m = LIST_ENTRY(e->gate.next, struct message, link);
-        if (m->gate_version - m->gate_slack > e->saved || !copies__is_safe(e, m->gate_version))
+        if (m->gate_version > e->saved)
             break;
         message_unlink(es->calls, m);
-        m->committing_at = committing_at;
+        m->committing_at = message_ticks(es->committed_ns);
         let_out(es, e, m);
     }
-}
-
-void gate__open(struct entities *es, struct entity *e)
-{
-    if (e->has_copy)
-        copies__saved(es, e);
-    gate__pass(es, e, message_ticks(es->committed_ns));
 }
 
 static void abort_output(struct entities *es, struct message *m, struct rpc_error error)
@@ -156,12 +140,10 @@ void save__abort_gate(struct entities *es, struct entity *e, uint64_t version,
     list_splice(&e->gate, &kept);
 }
 
-/* The change on its way to the store may still be kept, as is one that has left for a backup; what
- * is newer is lost. */
+/* The change on its way to the store may still be kept; what is newer is lost. */
 void save__abort_crashed(struct entities *es, struct entity *e)
 {
-    uint64_t kept = e->saving > copies__offered(e) ? e->saving : copies__offered(e);
-    save__abort_gate(es, e, kept, e->unsure ? TROUPE_UNKNOWN : TROUPE_ABORTED,
+    save__abort_gate(es, e, e->saving, e->unsure ? TROUPE_UNKNOWN : TROUPE_ABORTED,
                      MAY_HAVE_RUN(RETRY_SAME_ID),
                      e->unsure ? "the entity crashed while the commit's outcome was unknown: retry "
                                  "with the same request id"

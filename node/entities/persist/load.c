@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #include "node/entities/admin/purge.h"
-#include "node/entities/copies/copies_impl.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_in.h"
 

@@ -1,7 +1,7 @@
 /* Reports acknowledged changes that this node discards unsaved: in the log, in a metric and in the
  * status. Every state is discarded by entity__forget_state, which calls losses__add.
  *
- * The report errs towards a loss. A save in flight or a backup may still write the change. */
+ * The report errs towards a loss. A save in flight may still write the change. */
 #include <stdio.h>
 
 #include "node/effects/lineage.h"

@@ -65,17 +65,13 @@ bool load__has_room(const struct entities *es);
 void save__output(struct entities *es, struct entity *e, struct message *m);
 /* Posts a letter that has passed the gate, unless the test kit's hook takes it. */
 void gate__post(struct entities *es, const struct entity *e, struct message *m);
-/* Releases outputs from the front of the gate whose versions the store or a backup has confirmed.
- * committing_at: see struct message. */
-void gate__pass(struct entities *es, struct entity *e, uint32_t committing_at);
 /* Releases the outputs that waited for a commit. Call after e->saved has advanced. */
 void gate__open(struct entities *es, struct entity *e);
 /* Fails the gated outputs that depend on a version above `version`, because those changes are lost.
  * Callers get `status` and `why`; other letters are dropped. */
 void save__abort_gate(struct entities *es, struct entity *e, uint64_t version,
                       enum troupe_status status, struct troupe_bytes cause, const char *why);
-/* Fails the gated outputs of a crashed entity, except those that the save in flight or a backup's
- * record covers. */
+/* Fails the gated outputs of a crashed entity, except those that the save in flight covers. */
 void save__abort_crashed(struct entities *es, struct entity *e);
 
 /* Queues a callback's new view in the gate. The view is published when the gate releases it. */
@@ -88,6 +84,12 @@ void view__output(struct entities *es, struct entity *e, struct letter *view);
 void save__changed(struct entities *es, struct entity *e, bool durable);
 /* Closes the gate until the version in memory is committed. The entity must be dirty. */
 void save__want_durable(struct entities *es, struct entity *e);
+/* Closes the gate until the version in memory is as safe as `ack` requires. */
+static inline void save__meet(struct entities *es, struct entity *e, enum troupe_ack ack)
+{
+    if (ack != TROUPE_ACK_MEMORY && !entity__is_clean(e))
+        save__want_durable(es, e);
+}
 /* Makes a dirty entity's save due now, without closing the gate. */
 void save__want_soon(struct entities *es, struct entity *e);
 /* Puts a dirty entity at the front of the due queue, without closing the gate. */

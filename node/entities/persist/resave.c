@@ -7,11 +7,10 @@
  * A lost transaction is never written again, because its other entities may be gone from memory.
  * The store refuses a row that builds on one, and the entity is reloaded (dedup/joint.h). */
 #include "node/entities/collections/entries.h"
-#include "node/entities/copies/copies_impl.h"
-#include "node/entities/copies/trail.h"
 #include "node/entities/dedup/joint.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/trail/trail.h"
 
 enum { RESAVE_S = 60 }; /* a failover may lose the commits of this many seconds */
 
@@ -101,7 +100,6 @@ void entities_resave(struct entities *es)
 {
     for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
         const struct table *t = &es->partitions[pid];
-        copies__failed_over(es, pid);
         for (uint32_t i = 0; i < table_slots(t); i++) {
             struct entity *e = t->slots[i];
             /* An entity on its way to the tables is saved if it stays: see tables/keeper.h. */

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 
 #include "node/entities/collections/entries.h"
-#include "node/entities/copies/copies_impl.h"
 #include "node/entities/dedup/joint.h"
 #include "node/entities/format/format.h"
 #include "node/entities/indexes/indexing.h"
@@ -82,8 +81,7 @@ static int make_row(struct entities *es, struct entity *e, struct arena *arena,
         snprintf(why, why_bytes, "out of memory while saving the state");
         return TROUPE_ENOMEM;
     }
-    /* A backup's rescue sets a wake time for an entity with entries. */
-    row->wake.changed |= e->stale_wake || (entity__entries(e) != NULL && e->has_copy);
+    row->wake.changed |= e->stale_wake;
     return 0;
 }
 
@@ -158,13 +156,7 @@ static void save_fill(struct entities *es, struct save_batch *b)
             continue; /* waits, in no queue, for its partition to be won again or dropped */
         char why[160];
         struct store_row *row = &b->rows[b->rows_n];
-        bool crashed = e->phase == ENTITY_CRASHED; /* only its record is left: copies/copies.h */
-        int rc = crashed ? copies__row(es, e, &b->arena, row)
-                         : save__capture(es, e, &b->arena, row, why, sizeof why);
-        if (rc != 0 && crashed) { /* out of memory: with the locked rows, a little later */
-            entity__enqueue(e, QUEUE_LOCKED, &es->locked.queue, false);
-            break;
-        }
+        int rc = save__capture(es, e, &b->arena, row, why, sizeof why);
         if (rc != 0) {
             results__note_crash(es, e, "save", why);
             if (rc == TROUPE_ELIMIT)

@@ -30,7 +30,7 @@ int planning__write(struct entities *es, struct entity *e, struct arena *arena,
     struct planning *g = e->extra->planning;
     row->plans = plans_write(p, arena);
     row->wake = plans_wake(p);
-    row->wake.changed = !is_told(g, &row->wake) || e->has_copy; /* a backup may write another */
+    row->wake.changed = !is_told(g, &row->wake);
     g->telling = row->wake;
     return row->plans.data == NULL && row->plans.len > 0 ? TROUPE_ENOMEM : 0;
 }

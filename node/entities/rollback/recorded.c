@@ -3,11 +3,11 @@
 #include "node/entities/rollback/recorded.h"
 
 #include "node/entities/collections/system.h"
-#include "node/entities/copies/trail.h"
 #include "node/entities/history/summary.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/tasks/tasks_impl.h"
+#include "node/entities/trail/trail.h"
 
 static bool is_lost(struct troupe_bytes bytes)
 {

@@ -9,7 +9,6 @@
 #include "node/entities/admin/import.h"
 #include "node/entities/admin/purge.h"
 #include "node/entities/collections/entries.h"
-#include "node/entities/copies/copies_impl.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/history/history.h"
 #include "node/entities/indexes/indexing.h"
@@ -163,8 +162,8 @@ __attribute__((always_inline)) static inline int outcome_record(struct troupe_ct
     }
     if (e->extra != NULL)
         backlog__review(es, e);
-    if (asked_for(ctx->m) != TROUPE_ACK_MEMORY && e->durable != e->version)
-        copies__want(es, e, asked_for(ctx->m));
+    if (e->durable != e->version)
+        save__meet(es, e, asked_for(ctx->m));
     return what;
 }
 

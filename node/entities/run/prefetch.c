@@ -32,8 +32,6 @@ void entities_prefetch(const struct entities *es, const uint64_t *hashes, size_t
     for (size_t i = 0; i < found_n; i++) {
         prefetch_bytes(found[i]->state, PREFETCH_SMALL_BYTES);
         dedup_prefetch(found[i]->dedup);
-        if (found[i]->has_copy)
-            prefetch_line(found[i]->copy);
     }
     for (size_t i = 0; i < found_n; i++) {
         size_t bytes = dedup_block_bytes(found[i]->dedup);

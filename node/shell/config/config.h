@@ -66,7 +66,7 @@ struct config {
     char extra_connection[CONFIG_TEXT_BYTES]; /* config_read resolves `auto` */
     char store_timeline[CONFIG_TEXT_BYTES];
     uint64_t memory_max, entities_max, backlog_max, warm_entities;
-    uint64_t trail_max, copies_max;
+    uint64_t trail_max;
     uint64_t rpc_inflight_max, rpc_connections_max, rpc_connections_per_address, rpc_memory_max;
     uint64_t rpc_idle_ms;
     char http_listen[CONFIG_TEXT_BYTES], probe_listen[CONFIG_TEXT_BYTES];

@@ -30,7 +30,7 @@ uint64_t nodes_for(uint64_t cores, uint64_t memory_bytes)
 
 void nodes_divide_limits(struct config *config)
 {
-    static const char *const names[] = {"memory-max", "entities-max", "trail-max", "copies-max",
+    static const char *const names[] = {"memory-max", "entities-max", "trail-max",
                                         "rpc-memory-max"};
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         const struct config_option *o = config__find(names[i]);

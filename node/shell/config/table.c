@@ -60,8 +60,8 @@ const struct config_option CONFIG_OPTIONS[] = {
     {"weight", CONFIG_COUNT, AT(weight), "1", 1, 100, NULL,
      "this node's share of the partitions relative to other nodes, 1 to 100"},
     {"zone", CONFIG_TEXT, AT(zone), "", 0, CONFIG_ZONE_BYTES_MAX, NULL,
-     "failure domain of this node, such as a rack or an availability zone, up to 63 bytes. Backup "
-     "nodes are chosen from other zones where possible"},
+     "label for this node's location, such as a rack or an availability zone, up to 63 bytes. It "
+     "is shown to operators, and does not affect the placement of partitions"},
     {"zone-file", CONFIG_TEXT, AT(zone_file), "", 0, 1000, NULL,
      "file whose first line is the zone; read at startup unless zone is set"},
     {"gossip", CONFIG_BOOL, AT(gossip), "on", 0, 0, NULL,
@@ -221,9 +221,6 @@ const struct config_option CONFIG_OPTIONS[] = {
      "size limit of the trail, the journal of unsaved changes that the guardian writes to the "
      "store after a crash. When it is full, replies wait for the store. Values below 256KiB are "
      "rounded up; 0 disables the trail, so a crash loses unsaved changes"},
-    {"copies-max", CONFIG_SIZE, AT(copies_max), "256MiB", 1 << 20, UINT64_MAX / 2, NULL,
-     "memory for unsaved changes replicated from other nodes, at least 1MiB. When it is full, "
-     "their calls at ack level replica wait for the store"},
     {"rpc-inflight-max", CONFIG_COUNT, AT(rpc_inflight_max), "4096", 1, 65536, NULL,
      "maximum concurrent requests, including those that await a deferred reply; at most half can "
      "be event polls. Further requests wait, but each connection can always have one in flight"},

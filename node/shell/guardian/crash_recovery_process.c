@@ -204,18 +204,15 @@ static void tell_settled(const struct process *p, const struct redo_report *r)
 {
     struct tally t = tally(r, count_written);
     const struct crash_recovery *b = p->recovery;
-    char a[NUMBER_BYTES], c[NUMBER_BYTES], ms[NUMBER_BYTES], callback[BLACK_BOX_TEXT_BYTES];
+    char a[NUMBER_BYTES], ms[NUMBER_BYTES], callback[BLACK_BOX_TEXT_BYTES];
     char text[LIST_BYTES];
     log_line(LOG_LEVEL_INFO, "wrote the trail to the store", "name", b->config->name, "generation",
-             number(a, r->generation), "entities", t.entities, "partitions", t.partitions,
-             "backups_cleared", number(c, r->cleared_n), "ms",
+             number(a, r->generation), "entities", t.entities, "partitions", t.partitions, "ms",
              number(ms, (clock_now().mono_ns - p->began_ns) / NS_PER_MS), NULL);
     for (size_t next = 0; list(text, r, count_written, &next, LISTED_MAX) > 0;)
         log_line(LOG_LEVEL_DEBUG, "partitions recovered from the trail", "by_partition", text,
                  NULL);
-    tell_lost(r, count_fenced,
-              "their partitions now have other owners. Changes at ack level replica are not lost: "
-              "backup nodes write them");
+    tell_lost(r, count_fenced, "their partitions now have other owners");
     tell_gaps(r);
     lineage_note_unrecovered((uint64_t)r->left_out + r->damaged_n);
     if (r->left_out) {

@@ -71,7 +71,7 @@ export interface KindClass {
   readonly prototype: object;
 }
 
-/** The ack level: a change is in the owner's memory, on a backup node, or in the database. */
+/** The ack level: a change is in the owner's memory or in the database. `replica` means `durable`. */
 export type Ack = "memory" | "replica" | "durable";
 
 /** Options of a call. */

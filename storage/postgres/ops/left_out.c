@@ -24,13 +24,37 @@ static bool is_checked(const struct store_row *row)
     return row->joint.version != 0 && !pg_row_is_left_out(row);
 }
 
-bool pg_history_is_checked(const struct store_request *r)
+static bool has_joints(const struct store_save *all)
 {
+    for (size_t i = 0; i < all->rows_n; i++) {
+        if (is_checked(&all->rows[i]))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the rows among which troupe.check_history must look for gaps: all or none. */
+static struct store_save rows_to_check(const struct pg_store *s, const struct store_request *r)
+{
+    const struct pg_task *t = r->impl;
+    bool looks = t->suspects || (r->op == STORE_SAVE && pg_save_upserts(s, r));
+    return looks ? pg_rows_of(r) : (struct store_save){0};
+}
+
+bool pg_history_is_checked(const struct pg_store *s, const struct store_request *r)
+{
+    struct store_save all = rows_to_check(s, r);
+    return store_server_limit(r) != 0 || has_joints(&all);
+}
+
+void pg_add_joints(const struct store_request *r, struct pg_params *p)
+{
+    const struct pg_task *t = r->impl;
     struct store_save all = pg_rows_of(r);
-    bool any = store_server_limit(r) != 0;
-    for (size_t i = 0; i < all.rows_n && !any; i++)
-        any = is_checked(&all.rows[i]);
-    return any;
+    size_t n = !t->suspects && has_joints(&all) ? all.rows_n : 0;
+    struct pg_array joints = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
+    for (size_t i = 0; i < n; i++)
+        pg_put_int8(&joints, all.rows[i].joint.version);
 }
 
 /* The database checks the server, too, because a pooler can switch it unnoticed. */
@@ -44,7 +68,7 @@ static void add_server(const struct pg_store *s, uint64_t limit, struct pg_param
 void pg_history_check_params(const struct pg_store *s, const struct store_request *r,
                              struct pg_params *p)
 {
-    struct store_save all = pg_rows_of(r);
+    struct store_save all = rows_to_check(s, r);
     size_t n = 0, kinds = 0, ids = 0;
     for (size_t i = 0; i < all.rows_n; i++) {
         if (!is_checked(&all.rows[i]))
@@ -102,7 +126,13 @@ bool pg_leave_out(struct store_request *r, const PGresult *error)
     struct pg_task *t = r->impl;
     const char *sqlstate = PQresultErrorField(error, PG_DIAG_SQLSTATE);
     const char *line = PQresultErrorField(error, PG_DIAG_MESSAGE_DETAIL);
-    if (t->at >= t->steps_n || sqlstate == NULL || strcmp(sqlstate, "TM200") != 0 || line == NULL)
+    if (t->at >= t->steps_n || sqlstate == NULL)
+        return false;
+    if (strcmp(sqlstate, "TM202") == 0 && !t->suspects) {
+        t->suspects = true;
+        return true;
+    }
+    if (strcmp(sqlstate, "TM200") != 0 || line == NULL)
         return false;
     unsigned statement = t->steps[t->at].statement;
     if (statement != PG_SECTIONS && statement != PG_INDEX && statement != PG_CHECK_HISTORY)

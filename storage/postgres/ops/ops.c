@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "common/base/node_name.h"
-#include "storage/postgres/ops/backup_sql.h"
 #include "storage/postgres/ops/entries.h"
+#include "storage/postgres/ops/hold_sql.h"
 #include "storage/postgres/ops/indexes.h"
 #include "storage/postgres/ops/tables.h"
 #include "storage/postgres/ops/transact.h"
@@ -57,7 +57,7 @@ static const struct pg_op OPS[PG_OPS] = {
                 " LEFT JOIN troupe.index_row ON false LEFT JOIN troupe.index_state ON false"
                 " LEFT JOIN troupe.index_change ON false"
                 " LEFT JOIN (SELECT takeovers, stamp FROM troupe.node_lease) l ON false"
-                " LEFT JOIN (SELECT backup_number FROM troupe.partition) p ON false",
+                " LEFT JOIN (SELECT hold FROM troupe.partition) p ON false",
          .params = pg_register_params,
          .result = pg_register_result},
     /* Our own row first, with the columns for ../restored.c; then the other nodes' rows. $11 is
@@ -125,14 +125,14 @@ static const struct pg_op OPS[PG_OPS] = {
          .sql = "SELECT * FROM troupe.partition_transfer($1, $2, $3, $4, $5, $6, $7, $8)",
          .params = pg_transfer_params,
          .result = pg_transfer_result},
-    [STORE_BACKUP] = {.name = "troupe_backup",
-                      .sql = PG_BACKUP_SQL,
-                      .params = pg_backup_params,
-                      .result = pg_backup_result},
+    [STORE_HOLD] = {.name = "troupe_hold",
+                    .sql = PG_HOLD_SQL,
+                    .params = pg_hold_params,
+                    .result = pg_hold_result},
     [STORE_HISTORY] =
         {.name = "troupe_history",
          .sql = "SELECT epoch, owner, coalesce(previous, ''), cause,"
-                " floor(extract(epoch FROM at) * 1000)::int8, lost_backup"
+                " floor(extract(epoch FROM at) * 1000)::int8"
                 " FROM troupe.partition_history"
                 " WHERE cluster_id = (SELECT id FROM troupe.cluster_meta WHERE name = $1)"
                 " AND pid = $2 ORDER BY epoch DESC LIMIT 8", /* STORE_HISTORY_MAX */
@@ -225,8 +225,8 @@ static const struct pg_op OPS[PG_OPS] = {
     [STORE_OWNERS] =
         {.name = "troupe_owners",
          .sql = "WITH c AS MATERIALIZED (SELECT id, uid FROM troupe.cluster_meta WHERE name = $1) "
-                "SELECT 0, p.pid::int8, p.epoch, p.owner_generation, p.owner, p.backup,"
-                " p.backup_generation, 0, false, 0::int8,"
+                "SELECT 0, p.pid::int8, p.epoch, p.owner_generation, p.owner, NULL::text,"
+                " NULL::int8, 0, false, 0::int8,"
                 " CASE p.pid WHEN 0 THEN (SELECT uid FROM c) END, NULL::text, NULL::int8, "
                 "NULL::boolean"
                 " FROM troupe.partition p WHERE p.cluster_id = (SELECT id FROM c) "
@@ -238,7 +238,7 @@ static const struct pg_op OPS[PG_OPS] = {
                 " WHERE l.cluster_id = (SELECT id FROM c) AND (l.state = 0"
                 " OR l.name !~ '^" NODE_NAME_GENERATED "[0-9a-f]{12}-'"
                 " OR l.renewed_at > now() - interval '1 day'"
-                " OR l.name IN (SELECT unnest(ARRAY[owner, backup]) FROM troupe.partition"
+                " OR l.name IN (SELECT owner FROM troupe.partition"
                 " WHERE cluster_id = (SELECT id FROM c))) "
                 "UNION ALL "
                 "SELECT 2, 0, 0, 0, d.name, d.why, 0, 0, false,"
@@ -406,9 +406,9 @@ int pg_op_reserve(struct store_request *r)
         transfer->moved = arena_alloc(r->arena, transfer->moves_n * sizeof *transfer->moved);
         return transfer->moved == NULL ? store__fail_memory(r) : 0;
     }
-    if (r->op == STORE_BACKUP) {
-        r->u.backup.done = arena_calloc(r->arena, r->u.backup.partitions_n, sizeof(bool));
-        return r->u.backup.done == NULL ? store__fail_memory(r) : 0;
+    if (r->op == STORE_HOLD) {
+        r->u.hold.done = arena_calloc(r->arena, r->u.hold.partitions_n, sizeof(bool));
+        return r->u.hold.done == NULL ? store__fail_memory(r) : 0;
     }
     if (r->op == STORE_SAVE) {
         save->fenced_n = 0;

@@ -27,32 +27,18 @@ int pg_claim_result(const struct pg_store *s, struct store_request *r, const PGr
     claim->claimed_n = claim->awaited_n = claim->missed_n = 0;
     for (int row = 1; row < rows && (size_t)row <= claim->pids_n;
          row++) { /* the first one only says that we are alive */
-        struct store_awaited awaited = {.pid = (store_pid)pg_get_int(result, row, 0),
-                                        .epoch = pg_get_int(result, row, 1),
-                                        .backup_generation = pg_get_int(result, row, 5)};
+        store_pid pid = (store_pid)pg_get_int(result, row, 0);
+        uint64_t epoch = pg_get_int(result, row, 1);
         if (PQgetisnull(result, row, 3)) {
-            if (store__miss(r, awaited.pid, awaited.epoch, pg_get_bytes(result, row, 4)))
-                continue;
-            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the result of a claim");
+            claim->claimed[claim->claimed_n++] = (struct store_claimed){
+                .pid = pid, .epoch = epoch, .epoch_prev = pg_get_int(result, row, 2)};
+            continue;
         }
-        awaited.hold = store_is_hold(awaited.backup_generation) ? awaited.backup_generation : 0;
-        bool lost = pg_get_bool(result, row, 3);
-        if (!lost && !PQgetisnull(result, row, 4)) {
-            if (store__await(r, awaited, pg_get_bytes(result, row, 4)))
-                continue;
+        struct troupe_bytes owner = pg_get_bytes(result, row, 3);
+        struct store_awaited held = {
+            .pid = pid, .epoch = epoch, .hold = pg_get_int(result, row, 4)};
+        if (!(held.hold == 0 ? store__miss(r, pid, epoch, owner) : store__await(r, held, owner)))
             return store__fail(r, TROUPE_EOUTCOME, "out of memory for the result of a claim");
-        }
-        const char *backup =
-            lost ? (const char *)arena_copy(r->arena, pg_get_bytes(result, row, 4)).data : "";
-        if (backup == NULL)
-            return store__fail(r, TROUPE_EOUTCOME, "out of memory for the result of a claim");
-        claim->claimed[claim->claimed_n++] = (struct store_claimed){
-            .pid = (store_pid)pg_get_int(result, row, 0),
-            .epoch = pg_get_int(result, row, 1),
-            .epoch_prev = pg_get_int(result, row, 2),
-            .lost = lost,
-            .backup = backup,
-        };
     }
     return 0;
 }
@@ -115,10 +101,8 @@ int pg_history_result(const struct pg_store *s, struct store_request *r, const P
             .previous = (const char *)arena_copy(r->arena, pg_get_bytes(result, row, 2)).data,
             .cause = (enum store_cause)pg_get_int(result, row, 3),
             .at_ms = pg_get_int(result, row, 4),
-            .lost = !PQgetisnull(result, row, 5),
-            .backup = (const char *)arena_copy(r->arena, pg_get_bytes(result, row, 5)).data,
         };
-        if (change->owner == NULL || change->previous == NULL || change->backup == NULL)
+        if (change->owner == NULL || change->previous == NULL)
             return store__fail_memory(r);
     }
     return 0;
@@ -212,9 +196,6 @@ int pg_owners_result(const struct pg_store *s, struct store_request *r, const PG
             return fail_partition(r, (uint64_t)row);
         o->node = PQgetisnull(result, row, 4) ? UINT32_MAX
                                               : node_index(map, pg_get_bytes(result, row, 4));
-        o->backup = PQgetisnull(result, row, 5) ? UINT32_MAX
-                                                : node_index(map, pg_get_bytes(result, row, 5));
-        o->backup_generation = o->backup == UINT32_MAX ? 0 : pg_get_int(result, row, 6);
     }
     return 0;
 }

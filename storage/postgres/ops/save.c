@@ -48,6 +48,12 @@ static unsigned rows_statement(const struct pg_store *s, const struct store_requ
     return pg_save_has_plans(&r->u.save) ? PG_SAVE_PLANS : STORE_SAVE;
 }
 
+bool pg_save_upserts(const struct pg_store *s, const struct store_request *r)
+{
+    unsigned rows = rows_statement(s, r);
+    return rows == STORE_SAVE || rows == PG_SAVE_PLANS || rows == PG_SAVE_AROUND;
+}
+
 /* Returns whether the statement needs PG_BY_KEY. The others are rare, or call a function that has
  * its own planner settings. */
 static bool needs_by_key(unsigned rows)
@@ -68,7 +74,7 @@ unsigned pg_save_statements(const struct pg_store *s, const struct store_request
         statements[n++] = PG_SECTIONS_OPEN;
     if (pg_tables_are_written(r))
         statements[n++] = PG_TABLES_OPEN;
-    if (pg_history_is_checked(r))
+    if (pg_history_is_checked(s, r))
         statements[n++] = PG_CHECK_HISTORY;
     /* PG_BY_KEY lasts for the transaction, and must not reach the application's tables. */
     if (needs_by_key(rows) && !pg_tables_are_written(r))
@@ -196,7 +202,7 @@ void pg_save_rows_params(const struct store_save *save, struct pg_params *p)
 {
     struct pg_array stored = pg_add_array(p, PG_BOOL_ARRAY, PG_BOOL, save->rows_n, save->rows_n);
     for (size_t i = 0; i < save->rows_n; i++)
-        pg_put_bool(&stored, save->rows[i].stored);
+        pg_put_bool(&stored, save->rows[i].stored || save->rows[i].joint.version != 0);
     pg_add_rows(save, p);
     add_plans(save, pg_save_has_plans(save) ? save->rows_n : 0, p);
 }
@@ -207,6 +213,7 @@ void pg_save_own_params(const struct pg_store *s, const struct store_request *r,
     const struct store_save *save = &r->u.save;
     pg_add_own_fence(s, save, p);
     pg_save_rows_params(save, p);
+    pg_add_joints(r, p);
 }
 
 void pg_save_one_params(const struct pg_store *s, const struct store_request *r,
@@ -226,6 +233,7 @@ void pg_save_one_params(const struct pg_store *s, const struct store_request *r,
         pg_add_collections(&r->u.save, p);
         pg_add_bytes(p, PG_BYTEA, row->plans);
     }
+    pg_add_int8(p, row->joint.version);
 }
 
 void pg_save_rescue_params(const struct pg_store *s, const struct store_request *r,
@@ -235,6 +243,7 @@ void pg_save_rescue_params(const struct pg_store *s, const struct store_request 
     const struct pg_task *t = r->impl;
     add_run(s, save, p);
     pg_save_rows_params(save, p);
+    pg_add_joints(r, p);
     struct pg_array hashes =
         pg_add_array(p, PG_INT8_ARRAY, PG_INT8, save->rows_n, save->rows_n * 8);
     for (size_t i = 0; i < save->rows_n; i++)

@@ -117,11 +117,11 @@
     " UNION ALL SELECT 1 << 30, l.ord, 0, coalesce(o.who, '')"                                     \
     " FROM locked l LEFT JOIN holder o ON o.by = l.by ORDER BY 1, 2"
 
-#define SAVE_ONE(plans)                                                                            \
+#define SAVE_ONE(plans, joint)                                                                     \
     "UPDATE troupe.entity e SET epoch = $9, version = $10, deleted = $11, state = $12,"            \
     " dedup = $13, plans = " plans ", saved_at = now()"                                            \
     " WHERE e.cluster_id = " PG_OWN_CLUSTER " AND e.pid = $6 AND e.kind = $7 AND e.id = $8"        \
-    " AND (e.epoch, e.version) <= ($9, $10)"
+    " AND (e.epoch, e.version) <= ($9, $10) AND e.version >= " joint
 
 /* Adding 0 rules out the primary key: see functions_entries_save.sql. */
 #define COLLECTIONS_OF(cluster)                                                                    \
@@ -131,7 +131,7 @@
 #define ITS_BASE       LISTED("$18")
 #define ITS_HEAD       LISTED("$19")
 #define ITS_LOW        LISTED("$20")
-#define SAVE_ONE_PLANS SAVE_ONE("$26")
+#define SAVE_ONE_PLANS SAVE_ONE("$26", "$27")
 #define OF_THE_ROW     COLLECTIONS_OF("e.cluster_id")
 #define OF_THE_SAVED   COLLECTIONS_OF("(SELECT cluster_id FROM saved)")
 
@@ -164,11 +164,11 @@ static const struct pg_op OPS[PG_OPS] = {
                        .result = pg_save_fenced_result},
     [PG_SAVE_OWN] = {.name = "troupe_save_own",
                      .sql = "SELECT * FROM troupe.save_own($1, $2, $3, $4, $5, $6, $7, $8, $9, $10,"
-                            " $11, $12, $13, $14, $15, $16, $17, $18, $19)",
+                            " $11, $12, $13, $14, $15, $16, $17, $18, $19, $20)",
                      .params = pg_save_own_params,
                      .result = pg_save_own_result},
     [PG_SAVE_ONE] = {.name = "troupe_save_one",
-                     .sql = SAVE_ONE("''") " RETURNING true",
+                     .sql = SAVE_ONE("''", "$14") " RETURNING true",
                      .params = pg_save_one_params,
                      .result = pg_save_one_result},
     [PG_SAVE_ONE_PUTS] = {.name = "troupe_save_one_puts",
@@ -192,7 +192,7 @@ static const struct pg_op OPS[PG_OPS] = {
     [PG_SAVE_RESCUE] = {.name = "troupe_save_rescue",
                         .sql =
                             "SELECT * FROM troupe.rescue_rows($1, $2, $3, $4, $5, $6, $7, $8, $9,"
-                            " $10, $11, $12, $13, $14, $15, $16, $17, $18, $19)",
+                            " $10, $11, $12, $13, $14, $15, $16, $17, $18, $19, $20)",
                         .params = pg_save_rescue_params,
                         .result = pg_save_result},
     [PG_SAVE_AROUND] = {.name = "troupe_save_around",

@@ -69,7 +69,7 @@ unsigned pg_transact_statements(const struct pg_store *s, const struct store_req
 {
     const struct pg_task *t = r->impl;
     unsigned n = 0;
-    if (pg_history_is_checked(r))
+    if (pg_history_is_checked(s, r))
         statements[n++] = PG_CHECK_HISTORY;
     if (is_one_update(s, r)) {
         statements[n++] = PG_BY_PLACE;
@@ -108,12 +108,13 @@ uint32_t pg_transact_extra_ms(const struct store_transact *transact)
     "WITH written AS (UPDATE troupe.entity e SET epoch = r.epoch, version = r.version,"            \
     " deleted = r.deleted, state = r.state, dedup = r.dedup, plans = r.plans, saved_at = now()"    \
     " FROM (SELECT unnest($6), unnest($7), unnest($8), unnest($9), unnest($10), unnest($11),"      \
-    " unnest($12), unnest($13), unnest($14))"                                                      \
-    " r (pid, kind, id, epoch, version, deleted, state, dedup, plans)"                             \
+    " unnest($12), unnest($13), unnest($14), unnest($15))"                                         \
+    " r (pid, kind, id, epoch, version, deleted, state, dedup, plans, joint)"                      \
     " CROSS JOIN LATERAL (SELECT q.ctid, q.tableoid FROM troupe.entity q"                          \
     " WHERE q.cluster_id = " cluster " AND q.pid = r.pid AND q.kind = r.kind"                      \
     " AND q.id = r.id OFFSET 0) t (place, heap) WHERE e.ctid = t.place AND e.tableoid = t.heap"    \
-    " AND (e.epoch, e.version) <= (r.epoch, r.version) RETURNING 1)"                               \
+    " AND (e.epoch, e.version) <= (r.epoch, r.version)"                                            \
+    " AND (e.version < r.joint) IS NOT TRUE RETURNING 1)"                                          \
     " SELECT CASE count(*) WHEN 0 THEN false WHEN cardinality($6) THEN true"                       \
     " ELSE troupe.transact_abort() END FROM written"
 
@@ -139,6 +140,7 @@ static void own_params(const struct pg_store *s, const struct store_request *r, 
     struct store_save save = as_save(&r->u.transact);
     pg_add_own_fence(s, &save, p);
     add_update_rows(&save, p);
+    pg_add_joints(r, p);
 }
 
 /* Returns the run's first row, or NULL. */
@@ -177,6 +179,7 @@ static void across_params(const struct pg_store *s, const struct store_request *
     }
     pg_add_int8(p, s->restored.tables);
     add_update_rows(&save, p);
+    pg_add_joints(r, p);
 }
 
 static int update_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
@@ -272,6 +275,7 @@ static void general_params(const struct pg_store *s, const struct store_request 
     pg_add_bool(p, t->around);
     add_groups(transact, p);
     pg_save_rows_params(&save, p);
+    pg_add_joints(r, p);
     add_tables(r, p);
     pg_add_sections(&save, p);
 }
@@ -329,7 +333,7 @@ const struct pg_op *pg_transact_op(unsigned statement)
         .sql = "SELECT * FROM troupe.transact($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12,"
                " $13, $14, $15, $16, $17, $18, $19, $20, $21, $22, $23, $24, $25, $26, $27, $28,"
                " $29, $30, $31, $32, $33, $34, $35, $36, $37, $38, $39, $40, $41, $42, $43, $44,"
-               " $45)",
+               " $45, $46)",
         .params = general_params,
         .result = general_result};
     static const struct pg_op own = {.name = "troupe_transact_own",

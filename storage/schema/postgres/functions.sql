@@ -267,10 +267,10 @@ BEGIN
 END $$;
 
 -- No row when the claimant itself is not active any more; a row with pid -1 first when it is. What is won is
--- written into the history. r_backup is the backup of what is r_lost, and else the run that a partition waits for.
+-- written into the history.
 CREATE OR REPLACE FUNCTION troupe.partition_claim(
     p_cluster text, p_name text, p_generation bigint, p_pids int[], p_impatient boolean)
-RETURNS TABLE (r_pid int, r_epoch bigint, r_epoch_prev bigint, r_lost boolean, r_backup text, r_backup_generation bigint)
+RETURNS TABLE (r_pid int, r_epoch bigint, r_epoch_prev bigint)
 LANGUAGE plpgsql AS $$
 DECLARE
     v_cluster int;
@@ -303,18 +303,12 @@ BEGIN
     END IF;
     -- From here on the rows stand still, and the next statement sees them, and the leases, as they are now.
     v_floor := troupe.epoch_floor(v_cluster);
-    RETURN QUERY SELECT -1, 0::bigint, 0::bigint, false, NULL::text, NULL::bigint;
+    RETURN QUERY SELECT -1, 0::bigint, 0::bigint;
     RETURN QUERY
-    WITH active AS MATERIALIZED (SELECT name, generation FROM troupe.node_lease WHERE cluster_id = v_cluster AND state = 0),
-    awaited AS MATERIALIZED (
-        SELECT p.pid, p.epoch, p.backup, p.backup_generation FROM troupe.partition p
-        WHERE NOT p_impatient AND p.cluster_id = v_cluster AND p.pid = ANY (p_pids) AND p.backup IS NOT NULL
-          AND ((p.backup, p.backup_generation) IN (SELECT * FROM active)) IS TRUE
-          AND ((p.owner, p.owner_generation) IN (SELECT * FROM active)) IS NOT TRUE),
-    won AS (
+    WITH won AS (
         UPDATE troupe.partition p
         SET epoch = greatest(p.epoch, v_floor) + 1, owner = p_name, owner_generation = p_generation,
-            backup = NULL, backup_generation = NULL, backup_number = 0, changes = p.changes + 1
+            hold = 0, changes = p.changes + 1
         FROM troupe.partition old
         WHERE p.cluster_id = v_cluster AND p.pid = ANY (p_pids)
           -- + 0: without it the planner counts on a cluster that it has no statistics of to have no rows.
@@ -327,35 +321,27 @@ BEGIN
               SELECT FROM troupe.node_lease l
               WHERE l.cluster_id = v_cluster AND l.name = p.owner AND l.generation = p.owner_generation
                 AND l.state = 0)
-          AND (p.pid IN (SELECT a.pid FROM awaited a)) IS NOT TRUE
+          AND (p_impatient OR p.hold <= 0)
         RETURNING p.pid, p.epoch, p.changes, old.epoch AS epoch_prev, old.owner AS previous,
-                  old.owner_generation AS previous_generation, old.backup AS lost_backup),
+                  old.owner_generation AS previous_generation),
     counted AS (
         UPDATE troupe.node_lease SET takeovers = troupe.takeovers_next(takeovers)
         WHERE cluster_id = v_cluster AND name = p_name AND EXISTS (SELECT FROM won)),
     noted AS (
-        INSERT INTO troupe.partition_history (cluster_id, pid, slot, epoch, owner, previous, cause, at, lost_backup)
+        INSERT INTO troupe.partition_history (cluster_id, pid, slot, epoch, owner, previous, cause, at)
         SELECT v_cluster, w.pid, w.changes % 8, w.epoch, p_name, w.previous,
                CASE WHEN w.previous IS NULL THEN 1
                     WHEN l.generation <> w.previous_generation THEN 4
                     WHEN l.state = 1 THEN 2
                     ELSE 3 END,
-               clock_timestamp(), w.lost_backup
+               clock_timestamp()
         FROM won w LEFT JOIN troupe.node_lease l ON l.cluster_id = v_cluster AND l.name = w.previous
         ON CONFLICT (cluster_id, pid, slot) DO UPDATE
         SET epoch = excluded.epoch, owner = excluded.owner, previous = excluded.previous,
-            cause = excluded.cause, at = excluded.at, lost_backup = excluded.lost_backup)
-    SELECT w.pid, w.epoch, w.epoch_prev, w.lost_backup IS NOT NULL, w.lost_backup, NULL::bigint FROM won w
+            cause = excluded.cause, at = excluded.at)
+    SELECT w.pid, w.epoch, w.epoch_prev FROM won w
     UNION ALL
-    SELECT a.pid, a.epoch, a.epoch, false, a.backup, a.backup_generation FROM awaited a
-    UNION ALL
-    SELECT p.pid, p.epoch, p.epoch, l.lost,
-           CASE WHEN l.lost THEN (SELECT max(h.lost_backup) FROM troupe.partition_history h
-                                  WHERE h.cluster_id = v_cluster AND h.pid = p.pid AND h.epoch = p.epoch) END, NULL
-    FROM troupe.partition p,
-         LATERAL (SELECT ((p.pid, p.epoch) IN (SELECT h.pid, h.epoch FROM troupe.partition_history h
-                                               WHERE h.cluster_id = v_cluster AND h.pid = ANY (p_pids)
-                                                 AND h.lost_backup IS NOT NULL)) IS TRUE AS lost) l
+    SELECT p.pid, p.epoch, p.epoch FROM troupe.partition p
     WHERE p.cluster_id = v_cluster AND p.pid = ANY (p_pids)
       AND p.owner = p_name AND p.owner_generation = p_generation
     ORDER BY 1;
@@ -402,7 +388,7 @@ BEGIN
     WITH moved AS (
         UPDATE troupe.partition p
         SET epoch = greatest(p.epoch, v_floor) + 1, owner = p_to, owner_generation = p_to_generation,
-            backup = NULL, backup_generation = NULL, backup_number = 0, changes = p.changes + 1
+            hold = 0, changes = p.changes + 1
         WHERE v_open AND p.cluster_id = v_cluster AND p.pid = ANY (p_pids)
           AND p.owner = p_name AND p.owner_generation = p_generation
           AND ((p.pid, p.epoch) IN (SELECT m.pid, m.epoch FROM unnest(p_pids, p_epochs) m (pid, epoch))) IS TRUE
@@ -411,12 +397,12 @@ BEGIN
         UPDATE troupe.node_lease SET takeovers = troupe.takeovers_next(takeovers)
         WHERE cluster_id = v_cluster AND name IN (p_name, p_to) AND EXISTS (SELECT FROM moved)),
     noted AS (
-        INSERT INTO troupe.partition_history (cluster_id, pid, slot, epoch, owner, previous, cause, at, lost_backup)
-        SELECT v_cluster, m.pid, m.changes % 8, m.epoch, p_to, p_name, p_cause, clock_timestamp(), NULL
+        INSERT INTO troupe.partition_history (cluster_id, pid, slot, epoch, owner, previous, cause, at)
+        SELECT v_cluster, m.pid, m.changes % 8, m.epoch, p_to, p_name, p_cause, clock_timestamp()
         FROM moved m
         ON CONFLICT (cluster_id, pid, slot) DO UPDATE
         SET epoch = excluded.epoch, owner = excluded.owner, previous = excluded.previous,
-            cause = excluded.cause, at = excluded.at, lost_backup = excluded.lost_backup)
+            cause = excluded.cause, at = excluded.at)
     SELECT m.pid, m.epoch FROM moved m
     UNION ALL
     SELECT t.pid, t.epoch FROM unnest(p_pids, p_epochs) m (pid, epoch)

@@ -221,7 +221,7 @@ BEGIN
             v_cluster, array_agg(r.stored), array_agg(r.pid), array_agg(v_kind), array_agg(r.id), array_agg(r.epoch),
             array_agg(r.version), array_agg(r.deleted), array_agg(r.state), array_agg(r.dedup), array_agg(r.plans),
             array_agg(r.due_ms) FILTER (WHERE p_due_ms <> '{}'), array_agg(r.reminders), array_agg(r.sends),
-            array_agg(r.parked)) INTO v_whole
+            array_agg(r.parked), '{}') INTO v_whole
         FROM unnest(v_ends, p_stored, p_pids, p_ids, p_epochs, p_versions, p_deleted, p_states, p_dedups, p_plans,
                     p_due_ms, p_reminders, p_sends, p_parked)
              r (ended, stored, pid, id, epoch, version, deleted, state, dedup, plans, due_ms, reminders, sends, parked)

@@ -68,13 +68,16 @@ END $$;
 -- Writes rows whose partitions the caller has fenced; o_applied: how many. The arrays are the rows' columns; those
 -- from p_plans on are empty if no row has plans, and a due_ms of -1 leaves a wake as it is.
 --
+-- p_bases has each row's store_base.version, or is empty. A row with such a version must count as stored. If the table
+-- lacks that version, raises TM202, and the node repeats the request after troupe.check_history, without p_bases.
+--
 -- The settings hold until the function returns. With them a row can be reached by its key only, and then by its ctid,
 -- whatever the planner believes: a plan that was made while the table was small would read all of it.
 CREATE OR REPLACE FUNCTION troupe.save_rows(
     p_cluster_id int, p_stored boolean[],
     p_pids int[], p_kinds text[], p_ids bytea[], p_epochs bigint[], p_versions bigint[], p_deleted boolean[],
     p_states bytea[], p_dedups bytea[], p_plans bytea[], p_due_ms bigint[], p_reminders int[], p_sends int[],
-    p_parked int[], OUT o_applied bigint)
+    p_parked int[], p_bases bigint[], OUT o_applied bigint)
 LANGUAGE plpgsql
 SET enable_seqscan = off SET enable_hashjoin = off SET enable_mergejoin = off SET enable_nestloop = on
 SET enable_indexscan = on SET enable_tidscan = on SET plan_cache_mode = force_generic_plan SET jit = off AS $$
@@ -89,13 +92,24 @@ BEGIN
         SET epoch = r.epoch, version = r.version, deleted = r.deleted, state = r.state, dedup = r.dedup,
             plans = coalesce(r.plans, ''), saved_at = now()
         FROM (SELECT unnest(p_stored), unnest(p_pids), unnest(p_kinds), unnest(p_ids), unnest(p_epochs), unnest(p_versions),
-                     unnest(p_deleted), unnest(p_states), unnest(p_dedups), unnest(p_plans))
-             r (stored, pid, kind, id, epoch, version, deleted, state, dedup, plans)
+                     unnest(p_deleted), unnest(p_states), unnest(p_dedups), unnest(p_plans), unnest(p_bases))
+             r (stored, pid, kind, id, epoch, version, deleted, state, dedup, plans, base)
         CROSS JOIN LATERAL (
             SELECT q.ctid, q.tableoid FROM troupe.entity q
             WHERE q.cluster_id = p_cluster_id AND q.pid = r.pid AND q.kind = r.kind AND q.id = r.id OFFSET 0) t (place, heap)
-        WHERE r.stored AND e.ctid = t.place AND e.tableoid = t.heap AND (e.epoch, e.version) <= (r.epoch, r.version);
+        WHERE r.stored AND e.ctid = t.place AND e.tableoid = t.heap AND (e.epoch, e.version) <= (r.epoch, r.version)
+          AND (e.version < r.base) IS NOT TRUE;
         GET DIAGNOSTICS v_updated = ROW_COUNT;
+        IF v_updated < v_stored THEN
+            PERFORM FROM unnest(p_bases, p_pids, p_kinds, p_ids) r (base, pid, kind, id)
+            WHERE r.base > 0 AND NOT EXISTS (
+                SELECT FROM troupe.entity q WHERE q.cluster_id = p_cluster_id AND q.pid = r.pid AND q.kind = r.kind
+                AND q.id = r.id AND q.version >= r.base OFFSET 0) LIMIT 1;
+            IF FOUND THEN
+                RAISE 'a row builds on a version that this database lacks; the node repeats the request to find out which'
+                USING ERRCODE = 'TM202';
+            END IF;
+        END IF;
     END IF;
     o_applied := v_updated;
     -- New rows; or all once more, if one was missing, newer, or changed meanwhile.
@@ -142,7 +156,7 @@ CREATE OR REPLACE FUNCTION troupe.save_own(
     p_cluster text, p_name text, p_generation bigint, p_takeovers bigint, p_tables bigint, p_stored boolean[],
     p_pids int[], p_kinds text[], p_ids bytea[], p_epochs bigint[], p_versions bigint[], p_deleted boolean[],
     p_states bytea[], p_dedups bytea[], p_plans bytea[], p_due_ms bigint[], p_reminders int[], p_sends int[],
-    p_parked int[], OUT o_applied bigint, OUT o_holder text)
+    p_parked int[], p_bases bigint[], OUT o_applied bigint, OUT o_holder text)
 LANGUAGE plpgsql SET plan_cache_mode = force_generic_plan SET jit = off AS $$
 DECLARE
     v_cluster int;
@@ -156,5 +170,5 @@ BEGIN
         RETURN;
     END IF;
     o_applied := troupe.save_rows(v_cluster, p_stored, p_pids, p_kinds, p_ids, p_epochs, p_versions, p_deleted, p_states,
-                                  p_dedups, p_plans, p_due_ms, p_reminders, p_sends, p_parked);
+                                  p_dedups, p_plans, p_due_ms, p_reminders, p_sends, p_parked, p_bases);
 END $$;

@@ -127,7 +127,7 @@ CREATE OR REPLACE FUNCTION troupe.transact(
     p_groups int[], p_runs int[], p_hashes bigint[], p_unless_epochs bigint[], p_unless_versions bigint[],
     p_stored boolean[], p_pids int[], p_kinds text[], p_ids bytea[], p_epochs bigint[], p_versions bigint[],
     p_deleted boolean[], p_states bytea[], p_dedups bytea[], p_plans bytea[], p_due_ms bigint[], p_reminders int[],
-    p_sends int[], p_parked int[], p_search_ms int, p_lock_ms int, p_tables int[], p_json bytea[],
+    p_sends int[], p_parked int[], p_bases bigint[], p_search_ms int, p_lock_ms int, p_tables int[], p_json bytea[],
     r_places int[], r_pids int[], r_kinds text[], r_ids bytea[], c_rows int[], c_numbers bigint[], c_names bytea[],
     c_hidden boolean[], c_bases bigint[], c_heads bigint[], c_lows bigint[], e_collections int[], e_removed boolean[],
     e_versions bigint[], e_keys bytea[], e_values bytea[])
@@ -165,7 +165,7 @@ BEGIN
                 IF v_whole THEN
                     v_whole := cardinality(p_pids) = troupe.save_rows(
                         v_cluster, p_stored, p_pids, p_kinds, p_ids, p_epochs, p_versions, p_deleted, p_states, p_dedups,
-                        p_plans, p_due_ms, p_reminders, p_sends, p_parked);
+                        p_plans, p_due_ms, p_reminders, p_sends, p_parked, p_bases);
                 END IF;
             ELSE
                 SELECT v_places || array_agg(c.o_place) FILTER (WHERE c.o_outcome > 0),
@@ -185,10 +185,11 @@ BEGIN
                     v_cluster, array_agg(r.stored), array_agg(r.pid), array_agg(r.kind), array_agg(r.id), array_agg(r.epoch),
                     array_agg(r.version), array_agg(r.deleted), array_agg(r.state), array_agg(r.dedup), array_agg(r.plans),
                     array_agg(r.due_ms) FILTER (WHERE r.due_ms IS NOT NULL), array_agg(r.reminders), array_agg(r.sends),
-                    array_agg(r.parked)) INTO v_whole
+                    array_agg(r.parked), array_agg(r.base)) INTO v_whole
                 FROM unnest(v_good, p_stored, p_pids, p_kinds, p_ids, p_epochs, p_versions, p_deleted, p_states, p_dedups,
-                            p_plans, p_due_ms, p_reminders, p_sends, p_parked)
-                     r (good, stored, pid, kind, id, epoch, version, deleted, state, dedup, plans, due_ms, reminders, sends, parked)
+                            p_plans, p_due_ms, p_reminders, p_sends, p_parked, p_bases)
+                     r (good, stored, pid, kind, id, epoch, version, deleted, state, dedup, plans, due_ms, reminders, sends, parked,
+                        base)
                 WHERE r.good;
             END IF;
             IF v_whole IS NOT TRUE THEN

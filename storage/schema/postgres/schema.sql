@@ -102,29 +102,26 @@ CREATE TABLE troupe.blame (
 -- Ownership: storage/store_partitions.h.
 
 CREATE TABLE troupe.partition (
-    cluster_id        int    NOT NULL REFERENCES troupe.cluster_meta,
-    pid               int    NOT NULL,
-    epoch             bigint NOT NULL,
-    owner             text,                       -- with owner_generation: the run that owns the partition
-    owner_generation  bigint,
-    backup            text,                       -- with backup_generation: the run that has copies of unsaved changes
-    changes           bigint NOT NULL DEFAULT 0,  -- of owner
-    backup_generation bigint,
-    backup_number     bigint NOT NULL DEFAULT 0,  -- of the request that last changed `backup`; from 2^62 on, a hold
+    cluster_id       int    NOT NULL REFERENCES troupe.cluster_meta,
+    pid              int    NOT NULL,
+    epoch            bigint NOT NULL,
+    owner            text,                       -- with owner_generation: the run that owns the partition
+    owner_generation bigint,
+    changes          bigint NOT NULL DEFAULT 0,  -- of owner
+    hold             bigint NOT NULL DEFAULT 0,  -- 0: none; positive: a crash recovery holds it, and counts up; -1: the hold has ended
     PRIMARY KEY (cluster_id, pid)
 ) WITH (fillfactor = 50);
 
 -- The last changes of each partition's owner. Change number n is in slot n modulo 8 (STORE_HISTORY_MAX).
 CREATE TABLE troupe.partition_history (
-    cluster_id  int         NOT NULL REFERENCES troupe.cluster_meta,
-    pid         int         NOT NULL,
-    slot        int         NOT NULL,
-    epoch       bigint      NOT NULL,
-    owner       text        NOT NULL,
-    previous    text,                  -- NULL: there was none
-    cause       int         NOT NULL,  -- 1 first, 2 left, 3 dead, 4 restart, 5 join, 6 drain
-    at          timestamptz NOT NULL,
-    lost_backup text,                  -- the partition was claimed while its row named this backup
+    cluster_id int         NOT NULL REFERENCES troupe.cluster_meta,
+    pid        int         NOT NULL,
+    slot       int         NOT NULL,
+    epoch      bigint      NOT NULL,
+    owner      text        NOT NULL,
+    previous   text,                  -- NULL: there was none
+    cause      int         NOT NULL,  -- 1 first, 2 left, 3 dead, 4 restart, 5 join, 6 drain
+    at         timestamptz NOT NULL,
     PRIMARY KEY (cluster_id, pid, slot)
 ) WITH (fillfactor = 50);
 

@@ -74,29 +74,26 @@ CREATE TABLE blame (
 -- Ownership: storage/store_partitions.h.
 
 CREATE TABLE partition (
-    cluster_id        INTEGER NOT NULL,
-    pid               INTEGER NOT NULL,
-    epoch             INTEGER NOT NULL CHECK (epoch >= 0),
-    owner             TEXT,                        -- with owner_generation: the run that owns the partition
-    owner_generation  INTEGER,
-    backup            TEXT,                        -- with backup_generation: the run that has copies of unsaved changes
-    changes           INTEGER NOT NULL DEFAULT 0,  -- of owner
-    backup_generation INTEGER,
-    backup_number     INTEGER NOT NULL DEFAULT 0,  -- of the request that last changed `backup`; from 2^62 on, a hold
+    cluster_id       INTEGER NOT NULL,
+    pid              INTEGER NOT NULL,
+    epoch            INTEGER NOT NULL CHECK (epoch >= 0),
+    owner            TEXT,                        -- with owner_generation: the run that owns the partition
+    owner_generation INTEGER,
+    changes          INTEGER NOT NULL DEFAULT 0,  -- of owner
+    hold             INTEGER NOT NULL DEFAULT 0,  -- 0: none; positive: a crash recovery holds it, and counts up; -1: the hold has ended
     PRIMARY KEY (cluster_id, pid)
 ) STRICT, WITHOUT ROWID;
 
 -- The last changes of each partition's owner. Change number n is in slot n modulo 8 (STORE_HISTORY_MAX).
 CREATE TABLE partition_history (
-    cluster_id  INTEGER NOT NULL,
-    pid         INTEGER NOT NULL,
-    slot        INTEGER NOT NULL CHECK (slot BETWEEN 0 AND 7),
-    epoch       INTEGER NOT NULL,
-    owner       TEXT    NOT NULL,
-    previous    TEXT,              -- NULL: there was none
-    cause       INTEGER NOT NULL,  -- 1 first, 2 left, 3 dead, 4 restart, 5 join, 6 drain
-    at          INTEGER NOT NULL,
-    lost_backup TEXT,              -- the partition was claimed while its row named this backup
+    cluster_id INTEGER NOT NULL,
+    pid        INTEGER NOT NULL,
+    slot       INTEGER NOT NULL CHECK (slot BETWEEN 0 AND 7),
+    epoch      INTEGER NOT NULL,
+    owner      TEXT    NOT NULL,
+    previous   TEXT,              -- NULL: there was none
+    cause      INTEGER NOT NULL,  -- 1 first, 2 left, 3 dead, 4 restart, 5 join, 6 drain
+    at         INTEGER NOT NULL,
     PRIMARY KEY (cluster_id, pid, slot)
 ) STRICT, WITHOUT ROWID;
 

@@ -20,16 +20,15 @@ static int compare_name(const void *name, const void *node)
     return strcmp(name, ((const struct store_node *)node)->name);
 }
 
-/* Reads a run from two columns: returns its index among the nodes, which are sorted by name. A name
+/* Reads a partition's owner: returns its index among the nodes, which are sorted by name. A name
  * without a node row is none: a claim sees it so, too. */
-static uint32_t read_run(const struct store_owners *map, sqlite3_stmt *s, int at,
-                         uint64_t *generation)
+static uint32_t read_owner(const struct store_owners *map, sqlite3_stmt *s, uint64_t *generation)
 {
-    const char *name = (const char *)sqlite3_column_text(s, at);
+    const char *name = (const char *)sqlite3_column_text(s, 2);
     const struct store_node *node =
         name == NULL ? NULL
                      : bsearch(name, map->nodes, map->nodes_n, sizeof *map->nodes, compare_name);
-    *generation = node == NULL ? 0 : (uint64_t)sqlite3_column_int64(s, at + 1);
+    *generation = node == NULL ? 0 : (uint64_t)sqlite3_column_int64(s, 3);
     return node == NULL ? UINT32_MAX : (uint32_t)(node - map->nodes);
 }
 
@@ -44,8 +43,7 @@ static int read_partitions(struct sqlite_connection *c, struct store_request *r,
             return sqlite__fail_partition(c, r, (store_pid)map->owners_n);
         struct store_owner *owner = &map->owners[map->owners_n++];
         *owner = (struct store_owner){.epoch = epoch};
-        owner->node = read_run(map, s, 2, &owner->generation);
-        owner->backup = read_run(map, s, 4, &owner->backup_generation);
+        owner->node = read_owner(map, s, &owner->generation);
     }
     if (step != SQLITE_DONE)
         return sqlite__fail(c, r);
@@ -93,13 +91,9 @@ static int read_change(struct sqlite_connection *c, struct store_request *r, sql
     if (!sane)
         return sqlite__fail_partition(c, r, r->u.history.pid);
     change->cause = (enum store_cause)cause;
-    change->lost = sqlite3_column_type(s, 5) != SQLITE_NULL;
-    change->backup = (const char *)arena_copy(r->arena, sqlite__column_bytes(s, 5)).data;
     change->owner = (const char *)arena_copy(r->arena, sqlite__column_bytes(s, 1)).data;
     change->previous = (const char *)arena_copy(r->arena, sqlite__column_bytes(s, 2)).data;
-    return change->owner == NULL || change->previous == NULL || change->backup == NULL
-               ? store__fail_memory(r)
-               : 0;
+    return change->owner == NULL || change->previous == NULL ? store__fail_memory(r) : 0;
 }
 
 int sqlite__history(struct sqlite_connection *c, struct store_request *r)

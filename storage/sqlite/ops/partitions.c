@@ -25,10 +25,7 @@ struct partition {
     int cause;                /* that others may take it for; 0: its owner is active */
     uint64_t epoch;
     char owner[STORE_NAME_BYTES_MAX + 1];
-    bool backed, backup_is_active; /* the row names a backup */
-    char backup[STORE_NAME_BYTES_MAX + 1];
-    uint64_t backup_generation;
-    uint64_t hold; /* see store_awaited; `backup` is the owner then */
+    int64_t hold; /* positive: the partition has a hold */
 };
 
 static int begin_change(struct change *x, struct sqlite_connection *c, struct store_request *r,
@@ -70,15 +67,7 @@ static int read_partition(const struct change *x, store_pid pid, struct partitio
         p->cause = sqlite3_column_int(x->find, 3);
         const char *owner = (const char *)sqlite3_column_text(x->find, 1);
         snprintf(p->owner, sizeof p->owner, "%s", owner == NULL ? "" : owner);
-        const char *backup = (const char *)sqlite3_column_text(x->find, 4);
-        p->backed = backup != NULL;
-        p->backup_generation = (uint64_t)sqlite3_column_int64(x->find, 5);
-        p->backup_is_active = sqlite3_column_int(x->find, 6) != 0;
-        uint64_t number = (uint64_t)sqlite3_column_int64(x->find, 7);
-        p->hold = store_is_hold(number) && !p->backup_is_active ? number : 0;
-        if (p->hold != 0)
-            backup = (const char *)sqlite3_column_text(x->find, 1);
-        snprintf(p->backup, sizeof p->backup, "%s", backup != NULL ? backup : "");
+        p->hold = sqlite3_column_int64(x->find, 4);
         sane = sqlite__column_u63(x->find, 0, &p->epoch) && p->epoch < INT64_MAX;
     }
     if (sqlite3_reset(x->find) != SQLITE_OK)
@@ -86,13 +75,11 @@ static int read_partition(const struct change *x, store_pid pid, struct partitio
     return sane ? 0 : sqlite__fail_partition(x->c, x->r, pid);
 }
 
-static int give_partition(const struct change *x, store_pid pid, uint64_t epoch, int cause,
-                          bool lost)
+static int give_partition(const struct change *x, store_pid pid, uint64_t epoch, int cause)
 {
     sqlite3_bind_int64(x->note, 2, pid);
     sqlite__bind_u64(x->note, 3, epoch);
     sqlite3_bind_int(x->note, 5, cause);
-    sqlite3_bind_int(x->note, 7, lost);
     sqlite3_step(x->note);
     if (sqlite3_reset(x->note) != SQLITE_OK)
         return sqlite__fail(x->c, x->r);
@@ -103,21 +90,6 @@ static int give_partition(const struct change *x, store_pid pid, uint64_t epoch,
 }
 
 /* ---- claim ---- */
-
-/* Fills in whether the history has the partition as lost at its epoch, and with which backup. */
-static int read_loss(const struct change *x, struct store_claimed *won)
-{
-    sqlite3_stmt *s =
-        sqlite__bind(x->c, x->r, SQL_WAS_LOST, SQLITE_VALUES(VALUE(won->pid), VALUE(won->epoch)));
-    if (s == NULL)
-        return x->r->error;
-    won->lost = sqlite3_step(s) == SQLITE_ROW;
-    if (won->lost)
-        won->backup = (const char *)arena_copy(x->r->arena, sqlite__column_bytes(s, 0)).data;
-    if (sqlite3_reset(s) != SQLITE_OK)
-        return sqlite__fail(x->c, x->r);
-    return won->lost && won->backup == NULL ? store__fail_memory(x->r) : 0;
-}
 
 /* Claims by one look and two changes per pid, by key: 4,096 of them take some 30 ms, once in a
  * node's life. */
@@ -136,12 +108,10 @@ static int claim_all(const struct change *x)
                 return store__fail_memory(x->r);
             continue;
         }
-        if (!p.ours && (p.backup_is_active || p.hold != 0) && !claim->impatient) {
-            struct store_awaited awaited = {.pid = claim->pids[i],
-                                            .epoch = p.epoch,
-                                            .backup_generation = p.backup_generation,
-                                            .hold = p.hold};
-            if (!store__await(x->r, awaited, troupe_bytes_of(p.backup)))
+        if (!p.ours && p.hold > 0 && !claim->impatient) {
+            struct store_awaited awaited = {
+                .pid = claim->pids[i], .epoch = p.epoch, .hold = (uint64_t)p.hold};
+            if (!store__await(x->r, awaited, troupe_bytes_of(p.owner)))
                 return store__fail_memory(x->r);
             continue;
         }
@@ -149,9 +119,7 @@ static int claim_all(const struct change *x)
         *won = (struct store_claimed){
             .pid = claim->pids[i], .epoch = p.epoch + !p.ours, .epoch_prev = p.epoch};
         if (!p.ours)
-            rc = give_partition(x, won->pid, won->epoch, p.cause, p.backed);
-        if (rc == 0 && (p.ours || p.backed))
-            rc = read_loss(x, won);
+            rc = give_partition(x, won->pid, won->epoch, p.cause);
         if (rc != 0)
             return rc;
     }
@@ -194,7 +162,7 @@ static int transfer_all(const struct change *x, bool open)
         struct store_move *moved = &t->moved[t->moved_n++];
         *moved = (struct store_move){.pid = move->pid, .epoch = p.epoch + !done};
         if (!done)
-            rc = give_partition(x, moved->pid, moved->epoch, (int)t->cause, false);
+            rc = give_partition(x, moved->pid, moved->epoch, (int)t->cause);
         if (rc != 0)
             return rc;
     }

@@ -106,10 +106,15 @@ static int check_fence(struct sqlite_connection *c, struct store_request *r, sql
     return sqlite3_reset(fence) == SQLITE_OK ? 0 : sqlite__fail(c, r);
 }
 
-/* Returns SQL_SAVE_ENTITY with what all rows share, or NULL. */
-static sqlite3_stmt *begin_saving(struct sqlite_connection *c)
+/* The statements of a save, with the values that all rows share. */
+struct saving {
+    sqlite3_stmt *fence, *put, *update;
+};
+
+/* Returns SQL_SAVE_ENTITY or SQL_UPDATE_ENTITY with what all rows share, or NULL. */
+static sqlite3_stmt *begin_saving(struct sqlite_connection *c, enum sqlite_statement which)
 {
-    sqlite3_stmt *save = sqlite__use(c, SQL_SAVE_ENTITY);
+    sqlite3_stmt *save = sqlite__use(c, which);
     if (save != NULL) {
         sqlite3_bind_int64(save, 1, c->cluster);
         sqlite__bind_u64(save, 10, sqlite__now_ms());
@@ -117,7 +122,7 @@ static sqlite3_stmt *begin_saving(struct sqlite_connection *c)
     return save;
 }
 
-/* Writes a row, and counts it in *applied unless the store has a newer one. */
+/* Writes a row, and counts it in *applied unless the statement leaves it out. */
 static int save_row(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *save,
                     const struct store_row *row, size_t *applied)
 {
@@ -145,19 +150,26 @@ int sqlite__save_row(struct sqlite_connection *c, struct store_request *r,
                      const struct store_row *row)
 {
     size_t applied = 0;
-    sqlite3_stmt *save = begin_saving(c);
+    sqlite3_stmt *save = begin_saving(c, SQL_SAVE_ENTITY);
     return save == NULL ? sqlite__fail(c, r) : save_row(c, r, save, row, &applied);
 }
 
 /* Writes a row of a save with its collections, unless it is outdated or has a gap. */
-static int save_entity(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *put,
+static int save_entity(struct sqlite_connection *c, struct store_request *r, const struct saving *s,
                        struct store_row *row)
 {
     struct store_save *save = &r->u.save;
     struct sqlite_version saved;
     bool has_section = envelope_has_section(row->dedup);
     if (!has_section && row->joint.version == 0)
-        return save_row(c, r, put, row, &save->applied);
+        return save_row(c, r, s->put, row, &save->applied);
+    if (!has_section) { /* the usual case needs no lookup */
+        size_t applied = save->applied;
+        sqlite__bind_u64(s->update, 12, row->joint.version);
+        int rc = save_row(c, r, s->update, row, &save->applied);
+        if (rc != 0 || save->applied > applied)
+            return rc;
+    }
     int rc = sqlite__find_version(c, r, &row->key, &saved);
     if (rc != 0 ||
         (saved.epoch != row->epoch ? saved.epoch > row->epoch : saved.version > row->version))
@@ -172,11 +184,11 @@ static int save_entity(struct sqlite_connection *c, struct store_request *r, sql
     if (has_section && !save->rescue &&
         (stored.dedup = section_strip(row->dedup, r->arena)).data == NULL)
         return store__fail_memory(r);
-    return save_row(c, r, put, &stored, &save->applied);
+    return save_row(c, r, s->put, &stored, &save->applied);
 }
 
 /* Writes a row of a rescue, unless it would undo a purge or a give-back. */
-static int rescue_row(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *put,
+static int rescue_row(struct sqlite_connection *c, struct store_request *r, const struct saving *s,
                       struct store_row *row)
 {
     struct sqlite_used *used = NULL;
@@ -194,7 +206,7 @@ static int rescue_row(struct sqlite_connection *c, struct store_request *r, sqli
         rc = sqlite__find_version(c, r, &row->key, &saved);
     if (rc != 0 || marked || (!ours && store_rescue_is_late(row, saved.version)))
         return rc;
-    rc = save_entity(c, r, put, row);
+    rc = save_entity(c, r, s, row);
     if (rc == 0 && reads && r->u.save.applied > applied)
         rc = sqlite__check_keeper(c, r, used, row, &ours);
     bool same = saved.found && saved.epoch == row->epoch && saved.version == row->version;
@@ -206,8 +218,7 @@ static int rescue_row(struct sqlite_connection *c, struct store_request *r, sqli
 
 /* The rows are sorted by pid, so each partition's fence is looked at once. The write lock keeps
  * claims out until the commit. */
-static int save_all(struct sqlite_connection *c, struct store_request *r, sqlite3_stmt *fence,
-                    sqlite3_stmt *put)
+static int save_all(struct sqlite_connection *c, struct store_request *r, const struct saving *s)
 {
     struct store_save *save = &r->u.save;
     bool open = false;
@@ -217,14 +228,14 @@ static int save_all(struct sqlite_connection *c, struct store_request *r, sqlite
         int rc = 0;
         row->gap = false; /* the transaction may be a repeat */
         if (i == 0 || row->key.pid != save->rows[i - 1].key.pid) {
-            rc = check_fence(c, r, fence, row, &open);
+            rc = check_fence(c, r, s->fence, row, &open);
             if (rc == 0 && !open)
                 save->fenced[save->fenced_n++] = row->key.pid;
         }
         if (rc == 0 && open && (row->tables != STORE_TABLES_NOTHING || save->rescue))
             rc = sqlite__copy_migrated(c, r, &row->key);
         if (rc == 0 && open)
-            rc = save->rescue ? rescue_row(c, r, put, row) : save_entity(c, r, put, row);
+            rc = save->rescue ? rescue_row(c, r, s, row) : save_entity(c, r, s, row);
         if (rc != 0)
             return rc;
         tried += open;
@@ -243,13 +254,14 @@ int sqlite__save(struct sqlite_connection *c, struct store_request *r)
     int rc = sqlite__find_cluster(c, r);
     if (rc != 0)
         return rc;
-    sqlite3_stmt *fence = sqlite__use(c, SQL_FENCE);
-    sqlite3_stmt *put = begin_saving(c);
-    if (fence == NULL || put == NULL)
+    struct saving s = {.fence = sqlite__use(c, SQL_FENCE),
+                       .put = begin_saving(c, SQL_SAVE_ENTITY),
+                       .update = begin_saving(c, SQL_UPDATE_ENTITY)};
+    if (s.fence == NULL || s.put == NULL || s.update == NULL)
         return sqlite__fail(c, r);
-    sqlite3_bind_int64(fence, 1, c->cluster);
-    sqlite__bind_string(fence, 3, save->name);
-    sqlite__bind_u64(fence, 4, save->generation);
-    rc = save_all(c, r, fence, put);
+    sqlite3_bind_int64(s.fence, 1, c->cluster);
+    sqlite__bind_string(s.fence, 3, save->name);
+    sqlite__bind_u64(s.fence, 4, save->generation);
+    rc = save_all(c, r, &s);
     return rc == 0 ? sqlite__write_rows(c, r, save->rows, save->rows_n, NULL) : rc;
 }

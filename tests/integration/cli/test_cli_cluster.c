@@ -217,7 +217,7 @@ static void members_and_ring_are_shown(void **state)
     expect_output(f, "{\"cluster\":\"troupe\",");
     assert_int_equal(RUN(f, "ring", "--partitions"), 0);
     expect_output(f, "48 partitions: all on their target nodes");
-    expect_output(f, "       47  node-3     48  node-3  node-1");
+    expect_output(f, "       47  node-3     48  node-3");
     assert_int_equal(RUN(f, "ring", "nonsense"), 2);
     f->fakes[0].cluster.owner[0] = 9; /* there is no such node */
     assert_int_equal(RUN(f, "ring"), 1);

@@ -63,11 +63,6 @@ troupe_script_test(joins_and_leaves SCRIPT joins_and_leaves.py ${CMAKE_SOURCE_DI
 troupe_script_test(operations_doc SCRIPT operations_doc.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_test_options(operations_doc COST 100)
 
-troupe_add_test(NAME replica_clients COMMAND ${TROUPE_PYTHON3} ${CMAKE_SOURCE_DIR}/sdk/python/tests/reporter.py replica_clients)
-set_tests_properties(replica_clients PROPERTIES LABELS integration
-  ENVIRONMENT "PYTHONPATH=${CMAKE_SOURCE_DIR}/sdk/python/src:${CMAKE_SOURCE_DIR}/sdk/python/tests:${CMAKE_CURRENT_LIST_DIR};PYTHONDONTWRITEBYTECODE=1"
-  ENVIRONMENT_MODIFICATION PATH=path_list_prepend:${CMAKE_BINARY_DIR}/bin)
-
 troupe_script_test(lease_end SCRIPT lease_end.py ${CMAKE_BINARY_DIR})
 troupe_test_options(lease_end GROUP failover)
 

@@ -299,28 +299,16 @@ def a_stop_waits_for_a_blocked_row(s: Stage) -> None:
     s.t.stop("n1")
 
 
-def a_stopping_backup_outlasts_its_stop_timeout(s: Stage) -> None:
-    for name in ("n1", "n2"):
-        s.start("--stop-timeout", "200ms", "--drain-timeout", "100ms", name=name)
-    wait("the ring is settled", lambda: s.t.sql(
-        "SELECT count(DISTINCT owner) FROM troupe.partition JOIN troupe.cluster_meta c ON c.id = cluster_id "
-        f"WHERE c.name = '{s.cluster}'") == "2" and json.loads(s.t.troupe("ring", "--json", codes=(0, 1))).get("settled"))
-    row = ("FROM troupe.entity e JOIN troupe.partition USING (cluster_id, pid) JOIN troupe.cluster_meta c ON c.id = cluster_id "
-           f"WHERE c.name = '{s.cluster}' AND e.id = 'stuck'")
-    for i in range(20):  # a node forms pairs on its first call at this level
-        s.call(f"counter/pair{i}", "incr", "--ack", "replica")
-    with s.row_blocked():
-        backup = wait("a backup", lambda: s.t.sql("SELECT backup " + row))
-        s.call("counter/stuck", "incr", "--ack", "replica")
-        s.t.stop(s.t.sql("SELECT owner " + row), signal.SIGKILL)
-        s.wait_for_status("cannot write its copies")
-        s.t.nodes[backup].terminate()
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            s.t.nodes[backup].wait(7)  # longer than a guardian waits for its stopping node
-        expect("the backup stays", s.t.nodes[backup].poll() is None)
-    s.t.stop(backup)
+def a_change_at_replica_is_durable(s: Stage) -> None:
     s.start()
-    expect("kept", s.stuck() == 3)
+    levels: list[str] = []
+    with s.client() as client:
+        client.call("counter/plain", "incr", on_ack=levels.append)
+        client.call("counter/stuck", "incr", ack="replica", on_ack=levels.append)
+    s.kill_both()  # without a run folder, so the trail is lost too
+    expect(levels, levels == ["memory", "durable"])
+    s.start()
+    expect("kept", s.stuck() == 1)
 
 
 def a_stop_waits_for_a_locked_file(s: Stage) -> None:
@@ -470,11 +458,10 @@ BOTH = [kills_under_load_lose_nothing, a_wild_pointer_costs_only_its_own_entity,
 TESTS = {"sqlite": [*BOTH, others_do_not_evict_a_run_that_is_being_buried, damage_costs_one_record, strange_trails_are_kept,
                     a_trail_of_a_cluster_that_is_gone_is_kept, a_late_trail_is_reported_in_short_lines,
                     a_trail_of_an_earlier_boot_is_written_but_not_whole, a_full_trail_loses_nothing,
-                    a_trail_that_has_shrunk_loses_nothing, a_stop_waits_for_a_locked_file],
+                    a_trail_that_has_shrunk_loses_nothing, a_stop_waits_for_a_locked_file, a_change_at_replica_is_durable],
          "postgres": [*BOTH, a_stop_without_the_store_leaves_the_trail, a_file_that_cannot_grow_loses_nothing,
                       ids_reminders_and_rows_follow, who_waits_for_a_locked_row_names_the_session,
-                      a_locked_table_holds_only_changed_partitions, a_stop_waits_for_a_blocked_row,
-                      a_stopping_backup_outlasts_its_stop_timeout]}
+                      a_locked_table_holds_only_changed_partitions, a_stop_waits_for_a_blocked_row]}
 
 
 def main() -> None:

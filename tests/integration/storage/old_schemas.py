@@ -42,6 +42,9 @@ def schemas(store):
 
 
 KINDS = "b:4294967295,$bound_keys:0,a:1,$map.a/changed:1"  # a column until SQLite's step 17 and PostgreSQL's step 31
+# A number of backup_number, the column before SQLite's step 18 and PostgreSQL's step 32, and the `hold` that it becomes.
+HOLDS = {0: 0, 7: 0, 2**61: 0, 2**62: 1, 2**62 + 9: 1, 2**63 - 1: 0}
+WITH_HOLDS = "partition (cluster_id, pid, epoch, backup_number) VALUES " + ", ".join("(1, %d, 1, %d)" % one for one in enumerate(HOLDS))
 
 
 class Files:
@@ -49,7 +52,7 @@ class Files:
     store = "sqlite"
 
     def __init__(self, work):
-        self.work, self.rows = work, {}
+        self.work, self.rows, self.with_holds = work, {}, set()
 
     def open(self, name):
         return contextlib.closing(sqlite3.connect(os.path.join(self.work, name)))
@@ -68,6 +71,9 @@ class Files:
                                  list(columns.values()))
                     columns.pop("schema_version", None)  # step 16 raises it
                     self.rows[name, table] = columns
+                if 12 <= len(steps) < 18:
+                    self.with_holds.add(name)
+                    file.execute("INSERT INTO " + WITH_HOLDS)
                 file.commit()
         return "sqlite:" + os.path.join(self.work, name)
 
@@ -83,6 +89,9 @@ class Files:
                 for column, value in self.rows.get((name, table), {}).items():
                     if row is None or row[column] != value:
                         parts.add("the row of %s has lost its %s" % (table, column))
+            if name in self.with_holds:
+                holds = [row["hold"] for row in file.execute("SELECT hold FROM partition ORDER BY pid")]
+                assert holds == list(HOLDS.values()), holds
         return parts
 
 
@@ -105,7 +114,7 @@ class Databases:
     store = "postgres"
 
     def __init__(self, work):
-        self.server, self.with_kinds = Postgres(work), set()
+        self.server, self.with_kinds, self.with_holds = Postgres(work), set(), set()
         self.server.start()
 
     def make(self, name, steps, functions):
@@ -119,6 +128,9 @@ class Databases:
             self.with_kinds.add(name)
             self.server.sql("INSERT INTO troupe.cluster_meta (name, uid, partitions, schema_version, kinds)"
                             " VALUES ('c', 'u', 256, 1, '%s')" % KINDS, database=name)
+        if 17 <= len(steps) < 31:
+            self.with_holds.add(name)
+            self.server.sql("INSERT INTO troupe." + WITH_HOLDS, database=name)
         return self.server.url(database=name)
 
     def schema(self, name):
@@ -126,6 +138,9 @@ class Databases:
         if name in self.with_kinds:
             kinds = self.server.sql("SELECT troupe.kinds_list(id) FROM troupe.cluster_meta", database=name)
             assert kinds.strip() == KINDS, kinds
+        if name in self.with_holds:
+            holds = self.server.sql("SELECT hold FROM troupe.partition ORDER BY pid", database=name)
+            assert [int(hold) for hold in holds.split()] == list(HOLDS.values()), holds
         dump = subprocess.run(["pg_dump", "--schema-only", "-h", "127.0.0.1", "-p", str(self.server.port), "-U", "postgres", name],
                               env=dict(os.environ, PGPASSWORD="admin"), stdout=subprocess.PIPE, text=True, check=True)
         return {"%s: %s" % (part.partition(";")[0], line.rstrip(","))

@@ -181,9 +181,8 @@ static void a_stalled_claim_does_not_pass_a_new_hold(void **state)
         &server, database,
         "ALTER FUNCTION troupe.partition_claim(text, text, int8, int[], bool) RENAME TO claim;"
         "CREATE FUNCTION troupe.partition_claim(text, text, int8, int[], bool) RETURNS TABLE"
-        " (r_pid int, r_epoch int8, r_epoch_prev int8, r_lost bool, r_backup text,"
-        " r_backup_generation int8) LANGUAGE sql AS $$"
-        " UPDATE troupe.partition SET backup_number = 1::int8 << 62 WHERE pid = 5;"
+        " (r_pid int, r_epoch int8, r_epoch_prev int8) LANGUAGE sql AS $$"
+        " UPDATE troupe.partition SET hold = 1 WHERE pid = 5;"
         " UPDATE troupe.node_lease SET state = 1 WHERE name = 'a';"
         " SELECT * FROM troupe.claim($1, $2, $3, $4, $5) $$");
     for (size_t attempt = 0; attempt < 2; attempt++) {

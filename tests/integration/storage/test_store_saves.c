@@ -17,11 +17,9 @@ extern const char store_postgres_functions[];
     "SELECT troupe.partition_transfer(current_setting('t.c'), 'a', 1, 'b', 1, 5, '{5}', ARRAY("    \
     "SELECT epoch FROM troupe.partition WHERE cluster_id = t.id() AND pid = 5));"
 #define B_CLAIMS_5 "SELECT troupe.partition_claim(current_setting('t.c'), 'b', 1, '{5}', false);"
-#define A_PAIRS_5                                                                                  \
-    "SELECT troupe.partition_backup(current_setting('t.c'), 'a', 1, 1, 1, 'b', 1, '{5}', ARRAY("   \
-    "SELECT epoch FROM troupe.partition WHERE cluster_id = t.id() AND pid = 5));"
-#define RENEW "UPDATE troupe.node_lease SET renewed_at = now() WHERE cluster_id = t.id();"
-#define ROW_X " FROM troupe.entity WHERE cluster_id = t.id() AND id = 'x'"
+#define A_HOLDS_5  "UPDATE troupe.partition SET hold = 1 WHERE cluster_id = t.id() AND pid = 5;"
+#define RENEW      "UPDATE troupe.node_lease SET renewed_at = now() WHERE cluster_id = t.id();"
+#define ROW_X      " FROM troupe.entity WHERE cluster_id = t.id() AND id = 'x'"
 
 static const struct store_fixture FIXTURE = {.name = "postgres"};
 static struct pg_fixture server;
@@ -231,7 +229,7 @@ static bool declines(const char *tables)
              "SET lock_timeout = 1; SELECT o_applied IS NULL FROM troupe.cluster_meta c,"
              " troupe.save_own(c.name, 'a', 1, troupe.run_takeovers(c.id, 'a', 1), %s, '{f}',"
              " '{5}', '{k}', '{y}', '{1}', '{1}', '{f}', '{s}', '{d}', '{}', '{}', '{}', '{}',"
-             " '{}') WHERE c.id = %ld",
+             " '{}', '{}') WHERE c.id = %ld",
              tables, sql("SELECT t.id()"));
     return pg_fixture_is(&server, "postgres", text);
 }
@@ -290,28 +288,10 @@ static bool a_transfer_follows_a_lost_claim(void)
     return contract_must_save(&w.a, "a", 1, stored(5, "x", 3)) == -1;
 }
 
-/* Else a backup that has seen the eviction could find itself named later. */
-static bool eviction_waits_for_pair(void)
+/* The function is called directly, as if the hold had begun after the statement's snapshot. */
+static bool a_claim_waits_for_the_hold(void)
 {
-    struct contract_request q;
-    sql("BEGIN;" A_PAIRS_5);
-    contract_init(&q, STORE_EVICT);
-    q.r.u.evict = (struct store_evict){.name = "b",
-                                       .generation = 1,
-                                       .target = "a",
-                                       .target_generation = 1,
-                                       .why = STORE_EVICT_GONE};
-    contract_submit(&w.b, &q);
-    bool waited = waits(&q, 1);
-    sql("COMMIT");
-    contract_wait(&w.b, &q);
-    contract_free(&q);
-    return waited;
-}
-
-static bool a_claim_waits_for_the_backup(void)
-{
-    sql(A_PAIRS_5 EVICT_A B_CLAIMS_5);
+    sql(A_HOLDS_5 EVICT_A B_CLAIMS_5);
     return sql("SELECT count(*) FROM troupe.partition"
                " WHERE cluster_id = t.id() AND pid = 5 AND owner = 'a'") == 1;
 }
@@ -323,7 +303,7 @@ static bool purge_waits_for_rescue(void)
     sql("BEGIN; SELECT FROM troupe.rescue_rows(current_setting('t.c'), 'a', 1, '{f}', '{5}', "
         "'{k}',"
         " '{y}', ARRAY(SELECT epoch" ROW_X "), '{1}', '{f}', '{s}', '{d}', '{p}', '{0}', '{0}',"
-        " '{0}', '{0}', '{0}', false)");
+        " '{0}', '{0}', '{}', '{0}', false)");
     contract_init(&q, STORE_PURGE);
     q.r.u.purge = (struct store_purge){
         .name = "a", .generation = 1, .epoch = w.epoch, .key = stored(5, "y", 1).key};
@@ -363,10 +343,7 @@ static const struct {
     {a_claim_is_lost, "a claim leaves the number", "EXISTS (SELECT FROM won)", "false"},
     {a_transfer_follows_a_lost_claim, "numbers repeat after a failover", "p_takeovers + 1 + (",
      "p_takeovers + 1 + 0 * ("},
-    {eviction_waits_for_pair, "a pair locks no lease", "AND state = 0 FOR SHARE;",
-     "AND state = 0;"},
-    {a_claim_waits_for_the_backup, "every claim is impatient", "WHERE NOT p_impatient",
-     "WHERE false"},
+    {a_claim_waits_for_the_hold, "every claim is impatient", "p_impatient OR p.hold <= 0", "true"},
     {purge_waits_for_rescue, "a rescue takes no lock",
      "PERFORM troupe.rescue_lock(p_cluster, p_name, p_generation, true);", ""},
 };
@@ -592,7 +569,7 @@ static void a_plan_of_a_small_table_reads_by_key(void **state)
     static const char SAVE[] = "SELECT o_applied FROM troupe.save_own(current_setting('t.c'), 'a', "
                                "1, troupe.run_takeovers(t.id(), 'a', 1), 0,"
                                " '{t}', '{5}', '{k}', '{x}', ARRAY[1::int8 << 50], '{2}', '{f}', "
-                               "'{s}', '{d}', '{}', '{}', '{}', '{}', '{}')";
+                               "'{s}', '{d}', '{}', '{}', '{}', '{}', '{}', '{1}')";
     static const char READ[] = "SELECT seq_tup_read + idx_tup_fetch FROM pg_stat_xact_all_tables "
                                "WHERE relid = 'troupe.entity'::regclass";
     (void)state;
@@ -679,7 +656,7 @@ static void a_locked_row_is_gone_around(void **state)
     end();
 }
 
-/* ---- backups and rescues ---- */
+/* ---- holds and rescues ---- */
 
 static void begin_rescue(struct contract_request *q, struct store_row *rows, size_t n)
 {
@@ -687,18 +664,6 @@ static void begin_rescue(struct contract_request *q, struct store_row *rows, siz
     q->r.u.save = (struct store_save){
         .name = "a", .generation = 1, .rescue = true, .rows = rows, .rows_n = n};
     contract_submit(&w.a, q);
-}
-
-static void a_pair_holds_up_no_save(void **state)
-{
-    (void)state;
-    begin(50);
-    sql("BEGIN;" A_PAIRS_5);
-    assert_int_equal(contract_must_save(&w.a, "a", 1, stored(5, "x", 2)), 1);
-    sql("COMMIT");
-    assert_int_equal(contract_must_save(&w.a, "a", 1, stored(5, "x", 3)), 1);
-    assert_int_equal(sql("SELECT xmax" ROW_X), 0); /* still the cheap way */
-    end();
 }
 
 static void a_rescue_sees_the_claim_that_it_has_waited_for(void **state)
@@ -745,24 +710,44 @@ static void a_rescue_goes_around_locked_rows(void **state)
     end();
 }
 
+static void rows_with_joint_versions_need_no_lookup(void **state)
+{
+    (void)state;
+    begin(CONTRACT_DEADLINE_MS);
+    assert_int_equal(contract_must_save(&w.a, "a", 1, stored(5, "y", 1)), 1);
+    sql("ALTER FUNCTION troupe.check_history RENAME TO hidden");
+    for (uint64_t version = 2; version <= 4; version++) { /* a batch, a rescue, a single row */
+        struct contract_request q;
+        struct store_row rows[] = {stored(5, "x", version), stored(5, "y", version)};
+        size_t n = version == 4 ? 1 : 2;
+        rows[0].joint.version = rows[1].joint.version = version - 1;
+        (version == 3 ? begin_rescue : begin_save)(&q, rows, n);
+        assert_int_equal(contract_wait(&w.a, &q), 0);
+        assert_int_equal(q.r.u.save.applied, n);
+        contract_free(&q);
+    }
+    sql("ALTER FUNCTION troupe.hidden RENAME TO check_history");
+    end();
+}
+
 static void say_nothing(void *data, const char *line)
 {
     (void)data;
     (void)line;
 }
 
-static void recover_leaves_no_backup(void **state)
+static void recover_leaves_no_hold(void **state)
 {
-    static const char NAMED[] = "SELECT count(*) FROM troupe.partition WHERE cluster_id = t.id()"
-                                " AND (backup IS NOT NULL OR backup_number > 0)";
+    static const char HELD[] = "SELECT count(*) FROM troupe.partition WHERE cluster_id = t.id()"
+                               " AND hold <> 0";
     char errmsg[STORE_ERRMSG_BYTES];
     (void)state;
     begin(CONTRACT_DEADLINE_MS);
-    sql(A_PAIRS_5 "UPDATE troupe.node_lease SET state = 2 WHERE cluster_id = t.id()");
-    assert_int_equal(sql(NAMED), 1);
+    sql(A_HOLDS_5 "UPDATE troupe.node_lease SET state = 2 WHERE cluster_id = t.id()");
+    assert_int_equal(sql(HELD), 1);
     assert_int_equal(
         store_recover(pg_of(&w.a)->url.text, pg_of(&w.a)->cluster, say_nothing, NULL, errmsg), 0);
-    assert_int_equal(sql(NAMED), 0);
+    assert_int_equal(sql(HELD), 0);
     end();
 }
 
@@ -774,8 +759,8 @@ static void no_run_begins_without_what_loads_and_saves_need(void **state)
          "ALTER TABLE troupe.node_lease RENAME x TO takeovers"},
         {"ALTER TABLE troupe.purge_mark RENAME TO x", "ALTER TABLE troupe.x RENAME TO purge_mark"},
         {"ALTER TABLE troupe.entry RENAME TO x", "ALTER TABLE troupe.x RENAME TO entry"},
-        {"ALTER TABLE troupe.partition RENAME backup_number TO x",
-         "ALTER TABLE troupe.partition RENAME x TO backup_number"},
+        {"ALTER TABLE troupe.partition RENAME hold TO x",
+         "ALTER TABLE troupe.partition RENAME x TO hold"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof STEPS / sizeof STEPS[0]; i++) {
@@ -902,10 +887,10 @@ int main(void)
         cmocka_unit_test(a_load_keeps_one_plan_that_reads_by_key),
         cmocka_unit_test(a_plan_of_an_empty_table_drops_wakes_by_key),
         cmocka_unit_test(a_locked_row_is_gone_around),
-        cmocka_unit_test(a_pair_holds_up_no_save),
         cmocka_unit_test(a_rescue_sees_the_claim_that_it_has_waited_for),
         cmocka_unit_test(a_rescue_goes_around_locked_rows),
-        cmocka_unit_test(recover_leaves_no_backup),
+        cmocka_unit_test(rows_with_joint_versions_need_no_lookup),
+        cmocka_unit_test(recover_leaves_no_hold),
         cmocka_unit_test(no_run_begins_without_what_loads_and_saves_need),
         cmocka_unit_test(a_stranger_with_the_key_is_named_and_stops_no_save),
         cmocka_unit_test(takeovers_pass_saves_at_full_speed),

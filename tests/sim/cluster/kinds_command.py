@@ -43,10 +43,10 @@ def check_counter():
            simulate(COUNTER, COUNTER_CALLS, seeds="1..20"))
     # The checks that hold for all kinds notice when the cluster forgets or repeats.
     expect_found(r"has gone\s+back to", simulate, COUNTER, COUNTER_CALLS, "--mutant", "late-load")
-    # With trails or backups, the check of their records can notice this mutant first.
+    # With trails, the check of their records can notice this mutant first.
     expect_found(r"the same request id has another answer",
                  simulate, COUNTER, COUNTER_CALLS, "--mutant", "no-window",
-                 "--trail", "off", "--replicas", "off")
+                 "--trail", "off")
 
 
 def check_faulty(work):

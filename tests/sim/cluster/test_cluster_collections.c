@@ -9,8 +9,8 @@
 #include "tools/sim/world.h"
 
 #define RELATED                                                                                    \
-    (GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_TRAIL) | GROUP_BIT(GROUP_REPLICAS) |           \
-     GROUP_BIT(GROUP_SLOW_LOADS) | GROUP_BIT(GROUP_STORE_DOUBTS) | GROUP_BIT(GROUP_DEPOSED))
+    (GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_TRAIL) | GROUP_BIT(GROUP_SLOW_LOADS) |         \
+     GROUP_BIT(GROUP_STORE_DOUBTS) | GROUP_BIT(GROUP_DEPOSED))
 
 static struct world w;
 

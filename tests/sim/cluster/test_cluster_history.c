@@ -208,8 +208,8 @@ static void a_lost_commit_may_happen_again(void **state)
     assert_int_equal(history_judge(&h), HISTORY_IMPOSSIBLE);
 }
 
-/* Only what was lost, only once the backup has written it, and only over an unchanged entity. */
-static void a_backup_may_bring_lost_commits_back(void **state)
+/* Only what was lost, only once a rescue has written it, and only over an unchanged entity. */
+static void a_rescue_may_bring_lost_commits_back(void **state)
 {
     (void)state;
     struct history h = {.losses = {{.at_ns = 5, .of_commits = true, .kept = 1}}, .losses_n = 1};
@@ -234,7 +234,7 @@ static void a_backup_may_bring_lost_commits_back(void **state)
 }
 
 /* The write was sent twice, so it may happen again after its loss; but not on top of its copy. */
-static void what_a_backup_brings_back_counts_once(void **state)
+static void what_a_rescue_brings_back_counts_once(void **state)
 {
     (void)state;
     struct history h = {.losses = {{.at_ns = 5, .of_commits = true, .kept = 1}},
@@ -260,8 +260,8 @@ int main(void)
         cmocka_unit_test(what_was_lost_may_happen_again),
         cmocka_unit_test(commits_that_vanish),
         cmocka_unit_test(a_lost_commit_may_happen_again),
-        cmocka_unit_test(a_backup_may_bring_lost_commits_back),
-        cmocka_unit_test(what_a_backup_brings_back_counts_once),
+        cmocka_unit_test(a_rescue_may_bring_lost_commits_back),
+        cmocka_unit_test(what_a_rescue_brings_back_counts_once),
     };
     return cmocka_run_group_tests_name("cluster_history", tests, NULL, NULL);
 }

@@ -10,7 +10,7 @@
 #include "tools/sim/world.h"
 
 #define WORKERS GROUP_BIT(GROUP_WORKERS)
-#define COPIES  (GROUP_BIT(GROUP_TRAIL) | GROUP_BIT(GROUP_REPLICAS))
+#define TRAIL   GROUP_BIT(GROUP_TRAIL)
 
 enum { SEEDS_MAX = 1000 };
 
@@ -20,16 +20,16 @@ static const struct planted {
     uint64_t seed, groups;
     const char *failure;
 } all[] = {
-    {MUTANT_SKIPPED_SET, 1, GROUP_BIT(GROUP_STORE_DOUBTS), "the table differs"},
-    {MUTANT_RESCUE_UNLOGGED, 1, COPIES, "has not logged"},
+    {MUTANT_SKIPPED_SET, 4, GROUP_BIT(GROUP_STORE_DOUBTS), "the table differs"},
+    {MUTANT_RESCUE_UNLOGGED, 263, TRAIL, "has not logged"},
     {MUTANT_PURGE_UNLOGGED, 1, 0, "has not logged"},
     {MUTANT_OLD_GROUP_UNLOGGED, 1, 0, "has not logged"},
     {MUTANT_ROLLBACK_KEEPS_SET, 1, WORKERS, "its set does not match"},
     {MUTANT_SET_NOT_RESENT, 18, 0, "the table differs"},
-    {MUTANT_CURSOR_SKIPS_OPEN, 1, 0, "has an outdated page"},
+    {MUTANT_CURSOR_SKIPS_OPEN, 2, 0, "has an outdated page"},
     {MUTANT_TAG_DURING_READ, 1, 0, "has an outdated page"},
-    {MUTANT_BACKFILL_STORED_ONLY, 101, WORKERS, "counts as built"},
-    {MUTANT_NO_PLACEHOLDER, 2, WORKERS, "its set does not match"},
+    {MUTANT_BACKFILL_STORED_ONLY, 140, WORKERS, "counts as built"},
+    {MUTANT_NO_PLACEHOLDER, 4, WORKERS, "its set does not match"},
     {MUTANT_FIRST_TRACE, 3, WORKERS, "its trace is \"00-"},
     {MUTANT_TRACE_NOT_LOADED, 1, WORKERS, "its trace is \"\""},
     {MUTANT_ROLLBACK_KEEPS_RECORD, 1, WORKERS, "not that of a stored step"},

@@ -9,8 +9,8 @@
 #include "tools/sim/world.h"
 
 #define RELATED                                                                                    \
-    (GROUP_BIT(GROUP_TRANSACTIONS) | GROUP_BIT(GROUP_TRAIL) | GROUP_BIT(GROUP_REPLICAS) |          \
-     GROUP_BIT(GROUP_LINK_BREAKS) | GROUP_BIT(GROUP_STORE_DOUBTS) | GROUP_BIT(GROUP_DEPOSED))
+    (GROUP_BIT(GROUP_TRANSACTIONS) | GROUP_BIT(GROUP_TRAIL) | GROUP_BIT(GROUP_LINK_BREAKS) |       \
+     GROUP_BIT(GROUP_STORE_DOUBTS) | GROUP_BIT(GROUP_DEPOSED))
 
 static struct world w;
 

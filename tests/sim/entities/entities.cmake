@@ -1,6 +1,6 @@
 foreach(name test_contain test_intake test_kinds test_late test_deferred test_deferred_faults test_deferred_moves test_limit
     test_locked_rows test_versions test_request_ids test_persistence test_plans_moves test_purge test_reminders test_runtime
-    test_runtime_sim test_sends test_parked test_traces test_runqueue test_runqueue_random test_warm)
+    test_runtime_sim test_sends test_parked test_traces test_runqueue test_runqueue_random test_warm test_purge_marks)
   troupe_test(${name} LABELS sim SOURCES ${name}.c LIBS sim_nodes)
 endforeach()
 foreach(name test_dangling test_typed test_typed_faults)

@@ -1,5 +1,6 @@
 /* Deploys that change the policy's rule for an index. */
 #include "indexes.pb-c.h"
+#include "tests/sim/fixtures/recovery.h"
 #include "tests/sim/indexes/indexed_worker.h"
 
 #define GUARDED(fields, roles)               GUARDED_KIND("", fields, roles)
@@ -417,24 +418,41 @@ static void a_node_without_workers_refuses_protected_queries(void **state)
            "not executed: kind till has no worker");
 }
 
-static void a_new_rule_waits_for_the_copies_of_a_crashed_node(void **state)
+static uint64_t trail[1 << 15];
+
+static void give_trail(struct testcluster *tc, uint32_t n, struct runtime_config *config)
 {
+    tune(tc, n, config);
+    config->trail = memset(trail, 0, sizeof trail);
+    config->trail_bytes = sizeof trail;
+}
+
+static void a_new_rule_waits_for_the_trail_of_a_crashed_node(void **state)
+{
+    t.tune = give_trail;
     const char *id = start_two_nodes_for_users();
     struct rpc_call call = till_call(id, "pay", 0);
-    call.ack = TROUPE_ACK_REPLICA;
     struct testcluster_peer *p = testcluster_begin(&t, 1, &call, 1, LONG_MS);
-    finish(next_invocation(), "['soon',7,{'n':0},[]," ROWS("y") "]");
+    finish(next_invocation(), "['durable',7,{'n':0},[]," ROWS("y") "]");
     expect(p, TROUPE_OK, "7");
-    testcluster_run(&t, 3000); /* the partition gets a backup */
     testcluster_lock(&t, id);
     start_worker(1, GUARDED("mail", "@user"));
     p = testcluster_begin(&t, 1, &call, 1, LONG_MS);
     finish(next_invocation(), "['soon',7,{'n':1},[],[[['x'],[1],{'mail':1}]]]");
     expect(p, TROUPE_OK, "7");
     testcluster_crash(&t, 1);
+    struct redo_options options = {
+        .name = t.nodes[1].name, .trail = trail, .trail_bytes = sizeof trail};
+    struct redo *e = redo_open(&options);
+    assert_int_equal(recover_for(&t, e, 1000), REDO_HELD);
+    redo_close(e);
+    options.resumed = true;
+    e = redo_open(&options);
     reload(GUARDED("", "@anybody"));
-    testcluster_run(&t, 20000);
+    assert_int_equal(recover_for(&t, e, 20000), REDO_PENDING);
     testcluster_lock(&t, NULL);
+    assert_int_equal(recover_for(&t, e, 2000), REDO_SETTLED);
+    redo_close(e);
     testcluster_run(&t, 3000);
     assert_string_equal(partial_page(), "partial ");
 }
@@ -650,7 +668,7 @@ static void a_barrier_begins_whatever_the_number_of_its_index(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_new_rule_waits_for_the_copies_of_a_crashed_node),
+        TEST(a_new_rule_waits_for_the_trail_of_a_crashed_node),
         TEST(a_new_rule_waits_for_an_evicted_node_that_returns),
         TEST(a_new_rule_never_shows_the_rows_that_its_deploy_removes),
         TEST(a_new_rule_waits_for_an_earlier_refresh),

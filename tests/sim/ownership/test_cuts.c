@@ -306,68 +306,6 @@ static void a_paused_or_dead_peer_is_not_a_cut(void **state)
     assert_int_equal(stats_of(1).generation, generation);
 }
 
-static uint32_t partitions_lost(uint32_t n)
-{
-    const struct copies_losses *losses = stats_of(n).copies.losses;
-    return losses == NULL ? 0 : (uint32_t)losses->partitions;
-}
-
-/* Returns the ack level that the change has reached. */
-static enum troupe_ack add_at_replica(uint32_t bag, uint64_t token)
-{
-    char id[16];
-    snprintf(id, sizeof id, "%u", bag);
-    struct rpc_call call = {.kind = troupe_bytes_of("bag"),
-                            .id = troupe_bytes_of(id),
-                            .method = troupe_bytes_of("add"),
-                            .payload = troupe_bytes(&token, sizeof token),
-                            .ack = TROUPE_ACK_REPLICA};
-    struct testcluster_peer *p = testcluster_begin(&t, 0, &call, 1, 1000);
-    while (testcluster_answered(p) == NULL)
-        testcluster_run(&t, 1);
-    enum troupe_ack ack = testcluster_answered(p)->results[0].ack;
-    testcluster_end(p);
-    return ack;
-}
-
-/* Every bag then has three saved tokens, and every partition a backup. */
-static void start_with_backups(uint32_t nodes)
-{
-    start(nodes);
-    for (uint32_t bag = 0; bag < BAGS; bag++)
-        add_at_replica(bag, 1001);
-    give_all(0, BAGS, "put", 1);
-    testcluster_run(&t, 3000);
-}
-
-static void isolating_owner_and_backup_is_no_loss(void **state)
-{
-    start_with_backups(5);
-    t.nodes[3].drops_to = t.nodes[4].drops_to = 0x7;
-    testcluster_run(&t, RECOVER_MS);
-    for (uint32_t n = 0; n < 3; n++) {
-        assert_serves(n, 3);
-        assert_int_equal(partitions_lost(n), 0);
-    }
-}
-
-static void a_backup_writes_its_copies_before_isolation(void **state)
-{
-    start_with_backups(4);
-    uint32_t bag = bag_of(0, "n3"), backup = 0;
-    testcluster_lock(&t, "");
-    assert_int_equal(add_at_replica(bag, 1002), TROUPE_ACK_REPLICA);
-    while (backup < 2 && stats_of(backup).copies.held == 0)
-        backup++;
-    testcluster_crash(&t, 3);
-    t.nodes[backup].cut = true;
-    testcluster_run(&t, 15000);
-    testcluster_lock(&t, NULL);
-    testcluster_run(&t, 15000);
-    assert_isolated(backup);
-    assert_int_equal(tokens((backup + 1) % 3, bag), 4);
-}
-
 static void a_slow_link_is_not_a_cut(void **state)
 {
     start(2);
@@ -472,8 +410,8 @@ static enum troupe_status relay(const char *to, const char *method)
 
 static void a_relay_does_not_lend_its_name(void **state)
 {
-    static const char *const refused[] = {"take",    "given",   "keep",  "vouch",  "copy",
-                                          "promise", "release", "relay", "listen", "newer"};
+    static const char *const refused[] = {"take",    "given", "keep",   "vouch",
+                                          "promise", "relay", "listen", "newer"};
     start(3);
     assert_int_equal(relay("n1", "probe"), TROUPE_OK);
     assert_int_equal(relay("unknown", "probe"), TROUPE_FAILED_PRECONDITION);
@@ -579,8 +517,6 @@ int main(void)
         STORY(unsaved_changes_keep_the_partitions),
         STORY(a_failed_isolation_does_not_delay_the_next_one),
         STORY(a_paused_or_dead_peer_is_not_a_cut),
-        STORY(isolating_owner_and_backup_is_no_loss),
-        STORY(a_backup_writes_its_copies_before_isolation),
         STORY(a_slow_link_is_not_a_cut),
         STORY(a_request_ages_in_a_paused_relay),
         STORY(messages_keep_their_order_when_the_route_changes),

@@ -2,7 +2,7 @@
  * moves, crashes, rollbacks and failovers. Each keyed call adds 1 to ann's balance. */
 #include "node/entities/collections/entries.h"
 #include "node/entities/dedup/archive.h"
-#include "tests/sim/transactions/wallet_copies.h"
+#include "tests/sim/transactions/wallet_trails.h"
 
 enum { HOUR_MS = 3600000, SMALL_ROW_BYTES = 60 };
 
@@ -165,20 +165,6 @@ static void a_trail_has_unsaved_chunks(void **state)
     assert_remembered(0);
 }
 
-static void a_backup_has_unsaved_chunks(void **state)
-{
-    start(NODES);
-    for (int i = 0; i < 2; i++) { /* the first calls make the nodes look for backups */
-        testcluster_run(&t, 3000);
-        use_keys(1, "plain", TROUPE_ACK_REPLICA);
-    }
-    t.nodes[0].saves_cut = true;
-    use_keys(20, "plain", TROUPE_ACK_REPLICA);
-    testcluster_crash(&t, 0);
-    testcluster_run(&t, 30000);
-    assert_remembered(1);
-}
-
 static void a_rollback_forgets_only_its_own_key(void **state)
 {
     start(NODES);
@@ -289,7 +275,6 @@ int main(void)
         KEYS(a_load_after_expiry_makes_the_row_plain),
         KEYS(keys_move_to_a_node_with_another_clock),
         KEYS(a_trail_has_unsaved_chunks),
-        KEYS(a_backup_has_unsaved_chunks),
         KEYS(a_rollback_forgets_only_its_own_key),
         KEYS(transactions_in_batches_keep_their_keys),
         KEYS(a_failover_loses_no_key),

@@ -1,7 +1,7 @@
 /* After the store has lost commits, a transaction is whole or gone, and its loss is reported. */
 #include "node/entities/plans/planning.h"
 #include "node/runtime/runtime_impl.h"
-#include "tests/sim/transactions/wallet_copies.h"
+#include "tests/sim/transactions/wallet_trails.h"
 
 /* Makes a payment from ann to bob that the standby lacks. */
 static void pay_on_primary(void)
@@ -331,17 +331,6 @@ static void the_trail_has_a_later_change(void **state)
     assert_balances(0, "100 100 100");
 }
 
-static void a_backup_has_a_later_change(void **state)
-{
-    start_with_backups();
-    testcluster_run(&t, 40000);
-    pay_on_primary();
-    assert_int_equal(finish(begin_call(0, replicated(bob, "add 1"))).ack, TROUPE_ACK_REPLICA);
-    testcluster_crash(&t, 1);
-    fail_over();
-    assert_balances(0, "102 102 100");
-}
-
 /* ---- entities that a transaction creates or deletes ---- */
 
 static void a_created_entity_is_gone(void **state)
@@ -505,7 +494,6 @@ int main(void)
         ON_NODES(3, the_payee_is_handed_off_by_a_node_that_has_not_noticed),
         WALLETS(a_row_without_kinds_stops_no_transaction),
         WALLETS(the_trail_has_a_later_change),
-        WALLETS(a_backup_has_a_later_change),
         ON_1_AND_3_NODES(a_created_entity_is_gone),
         ON_1_AND_3_NODES(a_deleted_entity_comes_back),
         ON_1_AND_3_NODES(a_swept_tombstone_is_no_loss),

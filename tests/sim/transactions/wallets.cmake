@@ -1,5 +1,5 @@
 troupe_fixture(sim_wallet SOURCES wallet.c LIBS sim_nodes)
-foreach(concern commit rollback batches conflicts crowds failures loads order reads plans copies errors)
+foreach(concern commit rollback batches conflicts crowds failures loads order reads plans trails errors)
   troupe_test(test_transaction_${concern} LABELS sim SOURCES test_transaction_${concern}.c LIBS sim_wallet)
 endforeach()
 target_link_options(test_transaction_order PRIVATE LINKER:--wrap=name_hash)

@@ -24,11 +24,11 @@ struct cast {
     uint32_t n;
 };
 
-static void cast_add(struct cast *c, const char *name, uint32_t weight, uint32_t zone)
+static void cast_add(struct cast *c, const char *name, uint32_t weight)
 {
     snprintf(c->names[c->n], sizeof c->names[c->n], "%s", name);
-    c->members[c->n] = (struct ring_member){
-        .name = troupe_bytes_of(c->names[c->n]), .weight = weight, .zone = zone};
+    c->members[c->n] =
+        (struct ring_member){.name = troupe_bytes_of(c->names[c->n]), .weight = weight};
     c->n++;
 }
 
@@ -38,19 +38,17 @@ static void cast_number(struct cast *c, const char *prefix, uint32_t n)
     char name[RING_NAME_BYTES_MAX + 1];
     for (c->n = 0; c->n < n;) {
         snprintf(name, sizeof name, "%s%u", prefix, c->n);
-        cast_add(c, name, 1, 0);
+        cast_add(c, name, 1);
     }
 }
 
-static void cast_random(struct cast *c, struct dice *d, uint32_t n, uint32_t weight_max,
-                        uint32_t zones)
+static void cast_random(struct cast *c, struct dice *d, uint32_t n, uint32_t weight_max)
 {
     char name[RING_NAME_BYTES_MAX + 1];
     for (c->n = 0; c->n < n;) {
         snprintf(name, sizeof name, "%llx",
                  (unsigned long long)(dice_throw(d) >> dice_below(d, 9)));
-        cast_add(c, name, 1 + (uint32_t)dice_below(d, weight_max),
-                 (uint32_t)dice_below(d, zones) * 1000);
+        cast_add(c, name, 1 + (uint32_t)dice_below(d, weight_max));
     }
 }
 
@@ -130,24 +128,14 @@ static const struct claim *next_claim(struct claims *all)
     return &all->of_sub_turn[all->at++];
 }
 
-static bool have_several_zones(const struct cast *c)
-{
-    for (uint32_t m = 1; m < c->n; m++) {
-        if (c->members[m].zone != c->members[0].zone)
-            return true;
-    }
-    return false;
-}
-
-/* owners and backups: indexes into the cast, or -1. */
-static void oracle(const struct cast *c, unsigned bits, int *owners, int *backups)
+/* owners: indexes into the cast, or -1. */
+static void oracle(const struct cast *c, unsigned bits, int *owners)
 {
     const uint32_t partitions = UINT32_C(1) << bits, weights = cast_weights(c);
-    const bool zones = have_several_zones(c);
     const struct claim *claim;
     uint32_t shares[MEMBERS_MAX] = {0};
     for (uint32_t pid = 0; pid < partitions; pid++)
-        owners[pid] = backups[pid] = -1;
+        owners[pid] = -1;
     struct claims all = {.cast = c, .bits = bits};
     for (uint32_t left = partitions; left > 0 && (claim = next_claim(&all)) != NULL;) {
         uint32_t m = claim->member;
@@ -155,15 +143,6 @@ static void oracle(const struct cast *c, unsigned bits, int *owners, int *backup
             shares[m] < ring_cap(partitions, c->members[m].weight, weights)) {
             owners[claim->pid] = (int)m;
             shares[m]++;
-            left--;
-        }
-    }
-    all = (struct claims){.cast = c, .bits = bits};
-    for (uint32_t left = partitions; left > 0 && (claim = next_claim(&all)) != NULL;) {
-        int m = (int)claim->member, o = owners[claim->pid];
-        if (backups[claim->pid] < 0 && m != o &&
-            (!zones || c->members[m].zone != c->members[o].zone)) {
-            backups[claim->pid] = m;
             left--;
         }
     }
@@ -178,11 +157,10 @@ static bool is_named(const struct ring *ring, uint32_t index, const struct cast 
 
 static void assert_oracle(const struct ring *ring, const struct cast *c, unsigned bits)
 {
-    static int owners[4096], backups[4096];
-    oracle(c, bits, owners, backups);
+    static int owners[4096];
+    oracle(c, bits, owners);
     for (uint32_t pid = 0; pid < ring->partitions; pid++) {
         assert_true(is_named(ring, ring_owner(ring, pid), c, owners[pid]));
-        assert_true(is_named(ring, ring_backup(ring, pid), c, backups[pid]));
     }
 }
 
@@ -195,14 +173,14 @@ static void agrees_with_the_oracle(void **state)
         unsigned bits = 8 + (unsigned)dice_below(&d, 3);
         struct ring ring = ring_new(UINT32_C(1) << bits);
         uint32_t n = (uint32_t)dice_below(&d, round % 10 == 0 ? 300 : 20);
-        cast_random(&c, &d, n, round % 3 == 0 ? 5 : 1, 1 + (uint32_t)dice_below(&d, 4));
+        cast_random(&c, &d, n, round % 3 == 0 ? 5 : 1);
         build(&ring, &c);
         assert_oracle(&ring, &c, bits);
         ring_close(&ring);
     }
 }
 
-/* As large as clusters are, over three zones; how long a build takes is printed. */
+/* As large as clusters are; how long a build takes is printed. */
 static void large_rings_agree_too(void **state)
 {
     static const uint32_t sizes[] = {100, 1000};
@@ -212,8 +190,6 @@ static void large_rings_agree_too(void **state)
     for (size_t i = 0; i < 2; i++) {
         struct ring ring = ring_new(4096);
         cast_number(&c, "troupe-", sizes[i]);
-        for (uint32_t m = 0; m < c.n; m++)
-            c.members[m].zone = m % 3;
         clock_t begun = clock();
         for (int k = 0; k < BUILDS; k++)
             build(&ring, &c);
@@ -244,19 +220,13 @@ static void a_member_asks_for_each_partition_once(void **state)
     }
 }
 
-/* A hash of who owns and backs up what, by name. */
+/* A hash of who owns what, by name. */
 static uint64_t hash_of(const struct ring *ring)
 {
     uint64_t h = 0;
     for (uint32_t pid = 0; pid < ring->partitions; pid++) {
-        uint32_t two[] = {ring_owner(ring, pid), ring_backup(ring, pid)};
-        for (int i = 0; i < 2; i++) {
-            if (two[i] == RING_NONE)
-                h = XXH3_64bits_withSeed("", 0, h);
-            else
-                h = XXH3_64bits_withSeed(ring_name(ring, two[i]).data, ring_name(ring, two[i]).len,
-                                         h);
-        }
+        struct troupe_bytes name = ring_name(ring, ring_owner(ring, pid));
+        h = XXH3_64bits_withSeed(name.data, name.len, h);
     }
     return h;
 }
@@ -268,7 +238,7 @@ static void depends_on_the_set_alone(void **state)
     struct dice d = dice_new(23);
     struct ring ring = ring_new(4096), other = ring_new(4096);
     for (int round = 0; round < 30; round++) {
-        cast_random(&c, &d, 2 + (uint32_t)dice_below(&d, 200), 4, 3);
+        cast_random(&c, &d, 2 + (uint32_t)dice_below(&d, 200), 4);
         build(&ring, &c);
         uint64_t owners = hash_of(&ring), hash = ring_hash(&ring);
         cast_shuffle(&c, &d);
@@ -276,11 +246,7 @@ static void depends_on_the_set_alone(void **state)
         while (!ring_build_step(&other, 1 + (uint32_t)dice_below(&d, 700)))
             continue;
         assert_true(hash_of(&other) == owners && ring_hash(&other) == hash);
-        struct ring_member *m = &c.members[dice_below(&d, c.n)];
-        if (dice_below(&d, 2) == 0)
-            m->zone++;
-        else
-            m->weight++;
+        c.members[dice_below(&d, c.n)].weight++;
         build(&other, &c);
         assert_true(ring_hash(&other) != hash);
     }
@@ -296,7 +262,7 @@ static void nobody_is_over_its_cap(void **state)
     for (int round = 0; round < 60; round++) {
         struct ring ring = ring_new(round % 2 == 0 ? 4096 : 256);
         uint32_t shares[MEMBERS_MAX] = {0};
-        cast_random(&c, &d, 1 + (uint32_t)dice_below(&d, MEMBERS_MAX), round % 3 == 0 ? 100 : 1, 1);
+        cast_random(&c, &d, 1 + (uint32_t)dice_below(&d, MEMBERS_MAX), round % 3 == 0 ? 100 : 1);
         build(&ring, &c);
         for (uint32_t pid = 0; pid < ring.partitions; pid++)
             shares[ring_owner(&ring, pid)]++;
@@ -334,37 +300,12 @@ static void shares_follow_weights(void **state)
     struct ring ring = ring_new(4096);
     c.n = 0;
     for (uint32_t i = 0; i < 10; i++)
-        cast_add(&c, (char[]){'a', (char)('0' + i), 0}, i % 2 == 0 ? 30 : 10, 0);
+        cast_add(&c, (char[]){'a', (char)('0' + i), 0}, i % 2 == 0 ? 30 : 10);
     build(&ring, &c);
     for (uint32_t i = 0; i < c.n; i++) {
         uint32_t wanted = 4096 * c.members[i].weight / 200;
         uint32_t share = ring_share(&ring, ring_find(&ring, c.members[i].name));
         assert_true(share > wanted * 4 / 5 && share < wanted * 6 / 5);
-    }
-    ring_close(&ring);
-}
-
-static void backups_are_elsewhere(void **state)
-{
-    (void)state;
-    static struct cast c;
-    struct dice d = dice_new(41);
-    struct ring ring = ring_new(4096);
-    for (int round = 0; round < 60; round++) {
-        uint32_t zones = 1 + (uint32_t)dice_below(&d, 4);
-        cast_random(&c, &d, 2 + (uint32_t)dice_below(&d, 100), 3, zones);
-        if (round % 4 == 0) { /* all but one in one zone */
-            for (uint32_t i = 0; i < c.n; i++)
-                c.members[i].zone = i == 0;
-        }
-        build(&ring, &c);
-        for (uint32_t pid = 0; pid < 4096; pid++) {
-            uint32_t owner = ring_owner(&ring, pid), backup = ring_backup(&ring, pid);
-            assert_true(owner < c.n && backup < c.n && owner != backup);
-            if (have_several_zones(&c))
-                assert_true(ring_table(&ring)->nodes[owner].zone !=
-                            ring_table(&ring)->nodes[backup].zone);
-        }
     }
     ring_close(&ring);
 }
@@ -435,7 +376,7 @@ static void any_members_move_little(void **state)
     static struct cast c;
     struct dice d = dice_new(59);
     for (int round = 0; round < 8; round++) {
-        cast_random(&c, &d, 100, 1, 1);
+        cast_random(&c, &d, 100, 1);
         struct growth g = grow(&c, 4096);
         print_message("random names: %.3f at worst up to 45, %.3f on average\n", g.worst_to_45,
                       g.mean);
@@ -455,7 +396,7 @@ static void a_leave_moves_little(void **state)
     struct ring ring = ring_new(4096);
     for (int round = 0; round < 300; round++) {
         uint32_t moved = 0;
-        cast_random(&c, &d, 2 + (uint32_t)dice_below(&d, 19), 3, 1);
+        cast_random(&c, &d, 2 + (uint32_t)dice_below(&d, 19), 3);
         build(&ring, &c);
         owners_in_cast(&ring, &c, before);
         uint32_t weights = cast_weights(&c), weight = c.members[c.n - 1].weight;
@@ -483,10 +424,8 @@ static void is_the_same_for_ever(void **state)
     assert_int_equal(hash_of(&ring), UINT64_C(0xf0e687529ad7972c));
     assert_int_equal(ring_hash(&ring), UINT64_C(0xc2b46b5601b3fa9));
     cast_number(&c, "node-", 120);
-    for (uint32_t i = 0; i < c.n; i++) {
+    for (uint32_t i = 0; i < c.n; i++)
         c.members[i].weight = 1 + i % 7;
-        c.members[i].zone = i % 3;
-    }
     build(&ring, &c);
     assert_int_equal(hash_of(&ring), UINT64_C(0xe0744fffda452dbe));
     ring_close(&ring);
@@ -531,7 +470,6 @@ static void few_members(void **state)
     cast_number(&c, "a", 1);
     build(&ring, &c);
     assert_int_equal(ring_owner(&ring, 255), 0);
-    assert_int_equal(ring_backup(&ring, 255), RING_NONE);
     assert_int_equal(ring_share(&ring, 0), 256);
     assert_int_equal(ring_find(&ring, troupe_bytes_of("a0")), 0);
     assert_int_equal(ring_find(&ring, troupe_bytes_of("a")), RING_NONE);
@@ -579,7 +517,6 @@ int main(void)
         cmocka_unit_test(nobody_is_over_its_cap),
         cmocka_unit_test(caps_are_what_the_header_says),
         cmocka_unit_test(shares_follow_weights),
-        cmocka_unit_test(backups_are_elsewhere),
         cmocka_unit_test(numbered_members_move_little),
         cmocka_unit_test(any_members_move_little),
         cmocka_unit_test(a_leave_moves_little),

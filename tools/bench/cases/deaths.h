@@ -1,4 +1,4 @@
-/* The aftermath of kill -9, for the benchmark `replica`: how long it takes until 10,000 entities
+/* The aftermath of kill -9, for the benchmark `trail`: how long it takes until 10,000 entities
  * with unsaved changes answer again, and how many of those changes are lost. */
 #ifndef TROUPE_TOOLS_BENCH_CASES_DEATHS_H
 #define TROUPE_TOOLS_BENCH_CASES_DEATHS_H

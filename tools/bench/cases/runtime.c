@@ -324,7 +324,7 @@ static int measure_records(struct bench *b, struct script *with, struct script *
 int bench_runtime_trail(struct bench *b)
 {
     int rc = 0;
-    bench_say("replica: the trail of the runtime alone");
+    bench_say("trail: the runtime alone");
     for (size_t i = 0; i < 2 && rc == 0; i++) { /* writes without and with request ids */
         struct script *with = NULL, *without = NULL;
         rc = open_alone(b, &SHAPES[i], true, &with);

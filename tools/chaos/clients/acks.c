@@ -1,4 +1,4 @@
-/* Changes that are acknowledged before they are saved: at `memory`, at `replica`, and both mixed.
+/* Changes at the ack levels `memory` and `replica`, which means `durable`, and at both mixed.
  * Each thread has a few ledgers, some busy and some nearly at rest, and looks at all of them in
  * turn. Call n has the token n, so a count that goes back tells exactly which changes are gone.
  *
@@ -74,12 +74,12 @@ static void report_loss(struct clients *c, const struct book *k, uint32_t kept, 
     }
     bool has_history = ask_history(c, partition, reply);
     for (enum troupe_ack ack = TROUPE_ACK_MEMORY; ack <= TROUPE_ACK_DURABLE; ack++) {
-        static const char *const names[] = {"memory", "replica", "durable"};
+        const char *level = ack == TROUPE_ACK_MEMORY ? "memory" : "durable";
         if (lost_n[ack] > 0)
             say(noticed_ns,
                 "\"what\":\"loss\",\"entity\":\"ledger/%s\",\"partition\":%u,\"ack\":\"%s\","
                 "\"changes\":%u,\"newest\":%.4f,\"history\":%s",
-                k->id, partition, names[ack], lost_n[ack], say_seconds(newest_ns[ack]),
+                k->id, partition, level, lost_n[ack], say_seconds(newest_ns[ack]),
                 has_history ? (const char *)reply->data : "{}");
     }
 }
@@ -126,19 +126,19 @@ static bool change(struct clients *c, struct book *k, uint64_t *dice, struct rep
 {
     struct ledger_reply r;
     const struct ledger_request request = {.token = k->count + 1};
-    bool copied = k->level == AT_BOTH ? clients_roll(dice, 2) == 0 : k->level == AT_REPLICA;
+    bool at_replica = k->level == AT_BOTH ? clients_roll(dice, 2) == 0 : k->level == AT_REPLICA;
     const struct call call = {.load = "acks",
                               .kind = "ledger",
                               .id = k->id,
                               .method = "write",
                               .payload = troupe_bytes(&request, sizeof request),
                               .hasty = true,
-                              .least = copied ? TROUPE_ACK_REPLICA : TROUPE_ACK_MEMORY};
+                              .least = at_replica ? TROUPE_ACK_REPLICA : TROUPE_ACK_MEMORY};
     if (!clients_call(c, &call, reply) || reply->len != sizeof r) {
         look(c, k, true, 1, reply);
         return false;
     }
-    if (reply->ack < call.least || reply->ack > TROUPE_ACK_DURABLE) {
+    if (reply->ack != TROUPE_ACK_DURABLE && (at_replica || reply->ack != TROUPE_ACK_MEMORY)) {
         say_wrong(c, "acks", "ledger/%s was asked for the level %d, and has answered at %d", k->id,
                   (int)call.least, (int)reply->ack);
         return false;
@@ -165,7 +165,7 @@ static void work(struct clients *c, uint32_t thread)
     }
     while (!atomic_load(&c->over)) {
         for (uint32_t i = 0; i < LEDGERS_N; i++) {
-            /* The slowest are changed in one round of 27, so that saves overtake their copies. */
+            /* The slowest are changed in one round of 27, so that some have nothing unsaved. */
             static const uint64_t rounds[PACES_N] = {1, 3, 9, 27};
             struct book *k = &books[i];
             bool changes = k->count == 0 || clients_roll(&dice, rounds[i % PACES_N]) == 0;
@@ -182,10 +182,8 @@ static void work(struct clients *c, uint32_t thread)
 static void end(struct clients *c)
 {
     (void)c;
-    say_verdict("acks", checked_n,
-                "%llu changes were acknowledged at memory, %llu at replica, %llu as durable",
-                answered_n[TROUPE_ACK_MEMORY], answered_n[TROUPE_ACK_REPLICA],
-                answered_n[TROUPE_ACK_DURABLE]);
+    say_verdict("acks", checked_n, "%llu changes were acknowledged at memory, %llu as durable",
+                answered_n[TROUPE_ACK_MEMORY], answered_n[TROUPE_ACK_DURABLE]);
 }
 
 const struct load acks_load = {"acks", THREADS_N, work, end};

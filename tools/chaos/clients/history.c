@@ -22,7 +22,7 @@ struct state {
     uint32_t depth, durable, fruitless;
     uint8_t stack[HISTORY_OPS_MAX]; /* ops, perhaps | FRUITLESS */
     uint32_t copy_n;                /* history.copy_changes, or 0 if nothing can come back */
-    uint8_t copy[HISTORY_OPS_MAX];  /* the stack as a backup has had it since a loss */
+    uint8_t copy[HISTORY_OPS_MAX];  /* the stack as a trail has had it since a loss */
 };
 
 struct search {
@@ -216,7 +216,7 @@ static bool explore_loss(struct search *s, const struct state *from, uint32_t lo
     return vanish(s, &next, &s->h->losses[loss]);
 }
 
-/* The entity is loaded as its backup has written it. */
+/* The entity is loaded as a crash recovery has written it. */
 static bool explore_copy(struct search *s, const struct state *from, uint64_t horizon)
 {
     const struct history *h = s->h;
@@ -323,6 +323,6 @@ void history_print(const struct history *h, FILE *out)
     for (; loss < h->losses_n; loss++)
         print_loss(&h->losses[loss], out);
     if (h->copy_ns != 0)
-        fprintf(out, "    at %.6f a backup has written #%u\n", (double)h->copy_ns / 1e9,
+        fprintf(out, "    at %.6f a crash recovery has written #%u\n", (double)h->copy_ns / 1e9,
                 h->copy_changes);
 }

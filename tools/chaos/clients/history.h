@@ -14,7 +14,7 @@
  *
  * When the store has failed over to an older copy, and nobody has what the copy lacks in memory
  * (see tools/sim/faults/failover.c), commits may vanish as well: at the instant at which the entity
- * is loaded, down to what is loaded. They may come back if a backup writes its copy of them, unless
+ * is loaded, down to what is loaded. They may come back if a crash recovery writes them, unless
  * the entity has a later change that was not lost too. */
 #ifndef TROUPE_TOOLS_CHAOS_CLIENTS_HISTORY_H
 #define TROUPE_TOOLS_CHAOS_CLIENTS_HISTORY_H
@@ -60,7 +60,7 @@ struct history {
     uint32_t ops_n;
     struct history_loss losses[HISTORY_LOSSES_MAX]; /* ascending */
     uint32_t losses_n;
-    uint32_t copy_changes; /* of the state that a backup has written after a loss */
+    uint32_t copy_changes; /* of the state that a crash recovery has written after a loss */
     uint64_t copy_ns;      /* the time of that write; 0: there was none */
 };
 

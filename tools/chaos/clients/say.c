@@ -14,7 +14,7 @@ enum { LOADS_MAX = 8, TIMES_MAX = 512, SLOW_MS = 1000, LINE_BYTES = 2048, HISTOR
 struct tally {
     const char *load;
     uint32_t ok, refused, failed, times_n;
-    uint32_t copied; /* answered at `replica` */
+    uint32_t replica; /* of `ok`: calls that asked for the level `replica` */
     uint32_t statuses[TROUPE_STATUS_COUNT];
     float ms[TIMES_MAX], max_ms;
 };
@@ -129,7 +129,7 @@ void tally_call(const struct call *call, const struct reply *reply, const char *
     pthread_mutex_lock(&lock);
     struct tally *t = tally_of(call->load);
     t->ok += ok;
-    t->copied += ok && reply->ack == TROUPE_ACK_REPLICA;
+    t->replica += ok && call->least == TROUPE_ACK_REPLICA;
     t->refused += refused;
     t->failed += !ok && !refused;
     t->statuses[(int)reply->status < TROUPE_STATUS_COUNT ? (int)reply->status : TROUPE_UNKNOWN]++;
@@ -167,7 +167,7 @@ static void flush_one(const struct tally *t, uint64_t since_ns, uint64_t now_ns)
     say(since_ns,
         "\"what\":\"calls\",\"ms\":%" PRIu64 ",\"load\":\"%s\",\"ok\":%u,\"refused\":%u,"
         "\"failed\":%u,\"replica\":%u,\"p50_ms\":%.2f,\"max_ms\":%.2f,\"statuses\":{%s}",
-        (now_ns - since_ns) / 1000000, t->load, t->ok, t->refused, t->failed, t->copied,
+        (now_ns - since_ns) / 1000000, t->load, t->ok, t->refused, t->failed, t->replica,
         (double)t->ms[t->times_n / 2], (double)t->max_ms, statuses);
 }
 

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "common/base/node_name.h"
-#include "tools/cli/cluster/copies_layout.h"
 #include "tools/cli/cluster/members_layout.h"
 #include "tools/cli/cluster/status_layout.h"
 #include "tools/cli/cluster/summary_layout.h"
+#include "tools/cli/cluster/trail_layout.h"
 #include "tools/cli/cluster/transactions_layout.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/duration.h"
@@ -128,11 +128,11 @@ static void print_nodes(FILE *out, const struct cluster_view *v)
     putc('\n', out);
 }
 
-static void print_copies(FILE *out, const struct cluster_view *v)
+static void print_trails(FILE *out, const struct cluster_view *v)
 {
     bool printed = false;
     for (size_t i = 0; i < v->nodes_n; i++)
-        if (v->nodes[i].status != NULL && copies_layout_short(out, v->nodes[i].status))
+        if (v->nodes[i].status != NULL && trail_layout_short(out, v->nodes[i].status))
             printed = true;
     if (printed)
         putc('\n', out);
@@ -182,7 +182,7 @@ void cluster_layout_all(FILE *out, const struct cluster_view *v, const struct ve
     } else {
         print_head(out, v);
         print_nodes(out, v);
-        print_copies(out, v);
+        print_trails(out, v);
         print_commits(out, v);
         print_transactions(out, v);
     }

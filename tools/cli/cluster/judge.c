@@ -150,7 +150,7 @@ static bool agree(const struct cluster_view *v, hash_of hash)
     return true;
 }
 
-/* Returns whether partitions wait for a backup or a crash recovery. The nodes report these. */
+/* Returns whether partitions wait for a crash recovery. The nodes report these. */
 static bool awaits_records(const struct cluster_view *v)
 {
     for (size_t i = 0; i < v->nodes_n; i++) {

@@ -2,13 +2,11 @@
 #include "tools/cli/cluster/ring_layout.h"
 #include "tools/cli/cluster/watch.h"
 
-enum { DEFAULT_TIMEOUT_MS = 5000, WATCH_MS = 1000, STORE_MS = 1000 };
+enum { DEFAULT_TIMEOUT_MS = 5000, WATCH_MS = 1000 };
 
 static const char about[] =
     "Shows how many partitions each node owns (OWNED), how many the hash ring assigns to it\n"
-    "(RING), and how many must move. Also counts the partitions for which the node is the\n"
-    "proposed backup (BACKUPS) and, after calls at ack level replica, the active one\n"
-    "(PAIRED). For a health check, use `troupe status`.\n"
+    "(RING), and how many must move. For a health check, use `troupe status`.\n"
     "\n"
     "Examples:\n"
     "  troupe ring\n"
@@ -24,16 +22,12 @@ struct ring_options {
 static int look(struct watch *watch, struct troupe_client *client, FILE *out, FILE *errors)
 {
     const struct ring_options *o = watch->data;
-    struct view view, store = {0};
+    struct view view;
     int rc = watch_ask(watch, client, VIEW_STATUS | VIEW_MEMBERS | VIEW_RING, &view, out, errors);
-    if (rc == EXIT_OK) /* the ring is shown without, if the store does not tell */
-        view_ask(client, VIEW_OWNERS, STORE_MS, &store);
     if (rc == EXIT_OK && watch->common.json)
-        view_print_json(
-            out, ring_json(view.status, view.members, view.ring, store.owners, o->partitions));
+        view_print_json(out, ring_json(view.status, view.members, view.ring, o->partitions));
     else if (rc == EXIT_OK)
-        ring_layout(out, view.status, view.members, view.ring, store.owners, o->partitions);
-    view_close(&store);
+        ring_layout(out, view.status, view.members, view.ring, o->partitions);
     view_close(&view);
     return rc;
 }
@@ -48,8 +42,7 @@ int command_ring(int argc, char **argv)
         .data = &own,
     };
     const struct option options[] = {
-        FLAG_OPTION("partitions", &own.partitions,
-                    "list every partition: owner, epoch, ring, backup"),
+        FLAG_OPTION("partitions", &own.partitions, "list every partition: owner, epoch, ring"),
         OPTION_WATCH(&watch, WATCH_MS, "1 s"),
         {0},
     };

@@ -13,7 +13,7 @@
 struct node_counts {
     uint32_t node; /* its number in the ring */
     const char *name;
-    uint32_t owned, proposed, give, get, backups;
+    uint32_t owned, proposed, give, get;
 };
 
 static bool is_gone(const Troupe__Rpc__Members *members, const char *name)
@@ -47,7 +47,7 @@ static const char *name_of(const Troupe__Rpc__Ring *r, uint32_t node)
 /* A name that the node remembers from former days, and no more. */
 static bool is_shown(const struct node_counts *c, const Troupe__Rpc__Members *members)
 {
-    if (c->owned + c->proposed + c->backups != 0)
+    if (c->owned + c->proposed != 0)
         return true;
     const Troupe__Rpc__Member *m = view_find(members, c->name);
     return members == NULL || (m != NULL && !view_is_gone(m));
@@ -67,7 +67,6 @@ static void tally(const Troupe__Rpc__Ring *r, struct node_counts *all)
         bool moves = r->owner[pid] != r->proposed[pid];
         all[r->owner[pid]].owned++;
         all[r->proposed[pid]].proposed++;
-        all[r->backup[pid]].backups++;
         all[r->owner[pid]].give += moves;
         all[r->proposed[pid]].get += moves;
     }
@@ -89,17 +88,6 @@ static struct node_counts *count_nodes(const Troupe__Rpc__Ring *r,
     return all;
 }
 
-/* Counts the partitions whose backup is that node, by the store; name NULL: any node. */
-static uint32_t count_paired(const Troupe__Rpc__Owners *store, const char *name)
-{
-    uint32_t n = 0;
-    for (size_t pid = 0; store != NULL && pid < store->n_backup; pid++) {
-        const char *backup = view_backup(store, pid);
-        n += backup != NULL && (name == NULL || strcmp(backup, name) == 0);
-    }
-    return n;
-}
-
 /* ---- for people ---- */
 
 static void print_summary(FILE *out, const Troupe__Rpc__Members *members,
@@ -118,18 +106,16 @@ static void print_summary(FILE *out, const Troupe__Rpc__Members *members,
 }
 
 static void print_nodes(FILE *out, const Troupe__Rpc__NodeStatus *asked,
-                        const Troupe__Rpc__Members *members, const Troupe__Rpc__Ring *r,
-                        const Troupe__Rpc__Owners *store)
+                        const Troupe__Rpc__Members *members, const Troupe__Rpc__Ring *r)
 {
     static const struct table_column columns[] = {
-        {"", false},    {"NODE", false},   {"PRESENCE", false}, {"STATE", false},  {"OWNED", true},
-        {"RING", true}, {"TO GIVE", true}, {"TO GET", true},    {"BACKUPS", true}, {"PAIRED", true},
+        {"", false},     {"NODE", false}, {"PRESENCE", false}, {"STATE", false},
+        {"OWNED", true}, {"RING", true},  {"TO GIVE", true},   {"TO GET", true},
     };
     size_t n;
     struct table table;
     struct node_counts *nodes = count_nodes(r, members, &n);
-    bool has_pairs = count_paired(store, NULL) > 0;
-    table_init(&table, columns, sizeof columns / sizeof columns[0] - !has_pairs);
+    table_init(&table, columns, sizeof columns / sizeof columns[0]);
     table.out_of_memory = nodes == NULL;
     for (size_t i = 0; nodes != NULL && i < n; i++) {
         const Troupe__Rpc__Member *m = view_find(members, nodes[i].name);
@@ -141,9 +127,6 @@ static void print_nodes(FILE *out, const Troupe__Rpc__NodeStatus *asked,
         table_number(&table, nodes[i].proposed);
         table_number(&table, nodes[i].give);
         table_number(&table, nodes[i].get);
-        table_number(&table, nodes[i].backups);
-        if (has_pairs)
-            table_number(&table, count_paired(store, nodes[i].name));
     }
     table_print(&table, out);
     table_close(&table);
@@ -151,11 +134,10 @@ static void print_nodes(FILE *out, const Troupe__Rpc__NodeStatus *asked,
 }
 
 static void print_partitions(FILE *out, const Troupe__Rpc__Members *members,
-                             const Troupe__Rpc__Ring *r, const Troupe__Rpc__Owners *store)
+                             const Troupe__Rpc__Ring *r)
 {
     static const struct table_column columns[] = {
-        {"PARTITION", true}, {"OWNER", false},  {"EPOCH", true},
-        {"RING", false},     {"BACKUP", false}, {"", false},
+        {"PARTITION", true}, {"OWNER", false}, {"EPOCH", true}, {"RING", false}, {"", false},
     };
     struct table table;
     table_init(&table, columns, sizeof columns / sizeof columns[0]);
@@ -164,9 +146,6 @@ static void print_partitions(FILE *out, const Troupe__Rpc__Members *members,
         table_cell(&table, "%s", name_of(r, r->owner[pid]));
         table_cell(&table, "%" PRIu64, r->epoch[pid]);
         table_cell(&table, "%s", name_of(r, r->proposed[pid]));
-        const char *paired = view_backup(store, pid);
-        table_cell(&table, "%s%s", paired != NULL ? paired : name_of(r, r->backup[pid]),
-                   paired != NULL ? ", paired" : "");
         table_cell(&table, "%s",
                    r->owner[pid] == 0                            ? "unowned"
                    : is_gone(members, name_of(r, r->owner[pid])) ? "its owner is gone"
@@ -179,14 +158,13 @@ static void print_partitions(FILE *out, const Troupe__Rpc__Members *members,
 }
 
 void ring_layout(FILE *out, const Troupe__Rpc__NodeStatus *asked,
-                 const Troupe__Rpc__Members *members, const Troupe__Rpc__Ring *r,
-                 const Troupe__Rpc__Owners *store, bool partitions)
+                 const Troupe__Rpc__Members *members, const Troupe__Rpc__Ring *r, bool partitions)
 {
     members_headline(out, asked);
     print_summary(out, members, r);
-    print_nodes(out, asked, members, r, store);
+    print_nodes(out, asked, members, r);
     if (partitions)
-        print_partitions(out, members, r, store);
+        print_partitions(out, members, r);
 }
 
 /* ---- for programs ---- */
@@ -202,38 +180,33 @@ static json_t *u64_json(uint64_t number)
     return json_sprintf("%" PRIu64, number);
 }
 
-static json_t *nodes_json(const Troupe__Rpc__Ring *r, const Troupe__Rpc__Members *members,
-                          const Troupe__Rpc__Owners *store)
+static json_t *nodes_json(const Troupe__Rpc__Ring *r, const Troupe__Rpc__Members *members)
 {
     size_t n;
     json_t *list = json_array();
     struct node_counts *nodes = count_nodes(r, members, &n);
     for (size_t i = 0; nodes != NULL && i < n; i++)
-        json_array_append_new(
-            list,
-            json_pack("{s:s, s:i, s:i, s:i, s:i, s:i, s:o*}", "name", nodes[i].name, "owned",
-                      (int)nodes[i].owned, "proposed", (int)nodes[i].proposed, "to_give",
-                      (int)nodes[i].give, "to_get", (int)nodes[i].get, "backups",
-                      (int)nodes[i].backups, "paired",
-                      store != NULL ? json_integer(count_paired(store, nodes[i].name)) : NULL));
+        json_array_append_new(list, json_pack("{s:s, s:i, s:i, s:i, s:i}", "name", nodes[i].name,
+                                              "owned", (int)nodes[i].owned, "proposed",
+                                              (int)nodes[i].proposed, "to_give", (int)nodes[i].give,
+                                              "to_get", (int)nodes[i].get));
     free(nodes);
     return list;
 }
 
-static json_t *partitions_json(const Troupe__Rpc__Ring *r, const Troupe__Rpc__Owners *store)
+static json_t *partitions_json(const Troupe__Rpc__Ring *r)
 {
     json_t *list = json_array();
     for (size_t pid = 0; pid < r->n_owner; pid++)
-        json_array_append_new(
-            list, json_pack("{s:i, s:o, s:o, s:o, s:o, s:s*}", "partition", (int)pid, "owner",
-                            name_json(r, r->owner[pid]), "epoch", u64_json(r->epoch[pid]),
-                            "proposed", name_json(r, r->proposed[pid]), "backup",
-                            name_json(r, r->backup[pid]), "paired", view_backup(store, pid)));
+        json_array_append_new(list, json_pack("{s:i, s:o, s:o, s:o}", "partition", (int)pid,
+                                              "owner", name_json(r, r->owner[pid]), "epoch",
+                                              u64_json(r->epoch[pid]), "proposed",
+                                              name_json(r, r->proposed[pid])));
     return list;
 }
 
 json_t *ring_json(const Troupe__Rpc__NodeStatus *asked, const Troupe__Rpc__Members *members,
-                  const Troupe__Rpc__Ring *r, const Troupe__Rpc__Owners *store, bool partitions)
+                  const Troupe__Rpc__Ring *r, bool partitions)
 {
     struct ring_counts counts = ring_count(r, members);
     json_t *all = json_pack(
@@ -241,8 +214,8 @@ json_t *ring_json(const Troupe__Rpc__NodeStatus *asked, const Troupe__Rpc__Membe
         "cluster_uid", asked->cluster_uid, "answered_by", asked->name, "partitions",
         (int)r->n_owner, "unowned", (int)counts.unowned, "moving", (int)counts.moving, "settled",
         counts.unowned == 0 && counts.moving == 0, "ring_hash", u64_json(r->ring_hash),
-        "owners_hash", u64_json(r->owners_hash), "nodes", nodes_json(r, members, store));
+        "owners_hash", u64_json(r->owners_hash), "nodes", nodes_json(r, members));
     if (all != NULL && partitions)
-        json_object_set_new(all, "map", partitions_json(r, store));
+        json_object_set_new(all, "map", partitions_json(r));
     return all;
 }

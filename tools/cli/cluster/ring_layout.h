@@ -17,12 +17,11 @@ struct ring_counts {
 struct ring_counts ring_count(const Troupe__Rpc__Ring *ring, const Troupe__Rpc__Members *members);
 
 /* `members` (may be NULL) says which nodes are gone: these are left out unless they own something.
- * The ring must be sound (view.h). `store` (may be NULL) tells which backups count. `partitions`:
- * with a line for each. */
+ * The ring must be sound (view.h). `partitions`: with a line for each. */
 void ring_layout(FILE *out, const Troupe__Rpc__NodeStatus *asked,
                  const Troupe__Rpc__Members *members, const Troupe__Rpc__Ring *ring,
-                 const Troupe__Rpc__Owners *store, bool partitions);
+                 bool partitions);
 json_t *ring_json(const Troupe__Rpc__NodeStatus *asked, const Troupe__Rpc__Members *members,
-                  const Troupe__Rpc__Ring *ring, const Troupe__Rpc__Owners *store, bool partitions);
+                  const Troupe__Rpc__Ring *ring, bool partitions);
 
 #endif

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
-#include "tools/cli/cluster/copies_layout.h"
+#include "tools/cli/cluster/trail_layout.h"
 #include "tools/cli/cluster/transactions_layout.h"
 #include "tools/cli/common/duration.h"
 #include "tools/cli/common/output.h"
@@ -116,7 +116,7 @@ void status_layout(FILE *out, const Troupe__Rpc__NodeStatus *s)
          duration_text(s->persist_lag_ms, lag), n(s->rows_saved).text, n(s->rows_loaded).text,
          n(s->saves_in_flight).text);
     status_layout_commits(out, s->recent_commits, s->recent_rows_saved);
-    copies_layout(out, s);
+    trail_layout(out, s);
     transactions_layout(out, s->transactions);
     if (s->reminders > 0 || s->messages > 0 || s->overdue > 0)
         line(out, "plans", "%s reminders done, %s durable messages executed; %s entities overdue",

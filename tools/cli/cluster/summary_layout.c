@@ -139,11 +139,6 @@ static const char *trail_of(const Troupe__Rpc__NodeStatus *s)
     return lacks ? "none (unsaved changes are lost if the process is killed)" : "";
 }
 
-static const char *backups_of(const Troupe__Rpc__NodeStatus *s)
-{
-    return s->copies != NULL && s->copies->partitions_paired > 0 ? "in use" : "";
-}
-
 static const char *value_at(const struct cluster_view *v, size_t i, property_of property)
 {
     return v->nodes[i].status == NULL ? "" : property(v->nodes[i].status);
@@ -198,5 +193,4 @@ void summary_layout(FILE *out, const struct cluster_view *v)
     print_property(out, v, "revision", revision_of);
     print_property(out, v, "code", code_of);
     print_property(out, v, "trail", trail_of);
-    print_property(out, v, "backups", backups_of);
 }

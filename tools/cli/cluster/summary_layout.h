@@ -7,7 +7,7 @@
 #include "tools/cli/cluster/judge.h"
 
 /* Prints the range of each figure over the nodes that answered, then their revisions, code and
- * copies. */
+ * missing trails. */
 void summary_layout(FILE *out, const struct cluster_view *view);
 
 #endif

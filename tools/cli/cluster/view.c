@@ -34,28 +34,20 @@ static void fail(struct view *view, enum troupe_status code, bool answered, cons
 bool view_ring_is_sound(const Troupe__Rpc__Ring *r)
 {
     size_t n = r->n_owner;
-    if (r->n_epoch != n || r->n_proposed != n || r->n_backup != n)
+    if (r->n_epoch != n || r->n_proposed != n)
         return false;
     for (size_t pid = 0; pid < n; pid++)
-        if (r->owner[pid] > r->n_nodes || r->proposed[pid] > r->n_nodes ||
-            r->backup[pid] > r->n_nodes)
+        if (r->owner[pid] > r->n_nodes || r->proposed[pid] > r->n_nodes)
             return false;
     return true;
 }
 
-const char *view_backup(const Troupe__Rpc__Owners *o, size_t pid)
-{
-    return o == NULL || pid >= o->n_backup || o->backup[pid] == 0
-               ? NULL
-               : o->nodes[o->backup[pid] - 1]->name;
-}
-
 static bool owners_are_sound(const Troupe__Rpc__Owners *o)
 {
-    if (o->n_epoch != o->n_owner || o->n_generation != o->n_owner || o->n_backup != o->n_owner)
+    if (o->n_epoch != o->n_owner || o->n_generation != o->n_owner)
         return false;
     for (size_t pid = 0; pid < o->n_owner; pid++)
-        if (o->owner[pid] > o->n_nodes || o->backup[pid] > o->n_nodes)
+        if (o->owner[pid] > o->n_nodes)
             return false;
     return true;
 }

@@ -54,9 +54,6 @@ ProtobufCMessage *view_call_node(struct troupe_client *client, const char *node,
 
 /* Complete, with numbers that can be relied on: lists of the same length, no unknown node. */
 bool view_ring_is_sound(const Troupe__Rpc__Ring *ring);
-/* Returns the partition's backup by the store. NULL: it has none, or `owners` (may be NULL) does
- * not tell. */
-const char *view_backup(const Troupe__Rpc__Owners *owners, size_t pid);
 /* Sorts by name as people count: node-2 before node-10. */
 void view_sort(Troupe__Rpc__Members *members);
 const Troupe__Rpc__Member *view_self(const Troupe__Rpc__Members *members); /* or NULL */

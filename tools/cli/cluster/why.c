@@ -8,10 +8,10 @@
 enum { DEFAULT_TIMEOUT_MS = 5000, OWNER_TIMEOUT_MS = 1000, PARTITION_NONE = UINT32_MAX };
 
 static const char about[] =
-    "Shows an entity's partition, its owner and backup, and the last 8 ownership changes\n"
-    "with their causes. If a transaction has locked the entity, shows for how long, its\n"
-    "phase and coordinator, and how many calls wait. The entity does not have to exist. The\n"
-    "store must be available, except to show a lock.\n"
+    "Shows an entity's partition, its owner, and the last 8 ownership changes with their\n"
+    "causes. If a transaction has locked the entity, shows for how long, its phase and\n"
+    "coordinator, and how many calls wait. The entity does not have to exist. The store\n"
+    "must be available, except to show a lock.\n"
     "\n"
     "Examples:\n"
     "  troupe why venue/42\n"

@@ -34,10 +34,6 @@ static void change_text(const Troupe__Rpc__OwnerChange *c, char text[TEXT_BYTES]
             snprintf(text, TEXT_BYTES, "%s%.80s%s%.80s%s", known[i].head, a, known[i].middle,
                      known[i].both ? b : "", known[i].tail);
     }
-    if (c->lost)
-        snprintf(text + strlen(text), TEXT_BYTES - strlen(text),
-                 "; its backup %.80s had not saved its copy: changes at level replica may be LOST",
-                 c->backup);
     terminal_clean(text);
 }
 
@@ -118,25 +114,6 @@ static void print_owner(FILE *out, const struct why *w)
     putc('\n', out);
 }
 
-/* Prints nothing if the store could not be asked. */
-static void print_backup(FILE *out, const struct why *w)
-{
-    char text[TEXT_BYTES];
-    if (w->owners == NULL || w->partition >= w->owners->n_backup)
-        return;
-    const char *backup = view_backup(w->owners, w->partition);
-    uint32_t proposed = w->ring->backup[w->partition];
-    if (backup != NULL)
-        snprintf(text, sizeof text, "%.80s", backup);
-    else if (proposed != 0)
-        snprintf(text, sizeof text, "none; %.80s, once the owner gets calls at level replica",
-                 w->ring->nodes[proposed - 1]);
-    else
-        snprintf(text, sizeof text, "none: level replica is served as durable");
-    terminal_clean(text);
-    fprintf(out, "backup       %s\n", text);
-}
-
 /* The history and the owners are read separately, so they can differ. */
 static void print_gap(FILE *out, const struct why *w)
 {
@@ -198,7 +175,6 @@ void why_layout(FILE *out, const struct why *w)
     fprintf(out, "partition    %s of %s\n", output_number(w->partition, number),
             output_number(w->ring->n_owner, all));
     print_owner(out, w);
-    print_backup(out, w);
     why_layout_lock(out, w->inspect);
     for (size_t i = 0; i < h->n_changes; i++) {
         change_text(h->changes[i], text);
@@ -222,24 +198,22 @@ json_t *why_json(const struct why *w)
 {
     char at[DURATION_TEXT_BYTES], text[TEXT_BYTES];
     const char *owner = owner_of(w);
-    const char *backup = view_backup(w->owners, w->partition);
     json_t *changes = json_array();
     for (size_t i = 0; i < w->history->n_changes; i++) {
         const Troupe__Rpc__OwnerChange *c = w->history->changes[i];
         change_text(c, text);
         json_array_append_new(
-            changes, json_pack("{s:o, s:o, s:o, s:o, s:s, s:o, s:b}", "epoch",
-                               json_sprintf("%" PRIu64, c->epoch), "owner",
-                               view_text_json(c->owner), "previous",
-                               c->previous[0] == '\0' ? json_null() : view_text_json(c->previous),
-                               "cause", view_text_json(c->cause), "at", duration_date(c->at_ms, at),
-                               "text", view_text_json(text), "lost", c->lost));
+            changes,
+            json_pack("{s:o, s:o, s:o, s:o, s:s, s:o}", "epoch", json_sprintf("%" PRIu64, c->epoch),
+                      "owner", view_text_json(c->owner), "previous",
+                      c->previous[0] == '\0' ? json_null() : view_text_json(c->previous), "cause",
+                      view_text_json(c->cause), "at", duration_date(c->at_ms, at), "text",
+                      view_text_json(text)));
     }
-    return json_pack("{s:o, s:i, s:i, s:s, s:o, s:o, s:o, s:b, s:o, s:o}", "entity",
+    return json_pack("{s:o, s:i, s:i, s:s, s:o, s:o, s:b, s:o, s:o}", "entity",
                      w->entity == NULL ? json_null() : view_text_json(w->entity), "partition",
                      (int)w->partition, "partitions", (int)w->ring->n_owner, "answered_by",
                      w->asked, "owner", owner == NULL ? json_null() : view_text_json(owner),
-                     "epoch", json_sprintf("%" PRIu64, w->ring->epoch[w->partition]), "backup",
-                     backup == NULL ? json_null() : view_text_json(backup), "agrees_with_store",
-                     is_known(w), "history", changes, "lock", lock_json(w));
+                     "epoch", json_sprintf("%" PRIu64, w->ring->epoch[w->partition]),
+                     "agrees_with_store", is_known(w), "history", changes, "lock", lock_json(w));
 }

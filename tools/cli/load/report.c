@@ -173,10 +173,6 @@ static void finish_text(const struct load_counts *c, double seconds, double rate
     fprintf(stderr, "%s calls: %s OK, %s failed, in %.2f s (%s/s)\n",
             output_number(c->calls, calls), output_number(c->ok, ok),
             output_number(c->failed, failed), seconds, output_number((uint64_t)rate, per_s));
-    if (c->by_ack[TROUPE_ACK_REPLICA] > 0)
-        fprintf(stderr, "  OK at level replica: %s; durable: %s\n",
-                output_number(c->by_ack[TROUPE_ACK_REPLICA], ok),
-                output_number(c->by_ack[TROUPE_ACK_DURABLE], calls));
     if (c->warnings > 0)
         fprintf(stderr, "  OK with a warning: %s\n", output_number(c->warnings, ok));
     load_report_show_statuses(c);

@@ -206,8 +206,7 @@ static void begin(struct member_client *c, struct order *o, bool lists, bool has
                                 .give_up_ns = w->now_ns + world_while(w, GIVE_UP_MS_MAX * WORLD_MS),
                                 .error = "no answer"};
     o->is_listed = lists;
-    c->ack = group_is_on(w, GROUP_REPLICAS) && world_chance(w, 500) ? TROUPE_ACK_REPLICA
-                                                                    : TROUPE_ACK_MEMORY;
+    c->ack = clients_draw_ack(w);
     if (has_id) { /* the nodes' clocks differ, so the client has an ID for each of them */
         uint32_t owner = w->owners[o->member->key.pid].node;
         c->id = FIRST_CLIENT_ID + c->number * NODES_MAX + owner;

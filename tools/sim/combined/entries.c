@@ -1,5 +1,5 @@
 /* Compares the stored table of a member with its stored state. A row that was recovered from a
- * trail or a backup still carries some of its changes of entries. */
+ * trail still carries some of its changes of entries. */
 #include <string.h>
 
 #include "storage/memory/database.h"

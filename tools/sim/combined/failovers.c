@@ -1,6 +1,6 @@
 /* Prepares a failover so that it can split transactions. Clients commit some while the standby
  * lags. Around the failover, the owner of one participant stops, crashes or loses its machine. Its
- * rows then come back from a handoff, a trail or a backup, or not at all.
+ * rows then come back from a handoff or a trail, or not at all.
  *
  * stored.c checks that transactions stay whole. This file checks that their loss is reported. */
 #include "common/base/name.h"

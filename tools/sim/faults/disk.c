@@ -7,7 +7,6 @@
 #include "common/base/invariant.h"
 #include "tools/sim/combined/combined.h"
 #include "tools/sim/combined/indexes/indexes.h"
-#include "tools/sim/copies.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/fatal_callbacks.h"
@@ -15,7 +14,7 @@
 #include "tools/sim/faults/trails.h"
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/mutants/groups.h"
-#include "tools/sim/mutants/pairs.h"
+#include "tools/sim/promises.h"
 #include "tools/sim/rosters.h"
 #include "tools/sim/wallets/wallets.h"
 #include "tools/sim/workloads/keepers/keepers.h"
@@ -46,7 +45,6 @@ struct flight {
     bool executes, answers;          /* still to come */
     bool strays;                     /* to a server that is deposed */
     bool recovers;                   /* of the crash recovery of its run */
-    bool early;                      /* answered as done before it is: a mutant */
 };
 
 static uint64_t store_clock(void *data)
@@ -245,12 +243,10 @@ void disk_copy_request(struct arena *a, struct store_request *to, const struct s
         to->u.transfer.moves = copy_array(a, from->u.transfer.moves,
                                           from->u.transfer.moves_n * sizeof(struct store_move));
         break;
-    case STORE_BACKUP:
-        to->u.backup.name = copy_text(a, from->u.backup.name);
-        to->u.backup.backup = copy_text(a, from->u.backup.backup);
-        to->u.backup.partitions =
-            copy_array(a, from->u.backup.partitions,
-                       from->u.backup.partitions_n * sizeof(struct store_backed));
+    case STORE_HOLD:
+        to->u.hold.name = copy_text(a, from->u.hold.name);
+        to->u.hold.partitions = copy_array(a, from->u.hold.partitions,
+                                           from->u.hold.partitions_n * sizeof(struct store_held));
         break;
     case STORE_INDEX_BUILT:
         copy_built(a, &to->u.index_built);
@@ -270,7 +266,7 @@ static bool can_be_copied(const struct store_request *r)
     return r->op == STORE_KINDS || r->op == STORE_SAVE || r->op == STORE_REGISTER ||
            r->op == STORE_RENEW || r->op == STORE_LEAVE || r->op == STORE_CLAIM ||
            r->op == STORE_EVICT || r->op == STORE_TRANSFER || r->op == STORE_KEEPER ||
-           r->op == STORE_TABLES_WRITE || r->op == STORE_CHANGES_DROP || r->op == STORE_BACKUP ||
+           r->op == STORE_TABLES_WRITE || r->op == STORE_CHANGES_DROP || r->op == STORE_HOLD ||
            r->op == STORE_REAP || r->op == STORE_TRANSACT || r->op == STORE_INDEX_TRIM ||
            r->op == STORE_INDEX_BUILT;
 }
@@ -473,7 +469,6 @@ static void hear(struct flight *f, struct store_request *r)
         r->error = TROUPE_EUNAVAILABLE;
     if (w->mutant == MUTANT_OLD_RENEWAL && r->error == 0)
         mutant_believes(run, r);
-    mutant_pairs_believes(run, r, f->early);
     mutant_groups_believes(r);
     judge_runs(w, r);
     traps_told(run, r);
@@ -571,10 +566,8 @@ static void take_off(struct run *run, struct store_request *request, bool recove
     uint64_t least = run->number % 2 * FAR_MS * WORLD_MS / 2;
     uint64_t execute_ns = w->now_ns + least + dice_below(&w->dice, way - least);
     uint64_t answer_ns = execute_ns + 1 + least + dice_below(&w->dice, way - least);
-    bool rescues = !recovers && request->op == STORE_SAVE && request->u.save.rescue;
     f->strays = !recovers && deposed_gets(run, request); /* a crash recovery connects anew */
-    if ((w->now_ns < w->outage_until_ns && !f->strays) || n->cut_to_store ||
-        (rescues && w->now_ns < n->rescues_fail_until_ns)) {
+    if ((w->now_ns < w->outage_until_ns && !f->strays) || n->cut_to_store) {
         f->executes = false;
         f->fault = dice_below(&w->dice, 2) == 0 && can_be_copied(request) ? TROUPE_EOUTCOME
                                                                           : TROUPE_EUNAVAILABLE;
@@ -584,10 +577,6 @@ static void take_off(struct run *run, struct store_request *request, bool recove
         answer_ns = execute_ns + 1 + dice_below(&w->dice, GIVE_UP_MS_MAX * WORLD_MS);
     } else if (dice_below(&w->dice, 100) < w->store_fault_percent || doubts_about(w, request->op)) {
         give_up(f, &execute_ns, &answer_ns);
-    } else if (mutant_pairs_is_early(w, request)) {
-        send_copy(f);
-        f->early = true;
-        execute_ns += world_while(w, SLOW_MS_MAX * WORLD_MS);
     } else {
         uint64_t late_ns = doubts_delay_ns(w, request->op);
         if (late_ns > 0 && w->now_ns + late_ns > w->late_until_ns)

@@ -189,11 +189,10 @@ static void try(struct world *w, void *data)
                             .id = troupe_bytes_of(t->id),
                             .method = troupe_bytes_of(slate_methods[SLATE_SPRING]),
                             .payload = troupe_bytes(&token, sizeof token)};
-    if (w->copies != NULL && t->jots < SLATE_TOKENS_MAX && dice_below(&w->dice, 2) == 0) {
+    if (w->promises != NULL && t->jots < SLATE_TOKENS_MAX && dice_below(&w->dice, 2) == 0) {
         t->jots++; /* so that the entity which is blamed has a record */
         call.method = troupe_bytes_of(slate_methods[SLATE_JOT]);
-        if (group_is_on(w, GROUP_REPLICAS) && dice_below(&w->dice, 2) == 0)
-            call.ack = TROUPE_ACK_REPLICA;
+        call.ack = clients_draw_ack(w);
     }
     struct rpc_request rpc = {.calls = &call, .calls_n = 1, .timeout_ms = TIMEOUT_MS};
     ports_ask(w, (uint32_t)dice_below(&w->dice, w->nodes_n), &rpc, answered, t, 0);

@@ -159,14 +159,6 @@ static void cut_one_way(struct world *w)
     world_at(w, w->now_ns + draw_ms(w, CUT_MS_MAX), heal_network, w);
 }
 
-void faults_cut(struct world *w, const struct node *from, const struct node *to, uint64_t ns)
-{
-    w->network_is_bad = true;
-    w->cut[from->index][to->index] = true;
-    world_trace(w, "n%u: nothing from it reaches n%u", from->index, to->index);
-    world_at(w, w->now_ns + ns, heal_network, w);
-}
-
 static void cut_in_two(struct world *w)
 {
     char sides[NODES_MAX + 1] = "";
@@ -457,14 +449,13 @@ void faults_open(struct world *w)
              world_chance(w, 800))
         world_at(w, w->now_ns + 2 * WORLD_S + draw_ms(w, first_ms), standby_comes_under_writes,
                  NULL);
-    else if (w->store_failovers && dice_below(&w->dice, w->copies != NULL ? 2 : 3) == 0)
+    else if (w->store_failovers && dice_below(&w->dice, w->promises != NULL ? 2 : 3) == 0)
         world_at(w, w->now_ns + first_ms * WORLD_MS + draw_ms(w, first_ms), standby_comes, NULL);
     for (uint32_t i = 0; i < w->nodes_n; i++)
         world_at(w, w->now_ns, watch, &w->nodes[i]);
 }
 
-/* Pauses that have begun are lived through, and so is the time in which a backup cannot write: it
- * is long in no short story otherwise. */
+/* Pauses that have begun are lived through. */
 void faults_end(struct world *w)
 {
     w->quiet = true;
@@ -476,7 +467,7 @@ void faults_end(struct world *w)
     w->outage_until_ns = w->slow_until_ns = w->deposed_until_ns = 0;
     for (uint32_t i = 0; i < w->nodes_n; i++) {
         struct node *n = &w->nodes[i];
-        n->interrupt_ns = n->copies_late_until_ns = 0;
+        n->interrupt_ns = 0;
         if (n->run != NULL && (n->is_twin || n->run->lacks_a_kind))
             node_kill(n);
     }

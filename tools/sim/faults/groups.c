@@ -19,7 +19,6 @@ const struct group_info group_infos[GROUPS] = {
     [GROUP_TOPICS] = {"topics", "entities that are watched, and views that are read"},
     [GROUP_KEEPERS] = {"keepers", "entities that a legacy application also writes"},
     [GROUP_TRAIL] = {"trail", "nodes that recover from their trail after a crash"},
-    [GROUP_REPLICAS] = {"replicas", "calls at level replica, zones, deaths of owner and backup"},
     [GROUP_WORKERS] = {"workers", "kinds in scripted workers that also fail"},
     [GROUP_RELEASES] = {"releases", "rolling releases and rollbacks of the workers' code"},
     [GROUP_TASKS] = {"tasks", "tasks, calendar schedules and presence"},

@@ -23,7 +23,6 @@ enum group {
     GROUP_TOPICS,       /* entities that are watched, and views */
     GROUP_KEEPERS,      /* entities with a map, which are taken and given back */
     GROUP_TRAIL,        /* nodes have a trail, and a crash recovery follows each death */
-    GROUP_REPLICAS,     /* clients ask for level replica, too; nodes are in zones */
     GROUP_WORKERS,      /* most kinds run in workers: see workers/processes.h */
     GROUP_LASTING_CUTS, /* a cut during which calls must succeed: see lasting_cuts.h */
     GROUP_RELEASES,     /* the workers' code changes: see workers/releases.h */
@@ -45,9 +44,8 @@ struct group_info {
     (GROUP_BIT(GROUP_LASTING_CUTS) | GROUP_BIT(GROUP_LETTERS) | GROUP_BIT(GROUP_BATCHES) |         \
      GROUP_BIT(GROUP_KINDS) | GROUP_BIT(GROUP_STOPS) | GROUP_BIT(GROUP_WIPES) |                    \
      GROUP_BIT(GROUP_TRAPS) | GROUP_BIT(GROUP_PLANS) | GROUP_BIT(GROUP_TOPICS) |                   \
-     GROUP_BIT(GROUP_KEEPERS) | GROUP_BIT(GROUP_REPLICAS) | GROUP_BIT(GROUP_WORKERS) |             \
-     GROUP_BIT(GROUP_TASKS) | GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_TRANSACTIONS) |       \
-     GROUP_BIT(GROUP_COMBINED))
+     GROUP_BIT(GROUP_KEEPERS) | GROUP_BIT(GROUP_WORKERS) | GROUP_BIT(GROUP_TASKS) |                \
+     GROUP_BIT(GROUP_COLLECTIONS) | GROUP_BIT(GROUP_TRANSACTIONS) | GROUP_BIT(GROUP_COMBINED))
 
 /* Groups that a story has only if they are asked for. A map has every node look for changes ten
  * times a second, which makes stories slower. */

@@ -8,8 +8,8 @@ enum {
     DOUBTS_MS_MAX = 10000,
     LATE_MS_MAX = 15000, /* the lease, an eviction, and the next claim fit in */
     LATE_PER_MILLE = 40,
-    OVERTAKEN_MS_MAX = 1500, /* a backup or a participant may write a later row meanwhile */
-    BACKUP_PER_MILLE = 100,
+    OVERTAKEN_MS_MAX = 1500, /* a crash recovery or a participant may write a later row meanwhile */
+    HOLD_PER_MILLE = 100,
     TRANSACT_PER_MILLE = 10,
     HELD_PER_MILLE = 1,
     STRANDED_PER_MILLE = 60,
@@ -49,8 +49,8 @@ static bool reads_indexes(enum store_op op)
 
 bool doubts_about(struct world *w, enum store_op op)
 {
-    if (op == STORE_BACKUP) /* too rare to wait for a time of doubts */
-        return !w->quiet && group_is_on(w, GROUP_STORE_DOUBTS) && world_chance(w, BACKUP_PER_MILLE);
+    if (op == STORE_HOLD) /* too rare to wait for a time of doubts */
+        return !w->quiet && group_is_on(w, GROUP_STORE_DOUBTS) && world_chance(w, HOLD_PER_MILLE);
     if (op == STORE_TRANSACT && !w->quiet && group_is_on(w, GROUP_STORE_DOUBTS) &&
         world_chance(w, TRANSACT_PER_MILLE))
         return true;

@@ -7,8 +7,8 @@
 
 #include "common/base/invariant.h"
 #include "node/rescue/redo.h"
-#include "tools/sim/copies.h"
 #include "tools/sim/peek.h"
+#include "tools/sim/promises.h"
 
 enum {
     TRAIL_BYTES = 256 << 10,
@@ -176,9 +176,7 @@ void trails_answer(struct run *run, struct store_request *request)
 {
     if (request == &run->run_trail->leave)
         return;
-    if (request->op == STORE_BACKUP && request->error == 0 &&
-        (request->u.backup.what == STORE_BACKUP_HOLD ||
-         request->u.backup.what == STORE_BACKUP_HOLD_RENEW))
+    if (request->op == STORE_HOLD && request->error == 0 && request->u.hold.what != STORE_HOLD_END)
         run->run_trail->renewed_ns = run->node->w->now_ns;
     redo_answer(run->run_trail->redo, request, run->node->w->now_ns);
     drive(run);
@@ -223,7 +221,7 @@ void trails_abandon(struct node *n)
 
 void trails_committed(const struct run *run, const struct store_request *r)
 {
-    if (r->op == STORE_BACKUP && r->u.backup.what == STORE_BACKUP_HOLD && run->run_trail != NULL)
+    if (r->op == STORE_HOLD && r->u.hold.what == STORE_HOLD_BEGIN && run->run_trail != NULL)
         run->run_trail->has_held = true;
 }
 
@@ -253,7 +251,7 @@ enum loss trails_loss(const struct run *run, uint32_t pid, bool impatient)
         return LOSS_MACHINE;
     /* The run had lost its lease, and would not have gone on with the partition if it had lived. */
     bool claimed_again = g->generation == owner->generation && g->epochs[pid] != 0 &&
-                         g->epochs[pid] == run->node->w->copies->epochs_before[pid];
+                         g->epochs[pid] == run->node->w->promises->epochs_before[pid];
     bool stale = g->epochs[pid] != owner->epoch && !claimed_again;
     if (stale && run->generations_n > 1)
         return LOSS_EVICTED;

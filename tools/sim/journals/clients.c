@@ -76,8 +76,7 @@ static void begin_call(struct journal_client *c)
     c->operates = OPERATE_NOT;
     if (c->journal->fragile && world_chance(w, 50))
         c->operates = world_chance(w, 500) ? OPERATE_PURGE : OPERATE_IMPORT;
-    c->ack = group_is_on(w, GROUP_REPLICAS) && world_chance(w, 500) ? TROUPE_ACK_REPLICA
-                                                                    : TROUPE_ACK_MEMORY;
+    c->ack = clients_draw_ack(w);
     c->request.seed = (uint32_t)dice_throw(&w->dice);
     c->request.token++;
     c->request.end = draw_end(w, c->journal);

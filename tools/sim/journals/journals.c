@@ -1,6 +1,6 @@
 /* Sets the workload up, and injects its own faults. See README.md. */
 #include "node/entities/collections/entries.h"
-#include "tools/sim/faults/pair_deaths.h"
+#include "tools/sim/faults/strikes.h"
 #include "tools/sim/journals/journals_impl.h"
 #include "tools/sim/kinds.h"
 #include "tools/sim/peek.h"
@@ -30,7 +30,7 @@ struct entity *journals__entity(const struct run *run, const struct journal *j)
     return run == NULL ? NULL : peek_entity(run->rt, &j->key);
 }
 
-/* Makes one node's applied changes, commits and records look older. Short runs then read from the
+/* Makes one node's applied changes and commits look older. Short runs then read from the
  * store, and a standby that lags by a second acts like one that lags by minutes. */
 static void age(struct world *w, void *data)
 {
@@ -56,7 +56,7 @@ void journals_fail_over(struct world *w)
     }
     for (size_t i = 0; i < JOURNAL_CLIENTS; i++)
         js->clients[i].shaken = true;
-    if (w->copies != NULL && world_chance(w, 300))
+    if (w->promises != NULL && world_chance(w, 300))
         strikes_aim(w, js->all[dice_below(&w->dice, JOURNALS_N)].key.pid);
 }
 

@@ -135,8 +135,6 @@ static void saved(struct world *w, const struct store_row *row, bool rescue)
         world_trace(w, "journal/%s: the %s has %s gap", j->id, rescue ? "rescue" : "save",
                     row->gap ? "a" : "no");
     w->stats.rescued_sections += written && rescue;
-    /* The owner's later record, which a backup has written, has passed the check instead. */
-    j->checked |= !rescue && now.epoch == row->epoch && now.version > row->version;
     if (written && !rescue)
         j->checked = true;
     else if (sum_applied(w, row) != j->applied)

@@ -53,10 +53,6 @@ void mutant_entries_execute(struct world *w, struct store_request *r)
     if (r->op != STORE_SAVE || r->error != 0 || save->rescue || save->rows_n != 1 ||
         save->skipped == 0 || !envelope_has_section(save->rows[0].dedup))
         return;
-    if (is == MUTANT_SUPERSEDED_BASE) {
-        save->skipped = 0;
-        return;
-    }
     struct store_row row = save->rows[0];
     struct entered in = store_memory__enter(w->store);
     tree_finish(&in.cluster->entries,

@@ -2,8 +2,8 @@
  * product is not touched: what a store without that check would do is done at the store's edge
  * (disk.c, store.c, keeper.c), what a careless driver would do in the driver
  * (nodes.c), what a node without it would make of a message at the wire (wire.c), and the
- * rest where functions of the runtime call each other (product.c). Those of trails and
- * backups are in copies.c and pairs.c. */
+ * rest where functions of the runtime call each other (product.c). Those of the trail are in
+ * trail.c. */
 #ifndef TROUPE_TOOLS_SIM_MUTANTS_MUTANTS_H
 #define TROUPE_TOOLS_SIM_MUTANTS_MUTANTS_H
 
@@ -61,18 +61,8 @@ enum mutant {
     MUTANT_TAKE_UNFENCED,      /* a take with a former owner's epoch is applied */
     MUTANT_BACK_UNSAVED,       /* an entity is given back without the save before it */
     MUTANT_BACK_BEHIND,        /* an entity is given back while the tables lack its state */
-    MUTANT_GATE_AT_SEND,       /* a reply at level replica leaves when its record is sent */
-    MUTANT_PAIR_EARLY,         /* a backup counts before the row that names it is committed */
-    MUTANT_PAIR_UNKNOWN,       /* an unknown outcome of that write counts as done */
-    MUTANT_CLAIM_UNWAITED,     /* a claim does not wait for the backup */
-    MUTANT_NO_SEAL,            /* a backup goes on confirming what it has released */
-    MUTANT_LOWER_EPOCH,        /* a backup takes records of an earlier epoch */
-    MUTANT_FREED_EARLY,        /* a backup frees a record when an older version is saved */
-    MUTANT_OTHER_RUN,          /* a new run of the backup's name counts as the old one */
-    MUTANT_MOVE_UNSAVED,       /* a transfer leaves confirmed changes unsaved */
+    MUTANT_HOLD_IGNORED,       /* a claim does not wait for the hold of a crash recovery */
     MUTANT_VERSIONS_REPEAT,    /* an entity that has crashed counts on from its saved row */
-    MUTANT_CRASH_DROPS_COPY,   /* an entity that has crashed forgets what its backup has */
-    MUTANT_MARK_UNREAD,        /* records are written whether or not the name was purged */
     MUTANT_RECORD_NO_IDS,      /* records lack the request ids */
     MUTANT_LOG_GAP,            /* records that continue a log of request ids lack their changes */
     MUTANT_RECORD_NO_PLANS,    /* records lack the plans */
@@ -96,7 +86,6 @@ enum mutant {
     MUTANT_RESCUE_APPLIES,     /* a rescue applies the changes of collections */
     MUTANT_SKIPPED_APPLIES,    /* the changes of an outdated row are applied */
     MUTANT_RESCUE_NO_WAKE,     /* a rescue leaves pending changes without a wake time */
-    MUTANT_SUPERSEDED_BASE,    /* the changes of a superseded row count as applied */
     MUTANT_DELETE_CANCELS,     /* a pending put and a delete cancel out */
     MUTANT_NO_RESEND,          /* a gap always reverts the entity */
     MUTANT_READ_UNCHECKED,     /* reads ignore which changes the store has applied */
@@ -135,7 +124,7 @@ enum mutant {
     MUTANT_BEHALF_SHARED,      /* a client's call gets on_behalf from a message before it */
     MUTANT_JOINT_UNMARKED,     /* an entity does not remember its last transaction */
     MUTANT_JOINT_UNREAD,       /* a load or a handoff forgets the last transaction */
-    MUTANT_JOINT_UNRESCUED,    /* a trail or a backup forgets the last transaction */
+    MUTANT_JOINT_UNRESCUED,    /* a trail forgets the last transaction */
     MUTANT_REVERT_UNREPORTED,  /* an entity loses a transaction without a report */
     MUTANT_PREPARE_UNRELAYED,  /* a transaction takes no detour around a cut link */
     MUTANT_LOCK_STOPS_RENEWAL, /* a locked entity does not renew the leases of its tasks */

@@ -10,15 +10,14 @@
 #include "tools/sim/mutants/backlogs.h"
 #include "tools/sim/mutants/cache.h"
 #include "tools/sim/mutants/combined.h"
-#include "tools/sim/mutants/copies.h"
 #include "tools/sim/mutants/entries.h"
 #include "tools/sim/mutants/groups.h"
 #include "tools/sim/mutants/history.h"
 #include "tools/sim/mutants/indexes.h"
 #include "tools/sim/mutants/keeper.h"
-#include "tools/sim/mutants/pairs.h"
 #include "tools/sim/mutants/product.h"
 #include "tools/sim/mutants/traces.h"
+#include "tools/sim/mutants/trail.h"
 #include "tools/sim/mutants/transactions.h"
 #include "tools/sim/peek.h"
 
@@ -53,7 +52,7 @@ struct mutant_state {
 void mutant_open(struct world *w)
 {
     mutant_product_open(w->mutant);
-    mutant_copies_open(w->mutant);
+    mutant_trail_open(w->mutant);
     mutant_entries_open(w->mutant);
     mutant_cache_open(w->mutant);
     mutant_groups_open(w->mutant);
@@ -381,6 +380,15 @@ static void save_apart(struct world *w, struct store_request *r)
     arena_close(&a);
 }
 
+/* The judge still sees the claim as it was asked for. */
+static void claim_at_once(struct world *w, struct store_request *r)
+{
+    bool impatient = r->u.claim.impatient;
+    r->u.claim.impatient = true;
+    disk_run(w, r);
+    r->u.claim.impatient = impatient;
+}
+
 bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
 {
     mutant_combined_executes(r);
@@ -439,7 +447,6 @@ bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
             renew_and_evict(w, r);
         return r->op == STORE_RENEW;
     case MUTANT_SKIPPED_APPLIES:
-    case MUTANT_SUPERSEDED_BASE:
         mutant_entries_execute(w, r);
         return true;
     case MUTANT_TAKE_UNCHECKED:
@@ -447,7 +454,11 @@ bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
     case MUTANT_BACK_UNSAVED:
     case MUTANT_BACK_BEHIND:
         return mutant_keeper_executes(w, r);
+    case MUTANT_HOLD_IGNORED:
+        if (r->op == STORE_CLAIM)
+            claim_at_once(w, r);
+        return r->op == STORE_CLAIM;
     default:
-        return mutant_pairs_executes(w, r);
+        return false;
     }
 }

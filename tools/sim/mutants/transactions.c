@@ -1,10 +1,10 @@
 /* See transactions.h. */
 #include "tools/sim/mutants/transactions.h"
 
-#include "node/entities/copies/trail.h"
 #include "node/entities/dedup/trial.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/planning.h"
+#include "node/entities/trail/trail.h"
 #include "node/transactions/transactions_impl.h"
 #include "tools/sim/wrap.h"
 

@@ -14,7 +14,7 @@ enum {
     STANDBY_LAG_MS = 1500, /* every node renews in this time */
 };
 
-#define SCALE_GROUPS (GROUP_BIT(GROUP_TRAIL) | GROUP_BIT(GROUP_REPLICAS))
+#define SCALE_GROUPS GROUP_BIT(GROUP_TRAIL)
 
 const char *const scale_step_names[SCALE_STEPS] = {
     [SCALE_SLOW_START] = "slow-start",

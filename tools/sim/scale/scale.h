@@ -41,7 +41,7 @@ struct scale_report {
 };
 
 /* Opens the world and runs `steps`, a set of bits. Returns false if a check has failed. The caller
- * closes the world. Of the groups, only trails, replicas and `groups_on` are used. */
+ * closes the world. Of the groups, only trails and `groups_on` are used. */
 bool scale_run(struct world *w, const struct world_options *options, uint32_t steps,
                struct scale_report *report);
 

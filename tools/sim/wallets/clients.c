@@ -63,7 +63,8 @@ static struct rpc_call make_call(const struct wallet_client *c, struct arena *ar
     struct rpc_request list = list_calls(c, arena);
     struct rpc_call call = list.calls[0];
     call.sequence = c->sequence;
-    call.ack = c->ack;
+    if (c->transfer->type != TRANSFER_VIEW) /* `$view` reads a topic, and has no ack level */
+        call.ack = c->ack;
     if (!is_list(c->transfer))
         return call;
     list = processes_encode_request(c->w, &list, arena);
@@ -321,8 +322,7 @@ void wallets__begin(struct wallet_client *c, struct transfer *t)
     c->transfer = t;
     c->attempts_n = c->failed_n = 0;
     c->repeats = false;
-    c->ack = group_is_on(w, GROUP_REPLICAS) && world_chance(w, 500) ? TROUPE_ACK_REPLICA
-                                                                    : TROUPE_ACK_MEMORY;
+    c->ack = clients_draw_ack(w);
     /* The nodes' clocks differ, so the client has an ID for each of them. */
     const struct owner *owner = &w->owners[t->legs[0].wallet->key.pid];
     c->id = FIRST_CLIENT_ID + c->number * NODES_MAX + owner->node;

@@ -38,7 +38,7 @@ void wallets_recorded(struct world *w, const struct store_key *key, struct troup
     if (wallets__find(w, key) == NULL)
         return;
     struct wallet_state s = wallet_unpack(processes_decode(w, key->kind, state));
-    wallets__check_shown(w, wallets__step(w, s.last_move), "a record for the trail or a backup");
+    wallets__check_shown(w, wallets__step(w, s.last_move), "a record for the trail");
 }
 
 /* ---- steps ---- */

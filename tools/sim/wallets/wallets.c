@@ -3,9 +3,9 @@
 
 #include "common/base/invariant.h"
 #include "common/base/name.h"
-#include "tools/sim/copies.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/kinds.h"
+#include "tools/sim/promises.h"
 #include "tools/sim/wallets/wallets_impl.h"
 #include "tools/sim/workers/processes.h"
 
@@ -113,7 +113,7 @@ static bool is_troubled(const struct world *w)
             return true;
     }
     return processes_withhold_an_answer(w) || w->stray_request_ns >= since_ns ||
-           (w->copies != NULL && w->copies->rows_locked);
+           (w->promises != NULL && w->promises->rows_locked);
 }
 
 bool wallets__is_steady(struct world *w, uint64_t since_ns)

@@ -22,7 +22,7 @@ const char *wallets_draw_refused(struct world *w);
 void wallets_committed(struct world *w, const struct store_request *request);
 /* Checks the store after a failover that has lost commits. */
 void wallets_fail_over(struct world *w);
-/* Checks a state that goes to a trail or a backup. */
+/* Checks a state that goes to a trail. */
 void wallets_recorded(struct world *w, const struct store_key *key, struct troupe_bytes state);
 /* Runs the workload in the calm, lets it come to rest, and checks what is left. */
 void wallets_settle(struct world *w);

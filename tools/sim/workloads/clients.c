@@ -103,6 +103,12 @@ static void arrange_rejection(struct world *w, struct history *h, uint32_t i)
         op->expected = ++w->tokens;
 }
 
+enum troupe_ack clients_draw_ack(struct world *w)
+{
+    return group_is_on(w, GROUP_TRAIL) && world_chance(w, 200) ? TROUPE_ACK_REPLICA
+                                                               : TROUPE_ACK_MEMORY;
+}
+
 bool clients_begin_ledger(struct world *w, struct ledger_op *l)
 {
     struct key *key = key_draw(w);
@@ -112,17 +118,15 @@ bool clients_begin_ledger(struct world *w, struct ledger_op *l)
     key->out++;
     l->ack = l->method == LEDGER_BUMP || dice_below(&w->dice, 6) == 0 ? TROUPE_ACK_DURABLE
                                                                       : TROUPE_ACK_MEMORY;
-    if (group_is_on(w, GROUP_REPLICAS) && dice_below(&w->dice, 3) == 0) {
+    if (l->ack == TROUPE_ACK_DURABLE && l->op % 2 == 1)
         l->ack = TROUPE_ACK_REPLICA;
-        key->bound |= UINT64_C(1) << l->op;
-    }
     key->history.ops[l->op] = (struct history_op){
         .begin_ns = w->now_ns,
         .end_ns = UINT64_MAX,
         .token = ++w->tokens,
         .expected = key->last_value,
         .method = l->method,
-        .binds = l->ack == TROUPE_ACK_DURABLE || l->method == LEDGER_PUT || l->method == LEDGER_CAS,
+        .binds = l->ack != TROUPE_ACK_MEMORY || l->method == LEDGER_PUT || l->method == LEDGER_CAS,
         .rejection_kept = true,
     };
     arrange_rejection(w, &key->history, l->op);
@@ -543,17 +547,10 @@ void clients_ledger_done(struct world *w, const struct ledger_op *l, uint64_t ru
     op->value = reply.value;
     op->done = reply.done != 0;
     op->durable = result->ack == TROUPE_ACK_DURABLE;
-    bool must = l->method == LEDGER_PUT || (l->method == LEDGER_CAS && op->done) ||
-                l->ack == TROUPE_ACK_DURABLE;
+    bool must = l->method == LEDGER_PUT || (l->method == LEDGER_CAS && op->done);
     if (must && !op->durable && !w->failed)
         world_fail(w, "ledger/%s: %s was to be durable, and is acknowledged from memory",
                    l->key->id, ledger_methods[l->method]);
-    if (result->ack < l->ack)
-        world_fail(w,
-                   "ledger/%s: %s was asked for at level replica, and is acknowledged from memory",
-                   l->key->id, ledger_methods[l->method]);
-    if (result->ack == TROUPE_ACK_REPLICA)
-        l->key->copied |= UINT64_C(1) << l->op;
     l->key->last_value = reply.value;
 }
 

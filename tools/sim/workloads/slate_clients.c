@@ -7,9 +7,9 @@
  * With a call that was given up it gives up the slate, and takes a new one. So it does when the
  * store has failed over: what was committed may be gone.
  *
- * Where there are backups, a scribe also jots tokens down at level replica, which a crash must not
- * lose. Some slates have a last act that leaves them unknown, and is left to copies.h to judge: a
- * token from memory and a crash, or a purge. */
+ * Where there are trails, a scribe also jots tokens down at level replica, which a crash must not
+ * lose. Some slates have a last act that leaves them unknown, and is left to promises.h to judge: a
+ * token from memory, and then a crash or a purge. */
 #include "tools/sim/workloads/slate_clients.h"
 
 #include <inttypes.h>
@@ -18,7 +18,7 @@
 
 #include "common/base/invariant.h"
 #include "common/base/name.h"
-#include "tools/sim/faults/pair_deaths.h"
+#include "tools/sim/faults/strikes.h"
 #include "tools/sim/workloads/slate.h"
 #include "tools/sim/world.h"
 
@@ -59,7 +59,6 @@ struct slate_client {
     uint8_t ack;
     enum ending ending;
     uint32_t pid;
-    uint64_t jotted_ns; /* first, on this slate; 0: never */
     uint64_t on_it[SLATE_TOKENS_MAX];
     uint32_t n;
     uint64_t ticket, give_up_ns, waits_until_ns;
@@ -86,16 +85,8 @@ static void take_another(struct slate_client *s)
     s->calls = s->n = 0;
     s->pid = name_partition(name_hash(troupe_bytes_of("slate"), troupe_bytes_of(s->slate)),
                             PARTITION_BITS);
-    s->jotted_ns = 0;
     s->ending = ENDING_NONE;
     s->timeline = s->w->timeline;
-}
-
-/* Returns whether what is on the slate cannot be known any more. */
-static bool is_unknown(const struct slate_client *s)
-{
-    return s->ending != ENDING_NONE ||
-           (s->jotted_ns != 0 && s->w->owners[s->pid].uncopied_ns >= s->jotted_ns);
 }
 
 static void finish(struct slate_client *s)
@@ -103,9 +94,8 @@ static void finish(struct slate_client *s)
     struct world *w = s->w;
     s->busy = false;
     s->ticket++;
-    bool goes_on = s->ending != ENDING_NONE && s->ending != ENDING_OVER;
     if (is_lost(s) || s->calls >= CALLS_MAX || s->n >= SLATE_TOKENS_MAX - 2 ||
-        (is_unknown(s) && !goes_on))
+        s->ending == ENDING_OVER)
         s->calls = 0;
     world_at(w, w->now_ns + 1 + world_while(w, THINK_MS_MAX * WORLD_MS), next_call, s);
 }
@@ -152,11 +142,8 @@ static void done(struct slate_client *s, const struct rpc_result *result)
     apply(s);
     w->stats.scribbled++;
     w->stats.wiped += s->method == SLATE_WIPE;
-    if (result->status == TROUPE_OK && !is_unknown(s))
+    if (result->status == TROUPE_OK && s->ending == ENDING_NONE)
         compare(s, result->payload);
-    if (result->status == TROUPE_OK && result->ack < s->ack)
-        world_fail(w, "slate/%s: %s is acknowledged at level %u, not %u", s->slate,
-                   slate_methods[s->method], result->ack, s->ack);
     finish(s);
 }
 
@@ -281,7 +268,7 @@ static bool may_begin(const struct slate_client *s)
     return w->deposed == NULL && w->now_ns > w->strays_until_ns && w->now_ns > w->outage_until_ns;
 }
 
-/* Purges the slate while a backup may be about to write it, and leaves it. */
+/* Purges the slate while a trail may have its record, and leaves it. */
 static void purge(struct slate_client *s)
 {
     struct late what = {.s = s, .purges = true};
@@ -292,7 +279,7 @@ static void purge(struct slate_client *s)
     give_up(s);
 }
 
-/* Changes the call that was drawn into one that tries backups, now and then. */
+/* Changes the call that was drawn into a jot, or the next step of a last act, now and then. */
 static void draw_jot(struct slate_client *s)
 {
     struct world *w = s->w;
@@ -305,14 +292,11 @@ static void draw_jot(struct slate_client *s)
         return;
     s->method = SLATE_JOT;
     s->ack = TROUPE_ACK_REPLICA;
-    s->jotted_ns = s->jotted_ns == 0 ? w->now_ns : s->jotted_ns;
     uint64_t how = dice_below(&w->dice, 12);
     if (s->ending == ENDING_JOT) {
         s->ending = ENDING_OVER;
-    } else if (how == 0) {
-        s->ending = ENDING_PURGE;
-    } else if (how == 1) {
-        s->ending = ENDING_SPOIL;
+    } else if (how < 2) {
+        s->ending = how == 0 ? ENDING_PURGE : ENDING_SPOIL;
         s->ack = TROUPE_ACK_MEMORY;
     }
 }
@@ -339,7 +323,7 @@ static void next_call(struct world *w, void *data)
     s->busy = true;
     s->method = methods[dice_below(&w->dice, sizeof methods / sizeof methods[0])];
     s->ack = s->method == SLATE_READ ? TROUPE_ACK_MEMORY : TROUPE_ACK_DURABLE;
-    if (group_is_on(w, GROUP_REPLICAS))
+    if (group_is_on(w, GROUP_TRAIL))
         draw_jot(s);
     s->token = ++w->slate_clients->tokens;
     bool has_id = s->method == SLATE_PUT || s->method == SLATE_WIPE || s->method == SLATE_JOT;

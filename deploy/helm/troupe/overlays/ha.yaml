@@ -25,7 +25,6 @@ data:
   PGSSLROOTCERT: /etc/troupe/store/ca.crt
   TROUPE_ACL: /etc/troupe/access/acl
   TROUPE_CLUSTER_SECRET_FILE: ""
-  TROUPE_COPIES_MAX: 48MiB
   TROUPE_DRAIN_TIMEOUT: 60s
   TROUPE_HTTP_LISTEN: 0.0.0.0:7780
   TROUPE_HTTP_TLS: "on"
@@ -47,7 +46,7 @@ kind: ConfigMap
 metadata:
   labels:
     app.kubernetes.io/name: __NAME__
-  name: __NAME__-settings-h8f8469258
+  name: __NAME__-settings-g7md4tf64m
 ---
 apiVersion: v1
 kind: Service
@@ -135,7 +134,7 @@ spec:
               fieldPath: metadata.labels['topology.kubernetes.io/zone']
         envFrom:
         - configMapRef:
-            name: __NAME__-settings-h8f8469258
+            name: __NAME__-settings-g7md4tf64m
         image: troupe:local
         livenessProbe:
           failureThreshold: 6

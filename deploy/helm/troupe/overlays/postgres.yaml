@@ -11,7 +11,6 @@ apiVersion: v1
 data:
   PGSSLROOTCERT: /etc/troupe/store/ca.crt
   TROUPE_CLUSTER_SECRET_FILE: /etc/troupe/secret/secret
-  TROUPE_COPIES_MAX: 48MiB
   TROUPE_DRAIN_TIMEOUT: 60s
   TROUPE_HTTP_LISTEN: 127.0.0.1:7780
   TROUPE_HTTP_TLS: "off"
@@ -30,7 +29,7 @@ kind: ConfigMap
 metadata:
   labels:
     app.kubernetes.io/name: __NAME__
-  name: __NAME__-settings-644ht7h9md
+  name: __NAME__-settings-tcb9bh96hc
 ---
 apiVersion: v1
 kind: Service
@@ -115,7 +114,7 @@ spec:
               fieldPath: metadata.labels['topology.kubernetes.io/zone']
         envFrom:
         - configMapRef:
-            name: __NAME__-settings-644ht7h9md
+            name: __NAME__-settings-tcb9bh96hc
         image: troupe:local
         livenessProbe:
           failureThreshold: 6

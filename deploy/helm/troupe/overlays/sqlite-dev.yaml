@@ -10,7 +10,6 @@ metadata:
 apiVersion: v1
 data:
   TROUPE_CLUSTER_SECRET_FILE: ""
-  TROUPE_COPIES_MAX: 48MiB
   TROUPE_DRAIN_TIMEOUT: 60s
   TROUPE_GOSSIP: "off"
   TROUPE_HTTP_LISTEN: 127.0.0.1:7780
@@ -32,7 +31,7 @@ kind: ConfigMap
 metadata:
   labels:
     app.kubernetes.io/name: __NAME__
-  name: __NAME__-settings-mckhb566m6
+  name: __NAME__-settings-5mfg9t7745
 ---
 apiVersion: v1
 kind: Service
@@ -112,7 +111,7 @@ spec:
               fieldPath: metadata.labels['topology.kubernetes.io/zone']
         envFrom:
         - configMapRef:
-            name: __NAME__-settings-mckhb566m6
+            name: __NAME__-settings-5mfg9t7745
         image: troupe:local
         livenessProbe:
           failureThreshold: 6

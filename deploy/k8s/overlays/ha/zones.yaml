@@ -1,4 +1,4 @@
-# As many nodes in each zone, or one more. With three zones, a node's backups are in another zone than itself.
+# As many nodes in each zone, or one more.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

@@ -304,12 +304,6 @@ export function EntityPage({ kind, id, params }: { kind: string; id: string; par
                   <dd>
                     {inspected.partition ?? 0}, epoch {count(inspected.epoch)}
                   </dd>
-                  <dt>Next owner</dt>
-                  <dd>
-                    <NodeName name={inspected.backup} />
-                  </dd>
-                  <dt>Backup</dt>
-                  <dd>{inspected.paired ? <NodeName name={inspected.paired} /> : "none"}</dd>
                 </dl>
                 <Changes partition={inspected.partition ?? 0} />
               </section>

@@ -4,8 +4,8 @@ import { useCluster } from "../cluster";
 import { count, fromBase64, num, relative, time } from "../format";
 import { EntityName, Figure, Loaded, Tag } from "../parts/bits";
 import { Charts, useSpan, type ChartOf } from "../parts/charts";
-import { Copies } from "../parts/copies";
 import { Table, type Column } from "../parts/table";
+import { Trails } from "../parts/trails";
 import { Troubles, troublesOfNodes } from "../parts/troubles";
 import { fromAll, usePoll } from "../poll";
 import type { NodeStatus, Planned, PlannedEntity, Quarantined } from "../types";
@@ -38,22 +38,7 @@ const CHARTS: ChartOf[] = [
       ["overdue", "overdue entities"],
     ],
   },
-  {
-    title: "Calls at level replica",
-    each: "Replies at level replica",
-    lines: [
-      ["replica", "confirmed by a backup"],
-      ["replica_as_durable", "served as durable"],
-    ],
-  },
-  {
-    title: "Replica memory",
-    each: "Trail memory",
-    lines: [
-      ["trail", "trail"],
-      ["copies_held", "held for others"],
-    ],
-  },
+  { title: "Trail memory", lines: [["trail", "trail"]] },
 ];
 
 /** "venue/42" as the store tells it, taken apart. */
@@ -191,7 +176,7 @@ export function StorePage() {
             <>
               <Troubles
                 troubles={troublesOfNodes(nodes).filter((box) =>
-                  /^(store|commits|trail|replica|backup|copies)_/.test(box.lead.cause ?? ""),
+                  /^(store|commits|trail|backup|copies)_/.test(box.lead.cause ?? ""),
                 )}
               />
               <dl class="figures card">
@@ -209,7 +194,7 @@ export function StorePage() {
                   title="Entities with overdue reminders, messages or tasks"
                 />
               </dl>
-              <Copies nodes={nodes} />
+              <Trails nodes={nodes} />
             </>
           );
         }}

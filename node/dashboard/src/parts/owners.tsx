@@ -3,7 +3,7 @@ import { askNode } from "../ask";
 import { moment } from "../format";
 import { usePoll } from "../poll";
 import type { History, OwnerChange } from "../types";
-import { Loaded, NodeName, Tag } from "./bits";
+import { Loaded, NodeName } from "./bits";
 
 const CHANGES_MAX = 5;
 
@@ -30,8 +30,7 @@ export function Changes({ partition }: { partition: number }) {
           {(told.changes ?? []).slice(0, CHANGES_MAX).map((change) => (
             <li key={String(change.epoch)}>
               <time class="soft">{moment(change.at_ms)}</time> <NodeName name={change.owner} />{" "}
-              <span>took it: {because(change)}.</span>{" "}
-              {change.lost && <Tag tone="bad">changes at level replica may be lost</Tag>}
+              <span>took it: {because(change)}.</span>
             </li>
           ))}
           {(told.changes ?? []).length === 0 && <li class="soft">No ownership changes are recorded.</li>}

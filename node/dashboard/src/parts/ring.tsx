@@ -119,7 +119,7 @@ export function RingPicture({
       <p class="soft small center">
         {at === undefined
           ? "Hover over a partition to see its owner; click for its history."
-          : `Partition ${at}: ${nodeOf(ring.owner?.[at])}, epoch ${ring.epoch?.[at] ?? 0}; next owner: ${nodeOf(ring.backup?.[at])}`}
+          : `Partition ${at}: ${nodeOf(ring.owner?.[at])}, epoch ${ring.epoch?.[at] ?? 0}`}
       </p>
     </div>
   );

@@ -82,15 +82,6 @@ static void every_cut_and_every_wrong_bit_is_found(void **state)
     }
 }
 
-static void the_epoch_counts_before_the_version(void **state)
-{
-    struct record a = {.epoch = 2, .version = 1}, b = {.epoch = 1, .version = 9}, c = b;
-    (void)state;
-    c.version++;
-    assert_true(record_is_newer(&a, &b) && record_is_newer(&c, &b));
-    assert_false(record_is_newer(&b, &a) || record_is_newer(&b, &b));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -98,7 +89,6 @@ int main(void)
         cmocka_unit_test(the_bytes_stay_as_they_are),
         cmocka_unit_test(a_tombstone_has_nothing_but_its_name),
         cmocka_unit_test(every_cut_and_every_wrong_bit_is_found),
-        cmocka_unit_test(the_epoch_counts_before_the_version),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

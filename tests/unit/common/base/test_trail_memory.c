@@ -18,6 +18,11 @@
 #include "common/base/trail.h"
 #include "tools/sim/random.h"
 
+static bool is_whole(const struct trail_reader *r)
+{
+    return r->state == TRAIL_KNOWN && !r->missing && r->damaged_n == 0;
+}
+
 enum { ENTITIES = 300, STATE_BYTES_MAX = 70000 };
 static const char UID[] = "01234567-89ab-cdef-0123-456789abcdef";
 
@@ -102,7 +107,7 @@ static void assert_as_the_oracle(void)
 {
     uint64_t found[ENTITIES];
     struct trail_reader r = read_all(w.memory, w.reserved, found);
-    assert_true(trail_is_whole(&r));
+    assert_true(is_whole(&r));
     assert_string_equal(r.uid, UID);
     assert_memory_equal(found, w.versions, sizeof found);
 }
@@ -173,7 +178,7 @@ static void the_head_tells_of_the_run(void **state)
     trail_set_missing(&w.trail, true);
     assert_true(trail_begin(&w.trail, UID, 8));
     struct trail_reader r = read_all(w.memory, w.reserved, found);
-    assert_true(r.generation == 8 && r.missing && !trail_is_whole(&r) && found[1] == 1);
+    assert_true(r.generation == 8 && r.missing && !is_whole(&r) && found[1] == 1);
 
     for (size_t at = 0; at < 256; at += 200) { /* both labels, as a later format has them */
         w.memory[at + 4]++;
@@ -199,7 +204,7 @@ static void a_trail_that_has_lost_its_count_is_not_whole(void **state)
     put(1, 10);
     memset(w.memory + COUNT_AT, 0, 8);
     struct trail_reader r = read_all(w.memory, w.reserved, found);
-    assert_true(r.state == TRAIL_KNOWN && found[1] == 1 && !trail_is_whole(&r));
+    assert_true(r.state == TRAIL_KNOWN && found[1] == 1 && !is_whole(&r));
 }
 
 /* Eight bytes lie in two records, or two slots, at most. */
@@ -285,7 +290,7 @@ static void the_writer_may_die_at_any_instruction(void **state)
         struct trail_reader r = read_all(w.memory, w.bytes, found);
         stage += stage < last && memcmp(found, STAGES[stage + 1], sizeof STAGES[0]) == 0;
         sound = memcmp(found, STAGES[stage], sizeof STAGES[0]) == 0 && r.damaged_n == 0 &&
-                (stage == last || (trail_is_whole(&r) && r.generation - 7 < 2));
+                (stage == last || (is_whole(&r) && r.generation - 7 < 2));
     } while (sound && ptrace(PTRACE_SINGLESTEP, child, NULL, NULL) == 0 &&
              waitpid(child, &status, 0) == child && WSTOPSIG(status) == SIGTRAP);
     kill(child, SIGKILL);
@@ -327,7 +332,7 @@ static void memory_is_given_back_around_the_records_that_stay(void **state)
         }
         assert_true(resident_bytes() < 7 << 20);
         struct trail_reader r = read_all(w.memory, w.reserved, found);
-        assert_true(trail_is_whole(&r));
+        assert_true(is_whole(&r));
         assert_memory_equal(found, w.versions, sizeof found);
     }
     trail_erase(w.memory, w.trail.reach);

@@ -1,4 +1,4 @@
-/* A window that is recorded as a log, in a trail or at a backup, folds back to the same bytes. */
+/* A window that is recorded as a log in a trail folds back to the same bytes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -46,16 +46,16 @@ static void add(uint64_t client)
     assert_int_equal(dedup_add(&d, &id, &now, &(struct dedup_reply){0}), 0);
 }
 
-static struct record make_record(enum dedup_log log, struct record_log have)
+static struct record make_record(struct record_log have)
 {
     struct record r = {.kind = troupe_bytes_of("k"), .id = troupe_bytes_of("i")};
-    assert_true(dedup_record(d, log, &have, &arena, &r));
+    assert_true(dedup_record(d, &have, &arena, &r));
     return r;
 }
 
 static struct record put(void)
 {
-    struct record r = make_record(DEDUP_LOG_TRAIL, trail_log(&trail, slot));
+    struct record r = make_record(trail_log(&trail, slot));
     assert_true(trail_put(&trail, &slot, &r));
     return r;
 }
@@ -99,10 +99,9 @@ static void change_at_random(struct dice *dice, uint64_t clients, size_t reply_b
             (dice_below(dice, 8) == 0 ? dedup_reject : dedup_add)(&d, &id, &now, &reply), 0);
 }
 
-static void both_logs_fold_to_the_window(void **state)
+static void the_log_folds_to_the_window(void **state)
 {
     struct dice dice = dice_new(1);
-    struct record_chain chain = {0};
     for (unsigned i = 0; i < 6000; i++) {
         unsigned phase = i / 500;
         arena_reset(&arena);
@@ -113,14 +112,6 @@ static void both_logs_fold_to_the_window(void **state)
         if (dice_below(&dice, 2) == 0) {
             put();
             assert_true(troupe_bytes_equal(folded(recover()), dedup_write(d, &arena)));
-        }
-        if (dice_below(&dice, 3) == 0) {
-            struct record r = make_record(DEDUP_LOG_BACKUP, chain.log);
-            uint8_t *bytes = arena_alloc(&arena, record_bytes(&r));
-            record_write(&r, bytes);
-            record_chain_add(&chain, held, &r, troupe_bytes(bytes, record_bytes(&r)));
-            record_chain_read(&chain, held, &r);
-            assert_true(troupe_bytes_equal(folded(r), dedup_write(d, &arena)));
         }
     }
 }
@@ -144,10 +135,10 @@ static void a_record_without_room_leaves_the_previous_window(void **state)
         put();
         struct troupe_bytes before = dedup_write(d, &arena);
         add(client);
-        struct record r = make_record(DEDUP_LOG_TRAIL, trail_log(&trail, slot));
+        struct record r = make_record(trail_log(&trail, slot));
         r.state = troupe_bytes(held, sizeof held);
         assert_false(trail_put(&trail, &slot, &r));
-        dedup_restart_log(d, DEDUP_LOG_TRAIL);
+        dedup_restart_log(d);
         assert_true(troupe_bytes_equal(folded(recover()), before));
     }
 }
@@ -172,7 +163,7 @@ static void damage_to_a_log_is_detected(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(both_logs_fold_to_the_window),
+        TEST(the_log_folds_to_the_window),
         TEST(records_stay_small_with_many_clients),
         TEST(a_record_without_room_leaves_the_previous_window),
         TEST(damage_to_a_log_is_detected),

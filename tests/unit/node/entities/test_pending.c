@@ -49,7 +49,7 @@ static void gated(void)
     alone_call(&a, &caller, "a", TALLY_KEEP, 0);
 }
 
-/* As for a reply that waits for a backup's confirmation, and for no save. */
+/* Only the gate is in the way. */
 static void gated_only(void)
 {
     gated();

@@ -144,8 +144,8 @@ static void members_build_the_same_ring(void **state)
     assert_true(members_ring_is_settled(a) && members_ring_is_settled(b));
     assert_int_equal(members_ring_hash(a), members_ring_hash(b));
     for (uint32_t pid = 0; pid < TEST_PARTITIONS; pid++) {
-        uint32_t owner = members_owner(a, pid), backup = members_backup(a, pid);
-        assert_true(owner != NODE_NONE && backup != NODE_NONE && owner != backup);
+        uint32_t owner = members_owner(a, pid);
+        assert_true(owner != NODE_NONE);
         assert_int_equal(members_is_mine(a, pid), owner == a->me);
         assert_int_not_equal(members_is_mine(a, pid), members_is_mine(b, pid));
         mine += members_is_mine(a, pid);

@@ -14,8 +14,6 @@ static struct node_parts *const parts = &node_all.parts;
 static struct router router;
 static struct handoffs handoffs;
 static struct reminders reminders;
-static struct replicas replicas;
-static struct held held;
 static struct transactions transactions;
 static struct ops ops;
 static struct arena arena;
@@ -62,8 +60,6 @@ static int open_story(void **state)
     route_init(&router);
     handoffs = (struct handoffs){.self = &parts->self, .members = &parts->members};
     handoff_init(&handoffs);
-    replicas = (struct replicas){.self = &parts->self, .entities = &node_all.entities};
-    held = (struct held){.self = &parts->self};
     transactions = (struct transactions){.fx = &parts->fx, .entities = &node_all.entities};
     transactions_init(&transactions);
     ops = (struct ops){
@@ -79,8 +75,6 @@ static int open_story(void **state)
         .router = &router,
         .handoffs = &handoffs,
         .reminders = &reminders,
-        .replicas = &replicas,
-        .held = &held,
         .transactions = &transactions,
         .topics = &node_all.topics,
         .ownership = &parts->ownership,

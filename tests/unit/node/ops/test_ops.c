@@ -10,8 +10,6 @@ static struct node_parts *const parts = &node_all.parts;
 static struct router router;
 static struct handoffs handoffs;
 static struct reminders reminders;
-static struct replicas replicas;
-static struct held held;
 static struct transactions transactions;
 static struct ops ops;
 
@@ -23,8 +21,6 @@ static int open_story(void **state)
     route_init(&router);
     handoffs = (struct handoffs){.self = &parts->self, .members = &parts->members};
     handoff_init(&handoffs);
-    replicas = (struct replicas){.self = &parts->self, .entities = &node_all.entities};
-    held = (struct held){.self = &parts->self};
     transactions = (struct transactions){.fx = &parts->fx, .entities = &node_all.entities};
     transactions_init(&transactions);
     ops = (struct ops){
@@ -40,8 +36,6 @@ static int open_story(void **state)
         .router = &router,
         .handoffs = &handoffs,
         .reminders = &reminders,
-        .replicas = &replicas,
-        .held = &held,
         .transactions = &transactions,
         .topics = &node_all.topics,
         .ownership = &parts->ownership,
@@ -120,47 +114,49 @@ static void the_status_tells_of_all_parts(void **state)
 static void a_loss_is_told_for_a_day(void **state)
 {
     (void)state;
-    static struct copies_losses losses;
-    struct runtime_stats stats = {.copies.losses = &losses};
+    uint64_t now_ms = parts->fx.now.wall_ms;
+    const struct hold_losses losses = {
+        .latest = {{.owner = "n3", .partitions = 1, .wall_ms = now_ms},
+                   {.owner = "n2",
+                    .partitions = 2,
+                    .first_pid = 7,
+                    .wall_ms = now_ms + 1000,
+                    .abandoned = true}},
+        .n = 2};
+    struct runtime_stats stats = {.holds.losses = &losses};
     struct arena arena;
     arena_init(&arena, 0, 0);
-    for (uint32_t i = 0; i < COPIES_LOSSES_MAX; i++) /* the oldest of these make room */
-        copies_losses_add(&losses, i, arena_printf(&arena, "old%u", i), "n3", false,
-                          parts->fx.now.wall_ms);
     parts->fx.now.wall_ms += 1000;
-    copies_losses_add(&losses, 7, "n2", "n3", false, parts->fx.now.wall_ms);
-    copies_losses_add(&losses, 9, "n2", "n3", false, parts->fx.now.wall_ms);
-    assert_int_equal(losses.partitions, COPIES_LOSSES_MAX + 2);
-    assert_int_equal(ops__copies(&ops, &stats, &arena)->n_losses, COPIES_LOSSES_MAX);
+    assert_int_equal(ops__copies(&ops, &stats, &arena)->n_losses, 2);
     parts->fx.now.wall_ms += 86400000;
     const Troupe__Rpc__NodeCopies *told = ops__copies(&ops, &stats, &arena);
     assert_int_equal(told->n_losses, 1);
     assert_string_equal(told->losses[0]->owner, "n2");
     assert_int_equal(told->losses[0]->partitions, 2);
     assert_int_equal(told->losses[0]->first_partition, 7);
+    assert_true(told->losses[0]->abandoned);
     parts->fx.now.wall_ms++;
     assert_int_equal(ops__copies(&ops, &stats, &arena)->n_losses, 0);
     arena_close(&arena);
 }
 
-static void a_full_trail_and_slow_replicas_are_told_for_some_seconds(void **state)
+static void a_full_trail_is_told_for_some_seconds(void **state)
 {
     (void)state;
     struct runtime_stats stats = {0};
     strain_note(&ops.strain, &stats);
     stats.trail.full = 3;
-    stats.copies.fallbacks[FALLBACK_NO_ROOM] = 5;
     for (int second = 1; second <= STRAIN_SECONDS + 1; second++) {
         struct arena arena;
         struct troubles list = {.arena = &arena};
         arena_init(&arena, 0, 0);
         strain_note(&ops.strain, &stats);
         struct strain_sums sums = strain_sum(&ops.strain, 0);
-        strain_judge_copies(&sums, &list);
-        assert_int_equal(list.n, second <= STRAIN_SECONDS ? 2 : 0);
-        if (list.n == 2) {
+        strain_judge_trail(&sums, &list);
+        assert_int_equal(list.n, second <= STRAIN_SECONDS ? 1 : 0);
+        if (list.n == 1) {
             assert_int_equal(list.all[0].cause, CAUSE_TRAIL_FULL);
-            assert_non_null(strstr(list.all[1].text, "(5 in the last 10 s): the backup is full"));
+            assert_non_null(strstr(list.all[0].text, "3 changes in the last 10 s"));
         }
         arena_close(&arena);
     }
@@ -498,7 +494,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(the_status_tells_of_all_parts),
         STORY(a_loss_is_told_for_a_day),
-        STORY(a_full_trail_and_slow_replicas_are_told_for_some_seconds),
+        STORY(a_full_trail_is_told_for_some_seconds),
         STORY(an_answer_is_kept_for_a_moment),
         STORY(unknown_methods_and_too_many_calls_are_refused),
         STORY(another_node_is_asked_with_the_callers_name),

@@ -411,12 +411,13 @@ static void a_map_from_before_the_recheck_ends_nothing(void **state)
 
 enum { BLOCKED_PID = 9, FREED_PID = 5 };
 
-/* Answers that BLOCKED_PID waits for its backup. Grants the other partitions. */
+/* Answers that BLOCKED_PID waits for a hold. Grants the other partitions. */
 static void answer_with_a_wait(struct store_request *r)
 {
     struct store_claim *c = &r->u.claim;
     c->awaited = arena_calloc(r->arena, 1, sizeof *c->awaited);
-    c->awaited[0] = (struct store_awaited){.pid = BLOCKED_PID, .epoch = 1, .backup = "n2"};
+    c->awaited[0] =
+        (struct store_awaited){.pid = BLOCKED_PID, .epoch = 1, .owner = "n2", .hold = 1};
     for (size_t i = 0; i < c->pids_n; i++)
         c->awaited_n += c->pids[i] == BLOCKED_PID;
     answer_claim(r, BLOCKED_PID, 2);

@@ -192,12 +192,16 @@ static void run(void)
 
 /* ---- a rescue ---- */
 
+static int add_record(struct record record)
+{
+    struct troupe_bytes bytes = window_fold(&record, &arena);
+    assert_int_equal(record_read(bytes, &record), bytes.len);
+    return rescue_add(rescue, &record, bytes, record.epoch);
+}
+
 static int add(unsigned n, uint64_t at_epoch, uint64_t version)
 {
-    uint8_t bytes[128]; /* gone before the rescue begins */
-    struct record record = record_of(n, at_epoch, version);
-    record_write(&record, bytes);
-    return rescue_add(rescue, troupe_bytes(bytes, record_bytes(&record)));
+    return add_record(record_of(n, at_epoch, version));
 }
 
 static void open_rescue(void)
@@ -221,7 +225,6 @@ static void the_newest_records_go_in_batches(void **state)
     (void)state;
     open_rescue();
     assert_true(add(7, epoch, 6) == 0 && add(7, epoch, 4) == 0 && add(8, epoch - 1, 9) == 0);
-    assert_int_equal(rescue_add(rescue, troupe_bytes_of("no record")), TROUPE_EINVAL);
     assert_true(step());
     assert_int_equal(rescue_flights(rescue), 2); /* of three */
     run();
@@ -299,7 +302,7 @@ static void a_row_with_a_gap_is_counted_and_holds_nothing_up(void **state)
     records[0].dedup = envelope_write(&parts, &arena);
     rescue = rescue_open(&(struct rescue_options){.name = "a", .generation = generation});
     for (size_t i = 0; i < 2; i++)
-        assert_int_equal(rescue_add(rescue, window_fold(&records[i], &arena)), 0);
+        assert_int_equal(add_record(records[i]), 0);
     while (step())
         continue;
     size_t n;
@@ -321,19 +324,18 @@ static void a_refused_row_fails_alone(void **state)
     assert_int_equal(partition(3)->outcome, RESCUE_WRITTEN);
 }
 
-static void a_locked_row_is_waited_for_a_while(void **state)
+static void a_locked_row_is_waited_for(void **state)
 {
     (void)state;
     store_memory_lock(store, "4");
     open_rescue();
     while (now_ns < 5000 * MS)
         assert_true(step());
-    store_memory_lock(store, "42");
+    assert_non_null(strstr(rescue_obstacle(rescue), "locked"));
+    assert_int_equal(partition(3)->outcome, RESCUE_WRITTEN);
+    store_memory_lock(store, NULL);
     run();
-    assert_in_range(now_ns / MS, 10000, 10500);
-    assert_true(count_saved() == ENTITIES - 1 && saved(42) == 0);
-    assert_int_equal(partition(2)->outcome, RESCUE_FAILED);
-    assert_non_null(strstr(rescue_errmsg(rescue), "locked"));
+    assert_int_equal(count_saved(), ENTITIES);
 }
 
 static void fail_over_after(enum store_op op, unsigned n)
@@ -353,20 +355,10 @@ static void a_failover_has_all_written_again(void **state)
     assert_true(count_saved() == ENTITIES && partition(0)->written_n == 25);
 }
 
-/* ---- a redo: all partitions have the backup "b" ---- */
+/* ---- a redo ---- */
 
 static void leave_trail(const char *of_uid)
 {
-    struct store_backed backed[PIDS] = {{0, epoch}, {1, epoch}, {2, epoch}, {3, epoch}};
-    ask(&(struct store_request){.op = STORE_BACKUP,
-                                .u.backup = {.name = "a",
-                                             .generation = generation,
-                                             .what = STORE_BACKUP_PAIR,
-                                             .number = 1,
-                                             .backup = "b",
-                                             .backup_generation = join("b"),
-                                             .partitions = backed,
-                                             .partitions_n = PIDS}});
     memory = calloc(1, TRAIL_BYTES);
     assert_int_equal(trail_init(&trail, memory, TRAIL_BYTES), 0);
     assert_true(trail_begin(&trail, of_uid, generation));
@@ -394,38 +386,25 @@ static void settle(struct redo_options options)
     run();
 }
 
-/* Returns a bit for each partition that has its backup still. */
-static unsigned backed_up(void)
-{
-    unsigned bits = 0;
-    struct store_request r = {.op = STORE_OWNERS};
-    fault = NULL;
-    ask(&r);
-    for (size_t i = 0; i < PIDS; i++)
-        bits |= (unsigned)(r.u.owners.owners[i].backup_generation != 0) << i;
-    return bits;
-}
-
-static void a_whole_trail_clears_the_backups(void **state)
+static void a_trail_may_be_written_twice(void **state)
 {
     (void)state;
     leave_trail(uid);
     for (int times = 0; times < 2; times++) {
         settle((struct redo_options){0});
         assert_true(report.outcome == REDO_SETTLED && report.written_n == ENTITIES);
-        assert_true(count_saved() == ENTITIES && backed_up() == 0);
+        assert_true(count_saved() == ENTITIES);
     }
 }
 
-static void the_blamed_and_the_refused_keep_their_backups(void **state)
+static void the_blamed_is_left_out_and_the_refused_is_held(void **state)
 {
     (void)state;
     leave_trail(uid);
     fault = rejects_42;
     settle((struct redo_options){.blamed = key_of(5)});
-    assert_true(report.left_out && report.blamed_pid == 1 && report.cleared_n == 2);
+    assert_true(report.left_out && report.blamed_pid == 1);
     assert_true(count_saved() == ENTITIES - 2 && saved(5) == 0 && report.outcome == REDO_HELD);
-    assert_int_equal(backed_up(), 1 << 1 | 1 << 2);
 }
 
 static void the_same_id_of_another_kind_is_not_blamed(void **state)
@@ -436,35 +415,19 @@ static void the_same_id_of_another_kind_is_not_blamed(void **state)
     assert_true(!report.left_out && count_saved() == ENTITIES);
 }
 
-static struct store_memory_fault never_clears(const struct store_request *request)
-{
-    return (struct store_memory_fault){.error = request->op == STORE_BACKUP ? TROUPE_EOUTCOME : 0};
-}
-
-static void backups_that_cannot_be_cleared_do_not_keep_the_node_down(void **state)
-{
-    (void)state;
-    leave_trail(uid);
-    fault = never_clears;
-    settle((struct redo_options){.patience_ms = 1000});
-    assert_true(report.outcome == REDO_SETTLED && report.cleared_n == 0);
-    assert_in_range(now_ns / MS, 1000, 1200);
-    assert_true(count_saved() == ENTITIES && backed_up() == 15);
-}
-
-static void a_trail_that_is_not_whole_clears_none(void **state)
+static void a_trail_that_is_not_whole_is_written_and_reported(void **state)
 {
     (void)state;
     leave_trail(uid);
     settle((struct redo_options){.torn = true});
-    assert_true(count_saved() == ENTITIES && backed_up() == 15 && asked[STORE_RENEW] == 0);
+    assert_true(count_saved() == ENTITIES && asked[STORE_RENEW] == 0);
     trail_set_missing(&trail, true);
     settle((struct redo_options){0});
-    assert_true(report.missing && backed_up() == 15);
+    assert_true(report.missing);
     trail_set_missing(&trail, false);
     *(char *)memmem(memory, TRAIL_BYTES, "plans", 5) = 'x';
     settle((struct redo_options){0});
-    assert_true(report.damaged_n == 1 && report.written_n == ENTITIES - 1 && backed_up() == 15);
+    assert_true(report.damaged_n == 1 && report.written_n == ENTITIES - 1);
 }
 
 static void the_lease_is_renewed_meanwhile(void **state)
@@ -488,7 +451,7 @@ static void an_evicted_run_is_written_when_the_store_is_back(void **state)
     assert_true(store_memory_evict(store, "a"));
     fault = away_for_an_hour;
     settle((struct redo_options){0});
-    assert_true(count_saved() == ENTITIES && backed_up() == 0);
+    assert_true(count_saved() == ENTITIES);
 }
 
 /* Has "a" evicted and registered anew, as its trail tells. Returns the new generation. */
@@ -516,7 +479,6 @@ static void what_another_has_claimed_meanwhile_is_told_as_lost(void **state)
     (void)state;
     leave_trail(uid);
     come_back();
-    assert_true(store_memory_evict(store, "b"));
     claim("c", join("c"), 1);
     settle((struct redo_options){0});
     assert_int_equal(report.partitions_n, PIDS);
@@ -531,7 +493,6 @@ static void records_follow_a_claim_unless_the_trail_is_torn(void **state)
 {
     (void)state;
     leave_trail(uid);
-    assert_true(store_memory_evict(store, "b"));
     claim("a", come_back(), PIDS);
     settle((struct redo_options){.torn = true});
     assert_int_equal(count_saved(), 0);
@@ -545,7 +506,6 @@ static void records_follow_no_claim_from_another_owner(void **state)
     (void)state;
     leave_trail(uid);
     uint64_t anew = come_back();
-    assert_true(store_memory_evict(store, "b"));
     claim("c", join("c"), 1);
     assert_true(store_memory_evict(store, "c") && store_memory_keep(store));
     store_memory_fail_over(store);
@@ -562,7 +522,6 @@ static void only_records_of_the_epoch_before_follow_a_claim(void **state)
     trail_slot slot = 0;
     (void)state;
     leave_trail(uid);
-    assert_true(store_memory_evict(store, "b"));
     uint64_t between = claim("a", come_back(), PIDS);
     claim("a", come_back(), PIDS);
     struct record record = record_of(ENTITIES, between, 5);
@@ -582,7 +541,7 @@ static void the_history_is_asked_for_until_it_comes(void **state)
     (void)state;
     leave_trail(uid);
     uint64_t anew = come_back();
-    assert_true(store_memory_evict(store, "b") && store_memory_keep(store));
+    assert_true(store_memory_keep(store));
     store_memory_fail_over(store);
     claim("a", anew, PIDS);
     fault = first_history_fails;
@@ -590,7 +549,7 @@ static void the_history_is_asked_for_until_it_comes(void **state)
     assert_true(asked[STORE_HISTORY] == PIDS + 1 && count_saved() == ENTITIES);
 }
 
-static void a_record_of_an_earlier_epoch_keeps_the_backup(void **state)
+static void a_record_of_an_earlier_epoch_is_dropped(void **state)
 {
     trail_slot slot = 0;
     (void)state;
@@ -598,17 +557,17 @@ static void a_record_of_an_earlier_epoch_keeps_the_backup(void **state)
     struct record record = record_of(ENTITIES + 2 - ENTITIES % PIDS, epoch - 1, 5);
     assert_true(trail_put(&trail, &slot, &record));
     settle((struct redo_options){0});
-    assert_true(report.partitions[2].dropped_n == 1 && backed_up() == 1 << 2);
+    assert_true(report.partitions[2].dropped_n == 1);
 }
 
-static void a_failover_before_the_clearing_loses_nothing(void **state)
+static void a_failover_during_a_redo_loses_nothing(void **state)
 {
     (void)state;
     leave_trail(uid);
     open_redo((struct redo_options){0});
     fail_over_after(STORE_SAVE, 7);
     run();
-    assert_true(count_saved() == ENTITIES && backed_up() == 0);
+    assert_true(count_saved() == ENTITIES);
 }
 
 static void a_trail_from_before_logged_records_is_recovered(void **state)
@@ -647,7 +606,7 @@ static void other_trails_are_not_written(void **state)
     memset(memory, 0, TRAIL_BYTES);
     settle((struct redo_options){0});
     assert_int_equal(report.outcome, REDO_EMPTY);
-    assert_true(asked[STORE_SAVE] == 0 && backed_up() == 15);
+    assert_true(asked[STORE_SAVE] == 0);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -661,13 +620,12 @@ int main(void)
         TEST(batches_shrink_to_what_the_store_can_do),
         TEST(a_row_with_a_gap_is_counted_and_holds_nothing_up),
         TEST(a_refused_row_fails_alone),
-        TEST(a_locked_row_is_waited_for_a_while),
+        TEST(a_locked_row_is_waited_for),
         TEST(a_failover_has_all_written_again),
-        TEST(a_whole_trail_clears_the_backups),
-        TEST(the_blamed_and_the_refused_keep_their_backups),
+        TEST(a_trail_may_be_written_twice),
+        TEST(the_blamed_is_left_out_and_the_refused_is_held),
         TEST(the_same_id_of_another_kind_is_not_blamed),
-        TEST(backups_that_cannot_be_cleared_do_not_keep_the_node_down),
-        TEST(a_trail_that_is_not_whole_clears_none),
+        TEST(a_trail_that_is_not_whole_is_written_and_reported),
         TEST(the_lease_is_renewed_meanwhile),
         TEST(an_evicted_run_is_written_when_the_store_is_back),
         TEST(a_run_that_has_not_claimed_again_loses_nothing),
@@ -676,8 +634,8 @@ int main(void)
         TEST(records_follow_no_claim_from_another_owner),
         TEST(only_records_of_the_epoch_before_follow_a_claim),
         TEST(the_history_is_asked_for_until_it_comes),
-        TEST(a_record_of_an_earlier_epoch_keeps_the_backup),
-        TEST(a_failover_before_the_clearing_loses_nothing),
+        TEST(a_record_of_an_earlier_epoch_is_dropped),
+        TEST(a_failover_during_a_redo_loses_nothing),
         TEST(a_trail_from_before_logged_records_is_recovered),
         TEST(other_trails_are_not_written),
     };

@@ -14,14 +14,15 @@ enum { PARTITIONS = 2, NOW_NS = 1000000 };
 
 static void add_record(struct rescue *rescue, store_pid pid)
 {
-    uint8_t bytes[128];
+    static uint8_t bytes[PARTITIONS][128];
     struct record record = {.pid = pid,
                             .epoch = 1,
                             .version = 1,
                             .kind = troupe_bytes_of("k"),
                             .id = troupe_bytes_of(pid == 0 ? "a" : "b")};
-    record_write(&record, bytes);
-    assert_int_equal(rescue_add(rescue, troupe_bytes(bytes, record_bytes(&record))), 0);
+    record_write(&record, bytes[pid]);
+    assert_int_equal(
+        rescue_add(rescue, &record, troupe_bytes(bytes[pid], record_bytes(&record)), 1), 0);
 }
 
 /* The new server may lack the claim that fenced the row, so the row must be offered again. */

@@ -102,6 +102,38 @@ static void every_form_of_save_checks_the_joint_commit(void **state)
     finish();
 }
 
+/* Each row is missing, outdated, behind its joint commit, or fine. Only the last writes its wake.
+ */
+static void only_the_rows_with_gaps_are_left_out(void **state)
+{
+    static const store_pid ours = OURS;
+    start(state);
+    store(OURS, "gap");
+    store(OURS, "newer");
+    store(OURS, "written");
+    for (unsigned i = 0; i < 2 * FORMS; i++) {
+        struct store_row rows[] = {row(OURS, "gap", NEXT, STORED + 1),
+                                   row(OURS, "missing", NEXT, 1), row(OURS, "newer", STORED - 1, 1),
+                                   row(OURS, "written", NEXT + i, STORED)};
+        for (size_t k = 0; k < 4; k++) {
+            rows[k].stored = i % 2 == 0;
+            rows[k].plans = troupe_bytes_of("plans");
+            rows[k].wake = (struct store_wake){.changed = true, .due_ms = 1 + i, .sends_n = 1};
+        }
+        const struct store_save *saved = save((enum form)(i / 2), rows, 4);
+        assert_true(rows[0].gap && rows[1].gap && !rows[2].gap && !rows[3].gap);
+        assert_true(saved->gaps_n == 2 && saved->skipped == 1 && saved->applied == 1);
+        assert_int_equal(version_of(OURS, "gap"), STORED);
+        assert_int_equal(version_of(OURS, "missing"), 0);
+        assert_int_equal(version_of(OURS, "written"), NEXT + i);
+        begin(STORE_WAKES)->u.wakes =
+            (struct store_wakes){.pids = &ours, .pids_n = 1, .until_ms = 100, .rows_max = 10};
+        assert_int_equal(contract_do(&s, &q), 0);
+        assert_int_equal(q.r.u.wakes.rows_n, 1);
+    }
+    finish();
+}
+
 static void a_row_that_lacks_its_joint_commit_writes_no_entries(void **state)
 {
     struct arena a;
@@ -121,6 +153,15 @@ static void a_row_that_lacks_its_joint_commit_writes_no_entries(void **state)
         assert_int_equal(contract_do(&s, &q), 0);
         assert_int_equal(range.entries_n, joint == STORED);
     }
+    /* A single put to a stored collection may have a statement of its own. */
+    log.floor = log.base = log.head;
+    log.changes = (struct troupe_bytes){0};
+    contract_push(&a, &log, "second");
+    struct store_row made = row(OURS, "x", NEXT + 2, NEXT + 1);
+    made.dedup = contract_section(&a, &log, 1);
+    assert_int_equal(save(ALONE, &made, 1)->gaps_n, 1);
+    made.joint.version = NEXT;
+    assert_int_equal(save(ALONE, &made, 1)->applied, 1);
     arena_close(&a);
     finish();
 }
@@ -176,6 +217,28 @@ static void a_lost_joint_commit_stops_only_its_group(void **state)
     finish();
 }
 
+/* All rows are stored, so nothing but the gap keeps the store from its fastest statement. */
+static void a_gap_stops_a_group_of_stored_rows(void **state)
+{
+    start(state);
+    store(OURS, "partner");
+    store(OURS, "x");
+    store(THEIRS, "x");
+    for (uint64_t i = 0; i < 6; i++) { /* for each run: written twice, then with a gap */
+        store_pid pid = i < 3 ? OURS : THEIRS;
+        bool has_gap = i % 3 == 2;
+        commit_reset(&c);
+        commit_add(&c, 0, RUN_A, row(OURS, "partner", NEXT + i, STORED));
+        commit_add(&c, 0, pid == OURS ? RUN_A : RUN_B,
+                   row(pid, "x", NEXT + i, has_gap ? NEXT + i : STORED));
+        commit_run(&s, &c);
+        commit_expect(&c, 0, has_gap ? STORE_GROUP_GAP : STORE_GROUP_WRITTEN, has_gap ? "x" : NULL);
+        assert_int_equal(version_of(OURS, "partner"), NEXT + i - has_gap);
+        assert_int_equal(version_of(pid, "x"), NEXT + i - has_gap);
+    }
+    finish();
+}
+
 static void a_later_server_refuses_the_commit(void **state)
 {
     start(state);
@@ -218,9 +281,11 @@ static void a_later_server_refuses_the_save(void **state)
 
 static const struct CMUnitTest tests[] = {
     cmocka_unit_test(every_form_of_save_checks_the_joint_commit),
+    cmocka_unit_test(only_the_rows_with_gaps_are_left_out),
     cmocka_unit_test(a_row_that_lacks_its_joint_commit_writes_no_entries),
     cmocka_unit_test(a_fenced_or_purged_row_has_no_gap),
     cmocka_unit_test(a_lost_joint_commit_stops_only_its_group),
+    cmocka_unit_test(a_gap_stops_a_group_of_stored_rows),
     cmocka_unit_test(a_later_server_refuses_the_commit),
     cmocka_unit_test(a_later_server_refuses_the_save),
 };

@@ -221,10 +221,10 @@ static void migrations_are_shown_before_they_are_done(void **state)
     char errmsg[STORE_ERRMSG_BYTES];
     struct lines dry = {""}, wet = {""}, again = {""}, none = {""};
     assert_int_equal(store_migrate(bed->url, true, take_line, &dry, errmsg), 0);
-    assert_string_equal(dry.text, "version 17: would be applied\nnothing was changed\n");
+    assert_string_equal(dry.text, "version 18: would be applied\nnothing was changed\n");
     assert_int_equal(access(sqlite_fixture_path(bed->url), F_OK), -1);
     assert_int_equal(store_migrate(bed->url, false, take_line, &wet, errmsg), 0);
-    assert_string_equal(wet.text, "version 17: applied\nthe schema is up to date\n");
+    assert_string_equal(wet.text, "version 18: applied\nthe schema is up to date\n");
     assert_int_equal(store_migrate(bed->url, false, take_line, &again, errmsg), 0);
     assert_string_equal(again.text, "the schema is up to date\n");
     assert_int_equal(store_migrate(bed->url, true, take_line, &none, errmsg), 0);

@@ -28,10 +28,14 @@ static void the_version_is_found_by_the_tables(void **state)
         sqlite_fixture_exec(bed->url,
                             "ALTER TABLE node_lease DROP COLUMN protocol; DROP TABLE "
                             "troupe_kind_entry; DROP TABLE troupe_kind_layout;"
-                            "ALTER TABLE cluster_meta ADD COLUMN kinds TEXT NOT NULL DEFAULT ''");
+                            "ALTER TABLE cluster_meta ADD COLUMN kinds TEXT NOT NULL DEFAULT '';"
+                            "ALTER TABLE partition RENAME COLUMN hold TO backup_number;"
+                            "ALTER TABLE partition ADD COLUMN backup TEXT;"
+                            "ALTER TABLE partition ADD COLUMN backup_generation INTEGER;"
+                            "ALTER TABLE partition_history ADD COLUMN lost_backup TEXT");
         sqlite_fixture_exec(bed->url, FILES[i]);
         bed_open(&rig.store, bed);
-        assert_string_equal(version(bed), "17");
+        assert_string_equal(version(bed), "18");
     }
     index_rig_start(&rig);
     index_rig_change(&rig, (struct store_index_change){RIG_INDEX, STORE_INDEX_BUILD, 1});

@@ -85,7 +85,6 @@ static void make_ring(struct cli_cluster *c)
         c->ring_nodes[i] = c->names[i];
     for (unsigned pid = 0; pid < CLI_PARTITIONS; pid++) {
         c->owner[pid] = c->proposed[pid] = pid % c->n + 1;
-        c->backup[pid] = c->n == 1 ? 0 : (pid + 1) % c->n + 1;
         c->epoch[pid] = pid + 1;
     }
     c->ring.nodes = c->ring_nodes;
@@ -93,8 +92,7 @@ static void make_ring(struct cli_cluster *c)
     c->ring.owner = c->owner;
     c->ring.epoch = c->epoch;
     c->ring.proposed = c->proposed;
-    c->ring.backup = c->backup;
-    c->ring.n_owner = c->ring.n_epoch = c->ring.n_proposed = c->ring.n_backup = CLI_PARTITIONS;
+    c->ring.n_owner = c->ring.n_epoch = c->ring.n_proposed = CLI_PARTITIONS;
     c->ring.ring_hash = 12;
     c->ring.owners_hash = 13;
 }

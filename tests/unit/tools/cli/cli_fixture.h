@@ -17,7 +17,7 @@ struct cli_cluster {
     Troupe__Rpc__Members members;
     Troupe__Rpc__Ring ring;
     char *ring_nodes[CLI_NODES_MAX];
-    uint32_t owner[CLI_PARTITIONS], proposed[CLI_PARTITIONS], backup[CLI_PARTITIONS];
+    uint32_t owner[CLI_PARTITIONS], proposed[CLI_PARTITIONS];
     uint64_t epoch[CLI_PARTITIONS];
 };
 

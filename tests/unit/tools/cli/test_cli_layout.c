@@ -9,10 +9,10 @@
 #include <string.h>
 
 #include "cli_fixture.h"
-#include "tools/cli/cluster/copies_layout.h"
 #include "tools/cli/cluster/members_layout.h"
 #include "tools/cli/cluster/ring_layout.h"
 #include "tools/cli/cluster/status_layout.h"
+#include "tools/cli/cluster/trail_layout.h"
 #include "tools/cli/cluster/transactions_layout.h"
 #include "tools/cli/cluster/view.h"
 #include "tools/cli/common/duration.h"
@@ -48,8 +48,8 @@ static char *members_text(void)
 static char *ring_text(bool partitions)
 {
     char *text = NULL;
-    CLI_TEXT(text, ring_layout(out, &cluster.status[0], &cluster.members, &cluster.ring, NULL,
-                               partitions));
+    CLI_TEXT(text,
+             ring_layout(out, &cluster.status[0], &cluster.members, &cluster.ring, partitions));
     return text;
 }
 
@@ -199,9 +199,9 @@ static void a_settled_ring_says_so(void **state)
     char *text = ring_text(false);
     assert_fits(text);
     assert_has(text, "48 partitions: all on their target nodes\n");
-    assert_has(text, "   NODE    PRESENCE  STATE   OWNED  RING  TO GIVE  TO GET  BACKUPS\n"
-                     "*  node-1  up        active     16    16        0       0       16\n"
-                     "   node-2  up        active     16    16        0       0       16\n");
+    assert_has(text, "   NODE    PRESENCE  STATE   OWNED  RING  TO GIVE  TO GET\n"
+                     "*  node-1  up        active     16    16        0       0\n"
+                     "   node-2  up        active     16    16        0       0\n");
     assert_null(strstr(text, "PARTITION"));
     free(text);
 }
@@ -222,12 +222,12 @@ static void a_ring_tells_what_moves(void **state)
     char *text = ring_text(true);
     assert_fits(text);
     assert_has(text, "48 partitions, 16 to move to their target nodes, 2 WITHOUT AN OWNER\n");
-    assert_has(text, "*  node-1  up        active     23    16        8       1       16\n");
-    assert_has(text, "   node-3  up        active      0    16        0      16       16\n");
-    assert_has(text, "PARTITION  OWNER   EPOCH  RING    BACKUP\n");
-    assert_has(text, "        0  -           1  node-1  node-2  unowned\n");
-    assert_has(text, "        2  node-1      3  node-3  node-1  moving\n");
-    assert_has(text, "       47  node-2     48  node-3  node-1  moving\n");
+    assert_has(text, "*  node-1  up        active     23    16        8       1\n");
+    assert_has(text, "   node-3  up        active      0    16        0      16\n");
+    assert_has(text, "PARTITION  OWNER   EPOCH  RING\n");
+    assert_has(text, "        0  -           1  node-1  unowned\n");
+    assert_has(text, "        2  node-1      3  node-3  moving\n");
+    assert_has(text, "       47  node-2     48  node-3  moving\n");
     free(text);
 }
 
@@ -239,14 +239,13 @@ static void former_nodes_are_left_out_of_the_ring(void **state)
     for (unsigned pid = 0; pid < CLI_PARTITIONS; pid++) {
         cluster.owner[pid] = cluster.owner[pid] == 4 ? 1 : cluster.owner[pid];
         cluster.proposed[pid] = cluster.proposed[pid] == 4 ? 1 : cluster.proposed[pid];
-        cluster.backup[pid] = cluster.backup[pid] == 4 ? 2 : cluster.backup[pid];
     }
     char *text = ring_text(false);
     assert_null(strstr(text, "node-4"));
     free(text);
     cluster.owner[5] = 4; /* it still owns one */
     text = ring_text(false);
-    assert_has(text, "   node-4  down      dead        1     0        1       0        0\n");
+    assert_has(text, "   node-4  down      dead        1     0        1       0\n");
     assert_has(text, "48 partitions, 1 WITHOUT AN OWNER\n"); /* nobody serves it */
     free(text);
     text = ring_text(true);
@@ -265,7 +264,7 @@ static void the_ring_has_a_json_form(void **state)
     cli_cluster_make(&cluster, 3);
     cluster.owner[0] = 0;
     cluster.owner[1] = 1;
-    json_t *json = ring_json(&cluster.status[0], &cluster.members, &cluster.ring, NULL, true);
+    json_t *json = ring_json(&cluster.status[0], &cluster.members, &cluster.ring, true);
     assert_int_equal(json_integer_value(json_object_get(json, "partitions")), 48);
     assert_int_equal(json_integer_value(json_object_get(json, "unowned")), 1);
     assert_int_equal(json_integer_value(json_object_get(json, "moving")), 1);
@@ -276,7 +275,7 @@ static void the_ring_has_a_json_form(void **state)
     json_t *first = json_array_get(json_object_get(json, "map"), 0);
     assert_true(json_is_null(json_object_get(first, "owner")));
     assert_string_equal(json_string_value(json_object_get(first, "epoch")), "1");
-    assert_string_equal(json_string_value(json_object_get(first, "backup")), "node-2");
+    assert_string_equal(json_string_value(json_object_get(first, "proposed")), "node-1");
     json_decref(json);
 }
 
@@ -288,52 +287,40 @@ static void unsound_rings_are_refused(void **state)
     cluster.owner[7] = 4;
     assert_false(view_ring_is_sound(&cluster.ring));
     cluster.owner[7] = 3;
-    cluster.ring.n_backup--;
+    cluster.ring.n_proposed--;
     assert_false(view_ring_is_sound(&cluster.ring));
 }
 
-/* ---- trails and backups ---- */
+/* ---- trails ---- */
 
-static void assert_copies_say(const Troupe__Rpc__NodeStatus *status, const char *all,
-                              const char *beside_others)
+static void assert_trail_lines(const Troupe__Rpc__NodeStatus *status, const char *all,
+                               const char *beside_others)
 {
     char *text = NULL;
-    CLI_TEXT(text, copies_layout(out, status));
+    CLI_TEXT(text, trail_layout(out, status));
     assert_string_equal(text, all);
     free(text);
-    CLI_TEXT(text, copies_layout_short(out, status));
+    CLI_TEXT(text, trail_layout_short(out, status));
     assert_string_equal(text, beside_others);
     free(text);
 }
 
-static void trails_and_backups_have_their_lines(void **state)
+static void the_trail_has_a_line(void **state)
 {
     (void)state;
     Troupe__Rpc__NodeStatus status = TROUPE__RPC__NODE_STATUS__INIT;
     Troupe__Rpc__NodeCopies copies = TROUPE__RPC__NODE_COPIES__INIT;
-    Troupe__Rpc__CopiesPeer peer = TROUPE__RPC__COPIES_PEER__INIT, *peers = &peer;
-    char name[] = "n1", other[] = "n2";
+    char name[] = "n1";
     status.name = name;
-    assert_copies_say(&status, "", ""); /* as an end user gets it */
+    assert_trail_lines(&status, "", ""); /* as an end user gets it */
     status.copies = &copies;
-    assert_copies_say(
+    assert_trail_lines(
         &status, "trail        none; unsaved changes are lost if the process is killed\n",
         "trail        of n1: none; unsaved changes are lost if the process is killed\n");
-    copies.trail_records = peer.held = copies.held = 1;
-    copies.trail_bytes = copies.held_bytes = 100;
-    copies.trail_bytes_max = copies.held_bytes_max = 1 << 20;
-    copies.partitions_paired = peer.partitions = 2048;
-    copies.replica_replies = 7;
-    copies.replica_as_durable = 2;
-    peer.node = other;
-    copies.peers = &peers;
-    copies.n_peers = 1;
-    assert_copies_say(&status,
-                      "trail        1 record, 100 B of 1.0 MiB\n"
-                      "replica      7 replies at that level, 2 served as durable\n"
-                      "backups      n2 for 2,048 partitions\n"
-                      "holds        100 B of 1.0 MiB: 1 record from n2\n",
-                      "backups      of n1: n2 for 2,048 partitions\n");
+    copies.trail_records = 1;
+    copies.trail_bytes = 100;
+    copies.trail_bytes_max = 1 << 20;
+    assert_trail_lines(&status, "trail        1 record, 100 B of 1.0 MiB\n", "");
 }
 
 /* ---- transactions ---- */
@@ -418,7 +405,7 @@ int main(void)
         cmocka_unit_test(former_nodes_are_left_out_of_the_ring),
         cmocka_unit_test(the_ring_has_a_json_form),
         cmocka_unit_test(unsound_rings_are_refused),
-        cmocka_unit_test(trails_and_backups_have_their_lines),
+        cmocka_unit_test(the_trail_has_a_line),
         cmocka_unit_test(transactions_are_summed_over_nodes),
         cmocka_unit_test(top_has_a_row_for_each_node_with_transactions),
     };

@@ -230,15 +230,15 @@ static void missing_nodes_count_towards_the_size(void **state)
     once("similar for 27 other nodes: lost-2, ");
 }
 
-static void copies_take_one_line_each(void **state)
+static void missing_trails_take_one_line(void **state)
 {
     (void)state;
-    Troupe__Rpc__NodeCopies paired = TROUPE__RPC__NODE_COPIES__INIT, bare = paired;
-    paired.partitions_paired = paired.trail_bytes_max = 1;
+    Troupe__Rpc__NodeCopies usual = TROUPE__RPC__NODE_COPIES__INIT, bare = usual;
+    usual.trail_bytes_max = 1;
     for (unsigned i = 0; i < MANY; i++)
-        cluster.status[i].copies = i == 6 ? &bare : &paired;
+        cluster.status[i].copies = i == 6 ? &bare : &usual;
     show();
-    once("if the process is killed) on 1 node: node-7\nbackups      in use on 127 nodes\n");
+    once("if the process is killed) on 1 node: node-7\n");
 }
 
 static void commits_are_added_up_at_any_size(void **state)
@@ -296,7 +296,7 @@ int main(void)
         SHOWN(cut_links_are_one_problem),
         SHOWN(unusual_nodes_get_rows),
         SHOWN(missing_nodes_count_towards_the_size),
-        SHOWN(copies_take_one_line_each),
+        SHOWN(missing_trails_take_one_line),
         SHOWN(commits_are_added_up_at_any_size),
         SHOWN(all_nodes_can_be_listed),
         SHOWN(top_shows_the_most_contended_nodes),

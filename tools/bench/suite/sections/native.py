@@ -249,9 +249,8 @@ MEMORY = [
 
 FEATURES = [
     part(
-        Benchmark("replica", rows="writes"),
+        Benchmark("trail", rows="writes"),
         *write_rows("Trail", "trail", "`trail-max = 0`"),
-        *write_rows("Ack level `replica`", "replica", "`memory`"),
     ),
     part(
         Benchmark("forward"),
@@ -270,12 +269,8 @@ FEATURES = [
 
 RECOVERY = [
     part(
-        Benchmark("replica", rows="kill", on_postgres=True),
+        Benchmark("trail", rows="kill", on_postgres=True),
         Row("`kill -9`, until all entities reply", "kill -9: all answer, Postgres"),
-        Row(
-            "The same for node and guardian, at `replica`",
-            "kill -9 of the guardian too, at replica: all answer, Postgres",
-        ),
     ),
     part(
         Benchmark("join", on_postgres=True, resident=200_000),

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from .ids import Span
 
 Ack: TypeAlias = Literal["memory", "replica", "durable"]
-"""The ack level: a change is in the owner's memory, on a backup node, or in the database."""
+"""The ack level: a change is in the owner's memory or in the database. ``replica`` means ``durable``."""
 OnAck: TypeAlias = Callable[[Ack], object]
 OnWarning: TypeAlias = Callable[[str], object]
 

@@ -76,8 +76,8 @@ class Client(Options):
         Automatic retries take effect at most once. A failed call raises ``Refused`` if a node
         returned an error, or ``Unanswered`` if no reply arrived.
 
-        :param ack: the minimum ack level: ``"replica"`` waits for a backup node, ``"durable"`` for
-            the database commit
+        :param ack: the minimum ack level: ``"durable"`` waits for the database commit, and so
+            does ``"replica"``
         :param on_ack: called with the ack level that each successful call reached
         :param on_warning: called with a successful call's warning, such as ``"rows refused: …"``
             from a mapped SQL table. By default, it goes to the logger ``troupe.client``

@@ -99,17 +99,17 @@ static void the_warning_names_the_settings(void **state)
     assert_non_null(strstr(text, " 1024 MiB  too small"));
 }
 
-static void trail_and_copies_take_what_fits(void **state)
+static void the_trail_takes_what_fits(void **state)
 {
     (void)state;
-    config.trail_max = config.copies_max = 256 * MIB;
-    assert_true(fits(1737 + 512));
-    assert_true(table.trail_bytes == 256 * MIB && table.copies_bytes == 256 * MIB);
-    assert_true(fits(1737 + 200));
+    config.trail_max = 256 * MIB;
+    assert_true(fits(1737 + 256));
+    assert_int_equal(table.trail_bytes, 256 * MIB);
+    assert_true(fits(1737 + 100));
     memory_table_apply(&table, &config);
-    assert_true(config.trail_max == 100 * MIB && config.copies_max == 100 * MIB);
+    assert_int_equal(config.trail_max, 100 * MIB);
     assert_false(fits(128)); /* a small container that was too small before */
-    assert_true(table.trail_bytes == 5 * MIB && table.copies_bytes == 5 * MIB);
+    assert_int_equal(table.trail_bytes, 5 * MIB);
 }
 
 static void put(const char *name, const char *text)
@@ -177,7 +177,7 @@ int main(void)
         TEST(each_port_and_worker_counts),
         TEST(what_has_no_limit_never_fits),
         TEST(the_warning_names_the_settings),
-        TEST(trail_and_copies_take_what_fits),
+        TEST(the_trail_takes_what_fits),
         TEST(the_least_limit_of_version_2_counts),
         TEST(version_1_may_have_only_the_own_group_mounted),
     };
