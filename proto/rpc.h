@@ -79,7 +79,6 @@ struct rpc_call {
     uint8_t format;   /* enum rpc_format */
     bool again;       /* the call may have been sent before */
     bool retried;     /* between nodes: see rpc.proto */
-    bool is_joint;    /* between nodes: see rpc.proto */
     bool first;       /* the caller has just made the idempotency key */
     uint8_t via;      /* between nodes: enum rpc_via; whatever was sent */
     uint32_t backlog; /* with sender: see rpc.proto */
@@ -87,7 +86,7 @@ struct rpc_call {
     uint64_t sender;
     struct troupe_bytes behalf;      /* between nodes; whatever was sent. See behalf.h */
     uint64_t random;                 /* between nodes: see rpc.proto */
-    uint64_t after;                  /* with sender: see rpc.proto */
+    uint64_t after, timeline;        /* with sender: see rpc.proto */
     struct troupe_bytes trace;       /* overrides the request's traceparent; whatever was sent */
     struct troupe_bytes sender_name; /* between nodes: "kind/id"; whatever was sent */
 };

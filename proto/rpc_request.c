@@ -52,7 +52,7 @@ static bool read_call(struct troupe_bytes part, struct rpc_call *call)
             call->random = field.value;
             break;
         case WIRE_TAG(13, WIRE_VARINT):
-            call->is_joint = (uint32_t)field.value != 0;
+            call->timeline = field.value;
             break;
         case WIRE_TAG(14, WIRE_VARINT):
             call->first = (uint32_t)field.value != 0;
@@ -230,7 +230,7 @@ static size_t call_size(const struct rpc_call *call)
            wire_uint_size(call->ack) + wire_uint_size(call->format) +
            wire_fixed64_size(call->sender) + wire_uint_size(call->again) +
            wire_bytes_size(call->behalf) + wire_uint_size(call->retried) +
-           wire_fixed64_size(call->random) + wire_uint_size(call->is_joint) +
+           wire_fixed64_size(call->random) + wire_uint_size(call->timeline) +
            wire_uint_size(call->first) + wire_fixed64_size(call->after) + backlog +
            (has_provenance(call) ? provenance_size(call) : 0);
 }
@@ -250,7 +250,7 @@ static uint8_t *put_call(uint8_t *out, uint64_t tag, const struct rpc_call *call
     out = wire_put_bytes(out, 10, call->behalf);
     out = wire_put_uint(out, 11, call->retried);
     out = wire_put_fixed64(out, 12, call->random);
-    out = wire_put_uint(out, 13, call->is_joint);
+    out = wire_put_uint(out, 13, call->timeline);
     out = wire_put_uint(out, 14, call->first);
     out = wire_put_fixed64(out, 15, call->after);
     if (call->backlog != 0)

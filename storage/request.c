@@ -290,7 +290,7 @@ static int check_row(struct store_request *r, const struct store_row *row)
     int rc = check_key(r, &row->key);
     if (rc != 0)
         return rc;
-    if (row->epoch > INT64_MAX || row->version > INT64_MAX || row->joint.version > INT64_MAX)
+    if (row->epoch > INT64_MAX || row->version > INT64_MAX || row->base.version > INT64_MAX)
         return store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
     if (row->deleted && row->state.len != 0)
         return store__fail(r, TROUPE_EINVAL, "a deleted row must not have a state");

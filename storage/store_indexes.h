@@ -83,7 +83,7 @@ struct store_index_changes {
 struct store_index_trim {
     /* in */
     struct troupe_bytes seen;
-    uint64_t server_limit; /* as in SAVE */
+    uint64_t server_limit; /* as in TRANSACT */
     /* out */
     bool more;
 };
@@ -140,7 +140,7 @@ struct store_index_built {
     const store_pid *pids; /* ascending, distinct; 1 to STORE_PIDS_MAX */
     const uint64_t *epochs;
     size_t pids_n;
-    uint64_t server_limit; /* as in SAVE */
+    uint64_t server_limit; /* as in TRANSACT */
 };
 
 #endif

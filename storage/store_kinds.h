@@ -17,7 +17,7 @@ struct store_kinds {
     const char *was, *is;
     const struct store_index_change *indexes; /* distinct numbers; see store_indexes.h */
     size_t indexes_n;
-    uint64_t server_limit; /* as in SAVE */
+    uint64_t server_limit; /* as in TRANSACT */
     /* out */
     bool done; /* false: the stored list differs from `was`; the next renewal returns it */
 };

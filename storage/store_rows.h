@@ -22,9 +22,8 @@ struct store_blame {
  *
  * SAVE writes the wake row if `changed` is set and the entity's row is applied, in the same
  * transaction. Without `changed` the wake row stays as it is, even for a tombstone. The caller then
- * relies on an earlier commit, and sets `server_limit`. A caller that is unsure what was last
- * committed (after an unknown outcome, a failover or a partition takeover) sets `changed` in its
- * next save. Writing the same values again is harmless. */
+ * relies on the row's base. A caller that is unsure what was last committed, as after a partition
+ * takeover, sets `changed` in its next save. Writing the same values again is harmless. */
 struct store_wake {
     bool changed;
     /* At most STORE_WAKE_NEVER. 0: the entity has no plans and no wake row; the counts must be
@@ -34,15 +33,15 @@ struct store_wake {
     uint32_t parked_n;             /* reminders and sends given up until an operator acts */
 };
 
-/* The last *joint commit* that a row builds on: a transaction that wrote the entity together with
- * other entities. If a failover or restore has lost that commit, writing the row would bring back
- * one half of it. So the row then has a *gap*: nothing of it is written, and the other rows still
+/* The *base* of a row: the last version of its entity that the store has confirmed to the owner. If
+ * a failover or restore has lost that commit, writing the row would bring back one entity's part of
+ * a lost history. So the row then has a *gap*: nothing of it is written, and the other rows still
  * are. This holds for SAVE, rescues and TRANSACT, unless the row is fenced or skipped.
  *
  * The store has the commit if its row has at least this version. No row without the commit can
  * reach that version, because an owner skips the versions that it has lost. */
-struct store_joint {
-    uint64_t version; /* 0: the entity has had no joint commit */
+struct store_base {
+    uint64_t version; /* 0: the entity has no stored row */
     /* The last saved row was a tombstone, which SWEEP may remove. So a missing row is no gap. */
     bool may_be_swept;
 };
@@ -59,15 +58,15 @@ struct store_row {
     /* The index set may differ from the stored one: see store_indexes.h. A caller that leaves this
      * unset relies on an earlier commit, as with store_wake.changed. */
     bool index_changed;
-    bool gap; /* output of SAVE: the row was not written; see store_joint and store_entries.h */
+    bool gap; /* output of SAVE: the row was not written; see store_base and store_entries.h */
     uint8_t tables;      /* enum store_tables_what */
     uint16_t group, run; /* TRANSACT only: indexes in its `groups` and `runs` */
     struct troupe_bytes state;
     struct troupe_bytes dedup; /* the envelope: see common/base/section.h */
     /* Reminders, sends and receipts; opaque to the store, except for conflicts.h. */
     struct troupe_bytes plans;
-    struct store_wake wake;   /* not set by LOAD */
-    struct store_joint joint; /* not stored, and not set by LOAD */
+    struct store_wake wake; /* not set by LOAD */
+    struct store_base base; /* not stored, and not set by LOAD */
     /* Output of SAVE. Non-NULL: the row was not written because another database session has locked
      * it. The text, in the arena, describes that session, or is "" if the store cannot tell. */
     const char *locked_by;
@@ -83,13 +82,11 @@ struct store_row {
     const char *entry_keys;
 };
 
-/* Returns whether the store lacks the row's joint commit. `found`: the store has a row for the
- * entity, with stored_version. */
-static inline bool store_lacks_joint(const struct store_row *row, bool found,
-                                     uint64_t stored_version)
+/* Returns whether the store lacks the base. `found`: the store has a row for the entity, with
+ * stored_version. */
+static inline bool store_lacks_base(struct store_base base, bool found, uint64_t stored_version)
 {
-    return row->joint.version != 0 &&
-           (found ? stored_version < row->joint.version : !row->joint.may_be_swept);
+    return base.version != 0 && (found ? stored_version < base.version : !base.may_be_swept);
 }
 
 /* Compares two rows by pid, kind and id, bytewise, for qsort. */
@@ -133,6 +130,7 @@ struct store_load {
     size_t keys_n;
     uint64_t mark_secret;
     bool mapped; /* some keys are of a kind with a map: fill in rows[i].behind */
+    bool bare;   /* the store may leave the state, the envelope and the plans of each row empty */
     /* out: arrays of keys_n in the arena; rows[i].key is not filled in */
     struct store_row *rows;
     bool *found;
@@ -172,11 +170,6 @@ struct store_release {
  * unchanged, sets their locked_by, and writes all other rows. A lock on a partition's row may have
  * the same effect on the partition's entities.
  *
- * With `server_limit`, a server with that number or a later one writes nothing, and the request
- * fails with TROUPE_EUNAVAILABLE. A restored database counts as a later server. A caller needs the
- * limit if it leaves out data that an earlier commit wrote, because a failover can lose that
- * commit.
- *
  * With `rescue`, the caller writes copies of rows on behalf of another run, which may be dead, or
  * alive with newer changes. The fence is the same; the run need not be active. Besides outdated
  * rows, a rescue skips a row whose name has a mark at or above the row's (epoch, version). A rescue
@@ -191,7 +184,6 @@ struct store_save {
     uint64_t generation;
     bool around; /* do not wait for locked rows at all */
     bool rescue;
-    uint64_t server_limit;  /* as store_request.server; 0: any server */
     uint64_t mark_secret;   /* with rescue; see store_mark_hash */
     struct store_row *rows; /* must stay valid until done */
     size_t rows_n;

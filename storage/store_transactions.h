@@ -16,7 +16,7 @@ enum store_group_outcome {
     STORE_GROUP_FENCED,   /* a row's run does not own its partition at the row's epoch */
     STORE_GROUP_OUTDATED, /* the store has a newer (epoch, version) of a row, or a purge mark */
     STORE_GROUP_LOCKED,   /* another database session has locked a row, in any table */
-    STORE_GROUP_GAP,      /* a row has a gap: see store_joint and store_entries.h */
+    STORE_GROUP_GAP,      /* a row has a gap: see store_base and store_entries.h */
     /* An application's table has refused a row. DUPLICATE: by a unique or exclusion constraint. */
     STORE_GROUP_REFUSED,
     STORE_GROUP_DUPLICATE,
@@ -63,7 +63,8 @@ struct store_group {
  * or finds the new row and is OUTDATED.
  *
  * A failover can lose such a resolution. The commit must not succeed on the new server then, so the
- * commit has a `server_limit`, as in SAVE.
+ * commit has a `server_limit`. A server with that number or a later one writes nothing, and the
+ * request fails with TROUPE_EUNAVAILABLE. A restored database counts as a later server.
  *
  * Rows must be in the order of store_sort_rows, with one row per entity. Rows of one partition may
  * differ in run and epoch. Each group has at least one row. row.tables must not be

@@ -5,7 +5,15 @@
 #include "common/base/checksums/crc32c.h"
 #include "common/base/invariant.h"
 
-enum { FORMAT = 1, FLAG_DELETED = 1, FLAG_WAKE = 2, FLAG_LOGGED = 4, CRC_BYTES = 4 };
+enum { FORMAT = 1, CRC_BYTES = 4 };
+enum {
+    FLAG_DELETED = 1,
+    FLAG_WAKE = 2,
+    FLAG_LOGGED = 4,
+    FLAG_BASE = 8,
+    FLAG_MAY_BE_SWEPT = 16,
+    FLAGS_ALL = 31,
+};
 
 #if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
 #define LITTLE32 __builtin_bswap32
@@ -60,7 +68,8 @@ void record_write(const struct record *r, uint8_t *to)
     put32(to + 32, (uint32_t)r->dedup.len);
     to[36] = FORMAT;
     to[37] = (uint8_t)((r->deleted ? FLAG_DELETED : 0) | (r->wake.changed ? FLAG_WAKE : 0) |
-                       (r->logged ? FLAG_LOGGED : 0));
+                       (r->logged ? FLAG_LOGGED : 0) | (r->base_version != 0 ? FLAG_BASE : 0) |
+                       (r->base_may_be_swept ? FLAG_MAY_BE_SWEPT : 0));
     to[38] = (uint8_t)r->kind.len;
     to[39] = (uint8_t)r->id.len;
     uint8_t *at = to + RECORD_HEAD_BYTES;
@@ -77,6 +86,10 @@ void record_write(const struct record *r, uint8_t *to)
         put32(at + 12, r->wake.sends_n);
         put32(at + 16, r->wake.parked_n);
         at += RECORD_WAKE_BYTES;
+    }
+    if (r->base_version != 0) {
+        put64(at, r->base_version);
+        at += RECORD_BASE_BYTES;
     }
     at = put_bytes(at, r->kind);
     at = put_bytes(at, r->id);
@@ -100,20 +113,22 @@ size_t record_read(struct troupe_bytes from, struct record *r)
     uint32_t len = get32(head + 4), state_len = get32(head + 28), dedup_len = get32(head + 32);
     uint8_t flags = head[37], kind_len = head[38], id_len = head[39];
     bool wakes = (flags & FLAG_WAKE) != 0, logged = (flags & FLAG_LOGGED) != 0;
+    bool has_base = (flags & FLAG_BASE) != 0;
     if (logged && from.len < RECORD_HEAD_BYTES + RECORD_LOG_BYTES)
         return 0;
     uint64_t plans_at = (uint64_t)state_len + dedup_len + kind_len + id_len + RECORD_HEAD_BYTES +
-                        (wakes ? RECORD_WAKE_BYTES : 0U) +
+                        (wakes ? RECORD_WAKE_BYTES : 0U) + (has_base ? RECORD_BASE_BYTES : 0U) +
                         (logged ? RECORD_LOG_BYTES + (uint64_t)get32(head + 52) : 0U);
-    if (head[36] != FORMAT || (flags & ~(FLAG_DELETED | FLAG_WAKE | FLAG_LOGGED)) != 0 ||
-        kind_len == 0 || id_len == 0 || plans_at > len || len > from.len ||
-        len > RECORD_BYTES_MAX || (logged && get32(head + 40) > RECORD_BYTES_MAX) ||
+    if (head[36] != FORMAT || (flags & ~FLAGS_ALL) != 0 || kind_len == 0 || id_len == 0 ||
+        plans_at > len || len > from.len || len > RECORD_BYTES_MAX ||
+        (logged && get32(head + 40) > RECORD_BYTES_MAX) ||
         get32(head) != crc32c(head + CRC_BYTES, len - CRC_BYTES))
         return 0;
     *r = (struct record){.pid = get32(head + 24),
                          .deleted = (flags & FLAG_DELETED) != 0,
                          .epoch = get64(head + 8),
-                         .version = get64(head + 16)};
+                         .version = get64(head + 16),
+                         .base_may_be_swept = (flags & FLAG_MAY_BE_SWEPT) != 0};
     const uint8_t *at = head + RECORD_HEAD_BYTES;
     if (logged) {
         r->logged = true;
@@ -127,6 +142,8 @@ size_t record_read(struct troupe_bytes from, struct record *r)
             (struct record_wake){true, get64(at), get32(at + 8), get32(at + 12), get32(at + 16)};
         at += RECORD_WAKE_BYTES;
     }
+    if (has_base)
+        r->base_version = get64(take(&at, RECORD_BASE_BYTES).data);
     r->kind = take(&at, kind_len);
     r->id = take(&at, id_len);
     r->state = take(&at, state_len);

@@ -6,8 +6,9 @@
  *    8  u64 epoch                          32  u32 length of the window of request ids
  *   16  u64 version                        36  u8  format, flags, lengths of kind and id
  *
- * Then the wake, if the flags say so (u64 due, u32 reminders, sends, parked), and kind, id, state,
- * window and plans. Numbers are little-endian. Records can follow each other without a gap.
+ * Then, if the flags say so, the wake (u64 due, u32 reminders, sends, parked) and the base (u64).
+ * Kind, id, state, window and plans follow. Numbers are little-endian. Records can follow each
+ * other without a gap.
  *
  * A *logged* record does not repeat a large window. Its window is only a header, and the entries
  * follow from a log (node/rescue/window.h): the changes of earlier records, and then its own. The
@@ -28,6 +29,7 @@ enum {
     RECORD_HEAD_BYTES = 40,
     RECORD_LOG_BYTES = 16,
     RECORD_WAKE_BYTES = 20,
+    RECORD_BASE_BYTES = 8,
     RECORD_BYTES_MAX = 1 << 30
 };
 
@@ -48,6 +50,8 @@ struct record {
     uint32_t pid;
     bool deleted;
     uint64_t epoch, version;
+    uint64_t base_version; /* with base_may_be_swept: a struct store_base */
+    bool base_may_be_swept;
     struct troupe_bytes kind, id; /* of 1 to 255 bytes each */
     struct troupe_bytes state, dedup, plans;
     struct record_wake wake;
@@ -63,6 +67,7 @@ struct record {
 static inline size_t record_bytes(const struct record *r)
 {
     size_t head = RECORD_HEAD_BYTES + (r->wake.changed ? RECORD_WAKE_BYTES : 0);
+    head += r->base_version != 0 ? RECORD_BASE_BYTES : 0;
     head += r->logged ? RECORD_LOG_BYTES + r->changes.len : 0;
     return head + r->kind.len + r->id.len + r->state.len + r->dedup.len + r->plans.len;
 }

@@ -102,7 +102,6 @@ struct section_collection {
     struct troupe_bytes name;
     bool hidden;     /* an import is filling the collection, or it is a system collection */
     uint64_t number; /* random, 1 to 2^63 - 1 */
-    /* `floor` is below `base` only in a handoff's image. */
     uint64_t floor, base, head;
     uint64_t low, next; /* a log has no entries outside low <= seq < next; both are 0 for a table */
     struct troupe_bytes changes; /* of distinct keys; see section_next_change */

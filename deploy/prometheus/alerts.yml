@@ -212,7 +212,7 @@ groups:
               troupe_changes_lost_total > 0 unless troupe_changes_lost_total == troupe_changes_lost_total offset 15m))
         labels: {severity: page}
         annotations:
-          summary: "A node of {{ $labels.cluster }} discarded acknowledged changes before saving them"
+          summary: "Acknowledged changes in {{ $labels.cluster }} were discarded unsaved, or lost by the database"
           action: "`troupe status` names the node and the cause. The node's log names the entities."
           runbook_url: "docs/reference/alerts.md#troupechangeslost"
 

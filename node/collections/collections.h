@@ -123,8 +123,8 @@ void collections_keep(struct collections *cs);
 void collections_undo(struct collections *cs);
 
 /* ---- marks.c ----
- * Marks are nested savepoints. While one exists, collections_applied and collections_rewind accept
- * only sections that were taken before the oldest mark. */
+ * Marks are nested savepoints. While one exists, collections_applied accepts only sections that
+ * were taken before the oldest mark. */
 
 /* Pushes a mark; there must be fewer than COLLECTIONS_MARKS_MAX. */
 void collections_mark(struct collections *cs);
@@ -137,17 +137,12 @@ void collections_unmark(struct collections *cs);
 
 /* ---- saving.c ---- */
 
-/* Returns the section for a row, or with `whole` for a handoff's image, which also has the applied
- * changes. A length with NULL data means out of memory. */
-struct troupe_bytes collections_section(const struct collections *cs, bool whole,
-                                        struct arena *arena);
+/* Returns the section with the pending changes. A length with NULL data means out of memory. */
+struct troupe_bytes collections_section(const struct collections *cs, struct arena *arena);
 /* Fills an empty `cs` from a section. Returns 0, TROUPE_EMALFORMED or TROUPE_ENOMEM. */
 int collections_load(struct collections *cs, const struct section *from, uint32_t now_s);
 /* Notes that the store has applied a row with this section, at now_s by a clock of the caller. */
 void collections_applied(struct collections *cs, const struct section *saved, uint32_t now_s);
-/* Makes all changes in memory pending, because the row with this section has a gap. Returns false
- * if the next row would have the same gap. */
-bool collections_rewind(struct collections *cs, const struct section *refused);
 /* Forgets the changes that were applied before before_s, and then the oldest applied ones above
  * OVERLAY_BYTES_MAX or system_bytes_max. Returns whether applied changes remain. */
 bool collections_forget(struct collections *cs, uint32_t before_s);

@@ -32,14 +32,14 @@ static struct collection *find_anywhere(const struct collections *cs, uint64_t n
 
 /* ---- sections ---- */
 
-static uint8_t *put_collection(uint8_t *start, const struct collection *c, bool whole)
+static uint8_t *put_collection(uint8_t *start, const struct collection *c)
 {
     INVARIANT(c->head == c->kept.head && c->floor <= c->base && c->base <= c->head);
     struct section_collection out = {
         .name = troupe_bytes_of(c->name),
         .hidden = c->hidden,
         .number = c->number,
-        .floor = whole ? c->floor : c->base,
+        .floor = c->base,
         .base = c->base,
         .head = c->head,
         .low = c->low,
@@ -61,21 +61,20 @@ static uint8_t *put_collection(uint8_t *start, const struct collection *c, bool 
     return to;
 }
 
-struct troupe_bytes collections_section(const struct collections *cs, bool whole,
-                                        struct arena *arena)
+struct troupe_bytes collections_section(const struct collections *cs, struct arena *arena)
 {
     size_t room = SECTION_HEAD_BYTES;
     INVARIANT(list_is_empty(&cs->dropped));
     for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
         const struct collection *c = collection_at(l);
-        room += SECTION_COLLECTION_BYTES + strlen(c->name) + (whole ? c->bytes : c->pending_bytes);
+        room += SECTION_COLLECTION_BYTES + strlen(c->name) + c->pending_bytes;
     }
     uint8_t *start = arena_alloc(arena, room);
     if (start == NULL)
         return troupe_bytes(NULL, room);
     uint8_t *to = section_put_head(start, false);
     for (const struct list *l = cs->all.next; l != &cs->all; l = l->next)
-        to = put_collection(to, collection_at(l), whole);
+        to = put_collection(to, collection_at(l));
     return troupe_bytes(start, (size_t)(to - start));
 }
 
@@ -135,21 +134,6 @@ void collections_applied(struct collections *cs, const struct section *saved, ui
         if (c != NULL)
             advance_base(c, saved->all[i].head, now_s);
     }
-}
-
-bool collections_rewind(struct collections *cs, const struct section *refused)
-{
-    bool differs = false;
-    for (size_t i = 0; i < refused->n; i++) {
-        struct collection *c = find_anywhere(cs, refused->all[i].number);
-        differs |= find_number(&cs->all, refused->all[i].number) == NULL;
-        if (c == NULL)
-            continue;
-        differs |= c->floor < refused->all[i].base;
-        c->base = c->floor;
-        c->pending_bytes = c->bytes;
-    }
-    return differs;
 }
 
 /* ---- retention ---- */

@@ -30,7 +30,7 @@ struct outside_figures {
     uint64_t no_memory; /* how often a port has found rpc-memory-max used up */
     uint64_t certificate_ends_s;
     uint32_t store_allowed, store_used; /* database connections; see struct store_room */
-    bool store_is_low, store_shares_lease;
+    bool store_is_low, store_shares_lease, store_has_async_standbys_only;
     uint64_t tokens_refused, tokens_checked; /* so far; checked: signed ones */
     uint64_t beyond_share; /* calls and connections that were refused, as their user had too many */
     uint64_t web_requests, web_streams; /* so far; open now */

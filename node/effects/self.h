@@ -173,8 +173,7 @@ struct self {
     uint64_t server, timeline; /* the latest server of the store that has answered */
     bool timeline_known;       /* some server has answered */
     uint64_t timeline_ns;      /* when the store was seen to have failed over; 0 = never */
-    uint64_t restores;         /* … or to have gone back to an earlier state: how often … */
-    bool restored;             /* … and whether that was what happened last */
+    uint64_t restores;         /* … or to have gone back to an earlier state: how often */
 };
 
 /* Which phase may follow which; by enum runtime_phase. */

@@ -52,7 +52,7 @@ struct runtime_stats {
     uint64_t memory_bytes; /* estimated, of entities */
     uint64_t calls, calls_failed, calls_per_s, calls_gated, calls_waiting;
     uint64_t crashes, slow_callbacks;
-    uint64_t changes_lost; /* entities whose acknowledged changes were discarded unsaved */
+    uint64_t changes_lost; /* entities that have lost acknowledged changes */
     uint64_t rows_saved, rows_loaded, saves_in_flight;
     uint64_t entities_warmed;     /* started after a failover before they were called */
     uint64_t reminders, messages; /* that were done; durable sends that were executed */

@@ -124,21 +124,16 @@ bool image_may_be_left(const struct entity *e);
 bool image_find_partition(const struct entities *es, const Troupe__Peer__Entity *from,
                           uint32_t *pid);
 /* Creates an entity from an image, in a partition that this node does not own yet. No handler runs
- * before partition_resume. failed_over: the store has failed over since the image was captured.
- * Returns false on failure; the entity remains in the table if only its timers or deferred replies
- * could not be restored. */
-bool image_build(struct entities *es, const Troupe__Peer__Entity *from, bool failed_over);
+ * before partition_resume. Returns false on failure; the entity remains in the table if only its
+ * timers or deferred replies could not be restored. */
+bool image_build(struct entities *es, const Troupe__Peer__Entity *from);
 
 /* ---- after a failover of the store ---- */
 
-/* Saves recently committed entities again, because the new primary may lack the last commits. After
- * a restore from a backup, saves all entities in memory. Their replies wait for the save. */
-void entities_resave(struct entities *es);
-/* Returns whether a recent commit that entities_resave has queued is still unsaved. */
-bool entities_are_resaving(const struct entities *es);
-/* Stops waiting for the resaves of a partition that this node no longer owns. Returns whether any
- * were pending. */
-bool partition_stop_resaving(struct entities *es, uint32_t pid);
+/* Begins to check whether the store has lost commits: see persist/check.h. */
+void entities_failed_over(struct entities *es);
+/* Returns whether that check is under way. The node must not serve meanwhile. */
+bool entities_are_checking(const struct entities *es);
 
 /* ---- shutdown ---- */
 
@@ -151,7 +146,7 @@ bool entities_hurry(struct entities *es, uint64_t since_ns);
 /* Refuses messages in mailboxes with TROUPE_UNAVAILABLE; they have not been executed. Unless `all`
  * is set, an active entity keeps its letters, and all messages if its kind runs in a worker. */
 void entities_refuse_waiting(struct entities *es, bool all);
-/* Returns whether all changes are saved and no load, purge or change of keeper is in flight.
+/* Returns whether all changes are saved and no load, check, purge or change of keeper is in flight.
  * Ignores the warming query: see warm_is_out. */
 bool entities_are_persisted(const struct entities *es);
 /* Returns whether changes are unsaved while no save is in progress. During shutdown this means that
@@ -201,9 +196,10 @@ extern const struct troupe_kind errand_callbacks;
 
 enum { LOSS_NAMES_BYTES = 1536 }; /* of entity names in one log line */
 
-/* Entities whose acknowledged changes were discarded unsaved: see persist/losses.c. */
+/* Entities that have lost acknowledged changes: see persist/losses.c. */
 struct change_losses {
     uint64_t total_n;
+    uint64_t reverted_n; /* of total_n: the store has lost their commits */
     /* The latest loss. The name is "" if it is unknown. */
     uint64_t last_ns;
     const char *last_why;
@@ -378,6 +374,7 @@ struct entities {
     bool breaker_stops;       /* a breaker has tripped, and breaker__stop has yet to run */
     uint32_t save_batch_size; /* current limit of rows per request: see persist/batch_size.c */
     struct warm *warm;
+    struct check *check;         /* see persist/check.h */
     struct tables_in *tables_in; /* see tables/tables_in.h */
     struct backfill *backfill;   /* see indexes/backfill.h */
     struct behind *behind;       /* see tables/tables_out.h */
@@ -386,8 +383,6 @@ struct entities {
     struct trailing *trailing;   /* see trail/trail.h; NULL: the node has no trail */
     struct arena record_arena;   /* holds the latest trail record */
     uint64_t doubt_ns;           /* time of the last write with an unknown outcome; 0: never */
-    /* When save__go_on_without last turned unsent replies into UNKNOWN. */
-    uint64_t doubted_ns;
 
     uint32_t callbacks;   /* open contexts; they nest, e.g. `save` within $get */
     struct arena scratch; /* rewound when the outermost context closes */
@@ -395,7 +390,6 @@ struct entities {
     char name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX]; /* buffer of entity__name */
 
     /* Counters and statistics. */
-    uint64_t resave_n;           /* entities with `resave` set */
     uint32_t woken_n;            /* entities with `woken` set */
     uint32_t sends_out_n;        /* durable sends in flight */
     uint64_t reminded_n, sent_n; /* reminders run; durable sends executed */

@@ -76,13 +76,10 @@ void entity__set_bytes(struct entities *es, struct entity *e, size_t bytes)
 /* Drops what the entity has in memory, as if it had never been loaded. */
 void entity__forget_state(struct entities *es, struct entity *e, enum troupe_stop_reason reason)
 {
-    /* A lock postpones the rewrite after a failover, so the entity can still look saved. */
-    bool unchecked =
-        e->in_transaction && e->saved > 0 && (e->extra->after_lock & AFTER_LOCK_RESAVE) != 0;
     if (e->in_transaction)
         lock__lose(es, e);
     /* The other reasons are deliberate, as a purge is, or leave the changes in the trail. */
-    if ((unchecked || (e->acked && !entity__is_clean(e))) &&
+    if (e->acked && !entity__is_clean(e) &&
         (reason == TROUPE_STOP_MOVED || reason == TROUPE_STOP_CRASH))
         losses__add(es, e, reason);
     e->acked = e->acked_late = false;
@@ -96,14 +93,13 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
         uint32_t pid = entity__pid(es, e);
         versions__lose(es, pid, es->ownership->entries[pid].kept, e->version);
     }
-    save__end_resave(es, e);
     locked__over(es, e);
     entity__mark_unwritten(es, e, false);
     publish__forget(es, e, reason != TROUPE_STOP_CRASH && !e->tombstone);
     e->version = e->saved = e->durable = 0;
     e->given = 0;
     e->dirty_ns = 0;
-    e->skips = false;
+    e->skips = e->unchecked = e->rechecks = e->may_be_swept = false;
     if (e->extra != NULL)
         e->extra->stamp = 0;
     e->slowed = e->tombstone = e->stop_idle = e->unsure = e->transient = e->moving = false;

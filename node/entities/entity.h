@@ -100,9 +100,9 @@ static inline struct info_origin outcall_origin(const struct outcall *call)
 /* Work that waits for the end of an entity's lock. */
 enum after_lock {
     AFTER_LOCK_STOP = 1,
-    AFTER_LOCK_RECORD = 2, /* trail__renew */
-    AFTER_LOCK_RESAVE = 4, /* save__resave */
-    AFTER_LOCK_CHECK = 8,  /* save__check */
+    AFTER_LOCK_RECORD = 2,   /* trail__renew */
+    AFTER_LOCK_FAILOVER = 4, /* entity__failed_over */
+    AFTER_LOCK_CHECK = 8,    /* save__check */
 };
 
 /* Fields that few entities need. entity__extra allocates them on first use. */
@@ -167,16 +167,17 @@ struct entity {
     struct dedup *dedup;
     uint8_t kind, phase;
     uint8_t id_len;
-    uint8_t io : 2;     /* enum entity_io */
-    uint8_t queue : 6;  /* enum entity_queue */
-    bool tombstone : 1; /* deleted by a handler, and not stopped yet */
-    bool absent : 1;    /* never written, or not written since its deletion */
-    bool transient : 1; /* has an unsaved TROUPE_TRANSIENT change */
-    bool large : 1;     /* the saved state has at least STATE_LARGE_BYTES */
-    bool owes : 1;      /* has deferred replies: see deferred/deferred.h */
-    bool locked : 1;    /* another database session has locked this entity's row */
-    bool told : 1;      /* the row lock has been logged */
-    bool stop_idle : 1; /* stop once saved, unless the entity is used first */
+    uint8_t io : 2;        /* enum entity_io */
+    uint8_t queue : 6;     /* enum entity_queue */
+    bool tombstone : 1;    /* deleted by a handler, and not stopped yet */
+    bool absent : 1;       /* never written, or not written since its deletion */
+    bool transient : 1;    /* has an unsaved TROUPE_TRANSIENT change */
+    bool large : 1;        /* the saved state has at least STATE_LARGE_BYTES */
+    bool owes : 1;         /* has deferred replies: see deferred/deferred.h */
+    bool locked : 1;       /* another database session has locked this entity's row */
+    bool told : 1;         /* the row lock has been logged */
+    bool may_be_swept : 1; /* the saved row is a tombstone that a sweep may remove */
+    bool stop_idle : 1;    /* stop once saved, unless the entity is used first */
     /* acked: a reply has reported a change that the store lacks. acked_late: the
      * save in flight does not include that change. */
     bool acked : 1, acked_late : 1;
@@ -201,10 +202,8 @@ struct entity {
     uint32_t state_bytes; /* last saved size of the state, plus payloads counted since */
     uint32_t waiting_ms;  /* dirty__low_ms when the entity was last queued for a save */
     uint32_t turn;        /* position in the run queue; valid while `queued` */
-    /* A store failover may have lost a recent commit. The node waits for the new save. */
-    bool resave : 1;
-    /* An old commit is saved again after a restore, at low priority: no output waits. */
-    bool late : 1;
+    bool unchecked : 1;   /* has yet to be compared with its row: see persist/check.h */
+    bool rechecks : 1;    /* save__check has lowered `saved` by 1, to write that version again */
     /* A save was fenced or superseded, but an attempt may have been applied. */
     bool unsure : 1;
     bool warm : 1;      /* being loaded ahead of any call: see persist/warm.c */
@@ -269,6 +268,12 @@ static inline struct entity *entity__pop(struct list *list)
 static inline bool entity__is_clean(const struct entity *e)
 {
     return e->version == e->saved;
+}
+
+/* Returns the stored row that the entity's next row builds on. */
+static inline struct store_base entity__base(const struct entity *e)
+{
+    return (struct store_base){e->saved + e->rechecks, e->may_be_swept};
 }
 
 /* Returns whether the work has to wait for a transaction's outcome, and notes it if so. */
@@ -377,6 +382,8 @@ static inline void losses__acked(struct entity *e, uint64_t version)
 }
 /* Counts an entity whose acknowledged changes are being discarded. */
 void losses__add(struct entities *es, const struct entity *e, enum troupe_stop_reason reason);
+/* Counts an entity whose commits the store has lost. It need not be in memory. */
+void losses__reverted(struct entities *es, const struct store_key *key);
 /* Logs the losses since the last log line. Call once per collect. */
 void losses__report(struct entities *es);
 

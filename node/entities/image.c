@@ -4,6 +4,7 @@
 #include "node/entities/collections/system.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/format/format.h"
+#include "node/entities/persist/check.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/rows_warning.h"
@@ -40,6 +41,8 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
 {
     if (e->tabled && tables_in__is_behind(es, e) && image_may_be_left(e))
         return NULL; /* a worker may not even have judged its state */
+    if (entities_are_checking(es))
+        return NULL;
     char why[160];
     struct troupe_bytes state;
     Troupe__Peer__Entity *out = arena_alloc(a, sizeof *out);
@@ -52,6 +55,7 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
     out->id = pack_binary(troupe_bytes(e->id, e->id_len));
     out->version = e->version;
     out->saved = e->saved;
+    out->may_be_swept = e->may_be_swept;
     out->absent = e->absent;
     out->never_existed = deletion__never_existed(e);
     out->purged = e->purged;
@@ -157,7 +161,7 @@ bool image_find_partition(const struct entities *es, const Troupe__Peer__Entity 
     return true;
 }
 
-bool image_build(struct entities *es, const Troupe__Peer__Entity *from, bool failed_over)
+bool image_build(struct entities *es, const Troupe__Peer__Entity *from)
 {
     uint64_t hash;
     const struct kind *k = addressee(es, from, &hash);
@@ -167,9 +171,9 @@ bool image_build(struct entities *es, const Troupe__Peer__Entity *from, bool fai
     uint8_t kind = (uint8_t)(k - es->kinds->all);
     const struct table *t = &es->partitions[name_partition(hash, es->self->partition_bits)];
     if (table_find(t, hash, kind, id) != NULL ||
-        !entity__build(es, kind, hash, from, ago(es, from->idle_ms), ago(es, from->dirty_ms),
-                       failed_over))
+        !entity__build(es, kind, hash, from, ago(es, from->idle_ms), ago(es, from->dirty_ms)))
         return false;
+    check__gained(es);
     struct entity *e = table_find(t, hash, kind, id);
     if (from->tabled) {
         e->tabled = true;

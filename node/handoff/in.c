@@ -95,14 +95,15 @@ static struct peer_answer begin_batch(struct handoffs *hs, const Troupe__Peer__T
 
 /* ---- entities ---- */
 
-/* False: the entity is not built up, and will be read from the store when it is used. */
+/* False: the entity is not built up, and will be read from the store when it is used. A
+ * giver that has not noticed a failover may send entities that build on lost commits. */
 static bool build(struct handoffs *hs, const struct incoming *in, const Troupe__Peer__Take *take,
                   const Troupe__Peer__Entity *from)
 {
     uint32_t pid;
     return image_find_partition(hs->entities, from, &pid) && incoming__has(in, pid) &&
-           hs->ownership->entries[pid].coming &&
-           image_build(hs->entities, from, take->timeline < hs->self->timeline);
+           hs->ownership->entries[pid].coming && take->timeline >= hs->self->timeline &&
+           image_build(hs->entities, from);
 }
 
 /* False: a change that is not persisted yet would be lost. The giver keeps the batch, and persists

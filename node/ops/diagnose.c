@@ -112,6 +112,14 @@ static void diagnose_connections(const struct ops *ops, struct troubles *list)
                      f->store_used < f->store_allowed ? "" : ", so new nodes cannot start");
 }
 
+static void diagnose_standbys(const struct ops *ops, struct troubles *list)
+{
+    if (ops->past.look.stats.outside.store_has_async_standbys_only)
+        troubles_add(list, CAUSE_STANDBYS_ASYNC, "",
+                     "the database has only asynchronous standbys, so a failover can lose durable "
+                     "changes: name a standby in PostgreSQL's synchronous_standby_names");
+}
+
 /* ---- kinds and entities ---- */
 
 static bool is_held_back(const struct ops *ops, const char *kind)
@@ -253,12 +261,18 @@ static void diagnose_losses(const struct ops *ops, struct troubles *list)
 {
     const struct change_losses *l = entities_losses(ops->entities);
     uint64_t age_ms = (ops->fx->now.mono_ns - l->last_ns) / NS_PER_MS;
-    if (l->total_n > 0 && age_ms / 1000 < DAY_S)
-        troubles_add(list, CAUSE_CHANGES_LOST, "",
-                     "acknowledged changes of %" PRIu64
-                     " %s may be LOST, most recently %s%s%s ago: %s",
-                     l->total_n, l->total_n == 1 ? "entity" : "entities", l->last_name,
-                     l->last_name[0] == '\0' ? "" : ", ", span(age_ms).text, l->last_why);
+    char reverted[64] = "";
+    if (l->total_n == 0 || age_ms / 1000 >= DAY_S)
+        return;
+    if (l->reverted_n > 0 && l->reverted_n < l->total_n)
+        snprintf(reverted, sizeof reverted, " (%" PRIu64 " through lost database commits)",
+                 l->reverted_n);
+    troubles_add(list, CAUSE_CHANGES_LOST, "",
+                 "acknowledged changes of %" PRIu64 " %s%s %s LOST, most recently %s%s%s ago: %s; "
+                 "for the names, search its log for \"may be lost\"",
+                 l->total_n, l->total_n == 1 ? "entity" : "entities", reverted,
+                 l->reverted_n == l->total_n ? "are" : "may be", l->last_name,
+                 l->last_name[0] == '\0' ? "" : ", ", span(age_ms).text, l->last_why);
 }
 
 static void diagnose_tables(const struct ops *ops, struct troubles *list)
@@ -401,6 +415,7 @@ void ops__diagnose(const struct ops *ops, const Troupe__Rpc__NodeStatus *status,
 {
     diagnose_serving(ops, status, list);
     diagnose_connections(ops, list);
+    diagnose_standbys(ops, list);
     diagnose_kinds(ops, status, list);
     ops__diagnose_tasks(ops, list);
     ops__diagnose_indexes(ops, list);

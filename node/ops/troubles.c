@@ -33,6 +33,10 @@ const struct cause_info causes[CAUSES] = {
         {"connection_shared", DEGRADED, "A node has only one database connection",
          "Free some connections, or raise the database's limit. The node's log has the refusal.",
          "Do not restart the node: it may get no connection at all."},
+    [CAUSE_STANDBYS_ASYNC] = {"standbys_async", NOTE, "The database has only asynchronous standbys",
+                              "Name a standby in PostgreSQL's synchronous_standby_names, so that a "
+                              "failover loses no commits.",
+                              ""},
     [CAUSE_NOT_SERVING] = {"not_serving", CRITICAL, "A node is not serving",
                            "If this persists, check the node's log to see what it is waiting for.",
                            ""},
@@ -141,7 +145,8 @@ const struct cause_info causes[CAUSES] = {
                            ""},
     [CAUSE_CHANGES_LOST] = {"changes_lost", NOTE, "Acknowledged changes may be lost",
                             "Check the entities that the node's log names. Use ack level durable "
-                            "for changes that must survive.",
+                            "for changes that must survive a node, and a synchronous standby for "
+                            "those that must survive the database.",
                             ""},
     [CAUSE_SECURITY] = {"security", NOTE, "A node has an unsafe setting or an unusable file",
                         "Fix the reported setting or file.", ""},

@@ -14,8 +14,8 @@ enum {
     GAP_MS_MAX = 1000, /* of the time between two answers, so much counts */
     AGAIN_MS_MIN = 20,
     AGAIN_MS_MAX = 400,
-    LOSS_SAME_MS = 60000, /* claims that follow each other so closely count as one loss */
-    LOST_RANGES_MAX = 8,  /* in a line of the log */
+    LOSS_SAME_MS = 60000,  /* claims that follow each other so closely count as one loss */
+    LOST_RANGES_MAX = 128, /* in a line of the log */
 };
 
 struct awaited {

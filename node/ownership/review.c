@@ -121,8 +121,6 @@ void claims__let_go(struct ownership_part *st, uint32_t pid)
     partition_set_aside(st->entities, pid);
     ownership_lose(st->ownership, pid);
     st->ownership->losses_n++;
-    if (partition_stop_resaving(st->entities, pid)) /* replies that tell of it would leave before */
-        st->ownership->entries[pid].lost = st->ownership->losses_n;
 }
 
 void claims__doubt_given(struct ownership_part *st)

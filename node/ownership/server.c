@@ -7,7 +7,7 @@
  * - That of an earlier one is worth nothing: a write has an unknown outcome, a read has failed.
  * Both are tried again, and nothing is acknowledged, dropped or confirmed by it.
  * - That of a later one tells of the failover, whatever was asked: the node stops answering, renews
- *   its lease there, looks at the map again, and writes again what may be missing.
+ *   its lease there, looks at the map again, and checks for lost commits.
  *
  * Numbers are those of this node's store (storage/store.h), in the order in which it has met the
  * servers. The timeline goes between nodes, and into epochs. */
@@ -50,7 +50,7 @@ static void failed_over(struct ownership_part *st, const struct store_request *r
     st->self->timeline_ns = st->recheck_ns = st->fx->now.mono_ns;
     claims__doubt_given(st);
     st->rows_ns = 0; /* renewals of the others may be lost: they are watched for a TTL anew */
-    entities_resave(st->entities);
+    entities_failed_over(st->entities);
 }
 
 void ownership_part_judge_answer(struct ownership_part *st, struct store_request *request)
@@ -70,7 +70,6 @@ void ownership_part_judge_answer(struct ownership_part *st, struct store_request
     st->self->server = request->server;
     st->self->timeline = request->timeline;
     st->self->timeline_known = true;
-    st->self->restored = request->restores > st->self->restores;
     st->self->restores = request->restores;
     stale_primary_settled(st->view);
     if (other)

@@ -13,7 +13,7 @@
 
 #include "common/base/record.h"
 #include "common/base/section.h"
-#include "node/rescue/window.h"
+#include "storage/store.h"
 
 /* Returns the row that a record stands for, which points into the record's bytes. */
 static inline struct store_row rescue_row(const struct record *r)
@@ -33,7 +33,7 @@ static inline struct store_row rescue_row(const struct record *r)
                  .reminders_n = r->wake.reminders_n,
                  .sends_n = r->wake.sends_n,
                  .parked_n = r->wake.parked_n},
-        .joint = window_joint(r->dedup),
+        .base = {r->base_version, r->base_may_be_swept},
     };
 }
 

@@ -15,15 +15,6 @@ bool window_is_current(struct troupe_bytes window)
            (window.data[WINDOW_HEADER_BYTES + 17] & WINDOW_FLAG_ENTRIES) != 0;
 }
 
-struct store_joint window_joint(struct troupe_bytes dedup)
-{
-    struct envelope parts;
-    uint64_t packed = 0;
-    if (envelope_read(dedup, &parts) && window_is_current(parts.window))
-        memcpy(&packed, parts.window.data + WINDOW_HEADER_BYTES, sizeof packed);
-    return window_unpack_joint(le64toh(packed));
-}
-
 static uint64_t add_difference(uint64_t v, uint64_t from)
 {
     return from + (v >> 1 ^ ((v & 1) != 0 ? UINT64_MAX : 0));

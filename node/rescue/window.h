@@ -12,10 +12,7 @@
  *   if kept: length, bytes
  *
  * A change in a log is a varint, number << 2 | enum window_change, and then the added entry, if
- * any. Added entries have ascending numbers.
- *
- * The window's header (node/entities/dedup/code.c) also has the entity's last joint commit (struct
- * store_joint). It is thus in every row, record and handoff. */
+ * any. Added entries have ascending numbers. */
 #ifndef TROUPE_NODE_RESCUE_WINDOW_H
 #define TROUPE_NODE_RESCUE_WINDOW_H
 
@@ -26,7 +23,6 @@
 #include "common/base/record.h"
 #include "proto/rpc.h"
 #include "proto/wire.h"
-#include "storage/store.h"
 
 enum { WINDOW_STATUS = 31, WINDOW_KEPT = 32, WINDOW_DURABLE = 64, WINDOW_SAME = 128 };
 enum { WINDOW_ENTRY_BYTES_MAX = 1 + 8 + 5 * WIRE_VARINT_BYTES_MAX }; /* without the reply */
@@ -82,20 +78,8 @@ static inline uint8_t *window_put_change(uint8_t *out, enum window_change change
     return wire_put_varint(out, (uint64_t)number << WINDOW_CHANGE_BITS | change);
 }
 
-static inline uint64_t window_pack_joint(struct store_joint joint)
-{
-    return joint.version | (uint64_t)joint.may_be_swept << 63;
-}
-
-static inline struct store_joint window_unpack_joint(uint64_t packed)
-{
-    return (struct store_joint){.version = packed & INT64_MAX, .may_be_swept = packed >> 63 != 0};
-}
-
 /* Returns whether the window has the current form: no clients, and one reply with all entries. */
 bool window_is_current(struct troupe_bytes window);
-/* Returns the joint commit in a window, or in the envelope around it (common/base/section.h). */
-struct store_joint window_joint(struct troupe_bytes dedup);
 
 /* Replaces *e, the previous entry, with the next one. Returns false if the bytes are malformed. */
 bool window_read_entry(struct wire_reader *r, struct window_entry *e);

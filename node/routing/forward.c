@@ -180,7 +180,6 @@ static bool pack_cast(struct arena *a, struct rpc_call *call)
     cast.sender = call->sender;
     cast.sequence = call->sequence;
     cast.again = call->again;
-    cast.joint = call->is_joint;
     cast.random = call->random;
     cast.behalf = pack_binary(call->behalf);
     cast.trace = pack_binary(call->trace);
@@ -233,7 +232,6 @@ static struct rpc_call call_of(const struct router *router, const struct message
         .payload =
             method_has(m->method, BUILT_IN_CONTINUES) ? troupe_bytes(NULL, 0) : message_payload(m),
         .ack = m->ack,
-        .is_joint = m->is_joint,
         .behalf = message_relayed_behalf(m),
     };
     if (m->type == MESSAGE_REQUEST) {
@@ -244,6 +242,7 @@ static struct rpc_call call_of(const struct router *router, const struct message
         call.first = from->first;
         call.retried = from->retried;
         call.after = m->sent ? from->after : 0;
+        call.timeline = m->sent ? from->timeline : 0;
         call.backlog = m->sent ? from->backlog : 0;
     } else {
         const struct letter *l = (const struct letter *)(const void *)m;
@@ -252,6 +251,7 @@ static struct rpc_call call_of(const struct router *router, const struct message
         call.again = l->again;
         call.retried = m->retried;
         call.after = l->after;
+        call.timeline = l->timeline;
         call.backlog = l->backlog;
     }
     mark_repeat(m, &call);

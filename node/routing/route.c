@@ -304,7 +304,6 @@ static bool resolve(struct router *router, struct message *m)
     m->pid = name_partition(m->hash, router->self->partition_bits);
     if (call->sender != 0) {
         m->sent = m->request->from_peer;
-        m->is_joint = m->sent && call->is_joint;
     }
     if (m->inner_access != NULL && route__refuse_unprotected_parts(router, m))
         return false;

@@ -69,7 +69,7 @@ static void suspend(struct runtime *rt, const char *why)
     handoff_abort_all(&rt->handoffs);
     life__move(rt, RUNTIME_SUSPENDED);
     ownership_part_end_recheck(&rt->ownership_part); /* the map is read after the next renewal */
-    rt->writing_again = false;
+    rt->awaits_check = false;
     log_add(&rt->fx, RUNTIME_WARN, "suspended: calls wait until the store confirms the lease",
             "why", why, "store_error", health_error(&rt->view), "slow_callback", slow_callback(rt),
             NULL);
@@ -100,7 +100,7 @@ void life__failed_over(struct runtime *rt)
     if (rt->self.phase == RUNTIME_SUSPENDED) {
         ownership_part_end_recheck(
             &rt->ownership_part); /* the map is read after the next renewal */
-        rt->writing_again = false;
+        rt->awaits_check = false;
     }
     /* A node that stops never resumes, so it does not check again what it owns. */
     rt->answers_void |= rt->self.phase == RUNTIME_STOPPING;
@@ -109,8 +109,8 @@ void life__failed_over(struct runtime *rt)
 void life__rechecked(struct runtime *rt)
 {
     ownership_part_end_recheck(&rt->ownership_part);
-    rt->writing_again = rt->self.phase == RUNTIME_SUSPENDED && entities_are_resaving(&rt->entities);
-    if (rt->self.phase != RUNTIME_SUSPENDED || rt->writing_again)
+    rt->awaits_check = rt->self.phase == RUNTIME_SUSPENDED && entities_are_checking(&rt->entities);
+    if (rt->self.phase != RUNTIME_SUSPENDED || rt->awaits_check)
         return;
     if (lease_is_valid(&rt->lease, rt->fx.now.mono_ns, rt->fx.now.wall_ms))
         serve(rt);
@@ -122,8 +122,8 @@ static bool may_serve(const struct runtime *rt)
 {
     return rt->self.phase == RUNTIME_STARTING && rt->lease.held &&
            !ownership_part_is_rechecking(&rt->ownership_part) && !stale_primary_holds(&rt->view) &&
-           claims_are_settled(&rt->ownership_part) && kinds_are_settled(&rt->kinds) &&
-           rt->fx.now.mono_ns < lease_end_ns(&rt->lease);
+           !entities_are_checking(&rt->entities) && claims_are_settled(&rt->ownership_part) &&
+           kinds_are_settled(&rt->kinds) && rt->fx.now.mono_ns < lease_end_ns(&rt->lease);
 }
 
 /* Ends the wait of calls on a node that has neither a lease nor the store. Calls that have not
@@ -191,8 +191,8 @@ void life__tick(struct runtime *rt)
     if (rt->self.phase != RUNTIME_SERVING)
         request_expire_held(&rt->calls);
     /* A recheck that a refused transfer has asked for meanwhile must not be ended unread. */
-    if (rt->self.phase == RUNTIME_SUSPENDED && rt->writing_again &&
-        !entities_are_resaving(&rt->entities) && !ownership_part_is_rechecking(&rt->ownership_part))
+    if (rt->self.phase == RUNTIME_SUSPENDED && rt->awaits_check &&
+        !entities_are_checking(&rt->entities) && !ownership_part_is_rechecking(&rt->ownership_part))
         life__rechecked(rt);
     if (!rt->lease.held) {
         register_tick(&rt->ownership_part);

@@ -53,7 +53,6 @@ static struct peer_answer take_cast(struct runtime *rt, struct asked *asked,
     l->caller_hash = cast->sender;
     l->call_id = cast->sequence;
     l->again = cast->again != 0;
-    l->m.is_joint = cast->joint != 0;
     l->m.random = cast->random;
     l->m.drawn = cast->random != 0;
     calls_post(&rt->calls, &l->m);

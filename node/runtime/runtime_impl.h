@@ -63,7 +63,7 @@ struct runtime {
     uint64_t tasks_until_ns;    /* a stop waits for tasks until then at the latest */
     uint64_t incoming_until_ns; /* a stop waits until then for givers to tell the outcome; then the
                                    store is asked */
-    bool writing_again; /* the node is suspended only until entities have been written again */
+    bool awaits_check;          /* the node is suspended only until its entities are checked */
     bool answers_void;  /* the node stops, and it will not be known whether its partitions are its
                            own: nobody is told what handlers did */
     bool served;        /* see runtime_effects.serves, which also wants workers */

@@ -184,6 +184,7 @@ static void look_at_store_room(struct node *n)
     atomic_store(&n->figures.store_used, room.used);
     atomic_store(&n->figures.store_is_low, room.is_low);
     atomic_store(&n->figures.store_shares_lease, room.shares_lease);
+    atomic_store(&n->figures.store_has_async_standbys_only, room.has_async_standbys_only);
 }
 
 static void on_tick(uv_timer_t *timer)

@@ -341,25 +341,16 @@ static void add_remote_rows(struct transaction_batch *b)
     }
 }
 
-static bool has_several_rows(const struct transaction_batch *b)
-{
-    uint32_t n = b->size_n;
-    for (const struct list *l = b->locks.next; l != &b->locks; l = l->next)
-        n -= !lock_has_change(lock_at(l));
-    return n > 1;
-}
-
 /* Returns false if a row was refused, and the batch is freed. */
 static bool add_own_rows(struct transactions *ts, struct transaction_batch *b)
 {
     char why[ERROR_TEXT_BYTES];
-    bool is_joint = has_several_rows(b);
     for (struct list *l = b->locks.next; l != &b->locks; l = l->next) {
         struct store_row *row = &b->rows[b->rows_n];
         if (!lock_has_change(lock_at(l)))
             continue;
         enum troupe_status status =
-            lock_take_row(ts->entities, lock_at(l), is_joint, &b->arena, row, why, sizeof why);
+            lock_take_row(ts->entities, lock_at(l), &b->arena, row, why, sizeof why);
         if (status != TROUPE_OK) {
             batch__refuse(ts, b, &row->key, status, why);
             return false;

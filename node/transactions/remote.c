@@ -201,7 +201,7 @@ static bool read_row(struct part *part, const Troupe__Peer__Row *from, const cha
                  .reminders_n = from->reminders,
                  .sends_n = from->sends,
                  .parked_n = from->parked},
-        .joint = {from->joint_version & INT64_MAX, from->joint_may_be_swept},
+        .base = {from->base_version & INT64_MAX, from->base_may_be_swept},
         .tables = from->mapped ? STORE_TABLES_STATE : STORE_TABLES_NOTHING,
         .json = bytes_of(from->json),
     };

@@ -80,8 +80,8 @@ static void write_row(const struct transactions *ts, const struct store_row *fro
     row->parked = from->wake.parked_n;
     row->mapped = from->tables == STORE_TABLES_STATE;
     row->json = pack_binary(from->json);
-    row->joint_version = from->joint.version;
-    row->joint_may_be_swept = from->joint.may_be_swept;
+    row->base_version = from->base.version;
+    row->base_may_be_swept = from->base.may_be_swept;
 }
 
 /* Returns false, with the participant refused, if the row cannot be given. */
@@ -90,7 +90,7 @@ static bool take_row(struct transaction *t, Troupe__Peer__Row *row)
     struct part *part = t->parts[0];
     char why[ERROR_TEXT_BYTES];
     enum troupe_status status =
-        lock_take_row(t->ts->entities, part->p.lock, true, &t->arena, &part->row, why, sizeof why);
+        lock_take_row(t->ts->entities, part->p.lock, &t->arena, &part->row, why, sizeof why);
     if (status != TROUPE_OK)
         participant_fail(&part->p, PARTICIPANT_REFUSED, row_error(status, why));
     else
@@ -269,13 +269,34 @@ struct peer_answer transactions_validate(struct transactions *ts,
                 : (struct peer_answer){TROUPE_NOT_FOUND, "the lock has ended"};
 }
 
+/* Hands the lock to a batch without members. Returns false if out of memory. */
+static bool begin_doubt(struct transaction *t)
+{
+    struct transactions *ts = t->ts;
+    struct transaction_batch *b = batch__new(ts, t->until_ns);
+    if (b == NULL)
+        return false;
+    b->rows = &t->parts[0]->row;
+    b->rows_n = 1;
+    b->arena = t->arena; /* the row is in it */
+    batch__take_lock(ts, b, &t->parts[0]->p);
+    doubt__begin(ts, b);
+    arena_init(&t->arena, 0, 0);
+    transaction__free(t);
+    return true;
+}
+
+/* timeline: of the server that has committed. After a failover, only the store can tell whether it
+ * has kept the commit. */
 static void commit(struct transaction *t, uint64_t timeline)
 {
     struct transactions *ts = t->ts;
-    struct entity_lock *lock = participant_hand_over(ts->entities, &t->parts[0]->p);
-    lock->wants_check |=
-        timeline != ts->self->timeline; /* this node's server may lack the commit */
-    lock_commit(ts->entities, lock, &t->parts[0]->row);
+    if (timeline < ts->self->timeline) {
+        served__time_out(t);
+        return;
+    }
+    lock_commit(ts->entities, participant_hand_over(ts->entities, &t->parts[0]->p),
+                &t->parts[0]->row);
     transaction__free(t);
 }
 
@@ -295,23 +316,6 @@ struct peer_answer transactions_finish(struct transactions *ts, const Troupe__Pe
             decline(t, OUTCOME(UNAVAILABLE));
     }
     return (struct peer_answer){TROUPE_OK, ""};
-}
-
-/* Hands the lock to a batch without members. Returns false if out of memory. */
-static bool begin_doubt(struct transaction *t)
-{
-    struct transactions *ts = t->ts;
-    struct transaction_batch *b = batch__new(ts, t->until_ns);
-    if (b == NULL)
-        return false;
-    b->rows = &t->parts[0]->row;
-    b->rows_n = 1;
-    b->arena = t->arena; /* the row is in it */
-    batch__take_lock(ts, b, &t->parts[0]->p);
-    doubt__begin(ts, b);
-    arena_init(&t->arena, 0, 0);
-    transaction__free(t);
-    return true;
 }
 
 void served__time_out(struct transaction *t)

@@ -144,7 +144,7 @@ static bool reflect(struct troupe_ctx *ctx, struct world *w, struct arena *arena
     mirror->fx.now = ctx->es->fx->now;
     es->kinds->all[e->kind].write_version = ctx->kind->write_version;
     w->p->refusal[0] = '\0';
-    if (!image_build(es, &image, false))
+    if (!image_build(es, &image))
         return false;
     struct entity *twin =
         table_find(&es->partitions[pid], e->hash, e->kind, troupe_bytes(e->id, e->id_len));

@@ -597,7 +597,7 @@ struct stored_row *cluster_prepare_row(struct cluster *c, uint64_t now_ms, struc
 {
     bool has_section = envelope_has_section(row->dedup);
     const struct stored_row *was = rows_find(&c->rows, &row->key);
-    row->gap = stored_row_lacks_joint(was, row);
+    row->gap = stored_row_lacks_base(was, row);
     if (row->gap || (has_section && (!stored_entries_save(&c->entries, row, rescue) || row->gap)))
         return NULL;
     if (row->index_changed && !stored_indexes_stage(&c->indexes, &row->key, store__index_set(row)))

@@ -54,11 +54,11 @@ static inline bool stored_row_is_newer(const struct stored_row *stored, const st
                                                           : stored->version > row->version);
 }
 
-/* Returns store_lacks_joint for a stored row, which may be NULL. */
-static inline bool stored_row_lacks_joint(const struct stored_row *stored,
-                                          const struct store_row *row)
+/* Returns store_lacks_base for a stored row, which may be NULL. */
+static inline bool stored_row_lacks_base(const struct stored_row *stored,
+                                         const struct store_row *row)
 {
-    return store_lacks_joint(row, stored != NULL, stored == NULL ? 0 : stored->version);
+    return store_lacks_base(row->base, stored != NULL, stored == NULL ? 0 : stored->version);
 }
 
 /* Returns whether there is a stored row, and it has the (epoch, version) of `row`. */

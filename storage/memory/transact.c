@@ -25,7 +25,7 @@ static enum store_group_outcome check_row(struct cluster *c, uint64_t now_ms,
     if (stored == NULL ? marks_cover(c, now_ms, t->mark_secret, row)
                        : stored_row_is_newer(stored, row))
         return STORE_GROUP_OUTDATED;
-    if (stored_row_lacks_joint(stored, row))
+    if (stored_row_lacks_base(stored, row))
         return STORE_GROUP_GAP;
     if (envelope_has_section(row->dedup))
         stored_entries_save(&c->entries, row, true); /* only sets row->gap */

@@ -198,6 +198,7 @@ struct pg_room {
     uint64_t ask_ms; /* the time for the next question */
     unsigned kept_n; /* how many of store-connections may be open */
     bool asking;
+    bool has_async_standbys_only;
 };
 
 /* See extra.c. */

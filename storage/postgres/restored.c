@@ -46,7 +46,7 @@ static void turn(struct pg_conn *c, struct store_request *r)
     s->restored.tables = 0;
     pg_log(s, STORE_LOG_WARN,
            "postgres: the database has gone back to an earlier state, as after a restore: "
-           "rechecking ownership and rewriting the entities in memory");
+           "rechecking ownership and the entities in memory");
 }
 
 void pg_restored_told(struct pg_conn *c, struct store_request *r, const PGresult *result)

@@ -7,7 +7,9 @@
  *
  * The question goes over the lease connection, which exists even on a full server. Its cost grows
  * with the server's connections, and so does the interval. Behind a pooler the server's figures say
- * nothing about the node's connections, and are ignored. A failed question changes no decision. */
+ * nothing about the node's connections, and are ignored. A failed question changes no decision.
+ *
+ * The same question asks whether the server's standbys are all asynchronous. */
 #include "storage/postgres/postgres.h"
 
 enum {
@@ -19,9 +21,19 @@ enum {
     RESERVE_MAX = 10,
 };
 
-enum { ROLE_LIMIT, ROLE_USED = PG_LIMITS, BACKEND = 2 * PG_LIMITS, COLUMNS };
+enum { ROLE_LIMIT, ROLE_USED = PG_LIMITS, BACKEND = 2 * PG_LIMITS, ASYNC_ONLY, COLUMNS };
 
 /* ---- the question ---- */
+
+/* Without pg_monitor, a role sees only the names and databases of WAL senders, not their
+ * sync_state. But Troupe commits with synchronous_commit = on (settings.c), so the setting alone
+ * decides whether commits wait. A logical subscriber is connected to a database, and backup tools
+ * are known by their default names. */
+#define ASYNC_STANDBYS_ONLY                                                                        \
+    "pg_catalog.current_setting('synchronous_standby_names') = '' AND EXISTS ("                    \
+    "SELECT FROM pg_catalog.pg_stat_replication r"                                                 \
+    " JOIN pg_catalog.pg_stat_activity a USING (pid) WHERE a.datid IS NULL"                        \
+    " AND r.application_name !~ '^(pg_basebackup|pg_receivewal|barman_.*)$')"
 
 /* A pooler gives its clients process ids of its own. */
 static bool is_direct(const struct pg_store *s, uint64_t backend)
@@ -67,6 +79,8 @@ static int room_result(const struct pg_store *s, struct store_request *r, const 
                                                    : store__fail(r, TROUPE_EUNAVAILABLE, "no room");
     store->room.tightest = (struct pg_limit){.allowed = -1};
     store->room.server_used = limits[PG_LIMITS - 1].used;
+    store->room.has_async_standbys_only = PQntuples(result) == 1 && PQnfields(result) == COLUMNS &&
+                                          pg_get_bool(result, 0, ASYNC_ONLY);
     if (applies)
         note_tightest(&store->room, limits);
     return 0;
@@ -74,7 +88,7 @@ static int room_result(const struct pg_store *s, struct store_request *r, const 
 
 const struct pg_op PG_ROOM_OP = {
     .name = "troupe_room",
-    .sql = "SELECT " PG_CONNECTION_LIMITS ", u.*, pg_catalog.pg_backend_pid()"
+    .sql = "SELECT " PG_CONNECTION_LIMITS ", u.*, pg_catalog.pg_backend_pid(), " ASYNC_STANDBYS_ONLY
            " FROM (" PG_CONNECTIONS_USED ") u",
     .params = pg_no_params,
     .result = room_result,
@@ -181,7 +195,8 @@ void pg_room_tell(const struct store *base, struct store_room *out)
 {
     const struct pg_store *s = (const struct pg_store *)(const void *)base;
     const struct pg_limit *limit = &s->room.tightest;
-    *out = (struct store_room){.shares_lease = s->shares_lease};
+    *out = (struct store_room){.shares_lease = s->shares_lease,
+                               .has_async_standbys_only = s->room.has_async_standbys_only};
     if (limit->allowed < 0 || s->conns[0].state != PG_READY)
         return;
     out->allowed = (uint32_t)limit->allowed;

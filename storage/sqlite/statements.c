@@ -278,7 +278,7 @@ const char *const sqlite__statements[SQL_STATEMENTS_N] = {
         " version = excluded.version, deleted = excluded.deleted, state = excluded.state,"
         " dedup = excluded.dedup, saved_at = excluded.saved_at, plans = excluded.plans"
         " WHERE (excluded.epoch, excluded.version) >= (entity.epoch, entity.version)",
-    /* Takes the same values, and store_joint.version. Writes only a row that has that version. */
+    /* Takes the same values, and store_base.version. Writes only a row that has that version. */
     [SQL_UPDATE_ENTITY] =
         "UPDATE entity SET epoch = ?5, version = ?6, deleted = ?7, state = ?8, dedup = ?9,"
         " saved_at = ?10, plans = ?11 WHERE cluster_id = ?1 AND pid = ?2 AND kind = ?3 AND id = ?4"

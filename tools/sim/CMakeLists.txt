@@ -13,18 +13,18 @@ foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop en
     record_write trail_put trail__flush trail__make versions__lose
     interface_lists_parameters mixed_judge_unfit errands__take_code
     attempt__reserve plans_wake task_output_truncate tasks__conclude tasks__untrack tasks_take_replies
-    stored_entries_save collections_add collections_write collections_undo collections_section collections_rewind
-    collections_forget page_add entries__load entries__gap entities_resave
+    stored_entries_save collections_add collections_write collections_undo
+    page_add entries__gap entities_failed_over losses__reverted trail__saved
     cache_read cache_update collections_roll_back collections_reveal entity__forget_state entries__forget caching__touch
     cluster_may_write doubt__begin lock_take_row lock_take_old_row lock_roll_back batch__seal batch__review
     errands__answered plans__new_send
     archive_finish archive_write
     aside_add conflicts__find remote__prepare dedup_trial__end undo__effects savepoint__merge
     savepoint_restore errands__classes_of
-    errands__same_caller joint__set dedup_parse relay_ask tasks__renew_locked plans_roll_back
+    errands__same_caller relay_ask tasks__renew_locked plans_roll_back
     plans_look receiving__knows plans_hold_sends plans_write_entries system__read planning__conclude
     access_take_replies access_time_of cache__entry cache__store_roles cache__store_rules fetch__probe
-    stored_indexes_stage index_log_stage indexing__restore indexing__distrust indexing__compose job__step live__outdate_tag
+    stored_indexes_stage index_log_stage indexing__restore indexing__compose job__step live__outdate_tag
     recorded__restore dedup_call__answer history__note_change history_hash redact_put planning__write
     roster_list roster_stamp roster_merge failover__rows slot_submit
     access_time_of_message behalf_checked behalf_find_roles guard__checks_relayed

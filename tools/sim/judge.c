@@ -9,6 +9,7 @@
 #include "common/base/invariant.h"
 #include "common/base/name.h"
 #include "tools/sim/combined/combined.h"
+#include "tools/sim/commits.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/trails.h"
@@ -175,7 +176,8 @@ static void change_owner(struct world *w, const struct store_claimed *c, struct 
         may_lose(w, owner);
     if (w->callers != NULL)
         callers_moved(w, pid, run->node->index, anew, loses);
-    failover_moved(w, pid, find_owner(w, owner), run, anew);
+    if (anew)
+        failover_claimed(w, run, pid);
     owner->before[owner->before_n % OWNERS_BEFORE].run_number = owner->run_number;
     owner->before[owner->before_n++ % OWNERS_BEFORE].until_ns = w->now_ns;
     if (owner->run_number == run->number)
@@ -221,7 +223,6 @@ static void transferred(struct world *w, const struct store_transfer *t)
         if (t->moved[i].epoch == w->owners[t->moved[i].pid].epoch)
             continue;
         INVARIANT(to != NULL);
-        to->got_partial_batch = t->moved_n < t->moves_n;
         const struct store_claimed moved = {.pid = t->moved[i].pid, .epoch = t->moved[i].epoch};
         change_owner(w, &moved, to, NULL);
         n++;
@@ -256,14 +257,6 @@ static bool continues(struct troupe_bytes old, struct troupe_bytes new)
     return old.len <= new.len && (old.len == 0 || memcmp(old.data, new.data, old.len) == 0);
 }
 
-/* Returns whether the row may be a record from before a failover, which a rescue has written when
- * the owner had gone on from the older state. */
-static bool is_revenant(struct world *w, const struct store_key *key)
-{
-    const struct noted *e = promises_note(w, key);
-    return e != NULL && e->shaken && e->rescued;
-}
-
 static void judge_row(struct world *w, const struct run *run, const struct store_key *key,
                       const struct store_row *old, const struct store_row *new)
 {
@@ -277,8 +270,7 @@ static void judge_row(struct world *w, const struct run *run, const struct store
                    old->version, old->epoch);
     else if (w->callers == NULL && troupe_bytes_equal(key->kind, troupe_bytes_of("ledger")) &&
              !continues(processes_decode(w, key->kind, old->state),
-                        processes_decode(w, key->kind, new->state)) &&
-             !excuse_if(w, EXCUSE_COMMITS, is_revenant(w, key)))
+                        processes_decode(w, key->kind, new->state)))
         world_fail(w,
                    "ledger/%.*s (partition %u): what %s (run %" PRIu64
                    ") saves forgets what was committed before",
@@ -475,12 +467,13 @@ void judge_after(struct world *w, struct run *run, const struct store_request *r
     default:
         break;
     }
+    commits_executed(run, r);
     records_committed(w, r);
     promises_committed(w, r);
     projects_committed(w, r);
     journals_committed(w, r);
     wallets_committed(w, r);
-    combined_committed(w, r);
+    combined_committed(w, run, r);
     trails_committed(run, r);
 }
 
@@ -517,7 +510,8 @@ void judge_executed(struct run *run, const struct runtime_request *request, uint
         bool owns = owner->run_number == run->number && !run->ended;
         promises_made(run, &key, result, owns && (n == 1 || owner->since_ns < since_ns));
         if (owns) {
-            failover_answered(w, run, &key, request->rpc->client);
+            clients_told(w, request->rpc->client, &key, run->number);
+            commits_answered(run, &key);
             journals_answered(run, &key);
             continue;
         }

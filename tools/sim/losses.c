@@ -3,12 +3,12 @@
 
 #include <inttypes.h>
 
-#include "node/entities/dedup/joint.h"
 #include "node/entities/entities_impl.h"
-#include "tools/sim/combined/combined.h"
+#include "tools/sim/commits.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/promises.h"
+#include "tools/sim/wrap.h"
 
 enum { ACKS_MAX = 64 }; /* entities that are watched per run at a time */
 
@@ -23,44 +23,43 @@ static struct watched {
     } acks[ACKS_MAX];
 } watched[NODES_MAX];
 
-static enum mutant mutant;
-static uint32_t nodes_n;
+static struct world *world;
 
 void losses_start(const struct run *run)
 {
-    mutant = run->node->w->mutant;
-    nodes_n = run->node->w->nodes_n;
+    world = run->node->w;
     watched[run->node->index] = (struct watched){.run_number = run->number};
 }
 
-/* Stops watching the entity, or the whole partition if e is NULL. */
-static void settle(const struct entities *es, uint32_t pid, const struct entity *e)
+/* Stops watching the entity with this hash, or the whole partition if the hash is 0. */
+static void settle(const struct entities *es, uint32_t pid, uint64_t hash)
 {
-    combined_loss_settled(es->self->config.incarnation, pid, e == NULL ? 0 : e->hash);
-    for (struct watched *of = watched; of < watched + nodes_n; of++) {
+    for (struct watched *of = watched; of < watched + world->nodes_n; of++) {
         for (uint32_t i = of->n; of->run_number == es->self->config.incarnation && i-- > 0;) {
-            if (of->acks[i].pid == pid && (e == NULL || of->acks[i].hash == e->hash))
+            if (of->acks[i].pid == pid && (hash == 0 || of->acks[i].hash == hash))
                 of->acks[i] = of->acks[--of->n];
         }
     }
 }
 
-void __real_losses__add(struct entities *es, const struct entity *e, enum troupe_stop_reason why);
-void __wrap_losses__add(struct entities *es, const struct entity *e, enum troupe_stop_reason why);
-void __real_partition_drop_moved(struct entities *es, uint32_t pid);
-void __wrap_partition_drop_moved(struct entities *es, uint32_t pid);
-
-void __wrap_losses__add(struct entities *es, const struct entity *e, enum troupe_stop_reason why)
+WRAP(void, losses__add, (struct entities * es, const struct entity *e, enum troupe_stop_reason why))
 {
-    if (mutant == MUTANT_REVERT_UNREPORTED && joint__of(e).version != 0)
-        return;
-    settle(es, entity__pid(es, e), e);
+    settle(es, entity__pid(es, e), e->hash);
     __real_losses__add(es, e, why);
 }
 
-void __wrap_partition_drop_moved(struct entities *es, uint32_t pid)
+WRAP(void, losses__reverted, (struct entities * es, const struct store_key *key))
 {
-    settle(es, pid, NULL);
+    if (world->mutant == MUTANT_REVERT_UNREPORTED)
+        return;
+    settle(es, key->pid, name_hash(key->kind, key->id));
+    commits_reported(world, es->self->config.incarnation, key);
+    __real_losses__reverted(es, key);
+}
+
+WRAP(void, partition_drop_moved, (struct entities * es, uint32_t pid))
+{
+    settle(es, pid, 0);
     __real_partition_drop_moved(es, pid);
 }
 
@@ -101,7 +100,6 @@ static void check_saved(const struct run *run, const struct ack *ack)
 void losses_collected(const struct run *run)
 {
     struct watched *of = &watched[run->node->index];
-    combined_collected(run);
     for (uint32_t i = of->n; i-- > 0;) {
         if (peek_version(run->rt, &of->acks[i].entity->key) >= of->acks[i].version)
             continue;

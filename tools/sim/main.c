@@ -275,13 +275,13 @@ static void print_story(const struct world *w, uint64_t seed)
            " unknown, %" PRIu64 " refused; %" PRIu64 " keys, %" PRIu64 " losses, %" PRIu64
            " undecided; %" PRIu64 " starts, %" PRIu64 " crashes, %" PRIu64 " pauses, %" PRIu64
            " evictions, %" PRIu64 " claims, %" PRIu64 " transfers; %" PRIu64 " failovers, %" PRIu64
-           " stray commits, %" PRIu64 " rows went back, %" PRIu64 " of them guarded, %" PRIu64
-           " loaded so, %" PRIu64 " answers in overlaps; calm after %" PRIu64 " ms\n",
+           " stray commits, %" PRIu64 " rows went back, %" PRIu64 " losses reported, %" PRIu64
+           " loads of older rows, %" PRIu64 " answers in overlaps; calm after %" PRIu64 " ms\n",
            seed, w->failed ? "FAILED" : "well", w->hash, s->ops, s->acks, s->durable, s->booked,
            s->payments, s->batches, s->scribbled, s->wiped, s->spoilt, s->sprung, s->withheld,
            s->watched, s->resyncs, s->views, s->unknown, s->refused, s->keys, s->losses,
            s->undecided, s->starts, s->crashes, s->pauses, s->evictions, s->claims, s->transfers,
-           s->failovers, s->strays, s->behind, s->guarded, s->commits_lost, s->overlaps,
+           s->failovers, s->strays, s->behind, s->reported_losses, s->commits_lost, s->overlaps,
            s->calm_ms);
     if (group_is_on(w, GROUP_WORKERS))
         printf("           workers: %" PRIu64 " errands, %" PRIu64 " batches, %" PRIu64
@@ -301,10 +301,10 @@ static void print_story(const struct world *w, uint64_t seed)
                s->task_items, s->schedule_turns, s->presence_lists);
     if (group_is_on(w, GROUP_COLLECTIONS))
         printf("           collections: %" PRIu64 " writes, %" PRIu64 " reads, %" PRIu64
-               " from the store, %" PRIu64 " from a cache; %" PRIu64 " resends, %" PRIu64
-               " reverts, %" PRIu64 " rows rescued, %" PRIu64 " entries reaped\n",
-               s->journal_writes, s->entry_reads, s->store_reads, s->cache_hits, s->resends,
-               s->reverts, s->rescued_sections, s->reaped);
+               " from the store, %" PRIu64 " from a cache; %" PRIu64 " reverts, %" PRIu64
+               " rows rescued, %" PRIu64 " entries reaped\n",
+               s->journal_writes, s->entry_reads, s->store_reads, s->cache_hits, s->reverts,
+               s->rescued_sections, s->reaped);
     if (group_is_on(w, GROUP_TRANSACTIONS))
         printf("           transactions: %" PRIu64 " committed, %" PRIu64
                " of them by reminders and sends; %" PRIu64 " refused, %" PRIu64 " aborted, %" PRIu64

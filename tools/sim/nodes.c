@@ -5,6 +5,7 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/combined/combined.h"
+#include "tools/sim/commits.h"
 #include "tools/sim/faults/busy_loop.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/fatal_callbacks.h"
@@ -463,6 +464,8 @@ static void collect(struct world *w, void *data)
     }
     records_collected(run);
     losses_collected(run);
+    commits_collected(run);
+    combined_collected(run);
     ports_let_out(run, run->fx.replies);
     bool has_effects = run->fx.replies != NULL || run->fx.store != NULL || run->fx.peers != NULL;
     if (!has_effects || !is_interrupted(run, STAGE_AFTER_COLLECT, go_on_performing))

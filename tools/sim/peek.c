@@ -186,11 +186,3 @@ void peek_age_changes(struct runtime *rt, uint32_t seconds)
     if (rt->entities.entries != NULL)
         rt->entities.entries->clock_s += seconds;
 }
-
-void peek_age_entity(struct runtime *rt, const struct store_key *key, uint32_t seconds)
-{
-    uint64_t then_ns = rt->fx.now.mono_ns - seconds * NS_PER_S;
-    struct entity *e = peek_entity(rt, key);
-    if (e != NULL && entity__is_clean(e) && e->dirty_ns != 0)
-        e->dirty_ns = then_ns;
-}

@@ -67,7 +67,5 @@ uint64_t peek_own_epoch(const struct runtime *rt, uint32_t pid);
 
 /* Advances the clock by which the run forgets applied changes of collections. */
 void peek_age_changes(struct runtime *rt, uint32_t seconds);
-/* Sets the age of the entity's last commit. */
-void peek_age_entity(struct runtime *rt, const struct store_key *key, uint32_t seconds);
 
 #endif

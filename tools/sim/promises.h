@@ -28,8 +28,7 @@ struct noted {
         uint64_t epoch, version, hash;
     } sightings[SIGHTINGS_KEPT], top, purging, purged; /* a ring; the highest; that was purged */
     uint32_t sightings_n;
-    bool rescued; /* the last save of it was a rescue */
-    bool shaken;  /* a failover may have taken its numbers back */
+    bool shaken; /* a failover may have taken its numbers back */
 };
 
 struct promises {

@@ -45,7 +45,7 @@ static void sight(struct world *w, const struct store_key *key, uint64_t epoch, 
     for (const struct sighting *s = e->sightings; s < e->sightings + SIGHTINGS_KEPT; s++) {
         if (s->epoch != epoch || s->version != version)
             continue;
-        if (s->hash != now.hash && !excuse_if(w, EXCUSE_COMMITS, e->shaken))
+        if (s->hash != now.hash)
             world_fail(w, "%s/%s: two states are version %" PRIu64 " of epoch %" PRIu64, e->kind,
                        e->id, version, epoch);
         return;
@@ -220,11 +220,6 @@ static void check_stays_away(struct world *w, const struct store_row *row)
 
 void records_committed(struct world *w, const struct store_request *r)
 {
-    for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++) {
-        struct noted *saved = promises_note(w, &r->u.save.rows[i].key);
-        if (saved != NULL)
-            saved->rescued = r->u.save.rescue;
-    }
     if (r->op == STORE_SAVE && r->u.save.rescue) {
         w->stats.rescued += r->u.save.applied;
         for (size_t i = 0; i < r->u.save.rows_n; i++) {

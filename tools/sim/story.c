@@ -106,7 +106,7 @@ static bool is_calm(struct world *w, char why[64])
                  w->nodes[owner->node].client, owner->run_number);
         return false;
     }
-    return failover_is_settled(w, why) && poison_is_healed(w, why);
+    return poison_is_healed(w, why);
 }
 
 void story_wait_for_calm(struct world *w)

@@ -8,6 +8,7 @@
 
 #include "common/base/invariant.h"
 #include "tools/sim/combined/combined.h"
+#include "tools/sim/commits.h"
 #include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/promises.h"
@@ -134,6 +135,7 @@ void world_open(struct world *w, const struct world_options *options)
     judge_open(w);
     promises_open(w);
     failover_open(w);
+    commits_open(w);
     disk_open(w);
     nodes_open(w, options->nodes);
     processes_open(w);
@@ -178,6 +180,7 @@ void world_close(struct world *w)
     disk_close(w);
     judge_close(w);
     promises_close(w);
+    commits_close(w);
     failover_close(w);
     agenda_close(&w->agenda);
     free(w->trace_lines);

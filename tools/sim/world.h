@@ -41,8 +41,7 @@
  *   - a transaction takes effect in all of its entities or in none (wallets/README.md);
  *   - the features keep their guarantees when one entity uses them all (combined/README.md);
  *   - no slot is booked twice, no booking that was acknowledged is gone;
- *   - what a failover has lost, and a node has in memory and may write, it writes again before it
- *     tells anybody of it (failover.c);
+ *   - a commit that a failover has lost stays lost, and is reported (commits.h);
  *   - a node knows the active runs after each renewal, and evicts on no omitted row (rosters.h);
  *   - after the faults have stopped, all nodes serve all partitions within 30 s.
  * mutants.h breaks the store or the driver on purpose, one safety check at a time, to see that
@@ -124,7 +123,6 @@ struct run {
     uint64_t asked_ns; /* when the request was sent that the store has executed last */
     uint64_t accepted_on[PARTITIONS]; /* 1 + the timeline that committed an accepted handover */
     bool lacks_a_kind;
-    bool got_partial_batch;    /* the last transfer to it moved only some of its partitions */
     bool accepted[PARTITIONS]; /* handovers agreed to before lacks_ns */
     bool uncollected;          /* stepped, and the collect is still to come */
     bool unperformed;          /* collected, and the effects are still to be performed */
@@ -212,14 +210,11 @@ struct owner {
     uint64_t unsure_ns; /* when a killed process could last lose changes without fault */
 };
 
-/* The row of an entity, and who could write it again if a failover lost the last commits. */
+/* The row of an entity whose clients must account for lost commits. */
 struct watch {
     uint32_t pid;
-    uint64_t
-        holder;     /* the run that has the last commit in memory, by what it asked the store for */
-    bool behind;    /* the row has gone back, and was not brought up again … */
-    uint64_t guard; /* … by this run, which has to; 0: nobody can */
-    uint64_t lost_version, lost_ns; /* … at the failover; when an older state was loaded last */
+    bool behind; /* a failover has taken the row back, and nobody has saved it since */
+    uint64_t lost_version, lost_ns; /* the version that is missing; the time of the last loss */
     uint8_t *lost;                  /* the state that is missing; a copy */
     size_t lost_len;
 };
@@ -295,7 +290,7 @@ struct world_stats {
     uint64_t ops, acks, durable, unknown, refused, retries, booked, losses;
     uint64_t ids_refused, late_copies;
     uint64_t keys, undecided, starts, crashes, pauses, evictions, claims, transfers;
-    uint64_t failovers, strays, behind, guarded, commits_lost, overlaps;
+    uint64_t failovers, strays, behind, reported_losses, commits_lost, overlaps;
     uint64_t planned; /* orders to entities that plan */
     uint64_t events, calm_ms, payments, batches, scribbled, wiped, spoilt;
     uint64_t watched, resyncs, views; /* events seen, and views in their place; views read */
@@ -313,7 +308,7 @@ struct world_stats {
     uint64_t releases, rollbacks, releases_refused, jobs;
     uint64_t tasks, task_attempts, task_resumes, task_results, task_calls, task_items;
     uint64_t schedule_turns, presence_lists;
-    uint64_t journal_writes, entry_reads, store_reads, resends, reverts, rescued_sections, reaped;
+    uint64_t journal_writes, entry_reads, store_reads, reverts, rescued_sections, reaped;
     uint64_t journal_imports, cache_hits;
     uint64_t transactions, transactions_refused, transactions_aborted;
     uint64_t sequels, audits; /* transactions of reminders and durable sends; joint reads */
@@ -393,6 +388,7 @@ struct world {
     struct watch venues[VENUES_N];
     struct mutant_state *mutant_state;
     struct judge *judge;
+    struct commits *commits;
     struct accounts *accounts;
     struct batches *batches;
     struct slate_clients *slate_clients;
@@ -544,14 +540,14 @@ void failover_open(struct world *w);
 void failover_close(struct world *w);
 void failover_forget(struct watch *watch);
 void failover_keep(struct world *w);
+/* Returns the time of the standby's copy. */
+uint64_t failover_kept_ns(const struct world *w);
 void failover_begins(struct world *w); /* before the data go back … */
 void failover_ends(struct world *w);   /* … and after */
 /* The row that is watched, of an entity; NULL: it is not. */
 struct watch *failover_watch(struct world *w, const struct store_key *key);
 void failover_saved(struct world *w, const struct run *run, const struct store_key *key,
                     const struct store_row *now, bool applied, bool rescue);
-/* The run is about to be told that the store has failed over. */
-void failover_heard(struct world *w, const struct run *run);
 /* A request has taken effect on a deposed server. */
 void failover_stray(struct world *w, struct run *run, const struct store_request *request);
 void failover_fenced(struct world *w, const struct run *run, uint32_t pid);
@@ -560,19 +556,14 @@ void failover_loaded(struct world *w, const struct run *run, const struct store_
  * claim cannot rule out another owner in between, and the run drops the partition's entities. */
 void failover_unheard(struct world *w, const struct run *run, const struct store_claim *claim);
 void failover_claimed_again(struct world *w, const struct run *run, uint32_t pid);
-void failover_moved(struct world *w, uint32_t pid, const struct run *from, const struct run *to,
-                    bool claimed);
+/* Notes a claim that takes effect, before the partition has its new owner. */
+void failover_claimed(struct world *w, const struct run *run, uint32_t pid);
 /* A request takes effect in the name of this generation: whether it is that run's. */
 void failover_acted(struct world *w, const struct run *run, uint64_t generation);
 /* A run that is not the partition's owner by the store lets an answer out; whether it may. */
 bool failover_admits(struct world *w, const struct run *run, uint32_t pid, uint64_t client);
-/* The owner does: not before it has written again what it has to. */
-void failover_answered(struct world *w, const struct run *run, const struct store_key *key,
-                       uint64_t client);
 /* Returns whether a node may still act by what a failover has lost. */
 bool failover_is_shaking(const struct world *w);
-/* Nothing is left to be written again. */
-bool failover_is_settled(struct world *w, char why[64]);
 
 /* ---- clients.c ---- */
 void clients_open(struct world *w);

@@ -6,6 +6,7 @@
 #include "inventory.pb-c.h"
 #include "node/entities/collections/entries.h"
 #include "node/entities/locks/locks.h"
+#include "node/entities/persist/check.h"
 #include "node/kinds/failures.h"
 #include "node/kinds/policy_record.h"
 #include "proto/unpack.h"
@@ -228,6 +229,12 @@ static void purged(struct entities *es, struct purge *p)
 {
     struct store_slot *slot = &p->slot;
     p->gone = slot->request.u.purge;
+    if (slot->request.error == 0 && !p->gone.fenced && p->gone.found)
+        check__confirmed(es, p->kind,
+                         &(struct store_row){.key = p->gone.key,
+                                             .epoch = p->gone.epoch,
+                                             .version = p->gone.was.version},
+                         true);
     failures_forget(es->kinds->failures, es->kinds->all[p->e->kind].name,
                     troupe_bytes(p->e->id, p->e->id_len));
     let_go(es, p->e);

@@ -91,7 +91,7 @@ void entries__tick(struct entities *es)
         if (own->look_s > node->clock_s)
             break;
         list_remove(&own->link);
-        tidy(es, own, own->unchecked ? 0 : node->clock_s - ENTRIES_RETAIN_S);
+        tidy(es, own, node->clock_s - ENTRIES_RETAIN_S);
     }
     caching__trim(es);
 }
@@ -161,7 +161,7 @@ struct troupe_bytes entries__seal(const struct entity *e, struct arena *arena, u
 {
     struct envelope parts = {.version = version, .window = window};
     if (entity__entries(e) != NULL)
-        parts.section = collections_section(entity__collections(e), whole, arena);
+        parts.section = collections_section(entity__collections(e), arena);
     if (whole || !e->absent) /* a handoff also moves the state of an entity that has no row */
         parts.index_set = indexing__set(e);
     return envelope_write(&parts, arena);
@@ -194,7 +194,6 @@ void entries__applied(struct entities *es, struct entity *e, const struct store_
         es->entries->figures.changes += saved.all[i].head - saved.all[i].base;
     collections_applied(&own->set, &saved, es->entries->clock_s);
     own->fresh_ns = 0;
-    own->unchecked = false;
     tidy(es, own, 0);
 }
 
@@ -205,9 +204,8 @@ enum gap_remedy entries__gap(struct entities *es, struct entity *e, const struct
     es->entries->figures.gaps++;
     if (own == NULL || !section_of_row(row->dedup, &refused))
         return GAP_RELOAD;
-    if (own->fresh_ns > es->self->timeline_ns)
-        return history__skip_lost(es, e, &refused, true) ? GAP_RESEND : GAP_DAMAGED;
-    bool resends = collections_rewind(&own->set, &refused) ||
-                   history__skip_lost(es, e, &refused, false) || system__rewrite(e, &refused);
-    return resends ? GAP_RESEND : GAP_RELOAD;
+    bool is_fresh = own->fresh_ns > es->self->timeline_ns;
+    if (history__skip_lost(es, e, &refused, is_fresh))
+        return GAP_RESEND;
+    return is_fresh ? GAP_DAMAGED : GAP_RELOAD;
 }

@@ -7,7 +7,7 @@
 #include "node/entities/entities_impl.h"
 
 enum {
-    ENTRIES_RETAIN_S = 60,          /* of a reachable store: applied changes stay for failovers */
+    ENTRIES_RETAIN_S = 60, /* of a reachable store: applied changes stay for reads in flight */
     ENTRIES_EARLY_BYTES = 16 << 10, /* pending changes from which an entity is saved at once */
     SYSTEM_KEY_BYTES_MAX = 40,
 };
@@ -24,11 +24,9 @@ struct entity_entries {
     uint64_t serial;        /* differs after the entity was loaded again */
     uint64_t fresh_ns;      /* the time of the load, until the first save; then 0 */
     bool staged;            /* created by the running callback */
-    bool unchecked; /* the store has failed over since the last save, so no change expires */
 
     /* See system.h. */
     bool system_wrote;    /* an owner has staged changes */
-    bool rewrites;        /* the next row replaces the system collections */
     bool has_new_history; /* see history__skip_lost */
     uint8_t read_key_len;
     uint8_t read_key[SYSTEM_KEY_BYTES_MAX]; /* while the entity is partial: the last key read */
@@ -103,8 +101,8 @@ struct entity_entries *entries__ensure(struct entities *es, struct entity *e);
 void entries__applied(struct entities *es, struct entity *e, const struct store_row *row);
 
 enum gap_remedy {
-    GAP_RESEND,  /* more changes are pending now: save again */
-    GAP_RELOAD,  /* neither memory nor store has the missing changes */
+    GAP_RESEND,  /* lost history records were given up: save again */
+    GAP_RELOAD,  /* the store has lost a commit */
     GAP_DAMAGED, /* the stored row does not match its own entries */
 };
 enum gap_remedy entries__gap(struct entities *es, struct entity *e, const struct store_row *row);

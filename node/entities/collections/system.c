@@ -54,26 +54,12 @@ void system__clear(struct entity *e, const struct system_owner *owner)
 
 /* ---- all owners ---- */
 
-/* Waits for the end of a transaction, since a rollback would bring the old collections back. */
-static void begin_rewrite(struct entity *e)
-{
-    struct entity_entries *own = entity__entries(e);
-    if (own == NULL || !own->rewrites || own->set.marks_n > 0 || e->undecided)
-        return;
-    own->rewrites = false;
-    for (const struct system_owner *const *o = system__owners; *o != NULL; o++) {
-        system__clear(e, *o);
-        (*o)->forget_entries(e);
-    }
-}
-
 int system__write(struct entities *es, struct entity *e)
 {
     int rc = 0;
     if (e->extra == NULL || e->tabled)
         return 0;
     history__record_volatile(es, e);
-    begin_rewrite(e);
     for (const struct system_owner *const *o = system__owners; *o != NULL && rc == 0; o++)
         rc = (*o)->is_unread(e) ? 0 : (*o)->write(es, e);
     struct entity_entries *own = entity__entries(e);
@@ -93,18 +79,4 @@ size_t system__unsaved_bytes(const struct entity *e)
     for (const struct system_owner *const *o = system__owners; *o != NULL; o++)
         bytes += (*o)->changed_bytes(e);
     return bytes;
-}
-
-bool system__rewrite(struct entity *e, const struct section *refused)
-{
-    bool builds_on_store = false;
-    size_t bytes = 0;
-    for (const struct section_collection *c = refused->all; c < refused->all + refused->n; c++)
-        builds_on_store |= collection_is_system(c->name, c->hidden) && c->base > 0;
-    for (const struct system_owner *const *o = system__owners; *o != NULL; o++)
-        bytes += (*o)->stored_bytes(e);
-    if (!builds_on_store || e->partial || bytes > SYSTEM_REWRITE_BYTES_MAX)
-        return false;
-    entity__entries(e)->rewrites = true;
-    return true;
 }

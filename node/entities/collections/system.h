@@ -8,16 +8,11 @@
  * An entity whose row announces such entries is *partial* until all of them are read, and runs
  * nothing meanwhile (WAIT_PLANS). It can be saved or moved, with its entries unchanged.
  *
- * If a failover loses more changes than the overlay has retained, the owners write everything
- * again, into new collections.
- *
  * The history (history/history.h) is a system collection too, but has no owner in memory. */
 #ifndef TROUPE_NODE_ENTITIES_COLLECTIONS_SYSTEM_H
 #define TROUPE_NODE_ENTITIES_COLLECTIONS_SYSTEM_H
 
 #include "node/entities/collections/entries.h"
-
-enum { SYSTEM_REWRITE_BYTES_MAX = 32 << 20 }; /* more is not written again after a failover */
 
 /* The owners are listed in system.c. Each function accepts an entity that has nothing of the owner.
  * Errors are TROUPE_ENOMEM, and for reading also TROUPE_EMALFORMED. */
@@ -37,10 +32,6 @@ struct system_owner {
     int (*write)(struct entities *es, struct entity *e);
     /* Returns about how many bytes `write` would write now. */
     size_t (*changed_bytes)(const struct entity *e);
-    /* Returns about how many bytes the owner has in entries. */
-    size_t (*stored_bytes)(const struct entity *e);
-    /* Notes that the collection is gone, so that `write` writes everything. */
-    void (*forget_entries)(struct entity *e);
 };
 
 /* ---- for owners ---- */
@@ -60,9 +51,6 @@ void system__clear(struct entity *e, const struct system_owner *owner);
 int system__write(struct entities *es, struct entity *e);
 /* Returns the size of all unsaved entries, including changes that owners have yet to write. */
 size_t system__unsaved_bytes(const struct entity *e);
-/* Makes the next row replace the system collections, because the store has lost changes of this
- * row's. Returns false if that cannot help. */
-bool system__rewrite(struct entity *e, const struct section *refused);
 
 /* Begins to read the entries that the row or image of a starting entity has announced, and sets
  * e->partial if there are any. The end of the read calls entity__resume. Returns 0 or an error of

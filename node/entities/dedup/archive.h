@@ -63,8 +63,6 @@ int archive_write(struct dedup *d, const struct archive_store *store);
 /* Frees an archive that has no chunk left, so that the window is persisted as a plain one. Returns
  * whether it did; the caller must then remove the stored chunks. */
 bool archive_close_if_empty(struct dedup *d);
-/* Notes that the stored chunks are gone, so that archive_write stores all of them. */
-void archive_unstore(struct dedup *d);
 /* Return about how many bytes archive_write would store now, and how many there are in all. Both
  * accept any window, and NULL. */
 size_t archive_changed_bytes(const struct dedup *d);

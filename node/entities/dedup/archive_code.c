@@ -94,19 +94,6 @@ bool archive_close_if_empty(struct dedup *d)
     return true;
 }
 
-void archive_unstore(struct dedup *d)
-{
-    struct archive *a = d->archive;
-    for (enum archive_class class = 0; a != NULL && class < ARCHIVE_CLASSES; class ++) {
-        struct chunk_queue *q = &a->queues[class];
-        q->stored_from = q->stored_to = first_number(a, class);
-        for (struct list *l = q->chunks.next; l != &q->chunks; l = l->next) {
-            archive__unmark(a, archive__chunk(l)); /* for the order */
-            archive__mark_changed(a, archive__chunk(l));
-        }
-    }
-}
-
 size_t archive_changed_bytes(const struct dedup *d)
 {
     const struct archive *a = d == NULL ? NULL : d->archive;

@@ -4,9 +4,9 @@
  *   header   u8 format = 1, u8 0, u16 clients, u32 replies, u64 floor, u64 newest sequence of all
  *   clients  { u64 client, u64 floor }
  *   replies  { u64 client, u64 sequence, u8 status, u8 flags, u16 0, u32 len, len bytes }
- * The second is written as one reply of such a block. It holds all entries, the joint commit in
- * place of its client, and the horizon as its sequence; the header's floor is the newest sequence.
- * Stored blocks may have further clients and replies of the first form beside it.
+ * The second is written as one reply of such a block. It holds all entries, and the horizon as its
+ * sequence; its client is ignored, and the header's floor is the newest sequence. Stored blocks may
+ * have further clients and replies of the first form beside it.
  *
  * A window with an archive (archive.h) has format 2. The header's floor is then the time of the
  * newest chunk, and the reply's u16 counts the chunks.
@@ -73,7 +73,6 @@ static void put_header(uint8_t *block, const struct dedup *d, size_t len)
     put(block + 8, d->newest, 8);
     put(block + 16, d->newest, 8);
     uint8_t *reply = block + HEADER_BYTES;
-    put(reply, d->joint, 8);
     put(reply + 8, d->horizon, 8);
     reply[17] = FLAG_ENTRIES;
     put(reply + 20, len, 4);
@@ -83,7 +82,7 @@ static void put_header(uint8_t *block, const struct dedup *d, size_t len)
 
 struct troupe_bytes dedup_write(const struct dedup *d, struct arena *arena)
 {
-    if (d == NULL || (d->n == 0 && d->horizon == 0 && d->joint == 0 && d->archive == NULL))
+    if (d == NULL || (d->n == 0 && d->horizon == 0 && d->archive == NULL))
         return troupe_bytes(NULL, 0);
     size_t most = HEADER_BYTES + REPLY_BYTES + (size_t)d->n * WINDOW_ENTRY_BYTES_MAX + d->bytes;
     uint8_t *block = arena_alloc(arena, most);
@@ -302,7 +301,6 @@ int dedup_parse(struct dedup **d, struct troupe_bytes bytes, const struct dedup_
         return rc;
     }
     set_horizon(&p, window_is_current(bytes) ? get(bytes.data + HEADER_BYTES + 8, 8) : floor);
-    p.d->joint = window_pack_joint(window_joint(bytes));
     p.d->steps_ms = time->steps_ms;
     dedup__expire(p.d, time);
     *d = p.d;

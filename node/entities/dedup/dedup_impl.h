@@ -44,7 +44,6 @@ struct dedup {
     uint64_t newest;         /* every sequence is <= newest, every floor <= newest + 1 */
     uint64_t horizon;        /* never above `newest`; 0: there is none */
     int64_t steps_ms;        /* dedup_time.steps_ms to which the entries' times are adjusted */
-    uint64_t joint;          /* see joint.h; packed by window_pack_joint */
     struct archive *archive; /* see archive.h; usually NULL */
     uint32_t n;              /* number of entries */
     uint32_t bytes;          /* estimated persisted size of the entries */

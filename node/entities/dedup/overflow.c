@@ -147,22 +147,9 @@ static size_t changed_bytes(const struct entity *e)
     return archive_changed_bytes(e->dedup);
 }
 
-static size_t stored_bytes(const struct entity *e)
-{
-    return archive_stored_bytes(e->dedup);
-}
-
-static void forget_entries(struct entity *e)
-{
-    if (e->dedup != NULL)
-        archive_unstore(e->dedup);
-}
-
 const struct system_owner overflow__owner = {.name = "\1keys",
                                              .is_unread = is_unread,
                                              .read = read_chunk,
                                              .finish = finish,
                                              .write = write_chunks,
-                                             .changed_bytes = changed_bytes,
-                                             .stored_bytes = stored_bytes,
-                                             .forget_entries = forget_entries};
+                                             .changed_bytes = changed_bytes};

@@ -32,8 +32,6 @@ bool dedup_trial__add(const struct troupe_ctx *ctx, struct troupe_bytes reply)
 
 void dedup_trial__end(struct entity *e, struct dedup *original)
 {
-    if (original != NULL && e->dedup != NULL) /* a save may have ended meanwhile */
-        original->joint = e->dedup->joint;
     dedup_free(e->dedup);
     e->dedup = original;
 }

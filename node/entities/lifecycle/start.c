@@ -2,13 +2,12 @@
 #include <stdio.h>
 
 #include "node/entities/collections/system.h"
-#include "node/entities/dedup/joint.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/results.h"
-#include "node/rescue/window.h"
+#include "storage/conflicts.h"
 
 enum { NEWER_TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */
 
@@ -80,7 +79,6 @@ static int read_entries(struct entities *es, struct entity *e, struct troupe_byt
 /* Reads the parts of a row that follow its window. An error has its reason in ctx->crash. */
 static int read_parts(struct troupe_ctx *ctx, const struct store_row *row)
 {
-    joint__stored(ctx->e, row);
     int rc = planning__read(ctx->es, ctx->e, row->plans);
     const char *part = rc != 0 ? "reminders and sends" : "collections";
     if (rc == 0)
@@ -140,6 +138,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
     e->warm = e->stale_wake = false;
     struct troupe_bytes saved = is_new ? troupe_bytes(NULL, 0) : row->state;
     e->version = e->saved = row == NULL ? 0 : row->version;
+    e->may_be_swept = row != NULL && store_may_sweep(row);
     versions__start(es, e, purged);
     if (row == NULL && e->purged)
         follow_purge(es, e);
@@ -207,8 +206,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
 }
 
 bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
-                   const Troupe__Peer__Entity *from, uint64_t used_ns, uint64_t dirty_ns,
-                   bool failed_over)
+                   const Troupe__Peer__Entity *from, uint64_t used_ns, uint64_t dirty_ns)
 {
     struct troupe_bytes id = troupe_bytes(from->id.data, from->id.len);
     struct entity *e = evict__is_full(es) ? NULL : entity__new(es, kind, hash, id);
@@ -224,17 +222,10 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
     e->transient = from->transient;
     e->purged = from->purged;
     e->saved = e->durable = from->saved;
+    e->may_be_swept = from->may_be_swept;
     e->used_ns = used_ns;
     e->dirty_ns = dirty_ns;
     struct troupe_bytes sealed = troupe_bytes(from->dedup.data, from->dedup.len), window;
-    bool unchecked =
-        (envelope_has_section(sealed) || window_joint(sealed).version != 0) &&
-        (failed_over || (es->self->timeline_ns != 0 && dirty_ns <= es->self->timeline_ns));
-    if (e->version > 0 && (unchecked || save__may_be_lost(es, dirty_ns, failed_over))) {
-        e->saved -= entity__is_clean(e); /* its giver does not know of the failover yet */
-        e->durable = e->version;
-        e->stale_wake = true;
-    }
     es->dirty_n += !entity__is_clean(e);
     context__open(&ctx, es, e, NULL);
     ctx.callable = false;
@@ -262,8 +253,6 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
         entity__remove(es, e);
         return false;
     }
-    if (e->durable > e->saved)
-        planning__unsave(e);
     set_active(es, e, saved.len);
     e->used_ns = used_ns;
     backlog__review(es, e);

@@ -6,6 +6,7 @@
 #include "node/entities/collections/entries_read.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/locks/locks_impl.h"
+#include "node/entities/persist/check.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tasks/tasks_impl.h"
@@ -161,10 +162,8 @@ void lock__queue_save(struct entities *es, struct entity *e)
 /* Does what had to wait for the transaction's outcome. */
 static void catch_up_store(struct entities *es, struct entity *e, unsigned after)
 {
-    if ((after & AFTER_LOCK_RESAVE) != 0) {
-        save__end_resave(es, e);
-        save__resave(es, e);
-    }
+    if ((after & AFTER_LOCK_FAILOVER) != 0)
+        entity__failed_over(es, e);
     if ((after & AFTER_LOCK_CHECK) != 0)
         save__check(es, e);
     if ((after & AFTER_LOCK_RECORD) != 0 && !entity__is_clean(e))

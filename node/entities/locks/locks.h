@@ -249,11 +249,10 @@ bool lock_expects_more(const struct entities *es, const struct entity_lock *lock
 /* Lets the entity's next message run, if the lock's `access` allows that. */
 void lock_offer(struct entities *es, const struct entity_lock *lock);
 /* Builds the row with the undecided change in the arena; row->data is the lock. Returns TROUPE_OK,
- * or the status of the failure with its reason in `why`. is_joint: the commit may have other rows.
+ * or the status of the failure with its reason in `why`.
  */
-enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, bool is_joint,
-                                 struct arena *arena, struct store_row *row, char *why,
-                                 size_t why_bytes);
+enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, struct arena *arena,
+                                 struct store_row *row, char *why, size_t why_bytes);
 /* Builds the row without the undecided changes, under a version above given_version. Returns false
  * if out of memory. */
 bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct arena *arena,

@@ -218,8 +218,7 @@ bool participant_has_safe_state(struct entities *es, const struct participant *p
     uint64_t needed = durable ? p->version : e->durable < p->version ? e->durable : p->version;
     if (needed <= e->saved)
         return true;
-    if ((e->durable < needed || e->late) && !e->undecided) {
-        e->late = false;
+    if (e->durable < needed && !e->undecided) {
         e->durable = e->version;
         save__enqueue(es, e);
     }

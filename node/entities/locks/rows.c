@@ -2,7 +2,6 @@
 #include <stdio.h>
 
 #include "common/base/section.h"
-#include "node/entities/dedup/joint.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/format/format.h"
 #include "node/entities/locks/locks_impl.h"
@@ -47,14 +46,13 @@ static enum troupe_status add_tables(struct entities *es, struct entity_lock *lo
                                                           : TROUPE_FAILED_PRECONDITION;
 }
 
-enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, bool is_joint,
-                                 struct arena *arena, struct store_row *row, char *why,
-                                 size_t why_bytes)
+enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, struct arena *arena,
+                                 struct store_row *row, char *why, size_t why_bytes)
 {
     struct entity *e = lock->e;
     const struct kind *k = &es->kinds->all[e->kind];
     INVARIANT(e->undecided && e->saving == 0 && lock->given_version == 0);
-    int rc = (is_joint ? save__capture_joint : save__capture)(es, e, arena, row, why, why_bytes);
+    int rc = save__capture(es, e, arena, row, why, why_bytes);
     if (rc != 0)
         return rc == TROUPE_ELIMIT || rc == TROUPE_ENOMEM ? TROUPE_RESOURCE_EXHAUSTED
                                                           : TROUPE_INTERNAL;
@@ -100,7 +98,7 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
                               .deleted = s->recorded.absent,
                               .plans = arena_copy(arena, s->recorded.plans),
                               .wake = s->recorded.wake,
-                              .joint = joint__of(e)};
+                              .base = entity__base(e)};
     row->wake.changed = true;
     if (!row->deleted)
         row->state = arena_copy(arena, s->state);
@@ -111,7 +109,7 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
     if (!own_key(lock, arena, row) || row->plans.data == NULL ||
         (!row->deleted && row->state.data == NULL) || (row->dedup.data == NULL && envelope.len > 0))
         return false;
-    if (k->map != 0) /* even for a saved state, whose commit a failover may have lost */
+    if (k->map != 0) /* even for a saved state, whose rows the transaction may have changed */
         tables_out__say(es, k, lock->e, arena, row);
     lock->gave_old_row = true;
     versions__lose(es, lock->pid, partition->kept, row->version);

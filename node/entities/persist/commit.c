@@ -18,15 +18,15 @@
 #include <string.h>
 
 #include "node/entities/collections/entries.h"
-#include "node/entities/dedup/joint.h"
 #include "node/entities/indexes/backfill.h"
+#include "node/entities/persist/check.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/results.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_out.h"
 #include "node/entities/trail/trail.h"
-#include "node/rescue/window.h"
+#include "storage/conflicts.h"
 
 /* The entity's row is no longer on its way: what is next for it. */
 static void settle(struct entities *es, struct entity *e)
@@ -46,7 +46,7 @@ static void settle(struct entities *es, struct entity *e)
     case ENTITY_STOPPING:
         if (!entity__is_clean(e)) {
             save__enqueue(es, e);
-            planning__hurry_joint_send(es, e);
+            planning__hurry_sends(es, e);
         } else if (e->phase == ENTITY_STOPPING) {
             entity__try_stop(es, e,
                              es->self->phase == RUNTIME_STOPPING ? TROUPE_STOP_SHUTDOWN
@@ -63,24 +63,31 @@ static void settle(struct entities *es, struct entity *e)
     INVARIANT(!"an entity that is saved is active, stopping, crashed or dropped");
 }
 
-static void row_applied(struct entities *es, struct store_row *row)
+static void row_written(struct entities *es, struct store_row *row)
 {
     struct entity *e = row->data;
     INVARIANT(e->saving == row->version);
+    if (row->version > row->base.version)
+        check__confirmed(es, e->kind, row, false);
+    e->stale_wake &= !row->wake.changed;
+    if (row->index_changed)
+        backfill__saved(es, e);
+    if (entity__entries(e) != NULL)
+        entries__applied(es, e, row);
     entity__mark_unwritten(es, e, false);
     bool alive = e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING;
     if (alive) {
         INVARIANT(e->version >= row->version && e->saved < row->version);
         e->saved = row->version;
+        e->rechecks = false;
+        e->may_be_swept = store_may_sweep(row);
         e->acked = e->acked_late;
         if (entity__is_clean(e)) {
             INVARIANT(es->dirty_n > 0);
             es->dirty_n--;
             e->dirty_ns = es->fx->now.mono_ns;
         }
-        joint__stored(e, row);
         trail__saved(es, e);
-        save__end_resave(es, e);
         locked__saved(es, e);
         e->unsure = false;
         gate__open(es, e);
@@ -97,25 +104,12 @@ static void row_applied(struct entities *es, struct store_row *row)
     settle(es, e);
 }
 
-/* Applies a row that the store has written whole. */
-static void row_written(struct entities *es, struct store_row *row)
-{
-    struct entity *e = row->data;
-    e->stale_wake &= !row->wake.changed;
-    if (row->index_changed)
-        backfill__saved(es, e);
-    if (entity__entries(e) != NULL)
-        entries__applied(es, e, row);
-    row_applied(es, row);
-}
-
 void save__committed(struct entities *es, struct entity *e, const struct store_row *committed)
 {
     struct store_row row = *committed;
     INVARIANT(e->saving == 0 && e->version == row.version && !e->stop_idle);
     entity__dequeue(e);
     e->saving = row.version;
-    e->late = false;
     row.data = e;
     if (row.tables != STORE_TABLES_NOTHING)
         rows_warning__update(e, NULL);
@@ -148,12 +142,18 @@ static void row_superseded(struct entities *es, struct store_row *row)
     row_lost(es, row);
 }
 
-/* The store lacks something that the row builds on: a joint commit (dedup/joint.h), or changes of a
- * collection (node/collections/README.md). Only the latter can be sent again. */
+/* The store lacks something that the row builds on: its base, or changes of a collection
+ * (node/collections/README.md). */
 static void row_has_gap(struct entities *es, const struct save_batch *b, struct store_row *row)
 {
     struct entity *e = row->data;
     e->unsure |= b->uncertain_n > b->done_n;
+    if (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) {
+        if (e->phase == ENTITY_CRASHED)
+            losses__reverted(es, &row->key);
+        row_lost(es, row);
+        return;
+    }
     switch (envelope_has_section(row->dedup) ? entries__gap(es, e, row) : GAP_RELOAD) {
     case GAP_RESEND:
         e->durable = e->version;
@@ -161,16 +161,8 @@ static void row_has_gap(struct entities *es, const struct save_batch *b, struct 
         settle(es, e);
         break;
     case GAP_RELOAD:
-        log_add(es->fx, RUNTIME_ERROR,
-                "the store has lost a transaction or entries of an entity; reverting to the stored "
-                "version",
-                "entity", entity__name(es, e), NULL);
-        if (e->phase != ENTITY_DROPPED)
-            view__reset(es, e);
-        losses__acked(e, e->version); /* the lost commit was acknowledged */
-        if (entity__plans(e) != NULL) /* the stored row may have plans that are due again */
-            UPCALL(es->fx->upcalls, must_wake, &row->key, es->fx->now.wall_ms);
-        row_lost(es, row);
+        e->saving = 0;
+        check__revert(es, e);
         break;
     case GAP_DAMAGED:
         e->saving = 0;
@@ -305,6 +297,8 @@ static void rows_applied(struct entities *es, struct save_batch *b)
         } else if (save->skipped > 0) {
             row_superseded(es, &rows[i]);
         } else {
+            if (rows[i].version > rows[i].base.version)
+                check__committed_after(es, b->oldest_ns);
             row_written(es, &rows[i]);
         }
     }
@@ -447,7 +441,6 @@ static void part_refused(struct entities *es, struct save_batch *b)
     es->commit_failures_n++;
     if (b->failures++ >= PART_REFUSED_MAX)
         b->retry_ns = es->fx->now.mono_ns + effects_backoff(es->fx, b->failures - PART_REFUSED_MAX);
-    save__go_on_without(es, b->rows[b->done_n].data);
     row_gives_way(es, b);
 }
 

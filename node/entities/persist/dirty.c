@@ -2,6 +2,8 @@
  * waits for, those whose change is old enough, and, oldest first, the others. */
 #include "node/entities/collections/system.h"
 #include "node/entities/indexes/indexing.h"
+#include "node/entities/plans/planning.h"
+#include "node/entities/tables/keeper.h"
 #include "node/entities/trail/trail.h"
 
 uint32_t dirty__low_ms(const struct entities *es)
@@ -19,11 +21,10 @@ void save__enqueue(struct entities *es, struct entity *e)
     e->waiting_ms = dirty__low_ms(es);
     if (e->locked)
         entity__enqueue(e, QUEUE_LOCKED, &es->locked.queue, false);
-    else if (e->durable > e->saved && !e->late)
+    else if (e->durable > e->saved)
         entity__enqueue(e, QUEUE_DURABLE, &es->durable_queue, false);
-    else if (e->late || e->phase != ENTITY_ACTIVE || e->stop_idle || e->slowed ||
-             indexing__is_unsaved(e) || es->self->phase == RUNTIME_STOPPING ||
-             system__unsaved_bytes(e) > ENTRIES_EARLY_BYTES)
+    else if (e->phase != ENTITY_ACTIVE || e->stop_idle || e->slowed || indexing__is_unsaved(e) ||
+             es->self->phase == RUNTIME_STOPPING || system__unsaved_bytes(e) > ENTRIES_EARLY_BYTES)
         entity__enqueue(e, QUEUE_DUE, &es->due_queue, false);
     else
         entity__enqueue(e, QUEUE_DIRTY, &es->kinds->all[e->kind].dirty, false);
@@ -58,6 +59,35 @@ void save__changed(struct entities *es, struct entity *e, bool durable)
         save__enqueue(es, e);
 }
 
+void save__touch(struct entities *es, struct entity *e)
+{
+    bool provisional = keeper__is_provisional(es, e);
+    save__changed(es, e, true);
+    if (provisional)
+        keeper__loosen(es, e);
+}
+
+/* A save that may apply entries needs a version of its own. Otherwise no base would show its loss.
+ */
+void save__check(struct entities *es, struct entity *e)
+{
+    if (e->phase != ENTITY_ACTIVE || e->io != IO_NONE || e->version == 0 ||
+        entity__postpones(e, AFTER_LOCK_CHECK))
+        return;
+    e->given = 0;
+    if (entity__is_clean(e) && entity__entries(e) != NULL) {
+        save__touch(es, e);
+    } else if (entity__is_clean(e)) {
+        e->saved--;
+        e->rechecks = true;
+        e->dirty_ns = es->fx->now.mono_ns;
+        es->dirty_n++;
+    }
+    planning__unsave(e);
+    e->durable = e->version;
+    save__enqueue(es, e);
+}
+
 void save__want_durable(struct entities *es, struct entity *e)
 {
     INVARIANT(!entity__is_clean(e));
@@ -78,7 +108,7 @@ void save__want_soon(struct entities *es, struct entity *e)
 void save__want_first(struct entities *es, struct entity *e)
 {
     INVARIANT(!entity__is_clean(e));
-    if (e->saving != 0 || (e->durable > e->saved && !e->late) || e->locked)
+    if (e->saving != 0 || e->durable > e->saved || e->locked)
         return;
     entity__enqueue(e, QUEUE_DUE, &es->due_queue, true);
 }

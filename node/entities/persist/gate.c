@@ -48,10 +48,6 @@ void save__output(struct entities *es, struct entity *e, struct message *m)
         let_out(es, e, m);
         return;
     }
-    if (e->late) { /* not any more: somebody waits */
-        e->late = false;
-        save__enqueue(es, e);
-    }
     message_gate(es->calls, m, &e->gate, e->durable);
 }
 

@@ -43,8 +43,6 @@ void locked__found(struct entities *es, struct entity *e, const char *by)
                 "an entity cannot be saved: another database session has locked its row", "entity",
                 entity__name(es, e), "locked_by", es->locked.by, NULL);
     }
-    if (e->locked)
-        save__go_on_without(es, e);
     if (es->locked.n == 0) { /* the second look is not at once */
         es->locked.retry_ns = es->fx->now.mono_ns + LOCKED_RETRY_MS * NS_PER_MS;
         es->locked.since_ns = es->fx->now.mono_ns;

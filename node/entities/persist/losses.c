@@ -1,5 +1,5 @@
-/* Reports acknowledged changes that this node discards unsaved: in the log, in a metric and in the
- * status. Every state is discarded by entity__forget_state, which calls losses__add.
+/* Reports acknowledged changes that are lost: in the log, in a metric and in the status. Either the
+ * node discards them unsaved, in entity__forget_state, or the store has lost their commit.
  *
  * The report errs towards a loss. A save in flight may still write the change. */
 #include <stdio.h>
@@ -32,6 +32,20 @@ void losses__add(struct entities *es, const struct entity *e, enum troupe_stop_r
                                       : "the node lost ownership, or the store refused the row");
 }
 
+/* One check can find many names, so a full line does not wait for the interval. */
+void losses__reverted(struct entities *es, const struct store_key *key)
+{
+    bool fits = strlen(es->losses.names) + key->kind.len + key->id.len + 2 < LOSS_NAMES_BYTES;
+    if (!fits && (es->fx->log.taken || es->fx->log.n < LOGS_MAX / 2)) {
+        es->losses.next_log_ns = 0;
+        losses__report(es);
+    }
+    snprintf(es->name, sizeof es->name, "%.*s/%.*s", (int)key->kind.len,
+             (const char *)key->kind.data, (int)key->id.len, (const char *)key->id.data);
+    es->losses.reverted_n++;
+    count(es, 1, es->name, "the database has lost commits");
+}
+
 static bool may_log(const struct entities *es)
 {
     if (!es->fx->log.taken && es->fx->log.n >= LOGS_MAX) /* the line would be dropped */
@@ -49,7 +63,8 @@ void losses__report(struct entities *es)
               "crash recovery could not save them");
     if (l->unlogged_n == 0 || !may_log(es))
         return;
-    log_add(es->fx, RUNTIME_ERROR, "acknowledged changes were discarded unsaved and may be lost",
+    log_add(es->fx, RUNTIME_ERROR,
+            "acknowledged changes may be lost: discarded unsaved, or missing from the database",
             "entities", log_number(entities, l->unlogged_n), "why", l->unlogged_why, "not_listed",
             log_number(unnamed, l->unlogged_n - l->named_n), "which", l->names, NULL);
     l->unlogged_n = l->named_n = 0;

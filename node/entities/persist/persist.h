@@ -82,6 +82,12 @@ void view__output(struct entities *es, struct entity *e, struct letter *view);
 /* Records a change: increments the version and queues the entity for a save. durable: outputs must
  * wait for the commit. A change that the trail cannot take also becomes durable. */
 void save__changed(struct entities *es, struct entity *e, bool durable);
+/* Records a durable change that no callback has made. An absent entity stays absent, and a
+ * provisional one stays provisional. */
+void save__touch(struct entities *es, struct entity *e);
+/* Saves the entity even if it is clean, so that the store checks its base, its keeper
+ * (storage/conflicts.h) and its collections (storage/store_entries.h). Outputs wait for that. */
+void save__check(struct entities *es, struct entity *e);
 /* Closes the gate until the version in memory is committed. The entity must be dirty. */
 void save__want_durable(struct entities *es, struct entity *e);
 /* Closes the gate until the version in memory is as safe as `ack` requires. */
@@ -134,9 +140,6 @@ void save__close(struct entities *es);
  * too large. */
 int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
                   char *why, size_t why_bytes);
-/* Does the same for a joint commit (dedup/joint.h). */
-int save__capture_joint(struct entities *es, struct entity *e, struct arena *arena,
-                        struct store_row *row, char *why, size_t why_bytes);
 /* Resends failed batches whose backoff has ended, and sends due entities in new batches. */
 void save__flush(struct entities *es);
 uint64_t save__next_ns(const struct entities *es);
@@ -180,24 +183,6 @@ static inline void entity__mark_unwritten(struct entities *es, struct entity *e,
 }
 /* Returns whether it is time to retry the saves of locked rows. */
 bool locked__is_due(const struct entities *es);
-
-/* ---- resave.c: saving again after a failover of the store ---- */
-
-/* Returns whether the last failover may have lost a commit made at committed_ns. failed_over: there
- * was a failover that the committing node did not know of. */
-bool save__may_be_lost(const struct entities *es, uint64_t committed_ns, bool failed_over);
-/* Saves the entity again, as its row may have gone back in time. */
-void save__resave(struct entities *es, struct entity *e);
-/* Clears e->resave, so that the node no longer waits for this entity before it serves. */
-void save__end_resave(struct entities *es, struct entity *e);
-/* Saves the entity again, so that the store checks its keeper (storage/conflicts.h), its
- * collections (storage/store_entries.h) and its last joint commit. Replies wait for that save. */
-void save__check(struct entities *es, struct entity *e);
-/* Lets the node resume without the resave of an entity whose row cannot be written now. After a
- * failover or restore, the node normally answers no call until all resaves are done. The entity's
- * new outputs wait in its gate. Unsent replies from before the failover become UNKNOWN in all
- * partitions, because any of them may depend on the entity's lost changes. */
-void save__go_on_without(struct entities *es, struct entity *e);
 
 /* ---- run/state_version.c: the format version of saved states ---- */
 

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 
 #include "node/entities/collections/entries.h"
-#include "node/entities/dedup/joint.h"
 #include "node/entities/format/format.h"
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/persist/deletion.h"
@@ -68,7 +67,7 @@ static int make_row(struct entities *es, struct entity *e, struct arena *arena,
         .stored = e->saved > 0,
         .index_changed = indexing__must_write(k, e),
         .deleted = e->tombstone || e->absent, /* it may have plans to be seen to all the same */
-        .joint = joint__of(e),
+        .base = entity__base(e),
     };
     int rc = row->deleted ? 0 : context__capture(es, e, arena, &row->state, why, why_bytes);
     if (rc != 0)
@@ -85,8 +84,8 @@ static int make_row(struct entities *es, struct entity *e, struct arena *arena,
     return 0;
 }
 
-static int capture(struct entities *es, struct entity *e, struct arena *arena,
-                   struct store_row *row, char *why, size_t why_bytes)
+int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
+                  char *why, size_t why_bytes)
 {
     int rc = make_row(es, e, arena, row, why, why_bytes);
     if (rc != 0)
@@ -97,30 +96,6 @@ static int capture(struct entities *es, struct entity *e, struct arena *arena,
         limit__saved(es, e, row->state.len);
     }
     return 0;
-}
-
-/* The row of a joint commit builds on the previous one, and names itself in its window. The entity
- * learns of the new one only with the commit. */
-int save__capture_joint(struct entities *es, struct entity *e, struct arena *arena,
-                        struct store_row *row, char *why, size_t why_bytes)
-{
-    struct store_joint previous = joint__of(e);
-    if (!joint__set(es, e, (struct store_joint){.version = e->version})) {
-        *row = (struct store_row){.data = e};
-        snprintf(why, why_bytes, "the node is out of memory");
-        return TROUPE_ENOMEM;
-    }
-    int rc = capture(es, e, arena, row, why, why_bytes);
-    row->joint = previous;
-    (void)joint__set(es, e, previous);
-    return rc;
-}
-
-int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
-                  char *why, size_t why_bytes)
-{
-    return planning__has_joint_send(e) ? save__capture_joint(es, e, arena, row, why, why_bytes)
-                                       : capture(es, e, arena, row, why, why_bytes);
 }
 
 /* The next entity to persist, taken out of its queue; NULL when there is none. */
@@ -168,7 +143,6 @@ static void save_fill(struct entities *es, struct save_batch *b)
         if (save__is_at_risk(e) && e->dirty_ns < b->risk_ns)
             b->risk_ns = e->dirty_ns;
         e->saving = e->version;
-        e->late = false;
         b->oldest_ns = e->dirty_ns < b->oldest_ns ? e->dirty_ns : b->oldest_ns;
         b->rows_n++;
         bytes += row->state.len + row->dedup.len + row->plans.len;
@@ -179,38 +153,10 @@ static void save_fill(struct entities *es, struct save_batch *b)
 
 /* ---- sending ---- */
 
-/* The store may have failed over since the rows were made, and what it was told of plans and
- * indexes before may be gone: it is told again. */
-static void tell_all(const struct entities *es, struct save_batch *b)
-{
-    for (uint32_t i = b->done_n; i < b->rows_n; i++) {
-        const struct entity *e = b->rows[i].data;
-        b->rows[i].wake.changed = true;
-        b->rows[i].index_changed |= es->kinds->all[e->kind].is_indexed;
-    }
-}
-
-/* Returns whether a row leaves out its wake row, its index rows or its table rows, which an earlier
- * commit wrote. A failover that the node has not noticed yet may have lost that commit. */
-static bool builds_on_commits(const struct entities *es, const struct save_batch *b)
-{
-    for (uint32_t i = b->done_n; i < b->done_n + b->part_n; i++) {
-        const struct store_row *row = &b->rows[i];
-        const struct entity *e = row->data;
-        if ((!row->wake.changed && entity__plans(e) != NULL) ||
-            (!row->index_changed && entity__index(e) != NULL) ||
-            (row->tables == STORE_TABLES_NOTHING && es->kinds->all[e->kind].map != 0))
-            return true;
-    }
-    return false;
-}
-
 /* `again`: the rows were made for an earlier request. */
 static void send(struct entities *es, struct save_batch *b, bool again)
 {
     INVARIANT(b->used && !b->out && b->part_n > 0 && b->done_n + b->part_n <= b->rows_n);
-    if (again)
-        tell_all(es, b);
     tables_out__fill(es, b, again);
     store_sort_rows(b->rows + b->done_n, b->part_n);
     arena_reset(&b->outputs);
@@ -221,7 +167,6 @@ static void send(struct entities *es, struct save_batch *b, bool again)
         .rows = b->rows + b->done_n,
         .rows_n = b->part_n,
         .around = b->around,
-        .server_limit = builds_on_commits(es, b) ? es->self->server + 1 : 0,
     };
     b->out = true;
     b->sent_ns = es->fx->now.mono_ns;
@@ -288,10 +233,15 @@ static void begin_flight(struct entities *es, struct save_batch *b, bool around)
     send(es, b, false);
 }
 
+static bool is_paused(const struct entities *es)
+{
+    return map_fit__is_awaited(es) || entities_are_checking(es);
+}
+
 void save__flush(struct entities *es)
 {
     map_fit__tick(es);
-    if (map_fit__is_awaited(es))
+    if (is_paused(es))
         return;
     for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {
         struct save_batch *b = &es->saves[i];
@@ -323,7 +273,7 @@ static uint64_t next_flight_ns(const struct entities *es)
 
 uint64_t save__next_ns(const struct entities *es)
 {
-    if (map_fit__is_awaited(es))
+    if (is_paused(es))
         return UINT64_MAX;
     uint64_t next = next_flight_ns(es);
     for (uint32_t i = 0; i < es->self->config.saves_in_flight_max; i++) {

@@ -136,7 +136,8 @@ void plans_move_to_row(struct plans *p)
     p->in_entries = false;
 }
 
-void plans_forget_entries(struct plans *p)
+/* Notes that all entries are gone, so that they are written again. */
+static void forget_entries(struct plans *p)
 {
     p->removals_n = 0;
     p->lost_removals = false;
@@ -236,7 +237,7 @@ static int write_removals(struct plans *p, const struct plans_sink *sink)
 {
     if (p->lost_removals) {
         sink->clear(sink->data);
-        plans_forget_entries(p);
+        forget_entries(p);
     }
     for (; p->removals_n > 0; p->removals_n--) {
         int rc = write_removal(&p->removals[p->removals_n - 1], sink);

@@ -36,8 +36,6 @@ struct plans_sink {
 void plans_move_to_entries(struct plans *p);
 /* Stores the plans in the row from now on. There may be no mark. */
 void plans_move_to_row(struct plans *p);
-/* Notes that all entries are gone, so that they are written again. */
-void plans_forget_entries(struct plans *p);
 /* Brings the entries up to date. Returns 0, or TROUPE_ENOMEM; the next call then writes the rest.
  */
 int plans_write_entries(struct plans *p, const struct plans_sink *sink);

@@ -134,11 +134,10 @@ struct plans {
     uint64_t saved, unsaved_version; /* the last known; the lowest that `unsaved` waits for */
 
     /* Receipts. */
-    struct treap receipts;                         /* by sender */
-    struct treap open_receipts, settled_receipts;  /* by age */
-    struct list joint_receipts, rejected_receipts; /* oldest first */
+    struct treap receipts;                             /* by sender */
+    struct treap open_receipts, settled_receipts;      /* by age */
+    struct list lingering_receipts, rejected_receipts; /* oldest first */
     uint64_t receipts_from; /* receipts up to this sequence number may have expired */
-    uint64_t joint_version; /* of the entity, with the last joint send executed. Not saved */
 
     /* The changes of the running callback, and of transactions: see changes.c. */
     struct list fresh, gone;

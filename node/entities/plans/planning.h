@@ -95,16 +95,12 @@ struct stray *planning__stray(struct entities *es, uint32_t pid);
  * made afterwards. Returns 0 or TROUPE_ENOMEM. */
 int planning__write(struct entities *es, struct entity *e, struct arena *arena,
                     struct store_row *row);
-/* Returns whether the next save makes, executes or finishes a *joint send*: one whose sender has
- * had a joint commit. That save counts as a joint commit too (node/transactions/README.md). */
-bool planning__has_joint_send(const struct entity *e);
-/* Makes such a save due now. Until it is done, a failover could undo the send on one side only. */
-void planning__hurry_joint_send(struct entities *es, struct entity *e);
-/* Prepares for a store that has lost commits. The next save writes the wake row. After a joint
- * commit, repeats the sends whose end is not saved, and keeps the receipts of recent sends. */
+/* Makes a save due now if it would record the end of a send. Until then, a failover that the sender
+ * does not notice could undo the send for its receiver alone (node/entities/README.md). */
+void planning__hurry_sends(struct entities *es, struct entity *e);
+/* Prepares for a store that may have lost commits of other entities. Repeats the sends whose end is
+ * not saved, and keeps the receipts of recent sends. The next save writes the wake row. */
 void planning__failed_over(struct entities *es, struct entity *e);
-/* Makes all sends wait until this version is saved. */
-void planning__hold_sends(struct entity *e, uint64_t version);
 /* Makes all sends wait until the current version is saved, as earlier commits may be lost. */
 void planning__unsave(struct entity *e);
 /* Clears e->woken once no plan is due, so that an entity loaded only for its plans can stop. */

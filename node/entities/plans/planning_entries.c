@@ -81,23 +81,9 @@ static size_t changed_bytes(const struct entity *e)
     return p->changed_bytes + (p->in_entries ? 0 : plans_stored_bytes(p));
 }
 
-static size_t stored_bytes(const struct entity *e)
-{
-    const struct plans *p = entity__plans(e);
-    return p == NULL || !p->in_entries ? 0 : plans_stored_bytes(p);
-}
-
-static void forget_entries(struct entity *e)
-{
-    if (entity__plans(e) != NULL)
-        plans_forget_entries(entity__plans(e));
-}
-
 const struct system_owner planning__owner = {.name = "\1plans",
                                              .is_unread = is_unread,
                                              .read = read_entry,
                                              .finish = finish,
                                              .write = write_changes,
-                                             .changed_bytes = changed_bytes,
-                                             .stored_bytes = stored_bytes,
-                                             .forget_entries = forget_entries};
+                                             .changed_bytes = changed_bytes};

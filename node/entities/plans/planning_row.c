@@ -2,7 +2,6 @@
  * gone with its memory. See planning.h. */
 #include <stdlib.h>
 
-#include "node/entities/dedup/joint.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tasks/tasks_impl.h"
@@ -40,16 +39,10 @@ static bool has_unsaved_sends(const struct plans *p, uint64_t saved)
     return p->sends_version > saved && (p->sends_n > 0 || !list_is_empty(&p->settled));
 }
 
-bool planning__has_joint_send(const struct entity *e)
+void planning__hurry_sends(struct entities *es, struct entity *e)
 {
     const struct plans *p = entity__plans(e);
-    return p != NULL && (p->joint_version > e->saved ||
-                         (joint__of(e).version != 0 && has_unsaved_sends(p, e->saved)));
-}
-
-void planning__hurry_joint_send(struct entities *es, struct entity *e)
-{
-    if (e->queue == QUEUE_DIRTY && planning__has_joint_send(e))
+    if (e->queue == QUEUE_DIRTY && p != NULL && has_unsaved_sends(p, e->saved))
         save__want_soon(es, e);
 }
 
@@ -59,25 +52,20 @@ void planning__failed_over(struct entities *es, struct entity *e)
     if (p == NULL)
         return;
     e->extra->planning->sure = false;
-    if (e->partial || joint__of(e).version == 0)
+    if (e->partial)
         return;
     plans_prolong_receipts(p, es->fx->now.wall_ms);
-    if (plans_reopen_sends(p))
-        save__changed(es, e, true);
+    if (plans_reopen_sends(p)) /* the save in flight lacks them */
+        save__changed(es, e, e->saving != 0);
 }
 
-void planning__hold_sends(struct entity *e, uint64_t version)
+void planning__unsave(struct entity *e)
 {
     struct plans *p = entity__plans(e);
     if (p == NULL)
         return;
     e->extra->planning->sure = false;
-    plans_hold_all_sends(p, version);
-}
-
-void planning__unsave(struct entity *e)
-{
-    planning__hold_sends(e, e->version);
+    plans_hold_all_sends(p, e->version);
 }
 
 /* ---- in memory, and leaving it ---- */

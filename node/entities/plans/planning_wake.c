@@ -3,7 +3,6 @@
  */
 #include <stdlib.h>
 
-#include "node/entities/dedup/joint.h"
 #include "node/entities/history/history.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/plans/backlog.h"
@@ -130,7 +129,7 @@ void planning__saved(struct entities *es, struct entity *e)
     tasks__saved(e);
     if (e->phase != ENTITY_ACTIVE || e->undecided || e->partial) /* their end wakes the entity */
         return;
-    plans_release_receipts(g->plans, joint__of(e).version);
+    plans_release_receipts(g->plans, e->saved);
     sending__settle(es, e);
     sending__flush(es, e);
     planning__rest(es, e);

@@ -12,9 +12,18 @@
 static void init(struct plans *p)
 {
     *p = (struct plans){.limits = {1, UINT32_MAX, UINT32_MAX}};
-    struct list *lists[] = {&p->cancelling,     &p->uncommitted,       &p->blocked, &p->settled,
-                            &p->ready,          &p->unsaved,           &p->flights, &p->silent,
-                            &p->joint_receipts, &p->rejected_receipts, &p->fresh,   &p->gone,
+    struct list *lists[] = {&p->cancelling,
+                            &p->uncommitted,
+                            &p->blocked,
+                            &p->settled,
+                            &p->ready,
+                            &p->unsaved,
+                            &p->flights,
+                            &p->silent,
+                            &p->lingering_receipts,
+                            &p->rejected_receipts,
+                            &p->fresh,
+                            &p->gone,
                             &p->changed};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
         list_init(lists[i]);

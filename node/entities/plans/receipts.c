@@ -26,7 +26,7 @@ void plans__receipt_changed(struct plans *p, struct plan_receipt *r)
         treap_remove(r->ages, &r->by_age);
     r->ages = ages;
     treap_set(ages, &r->by_age, r->at_s, r->plan.serial);
-    set_listed(&p->joint_receipts, &r->joint, r->until_version != 0);
+    set_listed(&p->lingering_receipts, &r->lingering, r->until_version != 0);
     set_listed(&p->rejected_receipts, &r->rejected, r->rejection != NULL);
     plans__count(p, &r->plan, r->rejection_len, 0);
 }
@@ -37,7 +37,7 @@ void plans__unlink_receipt(struct plans *p, struct plan_receipt *r)
     p->receipts_n--;
     treap_remove(&p->receipts, &r->by_sender);
     treap_remove(r->ages, &r->by_age);
-    list_remove(&r->joint);
+    list_remove(&r->lingering);
     list_remove(&r->rejected);
     plans__uncount(p, &r->plan);
 }
@@ -48,7 +48,7 @@ struct plan_receipt *plans__new_receipt(struct plans *p, uint64_t sender)
     if (r == NULL)
         return NULL;
     r->sender = sender;
-    list_init(&r->joint);
+    list_init(&r->lingering);
     list_init(&r->rejected);
     plans__add(p, &r->plan, PLAN_RECEIPT, false);
     return r;
@@ -202,32 +202,31 @@ static void settle(struct plans *p, struct plan_receipt *r, uint64_t until_versi
     r->settled = true;
     r->at_s = (uint32_t)(now_ms / 1000);
     r->until_version = until_version;
-    list_remove(&r->joint); /* the list stays in order of until_version */
+    list_remove(&r->lingering); /* the list stays in order of until_version */
     plans__receipt_changed(p, r);
 }
 
-void plans_settle(struct plans *p, uint64_t sender, uint64_t sequence, bool again, uint64_t now_ms)
+void plans_settle(struct plans *p, const struct send_origin *from, uint64_t version,
+                  uint64_t now_ms)
 {
-    struct plan_receipt *r = find(p, sender, sequence);
-    if (r != NULL && again)
-        settle(p, r, r->until_version, now_ms);
-    else if (r != NULL)
+    struct plan_receipt *r = find(p, from->sender, from->sequence);
+    if (r != NULL)
+        settle(p, r, from->again || r->predates_failover ? 0 : version, now_ms);
+}
+
+void plans_drop_receipt(struct plans *p, uint64_t sender)
+{
+    struct plan_receipt *r = plans_find_receipt(p, sender);
+    if (r != NULL)
         plans__discard(p, &r->plan);
 }
 
-void plans_settle_joint(struct plans *p, uint64_t sender, uint64_t sequence, uint64_t version,
-                        uint64_t now_ms)
+void plans_release_receipts(struct plans *p, uint64_t saved)
 {
-    struct plan_receipt *r = find(p, sender, sequence);
-    if (r != NULL)
-        settle(p, r, r->predates_failover ? 0 : version, now_ms);
-}
-
-void plans_release_receipts(struct plans *p, uint64_t joint_version)
-{
-    while (!list_is_empty(&p->joint_receipts)) {
-        struct plan_receipt *r = LIST_ENTRY(p->joint_receipts.next, struct plan_receipt, joint);
-        if (r->until_version > joint_version)
+    while (!list_is_empty(&p->lingering_receipts)) {
+        struct plan_receipt *r =
+            LIST_ENTRY(p->lingering_receipts.next, struct plan_receipt, lingering);
+        if (r->until_version > saved)
             return;
         plans__discard(p, &r->plan);
     }

@@ -4,10 +4,10 @@
  * in order, and none runs after a refusal until the sender has saved that. So all earlier sends
  * that the sender may still ask about have succeeded.
  *
- * A receipt goes when its sender says that it will not ask again. One that was sent twice is kept a
- * little longer, for the other message may be on its way still. A sender may also go without a word
- * (its node dies), so receipts end with time; then a question that comes later still has no answer,
- * and `receipts_from` knows that. For joint sends, see plans_settle_joint. */
+ * A receipt goes with the next commit after its sender says that it will not ask again. One that
+ * was sent twice is kept a little longer, for the other message may be on its way still. A sender
+ * may also go without a word (its node dies), so receipts end with time; then a question that comes
+ * later still has no answer, and `receipts_from` knows that. */
 #ifndef TROUPE_NODE_ENTITIES_PLANS_RECEIPTS_H
 #define TROUPE_NODE_ENTITIES_PLANS_RECEIPTS_H
 
@@ -30,9 +30,9 @@ struct plan_receipt {
     struct plan plan;
     struct treap_node by_sender, by_age; /* by_age is in `ages` */
     struct treap *ages;
-    struct list joint, rejected; /* in plans.joint_receipts and plans.rejected_receipts */
+    struct list lingering, rejected; /* in plans.lingering_receipts and plans.rejected_receipts */
     uint64_t sender, sequence;
-    uint64_t until_version; /* see plans_settle_joint; or 0. Not saved */
+    uint64_t until_version; /* see plans_settle; or 0. Not saved */
     /* The error of a rejected send, as error_store writes it; heap-allocated. If the reply is lost,
      * the sender asks again and must get the same message, code and data. */
     uint8_t *rejection;
@@ -73,16 +73,16 @@ void plans_note_rejection(struct plans *p, uint64_t sender, uint64_t sequence,
 /* Returns the error for a receipt with that status. It is valid until the receipts change. */
 struct rpc_error plans_rejection(struct plans *p, uint64_t sender, uint64_t sequence,
                                  enum troupe_status status);
-/* Drops the receipt of a send that its sender will not retry. With `again` (this or an earlier send
- * was sent more than once), keeps the receipt for another RECEIPT_SETTLED_S. */
-void plans_settle(struct plans *p, uint64_t sender, uint64_t sequence, bool again, uint64_t now_ms);
-/* Settles the receipt of a joint send, which its sender repeats if the store loses the sender's
- * last commit. The receipt stays until the entity has a joint commit of at least `version`: a store
- * that loses the sender's commit loses that later one too, and the entity is reloaded. */
-void plans_settle_joint(struct plans *p, uint64_t sender, uint64_t sequence, uint64_t version,
-                        uint64_t now_ms);
-/* Drops the receipts that have waited for a joint commit of this version. */
-void plans_release_receipts(struct plans *p, uint64_t joint_version);
+/* Settles the receipt of a send whose sender has saved its end. The sender repeats the send only if
+ * the store loses that commit. So the receipt stays until this entity has saved `version`, a later
+ * commit, which would be lost too. With from->again (this or an earlier send was sent more than
+ * once), it stays for another RECEIPT_SETTLED_S instead. */
+void plans_settle(struct plans *p, const struct send_origin *from, uint64_t version,
+                  uint64_t now_ms);
+/* Drops the settled receipts that have waited for the commit of this version. */
+void plans_release_receipts(struct plans *p, uint64_t saved);
+/* Drops the sender's receipt, if there is one. */
+void plans_drop_receipt(struct plans *p, uint64_t sender);
 /* After a failover, makes all receipts last for RECEIPT_SETTLED_S from now or from their settling.
  */
 void plans_prolong_receipts(struct plans *p, uint64_t now_ms);

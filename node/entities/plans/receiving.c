@@ -1,6 +1,5 @@
 /* Durable sends come to their receiver, which executes each once: see planning.h. */
 #include "node/entities/plans/planning.h"
-#include "node/entities/tables/keeper.h"
 
 struct send_origin receiving__origin(const struct message *m)
 {
@@ -42,8 +41,28 @@ static void ask_to_settle(const struct troupe_ctx *ctx, const struct plans *p, u
         letter_of(m)->crowded = true;
 }
 
+/* Returns whether the entity's last commit is one that the check after a failover has found. */
+static bool was_checked(const struct entities *es, const struct entity *e)
+{
+    return entity__is_clean(e) && e->dirty_ns != 0 && e->dirty_ns <= es->self->timeline_ns;
+}
+
+/* Around a failover, one of the two nodes may still use the old server, or the send may be from a
+ * commit that is lost. Timeline 0 is unknown. */
+static bool crosses_failover(const struct entities *es, const struct message *m)
+{
+    uint64_t timeline = m->type == MESSAGE_REQUEST
+                            ? m->request->rpc->calls[m->index].timeline
+                            : ((const struct letter *)(const void *)m)->timeline;
+    return timeline != es->self->timeline && timeline != 0 && es->self->timeline != 0;
+}
+
 bool receiving__knows(struct troupe_ctx *ctx)
 {
+    if (crosses_failover(ctx->es, ctx->m)) {
+        context__decline(ctx, TROUPE_UNAVAILABLE, "the database is failing over: retry later");
+        return true;
+    }
     struct plans *p = planning__on_clock(ctx->es, entity__plans(ctx->e));
     struct send_origin from = receiving__origin(ctx->m);
     uint8_t status = 0;
@@ -56,7 +75,7 @@ bool receiving__knows(struct troupe_ctx *ctx)
         ctx->status = (enum troupe_status)status;
         if (status != TROUPE_OK)
             context__fail_with(ctx, plans_rejection(p, from.sender, from.sequence, ctx->status));
-        if (ctx->m->is_joint) /* a failover that this node has not seen may have lost the receipt */
+        if (!was_checked(ctx->es, ctx->e)) /* an unnoticed failover may have lost the receipt */
             save__check(ctx->es, ctx->e);
         ask_to_settle(ctx, p, from.sequence);
         break;
@@ -80,17 +99,18 @@ bool receiving__has_answer(const struct entities *es, struct plans *p, const str
     struct send_origin from = receiving__origin(m);
     uint8_t status;
     uint64_t above;
-    return plans_look(planning__on_clock(es, p), &from, es->self->config.backlog.receipts_max,
+    return crosses_failover(es, m) ||
+           plans_look(planning__on_clock(es, p), &from, es->self->config.backlog.receipts_max,
                       es->fx->now.wall_ms, &status, &above) != PLANS_NEW;
 }
 
 /* Returns whether a send that has saved nothing needs a receipt. A late copy would find another
- * state, and could take effect. A joint send can be repeated after any failover. */
+ * state, and could take effect. */
 static bool needs_own_version(const struct troupe_ctx *ctx, int outcome)
 {
     const struct message *m = ctx->m;
     if ((ctx->kind->def->methods[m->method].flags & TROUPE_METHOD_READ) != 0 ||
-        (outcome == TROUPE_TRANSIENT && ctx->status == TROUPE_OK && !m->is_joint))
+        (outcome == TROUPE_TRANSIENT && ctx->status == TROUPE_OK))
         return false;
     return !receiving__has_answer(ctx->es, entity__plans(ctx->e), m);
 }
@@ -114,8 +134,6 @@ static bool note(struct troupe_ctx *ctx)
     }
     if (status != TROUPE_OK)
         plans_note_rejection(p, from.sender, from.sequence, context__error(ctx));
-    if (ctx->m->is_joint)
-        p->joint_version = ctx->e->version + 1;
     ask_to_settle(ctx, p, from.sequence);
     return true;
 }
@@ -123,15 +141,6 @@ static bool note(struct troupe_ctx *ctx)
 void receiving__note(struct troupe_ctx *ctx)
 {
     note(ctx);
-}
-
-/* An absent entity stays absent, and a provisional one stays provisional. */
-static void save_receipts(struct entities *es, struct entity *e)
-{
-    bool provisional = keeper__is_provisional(es, e);
-    save__changed(es, e, true);
-    if (provisional)
-        keeper__loosen(es, e);
 }
 
 void receiving__note_unchanged(struct troupe_ctx *ctx, int outcome)
@@ -143,22 +152,16 @@ void receiving__note_unchanged(struct troupe_ctx *ctx, int outcome)
             ctx->status = TROUPE_RESOURCE_EXHAUSTED; /* the sender retries */
         return;
     }
-    save_receipts(ctx->es, ctx->e);
+    save__touch(ctx->es, ctx->e);
 }
 
 void receiving__settled(struct entities *es, struct entity *e, const struct letter *l)
 {
     struct plans *p = entity__plans(e);
-    uint64_t now_ms = es->fx->now.wall_ms;
+    const struct send_origin from = receiving__origin(&l->m);
     if (p == NULL)
         return;
-    if (!l->m.is_joint || l->again) {
-        plans_settle(p, l->caller_hash, l->call_id, l->again, now_ms);
-        return;
-    }
-    plans_settle_joint(p, l->caller_hash, l->call_id, e->version + 1, now_ms);
-    if (is_crowded(es, p)) { /* a full list admits no send that would release it */
-        p->joint_version = e->version + 1;
-        save_receipts(es, e);
-    }
+    plans_settle(p, &from, e->version + 1, es->fx->now.wall_ms);
+    if (!from.again && is_crowded(es, p)) /* a full list admits no send that would release it */
+        save__touch(es, e);
 }

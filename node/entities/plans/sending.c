@@ -1,7 +1,6 @@
 /* Durable sends leave their entity: see planning.h. */
 #include <stdlib.h>
 
-#include "node/entities/dedup/joint.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/provenance.h"
@@ -44,9 +43,9 @@ static struct letter *make_letter(struct entities *es, const struct entity *e,
     l->m.ack = call ? TROUPE_ACK_DURABLE : TROUPE_ACK_MEMORY;
     l->call_id = s->sequence;
     l->again = s->again;
+    l->timeline = es->self->timeline;
     l->backlog = call ? (uint32_t)plans_backlog_bytes(entity__plans(e)) : 0;
     l->m.retried = s->attempts > 0 || s->retried;
-    l->m.is_joint = joint__of(e).version != 0;
     l->caller_kind = e->kind;
     l->caller_hash = e->hash;
     return l;

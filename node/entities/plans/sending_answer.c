@@ -214,7 +214,7 @@ static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
     }
     /* So that a pause, too, outlives the entity's memory. */
     save__changed(es, e, verdict == OUTNUMBERED || (verdict == EXECUTED && reply->crowded));
-    planning__hurry_joint_send(es, e);
+    planning__hurry_sends(es, e);
     return false;
 }
 

@@ -97,11 +97,14 @@ void plans_forget_settled(struct plans *p, struct plan_send *s)
 
 static void doubt_all(struct list *flights)
 {
-    for (struct list *l = flights->next; l != flights; l = l->next)
-        LIST_ENTRY(l, struct plan_send, flight)->doubted = true;
+    for (struct list *l = flights->next; l != flights; l = l->next) {
+        struct plan_send *s = LIST_ENTRY(l, struct plan_send, flight);
+        s->doubted |= !s->is_single;
+    }
 }
 
-/* A send stays settled if a later one to the same receiver does, which has replaced its receipt. */
+/* A send stays settled if a later one to the same receiver does, which has replaced its receipt.
+ * One that leaves no receipt is never repeated: it would run again. */
 bool plans_reopen_sends(struct plans *p)
 {
     uint32_t before_n = p->sends_n;
@@ -113,7 +116,7 @@ bool plans_reopen_sends(struct plans *p)
         struct plan_send *s = plans__send_at(l);
         prev = l->prev;
         s->recipient->keeps_settled |= !s->executed;
-        if (s->recipient->keeps_settled)
+        if (s->recipient->keeps_settled || s->is_single)
             continue;
         leave(p, s);
         s->executed = false;

@@ -38,7 +38,7 @@ static bool keep_entries(struct recorded *r, const struct entity *e, struct aren
     struct collections *cs = entity__collections(e);
     if (cs == NULL)
         return true;
-    r->section = collections_section(cs, false, arena);
+    r->section = collections_section(cs, arena);
     if (is_lost(r->section))
         return false;
     collections_mark(cs);

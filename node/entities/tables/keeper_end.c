@@ -1,6 +1,7 @@
 /* See keeper.h. Here a move has ended: its call is answered, and its entity goes on or leaves. */
 #include <stdlib.h>
 
+#include "node/entities/persist/check.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/tables/keeper.h"
 #include "node/entities/tables/tables_in.h"
@@ -101,8 +102,8 @@ static void taken(struct entities *es, struct entity *e, const struct keeper_mov
     mailbox__return(es, e); /* a $purge may be among them */
     e->moving = false;
     e->stop_idle = mv->visitor && !mv->asked; /* see admin/import.c */
-    e->dirty_ns = es->fx->now.mono_ns; /* is written again after a failover: see persist/resave.c */
-    char id[NAME_ID_BYTES_MAX];        /* a start that fails may free the entity */
+    e->dirty_ns = es->fx->now.mono_ns;        /* the time of its last commit */
+    char id[NAME_ID_BYTES_MAX];               /* a start that fails may free the entity */
     struct troupe_bytes name = troupe_bytes(memcpy(id, e->id, e->id_len), e->id_len);
     entity__start(es, e, row, 0);
     tables_in__tell_topic(es, mv->kind, name, TOPIC_REREAD); /* a last change by SQL is news */
@@ -129,6 +130,7 @@ void keeper__moved(struct entities *es, struct keeper_move *mv)
     struct entity *e = mv->e;
     struct message *m = take_call(es, mv);
     Troupe__Rpc__Keeper reply = TROUPE__RPC__KEEPER__INIT;
+    check__confirmed(es, mv->kind, &mv->row, false);
     if (m != NULL && !(keeper__list_plans(es, e, m->request->arena, &reply) &&
                        keeper__list_losses(mv, m->request->arena, &reply)))
         request_finish_packed(es->calls, m, troupe_bytes(NULL, 0));
@@ -166,12 +168,10 @@ static void pause_taking(struct entities *es, struct entity *e, uint32_t attempt
 }
 
 /* Lets an entity go on that Troupe keeps still. It is saved above its tombstone's version if an
- * attempt was in doubt, which can never succeed then; or after a failover, as persist/resave.c has
- * left it out. */
+ * attempt was in doubt, which can never succeed then. */
 static void go_on(struct entities *es, struct entity *e, const struct keeper_move *mv)
 {
-    bool saves = mv->doubt_until_ns != 0 ||
-                 (es->self->timeline_ns != 0 && mv->made_ns <= es->self->timeline_ns);
+    bool saves = mv->doubt_until_ns != 0;
     if (!mv->asked && !saves) {
         try_later(es, e, mv);
         return;

@@ -27,9 +27,7 @@ void keeper__loosen(struct entities *es, struct entity *e)
 
 void keeper__unmark(struct plans *p)
 {
-    const struct plan_receipt *mark = find_mark(p);
-    if (mark != NULL)
-        plans_settle(p, NOBODY, mark->sequence, false, 0);
+    plans_drop_receipt(p, NOBODY);
 }
 
 bool keeper__is_provisional(const struct entities *es, const struct entity *e)

@@ -58,6 +58,7 @@ static bool make_row(struct troupe_ctx *ctx, const struct offer *o, bool asked,
         keeper__loosen(es, e);
     if (save__capture(es, e, &es->scratch, row, ctx->crash, sizeof ctx->crash) != 0)
         return false;
+    row->base = (struct store_base){0};
     row->stored = tombstone != NULL && tombstone->stored;
     if (writes && !o->gone && !ctx->kind->format->is_same(row->state, o->given))
         tables_out__say(es, ctx->kind, e, &es->scratch, row);

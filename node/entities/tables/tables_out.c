@@ -111,7 +111,7 @@ void tables_out__fill(struct entities *es, struct save_batch *b, bool again)
         const struct kind *k = &es->kinds->all[e->kind];
         if (k->map == 0 || row->tables != STORE_TABLES_NOTHING)
             continue;
-        /* After a failed attempt the store may be another copy, which lacks what it was given. */
+        /* A retry may be due to a new map. */
         if (!again && rows_warning__of(e) == NULL && e->given == hash_of(es, e, row))
             continue;
         e->given = 0;

@@ -41,6 +41,8 @@ static inline int capture(struct entities *es, struct entity *e, struct record *
     record->deleted = e->tombstone || e->absent;
     record->epoch = epoch_of(es, record->pid);
     record->version = e->version;
+    record->base_version = entity__base(e).version;
+    record->base_may_be_swept = e->may_be_swept;
     record->kind = k->name;
     record->id = troupe_bytes(e->id, e->id_len);
     record->state = record->plans = troupe_bytes(NULL, 0);

@@ -173,14 +173,13 @@ void partition_set_aside(struct entities *es, uint32_t pid)
             trail_get(&es->trailing->trail, e->slot, &record).len == 0 ||
             (record.version == e->version && record.epoch == es->ownership->entries[pid].epoch))
             continue;
-        struct trailing *t = es->trailing;
         bool kept = !entity__postpones(e, AFTER_LOCK_RECORD) && trail__make(es, e, &record) == 0 &&
-                    trail_put(&t->trail, &e->slot, &record);
+                    trail_put(&es->trailing->trail, &e->slot, &record);
         if (!kept) { /* the old record may be of a version that is lost */
             dedup_restart_log(e->dedup);
-            trail_drop(&t->trail, &e->slot);
+            trail_drop(&es->trailing->trail, &e->slot);
         }
-        set_missing(t, e, !kept);
+        set_missing(es->trailing, e, !kept);
     }
 }
 
@@ -210,8 +209,13 @@ void trail__saved(struct entities *es, struct entity *e)
         e->missing_late = false;
     else
         set_missing(t, e, false);
-    if (trail_get(&t->trail, e->slot, &record).len > 0 && record.version <= e->saved)
+    if (trail_get(&t->trail, e->slot, &record).len == 0)
+        return;
+    /* With its old base, a record that stays could write this commit again. */
+    if (record.version <= e->saved)
         trail_drop(&t->trail, &e->slot);
+    else if (!entity__postpones(e, AFTER_LOCK_RECORD) && !trail__changed(es, e))
+        save__want_durable(es, e);
 }
 
 /* ---- writing the records, at the end of a turn ---- */

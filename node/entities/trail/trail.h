@@ -32,7 +32,8 @@ void trail__renew(struct entities *es, struct entity *e);
 void trail__flush(struct entities *es);
 /* Writes the entity's booked record ahead of the others. */
 void trail__write_now(struct entities *es, struct entity *e);
-/* Frees the entity's record if the store has its version. Call after e->saved has grown. */
+/* Frees the entity's record if the store has its version, or else renews its base. Call after
+ * e->saved has grown. */
 void trail__saved(struct entities *es, struct entity *e);
 /* Cancels the booking of an entity whose state is dropped, and frees its record. */
 void trail__forget(struct entities *es, struct entity *e);

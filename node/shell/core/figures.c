@@ -66,6 +66,7 @@ static void read_figures(void *data, struct outside_figures *out)
         .store_used = atomic_load(&f->store_used),
         .store_is_low = atomic_load(&f->store_is_low),
         .store_shares_lease = atomic_load(&f->store_shares_lease),
+        .store_has_async_standbys_only = atomic_load(&f->store_has_async_standbys_only),
         .beyond_share = atomic_load(&f->beyond_share),
         .tokens_refused = atomic_load(&f->tokens_refused),
         .tokens_checked = atomic_load(&f->tokens_checked),

@@ -20,7 +20,7 @@ struct figures {
     atomic_ullong loop_lag_us;             /* the longest since it was last read */
     atomic_ullong certificate_ends_s;      /* since 1970; 0: there is none */
     atomic_uint store_allowed, store_used; /* see struct store_room */
-    atomic_bool store_is_low, store_shares_lease;
+    atomic_bool store_is_low, store_shares_lease, store_has_async_standbys_only;
     uint64_t started_ms;
 };
 

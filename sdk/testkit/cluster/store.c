@@ -103,8 +103,6 @@ static void execute(struct testcluster *t, const struct testcluster_node *node,
     struct store *store = (node->misled >> r->op & 1) != 0 ? t->deposed : t->store;
     if (node->unaware && r->op == STORE_TRANSACT)
         r->u.transact.server_limit = 0;
-    if (node->unaware && r->op == STORE_SAVE)
-        r->u.save.server_limit = 0;
     store_submit(store, r);
     store_memory_poll(store, SIZE_MAX);
     if (node->unaware) { /* it takes all for the first server */

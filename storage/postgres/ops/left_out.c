@@ -21,10 +21,10 @@ struct store_save pg_rows_of(const struct store_request *r)
 
 static bool is_checked(const struct store_row *row)
 {
-    return row->joint.version != 0 && !pg_row_is_left_out(row);
+    return row->base.version != 0 && !pg_row_is_left_out(row);
 }
 
-static bool has_joints(const struct store_save *all)
+static bool has_bases(const struct store_save *all)
 {
     for (size_t i = 0; i < all->rows_n; i++) {
         if (is_checked(&all->rows[i]))
@@ -44,17 +44,17 @@ static struct store_save rows_to_check(const struct pg_store *s, const struct st
 bool pg_history_is_checked(const struct pg_store *s, const struct store_request *r)
 {
     struct store_save all = rows_to_check(s, r);
-    return store_server_limit(r) != 0 || has_joints(&all);
+    return store_server_limit(r) != 0 || has_bases(&all);
 }
 
-void pg_add_joints(const struct store_request *r, struct pg_params *p)
+void pg_add_bases(const struct store_request *r, struct pg_params *p)
 {
     const struct pg_task *t = r->impl;
     struct store_save all = pg_rows_of(r);
-    size_t n = !t->suspects && has_joints(&all) ? all.rows_n : 0;
-    struct pg_array joints = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
+    size_t n = !t->suspects && has_bases(&all) ? all.rows_n : 0;
+    struct pg_array bases = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     for (size_t i = 0; i < n; i++)
-        pg_put_int8(&joints, all.rows[i].joint.version);
+        pg_put_int8(&bases, all.rows[i].base.version);
 }
 
 /* The database checks the server, too, because a pooler can switch it unnoticed. */
@@ -85,7 +85,7 @@ void pg_history_check_params(const struct pg_store *s, const struct store_reques
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     struct pg_array epoch = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     struct pg_array version = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
-    struct pg_array joint = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
+    struct pg_array base = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     struct pg_array swept = pg_add_array(p, PG_BOOL_ARRAY, PG_BOOL, n, n);
     struct pg_array hash = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
     for (size_t i = 0; i < all.rows_n; i++) {
@@ -98,8 +98,8 @@ void pg_history_check_params(const struct pg_store *s, const struct store_reques
         pg_put_bytes(&id, row->key.id);
         pg_put_int8(&epoch, row->epoch);
         pg_put_int8(&version, row->version);
-        pg_put_int8(&joint, row->joint.version);
-        pg_put_bool(&swept, row->joint.may_be_swept);
+        pg_put_int8(&base, row->base.version);
+        pg_put_bool(&swept, row->base.may_be_swept);
         pg_put_int8(&hash, store_mark_hash(all.mark_secret, &row->key));
     }
 }

@@ -4,7 +4,7 @@
  * A function of the database finds them, aborts the transaction and names them. The request is then
  * repeated with those rows left out.
  *
- * Nearly every row has a store_joint.version, so the statements that update rows test it in their
+ * Nearly every row has a store_base.version, so the statements that update rows test it in their
  * WHERE clauses. A plain UPDATE declines if the test fails. troupe.save_rows aborts, and only the
  * next attempt has troupe.check_history look the rows up. An upsert cannot make the test, because
  * it would insert a missing row, so that lookup always precedes it. */
@@ -26,9 +26,9 @@ bool pg_history_is_checked(const struct pg_store *s, const struct store_request 
 /* Adds the arguments of troupe.check_history (functions_history.sql). */
 void pg_history_check_params(const struct pg_store *s, const struct store_request *r,
                              struct pg_params *p);
-/* Adds p_joints of troupe.save_rows: empty if no row has one, or troupe.check_history tests them.
+/* Adds p_bases of troupe.save_rows: empty if no row has one, or troupe.check_history tests them.
  */
-void pg_add_joints(const struct store_request *r, struct pg_params *p);
+void pg_add_bases(const struct store_request *r, struct pg_params *p);
 /* Marks the rows that the error names, or notes that they must be looked up. Returns whether the
  * request must be sent again. */
 bool pg_leave_out(struct store_request *r, const PGresult *error);

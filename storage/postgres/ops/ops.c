@@ -154,7 +154,8 @@ static const struct pg_op OPS[PG_OPS] = {
     [STORE_LOAD] =
         {.name = "troupe_load",
          .sql =
-             "SELECT k.ord, e.epoch, e.version, e.deleted, e.state, e.dedup, e.plans"
+             "SELECT k.ord, e.epoch, e.version, e.deleted, CASE WHEN $6 THEN '' ELSE e.state END,"
+             " CASE WHEN $6 THEN '' ELSE e.dedup END, CASE WHEN $6 THEN '' ELSE e.plans END"
              " FROM unnest($2::int4[], $3::text[], $4::bytea[]) WITH ORDINALITY k "
              "(pid, kind, id, ord)"
              " CROSS JOIN LATERAL (SELECT * FROM troupe.entity q"

@@ -17,6 +17,7 @@ void pg_load_params(const struct pg_store *s, const struct store_request *r, str
     struct pg_array kind = pg_add_array(p, PG_TEXT_ARRAY, PG_TEXT, n, kinds);
     struct pg_array id = pg_add_array(p, PG_BYTEA_ARRAY, PG_BYTEA, n, ids);
     struct pg_array mark = pg_add_array(p, PG_INT8_ARRAY, PG_INT8, n, n * 8);
+    pg_add_bool(p, load->bare);
     for (size_t i = 0; i < n; i++) {
         pg_put_int8(&mark, store_mark_hash(load->mark_secret, &load->keys[i]));
         pg_put_int4(&pid, load->keys[i].pid);

@@ -202,7 +202,7 @@ void pg_save_rows_params(const struct store_save *save, struct pg_params *p)
 {
     struct pg_array stored = pg_add_array(p, PG_BOOL_ARRAY, PG_BOOL, save->rows_n, save->rows_n);
     for (size_t i = 0; i < save->rows_n; i++)
-        pg_put_bool(&stored, save->rows[i].stored || save->rows[i].joint.version != 0);
+        pg_put_bool(&stored, save->rows[i].stored || save->rows[i].base.version != 0);
     pg_add_rows(save, p);
     add_plans(save, pg_save_has_plans(save) ? save->rows_n : 0, p);
 }
@@ -213,7 +213,7 @@ void pg_save_own_params(const struct pg_store *s, const struct store_request *r,
     const struct store_save *save = &r->u.save;
     pg_add_own_fence(s, save, p);
     pg_save_rows_params(save, p);
-    pg_add_joints(r, p);
+    pg_add_bases(r, p);
 }
 
 void pg_save_one_params(const struct pg_store *s, const struct store_request *r,
@@ -233,7 +233,7 @@ void pg_save_one_params(const struct pg_store *s, const struct store_request *r,
         pg_add_collections(&r->u.save, p);
         pg_add_bytes(p, PG_BYTEA, row->plans);
     }
-    pg_add_int8(p, row->joint.version);
+    pg_add_int8(p, row->base.version);
 }
 
 void pg_save_rescue_params(const struct pg_store *s, const struct store_request *r,
@@ -243,7 +243,7 @@ void pg_save_rescue_params(const struct pg_store *s, const struct store_request 
     const struct pg_task *t = r->impl;
     add_run(s, save, p);
     pg_save_rows_params(save, p);
-    pg_add_joints(r, p);
+    pg_add_bases(r, p);
     struct pg_array hashes =
         pg_add_array(p, PG_INT8_ARRAY, PG_INT8, save->rows_n, save->rows_n * 8);
     for (size_t i = 0; i < save->rows_n; i++)

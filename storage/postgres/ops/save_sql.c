@@ -117,11 +117,11 @@
     " UNION ALL SELECT 1 << 30, l.ord, 0, coalesce(o.who, '')"                                     \
     " FROM locked l LEFT JOIN holder o ON o.by = l.by ORDER BY 1, 2"
 
-#define SAVE_ONE(plans, joint)                                                                     \
+#define SAVE_ONE(plans, base)                                                                      \
     "UPDATE troupe.entity e SET epoch = $9, version = $10, deleted = $11, state = $12,"            \
     " dedup = $13, plans = " plans ", saved_at = now()"                                            \
     " WHERE e.cluster_id = " PG_OWN_CLUSTER " AND e.pid = $6 AND e.kind = $7 AND e.id = $8"        \
-    " AND (e.epoch, e.version) <= ($9, $10) AND e.version >= " joint
+    " AND (e.epoch, e.version) <= ($9, $10) AND e.version >= " base
 
 /* Adding 0 rules out the primary key: see functions_entries_save.sql. */
 #define COLLECTIONS_OF(cluster)                                                                    \

@@ -109,12 +109,12 @@ uint32_t pg_transact_extra_ms(const struct store_transact *transact)
     " deleted = r.deleted, state = r.state, dedup = r.dedup, plans = r.plans, saved_at = now()"    \
     " FROM (SELECT unnest($6), unnest($7), unnest($8), unnest($9), unnest($10), unnest($11),"      \
     " unnest($12), unnest($13), unnest($14), unnest($15))"                                         \
-    " r (pid, kind, id, epoch, version, deleted, state, dedup, plans, joint)"                      \
+    " r (pid, kind, id, epoch, version, deleted, state, dedup, plans, base)"                       \
     " CROSS JOIN LATERAL (SELECT q.ctid, q.tableoid FROM troupe.entity q"                          \
     " WHERE q.cluster_id = " cluster " AND q.pid = r.pid AND q.kind = r.kind"                      \
     " AND q.id = r.id OFFSET 0) t (place, heap) WHERE e.ctid = t.place AND e.tableoid = t.heap"    \
     " AND (e.epoch, e.version) <= (r.epoch, r.version)"                                            \
-    " AND (e.version < r.joint) IS NOT TRUE RETURNING 1)"                                          \
+    " AND (e.version < r.base) IS NOT TRUE RETURNING 1)"                                           \
     " SELECT CASE count(*) WHEN 0 THEN false WHEN cardinality($6) THEN true"                       \
     " ELSE troupe.transact_abort() END FROM written"
 
@@ -140,7 +140,7 @@ static void own_params(const struct pg_store *s, const struct store_request *r, 
     struct store_save save = as_save(&r->u.transact);
     pg_add_own_fence(s, &save, p);
     add_update_rows(&save, p);
-    pg_add_joints(r, p);
+    pg_add_bases(r, p);
 }
 
 /* Returns the run's first row, or NULL. */
@@ -179,7 +179,7 @@ static void across_params(const struct pg_store *s, const struct store_request *
     }
     pg_add_int8(p, s->restored.tables);
     add_update_rows(&save, p);
-    pg_add_joints(r, p);
+    pg_add_bases(r, p);
 }
 
 static int update_result(const struct pg_store *s, struct store_request *r, const PGresult *result)
@@ -275,7 +275,7 @@ static void general_params(const struct pg_store *s, const struct store_request 
     pg_add_bool(p, t->around);
     add_groups(transact, p);
     pg_save_rows_params(&save, p);
-    pg_add_joints(r, p);
+    pg_add_bases(r, p);
     add_tables(r, p);
     pg_add_sections(&save, p);
 }

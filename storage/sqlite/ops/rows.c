@@ -161,11 +161,11 @@ static int save_entity(struct sqlite_connection *c, struct store_request *r, con
     struct store_save *save = &r->u.save;
     struct sqlite_version saved;
     bool has_section = envelope_has_section(row->dedup);
-    if (!has_section && row->joint.version == 0)
+    if (!has_section && row->base.version == 0)
         return save_row(c, r, s->put, row, &save->applied);
     if (!has_section) { /* the usual case needs no lookup */
         size_t applied = save->applied;
-        sqlite__bind_u64(s->update, 12, row->joint.version);
+        sqlite__bind_u64(s->update, 12, row->base.version);
         int rc = save_row(c, r, s->update, row, &save->applied);
         if (rc != 0 || save->applied > applied)
             return rc;
@@ -174,7 +174,7 @@ static int save_entity(struct sqlite_connection *c, struct store_request *r, con
     if (rc != 0 ||
         (saved.epoch != row->epoch ? saved.epoch > row->epoch : saved.version > row->version))
         return rc;
-    row->gap = store_lacks_joint(row, saved.found, saved.version);
+    row->gap = store_lacks_base(row->base, saved.found, saved.version);
     if (has_section && !row->gap)
         rc = sqlite__save_collections(c, r, row, save->rescue);
     save->gaps_n += row->gap;

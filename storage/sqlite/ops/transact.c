@@ -39,7 +39,7 @@ static int check_row(struct sqlite_connection *c, struct store_request *r, size_
         store__stop_group(r, i, STORE_GROUP_FOUND, NULL);
     else if (outdated)
         store__stop_group(r, i, STORE_GROUP_OUTDATED, NULL);
-    else if (store_lacks_joint(row, saved.found, saved.version))
+    else if (store_lacks_base(row->base, saved.found, saved.version))
         row->gap = true;
     else if (envelope_has_section(row->dedup) && sqlite__save_collections(c, r, row, true) != 0)
         return r->error;

@@ -1,8 +1,9 @@
 /* Failovers of the database whose old primary lives on, with real servers: a primary and an
  * asynchronous standby behind one port that steers new connections. The standby is promoted, and
  * one of the node's connections breaks, so that it leads to the new primary from then on, while the
- * others lead to the old one, which accepts and commits what is lost then. Whatever was
- * acknowledged as durable once the standby had taken over has to be on the new primary.
+ * others lead to the old one, which accepts commits that are lost then. The node reports those.
+ * What was acknowledged before the promotion, or after the node has noticed it, has to be on the
+ * new primary.
  *
  * And a node none of whose connections breaks is told by the others, which have moved over. */
 #include <setjmp.h>
@@ -32,7 +33,7 @@ static const char LEASE[] = "%renew_seq + 1%";
 static const char DATA[] = "%troupe.%save%"; /* troupe.save_own, or the column saved_at */
 
 static struct cluster c;
-static struct load load;
+static struct load before, lost, after; /* the promotion; in between; the node has noticed */
 static struct pg_fixture primary, standby;
 static struct tcp_switch port;
 static bool has_pg;
@@ -73,7 +74,9 @@ static int tear_down(void **state)
     (void)state;
     if (!has_pg)
         return 0;
-    load_close(&load);
+    load_close(&before);
+    load_close(&lost);
+    load_close(&after);
     cluster_close(&c);
     tcp_switch_close(&port);
     pg_fixture_close(&standby);
@@ -100,13 +103,18 @@ static void wait_until(const struct pg_fixture *server, const char *sql, int tim
         fail_msg("it does not become true: %s", sql);
 }
 
+static void start_load(struct load *load, const char *prefix)
+{
+    load_open(load, &c, prefix, COUNTERS, true, CALL_MS);
+    load_start(load);
+    load_wait_acks(load, &c, ACKS, ACKS_MS);
+}
+
 static void start_under_load(void)
 {
     cluster_start_all(&c);
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
-    load_open(&load, &c, "d", COUNTERS, true, CALL_MS);
-    load_start(&load);
-    load_wait_acks(&load, &c, ACKS, ACKS_MS);
+    start_load(&before, "before");
 }
 
 /* The standby takes over; connections that are open stay, on a primary that lives. */
@@ -128,23 +136,28 @@ static void break_connection(const char *statement)
     pg_fixture_sql(&primary, "postgres", sql);
 }
 
-static bool has_noticed(struct cluster *cluster, void *data)
+static bool has_logged(struct cluster *cluster, void *text)
 {
-    size_t last = cluster->n - 1;
-    (void)data;
-    return proc_has_line(&cluster->nodes[last].proc, "the store has failed over");
+    return proc_has_line(&cluster->nodes[cluster->n - 1].proc, text);
 }
 
-/* What the new primary has: the node is killed, and its next run knows nothing else. */
-static void assert_nothing_is_lost(void)
+static void wait_for_report(void)
 {
-    load_wait_acks(&load, &c, ACKS, ACKS_MS);
-    load_stop(&load);
-    cluster_kill(&c, 0);
-    cluster_start(&c, 0);
+    assert_true(cluster_wait(&c, has_logged, (char[]){"the store has failed over"}, NOTICE_MS));
+    assert_true(cluster_wait(&c, has_logged, (char[]){"the database has lost commits"}, NOTICE_MS));
+}
+
+/* The last node is killed, so its next run knows only what the new primary has. */
+static void verify_new_primary(void)
+{
+    load_stop(&lost);
+    load_stop(&after);
+    cluster_kill(&c, c.n - 1);
+    cluster_start(&c, c.n - 1);
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
-    load_verify(&load);
-    load_assert_only_unavailable(&load);
+    load_verify(&before);
+    load_verify(&after);
+    load_assert_only_unavailable(&after);
 }
 
 /* The same port, but its connections can be told from those of the others. */
@@ -160,9 +173,12 @@ static void take_over(void)
     pg_fixture_follow(&standby, &primary);
     wait_until(&primary, "SELECT count(*) = 1 FROM pg_stat_replication WHERE state = 'streaming'",
                STREAM_MS);
-    load_wait_acks(&load, &c, ACKS, ACKS_MS);
+    load_wait_acks(&before, &c, ACKS, ACKS_MS);
+    load_stop(&before);
+    wait_until(&primary, "SELECT flush_lsn = pg_current_wal_flush_lsn() FROM pg_stat_replication",
+               STREAM_MS);
     promote();
-    load_wait_acks(&load, &c, ACKS, ACKS_MS); /* on the old primary: they are in memory, too */
+    start_load(&lost, "lost"); /* on the old primary */
 }
 
 static void fail_over(const char *what_breaks)
@@ -172,8 +188,9 @@ static void fail_over(const char *what_breaks)
     start_under_load();
     take_over();
     break_connection(what_breaks);
-    assert_true(cluster_wait(&c, has_noticed, NULL, NOTICE_MS));
-    assert_nothing_is_lost();
+    wait_for_report();
+    start_load(&after, "after");
+    verify_new_primary();
 }
 
 static void only_the_lease_leads_to_the_new_primary(void **state)
@@ -198,7 +215,7 @@ static uint64_t generation_of(size_t i)
 }
 
 /* All connections of the first two break, and none of the third one's. It moves over before it is
- * evicted, with what it has acknowledged meanwhile. */
+ * evicted, and reports what it has committed meanwhile as lost. */
 static void the_others_tell_a_node_that_nothing_breaks(void **state)
 {
     (void)state;
@@ -212,18 +229,14 @@ static void the_others_tell_a_node_that_nothing_breaks(void **state)
     pg_fixture_sql(&primary, "postgres",
                    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
                    " WHERE application_name = 'troupe'");
-    assert_true(cluster_wait(&c, has_noticed, NULL, NOTICE_MS));
-    load_wait_acks(&load, &c, ACKS, ACKS_MS);
+    wait_for_report();
+    start_load(&after, "after");
     wait_until(&standby,
                "SELECT count(*) IN (4, 5) FROM pg_stat_activity WHERE application_name = 'third'",
                NOTICE_MS);
-    load_wait_acks(&load, &c, ACKS, ACKS_MS);
-    load_stop(&load);
+    load_wait_acks(&after, &c, ACKS, ACKS_MS);
     assert_int_equal(generation_of(2), generation);
-    cluster_kill(&c, 2);
-    cluster_start(&c, 2);
-    cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
-    load_verify(&load);
+    verify_new_primary();
 }
 
 int main(void)

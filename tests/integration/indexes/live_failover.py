@@ -23,13 +23,13 @@ def main() -> None:
             server.watch(BERLIN) as berlin,
             server.watch("$query/concert/by_city?eq=rome") as rome,
         ):
-            server.put("resaved", "berlin")
-            berlin.await_page("kept", "lost", "resaved")
+            server.put("loaded", "berlin")
+            berlin.await_page("kept", "loaded", "lost")
             rome.await_page("unlogged")
             primary.stop()
             assert "store" in berlin.next_event("waiting")["detail"]
             standby.sql("SELECT pg_promote()")
-            berlin.await_page("kept", "resaved")
+            berlin.await_page("kept")
             rome.await_page()  # the new server has no change to announce
             server.put("new", "rome")
             rome.await_page("new")

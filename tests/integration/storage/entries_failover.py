@@ -58,7 +58,7 @@ def stored(database: Postgres, entity: str) -> list[int]:
     return numbers
 
 
-def owner_resends_lost_changes() -> None:
+def states_and_entries_go_back_together() -> None:
     with servers() as (primary, standby), start(primary, standby) as node:
         node.put("idle", 0)
         with Load(node) as load:
@@ -68,15 +68,16 @@ def owner_resends_lost_changes() -> None:
             node.put("new", 0)
             load.wait_more(5)
             assert len(stored(standby, "e0")) < load.counts[0]
-            fail_over(primary, standby)
-            load.wait_more(5)
-        for i, count in enumerate(load.counts):
-            assert stored(standby, f"e{i}") == list(range(count))
-        wait("the idle entity is saved again", lambda: stored(standby, "idle") == [0, 1])
-        assert wait("a reply", lambda: node.call("new", "list")) == stored(standby, "new") == [0]
+        kept = {name: stored(standby, name) for name in ("idle", "e0", "e1", "e2", "e3")}
+        assert kept["idle"] == [0]
+        fail_over(primary, standby)
+        node.wait_log('stored state","entities":"6"')
+        for name, numbers in (kept | {"new": []}).items():
+            node.put(name, -1)
+            assert node.ask(name, "list") == stored(standby, name) == [*numbers, -1]
 
 
-def state_goes_back_with_forgotten_changes() -> None:
+def commits_of_an_earlier_run_are_lost_too() -> None:
     with servers() as (primary, standby):
         with start(primary, standby) as node:
             node.put("e", 0)
@@ -89,4 +90,4 @@ def state_goes_back_with_forgotten_changes() -> None:
             assert wait("a reply", lambda: node.call("e", "list")) == stored(standby, "e") == [0, 3]
 
 
-run_scenes([owner_resends_lost_changes, state_goes_back_with_forgotten_changes])
+run_scenes([states_and_entries_go_back_together, commits_of_an_earlier_run_are_lost_too])

@@ -1,8 +1,8 @@
 /* Backups of PostgreSQL that are restored while nodes run (docs/operations/backups.md). A node that
  * joined after the backup is unknown to the restored database, and partitions have other owners
- * there. The nodes notice by themselves, go on with what they have in memory, and agree again; none
- * of them is restarted. And nodes that find their tables on another server, as after an upgrade of
- * it. */
+ * there. The nodes notice by themselves, return to the backup, report the loss, and agree again;
+ * none of them is restarted. And nodes that find their tables on another server, as after an
+ * upgrade of it. */
 #include <inttypes.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -43,7 +43,7 @@ enum {
 
 static struct cluster c;
 static struct pg_fixture pg;
-static struct load load;
+static struct load load, idle;
 static struct proc shell;
 static bool has_pg;
 
@@ -63,6 +63,7 @@ static int tear_down(void **state)
     if (!has_pg)
         return 0;
     load_close(&load);
+    load_close(&idle);
     cluster_close(&c);
     proc_close(&shell);
     pg_fixture_close(&pg);
@@ -93,7 +94,8 @@ static bool have_noticed(struct cluster *cluster, void *data)
 {
     (void)data;
     for (size_t i = 0; i < NODES; i++) {
-        if (!proc_has_line(&cluster->nodes[i].proc, "the database has gone back"))
+        if (!proc_has_line(&cluster->nodes[i].proc, "the database has gone back") ||
+            !proc_has_line(&cluster->nodes[i].proc, "the database has lost commits"))
             return false;
     }
     return true;
@@ -134,6 +136,14 @@ static void assert_no_restart(const pid_t pids[NODES])
         assert_int_equal(cluster_worker(&c, i), pids[i]);
 }
 
+/* The backup has the first increment of each idle counter. */
+static void assert_idle_counters_went_back(void)
+{
+    for (size_t i = 0; i < idle.counters_n; i++)
+        idle.counters[i] = (struct load_counter){.acked = 1, .last = 1};
+    load_verify(&idle);
+}
+
 /* The third node joins after the backup. */
 static void restore_under_load(const char *command, bool documented)
 {
@@ -143,11 +153,15 @@ static void restore_under_load(const char *command, bool documented)
     cluster_start(&c, 0);
     cluster_start(&c, 1);
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
+    load_open(&idle, &c, "idle", COUNTERS, true, CALL_MS);
     load_open(&load, &c, "r", COUNTERS, true, CALL_MS);
     load_start(&load);
     load_wait_acks(&load, &c, ACKS, ACKS_MS);
     run(DUMP, true);
     uint64_t backup = highest_epoch();
+    load_start(&idle);
+    load_wait_acks(&idle, &c, ACKS, ACKS_MS);
+    load_stop(&idle);
     cluster_start(&c, 2);
     cluster_wait_agreed(&c, CLUSTER_AGREE_MS);
     load_wait_acks(&load, &c, ACKS, ACKS_MS);
@@ -161,8 +175,9 @@ static void restore_under_load(const char *command, bool documented)
     printf("figure: agreed %ld ms after the restore\n", proc_now_ms() - restored_ms);
     load_wait_acks(&load, &c, ACKS, ACKS_MS);
     printf("figure: the longest call took %lu ms, %lu failed\n", load.longest_ms, load.failures);
-    load_stop(&load); /* every counter was called, and has answered */
-    assert_int_equal(load.failures, 0);
+    load_stop(&load);                /* every counter was called, and has answered */
+    load_assert_only_unknown(&load); /* of calls that ran on a lost commit */
+    assert_idle_counters_went_back();
     if (!cluster_wait(&c, is_checked, NULL, CHECK_MS))
         fail_msg("check says:\n%s", shell.log);
     assert_counts("after");

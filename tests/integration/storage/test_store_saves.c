@@ -591,7 +591,8 @@ static void a_plan_of_a_small_table_reads_by_key(void **state)
 
 static void a_load_keeps_one_plan_that_reads_by_key(void **state)
 {
-    static const char LOAD[] = "EXECUTE l(current_setting('t.c'), '{5}', '{k}', '{7}', '{7}')";
+    static const char LOAD[] =
+        "EXECUTE l(current_setting('t.c'), '{5}', '{k}', '{7}', '{7}', false)";
     static const char READ[] =
         "SELECT sum(seq_tup_read + idx_tup_fetch) FROM pg_stat_xact_all_tables"
         " WHERE relname IN ('entity', 'blame', 'purge_mark')";
@@ -710,7 +711,7 @@ static void a_rescue_goes_around_locked_rows(void **state)
     end();
 }
 
-static void rows_with_joint_versions_need_no_lookup(void **state)
+static void rows_with_bases_need_no_lookup(void **state)
 {
     (void)state;
     begin(CONTRACT_DEADLINE_MS);
@@ -720,7 +721,7 @@ static void rows_with_joint_versions_need_no_lookup(void **state)
         struct contract_request q;
         struct store_row rows[] = {stored(5, "x", version), stored(5, "y", version)};
         size_t n = version == 4 ? 1 : 2;
-        rows[0].joint.version = rows[1].joint.version = version - 1;
+        rows[0].base.version = rows[1].base.version = version - 1;
         (version == 3 ? begin_rescue : begin_save)(&q, rows, n);
         assert_int_equal(contract_wait(&w.a, &q), 0);
         assert_int_equal(q.r.u.save.applied, n);
@@ -869,6 +870,27 @@ static void takeovers_pass_saves_at_full_speed(void **state)
     end();
 }
 
+static void a_bare_load_has_versions_without_states(void **state)
+{
+    (void)state;
+    struct contract_request q;
+    begin(1000);
+    struct store_row row = stored(5, "x", 2);
+    row.plans = troupe_bytes_of("plans");
+    assert_int_equal(contract_must_save(&w.a, "a", 1, row), 1);
+    const struct store_key keys[] = {row.key, stored(5, "absent", 1).key};
+    contract_init(&q, STORE_LOAD);
+    q.r.u.load = (struct store_load){.keys = keys, .keys_n = 2, .bare = true};
+    assert_int_equal(contract_do(&w.a, &q), 0);
+    const struct store_load *load = &q.r.u.load;
+    assert_true(load->found[0] && !load->found[1]);
+    assert_int_equal(load->rows[0].version, 2);
+    assert_int_equal(load->rows[0].epoch, w.epoch);
+    assert_int_equal(load->rows[0].state.len + load->rows[0].plans.len, 0);
+    contract_free(&q);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -885,11 +907,12 @@ int main(void)
         cmocka_unit_test(wrong_beliefs_change_nothing),
         cmocka_unit_test(a_plan_of_a_small_table_reads_by_key),
         cmocka_unit_test(a_load_keeps_one_plan_that_reads_by_key),
+        cmocka_unit_test(a_bare_load_has_versions_without_states),
         cmocka_unit_test(a_plan_of_an_empty_table_drops_wakes_by_key),
         cmocka_unit_test(a_locked_row_is_gone_around),
         cmocka_unit_test(a_rescue_sees_the_claim_that_it_has_waited_for),
         cmocka_unit_test(a_rescue_goes_around_locked_rows),
-        cmocka_unit_test(rows_with_joint_versions_need_no_lookup),
+        cmocka_unit_test(rows_with_bases_need_no_lookup),
         cmocka_unit_test(recover_leaves_no_hold),
         cmocka_unit_test(no_run_begins_without_what_loads_and_saves_need),
         cmocka_unit_test(a_stranger_with_the_key_is_named_and_stops_no_save),

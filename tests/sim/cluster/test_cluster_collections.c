@@ -37,8 +37,7 @@ static void entries_match_the_state_under_faults(void **state)
     (void)state;
     enum { SEEDS_MIN = 8, SEEDS_MAX = 200 };
     struct world_stats sum = {0};
-    for (uint64_t seed = 1; seed <= SEEDS_MIN || sum.resends == 0 || sum.rescued_sections == 0;
-         seed++) {
+    for (uint64_t seed = 1; seed <= SEEDS_MIN || sum.rescued_sections == 0; seed++) {
         assert_true(seed <= SEEDS_MAX);
         run(seed);
         sum.journal_writes += w.stats.journal_writes;
@@ -46,7 +45,6 @@ static void entries_match_the_state_under_faults(void **state)
         sum.store_reads += w.stats.store_reads;
         sum.cache_hits += w.stats.cache_hits;
         sum.journal_imports += w.stats.journal_imports;
-        sum.resends += w.stats.resends;
         sum.rescued_sections += w.stats.rescued_sections;
         sum.reaped += w.stats.reaped;
     }

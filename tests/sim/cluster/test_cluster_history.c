@@ -208,47 +208,6 @@ static void a_lost_commit_may_happen_again(void **state)
     assert_int_equal(history_judge(&h), HISTORY_IMPOSSIBLE);
 }
 
-/* Only what was lost, only once a rescue has written it, and only over an unchanged entity. */
-static void a_rescue_may_bring_lost_commits_back(void **state)
-{
-    (void)state;
-    struct history h = {.losses = {{.at_ns = 5, .of_commits = true, .kept = 1}}, .losses_n = 1};
-    add(&h, &(struct row)WRITE(1, 2, 1, 1, DURABLE));
-    add(&h, &(struct row)WRITE(3, 4, 2, 2, DURABLE));
-    add(&h, &(struct row)READ(6, 7, 1, 1, DURABLE));
-    struct history changed = h;
-    add(&h, &(struct row)READ(20, 21, 2, 2, DURABLE));
-    assert_int_equal(history_judge(&h), HISTORY_IMPOSSIBLE);
-    h.copy_changes = changed.copy_changes = 2;
-    h.copy_ns = changed.copy_ns = 15;
-    assert_int_equal(history_judge(&h), HISTORY_EXPLAINED);
-    h.copy_ns = 22;
-    assert_int_equal(history_judge(&h), HISTORY_IMPOSSIBLE);
-    add(&changed, &(struct row)WRITE(8, 9, 3, 2, DURABLE));
-    add(&changed, &(struct row)READ(20, 21, 2, 2, DURABLE));
-    assert_int_equal(history_judge(&changed), HISTORY_IMPOSSIBLE);
-    changed.losses[changed.losses_n++] = (struct history_loss){.at_ns = 10};
-    assert_int_equal(history_judge(&changed), HISTORY_IMPOSSIBLE);
-    changed.losses[1] = (struct history_loss){.at_ns = 10, .of_commits = true, .kept = 1};
-    assert_int_equal(history_judge(&changed), HISTORY_EXPLAINED);
-}
-
-/* The write was sent twice, so it may happen again after its loss; but not on top of its copy. */
-static void what_a_rescue_brings_back_counts_once(void **state)
-{
-    (void)state;
-    struct history h = {.losses = {{.at_ns = 5, .of_commits = true, .kept = 1}},
-                        .losses_n = 1,
-                        .copy_ns = 15,
-                        .copy_changes = 2};
-    add(&h, &(struct row)WRITE(1, 2, 1, 1, DURABLE));
-    add(&h, &(struct row)WRITE(3, 4, 2, 2, DURABLE));
-    h.ops[1].again = true;
-    add(&h, &(struct row)READ(6, 7, 1, 1, DURABLE));
-    add(&h, &(struct row)READ(20, 21, 2, 3, DURABLE));
-    assert_int_equal(history_judge(&h), HISTORY_IMPOSSIBLE);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -260,8 +219,6 @@ int main(void)
         cmocka_unit_test(what_was_lost_may_happen_again),
         cmocka_unit_test(commits_that_vanish),
         cmocka_unit_test(a_lost_commit_may_happen_again),
-        cmocka_unit_test(a_rescue_may_bring_lost_commits_back),
-        cmocka_unit_test(what_a_rescue_brings_back_counts_once),
     };
     return cmocka_run_group_tests_name("cluster_history", tests, NULL, NULL);
 }

@@ -21,11 +21,10 @@ static const struct planted {
     const char *failure;
 } all[] = {
     {MUTANT_SKIPPED_SET, 4, GROUP_BIT(GROUP_STORE_DOUBTS), "the table differs"},
-    {MUTANT_RESCUE_UNLOGGED, 263, TRAIL, "has not logged"},
+    {MUTANT_RESCUE_UNLOGGED, 327, TRAIL, "has not logged"},
     {MUTANT_PURGE_UNLOGGED, 1, 0, "has not logged"},
     {MUTANT_OLD_GROUP_UNLOGGED, 1, 0, "has not logged"},
     {MUTANT_ROLLBACK_KEEPS_SET, 1, WORKERS, "its set does not match"},
-    {MUTANT_SET_NOT_RESENT, 18, 0, "the table differs"},
     {MUTANT_CURSOR_SKIPS_OPEN, 2, 0, "has an outdated page"},
     {MUTANT_TAG_DURING_READ, 1, 0, "has an outdated page"},
     {MUTANT_BACKFILL_STORED_ONLY, 140, WORKERS, "counts as built"},
@@ -52,8 +51,6 @@ static bool passes(const struct planted *p, uint64_t seed, enum mutant mutant)
                                     .groups_on = groups,
                                     .groups_off = ~groups,
                                     .mutant = mutant};
-    if (p->mutant == MUTANT_SET_NOT_RESENT)
-        options.mutant_after = FAILOVER_LOSSY;
     if (p->mutant == MUTANT_BACKFILL_STORED_ONLY) /* so that the last deploy is the first */
         options.seconds = 3;
     bool passed = story_tell(&w, &options);

@@ -269,54 +269,6 @@ static void a_batch_outlasts_a_move_on_a_deposed_server(void **state)
     assert_true(w.failed);
 }
 
-static void nobody_waits(void *data, uint64_t ticket, const struct rpc_reply *reply,
-                         uint64_t let_out_ns)
-{
-    (void)data;
-    (void)ticket;
-    (void)reply;
-    (void)let_out_ns;
-}
-
-/* The ledger's owner has it in memory, is to write it again after a failover, and hands it over to
- * a node that has nothing of it. Whether that one is to write it now. */
-static bool has_to_write_what_it_got(void)
-{
-    struct ledger_op l;
-    struct rpc_call call = {0};
-    uint8_t payload[LEDGER_PAYLOAD_BYTES];
-    do {
-        assert_true(clients_begin_ledger(&w, &l));
-    } while (l.method == LEDGER_READ || l.method == LEDGER_CAS);
-    struct watch *watch = &l.key->watch;
-    struct run *from = w.nodes[w.owners[watch->pid].node].run;
-    struct run *to = w.nodes[from->node->index == 0].run;
-    clients_ledger_call(&w, &l, payload, &call);
-    struct rpc_request rpc = {.calls = &call, .calls_n = 1, .timeout_ms = 1000};
-    ports_ask(&w, from->node->index, &rpc, nobody_waits, NULL, 0);
-    world_run(&w, w.now_ns + WORLD_S);
-    watch->behind = true;
-    watch->guard = from->number;
-    watch->lost_version = 1;
-    hand_over(l.key, from, to);
-    assert_true(watch->guard == 0 || watch->guard == to->number);
-    return watch->guard != 0;
-}
-
-/* Where nodes keep few entities in memory, one that has come may be stopped at once. */
-static void what_had_no_room_is_not_written_again(void **state)
-{
-    (void)state;
-    w.groups |= GROUP_BIT(GROUP_EVICTIONS);
-    assert_false(has_to_write_what_it_got());
-}
-
-static void what_was_handed_over_is(void **state)
-{
-    (void)state;
-    assert_true(has_to_write_what_it_got());
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -332,9 +284,6 @@ int main(void)
                                         close_world),
         cmocka_unit_test_setup_teardown(a_batch_outlasts_a_move_on_a_deposed_server, open_world,
                                         close_world),
-        cmocka_unit_test_setup_teardown(what_had_no_room_is_not_written_again, open_world,
-                                        close_world),
-        cmocka_unit_test_setup_teardown(what_was_handed_over_is, open_world, close_world),
     };
     return cmocka_run_group_tests_name("cluster_judge", tests, NULL, NULL);
 }

@@ -101,9 +101,9 @@ static void only_a_kept_write_sets_the_mark_for_good(void **state)
 {
     (void)state;
     assert_int_equal(run(tags_and_refuses), TROUPE_FAILED_PRECONDITION);
-    assert_false(entities_may_have_entries(&t.nodes[0].rt->entities));
+    assert_false(kinds_has_mark(t.nodes[0].rt->entities.kinds, MARK_ENTRIES));
     assert_int_equal(run(tags), TROUPE_OK);
-    assert_true(entities_may_have_entries(&t.nodes[0].rt->entities));
+    assert_true(kinds_has_mark(t.nodes[0].rt->entities.kinds, MARK_ENTRIES));
     testcluster_run(&t, 100);
     static const char *const requests[] = {"\n\x08$entries", "\n\x0b$bound_keys"}; /* ForgetKind */
     for (size_t i = 0; i < 2; i++) {

@@ -16,42 +16,27 @@ static void fail_over(void)
     testcluster_run(&t, 5000);
 }
 
-static void lost_entries_are_sent_again(void **state)
+static uint64_t losses(void)
 {
-    (void)state;
-    lag();
-    testcluster_run(&t, 55000);
-    fail_over();
-    assert_int_equal(figures().gaps, 1);
-    uint64_t retained = figures().bytes;
-    testcluster_run(&t, 70000);
-    assert_true(figures().bytes < retained);
-    unload();
-    assert_string_equal(list("lines"), "2:ab");
+    struct runtime_stats stats;
+    testcluster_stats(&t, 0, &stats);
+    return stats.changes_lost;
 }
 
-static void an_outage_does_not_age_retained_changes(void **state)
+static void an_entity_reverts_with_its_entries(void **state)
 {
-    (void)state;
-    lag();
-    t.store_down = true;
-    testcluster_run(&t, 120000);
-    t.store_down = false;
-    testcluster_run(&t, 10000);
-    fail_over();
-    unload();
-    assert_string_equal(list("lines"), "2:ab");
-}
-
-static void an_idle_entity_reverts_whole_before_its_next_call(void **state)
-{
-    (void)state;
-    lag();
-    testcluster_run(&t, 70000);
-    fail_over();
-    assert_int_equal(figures().gaps, 1);
-    say("c");
-    assert_string_equal(list("lines"), "2:ac");
+    for (uint64_t lag_s = 0; lag_s <= 2 * ENTRIES_RETAIN_S; lag_s += 2 * ENTRIES_RETAIN_S) {
+        lag();
+        testcluster_run(&t, 1000 * lag_s);
+        fail_over();
+        assert_int_equal(losses(), 1);
+        assert_string_equal(list("lines"), "1:a");
+        say("c");
+        unload();
+        assert_string_equal(list("lines"), "2:ac");
+        tear_down(state);
+        set_up(state);
+    }
 }
 
 static void a_read_notices_a_hidden_failover(void **state)
@@ -86,7 +71,7 @@ static void a_row_loaded_before_a_known_failover_is_not_damage(void **state)
     unload();
     assert_string_equal(list("lines"), "2:ab");
     store_memory_fail_over(t.store);
-    for (int ms = 0; ms < 5000 && figures().gaps == 0; ms++)
+    for (int ms = 0; ms < 5000 && losses() == 0; ms++)
         testcluster_run(&t, 1);
     assert_string_equal(list("lines"), "1:a");
 }
@@ -113,7 +98,7 @@ static void an_answer_asked_for_before_a_failover_is_not_cached(void **state)
     assert_int_equal(figures().store_reads, 2);
 }
 
-static void retained_changes_move_with_the_entity(void **state)
+static void applied_changes_are_read_from_the_store_after_a_move(void **state)
 {
     (void)state;
     say("a");
@@ -123,7 +108,7 @@ static void retained_changes_move_with_the_entity(void **state)
     testcluster_run(&t, 15000);
     assert_int_equal(live_node(), 1);
     assert_string_equal(list("lines"), "1:a");
-    assert_int_equal(figures().store_reads, 0);
+    assert_int_equal(figures().store_reads, 1);
 }
 
 static enum troupe_outcome saves(struct troupe_ctx *ctx)
@@ -132,7 +117,7 @@ static enum troupe_outcome saves(struct troupe_ctx *ctx)
     return TROUPE_DURABLE;
 }
 
-static void entries_of_a_lost_purge_are_deleted_again(void **state)
+static void a_lost_purge_brings_the_entries_back(void **state)
 {
     (void)state;
     lag();
@@ -142,22 +127,21 @@ static void entries_of_a_lost_purge_are_deleted_again(void **state)
     uint64_t reaped = figures().reaped;
     fail_over();
     testcluster_run(&t, 15000);
-    assert_int_equal(figures().reaped, reaped + 1);
-    assert_string_equal(list("lines"), "0:");
+    assert_int_equal(figures().reaped, reaped);
+    assert_int_equal(losses(), 1);
+    assert_string_equal(list("lines"), "1:a");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(entries_of_a_lost_purge_are_deleted_again),
-        TEST(lost_entries_are_sent_again),
-        TEST(an_outage_does_not_age_retained_changes),
-        TEST(an_idle_entity_reverts_whole_before_its_next_call),
+        TEST(a_lost_purge_brings_the_entries_back),
+        TEST(an_entity_reverts_with_its_entries),
         TEST(a_read_notices_a_hidden_failover),
         TEST(a_fresh_row_that_does_not_match_its_entries_is_damage),
         TEST(a_row_loaded_before_a_known_failover_is_not_damage),
         TEST(an_answer_asked_for_before_a_failover_is_not_cached),
-        TEST(retained_changes_move_with_the_entity),
+        TEST(applied_changes_are_read_from_the_store_after_a_move),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -339,20 +339,17 @@ static void only_plans_in_entries_set_the_mark(void **state)
     assert_true(kinds_have_opened(entities(0)->kinds, troupe_bytes_of("$backlog")));
 }
 
-/* The overlay retains a 64th of `memory-max`, which is less than what the standby lacks. */
-static void a_failover_loses_no_plans(void **state)
+static void a_failover_returns_to_the_stored_plans(void **state)
 {
-    memory_max = 8 << 20;
     start_calm(1);
     order("a", "remind", (struct mill_order){.count = 100, .delay_ms = HOUR_MS});
     assert_true(store_memory_keep(t.store));
     order("a", "remind", (struct mill_order){.count = 3000, .delay_ms = HOUR_MS});
     store_memory_fail_over(t.store);
     testcluster_run(&t, 5000);
-    assert_int_equal(entities(0)->entries->figures.gaps, 2); /* the second is for the rewrite */
-    restart();
+    assert_int_equal(stats_of(0).changes_lost, 1);
     testcluster_run(&t, HOUR_MS);
-    assert_int_equal(read_mill("a").reminded, 3100);
+    assert_int_equal(read_mill("a").reminded, 100);
 }
 
 /* ---- back-pressure ---- */
@@ -614,7 +611,7 @@ int main(void)
         TEST(plans_near_the_size_of_a_row_stay_in_entries),
         TEST(nothing_runs_until_all_plans_are_read),
         TEST(only_plans_in_entries_set_the_mark),
-        TEST(a_failover_loses_no_plans),
+        TEST(a_failover_returns_to_the_stored_plans),
         TEST(a_slowed_entity_serves_all_its_callers),
         TEST(a_slowed_entity_serves_reads_and_saves_little_credit),
         TEST(only_a_full_backlog_refuses),

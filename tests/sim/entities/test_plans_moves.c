@@ -116,8 +116,7 @@ static void moves_lose_and_repeat_nothing(void **state)
         expect(1, DIARIES + i, DIARY_REMINDED, due_ms, MINUTE_MS, 4);
 }
 
-/* An entity that arrives without plans cannot tell that it once had a wake row. */
-static void a_move_after_a_failover_leaves_no_stale_wake_row(void **state)
+static void a_lost_cancellation_does_not_move_with_its_entity(void **state)
 {
     (void)state;
     struct diary_plan reminder = {.name = "r", .due_ms = t.now.wall_ms + 60 * MINUTE_MS};
@@ -134,6 +133,10 @@ static void a_move_after_a_failover_leaves_no_stale_wake_row(void **state)
     assert_true(testcluster_until(&t, is_balanced, 2, 20000));
     t.nodes[0].unaware = false;
     testcluster_run(&t, 20000);
+    assert_int_equal(stats_of(0).changes_lost, DIARIES);
+    testcluster_run(&t, 60 * MINUTE_MS);
+    for (uint32_t i = 0; i < DIARIES; i++)
+        expect(0, i, DIARY_REMINDED, reminder.due_ms, 0, 1);
     assert_int_equal(stored_wakes_n(&t), 0);
 }
 
@@ -205,7 +208,7 @@ static void an_outage_of_the_store_only_delays(void **state)
         expect(0, DIARIES + i, DIARY_REMINDED, due_ms, 0, 1);
 }
 
-/* The copy that takes over lacks the last second; what is in memory is written again. */
+/* The standby lacks the sends, and the first run of each reminder. */
 static void a_failover_repeats_nothing(void **state)
 {
     (void)state;
@@ -221,7 +224,7 @@ static void a_failover_repeats_nothing(void **state)
         testcluster_run(&t, due_ms + 100 - t.now.wall_ms);
     testcluster_depose(&t);
     testcluster_run(&t, due_ms + 2 * MINUTE_MS + 30000 - t.now.wall_ms);
-    expect_round(1, 1, 5);
+    expect_round(1, 1, 0);
     for (uint32_t i = 0; i < DIARIES; i++)
         expect(1, DIARIES + i, DIARY_REMINDED, due_ms, MINUTE_MS, 3);
 }
@@ -264,7 +267,7 @@ int main(void)
         DIARY_STORY(sends_find_their_way),
         DIARY_STORY(very_many_elsewhere_have_one_receiver),
         DIARY_STORY(moves_lose_and_repeat_nothing),
-        DIARY_STORY(a_move_after_a_failover_leaves_no_stale_wake_row),
+        DIARY_STORY(a_lost_cancellation_does_not_move_with_its_entity),
         DIARY_STORY(a_node_that_dies_loses_and_repeats_nothing),
         DIARY_STORY(rolling_restarts_stop_no_reminder),
         DIARY_STORY(an_outage_of_the_store_only_delays),

@@ -98,27 +98,20 @@ static void a_crash_of_the_node_loses_none(void **state)
     }
 }
 
-static bool has_row(struct testcluster *cluster, uint32_t n)
-{
-    return stored_version(cluster, n, "diary", "1") != 0;
-}
-
-/* The second save does not change the wake time, but the new server lacks the first save. */
-static void the_first_save_after_a_failover_brings_the_wake_row(void **state)
+/* The second save leaves the wake row out, as its time is unchanged. The new server lacks it. */
+static void no_reminder_is_stored_without_its_wake_row(void **state)
 {
     (void)state;
     struct diary_plan reminder = {.name = "r", .due_ms = now_ms() + MINUTE_MS};
     assert_true(store_memory_keep(t.store));
     plan_and_wait("1", "remind", reminder);
     store_memory_fail_over(t.store);
-    plan("1", "remind", reminder);
-    assert_true(testcluster_until(&t, has_row, NODE, 5000));
-    testcluster_crash(&t, NODE);
+    struct ask *a = plan("1", "remind", reminder);
+    pass_ms(5000);
+    assert_int_not_equal(result(a)->status, TROUPE_OK);
+    assert_int_equal(stored_version(&t, NODE, "diary", "1"), 0);
+    plan_and_wait("1", "remind", reminder);
     assert_int_equal(stored_wakes_n(&t), 1);
-    pass_ms(20000);
-    start();
-    pass_ms(2 * MINUTE_MS);
-    expect_reminded("1", 0, reminder.due_ms, 0, 50);
 }
 
 /* The answer takes so long that the node notices the failover first. */
@@ -134,7 +127,7 @@ static void reject_a_batch_and_fail_over(struct testcluster *cluster, uint32_t n
     cluster->on_store = NULL;
 }
 
-static void a_halved_batch_brings_its_wake_rows_after_a_failover(void **state)
+static void a_halved_batch_keeps_its_bases(void **state)
 {
     (void)state;
     static const char *const ids[] = {"0", "1", "2"};
@@ -147,7 +140,9 @@ static void a_halved_batch_brings_its_wake_rows_after_a_failover(void **state)
         plan(ids[i], "remind", reminder);
     pass_ms(10000);
     assert_null(t.on_store);
-    assert_int_equal(stored_wakes_n(&t), 3);
+    assert_int_equal(stats().changes_lost, 3);
+    for (size_t i = 0; i < 3; i++)
+        assert_int_equal(stored_version(&t, NODE, "diary", ids[i]), 0);
 }
 
 static void a_crash_in_the_middle_does_none_twice(void **state)
@@ -424,8 +419,8 @@ int main(void)
         DIARY_STORY(a_period_goes_on_for_ever),
         DIARY_STORY(a_refusal_plans_nothing),
         DIARY_STORY(a_crash_of_the_node_loses_none),
-        DIARY_STORY(the_first_save_after_a_failover_brings_the_wake_row),
-        DIARY_STORY(a_halved_batch_brings_its_wake_rows_after_a_failover),
+        DIARY_STORY(no_reminder_is_stored_without_its_wake_row),
+        DIARY_STORY(a_halved_batch_keeps_its_bases),
         DIARY_STORY(a_crash_in_the_middle_does_none_twice),
         DIARY_STORY(what_was_missed_is_caught_up_by_policy),
         DIARY_STORY(a_clock_that_is_set_forward_is_followed),

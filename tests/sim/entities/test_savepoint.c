@@ -4,7 +4,6 @@
  * that `look` clears. So a new field that an effect changes fails this test until it is restored. A
  * new function of troupe/entity.h fails it until one of the two lists below names it. */
 #include "node/entities/collections/entries.h"
-#include "node/entities/dedup/joint.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/rollback/savepoint.h"
 #include "node/entities/tasks/attempt.h"
@@ -351,20 +350,6 @@ static void a_subscription_that_was_away_reports_a_gap(void **state)
     assert_int_equal(e->extra->subscriptions->missed, TROUPE_MISSED_SOME);
 }
 
-static void a_joint_commit_that_has_ended_meanwhile_stays(void **state)
-{
-    struct troupe_ctx ctx;
-    struct savepoint s;
-    assert_true(joint__set(es, e, (struct store_joint){0}));
-    context__open(&ctx, es, e, NULL);
-    assert_int_equal(savepoint_take(&s, &ctx, SAVEPOINT_EFFECTS | SAVEPOINT_IDS), 0);
-    assert_true(joint__set(es, e, (struct store_joint){.version = e->saved}));
-    assert_int_equal(savepoint_restore(&s, &ctx), 0);
-    savepoint_release(&s);
-    context__close(&ctx);
-    assert_in_range(joint__of(e).version, 1, e->saved);
-}
-
 /* A variant with `_message` in its name only packs its argument. */
 static bool is_listed(char *function)
 {
@@ -405,8 +390,6 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_running_callback_is_undone, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_recorded_callback_is_undone, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_subscription_that_was_away_reports_a_gap, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(a_joint_commit_that_has_ended_meanwhile_stays, set_up,
                                         tear_down),
         cmocka_unit_test(every_function_of_a_context_is_listed),
     };

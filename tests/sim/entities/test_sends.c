@@ -453,10 +453,11 @@ static void a_clock_step_does_not_expire_receipts(void **state)
 {
     (void)state;
     uint64_t number = send_one(1);
+    testcluster_lock(&t, "1"); /* the sender cannot save the end, so the receipt stays open */
     pass_ms(200);
     t.now.wall_ms += 48 * HOUR_MS;
     plan_and_wait("3", "send", to("2", 2, 1));
-    pass_ms(200);
+    pass_ms(2000);
     a_copy_comes_late(number, 1, TROUPE_OK);
     expect_taken("2", 1, 2);
 }

@@ -166,23 +166,24 @@ static void a_second_purge_keeps_the_number_of_the_first(void **state)
     assert_int_equal(ask(0, "put").version, 2);
 }
 
-/* The memory store knows no restores, and leaves that part of its answers as it is. */
-static void tell_of_a_restore(struct testcluster *tc, uint32_t n,
-                              const struct store_request *request, struct testcluster_fate *fate)
+static void refuse_checks(struct testcluster *tc, uint32_t n, const struct store_request *request,
+                          struct testcluster_fate *fate)
 {
-    (void)tc, (void)n, (void)fate;
-    ((struct store_request *)(uintptr_t)request)->restores = 1;
+    (void)tc, (void)n;
+    if (request->op == STORE_LOAD && request->u.load.bare)
+        *fate =
+            (struct testcluster_fate){.lost = true, .refused = true, .error = TROUPE_EUNAVAILABLE};
 }
 
-/* Leaves bag 0 in memory, unchanged since its crash, and not written again yet. */
-static void restore_after_a_crash(void)
+/* Leaves bag 0 in memory, unchanged since its crash, and waiting for the save that checks it. */
+static void check_after_a_crash(void)
 {
     start_calm(1);
     lose_four_changes("crash");
     assert_int_equal(ask(0, "list").version, 1);
     assert_true(store_memory_keep(t.store));
     store_memory_fail_over(t.store);
-    t.on_store = tell_of_a_restore;
+    t.on_store = refuse_checks;
     testcluster_lock(&t, "");
     testcluster_run(&t, 3000);
     assert_int_equal(stats_of(0).entities_dirty, 1);
@@ -190,19 +191,19 @@ static void restore_after_a_crash(void)
 
 /* A new version would clear the mark of a provisional entity, which would then never be given
  * back. */
-static void to_be_written_again_is_no_change(void **state)
+static void a_save_that_checks_is_no_change(void **state)
 {
     (void)state;
-    restore_after_a_crash();
+    check_after_a_crash();
     testcluster_lock(&t, NULL);
     assert_int_equal(ask(0, "list").version, 1);
     assert_int_equal(ask(0, "put").version, 6);
 }
 
-static void an_entity_skips_while_it_waits_to_be_written_again(void **state)
+static void an_entity_skips_while_it_waits_to_be_checked(void **state)
 {
     (void)state;
-    restore_after_a_crash();
+    check_after_a_crash();
     call_bag(0, 0, "add", 1, 100);
     testcluster_lock(&t, NULL);
     assert_true(ask(0, "list").version >= 6);
@@ -220,8 +221,8 @@ int main(void)
         STORY(under_a_new_epoch_an_entity_counts_on_from_its_row),
         STORY(the_mark_of_a_purge_covers_unsaved_changes),
         STORY(a_second_purge_keeps_the_number_of_the_first),
-        STORY(to_be_written_again_is_no_change),
-        STORY(an_entity_skips_while_it_waits_to_be_written_again),
+        STORY(a_save_that_checks_is_no_change),
+        STORY(an_entity_skips_while_it_waits_to_be_checked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -205,8 +205,8 @@ static void an_index_is_rebuilt_if_a_failover_loses_its_drop(void **state)
     assert_true(store_memory_keep(t.store));
     assert_int_equal(drop(), TROUPE_OK);
     testcluster_run(&t, 3000);
-    pin("1", "put", "b");
     store_memory_fail_over(t.store);
+    pin("1", "put", "b");
     testcluster_run(&t, 15000);
     deploy(0, INDEXED);
     await_ready();

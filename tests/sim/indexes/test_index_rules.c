@@ -276,7 +276,14 @@ static void a_new_rule_waits_for_a_transaction_that_may_restore_stale_rows(void 
     assert_string_equal(partial_page(), "partial ");
 }
 
-static void a_new_rule_waits_again_for_stale_rows_that_a_failover_loses(void **state)
+static uint64_t losses_of(uint32_t n)
+{
+    struct runtime_stats stats;
+    testcluster_stats(&t, n, &stats);
+    return stats.changes_lost;
+}
+
+static void a_new_rule_does_not_wait_for_stale_rows_that_a_failover_loses(void **state)
 {
     const char *id = widen_rule_beside_locked_row(GUARDED("mail", "@user"));
     store_memory_keep(t.store);
@@ -288,8 +295,9 @@ static void a_new_rule_waits_again_for_stale_rows_that_a_failover_loses(void **s
     assert_shops("");
     testcluster_lock(&t, NULL);
     testcluster_run(&t, 3000);
-    assert_true(stored_index(&t, "till", &by_shop)->stale);
-    assert_string_equal(partial_page(), "partial ");
+    assert_int_equal(losses_of(1), 1);
+    assert_false(is_listed_as_registering());
+    assert_string_equal(partial_page(), "");
 }
 
 static const char *till_to_lock;
@@ -311,7 +319,7 @@ static void fail_over_before_report(struct testcluster *tc, uint32_t n,
     }
 }
 
-static void a_new_rule_ignores_a_report_of_saves_on_the_former_primary(void **state)
+static void a_new_rule_is_registered_after_a_report_of_lost_saves(void **state)
 {
     till_to_lock = widen_rule_beside_locked_row(GUARDED("mail", "@user"));
     store_memory_keep(t.store);
@@ -321,12 +329,10 @@ static void a_new_rule_ignores_a_report_of_saves_on_the_former_primary(void **st
     assert_null(t.on_store);
     testcluster_lock(&t, NULL);
     testcluster_run(&t, 3000);
-    assert_string_equal(partial_page(), "partial ");
-    answer_visit("index", "['read',null,null,[]," ROWS("y") "]");
+    assert_string_equal(partial_page(), "");
     testcluster_run(&t, 10000);
     assert_false(is_listed_as_registering());
-    reload(GUARDED("name", "@anybody")); /* needs a rebuild, unless the rule is registered */
-    assert_string_equal(partial_page(), "stale ");
+    assert_int_equal(losses_of(1), 1);
 }
 
 static void fail_over_before_registration(struct testcluster *tc, uint32_t n,
@@ -684,8 +690,8 @@ int main(void)
         TEST(a_new_rule_does_not_wait_for_locked_current_rows),
         TEST(a_new_rule_waits_for_a_slow_save_of_replaced_rows),
         TEST(a_new_rule_waits_for_a_transaction_that_may_restore_stale_rows),
-        TEST(a_new_rule_waits_again_for_stale_rows_that_a_failover_loses),
-        TEST(a_new_rule_ignores_a_report_of_saves_on_the_former_primary),
+        TEST(a_new_rule_does_not_wait_for_stale_rows_that_a_failover_loses),
+        TEST(a_new_rule_is_registered_after_a_report_of_lost_saves),
         TEST(a_new_rule_checks_the_rows_again_on_a_new_primary),
         TEST(a_failover_that_loses_a_new_rule_hides_stale_rows_again),
         TEST(a_new_rule_hides_stale_rows_from_a_live_query),

@@ -128,7 +128,7 @@ static void an_import_replaces_the_rows(void **state)
     assert_letters("y:1 ");
 }
 
-static void lost_rows_are_written_again_after_a_failover(void **state)
+static void rows_revert_with_their_entities(void **state)
 {
     begin(1);
     pin("2", "put", "z");
@@ -138,7 +138,21 @@ static void lost_rows_are_written_again_after_a_failover(void **state)
     pin("2", "put", "y");
     store_memory_fail_over(t.store);
     testcluster_run(&t, 15000);
-    assert_letters("c:1 y:2 ");
+    assert_letters("a:1 b:1 z:2 ");
+    assert_state("aba");
+    pin("1", "put", "c");
+    assert_letters("c:1 z:2 ");
+}
+
+static void a_failover_that_loses_nothing_writes_no_rows(void **state)
+{
+    begin(1);
+    uint64_t saved_n = stats_of(0).rows_saved;
+    assert_true(store_memory_keep(t.store));
+    store_memory_fail_over(t.store);
+    testcluster_run(&t, 60000);
+    assert_int_equal(stats_of(0).rows_saved, saved_n);
+    assert_letters("a:1 b:1 ");
 }
 
 static void a_set_moves_with_its_entity(void **state)
@@ -178,7 +192,7 @@ static bool is_stored_after(struct testcluster *tc, uint32_t version)
     return stored_version(tc, 0, "pin", "1") > version;
 }
 
-static void the_first_save_after_a_failover_writes_the_rows(void **state)
+static void no_state_is_stored_without_the_rows_that_a_failover_lost(void **state)
 {
     struct rpc_call same_rows = first_pin_call("put", "cc");
     begin(1);
@@ -186,8 +200,9 @@ static void the_first_save_after_a_failover_writes_the_rows(void **state)
     pin("1", "put", "c");
     store_memory_fail_over(t.store);
     testcluster_begin(&t, 0, &same_rows, 1, 9000);
-    assert_true(testcluster_until(&t, is_stored_after, 1, 9000));
-    assert_letters("c:1 ");
+    testcluster_run(&t, 9000);
+    assert_int_equal(stored_version(&t, 0, "pin", "1"), 1);
+    assert_letters("a:1 b:1 ");
 }
 
 static void a_lost_transaction_leaves_the_rows_of_the_earlier_state(void **state)
@@ -278,10 +293,11 @@ int main(void)
         STORY(a_failing_index_loses_only_its_rows),
         STORY(a_transaction_writes_all_rows_or_none),
         STORY(an_import_replaces_the_rows),
-        STORY(lost_rows_are_written_again_after_a_failover),
+        STORY(rows_revert_with_their_entities),
+        STORY(a_failover_that_loses_nothing_writes_no_rows),
         STORY(a_set_moves_with_its_entity),
         STORY(a_change_by_start_is_saved_with_its_rows),
-        STORY(the_first_save_after_a_failover_writes_the_rows),
+        STORY(no_state_is_stored_without_the_rows_that_a_failover_lost),
         STORY(a_lost_transaction_leaves_the_rows_of_the_earlier_state),
         STORY(a_refused_commit_restores_the_set),
         STORY(unsaved_rows_are_written_after_a_handoff),

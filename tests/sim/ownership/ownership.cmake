@@ -4,3 +4,4 @@ foreach(name test_deposed test_drain test_failover test_forward test_lost test_l
   troupe_test(${name} LABELS sim SOURCES ${name}.c LIBS sim_nodes)
 endforeach()
 troupe_test_options(test_store_unavailable LABELS threads)
+troupe_test(test_lost_commits LABELS sim SOURCES test_lost_commits.c LIBS sim_wallet)

@@ -17,7 +17,7 @@ static void depose(uint64_t misled)
     t.nodes[0].misled = misled;
 }
 
-/* All lead to the right one now, and what was acknowledged is there. */
+/* All lead to the right one now, and each bag has so many tokens, also after a restart. */
 static void assert_recovers(size_t tokens)
 {
     t.nodes[0].misled = 0;
@@ -33,12 +33,14 @@ static void what_it_saves_is_not_acknowledged(void **state)
 {
     (void)state;
     depose(1u << STORE_SAVE);
-    give_all(0, BAGS, "put", 3); /* nobody can know yet; they are in memory, too */
+    give_all(0, BAGS, "put", 3); /* nobody can know yet */
     assert_true(testcluster_until(&t, serves_not, 0, 3000));
     testcluster_run(&t, 3000);
-    assert_false(serves(&t, 0)); /* it cannot write again what is missing */
+    assert_int_equal(stats_of(0).changes_lost, BAGS);
     assert_int_not_equal(give(0, 0, "put", 4).status, TROUPE_OK);
-    assert_recovers(3);
+    t.nodes[0].misled = 0;
+    give_all(0, BAGS, "put", 4); /* a retry for the first bag */
+    assert_recovers(2);
 }
 
 static void nothing_that_it_says_counts(void **state)
@@ -48,7 +50,7 @@ static void nothing_that_it_says_counts(void **state)
     assert_true(testcluster_until(&t, serves_not, 0, 3000));
     testcluster_run(&t, 3000);
     assert_false(serves(&t, 0));
-    assert_recovers(2);
+    assert_recovers(1);
 }
 
 /* The first to hear of the new server is not the lease: that one's renewals are worth nothing. */
@@ -101,7 +103,7 @@ static bool has_redialed(struct testcluster *tc, uint32_t n)
 }
 
 /* n0, with the new server, tells of it. n1 looks where a new connection leads, goes there before it
- * is evicted, and what it has acknowledged meanwhile is written again. */
+ * is evicted, and reports what it has acknowledged meanwhile as lost. */
 static void a_node_that_nothing_breaks_hears_of_it(void **state)
 {
     (void)state;
@@ -117,6 +119,10 @@ static void a_node_that_nothing_breaks_hears_of_it(void **state)
     assert_true(testcluster_until(&t, has_redialed, 1, 3000));
     testcluster_run(&t, 3000);
     assert_true(serves(&t, 1));
+    for (uint32_t bag = 0; bag < BAGS; bag++)
+        assert_int_equal(tokens(0, bag), is_of_n1[bag] ? 1 : 2);
+    assert_true(stats_of(1).changes_lost > 0);
+    give_all(0, BAGS, "put", 2);
     give_all(0, BAGS, "put", 3);
     testcluster_run(&t, 120000);
     assert_int_equal(stats_of(1).generation, generation);

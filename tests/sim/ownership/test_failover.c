@@ -1,12 +1,10 @@
 /* Stories of a store that fails over to a standby which lacks what was committed last, or does not
  * know who owns what, and of the order in which its nodes hear of that
- * (docs/internals/ownership.md, "Database failover"). What is lost is in the memory of whoever
- * committed it, and is written again. */
+ * (docs/internals/ownership.md, "Database failover"). See also test_lost_commits.c. */
 #include "tests/sim/fixtures/stories.h"
 
-/* The store fails over to a standby that lacks the last commits. Those who made them have them in
- * memory, and write them again before they answer: then their machines may die. */
-static void lost_commits_are_written_again(void **state)
+/* The nodes that made the lost commits answer as the store does. */
+static void lost_commits_stay_lost(void **state)
 {
     (void)state;
     start_known(3);
@@ -17,16 +15,18 @@ static void lost_commits_are_written_again(void **state)
     testcluster_run(&t, 1500); /* longer than from one renewal to the next */
     assert_true(serves(&t, 0) && serves(&t, 1) && serves(&t, 2));
     for (uint32_t bag = 0; bag < 200; bag++)
-        assert_int_equal(tokens(0, bag), bag < 100 ? 2 : 1);
+        assert_int_equal(tokens(0, bag), bag < 100);
+    assert_int_equal(stats_of(0).changes_lost + stats_of(1).changes_lost + stats_of(2).changes_lost,
+                     200);
     testcluster_crash(&t, 0);
     testcluster_crash(&t, 1);
     assert_true(testcluster_until(&t, has_all, 2, 60000));
     for (uint32_t bag = 0; bag < 200; bag++)
-        assert_int_equal(tokens(2, bag), bag < 100 ? 2 : 1);
+        assert_int_equal(tokens(2, bag), bag < 100);
 }
 
 /* The standby does not even know that the partitions were claimed. They are claimed again, at
- * epochs that were never used, and what is in memory is what counts. */
+ * epochs that were never used. */
 static void lost_claims_are_made_again(void **state)
 {
     (void)state;
@@ -40,18 +40,19 @@ static void lost_claims_are_made_again(void **state)
     store_memory_fail_over(t.store);
     testcluster_run(&t, 2000);
     assert_true(serves(&t, 0) && has_all(&t, 0));
+    assert_int_equal(stats_of(0).changes_lost, 100);
     for (uint32_t bag = 0; bag < 100; bag++) {
-        assert_int_equal(tokens(0, bag), 1);
+        assert_int_equal(tokens(0, bag), 0);
         assert_int_equal(give(0, bag, "put", 2).status, TROUPE_OK);
     }
     testcluster_stop(&t, 0);
     assert_true(testcluster_until(&t, is_down, 0, 10000));
     testcluster_start(&t, 0);
     assert_true(testcluster_until(&t, serves, 0, 20000));
-    assert_tokens(0, 100, 2);
+    assert_tokens(0, 100, 1);
 }
 
-/* So are they if nothing can be written meanwhile, and what was never committed is kept as well. */
+/* So are they if nothing can be written meanwhile, and what was never committed is kept. */
 static void lost_claims_keep_the_memory(void **state)
 {
     (void)state;
@@ -91,9 +92,8 @@ static void lost_moves_are_made_again(void **state)
     assert_int_equal(owned(1) + owned(2), 256);
 }
 
-/* A node that comes after the failover gets entities from some who have not noticed it yet, and
- * take what they have committed for safe. */
-static void what_is_lost_moves_along(void **state)
+/* A node that comes after the failover gets partitions from nodes that have not noticed it yet. */
+static void what_is_lost_does_not_move_along(void **state)
 {
     (void)state;
     start_known(2);
@@ -103,11 +103,16 @@ static void what_is_lost_moves_along(void **state)
     t.nodes[0].unaware = t.nodes[1].unaware = true;
     testcluster_start(&t, 2);
     assert_true(testcluster_until(&t, is_balanced, 3, 20000));
+    for (uint32_t bag = 0; bag < 200; bag++) {
+        struct testcluster_answer answer = list(2, bag);
+        assert_true(answer.owner[0] != '\0' || answer.payload.len == 0);
+    }
     t.nodes[0].unaware = t.nodes[1].unaware = false;
     testcluster_run(&t, 2000); /* until the others know it well enough to evict it soon */
     testcluster_crash(&t, 2);
     assert_true(testcluster_until(&t, is_balanced, 2, 30000));
-    assert_tokens(0, 200, 1);
+    assert_tokens(0, 200, 0);
+    assert_int_equal(stats_of(0).changes_lost + stats_of(1).changes_lost, 200);
 }
 
 /* Those who took over from a node do not notice that a failover has given it its own back; it
@@ -174,7 +179,7 @@ static void a_long_lease_ends_with_news_of_a_failover(void **state)
 }
 
 /* The standby knows the node's earlier run only: it has to register anew, and to claim everything
- * anew, and still has all that it had in memory. */
+ * anew, and still has its unsaved changes. */
 static void a_lost_registration_costs_no_memory(void **state)
 {
     (void)state;
@@ -185,7 +190,7 @@ static void a_lost_registration_costs_no_memory(void **state)
     testcluster_start(&t, 0);
     assert_true(testcluster_until(&t, serves, 0, 700000)); /* alone, it had a long lease */
     uint64_t generation = stats_of(0).generation;
-    give_all(0, 100, "put", 1);
+    give_all(0, 100, "add", 1);
     store_memory_fail_over(t.store);
     testcluster_run(&t, 2000);
     assert_true(testcluster_until(&t, serves, 0, 700000));
@@ -209,13 +214,16 @@ static void begin_with_claims_to_lose(void)
 }
 
 /* The node has read the map once since the failover, but not renewed its lease, when the store
- * refuses what it writes again: the claims are lost, and what is in memory is all there is. */
+ * refuses its saves: the claims are lost, and the unsaved changes are only in memory. */
 static void a_refusal_before_the_recheck_costs_nothing(void **state)
 {
     (void)state;
     begin_with_claims_to_lose();
-    t.nodes[0].doubtful = 1u << STORE_RENEW;
+    for (uint32_t bag = BAGS; bag < 2 * BAGS; bag++)
+        assert_int_equal(give(0, bag, "add", 1).status, TROUPE_OK);
     t.nodes[0].saves_cut = true;
+    testcluster_run(&t, 28500); /* until their saves are due */
+    t.nodes[0].doubtful = 1u << STORE_RENEW;
     store_memory_fail_over(t.store);
     assert_true(testcluster_until(&t, serves_not, 0, 5000));
     testcluster_run(&t, 100);
@@ -224,11 +232,12 @@ static void a_refusal_before_the_recheck_costs_nothing(void **state)
     assert_false(serves(&t, 0));
     t.nodes[0].doubtful = 0;
     assert_true(testcluster_until(&t, serves, 0, 10000));
-    assert_tokens(0, BAGS, 1);
+    for (uint32_t bag = 0; bag < 2 * BAGS; bag++)
+        assert_int_equal(tokens(0, bag), bag >= BAGS);
 }
 
 /* A reply is complete when its partition is the node's again, and tells of a commit that the
- * failover has lost, and that is not made again yet. */
+ * failover has lost. */
 static void a_reply_vouches_for_no_lost_commit(void **state)
 {
     (void)state;
@@ -246,7 +255,7 @@ static void a_reply_vouches_for_no_lost_commit(void **state)
     t.load_ns = 60000 * TESTCLUSTER_MS;
     struct testcluster_peer *sent = testcluster_begin(&t, 0, calls, 2, 10000);
     testcluster_run(&t, 100); /* the first one is done, and committed */
-    t.nodes[0].saves_cut = true;
+    t.load_ns = 0;
     store_memory_fail_over(t.store);
     assert_true(testcluster_until(&t, serves_not, 0, 5000));
     assert_true(testcluster_until(&t, serves, 0, 4000));
@@ -257,8 +266,7 @@ static void a_reply_vouches_for_no_lost_commit(void **state)
     testcluster_end(sent);
 }
 
-/* A batch has come, and nobody tells what has become of it. It is not the node's to write again: it
- * serves without it. */
+/* A batch has come, and nobody tells what has become of it. The node serves without it. */
 static void what_is_being_handed_over_is_not_waited_for(void **state)
 {
     (void)state;
@@ -302,17 +310,17 @@ static void a_generation_never_goes_back(void **state)
     testcluster_run(&t, 5000);
     assert_true(renewed_as > 2 && serves(&t, 0) && serves(&t, 1));
     assert_true(testcluster_until(&t, is_balanced, 2, 20000));
-    assert_tokens(0, 100, 1);
+    assert_tokens(0, 100, 0);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(lost_commits_are_written_again),
+        STORY(lost_commits_stay_lost),
         STORY(lost_claims_are_made_again),
         STORY(lost_claims_keep_the_memory),
         STORY(lost_moves_are_made_again),
-        STORY(what_is_lost_moves_along),
+        STORY(what_is_lost_does_not_move_along),
         STORY(who_comes_back_may_have_written),
         STORY(promises_end_with_news_of_a_failover),
         STORY(a_long_lease_ends_with_news_of_a_failover),

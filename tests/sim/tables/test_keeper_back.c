@@ -229,9 +229,11 @@ static void a_message_that_comes_again_is_known(void **state)
     set("x", "a", 1), set("y", "a", 10);
     assert_int_equal(moved("x", TO_TROUPE), MOVED);
     ask("x", "pass_on");
+    testcluster_lock(&t, "x");
     testcluster_run(&t, 50);
     assert_int_equal(moved("y", TO_TABLES), MOVED);
     testcluster_crash(&t, 0); /* before the sender has saved that its message has arrived */
+    testcluster_lock(&t, NULL);
     restart();
     assert_int_equal(stats_of(0).messages, 1);
     assert_true(tables_keep("y") && price_in_rows("y") == 11 && sends_refused == 0);

@@ -1,4 +1,5 @@
-/* A failover of the store loses a take or a give-back: storage/conflicts.h. */
+/* A failover of the store loses a take or a give-back. Both are lost like any commit, without a
+ * conflict (storage/conflicts.h). */
 #include "tests/sim/fixtures/keeper_stories.h"
 
 static bool has_conflict(const char *id)
@@ -28,19 +29,21 @@ static void assert_tables_win(int64_t price)
     testcluster_run(&t, 5000);
     assert_int_equal(price_in_rows("x"), price);
     assert_true(tables_keep("x"));
-    assert_true(has_conflict("x"));
+    assert_false(has_conflict("x"));
+    assert_int_equal(stats_of(0).changes_lost +
+                         (is_down(&t, 1) ? 0 : stats_of(1).changes_lost + stats_of(2).changes_lost),
+                     1);
     assert_int_equal(ask("x", "price"), price);
     assert_refused(ask_as("x", "add", 0), TROUPE_FAILED_PRECONDITION, "kept by its tables");
 }
 
-static void unchanged_rows_are_taken_again(void **state)
+static void unchanged_rows_are_not_taken_again(void **state)
 {
     (void)state;
     lose_take(3, 0);
-    testcluster_run(&t, 5000);
-    assert_false(has_conflict("x"));
-    assert_int_equal(price_in_rows("x"), 2);
-    assert_false(write_rows("x", "a", 600));
+    assert_tables_win(1);
+    assert_int_equal(moved("x", TO_TROUPE), MOVED);
+    assert_int_equal(ask("x", "add"), 2);
 }
 
 static void changed_rows_stay(void **state)
@@ -59,22 +62,10 @@ static void deleted_rows_stay_deleted(void **state)
     assert_true(store_memory_set_rows(t.store, "leaf", "x", NULL, 0));
     testcluster_run(&t, 5000);
     assert_false(store_memory_get_rows(t.store, "leaf", "x", json, sizeof json));
-    assert_true(has_conflict("x"));
+    assert_false(has_conflict("x"));
 }
 
-static void an_open_transaction_prevents_the_take(void **state)
-{
-    (void)state;
-    lose_take(1, 0);
-    store_memory_hold_keeper(t.store, "leaf", "x", true);
-    testcluster_run(&t, 5000);
-    store_memory_force_rows(t.store, "leaf", "x", "{\"price\":600}", 0);
-    store_memory_hold_keeper(t.store, "leaf", "x", false);
-    assert_tables_win(600);
-}
-
-/* The node does not write such an old commit again by itself. */
-static void a_write_reveals_an_old_lost_take(void **state)
+static void an_old_lost_take_is_found_too(void **state)
 {
     (void)state;
     lose_take(1, 80000);
@@ -103,11 +94,10 @@ static void after_a_lost_give_back_troupe_keeps_the_entity(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORY(unchanged_rows_are_taken_again),
+        STORY(unchanged_rows_are_not_taken_again),
         STORY(changed_rows_stay),
         STORY(deleted_rows_stay_deleted),
-        STORY(an_open_transaction_prevents_the_take),
-        STORY(a_write_reveals_an_old_lost_take),
+        STORY(an_old_lost_take_is_found_too),
         STORY(after_a_lost_give_back_troupe_keeps_the_entity),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

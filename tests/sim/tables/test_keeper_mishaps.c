@@ -151,7 +151,7 @@ static void fail_over_in_give_back(const struct store_request *request,
     meddle = NULL;
 }
 
-static void a_failed_give_back_restores_the_wake_row_that_a_failover_lost(void **state)
+static void a_failed_give_back_keeps_no_plan_that_a_failover_lost(void **state)
 {
     (void)state;
     begin(1, true, true);
@@ -162,7 +162,9 @@ static void a_failed_give_back_restores_the_wake_row_that_a_failover_lost(void *
     assert_int_equal(moved("x", TO_TABLES | DISCARD | DROP_PENDING), BUSY);
     assert_null(meddle);
     testcluster_run(&t, 2000);
-    assert_int_equal(stored_wakes_n(&t), 1);
+    assert_int_equal(stats_of(0).changes_lost, 1);
+    assert_int_equal(ask("x", "add"), 2);
+    assert_int_equal(stored_wakes_n(&t), 0);
 }
 
 int main(void)
@@ -172,7 +174,7 @@ int main(void)
         STORY(a_lock_does_not_end_a_doubt),
         STORY(a_give_back_in_doubt_is_outdated_by_a_save),
         STORY(an_answer_from_before_a_failover_does_not_count),
-        STORY(a_failed_give_back_restores_the_wake_row_that_a_failover_lost),
+        STORY(a_failed_give_back_keeps_no_plan_that_a_failover_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -153,7 +153,7 @@ static void rows_are_held_while_the_map_reads_an_unknown_field(void **state)
     assert_row("x", 3);
 }
 
-static void rows_that_a_failover_has_lost_are_written_again(void **state)
+static void an_entity_reverts_with_its_rows(void **state)
 {
     (void)state;
     start_calm(1);
@@ -162,24 +162,23 @@ static void rows_that_a_failover_has_lost_are_written_again(void **state)
     assert_true(store_memory_keep(t.store));
     call("x", "raise");
     store_memory_fail_over(t.store);
-    assert_row("x", 1);
     testcluster_run(&t, 3000);
+    assert_row("x", 1);
+    assert_int_equal(call("x", "raise"), 2); /* the state that the lost commit had written */
     assert_row("x", 2);
 }
 
-static void after_a_failover_the_next_save_brings_old_rows(void **state)
+static void a_failover_that_loses_nothing_writes_no_rows(void **state)
 {
     (void)state;
     start_calm(1);
     use_map(false, true);
     call("x", "raise");
     assert_true(store_memory_keep(t.store));
-    call("x", "raise");
-    testcluster_run(&t, 61000); /* too long ago to be written again */
     store_memory_fail_over(t.store);
-    testcluster_run(&t, 3000);
-    assert_int_equal(call("x", "touch"), 2);
-    assert_row("x", 2);
+    testcluster_run(&t, 60000);
+    assert_int_equal(stats_of(0).rows_saved, 1);
+    assert_int_equal(stats_of(0).tables_given, 1);
 }
 
 static void delay_saves(struct testcluster *tc, uint32_t n, const struct store_request *request,
@@ -202,25 +201,15 @@ static void a_save_that_a_new_map_overtakes_is_repeated(void **state)
     assert_row("x", 1);
 }
 
-static void a_save_that_meets_a_failover_brings_its_rows(void **state)
+static void assert_reverted(void)
 {
-    (void)state;
-    start_calm(1);
-    use_map(false, true);
-    call("x", "raise");
-    assert_true(store_memory_keep(t.store));
-    call("x", "raise");
-    store_memory_fail_over(t.store);
-    assert_int_equal(call("x", "touch"), 2);
-    assert_row("x", 2);
+    testcluster_run(&t, 15000);
+    assert_int_equal(stats_of(0).changes_lost, 1);
+    assert_int_equal(call("x", "price"), 1);
+    assert_row("x", 1);
 }
 
-static bool has_third_version(struct testcluster *cluster, uint32_t n)
-{
-    return stored_version(cluster, n, "leaf", "x") >= 3;
-}
-
-/* The node can die at any moment, so it must not count on a second save to bring the rows. */
+/* The save leaves the rows out, as the state is unchanged. */
 static void no_state_is_stored_without_the_rows_that_a_failover_lost(void **state)
 {
     (void)state;
@@ -231,8 +220,7 @@ static void no_state_is_stored_without_the_rows_that_a_failover_lost(void **stat
     call("x", "raise");
     store_memory_fail_over(t.store);
     testcluster_send(&t, 0, "leaf", "x", "touch", 0, 10000);
-    assert_true(testcluster_until(&t, has_third_version, 0, 5000));
-    assert_row("x", 2);
+    assert_reverted();
 }
 
 static void fail_over_at_a_commit(struct testcluster *cluster, uint32_t n,
@@ -247,8 +235,8 @@ static void fail_over_at_a_commit(struct testcluster *cluster, uint32_t n,
     cluster->on_store = NULL;
 }
 
-/* The witness stores the state from before the transaction, which the failover has lost too. */
-static void a_witness_brings_the_rows_that_a_failover_lost(void **state)
+/* The witness has the state from before the transaction, which the failover has lost too. */
+static void a_witness_does_not_bring_back_a_lost_state(void **state)
 {
     (void)state;
     start_calm(1);
@@ -258,8 +246,7 @@ static void a_witness_brings_the_rows_that_a_failover_lost(void **state)
     call("x", "raise");
     t.on_store = fail_over_at_a_commit;
     testcluster_send(&t, 0, "leaf", "x", "trade", 0, 10000);
-    assert_true(testcluster_until(&t, has_third_version, 0, 5000));
-    assert_row("x", 2);
+    assert_reverted();
 }
 
 static void an_entity_that_comes_back_knows_nothing_of_its_rows(void **state)
@@ -513,11 +500,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         STORY(only_a_new_state_goes_to_the_tables),
         STORY(rows_are_held_while_the_map_reads_an_unknown_field),
-        STORY(rows_that_a_failover_has_lost_are_written_again),
-        STORY(after_a_failover_the_next_save_brings_old_rows),
+        STORY(an_entity_reverts_with_its_rows),
+        STORY(a_failover_that_loses_nothing_writes_no_rows),
         STORY(a_save_that_a_new_map_overtakes_is_repeated),
-        STORY(a_save_that_meets_a_failover_brings_its_rows),
-        STORY(a_witness_brings_the_rows_that_a_failover_lost),
+        STORY(a_witness_does_not_bring_back_a_lost_state),
         STORY(no_state_is_stored_without_the_rows_that_a_failover_lost),
         STORY(an_entity_that_comes_back_knows_nothing_of_its_rows),
         STORY(refused_rows_follow_without_another_save),

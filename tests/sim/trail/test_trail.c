@@ -570,18 +570,19 @@ static void records_do_not_follow_the_claim_of_another_run(void **state)
     assert_tokens(0, 20, 2);
 }
 
-static void what_is_written_again_after_a_failover_has_records(void **state)
+static void records_go_with_the_lost_commits_that_they_build_on(void **state)
 {
     (void)state;
     start_calm(1);
     assert_true(store_memory_keep(t.store));
     give_all(0, 20, "put", 1);
-    t.nodes[0].saves_cut = true;
+    give_all(0, 20, "add", 2);
+    assert_int_equal(records(0), 20);
     store_memory_fail_over(t.store);
     testcluster_run(&t, 2000);
-    t.nodes[0].saves_cut = false;
+    assert_int_equal(records(0), 0);
     kill_and_restart(0);
-    assert_tokens(0, 20, 1);
+    assert_tokens(0, 20, 0);
 }
 
 static void a_lost_partition_takes_its_records_along(void **state)
@@ -817,7 +818,7 @@ int main(void)
         TRAIL_STORY(the_epoch_that_it_claims_may_be_the_first_after_a_failover),
         TRAIL_STORY(a_record_of_the_epoch_before_takes_no_commit_back),
         TRAIL_STORY(records_do_not_follow_the_claim_of_another_run),
-        TRAIL_STORY(what_is_written_again_after_a_failover_has_records),
+        TRAIL_STORY(records_go_with_the_lost_commits_that_they_build_on),
         TRAIL_STORY(a_lost_partition_takes_its_records_along),
         TRAIL_STORY(giver_or_receiver_may_be_killed_at_any_step_of_a_move),
         TRAIL_STORY(a_partition_stays_while_a_changed_row_is_locked),

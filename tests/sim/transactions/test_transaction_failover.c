@@ -43,19 +43,20 @@ static void a_lost_transaction_is_gone_and_reported(void **state)
     assert_balances(0, "99 101 100");
 }
 
-static void a_transaction_on_the_standby_keeps_the_changes_after_it(void **state)
+static void a_transaction_on_the_standby_outlasts_a_lost_commit(void **state)
 {
     assert_reply(run(ann, pay(30, bob)), "70");
     assert_true(store_memory_keep(t.store));
-    assert_reply(run(bob, "add 1"), "131"); /* a transaction of one entity is an ordinary change */
+    assert_reply(run(bob, "add 1"), "131");
     assert_reply(call(0, ann, "plain", "add 2"), "72");
     fail_over();
-    assert_int_equal(losses(), 0);
-    assert_balances(0, "72 131 100");
+    assert_int_equal(losses(), 1);
+    testcluster_run(&t, 30000);
+    assert_balances(0, "72 130 100");
 }
 
 /* The second transaction locks ann and joins the batch of the first, but changes nothing. */
-static void a_batch_with_one_row_is_an_ordinary_change(void **state)
+static void a_lost_batch_does_not_revert_an_entity_that_it_only_read(void **state)
 {
     assert_true(store_memory_keep(t.store));
     t.save_ns = 20 * TESTCLUSTER_MS;
@@ -65,8 +66,8 @@ static void a_batch_with_one_row_is_an_ordinary_change(void **state)
     assert_reply(transact(STEPS({ann, "run", ""}, {bob, "run", ""})), "100 102");
     assert_int_equal(commits_n, 2);
     fail_over();
-    assert_int_equal(losses(), 0);
-    assert_balances(0, "100 102 100");
+    assert_int_equal(losses(), 1);
+    assert_balances(0, "100 100 100");
 }
 
 static void the_payers_machine_dies(void **state)
@@ -247,7 +248,7 @@ static uint32_t receipts_of(const char *name)
         ->receipts_n;
 }
 
-static void receipts_of_joint_sends_do_not_pile_up(void **state)
+static void receipts_do_not_pile_up(void **state)
 {
     for (int i = 0; i < 20; i++) {
         const char *payer = TEXT("payer%d", i);
@@ -259,41 +260,16 @@ static void receipts_of_joint_sends_do_not_pile_up(void **state)
     assert_int_equal(receipts_of(ann), 1);
 }
 
-static void a_message_without_a_transaction_is_written_again(void **state)
-{
-    assert_true(store_memory_keep(t.store));
-    assert_reply(run("new", TEXT("add 5; send %s (add 30)", cat)), "5");
-    testcluster_run(&t, 5000);
-    fail_over();
-    assert_int_equal(losses(), 0);
-    assert_balances(0, "100 100 130");
-}
-
-static void more_joint_senders_than_receipts_are_served(void **state)
+static void more_senders_than_receipts_are_served(void **state)
 {
     enum { BATCH = 250, PAYERS = 6 * BATCH };
     struct rpc_call *calls = arena_calloc(&arena, PAYERS, sizeof *calls);
-    for (int i = 0; i < PAYERS; i++)
-        assert_reply(run(TEXT("payer%d", i), TEXT("add 1; also %s (add 1)", bob)), "1");
     for (int i = 0; i < PAYERS; i++)
         calls[i] = wallet_call(TEXT("payer%d", i), "plain", TEXT("send %s (add 1)", ann));
     for (int i = 0; i < PAYERS; i += BATCH)
         testcluster_begin(&t, 0, calls + i, BATCH, CALL_MS);
     testcluster_run(&t, 5000);
     assert_string_equal(balance(0, ann), TEXT("%d", 100 + PAYERS));
-}
-
-/* Nothing is lost, but the sender cannot know that. */
-static void a_volatile_method_is_not_repeated_after_a_failover(void **state)
-{
-    assert_reply(run(ann, pay(30, bob)), "70");
-    t.answer_ns = 1500 * TESTCLUSTER_MS;
-    begin(1, bob, TEXT("hint %s (add 1)", cat));
-    testcluster_run(&t, 20);
-    t.answer_ns = 0;
-    assert_true(store_memory_keep(t.store));
-    fail_over();
-    assert_string_equal(balances(0), "70 130 101");
 }
 
 /* ---- the payee leaves its node's memory ---- */
@@ -431,6 +407,33 @@ static void resolving_a_doubt_does_not_bring_half_back(void **state)
     assert_balances(1, "100 100 100");
 }
 
+/* bob's node has noticed the failover when it hears that the old server has committed. */
+static void a_finish_from_an_older_timeline_is_a_doubt(void **state)
+{
+    for (int is_kept = 0; is_kept < 2; is_kept++) {
+        assert_true(store_memory_keep(t.store));
+        t.fault.op = STORE_TRANSACT;
+        t.fault.n = 1;
+        t.fault.fate = (struct testcluster_fate){.back_ns = TESTCLUSTER_NEVER};
+        t.nodes[0].unaware = true;
+        begin(0, ann, pay(30, bob));
+        testcluster_run(&t, 50);
+        assert_true(!is_kept || store_memory_keep(t.store));
+        store_memory_fail_over(t.store);
+        assert_true(testcluster_until(&t, serves_not, 1, 1500));
+        assert_true(testcluster_until(&t, serves, 1, 100));
+        assert_true(has_locks(&t, 1));
+        testcluster_release(&t);
+        assert_true(testcluster_until(&t, has_no_locks, 1, 100));
+        assert_string_equal(balance(1, bob), is_kept ? "130" : "100");
+        t.nodes[0].unaware = false;
+        testcluster_run(&t, 3000);
+        assert_balances(0, is_kept ? "70 130 100" : "100 100 100");
+        close_wallets(state);
+        open_on_nodes(state);
+    }
+}
+
 static void a_participant_on_the_old_server_takes_no_part(void **state)
 {
     assert_true(store_memory_keep(t.store));
@@ -472,8 +475,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ON_1_AND_3_NODES(a_lost_transaction_is_gone_and_reported),
-        ON_1_AND_3_NODES(a_transaction_on_the_standby_keeps_the_changes_after_it),
-        ON_NODES(1, a_batch_with_one_row_is_an_ordinary_change),
+        ON_1_AND_3_NODES(a_transaction_on_the_standby_outlasts_a_lost_commit),
+        ON_NODES(1, a_lost_batch_does_not_revert_an_entity_that_it_only_read),
         ON_NODES(3, the_payers_machine_dies),
         ON_NODES(3, the_lag_is_longer_than_a_minute),
         ON_NODES(1, a_save_notices_a_hidden_failover),
@@ -486,10 +489,8 @@ int main(void)
         ON_NODES(3, a_receipt_outlasts_a_transaction_on_the_new_server),
         ON_NODES(3, an_answer_from_before_the_failover_does_not_finish_a_message),
         ON_NODES(3, a_refusal_by_another_entity_does_not_lose_a_message),
-        ON_NODES(1, more_joint_senders_than_receipts_are_served),
-        ON_NODES(3, a_volatile_method_is_not_repeated_after_a_failover),
-        ON_1_AND_3_NODES(receipts_of_joint_sends_do_not_pile_up),
-        ON_1_AND_3_NODES(a_message_without_a_transaction_is_written_again),
+        ON_NODES(1, more_senders_than_receipts_are_served),
+        ON_1_AND_3_NODES(receipts_do_not_pile_up),
         ON_1_AND_3_NODES(the_payee_is_loaded_again),
         ON_NODES(3, the_payee_is_handed_off_by_a_node_that_has_not_noticed),
         WALLETS(a_row_without_kinds_stops_no_transaction),
@@ -500,6 +501,7 @@ int main(void)
         ON_NODES(3, a_participant_with_a_swept_tombstone_needs_no_second_commit),
         ON_NODES(3, a_late_commit_does_not_succeed_on_the_new_server),
         ON_NODES(3, resolving_a_doubt_does_not_bring_half_back),
+        ON_NODES(3, a_finish_from_an_older_timeline_is_a_doubt),
         ON_NODES(3, a_participant_on_the_old_server_takes_no_part),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

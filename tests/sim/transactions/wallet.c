@@ -69,8 +69,8 @@ static int run_effect(struct troupe_ctx *ctx, const struct command *c)
         return troupe_call(ctx, "wallet", argument, "run", c->script, 1000, 0);
     if (is(c, "send"))
         return troupe_send(ctx, "wallet", argument, "run", c->script, 0);
-    if (is(c, "hint"))
-        return troupe_send(ctx, "wallet", argument, "volatile", c->script, 0);
+    if (is(c, "post"))
+        return troupe_send(ctx, "wallet", argument, "plain", c->script, 0);
     if (is(c, "remind"))
         return troupe_remind(ctx, "due", troupe_now_ms(ctx) + ms, 0, TROUPE_CATCH_UP_ONCE,
                              c->script);

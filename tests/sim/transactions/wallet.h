@@ -15,7 +15,7 @@
  *   cast ID (SCRIPT)     the same as a cast, or with `send` as a durable send
  *   call ID (SCRIPT)     the same as a call, whose reply appends "r" to the log
  *   fresh (SCRIPT)       `also`, for another new wallet in each run
- *   hint ID (SCRIPT)     a durable send to `volatile`
+ *   post ID (SCRIPT)     a durable send to `plain`
  *   remind MS (SCRIPT)   runs the script later as a transaction, or with `timer` as a timer
  *   cancel               cancels the reminder and the timer
  *   log TEXT             appends to the log

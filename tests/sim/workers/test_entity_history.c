@@ -389,7 +389,7 @@ static void clearing_is_durable_and_covers_volatile_changes(void **state)
     assert_records("");
 }
 
-static void lost_records_do_not_take_the_state_with_them(void **state)
+static void the_state_reverts_with_its_records(void **state)
 {
     pay(SET(1));
     assert_true(store_memory_keep(t.store));
@@ -399,8 +399,8 @@ static void lost_records_do_not_take_the_state_with_them(void **state)
     store_memory_fail_over(t.store);
     testcluster_run(&t, 5000);
     pay(STOP);
-    assert_records("3:call 1:call");
-    expect(begin(0, "$get", 0, LONG_MS), TROUPE_OK, "3");
+    assert_records("1:call");
+    expect(begin(0, "$get", 0, LONG_MS), TROUPE_OK, "1");
 }
 
 static void times_are_those_of_the_c_library(void **state)
@@ -467,7 +467,7 @@ int main(void)
         TEST(a_shorter_retention_applies_and_numbers_continue),
         TEST(deletion_purge_and_clearing_remove_records),
         TEST(clearing_is_durable_and_covers_volatile_changes),
-        TEST(lost_records_do_not_take_the_state_with_them),
+        TEST(the_state_reverts_with_its_records),
         TEST(times_are_those_of_the_c_library),
         TEST(the_hash_does_not_reveal_a_secret),
         TEST(creating_an_empty_entity_has_a_record),

@@ -68,6 +68,24 @@ static void reminders_and_timers_run(void **state)
     expect_in("a", "[2]"); /* the timer's was in memory only */
 }
 
+/* The method leaves no receipt. Nothing is lost, but the sender cannot know that, and has not saved
+ * the end of its send. */
+static void a_send_to_a_volatile_method_is_not_repeated_after_a_failover(void **state)
+{
+    (void)state;
+    expect(call("a", "pass", "{\"to\": \"b\", \"method\": \"volatile\", \"n\": 7}"), TROUPE_OK,
+           "null");
+    testcluster_lock(&t, "a");
+    testcluster_run(&t, 2000);
+    expect_in("b", "[7]");
+    assert_true(store_memory_keep(t.store));
+    store_memory_fail_over(t.store);
+    testcluster_run(&t, 5000);
+    testcluster_lock(&t, NULL);
+    testcluster_run(&t, 60000);
+    expect_in("b", "[7]");
+}
+
 static void sends_arrive_once(void **state)
 {
     (void)state;
@@ -285,6 +303,7 @@ int main(void)
         TEST(a_call_that_is_not_done_changes_nothing),
         TEST(a_retry_gets_the_same_answer),
         TEST(reminders_and_timers_run),
+        TEST(a_send_to_a_volatile_method_is_not_repeated_after_a_failover),
         TEST(sends_arrive_once),
         TEST(events_are_heard),
         TEST(an_answer_can_come_later),

@@ -421,13 +421,13 @@ static void is_the_same_for_ever(void **state)
     struct ring ring = ring_new(4096);
     cast_number(&c, "troupe-", 3);
     build(&ring, &c);
-    assert_int_equal(hash_of(&ring), UINT64_C(0xf0e687529ad7972c));
+    assert_int_equal(hash_of(&ring), UINT64_C(0x7a43b17d8a108e68));
     assert_int_equal(ring_hash(&ring), UINT64_C(0xc2b46b5601b3fa9));
     cast_number(&c, "node-", 120);
     for (uint32_t i = 0; i < c.n; i++)
         c.members[i].weight = 1 + i % 7;
     build(&ring, &c);
-    assert_int_equal(hash_of(&ring), UINT64_C(0xe0744fffda452dbe));
+    assert_int_equal(hash_of(&ring), UINT64_C(0xbb878a7384e2fbc2));
     ring_close(&ring);
 }
 
@@ -446,12 +446,12 @@ static void the_old_ring_stays_until_the_new_one_is_done(void **state)
     uint32_t steps = 0;
     while (!ring_build_step(&ring, 1000)) {
         assert_true(hash_of(&ring) == owners && ring_hash(&ring) == hash);
-        if (++steps == 30) { /* somebody else has joined meanwhile: start again */
+        if (++steps == 10) { /* somebody else has joined meanwhile: start again */
             cast_number(&c, "b", 8);
             assert_int_equal(ring_build_start(&ring, c.members, c.n), 0);
         }
     }
-    assert_true(steps > 40);
+    assert_true(steps > 20);
     assert_int_equal(ring_members(&ring), 8);
     owners = hash_of(&ring);
     assert_true(ring_build_step(&ring, 1)); /* nothing to do */

@@ -56,9 +56,9 @@ static Troupe__Rpc__Call *to_call(const struct rpc_call *from, Troupe__Rpc__Call
     to->again = from->again;
     to->retried = from->retried;
     to->random = from->random;
-    to->is_joint = from->is_joint;
     to->first = from->first;
     to->after = from->after;
+    to->timeline = from->timeline;
     to->backlog = from->backlog;
     to->trace = data_of(from->trace);
     to->via = from->via;
@@ -175,8 +175,8 @@ static const char *compare_call(const struct rpc_call *ours, const Troupe__Rpc__
         return "behalf";
     if (ours->sender != theirs->sender || ours->again != (theirs->again != 0) ||
         ours->retried != (theirs->retried != 0) || ours->random != theirs->random ||
-        ours->is_joint != (theirs->is_joint != 0) || ours->first != (theirs->first != 0) ||
-        ours->after != theirs->after || ours->backlog != theirs->backlog)
+        ours->first != (theirs->first != 0) || ours->after != theirs->after ||
+        ours->timeline != theirs->timeline || ours->backlog != theirs->backlog)
         return "the sender of a call";
     if (!same(ours->trace, theirs->trace) || !same(ours->sender_name, theirs->sender_name) ||
         !same_number(ours->via, (int)theirs->via))

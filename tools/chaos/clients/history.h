@@ -12,10 +12,10 @@
  * after it was answered that it has not, but only if the entity may have left memory before it
  * saved that rejection.
  *
- * When the store has failed over to an older copy, and nobody has what the copy lacks in memory
- * (see tools/sim/faults/failover.c), commits may vanish as well: at the instant at which the entity
- * is loaded, down to what is loaded. They may come back if a crash recovery writes them, unless
- * the entity has a later change that was not lost too. */
+ * When the store has failed over to an older copy (see tools/sim/faults/failover.c), commits may
+ * vanish as well: at the instant at which the entity is loaded, down to what is loaded. They may
+ * come back if a crash recovery writes a record whose base the store has, unless the entity has a
+ * later change that was not lost too. */
 #ifndef TROUPE_TOOLS_CHAOS_CLIENTS_HISTORY_H
 #define TROUPE_TOOLS_CHAOS_CLIENTS_HISTORY_H
 

@@ -332,6 +332,9 @@ static void pass_on(struct review *c, const char *name, const Troupe__Rpc__Troub
         if (!c->has_noted_connections)
             note(c, "%s", t->text);
         c->has_noted_connections = true;
+    } else if (strcmp(t->cause, "standbys_async") == 0) {
+        if (!is_noted(c->verdict, t->text))
+            note(c, "%s", t->text);
     } else if (strcmp(t->level, "note") == 0) {
         note(c, "%s: %s", name, t->text);
     } else if (strcmp(t->level, "critical") == 0) {

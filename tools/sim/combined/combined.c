@@ -104,12 +104,10 @@ void combined_print(const struct world *w)
         printf(" %" PRIu64 " %s%s", s->committed[i], member_effects[i].name,
                i + 1 < EFFECTS ? "," : ";");
     printf(" %" PRIu64 " listed, %" PRIu64 " refused, %" PRIu64 " after another caller, %" PRIu64
-           " keys compared, %" PRIu64 " parts lost, %" PRIu64 " losses reported, %" PRIu64
-           " across a cut, %" PRIu64 " stepped aside; %" PRIu64 " healthy and %" PRIu64
-           " dead tasks\n",
-           s->listed, s->refusals, s->mixed_callers, s->repeated_keys, s->lost_parts,
-           s->reported_losses, s->cut_transactions, s->stepped_aside, s->healthy_tasks,
-           s->dead_tasks);
+           " keys compared, %" PRIu64 " steps lost, %" PRIu64 " across a cut, %" PRIu64
+           " stepped aside; %" PRIu64 " healthy and %" PRIu64 " dead tasks\n",
+           s->listed, s->refusals, s->mixed_callers, s->repeated_keys, s->lost_steps,
+           s->cut_transactions, s->stepped_aside, s->healthy_tasks, s->dead_tasks);
     printf("           guests: %" PRIu64 " calls with own and %" PRIu64
            " with inherited roles, %" PRIu64 " denied (through members: %" PRIu64 ", %" PRIu64
            " denied); %" PRIu64 " deliveries, %" PRIu64 " denied; %" PRIu64 " revocations\n",

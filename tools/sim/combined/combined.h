@@ -35,7 +35,8 @@ void combined_authorize(struct runtime_request *r);
 uint64_t combined_answer_delay_ns(struct world *w, const struct rpc_request *rpc);
 
 /* Checks the store after a request has taken effect. */
-void combined_committed(struct world *w, const struct store_request *request);
+void combined_committed(struct world *w, const struct run *run,
+                        const struct store_request *request);
 /* Returns whether the clients are being served, so that a failover would lose commits. Requires the
  * group. */
 bool combined_is_busy(const struct world *w);
@@ -43,10 +44,9 @@ bool combined_is_busy(const struct world *w);
 void combined_before_failover(struct world *w, uint64_t lag_ns);
 /* Checks the store after a failover that has lost commits. */
 void combined_fail_over(struct world *w);
-/* Notes that the run with this number has reported the loss of an entity, or has handed off its
- * partition (hash 0). */
-void combined_loss_settled(uint64_t run_number, uint32_t pid, uint64_t hash);
-/* Checks after a collect that the run has not silently dropped a lost transaction. */
+/* Notes the steps in a successful answer of the store that the run is about to accept. */
+void combined_confirmed(const struct run *run, const struct store_request *r);
+/* Notes that the run has acted on those answers, so that it may have revealed their steps. */
 void combined_collected(const struct run *run);
 /* Runs a transaction from each entity to all others. Returns why one did not commit, or NULL. */
 const char *combined_probe_cut(struct world *w);

@@ -1,11 +1,11 @@
-/* Prepares a failover so that it can split transactions. Clients commit some while the standby
+/* Prepares a failover so that it loses steps. Clients commit transactions while the standby
  * lags. Around the failover, the owner of one participant stops, crashes or loses its machine. Its
  * rows then come back from a handoff or a trail, or not at all.
  *
- * stored.c checks that transactions stay whole. This file checks that their loss is reported. */
-#include "common/base/name.h"
+ * stored.c checks that transactions stay whole. This file checks that lost steps stay lost. */
 #include "tools/sim/combined/model.h"
-#include "tools/sim/peek.h"
+#include "tools/sim/faults/disk.h"
+#include "tools/sim/workers/processes.h"
 
 enum { BURSTS = 3, AROUND_MS = 600, RECENT_MS = 200 };
 
@@ -53,55 +53,57 @@ void combined_before_failover(struct world *w, uint64_t lag_ns)
                  end_owner, NULL);
 }
 
-/* ---- reports ---- */
+/* ---- lost steps ---- */
 
-static bool changes_others(const struct order *part)
+void combined_confirmed(const struct run *run, const struct store_request *r)
 {
-    const struct order *other = part->transaction;
-    while (other != NULL && (other == part || !order_has(other, EFFECT_STATE)))
-        other = other->next_part;
-    return other != NULL;
-}
-
-/* An owner that still waits for the verdict of a commit only rolls it back. */
-void combined__expect_report(struct world *w, const struct order *part)
-{
-    struct member *m = part->member;
-    w->stats.combined.lost_parts++;
-    for (const struct node *n = w->nodes; n < w->nodes + w->nodes_n && changes_others(part); n++) {
-        if (n->run == NULL || !peek_owns(n->run->rt, m->key.pid) || m->reporter != NULL ||
-            peek_version(n->run->rt, &m->key) < m->version || peek_is_locked(n->run->rt, &m->key))
+    struct world *w = run->node->w;
+    size_t rows_n;
+    const struct store_row *rows = disk_rows(r, &rows_n);
+    for (size_t i = 0; w->combined != NULL && i < rows_n; i++) {
+        struct member *m = combined__find(w, &rows[i].key);
+        if (m == NULL || !disk_is_written(r, &rows[i]))
             continue;
-        m->reporter = n->run;
-        m->lost_version = m->version;
-        m->lost_timeline = w->timeline;
+        struct troupe_bytes state = processes_decode(w, m->key.kind, rows[i].state);
+        m->heard = combined__step(w, member_unpack(state).head);
+        m->heard_by = run;
     }
 }
 
-void combined_loss_settled(uint64_t run_number, uint32_t pid, uint64_t hash)
-{
-    struct world *w = combined__world();
-    for (struct member *m = w == NULL ? NULL : w->combined->members; m != NULL; m = m->next) {
-        if (m->reporter == NULL || m->reporter->number != run_number || m->key.pid != pid ||
-            (hash != 0 && hash != name_hash(m->key.kind, m->key.id)))
-            continue;
-        w->stats.combined.reported_losses += hash != 0;
-        m->reporter = NULL;
-    }
-}
-
-/* A node cannot report what it has unloaded before it learned of the failover. */
+/* A run that dies before the end of its collect has revealed nothing, and its trail may still have
+ * the step as an unsaved change. */
 void combined_collected(const struct run *run)
 {
     struct world *w = run->node->w;
     for (struct member *m = w->combined == NULL ? NULL : w->combined->members; m; m = m->next) {
-        if (m->reporter != NULL && m->reporter->dead)
-            m->reporter = NULL;
-        if (m->reporter != run || peek_version(run->rt, &m->key) >= m->lost_version)
+        if (m->heard_by != run || run->doomed)
             continue;
-        m->reporter = NULL;
-        if (!excuse_if(w, EXCUSE_COMMITS, run->timeline < m->lost_timeline))
-            world_fail(w, "member/%s: %s has discarded a lost transaction without a report", m->id,
-                       run->node->client);
+        for (struct step *s = m->heard; s != NULL && s->confirmed_ns == 0; s = s->parent)
+            s->confirmed_ns = w->now_ns;
+        m->heard_by = NULL;
+        if (run->timeline < w->timeline)
+            combined__mark_lost(w, m);
+    }
+}
+
+void combined__mark_lost(struct world *w, struct member *m)
+{
+    for (const struct order *o = m->orders; o != NULL; o = o->next_of_member) {
+        for (struct step *s = o->steps; s != NULL; s = s->earlier) {
+            bool is_lost = s->confirmed_ns != 0 && !s->may_be_stored && !s->is_lost;
+            w->stats.combined.lost_steps += is_lost;
+            s->is_lost |= is_lost;
+        }
+    }
+}
+
+/* An earlier attempt of a save can reach the new server after the old one has confirmed a retry. */
+void combined__check_stays_lost(struct world *w, struct member *m, uint64_t sent_ns)
+{
+    for (struct step *s = w->timeline == 0 ? NULL : m->stored; s != NULL; s = s->parent) {
+        if (s->is_lost && sent_ns >= s->confirmed_ns)
+            combined__fail(w, s->order, "step %u was confirmed and lost, and is written again",
+                           s->number);
+        s->is_lost = false;
     }
 }

@@ -58,9 +58,9 @@ struct member {
     struct step *stored;     /* the head of the stored state; NULL: the state is empty */
     uint64_t version;        /* of the last row that a request has written */
     uint64_t empty_until_ns; /* as step.replaced_ns, for the state before the first step */
-    /* The run that has a lost transaction of the member in memory, and must report it; or NULL. */
-    const struct run *reporter;
-    uint64_t lost_version, lost_timeline;
+    /* The head of the last row that the store has confirmed to a run, until that run's collect. */
+    struct step *heard;
+    const struct run *heard_by;
     struct member_parts *parts; /* see indexes/model.h; NULL until its row is checked */
     /* The stored history: see history.c. */
     uint64_t history_number, oldest_change, records_n, first_unexpired;
@@ -123,7 +123,9 @@ struct step {
     bool again;               /* in a worker */
     bool is_final; /* in a worker: only a fault can make the call run in another errand */
     struct step *next_in_bucket;
-    uint64_t replaced_ns; /* when the store got a later step; 0: the state may still be current */
+    uint64_t replaced_ns;  /* when the store got a later step; 0: the state may still be current */
+    uint64_t confirmed_ns; /* when a node accepted the commit of a row with this step; or 0 */
+    bool is_lost;          /* the step is confirmed, and a failover has lost it */
     struct member_state state; /* after the step */
     unsigned sends_in_outbox;  /* bits of enum effect_id; in the stored row, and not parked */
     bool refuses;
@@ -391,8 +393,10 @@ const char *combined__complete(struct world *w, struct order *o, uint32_t node, 
 
 /* ---- failovers.c ---- */
 
-/* Expects a report from the member's owner, because a failover has just lost this part. */
-void combined__expect_report(struct world *w, const struct order *part);
+/* Marks the member's confirmed steps that the store lacks. */
+void combined__mark_lost(struct world *w, struct member *m);
+/* Fails if a lost step is stored again by a row that was sent at sent_ns. */
+void combined__check_stays_lost(struct world *w, struct member *m, uint64_t sent_ns);
 
 /* ---- progress.c ---- */
 

@@ -38,8 +38,7 @@ struct combined_stats {
     uint64_t plans_in_entries;   /* checked rows whose plans were entries */
     uint64_t full_backlogs;      /* refusals for a full backlog that clients have received */
     uint64_t repeated_keys;      /* keys that were compared with that of an earlier run */
-    uint64_t lost_parts;         /* parts of transactions that a failover took from the store */
-    uint64_t reported_losses;    /* of such parts, by the nodes that had them in memory */
+    uint64_t lost_steps;         /* confirmed steps that a failover took from the store */
     uint64_t cut_transactions;   /* committed during a lasting cut */
     uint64_t stepped_aside;      /* transactions that have waited for loads without their locks */
     uint64_t healthy_tasks, dead_tasks;  /* attempts that leases.c has followed to their end */

@@ -109,13 +109,14 @@ static void read_row(struct world *w, struct member *m, bool failed_over)
 
 /* ---- one order ---- */
 
-/* A request ID or a key is in the same row as the change, so only a message can be repeated by a
- * failover. */
+/* A request ID, a key or a receipt is in the same row as the change. So a failover can repeat only
+ * a message that has none of these. */
 static bool excuses_repeat(struct world *w, const struct order *o)
 {
     while (order_is(o, CHILD_INLINE))
         o = o->parent;
-    return o->parent != NULL && combined__excuses(w, o, EXCUSE_MESSAGES);
+    return o->parent != NULL && !order_is(o, CHILD_SENT) &&
+           combined__excuses(w, o, EXCUSE_MESSAGES);
 }
 
 static void check_step(struct world *w, const struct step *step)
@@ -193,21 +194,18 @@ static void check_transaction(struct world *w, const struct order *first)
         check_runs(w, part);
 }
 
-static void check_changes(struct world *w, bool failed_over)
+static void check_changes(struct world *w)
 {
     for (struct order *o; (o = w->combined->changed) != NULL;) {
         w->combined->changed = o->next_changed;
         o->is_changed = false;
         check_order(w, o);
-        if (o->transaction == NULL)
-            continue;
-        check_transaction(w, o->transaction);
-        if (failed_over && o->was_stored && !o->is_stored && !o->is_hidden)
-            combined__expect_report(w, o);
+        if (o->transaction != NULL)
+            check_transaction(w, o->transaction);
     }
 }
 
-void combined_committed(struct world *w, const struct store_request *r)
+void combined_committed(struct world *w, const struct run *run, const struct store_request *r)
 {
     size_t rows_n;
     if (w->combined == NULL)
@@ -220,11 +218,15 @@ void combined_committed(struct world *w, const struct store_request *r)
     const struct store_row *rows = disk_rows(r, &rows_n);
     for (size_t i = 0; i < rows_n; i++) {
         struct member *m = combined__find(w, &rows[i].key);
-        if (m != NULL)
-            read_row(w, m, false);
-        changes_indexes |= m != NULL;
+        if (m == NULL)
+            continue;
+        read_row(w, m, false);
+        /* A record is sent late, so its time says nothing. */
+        bool is_record = r->op == STORE_SAVE && r->u.save.rescue;
+        combined__check_stays_lost(w, m, is_record ? UINT64_MAX : run->asked_ns);
+        changes_indexes = true;
     }
-    check_changes(w, false);
+    check_changes(w);
     if (changes_indexes)
         combined__check_index_rows(w, false);
 }
@@ -233,8 +235,10 @@ void combined_fail_over(struct world *w)
 {
     if (w->combined == NULL)
         return;
-    for (struct member *m = w->combined->members; m != NULL; m = m->next)
+    for (struct member *m = w->combined->members; m != NULL; m = m->next) {
         read_row(w, m, true);
-    check_changes(w, true);
+        combined__mark_lost(w, m);
+    }
+    check_changes(w);
     combined__check_index_rows(w, true);
 }

@@ -7,6 +7,7 @@
 #include "common/base/invariant.h"
 #include "tools/sim/combined/combined.h"
 #include "tools/sim/combined/indexes/indexes.h"
+#include "tools/sim/commits.h"
 #include "tools/sim/faults/deposed.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/fatal_callbacks.h"
@@ -110,6 +111,16 @@ struct store_row *disk_rows(const struct store_request *r, size_t *rows_n)
     }
     *rows_n = r->op == STORE_SAVE ? r->u.save.rows_n : 0;
     return r->op == STORE_SAVE ? r->u.save.rows : NULL;
+}
+
+bool disk_is_written(const struct store_request *r, const struct store_row *row)
+{
+    if (r->op == STORE_TRANSACT)
+        return r->u.transact.groups[row->group].outcome == STORE_GROUP_WRITTEN;
+    bool written = !row->gap && row->locked_by == NULL && r->u.save.skipped == 0;
+    for (size_t i = 0; i < r->u.save.fenced_n; i++)
+        written &= r->u.save.fenced[i] != row->key.pid;
+    return written;
 }
 
 /* ---- copies ---- */
@@ -450,8 +461,12 @@ static void hear(struct flight *f, struct store_request *r)
     struct run *run = f->run;
     if (r->error != 0 || f->strays || is_slow(f) || has_met_lock(r))
         run->troubled_ns = w->now_ns;
+    if (r->error == 0 && r->timeline >= run->timeline) {
+        commits_heard(run, r);
+        combined_confirmed(run, r);
+    }
     if (r->timeline > run->timeline) {
-        failover_heard(w, run);
+        commits_noticed(run);
         run->timeline = r->timeline;
         run->heard_ns = w->now_ns;
     }
@@ -691,6 +706,7 @@ void disk_fail_over(struct world *w, uint64_t ns)
     else
         store_memory_fail_over(w->store);
     failover_ends(w);
+    commits_fail_over(w);
     keepers_fail_over(w);
     promises_fail_over(w);
     journals_fail_over(w);

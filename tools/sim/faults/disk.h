@@ -21,6 +21,8 @@ struct plans;
 int disk_read_plans(struct world *w, uint32_t pid, const struct store_row *row, struct plans **p);
 /* Returns the rows of a SAVE or TRANSACT. Other requests have none. */
 struct store_row *disk_rows(const struct store_request *request, size_t *rows_n);
+/* Returns whether a successful answer says that this row of the request is written. */
+bool disk_is_written(const struct store_request *r, const struct store_row *row);
 /* Returns since when the store has answered the run promptly, without errors or locked rows. */
 uint64_t disk_prompt_since(const struct run *run);
 /* Copies everything a request points to, into the arena; outputs are not copied. */

@@ -1,14 +1,9 @@
-/* Checks the losses of a database failover (docs/internals/ownership.md, "Database
+/* Accounts for the losses of a database failover (docs/internals/ownership.md, "Database
  * failover"). The standby is an older copy: commits, claims, moves, evictions and registrations
  * since then are gone, and the judge's books go back with them.
  *
- * Of each entity that clients use, the judge knows which run has the last commit in memory. A row
- * that goes back has a guard if that run lives, owned the partition until then, and owns it still,
- * or can claim it again, since the copy has it as nobody's or as an earlier run's of that node. The
- * guard has to write the row again before it tells anybody of it, and nobody may load what is there
- * meanwhile. It is relieved if it dies or loses its lease; if somebody else claims the partition
- * first; or if the store fences a save of it before it can know. Without a guard a row may be
- * loaded as it is: so much is lost then (history.h).
+ * A ledger or venue whose row goes back is *behind*. Its history gets a loss (history.h) whenever a
+ * run loads that row, or saves another state over it. commits.h checks what the nodes do.
  *
  * Who owned a partition until the failover does not know that it does no longer, until it has heard
  * of the failover: it may go on answering for so long, for a lease at most from when the store is
@@ -62,17 +57,11 @@ void failover_open(struct world *w)
     }
 }
 
-static struct watch *watch_at(struct world *w, uint32_t i)
-{
-    return i < KEYS_N ? &w->keys[i]->watch : &w->venues[i - KEYS_N];
-}
-
 void failover_forget(struct watch *watch)
 {
     free(watch->lost);
     watch->lost = NULL;
     watch->behind = false;
-    watch->guard = 0;
 }
 
 void failover_close(struct world *w)
@@ -107,12 +96,6 @@ static bool can_repeat(const struct world *w, const struct run *run, uint64_t ke
     const struct run *kept = find_run(w, kept_number);
     return kept == NULL ||
            (!is_active(w, kept_number) && strcmp(kept->node->name, run->node->name) == 0);
-}
-
-static bool guards(const struct world *w, const struct watch *watch)
-{
-    const struct run *run = watch->guard == 0 ? NULL : find_run(w, watch->guard);
-    return run != NULL && !run->dead && !run->ended && !run->stopping;
 }
 
 void failover_acted(struct world *w, const struct run *run, uint64_t generation)
@@ -226,6 +209,11 @@ void failover_keep(struct world *w)
     }
 }
 
+uint64_t failover_kept_ns(const struct world *w)
+{
+    return w->standby->kept_ns;
+}
+
 void failover_begins(struct world *w)
 {
     struct standby *s = w->standby;
@@ -277,16 +265,6 @@ static void owner_goes_back(struct world *w, uint32_t pid)
     o->epoch = kept->epoch;
 }
 
-/* Before the owners go back, and after the runs have. */
-static uint64_t guard_of(const struct world *w, const struct side *side)
-{
-    const struct owner *o = &w->owners[side->key.pid], *kept = &w->standby->owners[side->key.pid];
-    const struct run *run = find_run(w, side->watch->holder);
-    bool owns = run != NULL && !run->dead && !run->stopping && o->run_number == run->number;
-    bool keeps = owns && (kept->run_number == run->number || can_repeat(w, run, kept->run_number));
-    return keeps && peek_version(run->rt, &side->key) >= side->row.version ? run->number : 0;
-}
-
 /* Stops checking what other runs than this one have answered since that time. */
 static void forget_others(struct key *key, uint64_t run_number, uint64_t since_ns)
 {
@@ -312,11 +290,10 @@ static void forget_branch(struct world *w, const struct store_key *name, const s
         forget_others(key_of(w, failover_watch(w, name)), run->number, w->standby->kept_ns);
 }
 
-static void fall_behind(struct watch *watch, const struct store_row *lost, uint64_t guard)
+static void fall_behind(struct watch *watch, const struct store_row *lost)
 {
     failover_forget(watch);
     watch->behind = true;
-    watch->guard = guard;
     watch->lost_version = lost->version;
     watch->lost_len = lost->state.len;
     watch->lost = malloc(watch->lost_len + 1);
@@ -333,15 +310,12 @@ static void row_goes_back(struct world *w, const struct side *side, const struct
         (found && now->epoch == side->row.epoch && now->version == side->row.version))
         return;
     w->stats.behind++;
-    if (watch->behind) { /* since another failover */
-        watch->guard = 0;
+    if (watch->behind) /* since another failover */
         return;
-    }
-    fall_behind(watch, &side->row, guard_of(w, side));
-    w->stats.guarded += watch->guard != 0;
-    world_trace(w, "%.*s/%s goes back to version %" PRIu64 " from %" PRIu64 "; guard: run %" PRIu64,
+    fall_behind(watch, &side->row);
+    world_trace(w, "%.*s/%s goes back to version %" PRIu64 " from %" PRIu64,
                 (int)side->key.kind.len, (const char *)side->key.kind.data, side->id,
-                found ? now->version : 0, side->row.version, watch->guard);
+                found ? now->version : 0, side->row.version);
 }
 
 /* Another one has it again, who may have the entity in memory, and need not load it. */
@@ -398,9 +372,8 @@ static bool is_there(struct world *w, const struct store_row *row)
     return found && now.epoch == row->epoch && now.version >= row->version;
 }
 
-/* It is lost, as what was committed just before the failover: whoever can write it again has to. */
-static void stray_saved(struct world *w, const struct run *run, const struct store_row *row,
-                        bool rescue)
+/* The row is lost, like those that were committed just before the failover. */
+static void stray_saved(struct world *w, const struct store_row *row)
 {
     struct watch *watch = failover_watch(w, &row->key);
     struct store_request load = {.op = STORE_LOAD};
@@ -413,29 +386,10 @@ static void stray_saved(struct world *w, const struct run *run, const struct sto
     deposed_run(w, &load);
     const struct store_row *now = &load.u.load.rows[0];
     if (load.u.load.found[0] && now->epoch == row->epoch && now->version == row->version) {
-        const struct owner *o = &w->owners[row->key.pid];
-        bool may = o->run_number == run->number || o->waiter == run->number;
-        bool first = !watch->behind || watch->guard == run->number;
-        watch->holder = rescue ? 0 : run->number;
         w->stats.strays++;
-        fall_behind(watch, now, !rescue && may && first && !run->stopping ? run->number : 0);
+        fall_behind(watch, now);
     }
     arena_close(&a);
-}
-
-/* What it has in memory from there is not written again. What an earlier failover had lost before
- * is lost there, too. */
-static void stray_loaded(struct world *w, const struct run *run, const struct store_load *load)
-{
-    for (size_t i = 0; i < load->keys_n; i++) {
-        struct watch *watch = failover_watch(w, &load->keys[i]);
-        if (watch != NULL && watch->behind && !guards(w, watch))
-            lose_commits(w, watch, load->found[i], &load->rows[i]);
-        if (watch != NULL && watch->holder == run->number)
-            watch->holder = 0;
-        if (watch != NULL && watch->guard == run->number)
-            watch->guard = 0;
-    }
 }
 
 /* Somebody has claimed it there, or evicted its owner: who is told so before it hears of the
@@ -470,13 +424,6 @@ static void stray_moved(struct world *w, const struct run *from, const struct st
         /* A batch of the giver may still hold answers from the partition. */
         o->before[o->before_n % OWNERS_BEFORE].run_number = from->number;
         o->before[o->before_n++ % OWNERS_BEFORE].until_ns = w->now_ns;
-        for (uint32_t k = 0; k < WATCHES_MAX; k++) {
-            struct watch *watch = watch_at(w, k);
-            if (watch->pid != pid)
-                continue;
-            watch->guard = 0;
-            watch->holder = 0;
-        }
     }
 }
 
@@ -488,7 +435,7 @@ void failover_stray(struct world *w, struct run *run, const struct store_request
     switch (r->op) {
     case STORE_SAVE:
         for (size_t i = 0; i < r->u.save.rows_n; i++)
-            stray_saved(w, run, &r->u.save.rows[i], r->u.save.rescue);
+            stray_saved(w, &r->u.save.rows[i]);
         for (size_t i = 0; i < r->u.save.fenced_n; i++)
             stray_fenced(w, run, r->u.save.fenced[i]);
         break;
@@ -500,7 +447,7 @@ void failover_stray(struct world *w, struct run *run, const struct store_request
         }
         break;
     case STORE_LOAD:
-        stray_loaded(w, run, &r->u.load);
+        failover_loaded(w, run, &r->u.load);
         break;
     case STORE_CLAIM:
         stray_claimed(w, run, &r->u.claim);
@@ -537,59 +484,15 @@ void failover_saved(struct world *w, const struct run *run, const struct store_k
     if (now->epoch == o->restored.epoch && o->epoch == o->restored.epoch &&
         (rescue || !has_in_memory(run, key)))
         forget_others(key_of(w, watch), o->restored.run_number, o->restored.since_ns);
-    watch->holder = rescue ? 0 : run->number;
     if (!watch->behind)
         return;
-    bool whole = is_whole(w, watch, key, now), guarded = guards(w, watch);
-    if (w->trace_all)
-        world_trace(w, "%.*s is written %s", (int)key->id.len, (const char *)key->id.data,
-                    whole ? "again" : "as it continues from the older state");
-    struct key *ledger = key_of(w, watch);
-    if (rescue && ledger != NULL && ledger->history.losses_n > 0) {
-        ledger->history.copy_ns = w->now_ns;
-        ledger->history.copy_changes = (uint32_t)(tokens_of(w, now->state).len / sizeof(uint64_t));
-    }
-    if (!whole && guarded)
-        return; /* by one that is deposed: the guard has a higher epoch, or will have one */
-    if (!whole || (!guarded && key_of(w, watch) == NULL)) {
+    /* A save that its owner never heard of may be repeated. A venue's version does not show that.
+     */
+    if (!is_whole(w, watch, key, now) || key_of(w, watch) == NULL) {
         forget_branch(w, key, run);
         lose_commits(w, watch, true, now);
     }
     failover_forget(watch);
-}
-
-static void relieve(struct world *w, const struct run *run, uint32_t pid)
-{
-    for (uint32_t i = 0; i < WATCHES_MAX; i++) {
-        struct watch *watch = watch_at(w, i);
-        if (watch->pid == pid && watch->guard == run->number)
-            watch->guard = 0;
-    }
-}
-
-/* Whether the run still has in memory what it is to write again. */
-static bool has_kept(struct world *w, const struct run *run, uint32_t i)
-{
-    const struct watch *watch = watch_at(w, i);
-    char id[16];
-    struct store_key key = {.pid = watch->pid, .kind = troupe_bytes_of("ledger")};
-    if (i < KEYS_N) {
-        snprintf(id, sizeof id, "%s", w->keys[i]->id);
-    } else {
-        key.kind = troupe_bytes_of("venue");
-        snprintf(id, sizeof id, "%u", i - KEYS_N);
-    }
-    key.id = troupe_bytes_of(id);
-    return peek_version(run->rt, &key) >= watch->lost_version;
-}
-
-void failover_heard(struct world *w, const struct run *run)
-{
-    for (uint32_t i = 0; i < WATCHES_MAX; i++) {
-        struct watch *watch = watch_at(w, i);
-        if (watch->behind && watch->guard == run->number && !has_kept(w, run, i))
-            watch->guard = 0; /* it has been stopped meanwhile */
-    }
 }
 
 void failover_fenced(struct world *w, const struct run *run, uint32_t pid)
@@ -598,32 +501,14 @@ void failover_fenced(struct world *w, const struct run *run, uint32_t pid)
     if (run->timeline >= w->timeline)
         return;
     o->waiter = o->waiter == run->number ? 0 : o->waiter;
-    relieve(w, run, pid);
 }
 
 void failover_loaded(struct world *w, const struct run *run, const struct store_load *load)
 {
-    for (size_t i = 0; i < load->keys_n && !run->dead; i++) {
-        const struct store_key *key = &load->keys[i];
-        struct watch *watch = failover_watch(w, key);
-        if (watch == NULL)
-            continue;
-        if (watch->holder == run->number) /* it had been stopped, or dropped */
-            watch->holder = 0;
-        if (!watch->behind)
-            continue;
-        bool owns = w->owners[key->pid].run_number == run->number;
-        if (watch->guard == run->number && run->timeline < w->timeline)
-            watch->guard = 0; /* stopped before it could hear of the failover */
-        if (!guards(w, watch))
+    for (size_t i = 0; i < load->keys_n && !load->bare && !run->dead; i++) {
+        struct watch *watch = failover_watch(w, &load->keys[i]);
+        if (watch != NULL && watch->behind)
             lose_commits(w, watch, load->found[i], &load->rows[i]);
-        else if (owns || watch->guard == run->number)
-            world_fail(w,
-                       "%s (run %" PRIu64 ") loads %.*s/%.*s as the failover has left it, though "
-                       "run %" PRIu64 " has what is missing, and was to write it again",
-                       run->node->client, run->number, (int)key->kind.len,
-                       (const char *)key->kind.data, (int)key->id.len, (const char *)key->id.data,
-                       watch->guard);
     }
 }
 
@@ -641,7 +526,6 @@ void failover_claimed_again(struct world *w, const struct run *run, uint32_t pid
     struct owner *o = &w->owners[pid];
     if (o->unheard != run->number && o->stray == 0)
         return;
-    relieve(w, run, pid);
     o->claims_ns[o->claims_n++ % CLAIMS_KEPT] = w->now_ns;
 }
 
@@ -663,34 +547,11 @@ static void taken_from_waiter(struct world *w, uint32_t pid, const struct run *b
     arena_close(&a);
 }
 
-/* Whether the other run has what this one was to write again. Where nodes keep few entities in
- * memory, it may have been stopped there already. A taker also drops a whole batch if the failover
- * has given one of its partitions to a third node; the others can still move. */
-static bool has_got(struct world *w, const struct run *from, const struct run *to, uint32_t i)
-{
-    bool may_lack = group_is_on(w, GROUP_EVICTIONS) || to->got_partial_batch;
-    return has_kept(w, from, i) && (!may_lack || has_kept(w, to, i));
-}
-
-void failover_moved(struct world *w, uint32_t pid, const struct run *from, const struct run *to,
-                    bool claimed)
+void failover_claimed(struct world *w, const struct run *run, uint32_t pid)
 {
     const struct owner *o = &w->owners[pid];
-    if (claimed && o->undone && o->waiter != to->number)
-        taken_from_waiter(w, pid, to);
-    for (uint32_t i = 0; i < WATCHES_MAX; i++) {
-        struct watch *watch = watch_at(w, i);
-        if (watch->pid != pid)
-            continue;
-        if (claimed) {
-            watch->guard = watch->guard == to->number ? watch->guard : 0;
-            continue;
-        }
-        if (from != NULL && watch->holder == from->number)
-            watch->holder = to->number;
-        if (from != NULL && watch->guard == from->number)
-            watch->guard = guards(w, watch) && has_got(w, from, to, i) ? to->number : 0;
-    }
+    if (o->undone && o->waiter != run->number)
+        taken_from_waiter(w, pid, run);
 }
 
 bool failover_admits(struct world *w, const struct run *run, uint32_t pid, uint64_t client)
@@ -712,21 +573,6 @@ bool failover_admits(struct world *w, const struct run *run, uint32_t pid, uint6
     return true;
 }
 
-void failover_answered(struct world *w, const struct run *run, const struct store_key *key,
-                       uint64_t client)
-{
-    clients_told(w, client, key, run->number);
-    const struct watch *watch = failover_watch(w, key);
-    if (watch == NULL || !watch->behind || watch->guard != run->number ||
-        run->timeline < w->timeline)
-        return;
-    world_fail(w,
-               "%s (run %" PRIu64 ") knows of the failover, and answers for %.*s/%.*s, which it "
-               "has not written again",
-               run->node->client, run->number, (int)key->kind.len, (const char *)key->kind.data,
-               (int)key->id.len, (const char *)key->id.data);
-}
-
 bool failover_is_shaking(const struct world *w)
 {
     if (w->timeline == 0)
@@ -737,17 +583,4 @@ bool failover_is_shaking(const struct world *w)
             return true;
     }
     return deposed_lives(w) || w->now_ns <= w->strays_until_ns;
-}
-
-bool failover_is_settled(struct world *w, char why[64])
-{
-    for (uint32_t i = 0; i < WATCHES_MAX; i++) {
-        const struct watch *watch = watch_at(w, i);
-        if (!watch->behind || !guards(w, watch))
-            continue;
-        snprintf(why, 64, "run %" PRIu64 " has not written %s again", watch->guard,
-                 i < KEYS_N ? w->keys[i]->id : "a venue");
-        return false;
-    }
-    return true;
 }

@@ -30,8 +30,7 @@ struct entity *journals__entity(const struct run *run, const struct journal *j)
     return run == NULL ? NULL : peek_entity(run->rt, &j->key);
 }
 
-/* Makes one node's applied changes and commits look older. Short runs then read from the
- * store, and a standby that lags by a second acts like one that lags by minutes. */
+/* Makes one node's applied changes look older, so that short runs read from the store. */
 static void age(struct world *w, void *data)
 {
     const struct node *n = &w->nodes[dice_below(&w->dice, w->nodes_n)];
@@ -41,8 +40,6 @@ static void age(struct world *w, void *data)
         return;
     uint32_t seconds = (uint32_t)dice_below(&w->dice, 2 * ENTRIES_RETAIN_S);
     peek_age_changes(n->run->rt, seconds);
-    for (size_t i = 0; seconds > ENTRIES_RETAIN_S && i < JOURNALS_N; i++)
-        peek_age_entity(n->run->rt, &w->journals->all[i].key, seconds);
 }
 
 void journals_fail_over(struct world *w)
@@ -50,10 +47,8 @@ void journals_fail_over(struct world *w)
     struct journals *js = w->journals;
     if (js == NULL)
         return;
-    for (struct journal *j = js->all; j < js->all + JOURNALS_N; j++) {
-        j->checked = false;
+    for (struct journal *j = js->all; j < js->all + JOURNALS_N; j++)
         memset(j->durable, 0, sizeof j->durable);
-    }
     for (size_t i = 0; i < JOURNAL_CLIENTS; i++)
         js->clients[i].shaken = true;
     if (w->promises != NULL && world_chance(w, 300))

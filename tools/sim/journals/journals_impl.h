@@ -5,7 +5,7 @@
 #include "tools/sim/journals/journals.h"
 #include "tools/sim/journals/model.h"
 
-enum { JOURNALS_N = 24, JOURNAL_FLOORS = 4096 };
+enum { JOURNALS_N = 24 };
 
 struct journal {
     char id[16];
@@ -13,7 +13,6 @@ struct journal {
     bool fragile;     /* clients also crash, delete, import and purge the entity */
     uint64_t applied; /* the sum over its collections, before the current save */
     /* Since the last lossy failover: */
-    bool checked;                      /* the row was loaded, or saved by its owner */
     uint32_t durable[JOURNAL_CLIENTS]; /* the last tokens acknowledged as durable */
 };
 
@@ -33,8 +32,7 @@ struct journals {
     struct journal all[JOURNALS_N];
     struct journal_client clients[JOURNAL_CLIENTS];
     uint64_t age_every_ms;
-    uint64_t floors[JOURNAL_FLOORS]; /* the highest legitimate ones, by collection number */
-    struct arena story, scratch;     /* freed at the end of the run, and of each check */
+    struct arena story, scratch; /* freed at the end of the run, and of each check */
 };
 
 /* Returns the world, for callbacks and wrapped functions. NULL: the run has no journals. */

@@ -2,7 +2,6 @@
 #include <inttypes.h>
 
 #include "node/entities/collections/entries.h"
-#include "tools/sim/faults/disk.h"
 #include "tools/sim/journals/journals_impl.h"
 #include "tools/sim/wrap.h"
 
@@ -71,9 +70,6 @@ void journals_answered(const struct run *run, const struct store_key *key)
         return;
     for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
         const struct collection *c = collection_at(l);
-        if (c->base > 0 && !j->checked)
-            world_fail(w, "journal/%s: %s knows of the failover, and answers before a check", j->id,
-                       run->node->client);
         if (c->base > journals__applied(w, key->pid, c->number) && entity__is_clean(e))
             world_fail(w,
                        "journal/%s: %s answers, but the store lacks change %" PRIu64 " of the %s",
@@ -81,69 +77,7 @@ void journals_answered(const struct run *run, const struct store_key *key)
     }
 }
 
-/* ---- retention: only time and a load from the store may raise `floor` ---- */
-
-static uint64_t *highest_floor(const struct collection *c)
-{
-    return &journals__world()->journals->floors[c->number % JOURNAL_FLOORS];
-}
-
-static void allow_floors(const struct collections *cs)
-{
-    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
-        if (*highest_floor(collection_at(l)) < collection_at(l)->floor)
-            *highest_floor(collection_at(l)) = collection_at(l)->floor;
-    }
-}
-
-WRAP(bool, collections_forget, (struct collections * cs, uint32_t before_s))
-{
-    bool retains = __real_collections_forget(cs, before_s);
-    if (journals__world() != NULL && before_s != 0)
-        allow_floors(cs);
-    return retains;
-}
-
-WRAP(int, entries__load,
-     (struct entities * es, struct entity *e, struct troupe_bytes dedup, bool from_store))
-{
-    int rc = __real_entries__load(es, e, dedup, from_store);
-    const struct collections *cs = entity__collections(e);
-    if (journals__world() == NULL || cs == NULL)
-        return rc;
-    if (from_store)
-        allow_floors(cs);
-    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
-        if (collection_at(l)->floor > *highest_floor(collection_at(l)))
-            world_fail(journals__world(), "journal/%.*s: a handoff has lost applied changes",
-                       (int)e->id_len, (const char *)e->id);
-    }
-    return rc;
-}
-
 /* ---- gaps ---- */
-
-static bool can_close_gap(struct world *w, uint32_t pid, const struct collections *cs)
-{
-    for (const struct list *l = cs->all.next; l != &cs->all; l = l->next) {
-        const struct collection *c = collection_at(l);
-        uint64_t applied = journals__applied(w, pid, c->number);
-        if (applied < c->floor || applied > c->head)
-            return false;
-    }
-    return true;
-}
-
-/* No resend can replace a lost transaction. If the answer is late, a later owner may have written
- * its own changes under the lost version. */
-static bool lacks_transaction(struct world *w, const struct store_row *row)
-{
-    struct store_row stored;
-    arena_rewind(&w->journals->scratch);
-    bool found = disk_load(w, &row->key, &w->journals->scratch, &stored);
-    bool is_later = found && stored.epoch > row->epoch;
-    return row->joint.version > (found && !is_later ? stored.version : 0);
-}
 
 WRAP(enum gap_remedy, entries__gap,
      (struct entities * es, struct entity *e, const struct store_row *row))
@@ -153,13 +87,9 @@ WRAP(enum gap_remedy, entries__gap,
     const struct collections *cs = entity__collections(e);
     if (w == NULL || cs == NULL)
         return remedy;
-    w->stats.resends += remedy == GAP_RESEND;
     w->stats.reverts += remedy == GAP_RELOAD;
-    if (remedy == GAP_DAMAGED ||
-        (remedy == GAP_RELOAD && can_close_gap(w, row->key.pid, cs) && !lacks_transaction(w, row)))
-        world_fail(w, "%.*s/%.*s: %s", (int)row->key.kind.len, (const char *)row->key.kind.data,
-                   (int)e->id_len, (const char *)e->id,
-                   remedy == GAP_DAMAGED ? "a gap is reported as damage"
-                                         : "the owner reverts, although it can close the gap");
+    if (remedy == GAP_DAMAGED)
+        world_fail(w, "%.*s/%.*s: a gap is reported as damage", (int)row->key.kind.len,
+                   (const char *)row->key.kind.data, (int)e->id_len, (const char *)e->id);
     return remedy;
 }

@@ -135,9 +135,7 @@ static void saved(struct world *w, const struct store_row *row, bool rescue)
         world_trace(w, "journal/%s: the %s has %s gap", j->id, rescue ? "rescue" : "save",
                     row->gap ? "a" : "no");
     w->stats.rescued_sections += written && rescue;
-    if (written && !rescue)
-        j->checked = true;
-    else if (sum_applied(w, row) != j->applied)
+    if ((rescue || !written) && sum_applied(w, row) != j->applied)
         world_fail(w, "journal/%s: a %s row has changed the entries", j->id,
                    rescue ? "rescued" : "skipped");
     if (row->gap && w->timeline == 0)
@@ -151,11 +149,6 @@ void journals_committed(struct world *w, const struct store_request *r)
         return;
     for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++)
         saved(w, &r->u.save.rows[i], r->u.save.rescue);
-    for (size_t i = 0; r->op == STORE_LOAD && i < r->u.load.keys_n; i++) {
-        struct journal *j = journals__find(w, &r->u.load.keys[i]);
-        if (j != NULL)
-            j->checked = true;
-    }
     if (r->op == STORE_ENTRIES)
         w->stats.store_reads += r->u.entries.ranges_n;
     if (r->op != STORE_REAP || r->u.reap.removed_n == 0)

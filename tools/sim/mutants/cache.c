@@ -91,7 +91,7 @@ static bool outlives(const struct entities *es, const struct entity *e)
 {
     bool is_held = ownership_is_held(es->ownership, entity__pid(es, e));
     if (is == MUTANT_CACHE_FAILOVER)
-        return is_held && entity__entries(e)->unchecked;
+        return is_held && entities_are_checking(es);
     if (is == MUTANT_CACHE_PURGE)
         return e == purged;
     return is == MUTANT_CACHE_HANDOFF && !is_held;

@@ -2,7 +2,6 @@
 #include "tools/sim/mutants/combined.h"
 
 #include "node/entities/dedup/archive_impl.h"
-#include "node/entities/dedup/joint.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/format/format.h"
 #include "node/entities/rollback/savepoint.h"
@@ -26,30 +25,6 @@ WRAP(bool, errands__same_caller, (const struct message *a, const struct message 
     if (is == MUTANT_BEHALF_SHARED && of_a.len > 0)
         return troupe_bytes_equal(of_a, message_relayed_behalf(b));
     return __real_errands__same_caller(a, b);
-}
-
-/* ---- lost commits ---- */
-
-WRAP(bool, joint__set, (struct entities * es, struct entity *e, struct store_joint joint))
-{
-    return __real_joint__set(es, e, is == MUTANT_JOINT_UNMARKED ? (struct store_joint){0} : joint);
-}
-
-WRAP(int, dedup_parse,
-     (struct dedup * *d, struct troupe_bytes bytes, const struct dedup_time *time))
-{
-    int rc = __real_dedup_parse(d, bytes, time);
-    if (is == MUTANT_JOINT_UNREAD && rc == 0 && *d != NULL)
-        (*d)->joint = 0;
-    return rc;
-}
-
-void mutant_combined_executes(struct store_request *r)
-{
-    if (is != MUTANT_JOINT_UNRESCUED || r->op != STORE_SAVE || !r->u.save.rescue)
-        return;
-    for (size_t i = 0; i < r->u.save.rows_n; i++)
-        r->u.save.rows[i].joint = (struct store_joint){0};
 }
 
 /* ---- keys in entries ---- */

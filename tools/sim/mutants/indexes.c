@@ -79,12 +79,6 @@ WRAP(void, indexing__restore, (struct entity * e, struct troupe_bytes set))
         __real_indexing__restore(e, set);
 }
 
-WRAP(void, indexing__distrust, (struct entity * e))
-{
-    if (is != MUTANT_SET_NOT_RESENT)
-        __real_indexing__distrust(e);
-}
-
 WRAP(struct troupe_bytes, indexing__compose,
      (const struct index_builder *b, const struct kind *k, struct troupe_bytes old_set,
       enum old_rows old))

@@ -17,7 +17,6 @@ enum mutant {
     MUTANT_DEADLINE_BEFORE, /* the lease's deadline is checked before the handler only */
     MUTANT_PROMISE,         /* a long lease of one that was alone is not respected */
     MUTANT_NO_RECHECK,      /* a failover of the store is not noticed */
-    MUTANT_NOT_AGAIN,       /* what it has lost is not written again */
     MUTANT_EPOCH,           /* epochs and generations that it has lost are handed out again */
     MUTANT_OUTCOME_FAILED,  /* an unknown outcome is taken for a failure */
     MUTANT_LATE_LOAD, /* what was being loaded when its partition was lost is believed later */
@@ -81,16 +80,11 @@ enum mutant {
     MUTANT_TASK_UNGATED,       /* the events of tasks do not wait for commits */
     MUTANT_TASK_FREEZE_ABORTS, /* a handoff aborts running attempts */
     MUTANT_TASK_SLOT_KEPT,     /* a grant that is not committed keeps its slot */
-    MUTANT_GAP_UNCHECKED,      /* a row with a gap is written */
-    MUTANT_RESCUE_UNCHECKED,   /* a rescue writes a row with a gap */
     MUTANT_RESCUE_APPLIES,     /* a rescue applies the changes of collections */
     MUTANT_SKIPPED_APPLIES,    /* the changes of an outdated row are applied */
     MUTANT_RESCUE_NO_WAKE,     /* a rescue leaves pending changes without a wake time */
     MUTANT_DELETE_CANCELS,     /* a pending put and a delete cancel out */
-    MUTANT_NO_RESEND,          /* a gap always reverts the entity */
     MUTANT_READ_UNCHECKED,     /* reads ignore which changes the store has applied */
-    MUTANT_IDLE_UNCHECKED,     /* only recently saved rows are checked after a failover */
-    MUTANT_IMAGE_PENDING,      /* a handoff omits the applied changes */
     MUTANT_REFUSAL_WRITES,     /* the writes of a refused call stay */
     MUTANT_CLEAR_NUMBER,       /* a cleared table keeps its number */
     MUTANT_CACHE_NO_UPDATE,    /* a forgotten change does not reach the cache */
@@ -99,6 +93,15 @@ enum mutant {
     MUTANT_CACHE_PURGE,        /* a cache survives a purge */
     MUTANT_CACHE_HANDOFF,      /* a cache survives the entity's stay on another node */
     MUTANT_CACHE_FAILOVER,     /* a cache survives the reload after a lossy failover */
+    /* Mutants of lost commits. */
+    MUTANT_SAVE_NO_BASE,      /* a save names no base */
+    MUTANT_BASE_TOO_LOW,      /* a save's base is one too low */
+    MUTANT_RECORD_NO_BASE,    /* a trail record names no base */
+    MUTANT_RECORD_OLD_BASE,   /* a trail record keeps its base after a commit */
+    MUTANT_NO_CHECK,          /* a node that notices a failover checks nothing */
+    MUTANT_LOADED_UNCHECKED,  /* the check skips the entities in memory */
+    MUTANT_CHECK_SAVES,       /* the check saves every entity again */
+    MUTANT_REVERT_UNREPORTED, /* a lost commit is not reported */
     /* Mutants of transactions. */
     MUTANT_OWN_FENCE,      /* a commit fences only the coordinator's own rows */
     MUTANT_OUTDATED_ALONE, /* an outdated row is skipped, and the rest of its group is written */
@@ -122,10 +125,6 @@ enum mutant {
     MUTANT_TRAIL_UNDECIDED,       /* the trail gets an undecided version */
     /* Mutants of features that meet in one entity. */
     MUTANT_BEHALF_SHARED,      /* a client's call gets on_behalf from a message before it */
-    MUTANT_JOINT_UNMARKED,     /* an entity does not remember its last transaction */
-    MUTANT_JOINT_UNREAD,       /* a load or a handoff forgets the last transaction */
-    MUTANT_JOINT_UNRESCUED,    /* a trail forgets the last transaction */
-    MUTANT_REVERT_UNREPORTED,  /* an entity loses a transaction without a report */
     MUTANT_PREPARE_UNRELAYED,  /* a transaction takes no detour around a cut link */
     MUTANT_LOCK_STOPS_RENEWAL, /* a locked entity does not renew the leases of its tasks */
     MUTANT_ROLLBACK_RENEWS,    /* a rollback restarts the leases of the entity's tasks */
@@ -163,7 +162,6 @@ enum mutant {
     MUTANT_PURGE_UNLOGGED,        /* a purge logs no index changes */
     MUTANT_OLD_GROUP_UNLOGGED,    /* the group that a row leaves is not logged */
     MUTANT_ROLLBACK_KEEPS_SET,    /* a rollback keeps the new index set */
-    MUTANT_SET_NOT_RESENT,        /* a failover leaves index_changed unset */
     MUTANT_CURSOR_SKIPS_OPEN,     /* the change cursor passes open transactions */
     MUTANT_TAG_DURING_READ,       /* a change that arrives during a read is dropped */
     MUTANT_BACKFILL_STORED_ONLY,  /* a backfill ignores unsaved entities */

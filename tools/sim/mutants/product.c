@@ -6,6 +6,7 @@
 #include "node/entities/plans/planning.h"
 #include "node/runtime/runtime_impl.h"
 #include "node/topics/topics_impl.h"
+#include "tools/sim/mutants/bases.h"
 #include "tools/sim/mutants/tasks.h"
 #include "tools/sim/records.h"
 
@@ -24,6 +25,7 @@ void mutant_product_step(struct runtime *rt)
         LIST_ENTRY(l, struct source, link)->fresh_ns = rt->fx.now.mono_ns;
     if (is == MUTANT_KIND_LACKING)
         rt->kinds.opened.lacks = false;
+    mutant_bases_step(rt);
     mutant_tasks_step(&rt->entities);
 }
 
@@ -166,7 +168,6 @@ static bool pretend_saved(struct entities *es, struct entity *e)
 {
     if (entity__is_clean(e) || e->saving != 0 || e->durable > e->saved || !list_is_empty(&e->gate))
         return false;
-    save__end_resave(es, e);
     entity__dequeue(e);
     e->saved = e->version;
     es->dirty_n--;

@@ -8,6 +8,7 @@
 #include "tools/sim/faults/fatal_callbacks.h"
 #include "tools/sim/mutants/access.h"
 #include "tools/sim/mutants/backlogs.h"
+#include "tools/sim/mutants/bases.h"
 #include "tools/sim/mutants/cache.h"
 #include "tools/sim/mutants/combined.h"
 #include "tools/sim/mutants/entries.h"
@@ -63,6 +64,7 @@ void mutant_open(struct world *w)
     mutant_history_open(w->mutant);
     mutant_traces_open(w->mutant);
     mutant_backlogs_open(w->mutant);
+    mutant_bases_open(w->mutant);
     if (w->mutant == MUTANT_NONE)
         return;
     if (w->mutant == MUTANT_EPOCH)
@@ -145,32 +147,23 @@ static bool take_passed(struct mutant_state *m, const struct store_request *r)
     return false;
 }
 
-/* What a failover has lost is said to be written again, and is not. */
-static void save_not_again(struct world *w, struct store_request *r)
+/* Executes an owner's save with wrong bases. Returns false for any other request. */
+static bool save_with_wrong_bases(struct world *w, struct store_request *r)
 {
+    if (r->op != STORE_SAVE || r->u.save.rescue)
+        return false;
     struct store_save *save = &r->u.save;
-    struct store_request rest = *r;
-    struct store_row *rows = arena_alloc(r->arena, save->rows_n * sizeof *rows);
-    INVARIANT(rows != NULL);
-    rest.u.save.rows = rows;
-    rest.u.save.rows_n = 0;
+    uint64_t *bases = arena_calloc(r->arena, save->rows_n + 1, sizeof *bases);
+    INVARIANT(bases != NULL);
     for (size_t i = 0; i < save->rows_n; i++) {
-        const struct watch *watch = failover_watch(w, &save->rows[i].key);
-        bool again = watch != NULL && watch->behind && save->rows[i].version == watch->lost_version;
-        if (!again)
-            rows[rest.u.save.rows_n++] = save->rows[i];
+        bases[i] = save->rows[i].base.version;
+        save->rows[i].base.version =
+            w->mutant == MUTANT_BASE_TOO_LOW && bases[i] > 0 ? bases[i] - 1 : 0;
     }
-    r->error = 0;
-    save->applied = save->rows_n - rest.u.save.rows_n;
-    save->skipped = save->fenced_n = 0;
-    if (rest.u.save.rows_n == 0)
-        return;
-    disk_run(w, &rest);
-    r->error = rest.error;
-    save->applied += rest.u.save.applied;
-    save->skipped = rest.u.save.skipped;
-    save->fenced = rest.u.save.fenced;
-    save->fenced_n = rest.u.save.fenced_n;
+    disk_run(w, r);
+    for (size_t i = 0; i < save->rows_n; i++)
+        save->rows[i].base.version = bases[i];
+    return true;
 }
 
 /* ---- claims and loads in one snapshot ---- */
@@ -391,7 +384,6 @@ static void claim_at_once(struct world *w, struct store_request *r)
 
 bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
 {
-    mutant_combined_executes(r);
     if (mutant_indexes_executes(w, r))
         return true;
     if (r->op == STORE_TRANSACT)
@@ -420,10 +412,9 @@ bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
         if (r->op == STORE_SAVE)
             save_unfenced(w, r);
         return r->op == STORE_SAVE;
-    case MUTANT_NOT_AGAIN:
-        if (r->op == STORE_SAVE)
-            save_not_again(w, r);
-        return r->op == STORE_SAVE;
+    case MUTANT_SAVE_NO_BASE:
+    case MUTANT_BASE_TOO_LOW:
+        return save_with_wrong_bases(w, r);
     case MUTANT_KEY_SHARE:
         if (r->op != STORE_SAVE || !take_passed(w->mutant_state, r))
             return false;

@@ -33,6 +33,8 @@ WRAP(int, trail__make, (struct entities * es, struct entity *e, struct record *r
         record->dedup = troupe_bytes(NULL, 0);
         record->logged = false;
     }
+    if (is == MUTANT_RECORD_NO_BASE)
+        record->base_version = 0;
     if (is == MUTANT_RECORD_NO_PLANS) {
         record->plans = troupe_bytes(NULL, 0);
         record->wake = (struct record_wake){0};

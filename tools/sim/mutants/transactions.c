@@ -56,15 +56,15 @@ WRAP(void, batch__seal, (struct transactions * ts, struct transaction_batch *b))
 }
 
 WRAP(enum troupe_status, lock_take_row,
-     (struct entities * es, struct entity_lock *lock, bool is_joint, struct arena *arena,
-      struct store_row *row, char *why, size_t why_bytes))
+     (struct entities * es, struct entity_lock *lock, struct arena *arena, struct store_row *row,
+      char *why, size_t why_bytes))
 {
     if (is == MUTANT_TRAIL_UNDECIDED && es->trailing != NULL && trail__changed(es, lock->e)) {
         lock->e->undecided = false;
         trail__write_now(es, lock->e);
         lock->e->undecided = true;
     }
-    return __real_lock_take_row(es, lock, is_joint, arena, row, why, why_bytes);
+    return __real_lock_take_row(es, lock, arena, row, why, why_bytes);
 }
 
 /* ---- conflicts ---- */

@@ -51,8 +51,36 @@ static void the_bytes_stay_as_they_are(void **state)
     record_write(&r, bytes);
     assert_memory_equal(bytes + 4, expected, 71);
     assert_int_equal(record_read(troupe_bytes(bytes, sizeof bytes), &back), 75);
+    assert_true(back.base_version == 0 && !back.base_may_be_swept);
     record_write(&back, again);
     assert_memory_equal(again, bytes, 75);
+}
+
+static void a_base_follows_the_wake(void **state)
+{
+    static const struct {
+        uint64_t version;
+        bool may_be_swept, wakes;
+        size_t len, base_at;
+    } cases[] = {
+        {4, false, true, 83, 60}, {4, true, true, 83, 60}, {UINT64_MAX, true, false, 63, 40}};
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        uint8_t bytes[100];
+        struct record r = sample(), back;
+        r.base_version = cases[i].version;
+        r.base_may_be_swept = cases[i].may_be_swept;
+        r.wake.changed = cases[i].wakes;
+        assert_int_equal(record_bytes(&r), cases[i].len);
+        record_write(&r, bytes);
+        assert_int_equal(bytes[cases[i].base_at], cases[i].version & 0xff);
+        assert_int_equal(record_read(troupe_bytes(bytes, cases[i].len - 1), &back), 0);
+        assert_int_equal(record_read(troupe_bytes(bytes, cases[i].len), &back), cases[i].len);
+        assert_int_equal(back.base_version, r.base_version);
+        assert_int_equal(back.base_may_be_swept, r.base_may_be_swept);
+        assert_true(troupe_bytes_equal(back.kind, r.kind) &&
+                    troupe_bytes_equal(back.plans, r.plans));
+    }
 }
 
 static void a_tombstone_has_nothing_but_its_name(void **state)
@@ -87,6 +115,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_checksum_is_that_of_rfc_3720),
         cmocka_unit_test(the_bytes_stay_as_they_are),
+        cmocka_unit_test(a_base_follows_the_wake),
         cmocka_unit_test(a_tombstone_has_nothing_but_its_name),
         cmocka_unit_test(every_cut_and_every_wrong_bit_is_found),
     };

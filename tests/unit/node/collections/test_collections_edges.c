@@ -27,15 +27,15 @@ static int put(struct collection *c, uint8_t key, size_t len)
     return collections_write(&cs, c, &change);
 }
 
-static void make_section(bool whole)
+static void make_section(void)
 {
     collections_keep(&cs);
-    assert_true(section_read(collections_section(&cs, whole, &arena), &section));
+    assert_true(section_read(collections_section(&cs, &arena), &section));
 }
 
 static void save(uint32_t now_s)
 {
-    make_section(false);
+    make_section();
     collections_applied(&cs, &section, now_s);
 }
 
@@ -69,7 +69,7 @@ static void hidden_collections_have_their_own_limit(void **state)
         assert_int_equal(add_table((uint8_t)('A' + i), false, &c),
                          i < COLLECTIONS_MAX ? 0 : TROUPE_ELIMIT);
     assert_int_equal(add_table('z', true, &c), 0);
-    make_section(false);
+    make_section();
 }
 
 static void a_pending_value_can_be_replaced_at_the_limit(void **state)
@@ -92,17 +92,6 @@ static void the_oldest_change_of_any_collection_is_forgotten_first(void **state)
     assert_true(collections_forget(&cs, 25));
     assert_int_equal(other->floor, other->head);
     assert_int_equal(table->floor, 0);
-}
-
-static void a_gap_in_a_dropped_collection_allows_another_save(void **state)
-{
-    (void)state;
-    assert_false(collections_forget(&cs, 11));
-    make_section(false);
-    assert_false(collections_rewind(&cs, &section));
-    collections_drop(&cs, table);
-    collections_keep(&cs);
-    assert_true(collections_rewind(&cs, &section));
 }
 
 /* Answers the page's next request with one large entry. */
@@ -275,12 +264,13 @@ static void damaged_changes_are_refused(void **state)
 {
     struct section_change change;
     (void)state;
-    make_section(true);
+    assert_int_equal(put(table, 'a', 1), 0);
+    make_section();
     struct troupe_bytes cut = section.all[0].changes;
     cut.len--;
     assert_false(section_next_change(&cut, &change));
     collection_change(table, troupe_bytes_of("a"))->number = table->head + 1;
-    assert_false(section_read(collections_section(&cs, true, &arena), &section));
+    assert_false(section_read(collections_section(&cs, &arena), &section));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -291,7 +281,6 @@ int main(void)
         TEST(hidden_collections_have_their_own_limit),
         TEST(a_pending_value_can_be_replaced_at_the_limit),
         TEST(the_oldest_change_of_any_collection_is_forgotten_first),
-        TEST(a_gap_in_a_dropped_collection_allows_another_save),
         TEST(an_answer_from_a_longer_history_is_refused),
         TEST(a_page_is_read_again_when_its_oldest_answer_is_outdated),
         TEST(a_rollback_uncovers_the_stored_entry_of_an_earlier_answer),

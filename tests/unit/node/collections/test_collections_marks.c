@@ -74,23 +74,40 @@ static void run_callback(void)
         collections_undo(&w.cs);
 }
 
+static void copy_collection(struct collections *to, const struct collection *from)
+{
+    struct collection *c;
+    assert_int_equal(collections_add(to, troupe_bytes_of(from->name), from->hidden, from->next != 0,
+                                     from->number, &c),
+                     0);
+    c->floor = from->floor;
+    c->base = from->base;
+    c->head = from->head;
+    c->low = from->low;
+    c->next = from->next;
+    for (const struct list *l = from->changes.next; l != &from->changes; l = l->next) {
+        const struct entry_change *original = collections__change_at(l);
+        if (original->displaced)
+            continue;
+        const struct section_change change = {.version = original->version,
+                                              .removed = original->removed,
+                                              .key = entry_change_key(original),
+                                              .value = entry_change_value(original)};
+        struct entry_change *copy = collections__append(c, &change, original->number);
+        assert_non_null(copy);
+        copy->applied_s = original->applied_s;
+        collections__enter(c, copy);
+    }
+}
+
 static void copy_all(struct collections *to)
 {
-    struct section image;
-    assert_true(section_read(collections_section(&w.cs, true, &w.arena), &image));
     collections_init(to);
-    assert_int_equal(collections_load(to, &image, 0), 0);
+    for (const struct list *l = w.cs.all.next; l != &w.cs.all; l = l->next)
+        copy_collection(to, collection_at(l));
+    collections_keep(to);
     assert_int_equal(collections_memory(to), collections_memory(&w.cs));
     assert_int_equal(collections_pending_bytes(to), collections_pending_bytes(&w.cs));
-    for (const struct list *l = to->all.next; l != &to->all; l = l->next) {
-        const struct collection *c = collection_at(l);
-        const struct collection *from =
-            collections_find(&w.cs, troupe_bytes_of(c->name), c->hidden);
-        for (const struct list *k = c->changes.next; k != &c->changes; k = k->next) {
-            struct entry_change *change = collections__change_at(k);
-            change->applied_s = collection_change(from, entry_change_key(change))->applied_s;
-        }
-    }
 }
 
 static void assert_same_changes(const struct collection *got, const struct collection *want)
@@ -166,17 +183,12 @@ static void unmark(void)
 static void step_save(void)
 {
     if (!w.is_saving && w.cs.marks_n == 0) {
-        assert_true(section_read(collections_section(&w.cs, false, &w.arena), &w.saving));
+        assert_true(section_read(collections_section(&w.cs, &w.arena), &w.saving));
         w.is_saving = true;
     } else if (w.is_saving) {
-        bool has_gap = below(6) == 0;
-        for (size_t i = 0; i <= w.cs.marks_n; i++) {
-            struct collections *cs = i < w.cs.marks_n ? &w.copies[i] : &w.cs;
-            if (has_gap)
-                collections_rewind(cs, &w.saving);
-            else
-                collections_applied(cs, &w.saving, w.now_s);
-        }
+        bool has_failed = below(6) == 0;
+        for (size_t i = 0; i <= w.cs.marks_n && !has_failed; i++)
+            collections_applied(i < w.cs.marks_n ? &w.copies[i] : &w.cs, &w.saving, w.now_s);
         w.now_s++;
         w.is_saving = false;
     }

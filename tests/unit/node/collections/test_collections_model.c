@@ -108,12 +108,10 @@ static void step_save(void)
     if (w.save_step == 0 && w.cs.marks_n > 0)
         return;
     if (w.save_step == 0)
-        assert_true(section_read(collections_section(&w.cs, false, &w.arena), &w.saving));
+        assert_true(section_read(collections_section(&w.cs, &w.arena), &w.saving));
     else if (w.save_step == 1 && w.saving.n > 0)
         apply(&w.saving.all[0]);
-    else if (w.save_step == 2 && below(8) == 0)
-        collections_rewind(&w.cs, &w.saving);
-    else if (w.save_step == 2)
+    else if (w.save_step == 2 && below(8) != 0) /* else the answer is lost */
         collections_applied(&w.cs, &w.saving, w.now_s++);
     w.save_step = (w.save_step + 1) % 3;
 }
@@ -134,11 +132,10 @@ static void step_transaction(void)
 static void hand_off(void)
 {
     struct section image;
-    size_t memory = collections_memory(&w.cs), pending = collections_pending_bytes(&w.cs);
-    assert_true(section_read(collections_section(&w.cs, true, &w.arena), &image));
+    size_t pending = collections_pending_bytes(&w.cs);
+    assert_true(section_read(collections_section(&w.cs, &w.arena), &image));
     collections_close(&w.cs);
     assert_int_equal(collections_load(&w.cs, &image, w.now_s - 1), 0);
-    assert_int_equal(collections_memory(&w.cs), memory);
     assert_int_equal(collections_pending_bytes(&w.cs), pending);
 }
 

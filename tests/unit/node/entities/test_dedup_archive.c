@@ -262,10 +262,7 @@ static void tell_story(uint64_t seed)
         add(calls[n].id, 8 + dice_below(&f.dice, 200));
         uint64_t event = dice_below(&f.dice, 200);
         f.fails_in = (uint32_t)dice_below(&f.dice, 8);
-        if (event == 0) {
-            erase_all();
-            archive_unstore(f.d);
-        } else if (event == 1 && steps) {
+        if (event == 1 && steps) {
             change_clock();
         } else if (event < 5) {
             reload();

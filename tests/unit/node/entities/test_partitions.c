@@ -1,5 +1,4 @@
-/* The entities of a partition, together: lost, moved to another node and back, warmed, and written
- * again after a failover of the store. */
+/* The entities of a partition, together: lost, moved to another node and back, and warmed. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -131,8 +130,8 @@ static void an_entity_moves_with_all_that_is_in_memory(void **state)
     ownership_lose(&to.p.ownership, pid);
     assert_true(image_find_partition(&to.es, image, &found));
     assert_int_equal(found, pid);
-    assert_true(image_build(&to.es, image, false));
-    assert_false(image_build(&to.es, image, false)); /* it is there already */
+    assert_true(image_build(&to.es, image));
+    assert_false(image_build(&to.es, image)); /* it is there already */
     ownership_take(&to.p.ownership, pid, 2);
     partition_resume(&to.es, pid);
     alone_call(&to, &again, "a", TALLY_ADD, id); /* its window of request ids has come along */
@@ -165,7 +164,7 @@ static void what_was_deleted_is_so_at_the_next_node(void **state)
     const Troupe__Peer__Entity *image = take_image(&from, "a");
     assert_non_null(image);
     ownership_lose(&to.p.ownership, pid);
-    assert_true(image_build(&to.es, image, false));
+    assert_true(image_build(&to.es, image));
     ownership_take(&to.p.ownership, pid, 2);
     partition_resume(&to.es, pid);
     alone_call(&to, &c, "a", TALLY_GET, 0);
@@ -198,68 +197,6 @@ static void a_partition_rests_when_no_reply_waits(void **state)
 
 /* ---- after a failover ---- */
 
-/* An entity with one change, which is committed. */
-static void open_committed(struct alone *a)
-{
-    static struct caller c; /* its reply is not taken */
-    alone_open(a);
-    alone_call(a, &c, "a", TALLY_ADD, 0);
-    alone_store(a, 0);
-    entities_persist_all(&a->es);
-    alone_store(a, 0);
-    assert_true(entities_are_persisted(&a->es));
-}
-
-static void what_was_committed_lately_is_written_again(void **state)
-{
-    (void)state;
-    struct alone a;
-    struct caller reader;
-    open_committed(&a);
-    alone_wait(&a, 10);
-    a.rows_n = 0; /* the copy that took over lacks the commit */
-    a.p.self.timeline_ns = a.p.fx.now.mono_ns;
-    entities_resave(&a.es);
-    assert_true(entities_are_resaving(&a.es));
-    alone_wait(&a, 10);
-    alone_call(&a, &reader, "a", TALLY_READ, 0);
-    assert_false(is_answered(&reader)); /* it would tell of what may be gone */
-    alone_store(&a, 0);
-    expect_count(&reader, 1);
-    assert_int_equal(alone_row(&a, "a")->count, 1);
-    assert_false(entities_are_resaving(&a.es));
-    alone_close(&a);
-}
-
-/* A standby lacks the last commits, a backup may lack all of them. */
-static void after_a_restore_all_is_written_again(void **state)
-{
-    (void)state;
-    for (int restored = 0; restored < 2; restored++) {
-        struct alone a;
-        struct caller reader;
-        open_committed(&a);
-        alone_wait(&a, 61000);
-        a.p.self.timeline_ns = a.p.fx.now.mono_ns;
-        a.p.self.restored = restored;
-        entities_resave(&a.es);
-        assert_int_equal(entities_are_persisted(&a.es), !restored);
-        assert_false(entities_are_resaving(&a.es)); /* the node need not wait for it */
-        alone_wait(&a, 10);
-        assert_true(list_is_empty(&a.es.durable_queue)); /* nor need others */
-        alone_call(&a, &reader, "a", TALLY_READ, 0);
-        assert_int_equal(is_answered(&reader), !restored);               /* who reads it has to */
-        assert_int_equal(list_is_empty(&a.es.durable_queue), !restored); /* … so it comes first */
-        if (restored) {
-            a.rows_n = 0;
-            alone_store(&a, 0);
-        }
-        expect_count(&reader, 1);
-        assert_int_equal(alone_row(&a, "a")->count, 1);
-        alone_close(&a);
-    }
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -270,8 +207,6 @@ int main(void)
         cmocka_unit_test(an_entity_moves_with_all_that_is_in_memory),
         cmocka_unit_test(what_was_deleted_is_so_at_the_next_node),
         cmocka_unit_test(a_partition_rests_when_no_reply_waits),
-        cmocka_unit_test(what_was_committed_lately_is_written_again),
-        cmocka_unit_test(after_a_restore_all_is_written_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -200,8 +200,13 @@ static void change_reminder(struct plan_reminder *r)
 static void receive(void)
 {
     uint64_t sender = 1 + dice_below(&dice, NAMES), sequence = 1 + dice_below(&dice, 2);
-    if (happens(40)) {
-        plans_settle(p, sender, sequence, false, NOW_MS);
+    if (happens(20)) {
+        plans_drop_receipt(p, sender);
+        return;
+    }
+    if (p->marks_n == 0 && happens(30)) { /* a rollback does not undo a settling */
+        plans_settle(p, &(struct send_origin){.sender = sender, .sequence = sequence}, 1, NOW_MS);
+        plans_release_receipts(p, happens(50));
         return;
     }
     plans_note(p, sender, sequence, TROUPE_NOT_FOUND, NOW_MS);
@@ -250,10 +255,6 @@ static void change_unlocked(void)
         change_send(plans_send_after(p, NULL));
     } else if (what == 37 && p->in_entries) {
         plans_move_to_row(p);
-    } else if (what == 38) {
-        clear_entries(NULL);
-        collections_keep(&set);
-        plans_forget_entries(p);
     }
 }
 

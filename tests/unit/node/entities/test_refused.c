@@ -61,33 +61,6 @@ static void the_good_one_is_saved_soon(void **state)
     }
 }
 
-/* The copy of the data that took over may lack what was committed lately. Nobody is answered until
- * that is written again; but for the rows that cannot be. */
-static void a_failover_does_not_wait_for_what_cannot_be_written(void **state)
-{
-    (void)state;
-    struct alone a;
-    struct caller callers[ALL], reader;
-    alone_open(&a);
-    for (size_t i = 0; i < ALL; i++)
-        alone_call(&a, &callers[i], IDS[i], TALLY_KEEP, 0);
-    alone_store(&a, 0);
-    a.p.self.timeline_ns = a.p.fx.now.mono_ns;
-    a.p.self.phase = RUNTIME_SUSPENDED;
-    entities_resave(&a.es);
-    for (int ms = 0; ms < PATIENCE_MS && entities_are_resaving(&a.es); ms += STEP_MS) {
-        alone_wait(&a, STEP_MS);
-        answer(&a, IDS[0]);
-    }
-    assert_false(entities_are_resaving(&a.es));
-    a.p.self.phase = RUNTIME_SERVING;
-    alone_call(&a, &reader, IDS[0], TALLY_READ, 0);
-    expect_count(&reader, 1);
-    alone_call(&a, &reader, IDS[1], TALLY_READ, 0);
-    assert_false(is_answered(&reader)); /* the reply would tell of what may be gone */
-    alone_close(&a);
-}
-
 /* ---- loads ---- */
 
 enum { LOADED = 100 };
@@ -279,7 +252,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_good_one_is_saved_soon),
-        cmocka_unit_test(a_failover_does_not_wait_for_what_cannot_be_written),
         cmocka_unit_test(a_row_that_cannot_be_read_holds_up_no_other),
         cmocka_unit_test(a_store_that_can_read_none_is_left_in_peace),
         cmocka_unit_test(a_row_that_cannot_be_read_is_warmed_once),

@@ -327,7 +327,7 @@ static void a_refused_row_fails_alone(void **state)
 static void a_locked_row_is_waited_for(void **state)
 {
     (void)state;
-    store_memory_lock(store, "4");
+    store_memory_lock(store, "42");
     open_rescue();
     while (now_ns < 5000 * MS)
         assert_true(step());
@@ -565,7 +565,7 @@ static void a_failover_during_a_redo_loses_nothing(void **state)
     (void)state;
     leave_trail(uid);
     open_redo((struct redo_options){0});
-    fail_over_after(STORE_SAVE, 7);
+    fail_over_after(STORE_SAVE, 6); /* the last of 7 saves notices it */
     run();
     assert_true(count_saved() == ENTITIES);
 }

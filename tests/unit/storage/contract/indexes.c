@@ -77,11 +77,11 @@ static void only_written_rows_change_an_index(void **state)
     index_rig_put(&rig, "old", 5, "a");
     struct store_row rows[] = {
         index_rig_row(&rig, "fenced", 1, "b"), index_rig_row(&rig, "gap", 1, "c"),
-        index_rig_row(&rig, "joint", 9, "d"), index_rig_row(&rig, "new", 1, "e"),
+        index_rig_row(&rig, "base", 9, "d"), index_rig_row(&rig, "new", 1, "e"),
         index_rig_row(&rig, "old", 4, "f")};
     rows[0].key.pid--;
     add_log(&rows[1], 7);
-    rows[2].joint.version = 8;
+    rows[2].base.version = 8;
     add_log(&rows[3], 0);
     assert_int_equal(index_rig_save(&rig, rows, 5)->applied, 1);
     EXPECT("old:a new:e", "ae");

@@ -37,7 +37,7 @@ extern const struct contract_part contract_part_lease, contract_part_claim, cont
     contract_part_transfer, contract_part_history, contract_part_recent, contract_part_drain,
     contract_part_kinds, contract_part_joins, contract_part_blames, contract_part_wakes,
     contract_part_inventory, contract_part_hold, contract_part_rescue, contract_part_entries,
-    contract_part_transactions, contract_part_joint, contract_part_indexes,
+    contract_part_transactions, contract_part_base, contract_part_indexes,
     contract_part_index_pages, contract_part_roster;
 
 /* A handle of cluster "c" on the test's database. */

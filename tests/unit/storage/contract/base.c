@@ -1,5 +1,5 @@
-/* The contract of struct store_joint: no write brings back half of a lost transaction. A row whose
- * joint commit is above the stored version stands for a store that has lost that commit. */
+/* The contract of struct store_base: no write brings back a lost commit. A row whose
+ * base is above the stored version stands for a store that has lost that commit. */
 #include "tests/unit/storage/contract/entries_rig.h"
 #include "tests/unit/storage/contract/transactions_rig.h"
 
@@ -11,11 +11,11 @@ static struct contract_request q;
 static struct commit c;
 static uint64_t epoch;
 
-static struct store_row row(store_pid pid, const char *id, uint64_t version, uint64_t joint)
+static struct store_row row(store_pid pid, const char *id, uint64_t version, uint64_t base)
 {
     struct store_row made = contract_row(pid, id, epoch, version, "state");
     made.stored = true;
-    made.joint.version = joint;
+    made.base.version = base;
     return made;
 }
 
@@ -68,10 +68,10 @@ static const struct store_save *save(enum form form, struct store_row *rows, siz
     return &q.r.u.save;
 }
 
-static void every_form_of_save_checks_the_joint_commit(void **state)
+static void every_form_of_save_checks_the_base(void **state)
 {
     static const struct {
-        uint64_t joint;
+        uint64_t base;
         bool is_stored, may_be_swept, is_written;
     } cases[] = {
         {STORED - 1, true, false, true},  {STORED, true, false, true},
@@ -84,10 +84,10 @@ static void every_form_of_save_checks_the_joint_commit(void **state)
         enum form form = (enum form)(i / CASES);
         bool is_stored = cases[i % CASES].is_stored, is_written = cases[i % CASES].is_written;
         const char id[] = {'m', (char)('A' + i), '\0'};
-        struct store_row rows[] = {row(OURS, id, NEXT, cases[i % CASES].joint),
+        struct store_row rows[] = {row(OURS, id, NEXT, cases[i % CASES].base),
                                    row(OURS, "z", NEXT + i, 0)};
         size_t n = form == ALONE ? 1 : 2;
-        rows[0].joint.may_be_swept = cases[i % CASES].may_be_swept;
+        rows[0].base.may_be_swept = cases[i % CASES].may_be_swept;
         if (is_stored)
             store(OURS, id);
         const struct store_save *saved = save(form, rows, n);
@@ -102,7 +102,7 @@ static void every_form_of_save_checks_the_joint_commit(void **state)
     finish();
 }
 
-/* Each row is missing, outdated, behind its joint commit, or fine. Only the last writes its wake.
+/* Each row is missing, outdated, behind its base, or fine. Only the last writes its wake.
  */
 static void only_the_rows_with_gaps_are_left_out(void **state)
 {
@@ -134,7 +134,7 @@ static void only_the_rows_with_gaps_are_left_out(void **state)
     finish();
 }
 
-static void a_row_that_lacks_its_joint_commit_writes_no_entries(void **state)
+static void a_row_that_lacks_its_base_writes_no_entries(void **state)
 {
     struct arena a;
     struct section_collection log = {
@@ -144,14 +144,14 @@ static void a_row_that_lacks_its_joint_commit_writes_no_entries(void **state)
     store(OURS, "x");
     arena_init(&a, 0, 0);
     contract_push(&a, &log, "entry");
-    for (uint64_t joint = STORED + 1; joint >= STORED; joint--) {
-        struct store_row made = row(OURS, "x", NEXT, joint);
+    for (uint64_t base = STORED + 1; base >= STORED; base--) {
+        struct store_row made = row(OURS, "x", NEXT, base);
         made.dedup = contract_section(&a, &log, 1);
-        assert_int_equal(save(ALONE, &made, 1)->gaps_n, joint > STORED);
-        assert_int_equal(version_of(OURS, "x"), joint > STORED ? STORED : NEXT);
+        assert_int_equal(save(ALONE, &made, 1)->gaps_n, base > STORED);
+        assert_int_equal(version_of(OURS, "x"), base > STORED ? STORED : NEXT);
         begin(STORE_ENTRIES)->u.entries = (struct store_entries){&range, 1};
         assert_int_equal(contract_do(&s, &q), 0);
-        assert_int_equal(range.entries_n, joint == STORED);
+        assert_int_equal(range.entries_n, base == STORED);
     }
     /* A single put to a stored collection may have a statement of its own. */
     log.floor = log.base = log.head;
@@ -160,7 +160,7 @@ static void a_row_that_lacks_its_joint_commit_writes_no_entries(void **state)
     struct store_row made = row(OURS, "x", NEXT + 2, NEXT + 1);
     made.dedup = contract_section(&a, &log, 1);
     assert_int_equal(save(ALONE, &made, 1)->gaps_n, 1);
-    made.joint.version = NEXT;
+    made.base.version = NEXT;
     assert_int_equal(save(ALONE, &made, 1)->applied, 1);
     arena_close(&a);
     finish();
@@ -188,7 +188,7 @@ static void a_fenced_or_purged_row_has_no_gap(void **state)
     finish();
 }
 
-static void a_lost_joint_commit_stops_only_its_group(void **state)
+static void a_lost_base_stops_only_its_group(void **state)
 {
     start(state);
     for (uint64_t round = 0; round < 4; round++) { /* later rounds may use the fast statements */
@@ -257,37 +257,14 @@ static void a_later_server_refuses_the_commit(void **state)
     finish();
 }
 
-static void a_later_server_refuses_the_save(void **state)
-{
-    start(state);
-    uint64_t server = q.r.server;
-    store(OURS, "x");
-    for (uint64_t limit = server == 0 ? 1 : server; limit <= server + 1; limit++) {
-        struct store_row next = row(OURS, "x", NEXT, 0);
-        begin(STORE_SAVE)->u.save = (struct store_save){
-            .name = "a", .generation = 1, .server_limit = limit, .rows = &next, .rows_n = 1};
-        if (limit > server) {
-            assert_int_equal(contract_do(&s, &q), 0);
-        } else {
-            contract_submit(&s, &q);
-            assert_int_equal(contract_wait(&s, &q), TROUPE_EUNAVAILABLE);
-        }
-        assert_int_equal(q.r.server, server);
-        assert_false(q.r.refused);
-        assert_int_equal(version_of(OURS, "x"), limit > server ? NEXT : STORED);
-    }
-    finish();
-}
-
 static const struct CMUnitTest tests[] = {
-    cmocka_unit_test(every_form_of_save_checks_the_joint_commit),
+    cmocka_unit_test(every_form_of_save_checks_the_base),
     cmocka_unit_test(only_the_rows_with_gaps_are_left_out),
-    cmocka_unit_test(a_row_that_lacks_its_joint_commit_writes_no_entries),
+    cmocka_unit_test(a_row_that_lacks_its_base_writes_no_entries),
     cmocka_unit_test(a_fenced_or_purged_row_has_no_gap),
-    cmocka_unit_test(a_lost_joint_commit_stops_only_its_group),
+    cmocka_unit_test(a_lost_base_stops_only_its_group),
     cmocka_unit_test(a_gap_stops_a_group_of_stored_rows),
     cmocka_unit_test(a_later_server_refuses_the_commit),
-    cmocka_unit_test(a_later_server_refuses_the_save),
 };
 
-CONTRACT_PART(joint, tests);
+CONTRACT_PART(base, tests);
