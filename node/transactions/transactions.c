@@ -13,6 +13,7 @@ void transactions_init(struct transactions *ts)
     list_init(&ts->locks.all);
     list_init(&ts->locks.news);
     list_init(&ts->locks.ready);
+    list_init(&ts->locks.all_asides);
     ts->locks.owner = (struct lock_owner){.data = ts,
                                           .begin_call = coordinator__begin_call,
                                           .begin_reminder = coordinator__begin_reminder,

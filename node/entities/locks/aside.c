@@ -29,6 +29,7 @@ struct source {
 /* Heap-allocated. Does not keep its entity in memory. */
 struct aside {
     struct aside *next;   /* in its bucket */
+    struct list link;     /* in locks.all_asides */
     struct list ready;    /* in locks.ready while waits_n is 0 */
     struct list messages; /* of one entity, in their order */
     struct source source;
@@ -108,6 +109,7 @@ static void destroy(struct entities *es, struct aside *a)
     while (*at != a)
         at = &(*at)->next;
     *at = a->next;
+    list_remove(&a->link);
     list_remove(&a->ready);
     es->asides_n--;
     free(a);
@@ -131,6 +133,8 @@ static struct aside *hold(struct entities *es, const struct message *m, struct a
         list_init(&a->ready);
         list_init(&a->messages);
         es->locks->asides[bucket] = a;
+        list_init(&a->link);
+        list_push(&es->locks->all_asides, &a->link);
         es->asides_n++;
     }
     if (a != NULL) {
@@ -311,12 +315,14 @@ uint64_t asides_return(struct entities *es)
 /* The asides themselves stay until their transactions have noticed. */
 bool asides__return_partition(struct entities *es, uint32_t pid)
 {
+    if (es->asides_n == 0)
+        return true;
     bool returned = true;
-    for (size_t i = 0; es->asides_n != 0 && i < ASIDE_BUCKETS; i++) {
-        for (struct aside *a = es->locks->asides[i]; a != NULL; a = a->next) {
-            if (!list_is_empty(&a->messages) && message_at(a->messages.next)->pid == pid)
-                returned &= return_messages(es, a);
-        }
+    struct list *all = &es->locks->all_asides;
+    for (struct list *l = all->prev; l != all; l = l->prev) { /* the oldest ends up in front */
+        struct aside *a = LIST_ENTRY(l, struct aside, link);
+        if (!list_is_empty(&a->messages) && message_at(a->messages.next)->pid == pid)
+            returned &= return_messages(es, a);
     }
     return returned;
 }

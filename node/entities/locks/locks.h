@@ -149,6 +149,7 @@ struct locks {
     struct list news;  /* participants whose state has changed */
     struct list ready; /* asides that no transaction holds */
     struct aside *asides[ASIDE_BUCKETS];
+    struct list all_asides; /* oldest first: the order of the buckets depends on addresses */
     uint64_t waits_n, wait_ns;
     uint64_t stamps_n;
 };
