@@ -1,12 +1,10 @@
 /* An entity on its way between nodes: all of it that is in memory, as a message. */
 #include <stdlib.h>
 
-#include "node/entities/collections/system.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/entities/format/format.h"
 #include "node/entities/persist/check.h"
 #include "node/entities/persist/deletion.h"
-#include "node/entities/plans/planning.h"
+#include "node/entities/snapshot.h"
 #include "node/entities/tables/rows_warning.h"
 #include "node/entities/tables/tables_in.h"
 
@@ -44,18 +42,22 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
     if (entities_are_checking(es))
         return NULL;
     char why[160];
-    struct troupe_bytes state;
+    struct snapshot s;
+    struct troupe_bytes envelope;
+    struct dedup_time time = dedup_time(es, e);
     Troupe__Peer__Entity *out = arena_alloc(a, sizeof *out);
     INVARIANT(e->phase == ENTITY_ACTIVE); /* the batch is quiet */
-    if (out == NULL || system__write(es, e) != 0 ||
-        context__capture(es, e, a, &state, why, sizeof why) != 0)
+    dedup_follow_clock(e->dedup, &time);
+    if (out == NULL || snapshot_take(es, e, SNAPSHOT_HANDOFF, a, &s, why, sizeof why) != 0 ||
+        !snapshot_write_envelope(&s, a, &envelope) ||
+        s.state.len + envelope.len > (size_t)STORE_STATE_BYTES_MAX + DEDUP_BLOCK_BYTES_MAX)
         return NULL;
     troupe__peer__entity__init(out);
     out->kind = pack_binary(es->kinds->all[e->kind].name);
     out->id = pack_binary(troupe_bytes(e->id, e->id_len));
-    out->version = e->version;
-    out->saved = e->saved;
-    out->may_be_swept = e->may_be_swept;
+    out->version = s.version;
+    out->saved = s.base.version;
+    out->may_be_swept = s.base.may_be_swept;
     out->absent = e->absent;
     out->never_existed = deletion__never_existed(e);
     out->purged = e->purged;
@@ -63,22 +65,10 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
     if (rows_warning__of(e) != NULL)
         out->rows_warning = pack_binary(arena_copy(a, troupe_bytes_of(rows_warning__of(e))));
     out->transient = e->transient;
-    out->state = pack_binary(state);
-    struct dedup_time time = dedup_time(es, e);
-    dedup_follow_clock(e->dedup, &time);
+    out->state = pack_binary(s.state);
+    out->dedup = pack_binary(envelope);
+    out->plans = pack_binary(s.plans);
     out->wall_ms = e->dedup == NULL ? 0 : time.now_ms;
-    struct troupe_bytes sealed =
-        entries__seal(e, a, format_version_of(es, e), dedup_write(e->dedup, a), true);
-    bool fits_frame =
-        state.len + sealed.len <= (size_t)STORE_STATE_BYTES_MAX + DEDUP_BLOCK_BYTES_MAX;
-    if ((sealed.data == NULL && sealed.len > 0) || !fits_frame)
-        return NULL;
-    out->dedup = pack_binary(sealed);
-    struct troupe_bytes plans =
-        entity__plans(e) == NULL ? troupe_bytes(NULL, 0) : plans_write(entity__plans(e), a);
-    if (plans.data == NULL && plans.len > 0)
-        return NULL;
-    out->plans = pack_binary(plans);
     out->idle_ms = (es->fx->now.mono_ns - e->used_ns) / NS_PER_MS;
     out->dirty_ms = (es->fx->now.mono_ns - e->dirty_ns) / NS_PER_MS;
     return capture_timers(es, a, e, out) && deferred__capture(a, e, out) ? out : NULL;

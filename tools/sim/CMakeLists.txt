@@ -25,7 +25,7 @@ foreach(wrapped dedup_add dedup_look dedup_write entity__crash partition_drop en
     plans_look receiving__knows plans_hold_sends plans_write_entries system__read planning__conclude
     access_take_replies access_time_of cache__entry cache__store_roles cache__store_rules fetch__probe
     stored_indexes_stage index_log_stage indexing__restore indexing__compose job__step live__outdate_tag
-    recorded__restore dedup_call__answer history__note_change history_hash redact_put planning__write
+    recorded__restore dedup_call__answer history__note_change history_hash redact_put snapshot_take
     roster_list roster_stamp roster_merge failover__rows slot_submit
     access_time_of_message behalf_checked behalf_find_roles guard__checks_relayed
     guard__check participant_call roles__stamp policy__may_read_copy)

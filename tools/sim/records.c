@@ -11,6 +11,7 @@
 #include "common/base/trail.h"
 #include "node/entities/collections/entries.h"
 #include "node/entities/format/format.h"
+#include "node/entities/indexes/indexing.h"
 #include "node/entities/persist/deletion.h"
 #include "node/rescue/rescue.h"
 #include "node/rescue/window.h"
@@ -95,10 +96,14 @@ void records_made(const struct entities *es, const struct entity *e, const struc
         return;
     struct arena arena;
     arena_init(&arena, 1 << 10, 0);
-    uint32_t state_version = record->deleted ? deletion__mark(e) : format_version_of(es, e);
-    size_t bit =
-        window_bit(record->id, e->version,
-                   entries__seal(e, &arena, state_version, dedup_write(e->dedup, &arena), false));
+    struct envelope parts = {.version =
+                                 record->deleted ? deletion__mark(e) : format_version_of(es, e),
+                             .window = dedup_write(e->dedup, &arena)};
+    if (entity__entries(e) != NULL)
+        parts.section = collections_section(entity__collections(e), &arena);
+    if (!e->absent)
+        parts.index_set = indexing__set(e);
+    size_t bit = window_bit(record->id, e->version, envelope_write(&parts, &arena));
     judge->windows[bit / 8] |= (uint8_t)(1U << bit % 8);
     arena_close(&arena);
 }

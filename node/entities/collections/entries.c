@@ -5,7 +5,6 @@
 
 #include "node/entities/collections/system.h"
 #include "node/entities/history/history.h"
-#include "node/entities/indexes/indexing.h"
 
 enum {
     LOOK_S = 5,
@@ -156,22 +155,11 @@ int entries__conclude(struct troupe_ctx *ctx, int outcome)
 
 /* ---- the row ---- */
 
-struct troupe_bytes entries__seal(const struct entity *e, struct arena *arena, uint32_t version,
-                                  struct troupe_bytes window, bool whole)
-{
-    struct envelope parts = {.version = version, .window = window};
-    if (entity__entries(e) != NULL)
-        parts.section = collections_section(entity__collections(e), arena);
-    if (whole || !e->absent) /* a handoff also moves the state of an entity that has no row */
-        parts.index_set = indexing__set(e);
-    return envelope_write(&parts, arena);
-}
-
-int entries__load(struct entities *es, struct entity *e, struct troupe_bytes dedup, bool from_store)
+int entries__load(struct entities *es, struct entity *e, struct troupe_bytes bytes, bool from_store)
 {
     struct section section;
     INVARIANT(entity__entries(e) == NULL);
-    if (!section_of_row(dedup, &section))
+    if (!section_read(bytes, &section))
         return TROUPE_EMALFORMED;
     struct entity_entries *own = entries__ensure(es, e);
     if (own == NULL)

@@ -86,13 +86,9 @@ void entries__roll_back(struct entities *es, struct entity *e, bool marked);
 
 /* ---- the row ---- */
 
-/* Returns the envelope (common/base/section.h) for a row, or with `whole` for a handoff's image. A
- * length with NULL data means out of memory, also in `window`. */
-struct troupe_bytes entries__seal(const struct entity *e, struct arena *arena, uint32_t version,
-                                  struct troupe_bytes window, bool whole);
-/* Reads the section in a row's or image's envelope. e->extra must exist. Returns 0,
+/* Reads the section of a snapshot. e->extra must exist. Returns 0,
  * TROUPE_EMALFORMED or TROUPE_ENOMEM. */
-int entries__load(struct entities *es, struct entity *e, struct troupe_bytes dedup,
+int entries__load(struct entities *es, struct entity *e, struct troupe_bytes bytes,
                   bool from_store);
 /* Gives the entity an empty section, unless it has one. e->extra must exist. Returns NULL if out of
  * memory. */

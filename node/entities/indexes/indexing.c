@@ -44,17 +44,15 @@ void indexing__restore(struct entity *e, struct troupe_bytes set)
     index->len = (uint32_t)set.len;
 }
 
-int indexing__load(struct entities *es, struct entity *e, struct troupe_bytes envelope,
-                   bool from_store)
+int indexing__load(struct entities *es, struct entity *e, struct troupe_bytes set, bool from_store)
 {
-    struct envelope parts;
-    if (!envelope_has_index_set(envelope))
+    if (set.len == 0)
         return 0;
-    if (!envelope_read(envelope, &parts) || !index_set_is_valid(parts.index_set))
+    if (!index_set_is_valid(set))
         return TROUPE_EMALFORMED;
-    if (!reserve(es, e, parts.index_set.len))
+    if (!reserve(es, e, set.len))
         return TROUPE_ENOMEM;
-    indexing__restore(e, parts.index_set);
+    indexing__restore(e, set);
     es->kinds->all[e->kind].is_indexed = true;
     if (from_store && !e->skips) /* else a rescue may still write a lost version */
         entity__index(e)->since = 0;

@@ -2,11 +2,11 @@
 #include <stdio.h>
 
 #include "node/entities/collections/system.h"
-#include "node/entities/indexes/indexing.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/plans/backlog.h"
 #include "node/entities/plans/planning.h"
 #include "node/entities/run/results.h"
+#include "node/entities/snapshot.h"
 #include "storage/conflicts.h"
 
 enum { NEWER_TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */
@@ -67,32 +67,6 @@ static void show_view(struct troupe_ctx *ctx)
     ctx->view = NULL;
 }
 
-static int read_entries(struct entities *es, struct entity *e, struct troupe_bytes dedup,
-                        bool from_store)
-{
-    int rc = 0;
-    if (envelope_has_section(dedup))
-        rc = entity__extra(e) == NULL ? TROUPE_ENOMEM : entries__load(es, e, dedup, from_store);
-    return rc != 0 || e->extra == NULL ? rc : system__read(es, e);
-}
-
-/* Reads the parts of a row that follow its window. An error has its reason in ctx->crash. */
-static int read_parts(struct troupe_ctx *ctx, const struct store_row *row)
-{
-    int rc = planning__read(ctx->es, ctx->e, row->plans);
-    const char *part = rc != 0 ? "reminders and sends" : "collections";
-    if (rc == 0)
-        rc = read_entries(ctx->es, ctx->e, row->dedup, true);
-    if (rc == 0) {
-        part = "index rows";
-        rc = indexing__load(ctx->es, ctx->e, row->dedup, true);
-    }
-    if (rc != 0)
-        snprintf(ctx->crash, sizeof ctx->crash, "its stored %s cannot be read: %s", part,
-                 troupe_error_text(rc));
-    return rc;
-}
-
 /* A failover that loses a purge brings the name's old collections back. Only a row with a section
  * drops them again, so the next entity of that name has one from the start. */
 static void follow_purge(struct entities *es, struct entity *e)
@@ -136,7 +110,11 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
     bool is_new = row == NULL || row->deleted, warm = e->warm;
     uint64_t used_ns = e->used_ns;
     e->warm = e->stale_wake = false;
-    struct troupe_bytes saved = is_new ? troupe_bytes(NULL, 0) : row->state;
+    struct snapshot s = {.deleted = is_new};
+    if (row != NULL)
+        s.plans = row->plans;
+    if (!is_new)
+        s.state = row->state;
     e->version = e->saved = row == NULL ? 0 : row->version;
     e->may_be_swept = row != NULL && store_may_sweep(row);
     versions__start(es, e, purged);
@@ -144,36 +122,22 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
         follow_purge(es, e);
     e->absent = is_new;
     context__open(&ctx, es, e, NULL);
-    uint32_t version = 0;
-    struct troupe_bytes window = troupe_bytes(NULL, 0);
-    int rc = row == NULL ? 0 : state_version__unseal(row->dedup, &version, &window);
-    e->had_state = deletion__had_state(row, version);
-    if (rc == 0 && !is_new && version > ctx.kind->def->state_version) {
+    int rc = row == NULL || snapshot_read_envelope(&s, row->dedup) ? 0 : TROUPE_EMALFORMED;
+    e->had_state = deletion__had_state(row, s.state_version);
+    if (rc == 0 && !is_new && s.state_version > ctx.kind->def->state_version) {
         context__close(&ctx);
-        refuse_newer(es, e, version);
+        refuse_newer(es, e, s.state_version);
         return;
     }
     struct dedup_time time = dedup_time(es, e);
     if (is_new && time.window_ms < DEDUP_TOMBSTONE_MS)
         time.window_ms = DEDUP_TOMBSTONE_MS;
     if (rc == 0)
-        rc = row == NULL ? 0 : dedup_parse(&e->dedup, window, &time);
-    if (rc != 0)
+        rc = snapshot_load(&ctx, &s, SNAPSHOT_SAVE, &time);
+    else
         snprintf(ctx.crash, sizeof ctx.crash, "its stored deduplication window is malformed");
-    else if (row != NULL)
-        rc = read_parts(&ctx, row);
-    if (rc == 0 && e->purged && e->extra != NULL)
-        rc = dedup_forget_before(&e->dedup, e->extra->purged_ms, &time);
-    if (rc == 0 && !is_new)
-        rc = state_version__upgrade(&ctx, version, &saved);
     if (rc == 0) {
-        rc = entity__run_start(&ctx, saved, is_new);
-        if (rc != 0 && ctx.crash[0] == '\0')
-            snprintf(ctx.crash, sizeof ctx.crash, "start rejected its saved state (%d)", rc);
-    }
-    if (rc == 0) {
-        indexing__started(&ctx);
-        set_active(es, e, saved.len);
+        set_active(es, e, s.state.len);
         if (e->extra != NULL)
             e->extra->damaged = false;
         if (!e->partial)
@@ -215,7 +179,8 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
     INVARIANT(!ownership_is_held(es->ownership, entity__pid(es, e)));
     entity__dequeue(e); /* not to be loaded */
     struct troupe_ctx ctx;
-    struct troupe_bytes saved = troupe_bytes(from->state.data, from->state.len);
+    struct snapshot s = {.state = {from->state.data, from->state.len},
+                         .plans = {from->plans.data, from->plans.len}};
     e->version = from->version;
     e->absent = from->absent || e->version == 0;
     e->had_state = !from->never_existed && (e->version > 0 || from->tabled);
@@ -225,35 +190,26 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
     e->may_be_swept = from->may_be_swept;
     e->used_ns = used_ns;
     e->dirty_ns = dirty_ns;
-    struct troupe_bytes sealed = troupe_bytes(from->dedup.data, from->dedup.len), window;
     es->dirty_n += !entity__is_clean(e);
     context__open(&ctx, es, e, NULL);
     ctx.callable = false;
     ctx.starts = true;
-    uint32_t version;
     struct dedup_time time = dedup_time(es, e);
     if (from->wall_ms != 0) {
         time.behind_ms = (int64_t)(time.now_ms - from->wall_ms);
         time.behind_until_ms = UINT64_MAX;
     }
-    bool good = state_version__unseal(sealed, &version, &window) == 0 &&
-                dedup_parse(&e->dedup, window, &time) == 0 &&
-                planning__read(es, e, troupe_bytes(from->plans.data, from->plans.len)) == 0 &&
-                read_entries(es, e, sealed, false) == 0 &&
-                indexing__load(es, e, sealed, false) == 0 &&
-                state_version__upgrade(&ctx, version, &saved) == 0 &&
-                entity__run_start(&ctx, saved, false) == 0;
-    if (good) {
-        indexing__started(&ctx);
+    bool good = snapshot_read_envelope(&s, troupe_bytes(from->dedup.data, from->dedup.len)) &&
+                snapshot_load(&ctx, &s, SNAPSHOT_HANDOFF, &time) == 0;
+    if (good)
         show_view(&ctx);
-    }
     context__close(&ctx);
     if (!good) {
         e->state = NULL;
         entity__remove(es, e);
         return false;
     }
-    set_active(es, e, saved.len);
+    set_active(es, e, s.state.len);
     e->used_ns = used_ns;
     backlog__review(es, e);
     return true;

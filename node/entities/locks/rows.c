@@ -1,11 +1,9 @@
 /* The rows that a locked entity gives to a commit, and to the resolution of a doubt. */
 #include <stdio.h>
 
-#include "common/base/section.h"
 #include "node/entities/errands/errand.h"
 #include "node/entities/format/format.h"
 #include "node/entities/locks/locks_impl.h"
-#include "node/entities/persist/deletion.h"
 #include "node/entities/tables/tables_out.h"
 
 /* The key outlives the entity, which may be dropped while the row is in flight. */
@@ -70,45 +68,31 @@ enum troupe_status lock_take_row(struct entities *es, struct entity_lock *lock, 
     return TROUPE_OK;
 }
 
-static struct troupe_bytes old_envelope(const struct entity *e, const struct savepoint *s,
-                                        bool deleted, struct arena *arena)
-{
-    uint32_t mark = deletion__mark_for(e->had_state || s->recorded.tombstone);
-    struct envelope parts = {
-        .version = deleted ? mark : s->state_version,
-        .section = s->recorded.section,
-        .index_set = deleted ? troupe_bytes(NULL, 0) : s->recorded.index_set,
-        .window = dedup_write((s->parts & SAVEPOINT_IDS) != 0 ? s->window : e->dedup, arena)};
-    return envelope_write(&parts, arena);
-}
-
 bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct arena *arena,
                        struct store_row *row)
 {
-    const struct entity *e = lock->e;
+    struct entity *e = lock->e;
     const struct savepoint *s = lock->base;
     const struct kind *k = &es->kinds->all[e->kind];
     const struct ownership_entry *partition = &es->ownership->entries[lock->pid];
     INVARIANT(lock->holder == NULL && lock->given_version != 0 && lock->in_doubt);
-    *row = (struct store_row){.key = {.pid = lock->pid, .kind = k->name, .id = {e->id, e->id_len}},
-                              .epoch = partition->epoch,
-                              .version = lock->given_version + 1,
-                              .stored = e->saved > 0,
-                              .index_changed = k->is_indexed,
-                              .deleted = s->recorded.absent,
-                              .plans = arena_copy(arena, s->recorded.plans),
-                              .wake = s->recorded.wake,
-                              .base = entity__base(e)};
-    row->wake.changed = true;
-    if (!row->deleted)
-        row->state = arena_copy(arena, s->state);
-    row->dedup = old_envelope(e, s, row->deleted, arena);
-    struct troupe_bytes envelope = row->dedup;
-    if (envelope.data != NULL) /* the envelope may point into the savepoint */
-        row->dedup = arena_copy(arena, envelope);
-    if (!own_key(lock, arena, row) || row->plans.data == NULL ||
-        (!row->deleted && row->state.data == NULL) || (row->dedup.data == NULL && envelope.len > 0))
+    /* The row may outlive the savepoint, so it gets copies. */
+    struct snapshot old = s->recorded.snapshot;
+    old.version = lock->given_version + 1;
+    old.base = entity__base(e);
+    old.plans = arena_copy(arena, old.plans);
+    old.request_ids = dedup_write((s->parts & SAVEPOINT_IDS) != 0 ? s->window : e->dedup, arena);
+    old.wake.changed = true;
+    if (old.deleted) {
+        old.index_rows = troupe_bytes(NULL, 0);
+    } else {
+        old.state = arena_copy(arena, s->state);
+        old.state_version = s->state_version;
+    }
+    if (old.plans.data == NULL || (!old.deleted && old.state.data == NULL) ||
+        !snapshot_write_row(es, e, &old, arena, row) || !own_key(lock, arena, row))
         return false;
+    row->index_changed = k->is_indexed;
     if (k->map != 0) /* even for a saved state, whose rows the transaction may have changed */
         tables_out__say(es, k, lock->e, arena, row);
     lock->gave_old_row = true;

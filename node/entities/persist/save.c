@@ -8,13 +8,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/entities/collections/entries.h"
-#include "node/entities/format/format.h"
 #include "node/entities/indexes/indexing.h"
-#include "node/entities/persist/deletion.h"
-#include "node/entities/plans/planning.h"
 #include "node/entities/run/results.h"
-#include "node/entities/tables/keeper.h"
+#include "node/entities/snapshot.h"
 #include "node/entities/tables/map_fit.h"
 #include "node/entities/tables/tables_out.h"
 
@@ -54,42 +50,20 @@ void save__close(struct entities *es)
 
 /* ---- capturing ---- */
 
-static int make_row(struct entities *es, struct entity *e, struct arena *arena,
-                    struct store_row *row, char *why, size_t why_bytes)
-{
-    const struct kind *k = &es->kinds->all[e->kind];
-    uint32_t pid = entity__pid(es, e);
-    *row = (struct store_row){
-        .data = e,
-        .key = {.pid = pid, .kind = k->name, .id = {e->id, e->id_len}},
-        .epoch = es->ownership->entries[pid].epoch,
-        .version = e->version,
-        .stored = e->saved > 0,
-        .index_changed = indexing__must_write(k, e),
-        .deleted = e->tombstone || e->absent, /* it may have plans to be seen to all the same */
-        .base = entity__base(e),
-    };
-    int rc = row->deleted ? 0 : context__capture(es, e, arena, &row->state, why, why_bytes);
-    if (rc != 0)
-        return rc;
-    uint32_t state_version = row->deleted ? deletion__mark(e) : format_version_of(es, e);
-    rc = k->map == 0 ? planning__write(es, e, arena, row) : keeper__write_plans(es, e, arena, row);
-    if (rc == 0)
-        row->dedup = entries__seal(e, arena, state_version, dedup_write(e->dedup, arena), false);
-    if (rc != 0 || (row->dedup.data == NULL && row->dedup.len > 0)) {
-        snprintf(why, why_bytes, "out of memory while saving the state");
-        return TROUPE_ENOMEM;
-    }
-    row->wake.changed |= e->stale_wake;
-    return 0;
-}
-
 int save__capture(struct entities *es, struct entity *e, struct arena *arena, struct store_row *row,
                   char *why, size_t why_bytes)
 {
-    int rc = make_row(es, e, arena, row, why, why_bytes);
+    struct snapshot s;
+    *row = (struct store_row){.data = e};
+    int rc = snapshot_take(es, e, SNAPSHOT_SAVE, arena, &s, why, why_bytes);
     if (rc != 0)
         return rc;
+    if (!snapshot_write_row(es, e, &s, arena, row)) {
+        snprintf(why, why_bytes, "out of memory while saving the state");
+        return TROUPE_ENOMEM;
+    }
+    row->index_changed = indexing__must_write(&es->kinds->all[e->kind], e);
+    row->wake.changed |= e->stale_wake;
     if (!row->deleted) {
         e->transient = false; /* that is in the row, too */
         entity__measure(es, e, row->state.len);

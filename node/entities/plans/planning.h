@@ -91,10 +91,9 @@ struct stray *planning__stray(struct entities *es, uint32_t pid);
 
 /* ---- planning_row.c: saving plans, and keeping their entity in memory ---- */
 
-/* Writes the system collections, and fills in row->plans and row->wake. The row's envelope must be
- * made afterwards. Returns 0 or TROUPE_ENOMEM. */
-int planning__write(struct entities *es, struct entity *e, struct arena *arena,
-                    struct store_row *row);
+/* Notes that a save of an entity with plans has this wake row. Returns whether the store may have
+ * another one. */
+bool planning__begin_save(struct entity *e, const struct store_wake *wake);
 /* Makes a save due now if it would record the end of a send. Until then, a failover that the sender
  * does not notice could undo the send for its receiver alone (node/entities/README.md). */
 void planning__hurry_sends(struct entities *es, struct entity *e);

@@ -19,19 +19,10 @@ static bool is_told(const struct planning *g, const struct store_wake *wake)
            g->told.sends_n == wake->sends_n && g->told.parked_n == wake->parked_n;
 }
 
-int planning__write(struct entities *es, struct entity *e, struct arena *arena,
-                    struct store_row *row)
+bool planning__begin_save(struct entity *e, const struct store_wake *wake)
 {
-    int rc = system__write(es, e);
-    struct plans *p = entity__plans(e);
-    if (p == NULL || rc != 0)
-        return rc;
-    struct planning *g = e->extra->planning;
-    row->plans = plans_write(p, arena);
-    row->wake = plans_wake(p);
-    row->wake.changed = !is_told(g, &row->wake);
-    g->telling = row->wake;
-    return row->plans.data == NULL && row->plans.len > 0 ? TROUPE_ENOMEM : 0;
+    e->extra->planning->telling = *wake;
+    return !is_told(e->extra->planning, wake);
 }
 
 static bool has_unsaved_sends(const struct plans *p, uint64_t saved)

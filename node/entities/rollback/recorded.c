@@ -9,11 +9,6 @@
 #include "node/entities/tasks/tasks_impl.h"
 #include "node/entities/trail/trail.h"
 
-static bool is_lost(struct troupe_bytes bytes)
-{
-    return bytes.data == NULL && bytes.len > 0;
-}
-
 /* ---- keeping ---- */
 
 static bool keep_plans(struct recorded *r, const struct entity *e, struct arena *arena)
@@ -23,26 +18,11 @@ static bool keep_plans(struct recorded *r, const struct entity *e, struct arena 
         return true;
     r->trying = e->extra->planning->trying;
     r->tried_version = e->extra->planning->tried_version;
-    r->wake = plans_wake(p);
-    r->plans = plans_write(p, arena);
     if (p->history != NULL)
         r->history = arena_copy(arena, troupe_bytes(p->history, sizeof *p->history));
-    if (is_lost(r->plans) || (p->history != NULL && r->history.data == NULL) || plans_mark(p) != 0)
+    if ((p->history != NULL && r->history.data == NULL) || plans_mark(p) != 0)
         return false;
     r->marked_plans = p;
-    return true;
-}
-
-static bool keep_entries(struct recorded *r, const struct entity *e, struct arena *arena)
-{
-    struct collections *cs = entity__collections(e);
-    if (cs == NULL)
-        return true;
-    r->section = collections_section(cs, arena);
-    if (is_lost(r->section))
-        return false;
-    collections_mark(cs);
-    r->marked = cs;
     return true;
 }
 
@@ -59,11 +39,13 @@ int recorded__keep(struct recorded *r, struct entities *es, struct entity *e, st
                            .tombstone = e->tombstone,
                            .transient = e->transient,
                            .skips = e->skips};
-    if (entity__index(e) != NULL)
-        r->index_set = arena_copy(arena, indexing__set(e));
-    if ((entity__index(e) != NULL && r->index_set.data == NULL) || system__write(es, e) != 0 ||
-        !keep_plans(r, e, arena) || !keep_entries(r, e, arena))
+    char why[160];
+    if (snapshot_take(es, e, SNAPSHOT_SAVEPOINT, arena, &r->snapshot, why, sizeof why) != 0 ||
+        !keep_plans(r, e, arena))
         return TROUPE_ENOMEM;
+    r->marked = entity__collections(e);
+    if (r->marked != NULL)
+        collections_mark(r->marked);
     if (e->extra != NULL)
         e->extra->gated_view = NULL; /* a new view must not replace it */
     return 0;
@@ -132,7 +114,7 @@ int recorded__restore(struct recorded *r, struct entities *es, struct entity *e)
         save__abort_gate(es, e, r->version, TROUPE_ABORTED, NOT_STARTED(NODE),
                          "the transaction before this call was rolled back: retry");
     restore_versions(r, es, e);
-    indexing__restore(e, r->index_set);
+    indexing__restore(e, r->snapshot.index_rows);
     entries__roll_back(es, e, r->marked != NULL);
     r->marked = NULL;
     int rc = restore_plans(r, e);

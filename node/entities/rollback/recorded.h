@@ -2,7 +2,7 @@
 #ifndef TROUPE_NODE_ENTITIES_ROLLBACK_RECORDED_H
 #define TROUPE_NODE_ENTITIES_ROLLBACK_RECORDED_H
 
-#include "node/entities/entities_impl.h"
+#include "node/entities/snapshot.h"
 
 struct collections;
 struct plans;
@@ -14,9 +14,7 @@ struct recorded {
     uint32_t state_bytes;
     bool absent, tombstone, transient, skips;
 
-    /* Parts of the row, from which a transaction in doubt builds its witness. */
-    struct troupe_bytes plans, section, index_set;
-    struct store_wake wake;
+    struct snapshot snapshot; /* from which a transaction in doubt builds its witness */
 
     struct troupe_bytes history;    /* the struct history_summary, if there was one */
     uint64_t trying, tried_version; /* see struct planning */

@@ -157,10 +157,10 @@ bool keeper__is_provisional(const struct entities *es, const struct entity *e);
 /* Removes the provisional mark, which is stored as a receipt, from the plans. */
 struct plans;
 void keeper__unmark(struct plans *p);
-/* Does planning__write for a kind with a map. Also updates the provisional mark, and sets a wake
- * time in the row of a provisional entity. */
-int keeper__write_plans(struct entities *es, struct entity *e, struct arena *arena,
-                        struct store_row *row);
+/* Brings the provisional mark up to date, before a row or record is made. */
+void keeper__update_mark(struct entities *es, struct entity *e);
+/* Makes a provisional entity wake soon. Returns whether that has changed *wake. */
+bool keeper__limit_wake(const struct entities *es, const struct entity *e, struct store_wake *wake);
 
 /* ---- keeper_end.c: ending a move; each function frees it or adds it to `refused` ---- */
 

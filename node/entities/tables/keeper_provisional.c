@@ -43,21 +43,21 @@ bool keeper__is_provisional(const struct entities *es, const struct entity *e)
            p->sends_n == 0 && list_is_empty(&e->extra->outcalls);
 }
 
-int keeper__write_plans(struct entities *es, struct entity *e, struct arena *arena,
-                        struct store_row *row)
+void keeper__update_mark(struct entities *es, struct entity *e)
 {
     const struct tables_kind *k = &es->tables_in->kinds[e->kind];
     const struct plan_receipt *mark = find_mark(entity__plans(e));
-    if (row->deleted && k->takes && !k->writes)
+    if ((e->tombstone || e->absent) && k->takes && !k->writes)
         keeper__loosen(es, e);
     else if (mark != NULL && !e->partial && mark->sequence != e->version)
         keeper__unmark(entity__plans(e));
-    int rc = planning__write(es, e, arena, row);
+}
+
+bool keeper__limit_wake(const struct entities *es, const struct entity *e, struct store_wake *wake)
+{
     uint64_t due_ms = es->fx->now.wall_ms + WAKE_MS;
-    if (keeper__is_provisional(es, e) && (row->wake.due_ms == 0 || row->wake.due_ms > due_ms)) {
-        row->wake.due_ms = due_ms;
-        row->wake.changed = true;
-        e->extra->planning->telling = row->wake;
-    }
-    return rc;
+    if (!keeper__is_provisional(es, e) || (wake->due_ms != 0 && wake->due_ms <= due_ms))
+        return false;
+    wake->due_ms = due_ms;
+    return true;
 }

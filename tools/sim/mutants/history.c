@@ -60,12 +60,13 @@ WRAP(void, redact_put,
     __real_redact_put(t, r, leaks ? REDACT_PLAIN : place, json);
 }
 
-WRAP(int, planning__write,
-     (struct entities * es, struct entity *e, struct arena *arena, struct store_row *row))
+WRAP(int, snapshot_take,
+     (struct entities * es, struct entity *e, enum snapshot_use use, struct arena *arena,
+      struct snapshot *s, char *why, size_t why_bytes))
 {
-    int rc = __real_planning__write(es, e, arena, row);
+    int rc = __real_snapshot_take(es, e, use, arena, s, why, why_bytes);
     if (is == MUTANT_IDLE_UNEXPIRED &&
-        row->wake.reminders_n + row->wake.sends_n + row->wake.parked_n == 0)
-        row->wake.due_ms = 0;
+        s->wake.reminders_n + s->wake.sends_n + s->wake.parked_n == 0)
+        s->wake.due_ms = 0;
     return rc;
 }
