@@ -3,7 +3,7 @@
  * A take stores a *fingerprint* of the table rows that it has read, as the last bytes of the row's
  * `plans`. The fingerprint therefore follows the entity through handoffs and the trail.
  *
- * A failover or restore can lose a take while a node still has the entity. So a SAVE with data for
+ * A restore of the tables can lose a take although the entity has its row, and so can a failover that leaves a tombstone's base unchecked (struct store_base). So a SAVE with data for
  * the tables, a rescue and TABLES_WRITE check the `keeper` entry of a map with `in`. If the entry
  * does not name Troupe, the store locks it and runs `in`:
  *

@@ -21,8 +21,6 @@ struct state {
     uint64_t ghosts; /* answered and lost, but sent more than once */
     uint32_t depth, durable, fruitless;
     uint8_t stack[HISTORY_OPS_MAX]; /* ops, perhaps | FRUITLESS */
-    uint32_t copy_n;                /* history.copy_changes, or 0 if nothing can come back */
-    uint8_t copy[HISTORY_OPS_MAX];  /* the stack as a trail has had it since a loss */
 };
 
 struct search {
@@ -57,8 +55,6 @@ static uint64_t hash_of(const struct state *s)
     uint64_t hash = mix(s->taken + UINT64_C(0x9E3779B97F4A7C15));
     for (uint32_t i = 0; i < s->depth; i++)
         hash = mix(hash ^ (s->stack[i] + 1u));
-    for (uint32_t i = 0; i < s->copy_n; i++)
-        hash = mix(hash ^ (s->copy[i] + 1u));
     hash = mix(hash ^ s->ghosts) ^ mix((uint64_t)s->depth << 32 | (s->durable + 1));
     return hash == 0 ? 1 : hash;
 }
@@ -207,32 +203,7 @@ static bool explore_loss(struct search *s, const struct state *from, uint32_t lo
 {
     struct state next = *from;
     next.taken |= bit_of_loss(loss);
-    if (s->h->copy_ns != 0 && s->h->copy_changes <= next.depth && next.fruitless == 0) {
-        if (next.copy_n > 0 && vanish(s, &next, &s->h->losses[loss])) /* an earlier owner's copy */
-            return true;
-        next.copy_n = s->h->copy_changes;
-        memcpy(next.copy, next.stack, next.copy_n);
-    }
     return vanish(s, &next, &s->h->losses[loss]);
-}
-
-/* The entity is loaded as a crash recovery has written it. */
-static bool explore_copy(struct search *s, const struct state *from, uint64_t horizon)
-{
-    const struct history *h = s->h;
-    if (h->copy_ns > horizon || from->depth >= from->copy_n ||
-        memcmp(from->stack, from->copy, from->depth) != 0)
-        return false;
-    struct state next = *from;
-    for (uint32_t at = from->depth; at < h->copy_changes; at++) { /* none may happen once more */
-        if (!(from->taken & bit_of_op(from->copy[at])))
-            return false;
-        next.ghosts &= ~bit_of_op(from->copy[at]);
-    }
-    next.depth = next.durable = h->copy_changes;
-    memcpy(next.stack, next.copy, next.copy_n);
-    next.copy_n = 0;
-    return explore(s, &next);
 }
 
 static bool explore(struct search *s, const struct state *state)
@@ -242,8 +213,6 @@ static bool explore(struct search *s, const struct state *state)
     if (!try_new(s, state))
         return false;
     uint64_t horizon = horizon_ns(s, state);
-    if (explore_copy(s, state, horizon))
-        return true;
     for (uint32_t i = 0; i < s->h->losses_n; i++) {
         if (state->taken & bit_of_loss(i))
             continue;
@@ -322,7 +291,4 @@ void history_print(const struct history *h, FILE *out)
     }
     for (; loss < h->losses_n; loss++)
         print_loss(&h->losses[loss], out);
-    if (h->copy_ns != 0)
-        fprintf(out, "    at %.6f a crash recovery has written #%u\n", (double)h->copy_ns / 1e9,
-                h->copy_changes);
 }

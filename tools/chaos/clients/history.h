@@ -60,8 +60,6 @@ struct history {
     uint32_t ops_n;
     struct history_loss losses[HISTORY_LOSSES_MAX]; /* ascending */
     uint32_t losses_n;
-    uint32_t copy_changes; /* of the state that a crash recovery has written after a loss */
-    uint64_t copy_ns;      /* the time of that write; 0: there was none */
 };
 
 enum history_verdict {
