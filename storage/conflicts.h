@@ -3,9 +3,10 @@
  * A take stores a *fingerprint* of the table rows that it has read, as the last bytes of the row's
  * `plans`. The fingerprint therefore follows the entity through handoffs and the trail.
  *
- * A restore of the tables can lose a take although the entity has its row, and so can a failover that leaves a tombstone's base unchecked (struct store_base). So a SAVE with data for
- * the tables, a rescue and TABLES_WRITE check the `keeper` entry of a map with `in`. If the entry
- * does not name Troupe, the store locks it and runs `in`:
+ * A restore of the tables can lose a take although the entity has its row, and so can a failover
+ * that leaves a tombstone's base unchecked (struct store_base). So a SAVE with data for the tables,
+ * a rescue and TABLES_WRITE check the `keeper` entry of a map with `in`. If the entry does not name
+ * Troupe, the store locks it and runs `in`:
  *
  * - If the result has the row's fingerprint, the store repeats the take. An entity without a
  *   fingerprint, such as one created just before `map use`, is taken only if it has neither table

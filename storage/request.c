@@ -294,8 +294,8 @@ static int check_row(struct store_request *r, const struct store_row *row)
         return store__fail(r, TROUPE_EINVAL, "epochs and versions must be below 2^63");
     if (row->deleted && row->state.len != 0)
         return store__fail(r, TROUPE_EINVAL, "a deleted row must not have a state");
-    size_t dedup_bytes = row->dedup.len;
-    if (envelope_has_section(row->dedup) && dedup_bytes <= STORE_SECTION_BYTES_MAX)
+    size_t dedup_bytes = row->envelope.len;
+    if (envelope_has_section(row->envelope) && dedup_bytes <= STORE_SECTION_BYTES_MAX)
         dedup_bytes = 0;
     size_t longest = row->state.len > dedup_bytes ? row->state.len : dedup_bytes;
     longest = row->plans.len > longest ? row->plans.len : longest;
@@ -303,9 +303,9 @@ static int check_row(struct store_request *r, const struct store_row *row)
         return store__fail(r, TROUPE_EREJECTED,
                            "a state of %zu bytes is over the limit of %d; keep less in one entity",
                            longest, STORE_STATE_BYTES_MAX);
-    if (envelope_has_section(row->dedup) && store__check_section(r, row) != 0)
+    if (envelope_has_section(row->envelope) && store__check_section(r, row) != 0)
         return r->error;
-    if (envelope_has_index_set(row->dedup) && store__check_index_set(r, row) != 0)
+    if (envelope_has_index_set(row->envelope) && store__check_index_set(r, row) != 0)
         return r->error;
     return check_wake(r, &row->wake);
 }
@@ -370,7 +370,7 @@ static int check_keeper(struct store_request *r)
     if (rc == 0)
         rc = check_rows(r, keeper->rows, keeper->rows_n);
     for (size_t i = 0; rc == 0 && i < keeper->rows_n; i++)
-        keeper->rows[i].index_changed |= envelope_has_index_set(keeper->rows[i].dedup);
+        keeper->rows[i].index_changed |= envelope_has_index_set(keeper->rows[i].envelope);
     return rc != 0 ? rc : store__check_tables(r);
 }
 

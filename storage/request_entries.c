@@ -5,7 +5,7 @@
 int store__check_section(struct store_request *r, const struct store_row *row)
 {
     struct section section;
-    if (section_of_row(row->dedup, &section))
+    if (section_of_row(row->envelope, &section))
         return 0;
     return store__fail(r, TROUPE_EINVAL, "a row's list of collections is malformed");
 }

@@ -7,7 +7,7 @@
 struct troupe_bytes store__index_set(const struct store_row *row)
 {
     struct envelope parts;
-    bool found = envelope_has_index_set(row->dedup) && envelope_read(row->dedup, &parts);
+    bool found = envelope_has_index_set(row->envelope) && envelope_read(row->envelope, &parts);
     return found ? parts.index_set : troupe_bytes("", 0);
 }
 

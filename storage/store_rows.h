@@ -51,7 +51,7 @@ struct store_row {
     struct store_key key;
     uint64_t epoch;
     uint64_t version; /* grows with every change; compared as (epoch, version) */
-    bool deleted;     /* a tombstone: the state is empty; dedup and plans are stored as usual */
+    bool deleted;     /* a tombstone: the state is empty; envelope and plans are stored as usual */
     /* SAVE only: a hint that the store already has a row for the entity, which allows a cheaper
      * write. A wrong hint costs only time. */
     bool stored;
@@ -62,7 +62,7 @@ struct store_row {
     uint8_t tables;      /* enum store_tables_what */
     uint16_t group, run; /* TRANSACT only: indexes in its `groups` and `runs` */
     struct troupe_bytes state;
-    struct troupe_bytes dedup; /* the envelope: see common/base/section.h */
+    struct troupe_bytes envelope; /* the column `dedup`: see common/base/section.h */
     /* Reminders, sends and receipts; opaque to the store, except for conflicts.h. */
     struct troupe_bytes plans;
     struct store_wake wake; /* not set by LOAD */

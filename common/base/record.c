@@ -65,7 +65,7 @@ void record_write(const struct record *r, uint8_t *to)
     put64(to + 16, r->version);
     put32(to + 24, r->pid);
     put32(to + 28, (uint32_t)r->state.len);
-    put32(to + 32, (uint32_t)r->dedup.len);
+    put32(to + 32, (uint32_t)r->envelope.len);
     to[36] = FORMAT;
     to[37] = (uint8_t)((r->deleted ? FLAG_DELETED : 0) | (r->wake.changed ? FLAG_WAKE : 0) |
                        (r->logged ? FLAG_LOGGED : 0) | (r->base_version != 0 ? FLAG_BASE : 0) |
@@ -94,7 +94,7 @@ void record_write(const struct record *r, uint8_t *to)
     at = put_bytes(at, r->kind);
     at = put_bytes(at, r->id);
     at = put_bytes(at, r->state);
-    at = put_bytes(at, r->dedup);
+    at = put_bytes(at, r->envelope);
     put_bytes(at, r->plans);
     put32(to, crc32c(to + CRC_BYTES, len - CRC_BYTES));
 }
@@ -147,7 +147,7 @@ size_t record_read(struct troupe_bytes from, struct record *r)
     r->kind = take(&at, kind_len);
     r->id = take(&at, id_len);
     r->state = take(&at, state_len);
-    r->dedup = take(&at, dedup_len);
+    r->envelope = take(&at, dedup_len);
     r->plans = take(&at, (size_t)(len - plans_at));
     return len;
 }

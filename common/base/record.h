@@ -53,7 +53,7 @@ struct record {
     uint64_t base_version; /* with base_may_be_swept: a struct store_base */
     bool base_may_be_swept;
     struct troupe_bytes kind, id; /* of 1 to 255 bytes each */
-    struct troupe_bytes state, dedup, plans;
+    struct troupe_bytes state, envelope, plans;
     struct record_wake wake;
 
     bool logged; /* if false, the remaining members are ignored */
@@ -69,7 +69,7 @@ static inline size_t record_bytes(const struct record *r)
     size_t head = RECORD_HEAD_BYTES + (r->wake.changed ? RECORD_WAKE_BYTES : 0);
     head += r->base_version != 0 ? RECORD_BASE_BYTES : 0;
     head += r->logged ? RECORD_LOG_BYTES + r->changes.len : 0;
-    return head + r->kind.len + r->id.len + r->state.len + r->dedup.len + r->plans.len;
+    return head + r->kind.len + r->id.len + r->state.len + r->envelope.len + r->plans.len;
 }
 
 /* Writes record_bytes(r) bytes, which are RECORD_BYTES_MAX at most. */

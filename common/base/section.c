@@ -41,21 +41,21 @@ static bool take_part(struct troupe_bytes *from, struct troupe_bytes *part)
     return true;
 }
 
-bool envelope_read(struct troupe_bytes dedup, struct envelope *out)
+bool envelope_read(struct troupe_bytes envelope, struct envelope *out)
 {
-    *out = (struct envelope){.window = dedup};
-    if (dedup.len == 0 || dedup.data[0] != ENVELOPE_MARK)
+    *out = (struct envelope){.window = envelope};
+    if (envelope.len == 0 || envelope.data[0] != ENVELOPE_MARK)
         return true;
-    if (dedup.len < ENVELOPE_HEAD_BYTES)
+    if (envelope.len < ENVELOPE_HEAD_BYTES)
         return false;
-    uint64_t flags = take_number(&dedup, 4) >> 8;
+    uint64_t flags = take_number(&envelope, 4) >> 8;
     if (flags > (ENVELOPE_SECTION | ENVELOPE_INDEX_SET))
         return false;
-    out->version = (uint32_t)take_number(&dedup, 4);
-    if (((flags & ENVELOPE_SECTION) != 0 && !take_part(&dedup, &out->section)) ||
-        ((flags & ENVELOPE_INDEX_SET) != 0 && !take_part(&dedup, &out->index_set)))
+    out->version = (uint32_t)take_number(&envelope, 4);
+    if (((flags & ENVELOPE_SECTION) != 0 && !take_part(&envelope, &out->section)) ||
+        ((flags & ENVELOPE_INDEX_SET) != 0 && !take_part(&envelope, &out->index_set)))
         return false;
-    out->window = dedup;
+    out->window = envelope;
     return flags != 0 || out->version != 0;
 }
 
@@ -183,11 +183,11 @@ bool section_read(struct troupe_bytes bytes, struct section *out)
     return true;
 }
 
-bool section_of_row(struct troupe_bytes dedup, struct section *out)
+bool section_of_row(struct troupe_bytes envelope, struct section *out)
 {
     struct envelope parts;
     out->n = 0;
-    return envelope_read(dedup, &parts) && section_read(parts.section, out);
+    return envelope_read(envelope, &parts) && section_read(parts.section, out);
 }
 
 /* ---- writing a section ---- */
@@ -214,14 +214,14 @@ uint8_t *section_put_change(uint8_t *to, const struct section_change *change)
     return change->removed ? to : put_bytes(to, change->value);
 }
 
-struct troupe_bytes section_strip(struct troupe_bytes dedup, struct arena *arena)
+struct troupe_bytes section_strip(struct troupe_bytes envelope, struct arena *arena)
 {
     enum { EACH_BYTES = SECTION_COLLECTION_BYTES + COLLECTION_NAME_BYTES_MAX };
     uint8_t stripped[SECTION_HEAD_BYTES + SECTION_COLLECTIONS_MAX * EACH_BYTES];
     struct envelope parts;
     struct section s;
-    if (!envelope_read(dedup, &parts) || !section_read(parts.section, &s))
-        return troupe_bytes(NULL, dedup.len);
+    if (!envelope_read(envelope, &parts) || !section_read(parts.section, &s))
+        return troupe_bytes(NULL, envelope.len);
     uint8_t *to = section_put_head(stripped, true);
     for (size_t i = 0; i < s.n; i++) {
         s.all[i].floor = s.all[i].base = s.all[i].head;

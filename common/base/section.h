@@ -70,20 +70,20 @@ struct envelope {
     struct troupe_bytes window;
 };
 
-static inline bool envelope_has_section(struct troupe_bytes dedup)
+static inline bool envelope_has_section(struct troupe_bytes envelope)
 {
-    return dedup.len > 1 && dedup.data[0] == ENVELOPE_MARK &&
-           (dedup.data[1] & ENVELOPE_SECTION) != 0;
+    return envelope.len > 1 && envelope.data[0] == ENVELOPE_MARK &&
+           (envelope.data[1] & ENVELOPE_SECTION) != 0;
 }
 
-static inline bool envelope_has_index_set(struct troupe_bytes dedup)
+static inline bool envelope_has_index_set(struct troupe_bytes envelope)
 {
-    return dedup.len > 1 && dedup.data[0] == ENVELOPE_MARK &&
-           (dedup.data[1] & ENVELOPE_INDEX_SET) != 0;
+    return envelope.len > 1 && envelope.data[0] == ENVELOPE_MARK &&
+           (envelope.data[1] & ENVELOPE_INDEX_SET) != 0;
 }
 
 /* Splits the column; the parts point into it. Returns false if it is malformed. */
-bool envelope_read(struct troupe_bytes dedup, struct envelope *out);
+bool envelope_read(struct troupe_bytes envelope, struct envelope *out);
 /* Returns the column, which is in the arena or is the window itself. A length with NULL data means
  * out of memory, both in the result and in the parts. */
 struct troupe_bytes envelope_write(const struct envelope *parts, struct arena *arena);
@@ -116,7 +116,7 @@ struct section {
 /* Parses and validates a section, changes included. Returns false if it is malformed. */
 bool section_read(struct troupe_bytes bytes, struct section *out);
 /* Reads the section in a row's column. Returns false if there is none, or it is malformed. */
-bool section_of_row(struct troupe_bytes dedup, struct section *out);
+bool section_of_row(struct troupe_bytes envelope, struct section *out);
 /* Takes the first change off *changes. Returns false if no whole change is left. */
 bool section_next_change(struct troupe_bytes *changes, struct section_change *out);
 
@@ -128,6 +128,6 @@ uint8_t *section_put_change(uint8_t *to, const struct section_change *change);
 
 /* Returns the column as a store keeps it after applying the changes: without them, and with
  * floor = base = head. Returns NULL data if out of memory or if there is no valid section. */
-struct troupe_bytes section_strip(struct troupe_bytes dedup, struct arena *arena);
+struct troupe_bytes section_strip(struct troupe_bytes envelope, struct arena *arena);
 
 #endif

@@ -17,7 +17,7 @@ static bool is_small(const struct store_row *rows, size_t rows_n)
     if (rows_n > SMALL_ROWS)
         return false;
     for (size_t i = 0; i < rows_n; i++)
-        bytes += rows[i].state.len + rows[i].dedup.len + rows[i].plans.len + rows[i].json.len;
+        bytes += rows[i].state.len + rows[i].envelope.len + rows[i].plans.len + rows[i].json.len;
     return bytes <= SMALL_BYTES;
 }
 

@@ -66,7 +66,7 @@ Troupe__Peer__Entity *image_capture(struct entities *es, struct arena *a, struct
         out->rows_warning = pack_binary(arena_copy(a, troupe_bytes_of(rows_warning__of(e))));
     out->transient = e->transient;
     out->state = pack_binary(s.state);
-    out->dedup = pack_binary(envelope);
+    out->envelope = pack_binary(envelope);
     out->plans = pack_binary(s.plans);
     out->wall_ms = e->dedup == NULL ? 0 : time.now_ms;
     out->idle_ms = (es->fx->now.mono_ns - e->used_ns) / NS_PER_MS;

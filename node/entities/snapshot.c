@@ -171,5 +171,5 @@ bool snapshot_write_row(const struct entities *es, struct entity *e, const struc
         .plans = s->plans,
         .wake = s->wake,
     };
-    return snapshot_write_envelope(s, arena, &row->dedup);
+    return snapshot_write_envelope(s, arena, &row->envelope);
 }

@@ -13,7 +13,7 @@ _Static_assert(PAGE_BYTES > TASK_DATA_BYTES_MAX + 2 * TASK_VALUE_BYTES_MAX, "a t
 static uint64_t number_of(const struct store_row *row)
 {
     struct section section;
-    if (!envelope_has_section(row->dedup) || !section_of_row(row->dedup, &section))
+    if (!envelope_has_section(row->envelope) || !section_of_row(row->envelope, &section))
         return 0;
     for (const struct section_collection *c = section.all; c < section.all + section.n; c++)
         if (c->hidden && troupe_bytes_equal(c->name, troupe_bytes_of(planning__owner.name)))
@@ -102,8 +102,8 @@ static int read_entries(struct saved_entries *page, struct arena *arena, struct 
     struct section section;
     struct collections all;
     collections_init(&all);
-    int rc = section_of_row(page->row->dedup, &section) ? collections_load(&all, &section, 0)
-                                                        : TROUPE_EMALFORMED;
+    int rc = section_of_row(page->row->envelope, &section) ? collections_load(&all, &section, 0)
+                                                           : TROUPE_EMALFORMED;
     if (rc == 0) {
         const struct collection *c =
             collections_find(&all, troupe_bytes_of(planning__owner.name), true);

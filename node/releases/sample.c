@@ -149,10 +149,10 @@ static void take_rows(struct review *review, struct store_slot *slot)
     for (size_t i = 0; i < load->keys_n; i++) {
         const struct store_row *row = &load->rows[i];
         struct envelope envelope;
-        if (!load->found[i] || row->deleted || !envelope_read(row->dedup, &envelope))
+        if (!load->found[i] || row->deleted || !envelope_read(row->envelope, &envelope))
             continue;
         compare_state(review, s->keys[i].id, row->state, envelope.version);
-        plan_ranges(s, &s->keys[i], row->dedup);
+        plan_ranges(s, &s->keys[i], row->envelope);
     }
     s->next = s->ranges_n > 0 ? STORE_ENTRIES : STORE_LIST;
 }

@@ -25,11 +25,11 @@ static inline struct store_row rescue_row(const struct record *r)
         .deleted = r->deleted,
         .index_changed = true,
         .state = r->state,
-        .dedup = r->dedup,
+        .envelope = r->envelope,
         .plans = r->plans,
         .wake = {.changed = r->wake.changed,
                  /* The next owner has to apply the changes of collections at once. */
-                 .due_ms = envelope_has_section(r->dedup) ? 1 : r->wake.due_ms,
+                 .due_ms = envelope_has_section(r->envelope) ? 1 : r->wake.due_ms,
                  .reminders_n = r->wake.reminders_n,
                  .sends_n = r->wake.sends_n,
                  .parked_n = r->wake.parked_n},

@@ -127,14 +127,14 @@ static bool fold_log(struct record *r, struct arena *scratch)
     if (f.added == NULL)
         return false;
     r->logged = false;
-    if (r->dedup.len < LENGTH_BYTES || !apply(&f, troupe_bytes(r->earlier_data, r->earlier.len)) ||
-        !apply(&f, r->changes)) {
-        r->dedup = troupe_bytes_of("malformed log");
+    if (r->envelope.len < LENGTH_BYTES ||
+        !apply(&f, troupe_bytes(r->earlier_data, r->earlier.len)) || !apply(&f, r->changes)) {
+        r->envelope = troupe_bytes_of("malformed log");
         return true;
     }
-    uint8_t *to = arena_alloc(scratch, r->dedup.len + f.n * WINDOW_ENTRY_BYTES_MAX + log_len);
+    uint8_t *to = arena_alloc(scratch, r->envelope.len + f.n * WINDOW_ENTRY_BYTES_MAX + log_len);
     if (to != NULL)
-        r->dedup = put_window(&f, r->dedup, to);
+        r->envelope = put_window(&f, r->envelope, to);
     return to != NULL;
 }
 

@@ -375,8 +375,8 @@ void batch__seal(struct transactions *ts, struct transaction_batch *b)
     add_remote_rows(b);
     b->bytes = 0;
     for (uint32_t i = 0; i < b->rows_n; i++)
-        b->bytes += b->rows[i].state.len + b->rows[i].dedup.len + b->rows[i].plans.len +
-                    (b->rows[i].index_changed ? envelope_index_bytes(b->rows[i].dedup) : 0);
+        b->bytes += b->rows[i].state.len + b->rows[i].envelope.len + b->rows[i].plans.len +
+                    (b->rows[i].index_changed ? envelope_index_bytes(b->rows[i].envelope) : 0);
     if (b->bytes > BATCH_BYTES_MAX)
         batch__refuse(ts, b, NULL, TROUPE_RESOURCE_EXHAUSTED,
                       "the states of a transaction are limited to 32 MiB together");

@@ -194,7 +194,7 @@ static bool read_row(struct part *part, const Troupe__Peer__Row *from, const cha
         .stored = from->stored,
         .index_changed = from->index_changed,
         .state = bytes_of(from->state),
-        .dedup = bytes_of(from->dedup),
+        .envelope = bytes_of(from->envelope),
         .plans = bytes_of(from->plans),
         .wake = {.changed = from->wake_changed,
                  .due_ms = from->wake_due_ms,

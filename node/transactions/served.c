@@ -70,7 +70,7 @@ static void write_row(const struct transactions *ts, const struct store_row *fro
     row->deleted = from->deleted;
     row->stored = from->stored;
     row->state = pack_binary(from->state);
-    row->dedup = pack_binary(from->dedup);
+    row->envelope = pack_binary(from->envelope);
     row->plans = pack_binary(from->plans);
     row->wake_changed = from->wake.changed;
     row->index_changed = from->index_changed;

@@ -140,7 +140,7 @@ static bool reflect(struct troupe_ctx *ctx, struct world *w, struct arena *arena
     image.id = pack_binary(troupe_bytes(e->id, e->id_len));
     image.version = image.saved = 1;
     image.state = pack_binary(state);
-    image.dedup = pack_binary(envelope_write(&parts, arena));
+    image.envelope = pack_binary(envelope_write(&parts, arena));
     mirror->fx.now = ctx->es->fx->now;
     es->kinds->all[e->kind].write_version = ctx->kind->write_version;
     w->p->refusal[0] = '\0';

@@ -265,7 +265,7 @@ void world_put_state(struct world *w, const char *entity, uint32_t state_version
     ask_store(w, &load);
     struct envelope old = {0}; /* the old section keeps the entity's collections */
     if (load.u.load.found[0])
-        (void)envelope_read(load.u.load.rows[0].dedup, &old);
+        (void)envelope_read(load.u.load.rows[0].envelope, &old);
     uint8_t set[INDEX_SET_BYTES_MAX];
     const struct envelope parts = {
         .version = state_version, .section = old.section, .index_set = mark_unindexed(&at, set)};
@@ -274,7 +274,7 @@ void world_put_state(struct world *w, const char *entity, uint32_t state_version
         .epoch = at.rt->ownership.entries[pid].epoch,
         .version = load.u.load.found[0] ? load.u.load.rows[0].version + 1 : 1,
         .state = state,
-        .dedup = envelope_write(&parts, &w->p->shown),
+        .envelope = envelope_write(&parts, &w->p->shown),
         .index_changed = parts.index_set.len > 0 || old.index_set.len > 0,
     };
     struct store_request save = {.op = STORE_SAVE,

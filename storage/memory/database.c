@@ -556,10 +556,10 @@ static int run_load(const struct cluster *c, uint64_t now_ms, struct store_reque
             .version = row->version,
             .deleted = row->deleted,
             .state = arena_copy(r->arena, stored_row_state(row)),
-            .dedup = arena_copy(r->arena, stored_row_dedup(row)),
+            .envelope = arena_copy(r->arena, stored_row_dedup(row)),
             .plans = arena_copy(r->arena, stored_row_plans(row)),
         };
-        if (load->rows[i].state.data == NULL || load->rows[i].dedup.data == NULL ||
+        if (load->rows[i].state.data == NULL || load->rows[i].envelope.data == NULL ||
             load->rows[i].plans.data == NULL)
             return store__fail_memory(r);
     }
@@ -595,7 +595,7 @@ static bool undoes(const struct cluster *c, uint64_t now_ms, const struct store_
 struct stored_row *cluster_prepare_row(struct cluster *c, uint64_t now_ms, struct arena *arena,
                                        struct store_row *row, bool rescue)
 {
-    bool has_section = envelope_has_section(row->dedup);
+    bool has_section = envelope_has_section(row->envelope);
     const struct stored_row *was = rows_find(&c->rows, &row->key);
     row->gap = stored_row_lacks_base(was, row);
     if (row->gap || (has_section && (!stored_entries_save(&c->entries, row, rescue) || row->gap)))
@@ -607,8 +607,8 @@ struct stored_row *cluster_prepare_row(struct cluster *c, uint64_t now_ms, struc
         stored.wake = was == NULL ? (struct store_wake){0} : was->wake;
     if (!has_section || rescue)
         return rows_copy(&stored, now_ms);
-    stored.dedup = section_strip(row->dedup, arena);
-    return stored.dedup.data == NULL ? NULL : rows_copy(&stored, now_ms);
+    stored.envelope = section_strip(row->envelope, arena);
+    return stored.envelope.data == NULL ? NULL : rows_copy(&stored, now_ms);
 }
 
 /* Finds what each row of a save has to do: a copy to put, or NULL. Changes nothing yet. */

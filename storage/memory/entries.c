@@ -137,7 +137,7 @@ int stored_entries_drop(struct tree *t, const struct store_key *key, const struc
 bool stored_entries_save(struct tree *t, struct store_row *row, bool rescue)
 {
     struct section s;
-    section_of_row(row->dedup, &s);
+    section_of_row(row->envelope, &s);
     for (size_t i = 0; i < s.n; i++) {
         struct counters was;
         bool dropped = find(t, row->key.pid, s.all[i].number, &was) && was.applied == 0;

@@ -79,7 +79,7 @@ static uint8_t *append(uint8_t *at, struct troupe_bytes bytes)
 struct stored_row *rows_copy(const struct store_row *row, uint64_t now_ms)
 {
     const struct store_key *key = &row->key;
-    size_t len = key->kind.len + key->id.len + row->state.len + row->dedup.len + row->plans.len;
+    size_t len = key->kind.len + key->id.len + row->state.len + row->envelope.len + row->plans.len;
     struct stored_row *copy = malloc(sizeof *copy + len);
     if (copy == NULL)
         return NULL;
@@ -89,7 +89,7 @@ struct stored_row *rows_copy(const struct store_row *row, uint64_t now_ms)
         .saved_at_ms = now_ms,
         .pid = key->pid,
         .state_len = (uint32_t)row->state.len,
-        .dedup_len = (uint32_t)row->dedup.len,
+        .dedup_len = (uint32_t)row->envelope.len,
         .plans_len = (uint32_t)row->plans.len,
         .kind_len = (uint8_t)key->kind.len,
         .id_len = (uint8_t)key->id.len,
@@ -98,7 +98,7 @@ struct stored_row *rows_copy(const struct store_row *row, uint64_t now_ms)
     };
     copy->wake.changed = false;
     uint8_t *behind_key = append(append(copy->bytes, key->kind), key->id);
-    append(append(append(behind_key, row->state), row->dedup), row->plans);
+    append(append(append(behind_key, row->state), row->envelope), row->plans);
     return copy;
 }
 

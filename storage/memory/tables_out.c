@@ -116,9 +116,9 @@ static bool tell_row(const struct cluster *c, const struct stored_row *behind, s
     out->version = row->version;
     out->deleted = row->deleted;
     out->state = arena_copy(a, stored_row_state(row));
-    out->dedup = arena_copy(a, stored_row_dedup(row));
+    out->envelope = arena_copy(a, stored_row_dedup(row));
     out->plans = arena_copy(a, stored_row_plans(row));
-    return out->state.data != NULL && out->dedup.data != NULL && out->plans.data != NULL;
+    return out->state.data != NULL && out->envelope.data != NULL && out->plans.data != NULL;
 }
 
 /* Counts what is behind of one map's kind. False: out of memory. */

@@ -27,7 +27,7 @@ static enum store_group_outcome check_row(struct cluster *c, uint64_t now_ms,
         return STORE_GROUP_OUTDATED;
     if (stored_row_lacks_base(stored, row))
         return STORE_GROUP_GAP;
-    if (envelope_has_section(row->dedup))
+    if (envelope_has_section(row->envelope))
         stored_entries_save(&c->entries, row, true); /* only sets row->gap */
     if (row->gap)
         return STORE_GROUP_GAP;

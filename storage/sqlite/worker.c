@@ -353,7 +353,7 @@ static void measure(const struct store_request *r, size_t *rows_n, size_t *bytes
     size_t n = r->op == STORE_SAVE ? r->u.save.rows_n : r->u.transact.rows_n;
     *rows_n += n;
     for (size_t i = 0; i < n; i++)
-        *bytes += rows[i].state.len + rows[i].dedup.len + rows[i].plans.len;
+        *bytes += rows[i].state.len + rows[i].envelope.len + rows[i].plans.len;
 }
 
 /* How many requests from the head of the list share a transaction. */

@@ -26,7 +26,8 @@ static void add_some(struct dedup **d, const struct dedup_time *time, struct tro
 static void as_log(struct troupe_bytes changes)
 {
     struct troupe_bytes name = troupe_bytes_of("name");
-    struct record r = {.kind = name, .id = name, .dedup = name, .logged = true, .changes = changes};
+    struct record r = {
+        .kind = name, .id = name, .envelope = name, .logged = true, .changes = changes};
     struct arena arena;
     arena_init(&arena, 0, 0);
     size_t len = record_read(window_fold(&r, &arena), &r);

@@ -110,7 +110,7 @@ void records_made(const struct entities *es, const struct entity *e, const struc
 
 static void check_window(struct world *w, const struct store_row *row)
 {
-    size_t bit = window_bit(row->key.id, row->version, row->dedup);
+    size_t bit = window_bit(row->key.id, row->version, row->envelope);
     if (w->promises != NULL && (w->promises->windows[bit / 8] >> bit % 8 & 1) == 0)
         world_fail(w,
                    "%.*s/%.*s: the recorded request ids of version %" PRIu64 " are not the owner's",

@@ -154,7 +154,7 @@ static const char *list_collections(const struct kind *k, const struct store_row
 {
     struct section section;
     struct json_text t = {.arena = arena};
-    if (!section_of_row(row->dedup, &section))
+    if (!section_of_row(row->envelope, &section))
         return k != NULL && kind_declared(k)->collections_n > 0 ? "[]" : "";
     if (k != NULL && kind_declared(k)->collections_n == 0 && has_only_hidden(&section))
         return "";
@@ -174,7 +174,7 @@ bool entities_read_saved(const struct entities *es, struct troupe_bytes kind,
     struct troupe_bytes window;
     char why[JSON_WHY_BYTES];
     *out = (struct entity_saved){.collections = list_collections(k, row, arena)};
-    int rc = state_version__unseal(row->dedup, &out->version, &window);
+    int rc = state_version__unseal(row->envelope, &out->version, &window);
     out->has_existed = deletion__had_state(row, out->version);
     if (row->deleted)
         out->version = 0;

@@ -176,7 +176,7 @@ void entries__applied(struct entities *es, struct entity *e, const struct store_
 {
     struct entity_entries *own = entity__entries(e);
     struct section saved;
-    if (own == NULL || !section_of_row(row->dedup, &saved))
+    if (own == NULL || !section_of_row(row->envelope, &saved))
         return;
     for (size_t i = 0; i < saved.n; i++)
         es->entries->figures.changes += saved.all[i].head - saved.all[i].base;
@@ -190,7 +190,7 @@ enum gap_remedy entries__gap(struct entities *es, struct entity *e, const struct
     struct entity_entries *own = entity__entries(e);
     struct section refused;
     es->entries->figures.gaps++;
-    if (own == NULL || !section_of_row(row->dedup, &refused))
+    if (own == NULL || !section_of_row(row->envelope, &refused))
         return GAP_RELOAD;
     bool is_fresh = own->fresh_ns > es->self->timeline_ns;
     if (history__skip_lost(es, e, &refused, is_fresh))

@@ -112,8 +112,8 @@ __attribute__((flatten)) bool dedup_record(struct dedup *d, const struct record_
 {
     record->logged = d != NULL && have != NULL && d->n >= LOG_ENTRIES_MIN;
     if (!record->logged) {
-        record->dedup = dedup_write(d, arena);
-        return record->dedup.data != NULL || record->dedup.len == 0;
+        record->envelope = dedup_write(d, arena);
+        return record->envelope.data != NULL || record->envelope.len == 0;
     }
     _Static_assert(WIRE_SHORT_BYTES_MAX + WINDOW_ENTRY_BYTES_MAX <= 2 * ENTRY_BYTES,
                    "an added entry takes at most twice its size in the block");
@@ -125,7 +125,7 @@ __attribute__((flatten)) bool dedup_record(struct dedup *d, const struct record_
         return false;
     uint8_t *changes = header + HEADER_BYTES + REPLY_BYTES;
     put_header(header, d, 0);
-    record->dedup = troupe_bytes(header, HEADER_BYTES + REPLY_BYTES);
+    record->envelope = troupe_bytes(header, HEADER_BYTES + REPLY_BYTES);
     record->earlier = mark.end == 0 ? (struct record_log){0} : *have;
     record->earlier_place = 0;
     record->changes = troupe_bytes(changes, (size_t)(put_changes(changes, d, mark) - changes));

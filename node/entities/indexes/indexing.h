@@ -63,7 +63,8 @@ struct troupe_bytes indexing__compose(const struct index_builder *b, const struc
 
 /* ---- indexing.c ---- */
 
-/* Reads the set of a snapshot, which may be empty. Returns 0, TROUPE_EMALFORMED or TROUPE_ENOMEM. */
+/* Reads the set of a snapshot, which may be empty. Returns 0, TROUPE_EMALFORMED or TROUPE_ENOMEM.
+ */
 int indexing__load(struct entities *es, struct entity *e, struct troupe_bytes set, bool from_store);
 /* Makes the next saves write the index rows, because the store may have others. */
 void indexing__distrust(struct entity *e);

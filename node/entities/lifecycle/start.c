@@ -122,7 +122,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
         follow_purge(es, e);
     e->absent = is_new;
     context__open(&ctx, es, e, NULL);
-    int rc = row == NULL || snapshot_read_envelope(&s, row->dedup) ? 0 : TROUPE_EMALFORMED;
+    int rc = row == NULL || snapshot_read_envelope(&s, row->envelope) ? 0 : TROUPE_EMALFORMED;
     e->had_state = deletion__had_state(row, s.state_version);
     if (rc == 0 && !is_new && s.state_version > ctx.kind->def->state_version) {
         context__close(&ctx);
@@ -199,7 +199,7 @@ bool entity__build(struct entities *es, uint8_t kind, uint64_t hash,
         time.behind_ms = (int64_t)(time.now_ms - from->wall_ms);
         time.behind_until_ms = UINT64_MAX;
     }
-    bool good = snapshot_read_envelope(&s, troupe_bytes(from->dedup.data, from->dedup.len)) &&
+    bool good = snapshot_read_envelope(&s, troupe_bytes(from->envelope.data, from->envelope.len)) &&
                 snapshot_load(&ctx, &s, SNAPSHOT_HANDOFF, &time) == 0;
     if (good)
         show_view(&ctx);

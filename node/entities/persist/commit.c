@@ -154,7 +154,7 @@ static void row_has_gap(struct entities *es, const struct save_batch *b, struct 
         row_lost(es, row);
         return;
     }
-    switch (envelope_has_section(row->dedup) ? entries__gap(es, e, row) : GAP_RELOAD) {
+    switch (envelope_has_section(row->envelope) ? entries__gap(es, e, row) : GAP_RELOAD) {
     case GAP_RESEND:
         e->durable = e->version;
         trail__renew(es, e);
@@ -368,7 +368,7 @@ static bool copy_bytes(struct arena *arena, struct troupe_bytes *bytes)
 static bool row_moves(struct save_batch *b, struct save_batch *to)
 {
     struct store_row row = b->rows[b->done_n];
-    if (!copy_bytes(&to->arena, &row.state) || !copy_bytes(&to->arena, &row.dedup) ||
+    if (!copy_bytes(&to->arena, &row.state) || !copy_bytes(&to->arena, &row.envelope) ||
         !copy_bytes(&to->arena, &row.plans) || !copy_bytes(&to->arena, &row.json))
         return false;
     to->rows[to->rows_n++] = row;

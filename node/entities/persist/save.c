@@ -119,9 +119,9 @@ static void save_fill(struct entities *es, struct save_batch *b)
         e->saving = e->version;
         b->oldest_ns = e->dirty_ns < b->oldest_ns ? e->dirty_ns : b->oldest_ns;
         b->rows_n++;
-        bytes += row->state.len + row->dedup.len + row->plans.len;
+        bytes += row->state.len + row->envelope.len + row->plans.len;
         if (row->index_changed)
-            bytes += envelope_index_bytes(row->dedup);
+            bytes += envelope_index_bytes(row->envelope);
     }
 }
 

@@ -37,7 +37,7 @@ bool tables_in__note_tombstone(struct entity *e, const struct store_row *row,
     if (row == NULL && mark == NULL)
         return true;
     arena_init(&arena, 0, 0);
-    if (row != NULL && state_version__unseal(row->dedup, &state_version, &window) == 0)
+    if (row != NULL && state_version__unseal(row->envelope, &state_version, &window) == 0)
         receipts = receipts_of(row->plans, &arena);
     struct entity_extra *x = entity__extra(e);
     struct tombstone *b = x == NULL ? NULL : malloc(sizeof *b + window.len + receipts.len);

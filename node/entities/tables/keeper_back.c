@@ -107,14 +107,14 @@ static bool begin_move(struct entities *es, struct entity *e, struct message *m,
         .version = versions__last(es, e) + 1,
         .deleted = true,
         .stored = e->saved > 0,
-        .dedup = state_version__seal(&es->scratch, deletion__mark(e),
-                                     dedup_write(e->dedup, &es->scratch)),
+        .envelope = state_version__seal(&es->scratch, deletion__mark(e),
+                                        dedup_write(e->dedup, &es->scratch)),
     };
     struct store_keeper_move to = {.verify = m != NULL && !keeper__is_provisional(es, e) &&
                                              (k->writes || !tables_in__knows_map(k))};
     if (to.verify)
         to.was = expected_json(&ctx);
-    if ((row.dedup.len == 0 || row.dedup.data != NULL) &&
+    if ((row.envelope.len == 0 || row.envelope.data != NULL) &&
         write_receipts(e, &es->scratch, &row.plans))
         mv = keeper__queue(es, e, m, &row, to);
     context__close(&ctx);

@@ -79,8 +79,8 @@ struct keeper_move *keeper__queue(struct entities *es, struct entity *e, struct 
                                   const struct store_row *row, struct store_keeper_move to)
 {
     INVARIANT(e->io == IO_NONE && e->saving == 0 && list_is_empty(&e->gate));
-    struct keeper_move *mv = malloc(sizeof *mv + row->state.len + row->dedup.len + row->plans.len +
-                                    row->json.len + to.was.len + to.state.len);
+    struct keeper_move *mv = malloc(sizeof *mv + row->state.len + row->envelope.len +
+                                    row->plans.len + row->json.len + to.was.len + to.state.len);
     if (mv == NULL)
         return NULL;
     *mv = (struct keeper_move){.e = e,
@@ -92,8 +92,8 @@ struct keeper_move *keeper__queue(struct entities *es, struct entity *e, struct 
                                .kind = e->kind,
                                .asked = m != NULL,
                                .visitor = e->stop_idle};
-    struct troupe_bytes *parts[] = {&mv->row.state, &mv->row.dedup, &mv->row.plans,
-                                    &mv->row.json,  &mv->to.was,    &mv->to.state};
+    struct troupe_bytes *parts[] = {&mv->row.state, &mv->row.envelope, &mv->row.plans,
+                                    &mv->row.json,  &mv->to.was,       &mv->to.state};
     uint8_t *at = mv->data;
     for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
         keep(&at, parts[i]);

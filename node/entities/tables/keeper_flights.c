@@ -72,7 +72,7 @@ static uint32_t gather(struct entities *es, struct keeper_flight *f)
         }
         first = first == NULL ? mv : first;
         most = mv->rows_max < most ? mv->rows_max : most;
-        bytes += mv->row.state.len + mv->row.dedup.len + mv->row.plans.len + mv->to.was.len +
+        bytes += mv->row.state.len + mv->row.envelope.len + mv->row.plans.len + mv->to.was.len +
                  mv->to.state.len;
         list_push(&f->moves, l);
         n++;

@@ -125,8 +125,8 @@ static void say_upgraded(struct entities *es, struct entity *e, struct arena *ar
     struct store_row now = *row;
     if (!es->kinds->all[e->kind].format->peek(e, &now.state))
         return;
-    now.dedup = state_version__seal(arena, format_version_of(es, e), troupe_bytes(NULL, 0));
-    if (now.dedup.data != NULL &&
+    now.envelope = state_version__seal(arena, format_version_of(es, e), troupe_bytes(NULL, 0));
+    if (now.envelope.data != NULL &&
         tables_out__say(es, &es->kinds->all[e->kind], e, arena, &now) == 0)
         *row = now;
 }
@@ -137,7 +137,7 @@ static bool start(struct entities *es, const struct kind *k, const struct store_
 {
     uint32_t version;
     struct troupe_bytes window;
-    state_version__unseal(row->dedup, &version, &window);
+    state_version__unseal(row->envelope, &version, &window);
     if (version > k->def->state_version || !k->open || k->breaker.tripped || evict__is_full(es))
         return false;
     struct entity *e = entity__new(es, (uint8_t)(k - es->kinds->all),

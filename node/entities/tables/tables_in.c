@@ -45,7 +45,7 @@ static bool is_nothing(const struct store_row *row)
 {
     struct plans *p = NULL;
     struct envelope parts;
-    if (row != NULL && envelope_read(row->dedup, &parts) && archive_is_announced(parts.window))
+    if (row != NULL && envelope_read(row->envelope, &parts) && archive_is_announced(parts.window))
         return false;
     if (row == NULL || !row->deleted || row->plans.len == 0)
         return row == NULL || row->deleted;
@@ -138,9 +138,9 @@ static void start(struct entities *es, struct entity *e, const struct troupe_byt
     uint32_t mark = deletion__mark_for(b->had_state);
     uint32_t version = saved == NULL ? mark : es->kinds->all[e->kind].def->state_version;
     struct store_row row = {.deleted = saved == NULL,
-                            .dedup = state_version__seal(arena, version, b->window),
+                            .envelope = state_version__seal(arena, version, b->window),
                             .plans = b->receipts};
-    if (row.dedup.len > 0 && row.dedup.data == NULL) {
+    if (row.envelope.len > 0 && row.envelope.data == NULL) {
         tables_in__fail(es, e, true, "the node is out of memory");
         return;
     }

@@ -25,7 +25,7 @@ static uint64_t hash_of(const struct entities *es, const struct entity *e,
 {
     uint32_t version = 0;
     struct troupe_bytes window;
-    state_version__unseal(row->dedup, &version, &window);
+    state_version__unseal(row->envelope, &version, &window);
     return hash_at_version(es, e, row, version);
 }
 
@@ -47,7 +47,7 @@ static int to_json(struct entities *es, const struct kind *k, struct entity *e, 
 {
     uint32_t version;
     struct troupe_bytes window;
-    int rc = state_version__unseal(row->dedup, &version, &window);
+    int rc = state_version__unseal(row->envelope, &version, &window);
     if (rc == 0 && k->format->awaits_upgrade(k, version)) {
         snprintf(why, JSON_WHY_BYTES, "the state has version %u, and no worker has upgraded it",
                  version);

@@ -35,8 +35,8 @@ int trail__make(struct entities *es, struct entity *e, struct record *record)
                              s.wake.reminders_n, s.wake.sends_n, s.wake.parked_n};
     if (!dedup_record(e->dedup, &have, arena, record))
         return TROUPE_ENOMEM;
-    s.request_ids = record->dedup;
-    if (!snapshot_write_envelope(&s, arena, &record->dedup))
+    s.request_ids = record->envelope;
+    if (!snapshot_write_envelope(&s, arena, &record->envelope))
         return TROUPE_ENOMEM;
     return record_bytes(record) <= RECORD_BYTES_MAX ? 0 : TROUPE_ELIMIT;
 }

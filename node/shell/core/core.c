@@ -173,7 +173,7 @@ static bool is_small_save(const struct store_request *r)
     if (rows_n > BRIEF_ROWS_MAX)
         return false;
     for (size_t i = 0; i < rows_n; i++)
-        bytes += rows[i].state.len + rows[i].dedup.len + rows[i].plans.len;
+        bytes += rows[i].state.len + rows[i].envelope.len + rows[i].plans.len;
     return bytes <= BRIEF_BYTES_MAX;
 }
 

@@ -74,9 +74,9 @@ int pg_load_result(const struct pg_store *s, struct store_request *r, const PGre
             return fail_entity(r, &load->keys[at]);
         row->deleted = pg_get_bool(result, i, 3);
         row->state = arena_copy(r->arena, pg_get_bytes(result, i, 4));
-        row->dedup = arena_copy(r->arena, pg_get_bytes(result, i, 5));
+        row->envelope = arena_copy(r->arena, pg_get_bytes(result, i, 5));
         row->plans = arena_copy(r->arena, pg_get_bytes(result, i, 6));
-        if (row->state.data == NULL || row->dedup.data == NULL || row->plans.data == NULL)
+        if (row->state.data == NULL || row->envelope.data == NULL || row->plans.data == NULL)
             return store__fail_memory(r);
     }
     return pg_restored_check(s, r, tables);

@@ -31,7 +31,7 @@ static bool is_one_update(const struct pg_store *s, const struct store_request *
 
 static unsigned one_statement(const struct store_row *row)
 {
-    if (!envelope_has_section(row->dedup))
+    if (!envelope_has_section(row->envelope))
         return row->plans.len == 0 ? PG_SAVE_ONE : PG_SAVE_OWN;
     return pg_section_only_puts(row) ? PG_SAVE_ONE_PUTS : PG_SAVE_OWN;
 }
@@ -121,9 +121,9 @@ void pg_add_own_fence(const struct pg_store *s, const struct store_save *save, s
 static inline struct troupe_bytes dedup_of(const struct store_save *save,
                                            const struct store_row *row, struct pg_params *p)
 {
-    if (!envelope_has_section(row->dedup) || save->rescue)
-        return row->dedup;
-    struct troupe_bytes stripped = section_strip(row->dedup, p->arena);
+    if (!envelope_has_section(row->envelope) || save->rescue)
+        return row->envelope;
+    struct troupe_bytes stripped = section_strip(row->envelope, p->arena);
     p->failed |= stripped.data == NULL;
     return p->failed ? troupe_bytes_of("") : stripped;
 }
@@ -229,7 +229,7 @@ void pg_save_one_params(const struct pg_store *s, const struct store_request *r,
     pg_add_bool(p, row->deleted);
     pg_add_bytes(p, PG_BYTEA, row->state);
     pg_add_bytes(p, PG_BYTEA, dedup_of(&r->u.save, row, p));
-    if (envelope_has_section(row->dedup)) {
+    if (envelope_has_section(row->envelope)) {
         pg_add_collections(&r->u.save, p);
         pg_add_bytes(p, PG_BYTEA, row->plans);
     }

@@ -16,7 +16,7 @@ enum {
 
 static bool is_sent(const struct store_row *row)
 {
-    return envelope_has_section(row->dedup) && !pg_row_is_left_out(row);
+    return envelope_has_section(row->envelope) && !pg_row_is_left_out(row);
 }
 
 bool pg_save_has_sections(const struct store_save *save)
@@ -32,7 +32,7 @@ bool pg_section_only_puts(const struct store_row *row)
 {
     struct section section;
     struct section_change change;
-    bool only = section_of_row(row->dedup, &section);
+    bool only = section_of_row(row->envelope, &section);
     for (size_t i = 0; only && i < section.n; i++) {
         only = section.all[i].base > 0;
         while (only && section_next_change(&section.all[i].changes, &change))
@@ -44,7 +44,7 @@ bool pg_section_only_puts(const struct store_row *row)
 /* Reads a row's section, without the changes for a rescue. Returns false if none is to be sent. */
 static bool read_section(const struct store_save *save, size_t row, struct section *out)
 {
-    if (!is_sent(&save->rows[row]) || !section_of_row(save->rows[row].dedup, out))
+    if (!is_sent(&save->rows[row]) || !section_of_row(save->rows[row].envelope, out))
         return false;
     for (size_t i = 0; save->rescue && i < out->n; i++)
         out->all[i].changes.len = 0;

@@ -167,7 +167,7 @@ static int behind_result(const struct pg_store *s, struct store_request *r, cons
         row->version = pg_get_int(result, i, 4);
         row->deleted = pg_get_bool(result, i, 5);
         row->state = copy(r, result, i, 6, &failed);
-        row->dedup = copy(r, result, i, 7, &failed);
+        row->envelope = copy(r, result, i, 7, &failed);
         row->plans = copy(r, result, i, 8, &failed);
     }
     for (int i = rows_n; i < n && !failed; i++) {

@@ -57,7 +57,7 @@ static bool is_one_update(const struct pg_store *s, const struct store_request *
     for (size_t i = 0; i < transact->rows_n; i++) {
         const struct store_row *row = &transact->rows[i];
         if (!row->stored || row->wake.changed || row->tables != STORE_TABLES_NOTHING ||
-            envelope_has_section(row->dedup) ||
+            envelope_has_section(row->envelope) ||
             pg_held_takeovers(s, &transact->runs[row->run], row) == 0)
             return false;
     }

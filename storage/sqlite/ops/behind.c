@@ -45,7 +45,7 @@ static int read_rows(struct sqlite_connection *c, struct store_request *r)
             continue;
         struct store_row *row = &b->rows[b->rows_n++];
         rc = read_due(c, r, s, row);
-        bytes += row->state.len + row->dedup.len + row->plans.len;
+        bytes += row->state.len + row->envelope.len + row->plans.len;
     }
     return sqlite3_reset(s) == SQLITE_OK ? rc : sqlite__fail(c, r);
 }

@@ -74,7 +74,7 @@ int sqlite__save_collections(struct sqlite_connection *c, struct store_request *
     struct section s;
     uint64_t applied[SECTION_COLLECTIONS_MAX] = {0};
     int rc = 0;
-    section_of_row(row->dedup, &s);
+    section_of_row(row->envelope, &s);
     for (size_t i = 0; rc == 0 && i < s.n; i++) {
         rc = sqlite__find_applied(c, r, row->key.pid, s.all[i].number, &applied[i]);
         row->gap |= rc == 0 && (applied[i] < s.all[i].base || applied[i] > s.all[i].head);

@@ -28,9 +28,9 @@ int sqlite__read_entity(struct sqlite_connection *c, struct store_request *r, sq
         return fail_entity(c, r, key);
     row->deleted = sqlite3_column_int(s, 2) != 0;
     row->state = arena_copy(r->arena, state);
-    row->dedup = arena_copy(r->arena, dedup);
+    row->envelope = arena_copy(r->arena, dedup);
     row->plans = arena_copy(r->arena, plans);
-    if (row->state.data == NULL || row->dedup.data == NULL || row->plans.data == NULL)
+    if (row->state.data == NULL || row->envelope.data == NULL || row->plans.data == NULL)
         return store__fail_memory(r);
     return 0;
 }
@@ -133,7 +133,7 @@ static int save_row(struct sqlite_connection *c, struct store_request *r, sqlite
     sqlite__bind_u64(save, 6, row->version);
     sqlite3_bind_int(save, 7, row->deleted);
     sqlite__bind_blob(save, 8, row->state);
-    sqlite__bind_blob(save, 9, row->dedup);
+    sqlite__bind_blob(save, 9, row->envelope);
     sqlite__bind_blob(save, 11, row->plans);
     sqlite3_step(save);
     if (sqlite3_reset(save) != SQLITE_OK)
@@ -160,7 +160,7 @@ static int save_entity(struct sqlite_connection *c, struct store_request *r, con
 {
     struct store_save *save = &r->u.save;
     struct sqlite_version saved;
-    bool has_section = envelope_has_section(row->dedup);
+    bool has_section = envelope_has_section(row->envelope);
     if (!has_section && row->base.version == 0)
         return save_row(c, r, s->put, row, &save->applied);
     if (!has_section) { /* the usual case needs no lookup */
@@ -182,7 +182,7 @@ static int save_entity(struct sqlite_connection *c, struct store_request *r, con
         return rc;
     struct store_row stored = *row;
     if (has_section && !save->rescue &&
-        (stored.dedup = section_strip(row->dedup, r->arena)).data == NULL)
+        (stored.envelope = section_strip(row->envelope, r->arena)).data == NULL)
         return store__fail_memory(r);
     return save_row(c, r, s->put, &stored, &save->applied);
 }

@@ -41,7 +41,7 @@ static int check_row(struct sqlite_connection *c, struct store_request *r, size_
         store__stop_group(r, i, STORE_GROUP_OUTDATED, NULL);
     else if (store_lacks_base(row->base, saved.found, saved.version))
         row->gap = true;
-    else if (envelope_has_section(row->dedup) && sqlite__save_collections(c, r, row, true) != 0)
+    else if (envelope_has_section(row->envelope) && sqlite__save_collections(c, r, row, true) != 0)
         return r->error;
     if (row->gap)
         store__stop_group(r, i, STORE_GROUP_GAP, NULL);
@@ -50,11 +50,11 @@ static int check_row(struct sqlite_connection *c, struct store_request *r, size_
 
 static int write_row(struct sqlite_connection *c, struct store_request *r, struct store_row *row)
 {
-    if (!envelope_has_section(row->dedup))
+    if (!envelope_has_section(row->envelope))
         return sqlite__save_row(c, r, row);
     struct store_row stored = *row;
-    stored.dedup = section_strip(row->dedup, r->arena);
-    if (stored.dedup.data == NULL)
+    stored.envelope = section_strip(row->envelope, r->arena);
+    if (stored.envelope.data == NULL)
         return store__fail_memory(r);
     int rc = sqlite__save_collections(c, r, row, false);
     return rc == 0 ? sqlite__save_row(c, r, &stored) : rc;

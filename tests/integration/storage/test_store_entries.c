@@ -76,7 +76,8 @@ static struct store_row append_range(const char *id, uint64_t first, uint64_t la
     struct store_row row = contract_row(5, id, w.epoch, last, "state");
     row.key.kind = troupe_bytes_of("chat");
     row.stored = true;
-    row.dedup = envelope_write(&(struct envelope){.section = troupe_bytes(bytes, len)}, &w.arena);
+    row.envelope =
+        envelope_write(&(struct envelope){.section = troupe_bytes(bytes, len)}, &w.arena);
     return row;
 }
 

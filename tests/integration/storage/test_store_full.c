@@ -232,7 +232,7 @@ static void several_slow_statements_share_one_limit(void **state)
     struct store_row row = contract_row(5, "x", epoch, 1, "s");
     arena_init(&arena, 0, 0);
     contract_change(&arena, &table, troupe_bytes_of("k"), troupe_bytes_of("1"));
-    row.dedup = contract_section(&arena, &table, 1);
+    row.envelope = contract_section(&arena, &table, 1);
     sql("CREATE TRIGGER hook AFTER INSERT ON troupe.entry FOR EACH ROW EXECUTE FUNCTION hook()");
     on_insert("PERFORM pg_sleep(0.4)");
     pg->lease_ttl_ms = 3000;

@@ -311,10 +311,10 @@ static void a_locked_row_stops_only_its_group(void **state)
     struct store_row busy = row(THEIRS, "y", 2, "");
     busy.wake = (struct store_wake){.changed = true, .due_ms = 1};
     contract_push(&a, &log, "first");
-    busy.dedup = contract_section(&a, &log, 1);
+    busy.envelope = contract_section(&a, &log, 1);
     assert_int_equal(contract_must_save(&w.b, "b", 1, busy), 1);
     contract_push(&a, &log, "second");
-    busy.dedup = contract_section(&a, &log, 1);
+    busy.envelope = contract_section(&a, &log, 1);
     busy.version++;
     for (size_t i = 0; i < sizeof locks / sizeof locks[0]; i++) {
         bool is_new = strcmp(locks[i].id, "new") == 0;

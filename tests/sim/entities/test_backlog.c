@@ -24,7 +24,7 @@ static void count_bytes(struct testcluster *tc, uint32_t n, const struct store_r
                         struct testcluster_fate *fate)
 {
     for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++)
-        saved_bytes += r->u.save.rows[i].plans.len + r->u.save.rows[i].dedup.len;
+        saved_bytes += r->u.save.rows[i].plans.len + r->u.save.rows[i].envelope.len;
 }
 
 static int open_mills(void **state)

@@ -209,7 +209,7 @@ static void keep_first_row(struct testcluster *tc, uint32_t n, const struct stor
     if (r->op != STORE_SAVE || r->u.save.rows_n == 0 || first_row.plans.len > 0)
         return;
     first_row.plans = arena_copy(&kept, r->u.save.rows[0].plans);
-    first_row.dedup = arena_copy(&kept, r->u.save.rows[0].dedup);
+    first_row.envelope = arena_copy(&kept, r->u.save.rows[0].envelope);
 }
 
 /* The row is read as it was sent, and the store's answers are left empty. */

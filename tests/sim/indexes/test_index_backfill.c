@@ -164,7 +164,7 @@ static void refuse_sets(struct testcluster *tc, uint32_t n, const struct store_r
                         struct testcluster_fate *fate)
 {
     for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++)
-        assert_false(envelope_has_index_set(r->u.save.rows[i].dedup));
+        assert_false(envelope_has_index_set(r->u.save.rows[i].envelope));
 }
 
 static void a_drop_leaves_no_sets_and_no_entry(void **state)

@@ -22,7 +22,7 @@ static void watch_rows(struct testcluster *tc, uint32_t n, const struct store_re
                        struct testcluster_fate *fate)
 {
     for (size_t i = 0; request->op == STORE_SAVE && i < request->u.save.rows_n; i++) {
-        struct troupe_bytes dedup = request->u.save.rows[i].dedup;
+        struct troupe_bytes dedup = request->u.save.rows[i].envelope;
         struct envelope parts;
         assert_true(envelope_read(dedup, &parts));
         is_announced = archive_is_announced(parts.window);

@@ -36,7 +36,7 @@ void combined__check_stored_entries(struct world *w, const struct member *m,
 {
     uint32_t entries[MEMBER_KEYS] = {0};
     struct section section;
-    size_t n = section_of_row(row->dedup, &section) ? section.n : 0;
+    size_t n = section_of_row(row->envelope, &section) ? section.n : 0;
     for (const struct section_collection *c = section.all; c < section.all + n; c++) {
         if (!collection_is_system(c->name, c->hidden))
             read_table(w, m->key.pid, c, entries);

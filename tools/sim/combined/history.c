@@ -69,7 +69,7 @@ static struct troupe_bytes find_record(const struct section_collection *log,
 static struct section_collection find_log(const struct store_row *row)
 {
     struct section section;
-    for (size_t n = section_of_row(row->dedup, &section) ? section.n : 0; n-- > 0;) {
+    for (size_t n = section_of_row(row->envelope, &section) ? section.n : 0; n-- > 0;) {
         if (troupe_bytes_equal(section.all[n].name, troupe_bytes_of(HISTORY_COLLECTION)))
             return section.all[n];
     }

@@ -158,7 +158,7 @@ static struct store_row *copy_rows(struct arena *a, const struct store_row *from
         row->key.kind = arena_copy(a, row->key.kind);
         row->key.id = arena_copy(a, row->key.id);
         row->state = arena_copy(a, row->state);
-        row->dedup = arena_copy(a, row->dedup);
+        row->envelope = arena_copy(a, row->envelope);
         row->plans = arena_copy(a, row->plans);
         row->json = arena_copy(a, row->json);
     }

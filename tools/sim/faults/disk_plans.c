@@ -57,8 +57,8 @@ int disk_read_plans(struct world *w, uint32_t pid, const struct store_row *row, 
     if (rc != 0 || *p == NULL || (*p)->reading == NULL)
         return rc;
     collections_init(&set);
-    rc = section_of_row(row->dedup, &section) ? collections_load(&set, &section, 0)
-                                              : TROUPE_EMALFORMED;
+    rc = section_of_row(row->envelope, &section) ? collections_load(&set, &section, 0)
+                                                 : TROUPE_EMALFORMED;
     if (rc == 0)
         rc = read_entries(w, pid,
                           collections_find(&set, troupe_bytes_of(planning__owner.name), true), *p);

@@ -31,7 +31,7 @@ static struct store_row load(struct world *w, const struct journal *j, struct se
     arena_rewind(&w->journals->scratch);
     if (!disk_load(w, &j->key, &w->journals->scratch, &row))
         row = (struct store_row){0};
-    if (!section_of_row(row.dedup, section))
+    if (!section_of_row(row.envelope, section))
         section->applied = true;
     return row;
 }
@@ -100,7 +100,7 @@ static uint64_t sum_applied(struct world *w, const struct store_row *row)
 {
     struct section section;
     uint64_t sum = 0;
-    section_of_row(row->dedup, &section);
+    section_of_row(row->envelope, &section);
     for (const struct section_collection *c = section.all; c < section.all + section.n; c++) {
         uint64_t applied = journals__applied(w, row->key.pid, c->number);
         if (w->trace_all)

@@ -28,7 +28,7 @@ void mutant_entries_execute(struct world *w, struct store_request *r)
     struct store_save *save = &r->u.save;
     disk_run(w, r);
     if (r->op != STORE_SAVE || r->error != 0 || save->rescue || save->rows_n != 1 ||
-        save->skipped == 0 || !envelope_has_section(save->rows[0].dedup))
+        save->skipped == 0 || !envelope_has_section(save->rows[0].envelope))
         return;
     struct store_row row = save->rows[0];
     struct entered in = store_memory__enter(w->store);

@@ -202,7 +202,7 @@ static void load_old(struct world *w, const struct run *run, struct store_reques
             r->u.load.found[i] = b->found;
             r->u.load.rows[i] = b->row;
             r->u.load.rows[i].state = arena_copy(r->arena, b->row.state);
-            r->u.load.rows[i].dedup = arena_copy(r->arena, b->row.dedup);
+            r->u.load.rows[i].envelope = arena_copy(r->arena, b->row.envelope);
             r->u.load.rows[i].plans = arena_copy(r->arena, b->row.plans);
             break;
         }
@@ -251,7 +251,7 @@ static void load_late(struct world *w, const struct run *run, struct store_reque
             r->u.load.found[i] = b->found;
             r->u.load.rows[i] = b->row;
             r->u.load.rows[i].state = arena_copy(r->arena, b->row.state);
-            r->u.load.rows[i].dedup = arena_copy(r->arena, b->row.dedup);
+            r->u.load.rows[i].envelope = arena_copy(r->arena, b->row.envelope);
             r->u.load.rows[i].plans = arena_copy(r->arena, b->row.plans);
         }
         note_load(w, run, key);
@@ -392,7 +392,7 @@ bool mutant_executes(struct world *w, struct run *run, struct store_request *r)
     case MUTANT_WIPED_WINDOW:
         for (size_t i = 0; r->op == STORE_SAVE && i < r->u.save.rows_n; i++) {
             if (r->u.save.rows[i].deleted)
-                r->u.save.rows[i].dedup = troupe_bytes(NULL, 0);
+                r->u.save.rows[i].envelope = troupe_bytes(NULL, 0);
         }
         return false;
     case MUTANT_BLAME_UNTOLD:

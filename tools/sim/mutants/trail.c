@@ -30,7 +30,7 @@ WRAP(int, trail__make, (struct entities * es, struct entity *e, struct record *r
     if (is == MUTANT_LOG_GAP && record->logged && record->earlier.len > 0)
         record->changes.len = 0;
     if (is == MUTANT_RECORD_NO_IDS) {
-        record->dedup = troupe_bytes(NULL, 0);
+        record->envelope = troupe_bytes(NULL, 0);
         record->logged = false;
     }
     if (is == MUTANT_RECORD_NO_BASE)

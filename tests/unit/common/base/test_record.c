@@ -33,7 +33,7 @@ static struct record sample(void)
                            .kind = troupe_bytes_of("k"),
                            .id = troupe_bytes_of("id"),
                            .state = troupe_bytes_of("sta"),
-                           .dedup = troupe_bytes_of("dedu"),
+                           .envelope = troupe_bytes_of("dedu"),
                            .plans = troupe_bytes_of("plans"),
                            .wake = {true, 6, 7, 8, 9}};
 }
@@ -92,7 +92,7 @@ static void a_tombstone_has_nothing_but_its_name(void **state)
     record_write(&r, bytes);
     assert_int_equal(record_read(troupe_bytes(bytes, sizeof bytes), &back), sizeof bytes);
     assert_true(back.deleted && !back.wake.changed);
-    assert_int_equal(back.state.len + back.dedup.len + back.plans.len + back.wake.due_ms, 0);
+    assert_int_equal(back.state.len + back.envelope.len + back.plans.len + back.wake.due_ms, 0);
 }
 
 static void every_cut_and_every_wrong_bit_is_found(void **state)

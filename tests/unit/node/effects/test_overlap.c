@@ -110,7 +110,7 @@ static void every_part_of_a_row_counts_toward_its_size(void **state)
 {
     const struct troupe_bytes large = {.len = 1 << 20};
     const struct store_row rows[] = {
-        {.state = large}, {.dedup = large}, {.plans = large}, {.json = large}, {0}};
+        {.state = large}, {.envelope = large}, {.plans = large}, {.json = large}, {0}};
     for (size_t i = 0; i < 5; i++) {
         for (int n = 0; n < OVERLAP_SAMPLES; n++, now_us += 5000)
             overlap_note(&overlap, now_us * NS_PER_US, (now_us + 5000) * NS_PER_US, &rows[i], 1);

@@ -261,7 +261,7 @@ static void load(struct alone *a, struct store_request *request)
                 .version = row->version,
                 .deleted = row->deleted,
                 .state = troupe_bytes(&row->count, row->deleted ? 0 : sizeof row->count),
-                .dedup = troupe_bytes(row->window, row->window_len),
+                .envelope = troupe_bytes(row->window, row->window_len),
             };
     }
     a->loads_n++;
@@ -276,14 +276,14 @@ static void save(struct alone *a, struct store_request *request)
         assert_true(at < ALONE_ROWS);
         struct alone_row *row = &a->rows[at];
         a->rows_n += at == a->rows_n;
-        assert_true(from->version >= row->version && from->dedup.len <= sizeof row->window);
+        assert_true(from->version >= row->version && from->envelope.len <= sizeof row->window);
         snprintf(row->id, sizeof row->id, "%.*s", (int)from->key.id.len,
                  (const char *)from->key.id.data);
         row->version = from->version;
         row->deleted = from->deleted;
-        row->window_len = from->dedup.len;
-        if (from->dedup.len > 0)
-            memcpy(row->window, from->dedup.data, from->dedup.len);
+        row->window_len = from->envelope.len;
+        if (from->envelope.len > 0)
+            memcpy(row->window, from->envelope.data, from->envelope.len);
         if (!from->deleted)
             memcpy(&row->count, from->state.data, sizeof row->count);
     }

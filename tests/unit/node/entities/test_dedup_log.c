@@ -63,7 +63,7 @@ static struct record put(void)
 static struct troupe_bytes folded(struct record r)
 {
     assert_true(record_read(window_fold(&r, &arena), &r) > 0 && !r.logged);
-    return r.dedup;
+    return r.envelope;
 }
 
 static struct record recover(void)

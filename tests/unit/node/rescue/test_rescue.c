@@ -89,7 +89,7 @@ static uint64_t saved(unsigned n)
         return 0;
     const struct store_row *row = &r.u.load.rows[0];
     assert_true(troupe_bytes_equal(row->state, key.id));
-    assert_true(troupe_bytes_equal(row->dedup, troupe_bytes_of("ids")));
+    assert_true(troupe_bytes_equal(row->envelope, troupe_bytes_of("ids")));
     assert_true(troupe_bytes_equal(row->plans, troupe_bytes_of("plans")));
     return row->version;
 }
@@ -112,7 +112,7 @@ static struct record record_of(unsigned n, uint64_t at_epoch, uint64_t version)
                            .kind = key.kind,
                            .id = key.id,
                            .state = key.id,
-                           .dedup = troupe_bytes_of("ids"),
+                           .envelope = troupe_bytes_of("ids"),
                            .plans = troupe_bytes_of("plans")};
 }
 
@@ -299,7 +299,7 @@ static void a_row_with_a_gap_is_counted_and_holds_nothing_up(void **state)
     uint8_t section[128], *end = section_put_collection(section_put_head(section, false), &lost);
     const struct envelope parts = {.section = troupe_bytes(section, (size_t)(end - section))};
     struct record records[] = {record_of(0, epoch, 1), record_of(PIDS, epoch, 1)};
-    records[0].dedup = envelope_write(&parts, &arena);
+    records[0].envelope = envelope_write(&parts, &arena);
     rescue = rescue_open(&(struct rescue_options){.name = "a", .generation = generation});
     for (size_t i = 0; i < 2; i++)
         assert_int_equal(add_record(records[i]), 0);

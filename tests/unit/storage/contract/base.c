@@ -146,7 +146,7 @@ static void a_row_that_lacks_its_base_writes_no_entries(void **state)
     contract_push(&a, &log, "entry");
     for (uint64_t base = STORED + 1; base >= STORED; base--) {
         struct store_row made = row(OURS, "x", NEXT, base);
-        made.dedup = contract_section(&a, &log, 1);
+        made.envelope = contract_section(&a, &log, 1);
         assert_int_equal(save(ALONE, &made, 1)->gaps_n, base > STORED);
         assert_int_equal(version_of(OURS, "x"), base > STORED ? STORED : NEXT);
         begin(STORE_ENTRIES)->u.entries = (struct store_entries){&range, 1};
@@ -158,7 +158,7 @@ static void a_row_that_lacks_its_base_writes_no_entries(void **state)
     log.changes = (struct troupe_bytes){0};
     contract_push(&a, &log, "second");
     struct store_row made = row(OURS, "x", NEXT + 2, NEXT + 1);
-    made.dedup = contract_section(&a, &log, 1);
+    made.envelope = contract_section(&a, &log, 1);
     assert_int_equal(save(ALONE, &made, 1)->gaps_n, 1);
     made.base.version = NEXT;
     assert_int_equal(save(ALONE, &made, 1)->applied, 1);

@@ -62,7 +62,7 @@ static void settle(struct section_collection *c)
 static struct store_row row_of(const char *id, uint64_t version, const struct section_collection *c)
 {
     struct store_row row = contract_row(PID, id, epoch, version, "");
-    row.dedup = contract_section(&arena, c, c != NULL);
+    row.envelope = contract_section(&arena, c, c != NULL);
     return row;
 }
 
@@ -86,7 +86,7 @@ static void assert_stored(const char *id, struct troupe_bytes dedup)
 {
     contract_free(&q);
     assert_true(contract_must_load(&s, &q, PID, id));
-    assert_true(troupe_bytes_equal(q.r.u.load.rows[0].dedup, dedup));
+    assert_true(troupe_bytes_equal(q.r.u.load.rows[0].envelope, dedup));
 }
 
 static struct store_range all_of(uint64_t number)
@@ -146,14 +146,14 @@ static void check_only_an_owners_written_row_applies_changes(void)
         assert_int_equal(save(row_of("x", 6, table(1, 2, "ahead")), rescue), GAP);
         assert_int_equal(save(row_of("x", 6, table(2, 1, "missing")), rescue), GAP);
     }
-    assert_stored("x", section_strip(row.dedup, &arena));
+    assert_stored("x", section_strip(row.envelope, &arena));
     assert_int_equal(save(row_of("x", 6, NULL), true), APPLIED);
     row = row_of("x", 7, table(1, 1, "two"));
     assert_int_equal(save(row, true), APPLIED);
-    assert_stored("x", row.dedup);
+    assert_stored("x", row.envelope);
     assert_string_equal(show(1), "1 one");
     assert_int_equal(save(row, false), APPLIED);
-    assert_stored("x", section_strip(row.dedup, &arena));
+    assert_stored("x", section_strip(row.envelope, &arena));
     assert_int_equal(save(row_of("x", 8, table(1, 0, "behind")), false), GAP);
     assert_string_equal(show(1), "2 two");
 }
@@ -165,7 +165,7 @@ static void check_a_gap_stops_all_of_its_row_and_no_other(void)
                                contract_row(PID, "c", epoch, 1, "plain"),
                                row_of("d", 1, table(13, 0, "d"))};
     two[1].name = B("u");
-    rows[1].dedup = contract_section(&arena, two, 2);
+    rows[1].envelope = contract_section(&arena, two, 2);
     rows[1].wake = (struct store_wake){.changed = true, .due_ms = 1};
     rows[0].gap = true; /* left from an earlier save */
     const struct store_save *done = save_rows(rows, 4, false);

@@ -61,13 +61,13 @@ void contract_save_sample(struct contract_store *s, uint64_t epoch, const char *
     contract_change(&a, &all[0], troupe_bytes_of("é"), troupe_bytes_of("1"));
     for (size_t i = 1; i < 4; i++)
         contract_push(&a, &all[i], "old");
-    row.dedup = contract_section(&a, all, 4);
+    row.envelope = contract_section(&a, all, 4);
     assert_int_equal(contract_must_save(s, "a", 1, row), 1);
     all[1].changes.len = 0;
     all[1].low = all[1].next;
     contract_push(&a, &all[1], "new");
     row.version++;
-    row.dedup = contract_section(&a, all, 3);
+    row.envelope = contract_section(&a, all, 3);
     assert_int_equal(contract_must_save(s, "a", 1, row), 1);
     arena_close(&a);
 }

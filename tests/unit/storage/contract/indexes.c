@@ -64,10 +64,10 @@ static void add_log(struct store_row *row, uint64_t base)
     struct envelope parts, section;
     log.floor = log.base = log.head = base;
     contract_push(&rig.arena, &log, "entry");
-    assert_true(envelope_read(row->dedup, &parts));
+    assert_true(envelope_read(row->envelope, &parts));
     assert_true(envelope_read(contract_section(&rig.arena, &log, 1), &section));
     parts.section = section.section;
-    row->dedup = envelope_write(&parts, &rig.arena);
+    row->envelope = envelope_write(&parts, &rig.arena);
 }
 
 static void only_written_rows_change_an_index(void **state)
@@ -259,7 +259,7 @@ static void invalid_requests_are_refused(void **state)
     struct store_index_change twice[] = {{1, STORE_INDEX_BUILD, 1}, {1, STORE_INDEX_REMOVE, 0}};
     tombstone.deleted = true;
     tombstone.state.len = 0;
-    truncated.dedup.len--;
+    truncated.envelope.len--;
     no_bound.from = INDEX_KEY_STALE;
     too_long.limit++;
     const struct store_request all[] = {

@@ -39,7 +39,7 @@ struct store_row index_rig_row_of(struct index_rig *rig, const char *id, uint64_
     uint8_t set[INDEX_SET_BYTES_MAX];
     struct store_row row = contract_row(RIG_PID, id, rig->epoch, version, "state");
     size_t len = n == 0 ? 0 : (size_t)(index_set_put(set, RIG_INDEX, 1, rows, n) - set);
-    row.dedup =
+    row.envelope =
         envelope_write(&(struct envelope){.index_set = troupe_bytes(set, len)}, &rig->arena);
     row.index_changed = true;
     row.stored = version > 1;

@@ -141,14 +141,14 @@ static void a_take_writes_as_a_save_and_runs_no_out(void **state)
     start(state);
     struct seen seen = look("x");
     struct store_row row = taken_row("x", 1);
-    row.dedup = troupe_bytes_of("dedup");
+    row.envelope = troupe_bytes_of("dedup");
     row.plans = troupe_bytes_of("plans");
     row.wake = (struct store_wake){.changed = true, .due_ms = 5000, .reminders_n = 1};
     assert_int_equal(take_row(row, &seen), STORE_KEEPER_MOVED);
     const struct store_row *saved = load("x");
     assert_true(saved->epoch == rig.epoch && !saved->deleted);
     assert_true(troupe_bytes_equal(saved->state, row.state));
-    assert_true(troupe_bytes_equal(saved->dedup, row.dedup));
+    assert_true(troupe_bytes_equal(saved->envelope, row.envelope));
     assert_true(troupe_bytes_equal(saved->plans, row.plans));
     assert_int_equal(wakes_n("x"), 1);
     assert_int_equal(rig_behind(NULL, 0)->kinds_n, 0);
@@ -249,7 +249,7 @@ static void a_give_back_leaves_the_rows_and_a_tombstone(void **state)
     struct store_row row = rig_row_of("x", 2, "{\"n\":2}"), last = tombstone("x", 3);
     row.plans = troupe_bytes_of("plans");
     row.wake = (struct store_wake){.changed = true, .due_ms = 5000, .reminders_n = 1};
-    last.dedup = troupe_bytes_of("request ids");
+    last.envelope = troupe_bytes_of("request ids");
     last.plans = troupe_bytes_of("receipts");
     last.tables = STORE_TABLES_STATE; /* for SAVE that would mean: gone */
     assert_int_equal(take("x", 1), STORE_KEEPER_MOVED);
@@ -257,7 +257,7 @@ static void a_give_back_leaves_the_rows_and_a_tombstone(void **state)
     assert_int_equal(give_row(last, 2, false), STORE_KEEPER_MOVED);
     const struct store_row *saved = load("x");
     assert_true(saved->deleted && troupe_bytes_equal(saved->plans, last.plans));
-    assert_true(troupe_bytes_equal(saved->dedup, last.dedup));
+    assert_true(troupe_bytes_equal(saved->envelope, last.envelope));
     assert_int_equal(wakes_n("x"), 0);
     assert_int_equal(rig_behind(NULL, 0)->kinds_n, 0);
     assert_int_equal(rig_get("x"), 2);
@@ -638,7 +638,7 @@ static void a_save_overwrites_no_rows_that_were_never_taken(void **state)
 static struct store_row indexed_row(struct index_rig *x, const char *id, const char *json)
 {
     struct store_row row = rig_row_of(id, 1, json);
-    row.dedup = index_rig_row(x, id, 1, "a").dedup;
+    row.envelope = index_rig_row(x, id, 1, "a").envelope;
     row.index_changed = true;
     return row;
 }

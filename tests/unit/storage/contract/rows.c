@@ -40,7 +40,7 @@ static void saved_rows_are_loaded(void **state)
     struct contract_request q;
     uint64_t epoch = open_with_all(&s, state);
     struct store_row row = contract_row(5, "42", epoch, 17, "some state");
-    row.dedup = troupe_bytes("\0\1\2", 3);
+    row.envelope = troupe_bytes("\0\1\2", 3);
     assert_int_equal(contract_must_save(&s, "a", 1, row), 1);
 
     assert_true(contract_must_load(&s, &q, 5, "42"));
@@ -49,17 +49,17 @@ static void saved_rows_are_loaded(void **state)
     assert_int_equal(got->version, 17);
     assert_false(got->deleted);
     assert_bytes(got->state, row.state);
-    assert_bytes(got->dedup, row.dedup);
+    assert_bytes(got->envelope, row.envelope);
     contract_free(&q);
 
     row.version = 18; /* shorter than before */
     row.state = troupe_bytes("s", 1);
-    row.dedup = troupe_bytes(NULL, 0);
+    row.envelope = troupe_bytes(NULL, 0);
     assert_int_equal(contract_must_save(&s, "a", 1, row), 1);
     assert_true(contract_must_load(&s, &q, 5, "42"));
     assert_int_equal(q.r.u.load.rows[0].version, 18);
     assert_bytes(q.r.u.load.rows[0].state, row.state);
-    assert_int_equal(q.r.u.load.rows[0].dedup.len, 0);
+    assert_int_equal(q.r.u.load.rows[0].envelope.len, 0);
     contract_free(&q);
 
     assert_false(contract_must_load(&s, &q, 6, "42")); /* the pid is part of the key */
@@ -235,7 +235,7 @@ static void states_of_a_mebibyte(void **state)
         snprintf(names[i], sizeof names[i], "%zu", i);
         rows[i] = contract_row((store_pid)(N - i), names[i], epoch, 1, "");
         rows[i].state = troupe_bytes(states[i], LEN);
-        rows[i].dedup = troupe_bytes(states[i] + i, LEN / 16);
+        rows[i].envelope = troupe_bytes(states[i] + i, LEN / 16);
         keys[i] = rows[i].key;
     }
     assert_int_equal(contract_save(&s, &q, "a", 1, rows, N), 0);
@@ -244,7 +244,7 @@ static void states_of_a_mebibyte(void **state)
     assert_int_equal(contract_load(&s, &q, keys, N), 0);
     for (size_t i = 0; i < N; i++) {
         assert_bytes(q.r.u.load.rows[i].state, troupe_bytes(states[i], LEN));
-        assert_bytes(q.r.u.load.rows[i].dedup, troupe_bytes(states[i] + i, LEN / 16));
+        assert_bytes(q.r.u.load.rows[i].envelope, troupe_bytes(states[i] + i, LEN / 16));
         free((void *)(uintptr_t)states[i]);
     }
     contract_free(&q);
@@ -344,18 +344,18 @@ static void tombstones(void **state)
     struct contract_request q;
     uint64_t epoch = open_with_all(&s, state);
     struct store_row row = contract_row(5, "x", epoch, 1, "alive");
-    row.dedup = troupe_bytes("window", 6);
+    row.envelope = troupe_bytes("window", 6);
     assert_int_equal(contract_must_save(&s, "a", 1, row), 1);
     row = contract_row(5, "x", epoch, 2, "");
     row.deleted = true;
-    row.dedup = troupe_bytes("and the delete's", 16);
+    row.envelope = troupe_bytes("and the delete's", 16);
     assert_int_equal(contract_must_save(&s, "a", 1, row), 1);
 
     assert_true(contract_must_load(&s, &q, 5, "x")); /* that it is gone is known by a row */
     assert_true(q.r.u.load.rows[0].deleted);
     assert_int_equal(q.r.u.load.rows[0].version, 2);
     assert_int_equal(q.r.u.load.rows[0].state.len, 0);
-    assert_bytes(q.r.u.load.rows[0].dedup, troupe_bytes("and the delete's", 16));
+    assert_bytes(q.r.u.load.rows[0].envelope, troupe_bytes("and the delete's", 16));
     contract_free(&q);
 
     assert_int_equal(contract_must_save(&s, "a", 1, contract_row(5, "x", epoch, 1, "late")), 0);
@@ -376,7 +376,7 @@ static void empty_states_are_found(void **state)
     assert_true(contract_must_load(&s, &q, 5, "x"));
     assert_false(q.r.u.load.rows[0].deleted);
     assert_int_equal(q.r.u.load.rows[0].state.len, 0);
-    assert_int_equal(q.r.u.load.rows[0].dedup.len, 0);
+    assert_int_equal(q.r.u.load.rows[0].envelope.len, 0);
     contract_free(&q);
     contract_close(&s);
 }

@@ -70,7 +70,7 @@ static void rows_of_several_runs_are_written_and_repeated(void **state)
     start(state);
     save(OURS, "old", 1);
     struct store_row full = row(THEIRS, "full", 2), gone = row(ALSO_OURS, "gone", 3);
-    full.dedup = troupe_bytes_of("window");
+    full.envelope = troupe_bytes_of("window");
     full.plans = troupe_bytes_of("plans");
     gone.deleted = true;
     gone.state.len = 0;
@@ -90,7 +90,7 @@ static void rows_of_several_runs_are_written_and_repeated(void **state)
     const struct store_row *got = q.r.u.load.rows;
     assert_true(got->epoch == epoch && got->version == 2 && !got->deleted);
     assert_true(troupe_bytes_equal(got->state, full.state) &&
-                troupe_bytes_equal(got->dedup, full.dedup) &&
+                troupe_bytes_equal(got->envelope, full.envelope) &&
                 troupe_bytes_equal(got->plans, full.plans));
     contract_free(&q);
     assert_true(contract_must_load(&s, &q, ALSO_OURS, "gone") && q.r.u.load.rows[0].deleted);
@@ -216,7 +216,7 @@ static struct store_row busy_row(struct arena *a, store_pid pid, const char *id,
                                      .next = version};
     struct store_row made = row(pid, id, version);
     contract_push(a, &log, "entry");
-    made.dedup = contract_section(a, &log, 1);
+    made.envelope = contract_section(a, &log, 1);
     made.plans = troupe_bytes_of("plans");
     made.wake = (struct store_wake){.changed = true, .due_ms = version, .reminders_n = 1};
     return made;
@@ -266,11 +266,11 @@ static void collections_and_wakes_follow_their_group(void **state)
     assert_true(count_wakes(1) == 1 && count_wakes(2) == 2);
     contract_free(&q);
     assert_true(contract_must_load(&s, &q, THEIRS, "y"));
-    assert_true(troupe_bytes_equal(q.r.u.load.rows[0].dedup,
-                                   section_strip(commit_row(&c, "y")->dedup, &a)));
+    assert_true(troupe_bytes_equal(q.r.u.load.rows[0].envelope,
+                                   section_strip(commit_row(&c, "y")->envelope, &a)));
 
     struct store_row idle = row(OURS, "x", 3);
-    idle.dedup = contract_section(&a, NULL, 0);
+    idle.envelope = contract_section(&a, NULL, 0);
     idle.wake.changed = true;
     commit_reset(&c);
     commit_add(&c, 0, RUN_A, idle);
