@@ -173,7 +173,7 @@ struct self {
     uint64_t server, timeline; /* the latest server of the store that has answered */
     bool timeline_known;       /* some server has answered */
     uint64_t timeline_ns;      /* when the store was seen to have failed over; 0 = never */
-    uint64_t restores;         /* … or to have gone back to an earlier state: how often */
+    uint64_t restores;         /* how often the store was seen to have been restored */
 };
 
 /* Which phase may follow which; by enum runtime_phase. */

@@ -131,7 +131,7 @@ static void an_entity_moves_with_all_that_is_in_memory(void **state)
     assert_true(image_find_partition(&to.es, image, &found));
     assert_int_equal(found, pid);
     assert_true(image_build(&to.es, image));
-    assert_false(image_build(&to.es, image)); /* it is there already */
+    assert_false(image_build(&to.es, image)); /* a duplicate */
     ownership_take(&to.p.ownership, pid, 2);
     partition_resume(&to.es, pid);
     alone_call(&to, &again, "a", TALLY_ADD, id); /* its window of request ids has come along */
