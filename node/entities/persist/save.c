@@ -54,7 +54,9 @@ int save__capture(struct entities *es, struct entity *e, struct arena *arena, st
                   char *why, size_t why_bytes)
 {
     struct snapshot s;
-    *row = (struct store_row){.data = e};
+    /* The key also names a row that fails. */
+    row->key = (struct store_key){entity__pid(es, e), es->kinds->all[e->kind].name,
+                                  troupe_bytes(e->id, e->id_len)};
     int rc = snapshot_take(es, e, SNAPSHOT_SAVE, arena, &s, why, why_bytes);
     if (rc != 0)
         return rc;
