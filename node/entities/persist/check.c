@@ -130,7 +130,7 @@ static void compare_commit(struct entities *es, const struct store_load *load, s
 
 /* ---- the entities in memory ---- */
 
-/* A table-backed entity has no base, and follows its tables by itself. */
+/* A table-backed entity has no base, and follows its tables automatically. */
 static void begin_entities(struct entities *es)
 {
     es->check->phase = CHECK_ENTITIES;
@@ -223,7 +223,7 @@ static void end(struct entities *es)
 }
 
 /* Asks for the next rows, or else moves to the next phase. */
-static void go_on(struct entities *es)
+static void advance(struct entities *es)
 {
     struct check *c = es->check;
     size_t most = es->self->config.load_keys_max;
@@ -253,7 +253,7 @@ static void go_on(struct entities *es)
 void check__tick(struct entities *es)
 {
     while (es->check->phase != CHECK_IDLE && slot_is_free(es->fx, &es->check->slot))
-        go_on(es);
+        advance(es);
 }
 
 /* A request that the store refuses, as for a damaged page, must not keep the node from serving. Its
