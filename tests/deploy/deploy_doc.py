@@ -96,7 +96,7 @@ def restores():
                 psql % ("troupe_owner@db.example/troupe", statements("owner"))]
     (repair,) = section("backups.md", "Repair PostgreSQL while nodes run")
     return ["write later", stop, drop, *restore, "expect hello",
-            "write kept", repair, "expect kept",
+            "write later", repair, "until expect hello; do sleep 1; done",
             stop, *recreate, *restore, "expect hello", "write hello"]
 
 

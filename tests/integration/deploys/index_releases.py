@@ -112,12 +112,14 @@ def changes_are_predicted(node: str) -> None:
     assert problems(node, "") == ["index_gone"]
 
 
-def a_restore_keeps_the_rows_of_loaded_entities(node: str, url: str) -> None:
+def a_restore_reverts_entities_and_their_rows(node: str, url: str) -> None:
     run(f"{find_programs()}/pg_dump", "--format=custom", "--schema=troupe", "--file=dump", url)
     place(node, "2", "rome")
     run(f"{find_programs()}/pg_restore", "--clean", "--single-transaction", f"--dbname={url}", "dump")
-    wait("the entity is saved again", lambda: ids(node, "r") == ["2"])
-    assert len(ids(node, "b")) == GIGS - 2
+    wait("the status names the lost entity", lambda: "gig/2" in troupe(node, "status", code=None))
+    assert (ids(node, "r"), len(ids(node, "b"))) == ([], GIGS - 1)
+    place(node, "2", "rome")  # the entity must not take its lost row for stored
+    assert (ids(node, "r"), len(ids(node, "b"))) == (["2"], GIGS - 2)
 
 
 def write_protected_app(rule: str, version: int) -> None:
@@ -159,7 +161,7 @@ def main() -> None:
         write_app()
         with serving(database.url()) as node:
             assert (ids(node, "o"), len(ids(node, "b"))) == (["1"], GIGS - 1)
-            a_restore_keeps_the_rows_of_loaded_entities(node, database.url())
+            a_restore_reverts_entities_and_their_rows(node, database.url())
             troupe(node, "import", "--replace", "gigs")
             assert (ids(node, "o"), len(ids(node, "b"))) == ([], GIGS)
             assert "still declares" in troupe(node, "indexes", "drop", "gig", "by_initial", code=1)
