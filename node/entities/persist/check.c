@@ -152,8 +152,8 @@ static size_t list_entities(struct entities *es, struct store_key *keys, uint8_t
     size_t n = 0;
     for (; c->pid < es->self->config.partitions; c->pid++) {
         const struct table *t = &es->partitions[c->pid];
-        for (uint32_t i = 0; i < table_slots(t); i++) {
-            const struct entity *e = t->slots[i];
+        for (uint32_t left = table_slots(t); left > 0; left--, c->next_slot++) {
+            const struct entity *e = t->slots[c->next_slot & t->mask];
             if (e == NULL || !e->unchecked)
                 continue;
             if (n == es->self->config.load_keys_max)
