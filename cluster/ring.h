@@ -82,7 +82,7 @@ struct ring_build {
     uint16_t *askers;   /* members that still ask, heaviest first */
     uint32_t askers_n;
     uint32_t prefix_n; /* the askers of this sub-turn: those with weight > sub */
-    bool askers_stale; /* somebody may have dropped out */
+    bool askers_stale; /* a member may have dropped out */
     uint32_t left;     /* partitions without owner */
     uint32_t *caps;    /* per member */
     uint32_t *taken;   /* per partition: at which sub-turn, counted from 0 through all turns */

@@ -3,9 +3,9 @@
  * weight > k ask. As a member asks once in a sub-turn, the order in which members ask within one
  * makes no difference, and a build may stop and go on anywhere.
  *
- * A free partition goes to who asks, and of several that ask in the same sub-turn to the one with
- * the greatest tie hash. A member at its cap drops out, and so most partitions cost a few claims
- * only, however many members there are. */
+ * A free partition goes to the member that asks for it. If several ask in the same sub-turn, the
+ * greatest tie hash wins. A member at its cap drops out, so most partitions cost only a few claims,
+ * however many members there are. */
 #include "cluster/ring.h"
 #include "cluster/ring_turn.h"
 #include "common/base/invariant.h"

@@ -132,7 +132,7 @@ bool image_build(struct entities *es, const Troupe__Peer__Entity *from);
 
 /* Begins to check whether the store has lost commits: see persist/check.h. */
 void entities_failed_over(struct entities *es);
-/* Returns whether that check is under way. The node must not serve meanwhile. */
+/* Returns whether that check is running. The node must not serve meanwhile. */
 bool entities_are_checking(const struct entities *es);
 
 /* ---- shutdown ---- */

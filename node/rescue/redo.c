@@ -327,7 +327,7 @@ static bool may_hold(const struct redo *e)
     return !e->options.resumed && !e->options.never_holds;
 }
 
-/* Goes on to hold the partitions with unwritten records, or to write these again. */
+/* Next, holds the partitions that have unwritten records, or retries writing those records. */
 static enum redo_outcome after_writing(struct redo *e, uint64_t now_ns)
 {
     bool unwritten = false;

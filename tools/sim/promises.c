@@ -1,5 +1,5 @@
-/* See promises.h: what replies have promised, and whether somebody still has it. A promise is a
- * version. The store is asked for it only when nobody else has it, which is seldom. */
+/* See promises.h: what replies have promised, and whether it still exists. A promise is a version.
+ * The store is asked for it only when no node has it, which is rare. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>

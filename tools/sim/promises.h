@@ -2,7 +2,7 @@
  *
  *   1. When a partition gets another owner, the store has all that its last owner has acknowledged,
  *      or the loss is one of enum loss.
- *   2. No two states of an entity bear the same (epoch, version), in replies or saves.
+ *   2. No two states of an entity have the same (epoch, version), in replies or saves.
  *   3. No record brings back what was purged.
  *   4. A recovered row has exactly the request ids that the owner had for that record.
  *

@@ -213,7 +213,7 @@ struct owner {
 /* The row of an entity whose clients must account for lost commits. */
 struct watch {
     uint32_t pid;
-    bool behind; /* a failover has taken the row back, and nobody has saved it since */
+    bool behind; /* a failover has taken the row back, and no node has saved it since */
     uint64_t lost_version, lost_ns; /* the version that is missing; the time of the last loss */
     uint8_t *lost;                  /* the state that is missing; a copy */
     size_t lost_len;

@@ -53,7 +53,7 @@ void save__output(struct entities *es, struct entity *e, struct message *m)
 
 /* A view that waits for the same commit is replaced where it stands, so that an entity keeps few of
  * them, however many calls a commit has. Its commit cannot have been taken yet if it is not the one
- * under way; the next one has both changes. */
+ * in flight; the next one has both changes. */
 void view__output(struct entities *es, struct entity *e, struct letter *view)
 {
     struct letter *waiting = e->extra->gated_view;

@@ -32,7 +32,8 @@ void losses__add(struct entities *es, const struct entity *e, enum troupe_stop_r
                                       : "the node lost ownership, or the store refused the row");
 }
 
-/* One check can find many names, so a full line does not wait for the interval. */
+/* Counts an entity whose commit the store has lost, and names it in the log. One check can find
+ * many, so a full line is logged without waiting for the interval. */
 void losses__reverted(struct entities *es, const struct store_key *key)
 {
     bool fits = strlen(es->losses.names) + key->kind.len + key->id.len + 2 < LOSS_NAMES_BYTES;

@@ -103,8 +103,8 @@ static void doubt_all(struct list *flights)
     }
 }
 
-/* A send stays settled if a later one to the same receiver does, which has replaced its receipt.
- * One that leaves no receipt is never repeated: it would run again. */
+/* Reopening skips two kinds of settled sends. One that leaves no receipt would run again. So would
+ * one whose receipt was replaced by that of a later send, which itself stays settled. */
 bool plans_reopen_sends(struct plans *p)
 {
     uint32_t before_n = p->sends_n;

@@ -446,7 +446,7 @@ static void the_old_ring_stays_until_the_new_one_is_done(void **state)
     uint32_t steps = 0;
     while (!ring_build_step(&ring, 1000)) {
         assert_true(hash_of(&ring) == owners && ring_hash(&ring) == hash);
-        if (++steps == 10) { /* somebody else has joined meanwhile: start again */
+        if (++steps == 10) { /* another member has joined meanwhile: start again */
             cast_number(&c, "b", 8);
             assert_int_equal(ring_build_start(&ring, c.members, c.n), 0);
         }
