@@ -6,6 +6,7 @@
 #include "node/entities/indexes/indexing.h"
 #include "node/entities/locks/locks_impl.h"
 #include "node/entities/persist/check.h"
+#include "node/entities/plans/planning.h"
 #include "node/entities/tasks/tasks_impl.h"
 #include "node/entities/trail/trail.h"
 
@@ -14,6 +15,7 @@ void partition_resume(struct entities *es, uint32_t pid)
 {
     struct table *t = &es->partitions[pid];
     check__gained(es);
+    planning__stray(es, pid); /* notes when a new epoch began */
     es->again_until_ms[pid] = es->fx->now.wall_ms;
     for (uint32_t i = 0; i < table_slots(t); i++) {
         struct entity *e = t->slots[i];

@@ -339,6 +339,17 @@ static void only_plans_in_entries_set_the_mark(void **state)
     assert_true(kinds_have_opened(entities(0)->kinds, troupe_bytes_of("$backlog")));
 }
 
+/* A refusal without a receipt is final only after that wait. A sender that has come by a handoff
+ * first needs the time when it is unloaded. */
+static void the_wait_for_late_copies_begins_with_the_epoch(void **state)
+{
+    start_calm(1);
+    struct entities *es = &t.nodes[0].rt->entities;
+    uint64_t owned_ms = es->fx->now.mono_ns / NS_PER_MS;
+    testcluster_run(&t, MINUTE_MS);
+    assert_true(planning__stray(es, 0)->at_ms <= owned_ms);
+}
+
 static void a_failover_returns_to_the_stored_plans(void **state)
 {
     start_calm(1);
@@ -611,6 +622,7 @@ int main(void)
         TEST(plans_near_the_size_of_a_row_stay_in_entries),
         TEST(nothing_runs_until_all_plans_are_read),
         TEST(only_plans_in_entries_set_the_mark),
+        TEST(the_wait_for_late_copies_begins_with_the_epoch),
         TEST(a_failover_returns_to_the_stored_plans),
         TEST(a_slowed_entity_serves_all_its_callers),
         TEST(a_slowed_entity_serves_reads_and_saves_little_credit),
