@@ -136,9 +136,10 @@ static void row_lost(struct entities *es, struct store_row *row)
 static void row_superseded(struct entities *es, struct store_row *row)
 {
     struct entity *e = row->data;
-    log_add(es->fx, RUNTIME_ERROR,
-            "the store has a newer version of an entity than its owner; reloading", "entity",
-            entity__name(es, e), NULL);
+    if (e->phase != ENTITY_DROPPED) /* else the row may be that of its successor on this node */
+        log_add(es->fx, RUNTIME_ERROR,
+                "the store has a newer version of an entity than its owner; reloading", "entity",
+                entity__name(es, e), NULL);
     row_lost(es, row);
 }
 
