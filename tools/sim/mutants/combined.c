@@ -69,9 +69,13 @@ WRAP(int, savepoint_restore, (struct savepoint * s, struct troupe_ctx *ctx))
     bool is_of_callback = (s->parts & SAVEPOINT_RECORDED) == 0;
     if (is_of_callback && is == MUTANT_ERROR_KEEPS_STATE)
         s->parts &= ~(unsigned)SAVEPOINT_STATE;
-    if (is_of_callback && is == MUTANT_ERROR_KEEPS_CASTS && (s->parts & SAVEPOINT_STATE) != 0)
-        return ctx->kind->format->restore(s, ctx);
-    return __real_savepoint_restore(s, ctx);
+    struct list kept;
+    list_init(&kept);
+    if (is_of_callback && is == MUTANT_ERROR_KEEPS_CASTS)
+        list_splice(&kept, &ctx->letters);
+    int rc = __real_savepoint_restore(s, ctx);
+    list_splice(&ctx->letters, &kept);
+    return rc;
 }
 
 /* ---- deleted entities ---- */
