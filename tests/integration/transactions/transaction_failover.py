@@ -130,7 +130,7 @@ def complete_standby_causes_no_save() -> None:
         stop_replication(primary, standby)
         before = standby.sql(rows)
         fail_over(primary, standby)
-        node.wait_log("it has this node's last commits")
+        node.wait_log("found no lost commit")
         assert wait("a reply", lambda: node.call("wallet/payer", "balance")) == 71
         assert node.ask("wallet/receiver", "balance") == 30
         add(node, "witness", 1, "after")
