@@ -58,12 +58,13 @@ struct member {
     struct step *stored;     /* the head of the stored state; NULL: the state is empty */
     uint64_t version;        /* of the last row that a request has written */
     uint64_t empty_until_ns; /* as step.replaced_ns, for the state before the first step */
-    /* The head of the last row that the store has confirmed to a run, until that run's collect. */
+    /* The head of the last row that the store has committed, until its owner knows that. */
     struct step *heard;
     const struct run *heard_by;
     struct member_parts *parts; /* see indexes/model.h; NULL until its row is checked */
     /* The stored history: see history.c. */
     uint64_t history_number, oldest_change, records_n, first_unexpired;
+    bool has_failed_visit; /* a faulty worker has spoiled the result of an `$index` */
     bool has_parked_relay; /* in the stored outbox */
     bool is_deleted;       /* the store has the deletion */
     bool is_opaque;        /* a failover left no state, which looks the same as the deletion */
@@ -124,7 +125,7 @@ struct step {
     bool is_final; /* in a worker: only a fault can make the call run in another errand */
     struct step *next_in_bucket;
     uint64_t replaced_ns;  /* when the store got a later step; 0: the state may still be current */
-    uint64_t confirmed_ns; /* when a node accepted the commit of a row with this step; or 0 */
+    uint64_t confirmed_ns; /* when its owner knew the commit of a row with this step; or 0 */
     bool is_lost;          /* the step is confirmed, and a failover has lost it */
     struct member_state state; /* after the step */
     unsigned sends_in_outbox;  /* bits of enum effect_id; in the stored row, and not parked */

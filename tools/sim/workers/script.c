@@ -438,6 +438,8 @@ static void put_result(struct errand_run *r, struct script_call *c, enum script_
     json_text_put_literal(t, t->len == 0 ? "" : ",");
     if (fault != SCRIPT_WELL && c->type == WORKER_SENT)
         keepers_note_failed_handler(c);
+    if (fault != SCRIPT_WELL && c->asks_rows)
+        member_note_failed_visit(c->w, c->id);
     if (fault == SCRIPT_NO_RESULT) {
         json_text_put_literal(t, "[\"perhaps\",1]");
         return;

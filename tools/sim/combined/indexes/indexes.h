@@ -12,6 +12,8 @@ uint32_t member_edition(const struct world *w, uint32_t node);
 /* Write the `indexes` of a worker's kind, and the fifth element of a result, each after a comma. */
 void member_declare_indexes(struct json_text *t, uint32_t edition);
 void member_put_index_rows(struct json_text *t, uint32_t edition, struct troupe_bytes state);
+/* Notes that a worker gives a faulty result for a member's `$index`. */
+void member_note_failed_visit(struct world *w, const char *id);
 
 /* Returns the extra time that the store's answer takes. */
 uint64_t combined_query_delay_ns(const struct world *w, enum store_op op);

@@ -25,7 +25,7 @@ struct member_rows {
 struct member_parts {
     bool exists; /* the member has a row that is no tombstone */
     struct member_part {
-        bool is_present, is_missing, is_stale;
+        bool is_present, is_missing, is_stale, has_failed;
         bool agrees[2]; /* with the rows of an earlier edition, and of EDITION_REVISED */
         struct member_rows rows;
     } of[MEMBER_INDEXES];

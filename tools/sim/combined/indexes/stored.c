@@ -26,19 +26,29 @@ static bool is_row(struct index_row row, enum member_index index, uint32_t group
 
 /* ---- a set matches its state ---- */
 
+void member_note_failed_visit(struct world *w, const char *id)
+{
+    const struct store_key key = {.kind = troupe_bytes_of(member_kind.name),
+                                  .id = troupe_bytes_of(id)};
+    combined__find(w, &key)->has_failed_visit = true;
+}
+
 /* Returns whether the part has the rows that its revision gives, or else the placeholder. The ids
  * of the permanent members ascend with their slots. */
 static bool read_part(const struct world *w, struct index_part part, enum member_index index,
-                      const struct member_state *state, struct member_part *out)
+                      const struct member *m, const struct member_state *state)
 {
+    struct member_part *out = &m->parts->of[index];
     bool is_revised = editions__is_revised(w, index, part.revision);
     bool has_row = index_part_next(&part);
     out->is_present = true;
     out->is_missing = has_row && troupe_bytes_equal(part.row.key, INDEX_KEY_MISSING);
     out->is_stale = has_row && troupe_bytes_equal(part.row.key, INDEX_KEY_STALE);
-    if (out->is_missing || out->is_stale)
+    out->has_failed =
+        has_row && m->has_failed_visit && troupe_bytes_equal(part.row.key, INDEX_KEY_FAILED);
+    if (out->is_missing || out->is_stale || out->has_failed)
         has_row = index_part_next(&part);
-    if (!out->is_missing)
+    if (!out->is_missing && !out->has_failed)
         out->rows = editions__rows(is_revised ? EDITION_REVISED : EDITION_BOTH, index, state);
     out->agrees[is_revised] = !out->is_missing;
     out->agrees[!is_revised] = !out->is_missing && (index == BY_MEMBER || out->rows.groups == 0);
@@ -63,7 +73,7 @@ void combined__check_index_set(struct world *w, struct member *m, const struct s
     for (enum member_index i = 0; i < MEMBER_INDEXES; i++) {
         struct index_part part;
         if (index_set_find(store__index_set(row), editions__number(i), &part) &&
-            !read_part(w, part, i, &state, &m->parts->of[i]))
+            !read_part(w, part, i, m, &state))
             world_fail(w, "member/%s: its set does not match step %u in index %s", m->id,
                        state.head, editions__index_name(i));
         w->stats.combined.placeholders += m->parts->of[i].is_missing || m->parts->of[i].is_stale;
@@ -93,6 +103,7 @@ static uint32_t check_flags(struct world *w, enum member_index index, const stru
     uint32_t revision = registered_revision(cluster_kinds(in.cluster), index);
     int64_t missing_n = stored_indexes_count(stored, page->number, INDEX_KEY_MISSING, UINT32_MAX);
     int64_t stale_n = stored_indexes_count(stored, page->number, INDEX_KEY_STALE, UINT32_MAX);
+    int64_t failed_n = stored_indexes_count(stored, page->number, INDEX_KEY_FAILED, UINT32_MAX);
     database_leave(in);
     bool is_revised = editions__is_revised(w, index, revision);
     for (const struct member *m = w->combined->members; m != NULL; m = m->next) {
@@ -101,13 +112,14 @@ static uint32_t check_flags(struct world *w, enum member_index index, const stru
         const struct member_part *part = &m->parts->of[index];
         missing_n -= part->is_missing;
         stale_n -= part->is_stale;
+        failed_n -= part->has_failed;
         if (revision != 0 && !page->incomplete &&
             (!part->is_present || (!part->agrees[is_revised] && !page->stale)))
             world_fail(w, "member/%s: index %s counts as built, but %s", m->id,
                        editions__index_name(index),
                        part->is_present ? "has the rows of other code" : "lacks it");
     }
-    if (missing_n != 0 || stale_n != 0)
+    if (missing_n != 0 || stale_n != 0 || failed_n != 0)
         world_fail(w, "index %s: the table differs from the sets in its placeholders",
                    editions__index_name(index));
     return revision;
@@ -135,7 +147,7 @@ static struct snapshot check_table(struct world *w, enum member_index index)
         .since_ns = w->now_ns, .until_ns = UINT64_MAX, .n = list_rows(w, index, NULL)};
     struct store_page page = {.number = editions__number(index),
                               .from = troupe_bytes("\0\0", 2),
-                              .to = troupe_bytes("\xff\xff", 2),
+                              .to = troupe_bytes("\xfe\xff", 2), /* below INDEX_KEY_FAILED */
                               .limit = (uint32_t)s.n + 1,
                               .bytes_max = STORE_PAGE_BYTES_MAX};
     struct store_request query = {
