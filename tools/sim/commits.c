@@ -6,6 +6,7 @@
 
 #include "common/base/invariant.h"
 #include "node/entities/entity.h"
+#include "tools/sim/combined/combined.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/peek.h"
 
@@ -105,12 +106,14 @@ static void hear_row(const struct run *run, const struct store_request *r,
         const struct store_run *named = &r->u.transact.runs[row->run];
         owner = judge_find_run(run->node->w, named->name, named->generation);
     }
-    if (owner != NULL)
-        hear(owner, &row->key,
-             (struct heard){.epoch = row->epoch,
-                            .version = row->version,
-                            .timeline = r->timeline,
-                            .is_remote = r->op == STORE_TRANSACT});
+    if (owner == NULL)
+        return;
+    hear(owner, &row->key,
+         (struct heard){.epoch = row->epoch,
+                        .version = row->version,
+                        .timeline = r->timeline,
+                        .is_remote = r->op == STORE_TRANSACT});
+    combined_heard(owner, row);
 }
 
 void commits_heard(struct run *run, const struct store_request *r)
@@ -163,6 +166,7 @@ static void confirm(struct world *w, struct commit *c)
     c->is_reported = false;
     if (c->heard.timeline < w->timeline)
         check_lost(w, c);
+    combined_confirmed(c->run, &c->key);
 }
 
 static void confirm_all(const struct run *run)

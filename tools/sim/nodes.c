@@ -465,7 +465,6 @@ static void collect(struct world *w, void *data)
     records_collected(run);
     losses_collected(run);
     commits_collected(run);
-    combined_collected(run);
     ports_let_out(run, run->fx.replies);
     bool has_effects = run->fx.replies != NULL || run->fx.store != NULL || run->fx.peers != NULL;
     if (!has_effects || !is_interrupted(run, STAGE_AFTER_COLLECT, go_on_performing))

@@ -44,10 +44,10 @@ bool combined_is_busy(const struct world *w);
 void combined_before_failover(struct world *w, uint64_t lag_ns);
 /* Checks the store after a failover that has lost commits. */
 void combined_fail_over(struct world *w);
-/* Notes the steps in a successful answer of the store that the run is about to accept. */
-void combined_confirmed(const struct run *run, const struct store_request *r);
-/* Notes that the run has acted on those answers, so that it may have revealed their steps. */
-void combined_collected(const struct run *run);
+/* Notes the steps of a row whose commit the store is about to report. */
+void combined_heard(const struct run *owner, const struct store_row *row);
+/* Notes that this commit is confirmed (../commits.h). */
+void combined_confirmed(const struct run *owner, const struct store_key *key);
 /* Runs a transaction from each entity to all others. Returns why one did not commit, or NULL. */
 const char *combined_probe_cut(struct world *w);
 /* Stops the clients, and waits until everything that must take effect has done so. */

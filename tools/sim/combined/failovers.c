@@ -4,7 +4,6 @@
  *
  * stored.c checks that transactions stay whole. This file checks that lost steps stay lost. */
 #include "tools/sim/combined/model.h"
-#include "tools/sim/faults/disk.h"
 #include "tools/sim/workers/processes.h"
 
 enum { BURSTS = 3, AROUND_MS = 600, RECENT_MS = 200 };
@@ -55,35 +54,33 @@ void combined_before_failover(struct world *w, uint64_t lag_ns)
 
 /* ---- lost steps ---- */
 
-void combined_confirmed(const struct run *run, const struct store_request *r)
+static struct member *find_member(const struct world *w, const struct store_key *key)
 {
-    struct world *w = run->node->w;
-    size_t rows_n;
-    const struct store_row *rows = disk_rows(r, &rows_n);
-    for (size_t i = 0; w->combined != NULL && i < rows_n; i++) {
-        struct member *m = combined__find(w, &rows[i].key);
-        if (m == NULL || !disk_is_written(r, &rows[i]))
-            continue;
-        struct troupe_bytes state = processes_decode(w, m->key.kind, rows[i].state);
-        m->heard = combined__step(w, member_unpack(state).head);
-        m->heard_by = run;
-    }
+    return w->combined == NULL ? NULL : combined__find(w, key);
 }
 
-/* A run that dies before the end of its collect has revealed nothing, and its trail may still have
- * the step as an unsaved change. */
-void combined_collected(const struct run *run)
+void combined_heard(const struct run *owner, const struct store_row *row)
 {
-    struct world *w = run->node->w;
-    for (struct member *m = w->combined == NULL ? NULL : w->combined->members; m; m = m->next) {
-        if (m->heard_by != run || run->doomed)
-            continue;
-        for (struct step *s = m->heard; s != NULL && s->confirmed_ns == 0; s = s->parent)
-            s->confirmed_ns = w->now_ns;
-        m->heard_by = NULL;
-        if (run->timeline < w->timeline)
-            combined__mark_lost(w, m);
-    }
+    struct world *w = owner->node->w;
+    struct member *m = find_member(w, &row->key);
+    if (m == NULL)
+        return;
+    m->heard = combined__step(w, member_unpack(processes_decode(w, m->key.kind, row->state)).head);
+    m->heard_by = owner;
+}
+
+/* Until then, the owner's trail may still have an earlier step as an unsaved change. */
+void combined_confirmed(const struct run *owner, const struct store_key *key)
+{
+    struct world *w = owner->node->w;
+    struct member *m = find_member(w, key);
+    if (m == NULL || m->heard_by != owner)
+        return;
+    for (struct step *s = m->heard; s != NULL && s->confirmed_ns == 0; s = s->parent)
+        s->confirmed_ns = w->now_ns;
+    m->heard_by = NULL;
+    if (owner->timeline < w->timeline)
+        combined__mark_lost(w, m);
 }
 
 void combined__mark_lost(struct world *w, struct member *m)

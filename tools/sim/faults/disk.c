@@ -461,10 +461,8 @@ static void hear(struct flight *f, struct store_request *r)
     struct run *run = f->run;
     if (r->error != 0 || f->strays || is_slow(f) || has_met_lock(r))
         run->troubled_ns = w->now_ns;
-    if (r->error == 0 && r->timeline >= run->timeline) {
+    if (r->error == 0 && r->timeline >= run->timeline)
         commits_heard(run, r);
-        combined_confirmed(run, r);
-    }
     if (r->timeline > run->timeline) {
         commits_noticed(run);
         run->timeline = r->timeline;
