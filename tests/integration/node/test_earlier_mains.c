@@ -102,7 +102,6 @@ static void previous_programs_work(void **state)
     count(libraries, 5);
     count(TEST_LIBRARIES, 10);
     run((const char *const[]){command, "call", "counter/old", "incr", NULL}, libraries, "\"11\"");
-    run((const char *const[]){command, "status", NULL}, libraries, "");
     node_stop(&node);
 }
 

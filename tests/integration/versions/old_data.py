@@ -277,8 +277,8 @@ def refusals(old: Member) -> Part:
     new = yield
     if not site.database:
         expect_refusal(OLD, "newer program")
-    else:  # 0.1 calls a function that is gone, so the database cannot advise it
-        expect_refusal(OLD, ADVICE if RELEASE >= "0.2" else "node_register")
+    else:  # the database cannot advise a node whose first statement names a function or column that is gone
+        expect_refusal(OLD, {"0.1": "node_register", "0.2": ADVICE}.get(RELEASE, "run: troupe-node migrate"))
     assert new.state("counter/beside", "value") == "1"
 
 
