@@ -14,8 +14,9 @@ enum verdict {
     FAULT,   /* not now, and not for ever */
     MISSING, /* there is no such method; a deploy may bring it back */
     REFUSED,
-    OUTNUMBERED,  /* the receiver has a higher receipt from a purged sender of the same name */
-    FORGOTTEN,    /* nobody knows any more whether it was executed */
+    REFUSED_SO_FAR, /* without a receipt: final only when no earlier copy can arrive */
+    OUTNUMBERED,    /* the receiver has a higher receipt from a purged sender of the same name */
+    FORGOTTEN,      /* nobody knows any more whether it was executed */
     OUT_OF_ORDER, /* counts as no attempt; the send is repeated when its predecessors have ended */
 };
 
@@ -83,7 +84,7 @@ static enum verdict judge_reply(const struct entities *es, struct plans *p,
     if (verdict == REFUSED && s->again && cause.refused_by.len == 0 &&
         cause.execution == TROUPE_NOT_STARTED &&
         plans_sent_again(p, es->fx->now.mono_ns / NS_PER_MS))
-        return NOT_NOW; /* final only when no earlier copy can arrive */
+        return REFUSED_SO_FAR;
     return verdict;
 }
 
@@ -177,6 +178,15 @@ static void repeat(const struct entities *es, struct plans *p, struct plan_send 
     plans_end_flight(p, s);
 }
 
+/* Shortens the pause, because later sends to the same receiver wait behind this one. */
+static void retry_when_final(const struct plans *p, struct plan_send *s, uint64_t now_ms,
+                             uint64_t mono_ms)
+{
+    uint64_t final_ms = now_ms + (p->again_ms + RECEIPT_SETTLED_S * UINT64_C(1000) + 1 - mono_ms);
+    if (s->not_before_ms > final_ms)
+        s->not_before_ms = final_ms;
+}
+
 /* Whether it is given up. */
 static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
                    const struct letter *reply, struct given_up *g)
@@ -198,6 +208,7 @@ static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
         break;
     case FORGOTTEN:
     case REFUSED:
+    case REFUSED_SO_FAR:
     case MISSING:
     case UNSURE:
     case FAULT:
@@ -206,6 +217,8 @@ static bool judged(struct entities *es, struct entity *e, struct plan_send *s,
             plans_note_again(p, mono_ms);
         plans_end_flight(p, s);
         count(s, verdict, reply, now_ms);
+        if (verdict == REFUSED_SO_FAR)
+            retry_when_final(p, s, now_ms, mono_ms);
         plans_set_error(s, error_of(s, reply));
         plans_send_changed(p, s);
         if (s->parked)

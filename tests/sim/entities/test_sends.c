@@ -445,7 +445,7 @@ static void a_refusal_without_a_receipt_waits_for_late_copies(void **state)
     restart();
     pass_ms(MINUTE_MS);
     assert_int_equal(read_diary("1").n, 0);
-    pass_ms(5 * MINUTE_MS);
+    pass_ms(MINUTE_MS + 5000);
     assert_int_equal(read_diary("1").n, 1);
 }
 
