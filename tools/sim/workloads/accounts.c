@@ -225,7 +225,7 @@ static void next_payment(struct world *w, void *data)
 {
     struct payer *p = data;
     struct accounts *a = w->accounts;
-    if (a->rest || p->busy)
+    if (a->rest || p->busy || (w->ledgers_rest && !a->resumed))
         return;
     uint32_t from = (uint32_t)dice_below(&w->dice, ACCOUNTS_N);
     p->busy = true;
