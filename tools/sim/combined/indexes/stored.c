@@ -48,7 +48,9 @@ static bool read_part(const struct world *w, struct index_part part, enum member
         has_row && m->has_failed_visit && troupe_bytes_equal(part.row.key, INDEX_KEY_FAILED);
     if (out->is_missing || out->is_stale || out->has_failed)
         has_row = index_part_next(&part);
-    if (!out->is_missing && !out->has_failed)
+    /* A failure of other code than the registered one only leaves the part stale. */
+    bool has_failed_elsewhere = out->is_stale && !has_row && m->has_failed_visit;
+    if (!out->is_missing && !out->has_failed && !has_failed_elsewhere)
         out->rows = editions__rows(is_revised ? EDITION_REVISED : EDITION_BOTH, index, state);
     out->agrees[is_revised] = !out->is_missing;
     out->agrees[!is_revised] = !out->is_missing && (index == BY_MEMBER || out->rows.groups == 0);
