@@ -130,6 +130,7 @@ struct step {
     struct member_state state; /* after the step */
     unsigned sends_in_outbox;  /* bits of enum effect_id; in the stored row, and not parked */
     bool refuses;
+    bool is_abandoned;  /* only the end of its transaction explains the denial of its ask */
     bool is_stored;     /* the stored state descends from the step */
     bool may_be_stored; /* is_stored, or a deletion hides the answer */
     bool was_committed; /* may_be_stored has been true */

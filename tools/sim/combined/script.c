@@ -45,7 +45,7 @@ static void take_notes(struct script_call *c, const struct order *o)
 
 /* Returns SCRIPT_READ if the call can go on. An SDK drops the effects of a call that refuses, but
  * not its asks. */
-static enum script_outcome apply_effects(struct script_call *c, const struct step *step)
+static enum script_outcome apply_effects(struct script_call *c, struct step *step)
 {
     const struct order *o = step->order;
     for (int i = 0; i < EFFECTS; i++) {
@@ -58,7 +58,10 @@ static enum script_outcome apply_effects(struct script_call *c, const struct ste
     if (c->answer == NULL)
         return SCRIPT_WAITS;
     if (c->answer->is_denied) {
-        combined__check_denied(c->w, o->children[EFFECT_ASK]);
+        /* Once a transaction has ended, the node no longer knows that it trusted this caller. */
+        step->is_abandoned = c->caller.len == 0 && o->transaction != NULL;
+        if (!step->is_abandoned)
+            combined__check_denied(c->w, o->children[EFFECT_ASK]);
         return SCRIPT_READ;
     }
     if (!c->answer->ok)

@@ -149,7 +149,7 @@ void combined__check_reply(struct world *w, struct order *o, struct troupe_bytes
         memcpy(&number, reply.data, sizeof number);
     const struct step *step = combined__step(w, number);
     o->acknowledged = true;
-    if (step == NULL || step->order != o || step->refuses)
+    if (step == NULL || step->order != o || step->refuses || step->is_abandoned)
         combined__fail(w, o, "it gets the reply of step %u", number);
     else if (order_has(o, EFFECT_STATE) && order_is_durable(o) && !step->was_committed &&
              !combined__excuses(w, o, EXCUSE_COMMITS))

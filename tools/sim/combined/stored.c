@@ -124,6 +124,8 @@ static void check_step(struct world *w, const struct step *step)
     const struct order *o = step->order;
     if (step->refuses)
         combined__fail(w, o, "step %u has refused, but is stored", step->number);
+    if (step->is_abandoned)
+        combined__fail(w, o, "the ask of step %u was wrongly denied", step->number);
     if (order_is(o, CHILD_IN_ROW) && !step->cause->is_stored)
         combined__fail(w, o, "it is stored without step %u, which has caused it",
                        step->cause->number);
