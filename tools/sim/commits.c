@@ -21,11 +21,13 @@ struct commit {
     bool is_purge;                  /* the commit removed the row of that version */
     bool is_in_memory;              /* the run has not loaded the entity since */
     bool was_clean;                 /* when the run noticed the last failover */
+    bool is_inherited;              /* another run has committed that version first */
     bool is_reported;
     uint64_t lost_timeline; /* of the failover that has lost the commit; or 0 */
     struct heard {
         uint64_t epoch, version, timeline, at_ns; /* at_ns 0: nothing waits to be confirmed */
         bool is_purge;
+        bool is_repeat; /* the row has the version of its base: see save__check */
         bool is_remote; /* only the coordinator of its transaction has heard of it */
     } heard;
 };
@@ -112,6 +114,7 @@ static void hear_row(const struct run *run, const struct store_request *r,
          (struct heard){.epoch = row->epoch,
                         .version = row->version,
                         .timeline = r->timeline,
+                        .is_repeat = row->version == row->base.version,
                         .is_remote = r->op == STORE_TRANSACT});
     combined_heard(owner, row);
 }
@@ -155,6 +158,7 @@ static void check_lost(struct world *w, struct commit *c)
 
 static void confirm(struct world *w, struct commit *c)
 {
+    c->is_inherited = c->heard.is_repeat && (c->is_inherited || c->version != c->heard.version);
     c->epoch = c->heard.epoch;
     c->version = c->heard.version;
     c->is_purge = c->heard.is_purge;
@@ -247,7 +251,7 @@ static void check_reports(const struct run *run)
     w->commits->awaits_report = false;
     for (uint32_t pid = 0; pid < PARTITIONS; pid++) {
         for (struct commit *c = w->commits->partitions[pid]; c != NULL; c = c->next) {
-            if (c->lost_timeline == 0 || c->is_reported || c->run->dead)
+            if (c->lost_timeline == 0 || c->is_reported || c->is_inherited || c->run->dead)
                 continue;
             if (c->run == run && run->timeline >= c->lost_timeline)
                 check_report(w, c);

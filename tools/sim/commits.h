@@ -4,6 +4,7 @@
  *
  *   1. Neither the owner nor its trail writes on top of a lost commit.
  *   2. A run that notices the failover reports each of its lost commits before it serves again.
+ *      Of a version that several runs have saved, only the first must report the loss.
  *   3. A run that knows of the failover does not answer from a state that builds on a lost commit.
  *   4. After a synchronous failover, no run saves a clean entity again.
  *
