@@ -54,7 +54,7 @@ static inline int entry_key_compare(struct troupe_bytes a, struct troupe_bytes b
 bool collection_name_is_valid(struct troupe_bytes name);
 
 /* Returns whether a collection belongs to the node: it is hidden, and its name begins with byte 1.
- * See node/entities/collections/system.h. */
+ * See node/collections/entity/system.h. */
 static inline bool collection_is_system(struct troupe_bytes name, bool hidden)
 {
     return hidden && name.len > 0 && name.data[0] == 1;

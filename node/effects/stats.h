@@ -95,7 +95,7 @@ struct runtime_stats {
      * refused, and since when. */
     uint64_t tables_behind, tables_refused, tables_refused_ms;
     uint64_t sends_out;                                        /* durable sends in flight */
-    uint64_t backlog_bytes, entities_slowed, backlog_refusals; /* see plans/backlog.h */
+    uint64_t backlog_bytes, entities_slowed, backlog_refusals; /* see plans/entity/backlog.h */
 
     uint64_t forwarded, strangers;
     uint32_t partitions_unowned, partitions_proposed;

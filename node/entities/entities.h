@@ -187,7 +187,7 @@ uint64_t blame_left_ms(const struct entities *es, struct troupe_bytes kind,
 /* Consumes the replies to calls that handlers in workers have made. Returns the remaining list. */
 struct runtime_request *entities_take_answers(struct entities *es, struct runtime_request *replies);
 /* Answers an expired call in a mailbox if a worker is running it or another attempt of it, or has
- * finished another attempt. Returns whether the call was answered. See errands/detach.c. */
+ * finished another attempt. Returns whether the call was answered. See workers/entity/detach.c. */
 bool entities_expire_started(struct entities *es, struct message *m);
 /* The callbacks of every kind that runs in a worker. Passed to worker_hello_read. */
 extern const struct troupe_kind errand_callbacks;
@@ -295,14 +295,14 @@ struct entities {
     struct access *access;
     struct ownership *ownership;
     struct table *partitions;           /* the entities, one table per partition */
-    struct stray *strays;               /* per partition: see plans/planning.h */
+    struct stray *strays;               /* per partition: see plans/entity/planning.h */
     struct lost_versions *lost;         /* per partition: see persist/versions.c */
     struct black_box *box;              /* records the running callback for the guardian */
     void *own_box;                      /* `box`, if entities_init had to allocate it */
     const struct entities_watch *watch; /* NULL except in the test kit */
-    struct hot *hot;                    /* cost profile (admin/hot.h); NULL while off */
+    struct hot *hot;                    /* cost profile (ops/entity/hot.h); NULL while off */
 
-    struct list role_waits;    /* see policy/wait.c */
+    struct list role_waits;    /* see access/entity/wait.c */
     struct list ended_outputs; /* see tasks/ended.h */
     size_t ended_outputs_bytes;
 
@@ -330,13 +330,13 @@ struct entities {
         uint64_t began_ns, second_ns;
     } runqueue;
 
-    /* Kinds that run in workers: see errands/errand.h. */
+    /* Kinds that run in workers: see workers/entity/errand.h. */
     struct workers *workers;
     struct list worker_queue; /* worker entities whose next input errands__flush will process */
     /* The state of the entity that the errand code is running; NULL if none, or if it has
      * stopped. */
     struct worker_entity *worker_entity;
-    struct list questions;    /* calls made by handlers in workers: see errands/ask.c */
+    struct list questions;    /* calls made by handlers in workers: see workers/entity/ask.c */
     uint64_t errands_written; /* counts the errands written for workers */
     /* Per partition: a reminder that was due by this wall-clock time may have run before. */
     uint64_t *again_until_ms;
@@ -346,12 +346,12 @@ struct entities {
     bool uses_tasks;     /* until this is set, the runtime skips tasks in each collect */
 
     uint32_t locks_n;    /* entities that are locked */
-    uint32_t asides_n;   /* see locks/aside.c */
-    struct locks *locks; /* see locks/locks.h; belongs to node/transactions */
+    uint32_t asides_n;   /* see transactions/entity/aside.c */
+    struct locks *locks; /* see transactions/entity/locks.h; belongs to node/transactions */
 
-    struct entries *entries; /* see collections/entries.h; NULL until collections are used */
+    struct entries *entries; /* see collections/entity/entries.h; NULL until collections are used */
 
-    /* See plans/backlog.h. */
+    /* See plans/entity/backlog.h. */
     struct {
         uint64_t bytes;     /* the backlogs of all entities in memory */
         struct list slowed; /* entities that their backlog slows */
@@ -375,12 +375,12 @@ struct entities {
     uint32_t save_batch_size; /* current limit of rows per request: see persist/batch_size.c */
     struct warm *warm;
     struct check *check;         /* see persist/check.h */
-    struct tables_in *tables_in; /* see tables/tables_in.h */
-    struct backfill *backfill;   /* see indexes/backfill.h */
-    struct behind *behind;       /* see tables/tables_out.h */
-    struct keepers *keepers;     /* see tables/keeper.h */
-    struct purge *purges;        /* see admin/purge.h */
-    struct trailing *trailing;   /* see trail/trail.h; NULL: the node has no trail */
+    struct tables_in *tables_in; /* see maps/tables_in.h */
+    struct backfill *backfill;   /* see indexes/entity/backfill.h */
+    struct behind *behind;       /* see maps/tables_out.h */
+    struct keepers *keepers;     /* see maps/keeper.h */
+    struct purge *purges;        /* see ops/entity/purge.h */
+    struct trailing *trailing;   /* see trail/entity/trail.h; NULL: the node has no trail */
     struct arena record_arena;   /* holds the latest trail record */
     uint64_t doubt_ns;           /* time of the last write with an unknown outcome; 0: never */
 

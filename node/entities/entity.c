@@ -25,15 +25,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/entities_impl.h"
-#include "node/entities/indexes/indexing.h"
-#include "node/entities/locks/locks_impl.h"
-#include "node/entities/plans/planning.h"
-#include "node/entities/run/announced.h"
-#include "node/entities/tables/tables_in.h"
-#include "node/entities/trail/trail.h"
+#include "node/indexes/entity/indexing.h"
+#include "node/maps/tables_in.h"
+#include "node/plans/entity/planning.h"
+#include "node/trail/entity/trail.h"
+#include "node/transactions/entity/locks_impl.h"
+#include "node/workers/entity/announced.h"
 
 /* ---- making and freeing ---- */
 
@@ -126,7 +126,7 @@ static const struct sm_state phases[] = {
                                      SM_TO(ENTITY_CRASHED) | SM_TO(ENTITY_DROPPED)},
     [ENTITY_STOPPING] = {"stopping", SM_TO(ENTITY_LOADING) | SM_TO(ENTITY_CRASHED) |
                                          SM_TO(ENTITY_DROPPED) |
-                                         SM_TO(ENTITY_ACTIVE) /* stays: see tables/keeper.h */},
+                                         SM_TO(ENTITY_ACTIVE) /* stays: see maps/keeper.h */},
     [ENTITY_CRASHED] = {"crashed",
                         SM_TO(ENTITY_LOADING) | SM_TO(ENTITY_QUARANTINED) | SM_TO(ENTITY_DROPPED)},
     [ENTITY_QUARANTINED] = {"quarantined", SM_TO(ENTITY_LOADING) | SM_TO(ENTITY_DROPPED)},

@@ -1,7 +1,7 @@
 /* An entity in memory: its phases, its state and its versions. Part of entities_impl.h.
  *
  * The "store" is Troupe's database. A "table-backed" entity gets its state from the application's
- * own tables instead (tables/tables_in.h). A `pid` is a partition number. */
+ * own tables instead (maps/tables_in.h). A `pid` is a partition number. */
 #ifndef TROUPE_NODE_ENTITIES_ENTITY_H
 #define TROUPE_NODE_ENTITIES_ENTITY_H
 
@@ -41,7 +41,7 @@ enum entity_io {
     IO_NONE,
     IO_LOAD,
     IO_PURGE,
-    IO_KEEPER, /* a change of keeper: see tables/keeper.h */
+    IO_KEEPER, /* a change of keeper: see maps/keeper.h */
 };
 
 /* The queue that the entity's `ready` link is in. */
@@ -53,7 +53,7 @@ enum entity_queue {
     QUEUE_DURABLE,   /* es->durable_queue: to be saved now, because an output waits */
     QUEUE_LOCKED,    /* es->locked.queue: to be saved when its row is unlocked */
     QUEUE_STOP,      /* es->stop_queue */
-    QUEUE_READ,      /* to be read from the application's tables: see tables/in_read.c */
+    QUEUE_READ,      /* to be read from the application's tables: see maps/in_read.c */
     QUEUE_GIVE_BACK, /* es->keepers->stopped: to be given back to its tables */
     QUEUE_DISMISS,   /* to be dropped because its kind's map has changed */
 };
@@ -129,23 +129,23 @@ struct entity_extra {
     uint64_t quarantined_until_ns;
     /* The entity's highest version before a purge: see persist/versions.c. */
     uint64_t purged_version;
-    uint64_t purged_ms;        /* the time of that purge, from the last load: see admin/purge.h */
-    struct blame *blame;       /* set if quarantined for killing a node's process */
-    struct planning *planning; /* reminders and durable sends: see plans/planning.h */
-    struct entity_entries *entries; /* collections: see collections/entries.h */
-    struct entity_index *index;     /* see indexes/indexing.h; NULL: there has been no set */
-    struct announced *announced;    /* see run/announced.h; usually NULL */
+    uint64_t purged_ms;  /* the time of that purge, from the last load: see ops/entity/purge.h */
+    struct blame *blame; /* set if quarantined for killing a node's process */
+    struct planning *planning;      /* reminders and durable sends: see plans/entity/planning.h */
+    struct entity_entries *entries; /* collections: see collections/entity/entries.h */
+    struct entity_index *index;     /* see indexes/entity/indexing.h; NULL: there has been no set */
+    struct announced *announced;    /* see workers/entity/announced.h; usually NULL */
     /* Why the entity's rows in the application's tables yield no state. Heap-allocated, or NULL. */
     char *rows_error;
-    char *rows_warning;          /* see tables/rows_warning.h; heap-allocated, or NULL */
-    struct tombstone *tombstone; /* see tables/tables_in.h; NULL: the store has none */
-    /* Rows read for a waiting message that will take the entity (tables/keeper.h), or NULL. */
+    char *rows_warning;          /* see maps/rows_warning.h; heap-allocated, or NULL */
+    struct tombstone *tombstone; /* see maps/tables_in.h; NULL: the store has none */
+    /* Rows read for a waiting message that will take the entity (maps/keeper.h), or NULL. */
     struct fresh_rows *fresh;
-    struct entity_lock *lock; /* set while entity.in_transaction: see locks/locks.h */
+    struct entity_lock *lock; /* set while entity.in_transaction: see transactions/entity/locks.h */
     /* Participants whose calls are in the mailbox, in its order, and some whose calls have left it.
      */
     struct list participants;
-    /* For readers that have given up their lock: see locks/reader.c. */
+    /* For readers that have given up their lock: see transactions/entity/reader.c. */
     uint64_t stamp;            /* identifies this start of the entity; 0: not drawn yet */
     uint64_t readers_empty_ns; /* when the bucket of their delays will be empty */
     uint32_t volatile_n;       /* counts TROUPE_TRANSIENT changes, which have no version */
@@ -184,8 +184,8 @@ struct entity {
     bool in_transaction : 1; /* a transaction has locked the entity */
     bool undecided : 1;      /* memory has a change that the transaction may roll back */
     bool was_asked : 1;      /* the mailbox may hold another entity's `ask` */
-    bool partial : 1;        /* system collections are being read: see collections/system.h */
-    bool slowed : 1;         /* calls wait for a backlog or a commit: see plans/backlog.h */
+    bool partial : 1; /* system collections are being read: see collections/entity/system.h */
+    bool slowed : 1;  /* calls wait for a backlog or a commit: see plans/entity/backlog.h */
     uint16_t mailbox_n;
 
     struct list mailbox; /* messages that wait for the entity to start or to get a turn */
@@ -211,15 +211,15 @@ struct entity {
     bool queued : 1;    /* in the run queue */
     bool due : 1;       /* a timer has fired and waits for the entity's turn */
     bool unwritten : 1; /* the store keeps failing to write this entity's row */
-    bool purged : 1;    /* the name has a purge mark: see admin/purge.h */
+    bool purged : 1;    /* the name has a purge mark: see ops/entity/purge.h */
     /* Hash of the state last written to the application's tables; 0: unknown
-     * (tables/tables_out.h). */
+     * (maps/tables_out.h). */
     uint64_t given : GIVEN_BITS;
-    bool tabled : 1;          /* table-backed: see tables/tables_in.h */
+    bool tabled : 1;          /* table-backed: see maps/tables_in.h */
     bool reading : 1;         /* a read of the application's tables is in flight */
     bool ours : 1;            /* the last table read found that Troupe is the keeper */
     bool looked : 1;          /* loaded on this node, so extra->tombstone is reliable */
-    bool moving : 1;          /* paused for a change of keeper: see tables/keeper.h */
+    bool moving : 1;          /* paused for a change of keeper: see maps/keeper.h */
     bool skips : 1;           /* the next change skips lost versions: see versions__skip */
     bool had_state : 1;       /* existed at or before its start: see persist/deletion.h */
     uint32_t slot;            /* slot of the entity's trail record; 0: none */

@@ -5,8 +5,8 @@
 #include "node/entities/persist/check.h"
 #include "node/entities/persist/deletion.h"
 #include "node/entities/snapshot.h"
-#include "node/entities/tables/rows_warning.h"
-#include "node/entities/tables/tables_in.h"
+#include "node/maps/rows_warning.h"
+#include "node/maps/tables_in.h"
 
 /* False: out of memory. */
 static bool capture_timers(struct entities *es, struct arena *a, const struct entity *e,

@@ -1,14 +1,14 @@
 /* The entities of one partition, together: they go on, come to rest before they move, or are lost.
  */
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/entities/errands/errand.h"
-#include "node/entities/indexes/indexing.h"
-#include "node/entities/locks/locks_impl.h"
 #include "node/entities/persist/check.h"
-#include "node/entities/plans/planning.h"
-#include "node/entities/tasks/tasks_impl.h"
-#include "node/entities/trail/trail.h"
+#include "node/indexes/entity/indexing.h"
+#include "node/plans/entity/planning.h"
+#include "node/tasks/tasks_impl.h"
+#include "node/trail/entity/trail.h"
+#include "node/transactions/entity/locks_impl.h"
+#include "node/workers/entity/errand.h"
 
 /* Entities that were set aside while the partition was in doubt go on. */
 void partition_resume(struct entities *es, uint32_t pid)

@@ -3,12 +3,12 @@
 
 #include <stdio.h>
 
-#include "node/entities/collections/system.h"
+#include "node/collections/entity/system.h"
 #include "node/entities/format/format.h"
-#include "node/entities/indexes/indexing.h"
 #include "node/entities/persist/deletion.h"
-#include "node/entities/plans/planning.h"
-#include "node/entities/tables/keeper.h"
+#include "node/indexes/entity/indexing.h"
+#include "node/maps/keeper.h"
+#include "node/plans/entity/planning.h"
 
 /* ---- taking ---- */
 

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "node/entities/admin/hot.h"
+#include "node/ops/entity/hot.h"
 #include "node/ops/ops_impl.h"
 
 enum { BUSY_MS = 250 }; /* per second, as in node/entities/run/runqueue.c */

@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/entities/admin/inspect.h"
-#include "node/entities/admin/slowed.h"
 #include "node/kinds/policy_record.h"
+#include "node/ops/entity/inspect.h"
+#include "node/ops/entity/slowed.h"
 #include "node/ops/indexes.h"
 #include "node/ops/ops_impl.h"
 

@@ -1,7 +1,7 @@
 /* See indexes.h. */
 #include "node/ops/indexes.h"
 
-#include "node/entities/indexes/backfill.h"
+#include "node/indexes/entity/backfill.h"
 #include "node/kinds/index_registry.h"
 
 /* ---- indexes ---- */

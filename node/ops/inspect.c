@@ -1,6 +1,6 @@
 /* One entity: who owns it, and, on that node, how it is. An operator may have it saved or stopped.
  */
-#include "node/entities/admin/inspect.h"
+#include "node/ops/entity/inspect.h"
 #include "node/ops/ops_impl.h"
 
 static const char example[] = "{\"kind\": \"venue\", \"id\": \"NDI=\"}, the id as base64";

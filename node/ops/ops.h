@@ -10,7 +10,7 @@
 #include "node/handoff/handoff.h"
 #include "node/ops/history.h"
 #include "node/ops/strain.h"
-#include "node/reminders/reminders.h"
+#include "node/plans/reminders.h"
 #include "node/routing/routing.h"
 #include "node/transactions/transactions.h"
 

@@ -2,8 +2,8 @@
 #include "node/ops/saved_plans.h"
 
 #include "node/collections/page.h"
-#include "node/entities/plans/entries.h"
-#include "node/entities/plans/planning.h"
+#include "node/plans/entity/entries.h"
+#include "node/plans/entity/planning.h"
 
 enum { PAGE_BYTES = 2 << 20 }; /* a page must be able to hold all entries of one task */
 

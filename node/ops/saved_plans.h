@@ -1,10 +1,10 @@
 /* Reads an entity's plans from the store, without starting the entity. Plans that have outgrown the
- * row (node/entities/plans/entries.h) take a further query, and are read a page at a time. The
+ * row (node/plans/entity/entries.h) take a further query, and are read a page at a time. The
  * entity may be saved between two pages, so they are no snapshot. */
 #ifndef TROUPE_NODE_OPS_SAVED_PLANS_H
 #define TROUPE_NODE_OPS_SAVED_PLANS_H
 
-#include "node/entities/plans/plans.h"
+#include "node/plans/entity/plans.h"
 
 /* A page of the entries of one row. */
 struct saved_entries {

@@ -5,10 +5,10 @@
  * queries: one for wake rows, and one that loads the rows of those entities. A page ends at a row
  * whose tasks are in entries, which take a third query and possibly further pages (saved_plans.h).
  */
-#include "node/entities/tasks/record.h"
-#include "node/entities/tasks/tasks.h"
 #include "node/ops/ops_impl.h"
 #include "node/ops/saved_plans.h"
+#include "node/tasks/record.h"
+#include "node/tasks/tasks.h"
 #include "proto/unpack.h"
 
 enum {

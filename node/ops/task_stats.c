@@ -1,8 +1,8 @@
 /* Counts this node's tasks by name, and finds tasks that no worker can run. */
 #include <inttypes.h>
 
-#include "node/entities/tasks/tasks.h"
 #include "node/ops/ops_impl.h"
+#include "node/tasks/tasks.h"
 
 enum { UNSERVED_MS = 30000 }; /* longer than a worker's restart */
 

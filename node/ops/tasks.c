@@ -1,6 +1,6 @@
 /* The method `tasks`, which lists this node's tasks. saved_tasks.c finds the tasks of entities that
  * are not in memory. */
-#include "node/entities/tasks/tasks.h"
+#include "node/tasks/tasks.h"
 #include "node/ops/ops_impl.h"
 #include "node/workers/task_workers.h"
 

@@ -1,9 +1,9 @@
-/* $node top: which entities and methods cost most, see node/entities/admin/hot.h. */
+/* $node top: which entities and methods cost most, see node/ops/entity/hot.h. */
 #include <stdlib.h>
 
-#include "node/entities/admin/hot.h"
-#include "node/entities/admin/inspect.h"
 #include "node/entities/run/limit.h"
+#include "node/ops/entity/hot.h"
+#include "node/ops/entity/inspect.h"
 #include "node/ops/ops_impl.h"
 
 enum { LIMIT_DEFAULT = 20, LIMIT_MAX = 100, METHODS_SHOWN_MAX = 100, RECENT_SECONDS = 5 };

@@ -1,7 +1,7 @@
 /* The configuration: defaults are filled in, limits are checked, texts are kept. */
 #include <stdio.h>
 
-#include "node/entities/plans/receipts.h"
+#include "node/plans/entity/receipts.h"
 #include "node/runtime/runtime_impl.h"
 
 static const char *keep(struct runtime *rt, const char *text)

@@ -8,8 +8,8 @@
 #include "node/access/access.h"
 #include "node/handoff/handoff.h"
 #include "node/ops/ops.h"
+#include "node/plans/reminders.h"
 #include "node/releases/releases.h"
-#include "node/reminders/reminders.h"
 #include "node/routing/routing.h"
 #include "node/runtime/runtime.h"
 

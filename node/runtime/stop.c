@@ -3,9 +3,9 @@
  * given back. */
 #include <stdio.h>
 
-#include "node/entities/indexes/backfill.h"
-#include "node/entities/tasks/tasks.h"
+#include "node/indexes/entity/backfill.h"
 #include "node/runtime/runtime_impl.h"
+#include "node/tasks/tasks.h"
 
 enum {
     ANSWERS_MS = 5000, /* limits the wait for replies from other nodes */

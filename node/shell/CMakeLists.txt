@@ -2,7 +2,7 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.c)
 troupe_library(troupe_shell
   SOURCES ${sources}
-  PUBLIC troupe_os troupe_runtime troupe_node_rescue troupe_storage troupe_net troupe_tls
+  PUBLIC troupe_os troupe_runtime troupe_node_trail troupe_storage troupe_net troupe_tls
     troupe_acl troupe_jwt troupe_http troupe_node_gateway troupe_web
   PRIVATE PkgConfig::UV PkgConfig::ZLIB PkgConfig::JANSSON nng::nng Threads::Threads ${CMAKE_DL_LIBS})
 

@@ -3,7 +3,7 @@
  *
  * So if something waits for one of its locks, the transaction *steps aside*: it rolls back, has its
  * other participants loaded, and begins again. Its message and those that must not overtake it wait
- * in an aside (node/entities/locks/aside.c). A client's transaction does this before it runs.
+ * in an aside (node/transactions/entity/aside.c). A client's transaction does this before it runs.
  *
  * A transaction steps aside again only if it has found more participants than the last time. One
  * whose participant is unloaded again, or differs in each run, waits with its locks instead. */

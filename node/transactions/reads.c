@@ -2,8 +2,9 @@
  * transaction waits elsewhere, because anyone with read access can start one.
  *
  * Readers run after the other participants have agreed. When messages wait for its entity, a
- * reader soon gives up its lock (node/entities/locks/reader.c). Once all have agreed, each entity
- * that was read must still be unchanged. A reader that ran last, by itself, needs no such check.
+ * reader soon gives up its lock (node/transactions/entity/reader.c). Once all have agreed, each
+ * entity that was read must still be unchanged. A reader that ran last, by itself, needs no such
+ * check.
  *
  * If an entity has changed, the readers run again, and may keep their locks a little longer each
  * time. The changed entity is then read later than before, so the busiest ends up being read last.

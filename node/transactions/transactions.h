@@ -1,11 +1,11 @@
 /* Transactions: changes of several entities, on any nodes, in one commit. README.md has the
- * protocol. node/entities/locks runs the participants; this part coordinates them, asks other
+ * protocol. node/transactions/entity runs the participants; this part coordinates them, asks other
  * nodes, and commits. */
 #ifndef TROUPE_NODE_TRANSACTIONS_H
 #define TROUPE_NODE_TRANSACTIONS_H
 
-#include "node/entities/locks/locks.h"
 #include "node/routing/routing.h"
+#include "node/transactions/entity/locks.h"
 
 enum { TRANSACTION_FLIGHTS = 4 }; /* store requests at a time; one is kept for doubts */
 enum { TRANSACTION_LINE_BUCKETS = 1024 };

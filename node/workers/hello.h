@@ -77,7 +77,7 @@ struct worker_groups {
 struct worker_kind {
     struct troupe_kind kind;   /* the kind as the node runs it; payloads and states are JSON */
     unsigned handles;          /* bit 1 << enum worker_type for each callback that the kind has */
-    bool has_watchers_table;   /* see node/entities/run/announced.h */
+    bool has_watchers_table;   /* see node/workers/entity/announced.h */
     bool has_varying_defaults; /* each saved state gets `upgrade`, which may save them */
     const struct worker_method *methods; /* in the order of kind.methods */
     const char *parent; /* the kind from which the policy inherits roles, or NULL */

@@ -1,5 +1,5 @@
 /* Workers that run tasks instead of kinds (docs/reference/worker-protocol.md#tasks). This file
- * manages their connections. Their owner, node/entities/tasks, manages the attempts.
+ * manages their connections. Their owner, node/tasks, manages the attempts.
  *
  * A *spare* is an extra task process for attempts that may have killed a process. It starts on
  * request, takes one group of attempts, and exits when they have ended. The driver starts the

@@ -1,5 +1,5 @@
 /* Reads history records, which are JSON objects (docs/guides/history.md). The node writes them in
- * node/entities/history/. Results point into the text or into the arena. */
+ * node/history/. Results point into the text or into the arena. */
 #ifndef TROUPE_PROTO_HISTORY_RECORD_H
 #define TROUPE_PROTO_HISTORY_RECORD_H
 

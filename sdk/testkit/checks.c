@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "node/runtime/runtime_impl.h"
 #include "proto/json/json.h"
 #include "sdk/testkit/world_impl.h"

@@ -2,7 +2,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "node/entities/api/entries.h"
+#include "node/collections/entity/api.h"
 #include "node/runtime/runtime_impl.h"
 #include "sdk/testkit/world_impl.h"
 

@@ -5,9 +5,9 @@
 
 #include "common/base/section.h"
 #include "node/entities/entities_impl.h"
-#include "node/entities/tasks/tasks.h"
 #include "node/kinds/index_registry.h"
 #include "node/runtime/runtime_impl.h"
+#include "node/tasks/tasks.h"
 #include "sdk/testkit/world_impl.h"
 
 /* For partitions to move, in the world's time. */

@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "inventory.pb-c.h"
-#include "node/entities/admin/replace.h"
 #include "node/entities/format/format.h"
+#include "node/ops/entity/replace.h"
 #include "node/runtime/runtime_impl.h"
 #include "sdk/testkit/world_impl.h"
 

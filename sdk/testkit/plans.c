@@ -1,8 +1,8 @@
 /* Looking at what entities have planned: reminders, and messages that are not executed yet. */
 #include <stdlib.h>
 
-#include "node/entities/plans/planning.h"
-#include "node/entities/plans/schedule.h"
+#include "node/plans/entity/planning.h"
+#include "node/plans/entity/schedule.h"
 #include "node/runtime/runtime_impl.h"
 #include "sdk/testkit/world_impl.h"
 

@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/entities/errands/errand.h"
-#include "node/entities/tasks/tasks_impl.h"
 #include "node/runtime/runtime_impl.h"
+#include "node/tasks/tasks_impl.h"
+#include "node/workers/entity/errand.h"
 
 /* An errand's number tells which node's it is: the worker's number there, and 32 bits. */
 enum { NUMBER_BITS = 32 };

@@ -5,7 +5,7 @@
  * under way, all else that can happen by itself is known: timers are in its wheel, and for plans
  * the store has the time. So the world leaps to a moment before the next of them. A node takes that
  * for a pause of its process, which its lease outlives. */
-#include "node/entities/indexes/backfill.h"
+#include "node/indexes/entity/backfill.h"
 #include "node/runtime/runtime_impl.h"
 #include "sdk/testkit/cluster/impl.h"
 #include "sdk/testkit/world_impl.h"

@@ -3,8 +3,8 @@
  * when it is first started, and the test ends its attempts (tasks.c). */
 #include <stdlib.h>
 
-#include "node/entities/tasks/tasks.h"
 #include "node/runtime/runtime_impl.h"
+#include "node/tasks/tasks.h"
 #include "sdk/testkit/world_impl.h"
 
 #define FIRST_TASK_WORKER (UINT64_C(1) << 32) /* above the ids of the workers for kinds */

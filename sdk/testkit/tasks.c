@@ -1,6 +1,6 @@
 /* Lists an entity's tasks, and ends their attempts. */
-#include "node/entities/tasks/attempt.h"
 #include "node/runtime/runtime_impl.h"
+#include "node/tasks/attempt.h"
 #include "node/workers/workers_impl.h"
 #include "sdk/testkit/world_impl.h"
 

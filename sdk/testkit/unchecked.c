@@ -11,9 +11,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/entities/plans/planning.h"
+#include "node/plans/entity/planning.h"
 #include "sdk/testkit/world_impl.h"
 
 enum { CHILD_MS = 20000 };

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "common/base/name.h"
-#include "node/entities/collections/entries.h"
-#include "node/entities/tasks/tasks.h"
+#include "node/collections/entity/entries.h"
 #include "node/runtime/runtime_impl.h"
+#include "node/tasks/tasks.h"
 #include "proto/gossip.h"
 #include "proto/transaction.h"
 

@@ -6,7 +6,7 @@
 
 #include "node/entities/dedup/scope.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/entities/locks/locks_impl.h"
+#include "node/transactions/entity/locks_impl.h"
 
 /* ---- owing ---- */
 

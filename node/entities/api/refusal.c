@@ -9,7 +9,8 @@ int api__refuse(struct troupe_ctx *ctx, int rc, const char *function, const char
     struct entities *es = ctx->es;
     struct kind *k = ctx->kind;
     uint64_t now_ns = es->fx->now.mono_ns;
-    if (k->worker != NULL) /* errands/limits.c tells the worker, in the words of its language */
+    if (k->worker !=
+        NULL) /* workers/entity/limits.c tells the worker, in the words of its language */
         return rc;
     if (k->refusal_told_ns == 0 || now_ns - k->refusal_told_ns >= TOLD_S * NS_PER_S) {
         k->refusal_told_ns = now_ns;

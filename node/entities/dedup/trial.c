@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
+#include "node/collections/entity/overflow.h"
 #include "node/entities/dedup/archive_impl.h"
-#include "node/entities/dedup/overflow.h"
 #include "node/entities/dedup/scope.h"
 
 bool dedup_trial__copy(const struct dedup *window, struct dedup **copy)

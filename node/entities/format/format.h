@@ -19,7 +19,7 @@ struct state_format {
     /* Converts JSON to a saved state, which points into the arena or into `json`. Errors:
      * TROUPE_EINVAL and TROUPE_EVERSION as for format_to_json, and those of json_to_message. For a
      * protobuf state, `why` gives the path of an unknown or mistyped field. For a worker's kind,
-     * any JSON object passes; the worker validates the fields (admin/replace.h). */
+     * any JSON object passes; the worker validates the fields (ops/entity/replace.h). */
     int (*from_json)(const struct kind *k, uint32_t version, struct troupe_bytes json,
                      struct arena *arena, struct troupe_bytes *saved, char why[JSON_WHY_BYTES]);
     /* Converts row->state, of `version`, to the object that a map reads, in row->json. `e` is the

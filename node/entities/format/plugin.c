@@ -1,11 +1,11 @@
 /* The format of a plugin's kind: see format.h. The state in memory belongs to the plugin, so only
  * its callbacks can save, upgrade or replace the state. While some node knows only an older version
  * of the kind, states are saved in that version, `write_version`. */
-#include "node/entities/admin/replace.h"
-#include "node/entities/api/entries.h"
+#include "node/collections/entity/api.h"
 #include "node/entities/format/format.h"
-#include "node/entities/indexes/indexing.h"
 #include "node/entities/rollback/savepoint.h"
+#include "node/indexes/entity/indexing.h"
+#include "node/ops/entity/replace.h"
 
 /* ---- conversion ---- */
 

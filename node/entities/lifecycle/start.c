@@ -1,12 +1,12 @@
 /* An entity starts: from its row in the store, as new, or from what another node had in memory. */
 #include <stdio.h>
 
-#include "node/entities/collections/system.h"
+#include "node/collections/entity/system.h"
 #include "node/entities/persist/deletion.h"
-#include "node/entities/plans/backlog.h"
-#include "node/entities/plans/planning.h"
 #include "node/entities/run/results.h"
 #include "node/entities/snapshot.h"
+#include "node/plans/entity/backlog.h"
+#include "node/plans/entity/planning.h"
 #include "storage/conflicts.h"
 
 enum { NEWER_TOLD_S = 60 }; /* of each kind, that long at least between two lines in the log */

@@ -1,9 +1,9 @@
 /* An entity stops: persisted first, always. */
 #include "node/entities/entities_impl.h"
-#include "node/entities/tables/keeper.h"
-#include "node/entities/tasks/tasks_impl.h"
+#include "node/maps/keeper.h"
+#include "node/tasks/tasks_impl.h"
 
-/* Stops the entity, but keeps its memory until its keeper is settled: see tables/keeper.h. */
+/* Stops the entity, but keeps its memory until its keeper is settled: see maps/keeper.h. */
 static void stop_to_give_back(struct entities *es, struct entity *e)
 {
     INVARIANT(e->io == IO_NONE);

@@ -1,9 +1,9 @@
 /* See check.h. */
 #include "node/entities/persist/check.h"
 
-#include "node/entities/admin/purge.h"
-#include "node/entities/plans/planning.h"
-#include "node/entities/tables/tables_in.h"
+#include "node/maps/tables_in.h"
+#include "node/ops/entity/purge.h"
+#include "node/plans/entity/planning.h"
 
 static bool is_alive(const struct entity *e)
 {

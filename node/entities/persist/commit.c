@@ -17,15 +17,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/entities/collections/entries.h"
-#include "node/entities/indexes/backfill.h"
+#include "node/collections/entity/entries.h"
 #include "node/entities/persist/check.h"
-#include "node/entities/plans/backlog.h"
-#include "node/entities/plans/planning.h"
 #include "node/entities/run/results.h"
-#include "node/entities/tables/rows_warning.h"
-#include "node/entities/tables/tables_out.h"
-#include "node/entities/trail/trail.h"
+#include "node/indexes/entity/backfill.h"
+#include "node/maps/rows_warning.h"
+#include "node/maps/tables_out.h"
+#include "node/plans/entity/backlog.h"
+#include "node/plans/entity/planning.h"
+#include "node/trail/entity/trail.h"
 #include "storage/conflicts.h"
 
 /* The entity's row is no longer on its way: what is next for it. */

@@ -1,10 +1,10 @@
 /* Entities with changes that are not persisted yet, and when it is their turn: those that somebody
  * waits for, those whose change is old enough, and, oldest first, the others. */
-#include "node/entities/collections/system.h"
-#include "node/entities/indexes/indexing.h"
-#include "node/entities/plans/planning.h"
-#include "node/entities/tables/keeper.h"
-#include "node/entities/trail/trail.h"
+#include "node/collections/entity/system.h"
+#include "node/indexes/entity/indexing.h"
+#include "node/maps/keeper.h"
+#include "node/plans/entity/planning.h"
+#include "node/trail/entity/trail.h"
 
 uint32_t dirty__low_ms(const struct entities *es)
 {

@@ -4,7 +4,7 @@
  * nothing overtakes its head. */
 #include <stdlib.h>
 
-#include "node/entities/tables/rows_warning.h"
+#include "node/maps/rows_warning.h"
 
 void gate__post(struct entities *es, const struct entity *e, struct message *m)
 {

@@ -1,5 +1,5 @@
 /* How far the store is behind what is in memory. */
-#include "node/entities/locks/locks_impl.h"
+#include "node/transactions/entity/locks_impl.h"
 
 enum { LOOK_MAX = 64 };
 

@@ -11,9 +11,9 @@
  * by halves (batch_size.c) until that row stands alone. Its entity is left alone for a while. */
 #include <stdlib.h>
 
-#include "node/entities/admin/purge.h"
-#include "node/entities/tables/rows_warning.h"
-#include "node/entities/tables/tables_in.h"
+#include "node/maps/rows_warning.h"
+#include "node/maps/tables_in.h"
+#include "node/ops/entity/purge.h"
 
 /* Entities that were dropped meanwhile are in no table: nobody else knows them. */
 static void load_free_dropped(struct entities *es, const struct load_batch *b)

@@ -8,11 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/entities/indexes/indexing.h"
 #include "node/entities/run/results.h"
 #include "node/entities/snapshot.h"
-#include "node/entities/tables/map_fit.h"
-#include "node/entities/tables/tables_out.h"
+#include "node/indexes/entity/indexing.h"
+#include "node/maps/map_fit.h"
+#include "node/maps/tables_out.h"
 
 enum {
     SAVE_FILL_MS = 20, /* for one commit */

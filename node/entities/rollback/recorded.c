@@ -2,12 +2,12 @@
  * collections forget a callback's changes when it ends. Both have marks for this purpose. */
 #include "node/entities/rollback/recorded.h"
 
-#include "node/entities/collections/system.h"
-#include "node/entities/history/summary.h"
-#include "node/entities/indexes/indexing.h"
-#include "node/entities/plans/backlog.h"
-#include "node/entities/tasks/tasks_impl.h"
-#include "node/entities/trail/trail.h"
+#include "node/collections/entity/system.h"
+#include "node/history/summary.h"
+#include "node/indexes/entity/indexing.h"
+#include "node/plans/entity/backlog.h"
+#include "node/tasks/tasks_impl.h"
+#include "node/trail/entity/trail.h"
 
 /* ---- keeping ---- */
 

@@ -1,7 +1,7 @@
 /* See savepoint.h. This file orders the parts, and restores the request ids. */
 #include "node/entities/rollback/savepoint.h"
 
-#include "node/entities/dedup/overflow.h"
+#include "node/collections/entity/overflow.h"
 #include "node/entities/dedup/trial.h"
 #include "node/entities/format/format.h"
 

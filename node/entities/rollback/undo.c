@@ -4,9 +4,9 @@
 
 #include <stdlib.h>
 
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/entities/plans/planning.h"
+#include "node/plans/entity/planning.h"
 
 struct undo__timer {
     struct entity_timer timer;

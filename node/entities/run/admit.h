@@ -25,11 +25,12 @@ enum entity_wait {
     WAIT_WORKER = 1 << 4,
     /* The workers' code lacks the kind, or would write states that other nodes cannot read. */
     WAIT_CODE = 1 << 5,
-    /* A transaction has locked the entity (locks/locks.h). */
+    /* A transaction has locked the entity (transactions/entity/locks.h). */
     WAIT_LOCK = 1 << 6,
-    /* The entity's plans or keys are being read from its entries (collections/system.h). */
+    /* The entity's plans or keys are being read from its entries (collections/entity/system.h). */
     WAIT_PLANS = 1 << 7,
-    /* The entity is slowed, so messages run only when its backlog admits them (plans/backlog.h). */
+    /* The entity is slowed, so messages run only when its backlog admits them
+       (plans/entity/backlog.h). */
     WAIT_BACKLOG = 1 << 8,
 
     /* The reasons that runqueue__wait ends, by giving the entity a turn. */

@@ -33,7 +33,8 @@ void runqueue__tick(struct entities *es);
 void runqueue__forget(struct entities *es, struct entity *e);
 void runqueue__close(struct entities *es);
 
-/* ---- errands/keep.c: kinds whose callbacks run in a worker; see errands/errand.h ---- */
+/* ---- workers/entity/keep.c: kinds whose callbacks run in a worker; see workers/entity/errand.h
+ * ---- */
 
 enum { ERRAND_ASKED = -100 }; /* pseudo-outcome: the callback needs a worker's result first */
 
@@ -64,7 +65,7 @@ uint64_t errands__deferred_number(const struct troupe_ctx *ctx);
 
 /* ---- callbacks ---- */
 
-/* Actions that a context forbids even though it is `callable`: see admin/replace.h. */
+/* Actions that a context forbids even though it is `callable`: see ops/entity/replace.h. */
 enum context_bar { BAR_REMIND = 1, BAR_SEND = 2, BAR_CAST = 4, BAR_PUBLISH = 8, BAR_ENTRIES = 16 };
 
 struct troupe_ctx {
@@ -237,12 +238,12 @@ void subscriber__run(struct entities *es, struct entity *e, struct message *m,
 /* Takes the events out of the mailbox, and counts them as missed. */
 void subscriber__miss_waiting(struct entities *es, struct entity *e);
 
-/* ---- handler.c; keeper__meets is in tables/keeper.c ---- */
+/* ---- handler.c; keeper__meets is in maps/keeper.c ---- */
 
 /* Runs a message on an active entity and applies the handler's outcome. Consumes m. */
 void handler__run(struct entities *es, struct entity *e, struct message *m,
                   enum entity_input input);
-/* Intercepts a call of $keeper, or a message for a table-backed entity (tables/keeper.h). Returns
+/* Intercepts a call of $keeper, or a message for a table-backed entity (maps/keeper.h). Returns
  * false if the caller must pass the message to handler__run. */
 bool keeper__meets(struct entities *es, struct entity *e, struct message *m,
                    enum entity_input input);

@@ -4,25 +4,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/entities/admin/entries_call.h"
-#include "node/entities/admin/hot.h"
-#include "node/entities/admin/import.h"
-#include "node/entities/admin/purge.h"
-#include "node/entities/collections/entries.h"
+#include "node/access/entity/guard.h"
+#include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
-#include "node/entities/history/history.h"
-#include "node/entities/indexes/indexing.h"
-#include "node/entities/locks/locks_impl.h"
 #include "node/entities/persist/deletion.h"
-#include "node/entities/plans/backlog.h"
-#include "node/entities/plans/planning.h"
-#include "node/entities/policy/guard.h"
 #include "node/entities/rollback/atomic.h"
 #include "node/entities/run/dangling.h"
 #include "node/entities/run/results.h"
-#include "node/entities/tables/tables_in.h"
-#include "node/entities/tables/tables_out.h"
-#include "node/entities/tasks/tasks_impl.h"
+#include "node/history/history.h"
+#include "node/indexes/entity/indexing.h"
+#include "node/maps/tables_in.h"
+#include "node/maps/tables_out.h"
+#include "node/ops/entity/entries_call.h"
+#include "node/ops/entity/hot.h"
+#include "node/ops/entity/import.h"
+#include "node/ops/entity/purge.h"
+#include "node/plans/entity/backlog.h"
+#include "node/plans/entity/planning.h"
+#include "node/tasks/tasks_impl.h"
+#include "node/transactions/entity/locks_impl.h"
 
 enum { OUTCOME_MASK = 15 };
 
@@ -113,7 +113,7 @@ static inline bool outcome_check(struct troupe_ctx *ctx, int outcome)
 }
 
 /* Returns whether a C callback has given its absent entity nothing that needs a state. For a
- * worker's callback, errands/apply.c decides that before the effects run. */
+ * worker's callback, workers/entity/apply.c decides that before the effects run. */
 static bool leaves_absent(const struct troupe_ctx *ctx, int what)
 {
     return what == TROUPE_UNCHANGED && deletion__needs_change(ctx->e, ctx->m) && !ctx->wrote &&

@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/entities/admin/purge.h"
-#include "node/entities/errands/errand.h"
-#include "node/entities/locks/locks_impl.h"
-#include "node/entities/policy/guard.h"
-#include "node/entities/tables/tables_in.h"
-#include "node/entities/tasks/tasks_impl.h"
+#include "node/access/entity/guard.h"
+#include "node/maps/tables_in.h"
+#include "node/ops/entity/purge.h"
+#include "node/tasks/tasks_impl.h"
+#include "node/transactions/entity/locks_impl.h"
+#include "node/workers/entity/errand.h"
 
 static struct entity *entity_for(struct entities *es, struct message *m)
 {

@@ -1,6 +1,6 @@
 /* Messages that wait for their entity. */
 #include "node/entities/entities_impl.h"
-#include "node/entities/locks/locks_impl.h"
+#include "node/transactions/entity/locks_impl.h"
 
 /* Calls that wait for others of a kind that takes long would have been executed by now if it did
  * not: none is refused for that. */

@@ -1,7 +1,7 @@
 /* See provenance.h. */
 #include "node/entities/run/provenance.h"
 
-#include "node/entities/errands/errand.h"
+#include "node/workers/entity/errand.h"
 
 const char *provenance__via_name(enum rpc_via via)
 {

@@ -1,8 +1,8 @@
 /* See results.h. */
 #include "node/entities/run/results.h"
 
-#include "node/entities/locks/locks.h"
-#include "node/entities/plans/planning.h"
+#include "node/plans/entity/planning.h"
+#include "node/transactions/entity/locks.h"
 #include "node/workers/results.h"
 
 /* Returns whether a handler has chosen the error, or a check of the request or its caller. */

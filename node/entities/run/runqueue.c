@@ -8,7 +8,8 @@
  * callback when its turn comes, at the end of the node's turn. So others wait for one callback, or
  * for TURN_MS of them, and entities of slow kinds for one callback of each other such entity.
  *
- * Entities of kinds whose callbacks run in a worker wait, too, but elsewhere: see errands/errand.h.
+ * Entities of kinds whose callbacks run in a worker wait, too, but elsewhere: see
+ * workers/entity/errand.h.
  *
  * An active entity with a full mailbox may also be of a kind that is not slow: when many were
  * loaded together, and there was no time for all of them.
@@ -17,10 +18,10 @@
  * its mailbox. */
 #include <stdlib.h>
 
-#include "node/entities/admin/hot.h"
 #include "node/entities/entities_impl.h"
-#include "node/entities/locks/locks_impl.h"
-#include "node/entities/plans/backlog.h"
+#include "node/ops/entity/hot.h"
+#include "node/plans/entity/backlog.h"
+#include "node/transactions/entity/locks_impl.h"
 
 enum {
     CALLBACK_SLOW_US = 1000,

@@ -2,10 +2,10 @@
  * idle. One timer of the node's wheel stands for the earliest. */
 #include <stdlib.h>
 
-#include "node/entities/plans/backlog.h"
-#include "node/entities/plans/planning.h"
 #include "node/entities/run/provenance.h"
-#include "node/entities/tables/keeper.h"
+#include "node/maps/keeper.h"
+#include "node/plans/entity/backlog.h"
+#include "node/plans/entity/planning.h"
 
 static void free_outcall(struct entities *es, struct outcall *call)
 {

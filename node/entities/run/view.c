@@ -5,7 +5,7 @@
 
 #include "common/base/utf8.h"
 #include "node/entities/entities_impl.h"
-#include "node/entities/tasks/ended.h"
+#include "node/tasks/ended.h"
 
 struct troupe_bytes publish__own_topic(const struct entities *es, const struct entity *e,
                                        char name[NAME_ID_BYTES_MAX])

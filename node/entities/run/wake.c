@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "node/entities/deferred/deferred.h"
-#include "node/entities/plans/backlog.h"
-#include "node/entities/plans/planning.h"
-#include "node/entities/tables/keeper.h"
+#include "node/maps/keeper.h"
+#include "node/plans/entity/backlog.h"
+#include "node/plans/entity/planning.h"
 
 #define TIMED_OUT "timed out waiting for the reply"
 
@@ -44,7 +44,7 @@ void entity__wake(struct entities *es, struct entity *e)
         return;
     }
     if (e->phase == ENTITY_LOADING && e->io == IO_NONE && !e->reading && e->queue == QUEUE_NONE)
-        entity__load(es, e); /* paused because it could not be taken: see tables/keeper.h */
+        entity__load(es, e); /* paused because it could not be taken: see maps/keeper.h */
     if (e->phase != ENTITY_ACTIVE)
         return;
     if (!entity__admits(es, e, INPUT_TIMER)) {

@@ -2,8 +2,8 @@
  * without an answer, and node/topics repeats it. */
 #include "node/entities/run/watchers.h"
 
-#include "node/entities/policy/guard.h"
-#include "node/entities/run/announced.h"
+#include "node/access/entity/guard.h"
+#include "node/workers/entity/announced.h"
 
 static void notify(struct entities *es, uint8_t kind, struct troupe_bytes id,
                    enum watchers_notice notice, uint64_t serial)

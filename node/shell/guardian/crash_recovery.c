@@ -12,12 +12,12 @@
 #include <unistd.h>
 
 #include "node/effects/effects.h"
-#include "node/rescue/redo.h"
 #include "node/shell/guardian/crash_recovery_process.h"
 #include "node/shell/guardian/regions.h"
 #include "node/shell/log/log.h"
 #include "node/shell/log/sink.h"
 #include "node/shell/system/clock.h"
+#include "node/trail/redo.h"
 
 enum {
     /* Of processes that end before the trail is written. Then the trail itself may be what ends

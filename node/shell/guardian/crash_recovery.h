@@ -1,5 +1,5 @@
 /* Crash recovery after a run has ended: the guardian has the run's trail written to the store
- * (node/rescue/redo.h), and tells the store how the run died. Each of the two happens in its own
+ * (node/trail/redo.h), and tells the store how the run died. Each of the two happens in its own
  * process, because the guardian never opens the store and allocates nothing.
  *
  * The guardian does not wait for the trail. It starts the next run at once, which holds its

@@ -9,10 +9,10 @@
 
 #include "common/base/trail.h"
 #include "node/effects/effects.h"
-#include "node/rescue/redo.h"
 #include "node/shell/log/log.h"
 #include "node/shell/system/clock.h"
 #include "node/shell/system/lineage.h"
+#include "node/trail/redo.h"
 
 enum {
     MARK_MS = 5000,

@@ -1,7 +1,7 @@
 -- Keys for new list entries whose table has a serial or identity key. Drafted maps call these functions.
 --
 -- An entry without a key gets one from the table's sequence. The node copies the key into the state after the
--- commit (node/entities/tables/entry_keys.h). Until a state with the key is written, the table entry_key remembers
+-- commit (node/maps/entry_keys.h). Until a state with the key is written, the table entry_key remembers
 -- the entry, so that a repeated or later write finds the same row. storage/sqlite/entry_keys.c does the same.
 
 -- The entries of a list or dictionary. o_key is NULL for a new entry.

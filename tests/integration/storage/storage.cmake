@@ -27,7 +27,7 @@ troupe_test_options(test_store_entries LABELS threads)
 troupe_test_options(entries_failover GROUP failover)
 
 # What old databases become.
-troupe_test(test_protocol LABELS integration SOURCES test_protocol.c LIBS test_pg sqlite_fixture troupe_node_rescue)
+troupe_test(test_protocol LABELS integration SOURCES test_protocol.c LIBS test_pg sqlite_fixture troupe_node_trail)
 troupe_script_test(old_schemas SCRIPT old_schemas.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
 troupe_test_options(old_schemas GROUP versions COST 100)
 

@@ -3,7 +3,7 @@
 #include <libpq-fe.h>
 
 #include "common/base/trail.h"
-#include "node/rescue/redo.h"
+#include "node/trail/redo.h"
 #include "storage/migration.h"
 #include "tests/integration/fixtures/pg_fixture.h"
 #include "tests/unit/storage/sqlite/sqlite_fixture.h"

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "sdk/testkit/cluster/testcluster.h"
 
 enum { JOURNAL_SAY, JOURNAL_LINES, JOURNAL_TAGS, JOURNAL_RUN, JOURNAL_PEEK };

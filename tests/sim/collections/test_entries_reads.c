@@ -1,5 +1,5 @@
 /* Concurrent reads: their batches and their limit. */
-#include "node/entities/collections/entries_read.h"
+#include "node/collections/entity/entries_read.h"
 #include "tests/sim/collections/journal.h"
 
 enum { LINES_N = 5 * STORE_RANGES_MAX }; /* more than the node's batches hold */

@@ -4,7 +4,7 @@
 static struct troupe_kind own_mill; /* a copy, whose callbacks a test can replace */
 #define STORIES_KINDS &own_mill
 
-#include "node/entities/plans/planning.h"
+#include "node/plans/entity/planning.h"
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/fixtures/stories.h"
 

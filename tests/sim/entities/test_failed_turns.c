@@ -1,6 +1,6 @@
 /* A repeating reminder outlasts turns that crash its entity, and a missing time zone. */
 #include "common/os/zones.h"
-#include "node/entities/plans/schedule.h"
+#include "node/plans/entity/schedule.h"
 #include "node/runtime/runtime_impl.h"
 
 static const struct troupe_kind bell_kind;

@@ -1,5 +1,5 @@
 /* Durable sends that fail for good are parked, counted, and retried exactly once. */
-#include "node/entities/plans/plans.h"
+#include "node/plans/entity/plans.h"
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/fixtures/diary.h"
 

@@ -1,6 +1,6 @@
 /* No deploy changes a call's key, and no caller gets the replies to another caller's asks. */
-#include "node/entities/errands/errand.h"
 #include "node/runtime/runtime_impl.h"
+#include "node/workers/entity/errand.h"
 #include "proto/transaction.h"
 #include "tests/sim/access/folder.h"
 #include "tests/sim/workers/manual_worker.h"

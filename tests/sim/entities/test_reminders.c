@@ -1,5 +1,5 @@
 /* Reminders on one node: on time, once, and after whatever comes in between. */
-#include "node/entities/plans/plans.h"
+#include "node/plans/entity/plans.h"
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/fixtures/diary_stage.h"
 #include "tests/sim/fixtures/stored.h"

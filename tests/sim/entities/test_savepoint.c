@@ -3,10 +3,10 @@
  * The comparison has the row's parts, and every byte of the entity's structs except for the fields
  * that `look` clears. So a new field that an effect changes fails this test until it is restored. A
  * new function of troupe/entity.h fails it until one of the two lists below names it. */
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "node/entities/deferred/deferred.h"
 #include "node/entities/rollback/savepoint.h"
-#include "node/entities/tasks/attempt.h"
+#include "node/tasks/attempt.h"
 #include "tests/sim/tasks/jobs.h"
 
 enum { HOUR_MS = 3600000, PARTS_MAX = 64 };

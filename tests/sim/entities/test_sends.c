@@ -1,5 +1,5 @@
 /* Durable sends on one node: one effect each, in order, and what becomes of those that fail. */
-#include "node/entities/plans/plans.h"
+#include "node/plans/entity/plans.h"
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/fixtures/diary_stage.h"
 

@@ -1,6 +1,6 @@
 /* Each way of changing an entity in C keeps its index rows right. */
 #include "inventory.pb-c.h"
-#include "node/rescue/redo.h"
+#include "node/trail/redo.h"
 #include "tests/sim/indexes/pins.h"
 
 static unsigned index_writes_n;

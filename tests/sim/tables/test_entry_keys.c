@@ -1,6 +1,6 @@
 /* Keys of new list entries reach the states of C and worker kinds. The tests play the map: they add
  * the keys to the store's answer. */
-#include "node/entities/tables/entry_keys.h"
+#include "node/maps/entry_keys.h"
 #include "sample.pb-c.h"
 #include "tests/sim/workers/test_workers.h"
 

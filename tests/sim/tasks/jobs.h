@@ -5,8 +5,8 @@
 
 #include <jansson.h>
 
-#include "node/entities/tasks/tasks.h"
 #include "node/runtime/runtime_impl.h"
+#include "node/tasks/tasks.h"
 
 static const struct troupe_kind job_kind, deaf_kind;
 #define STORIES_KINDS &job_kind, &deaf_kind

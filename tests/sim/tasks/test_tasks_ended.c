@@ -1,5 +1,5 @@
 /* $output returns the output of ended tasks to watchers that name them. */
-#include "node/entities/tasks/ended.h"
+#include "node/tasks/ended.h"
 #include "tests/sim/tasks/jobs.h"
 
 #define NONE "{\"tasks\":[]}"

@@ -1,5 +1,5 @@
 /* Tasks of an entity that transactions lock and roll back. */
-#include "node/entities/tasks/tasks_impl.h"
+#include "node/tasks/tasks_impl.h"
 #include "proto/transaction.h"
 #include "tests/sim/tasks/jobs.h"
 

@@ -1,5 +1,5 @@
 /* Durable sends of very many entities to one, which has to remember all of them. */
-#include "node/entities/plans/plans.h"
+#include "node/plans/entity/plans.h"
 #include "tests/sim/fixtures/diary_stage.h"
 
 enum { SENDERS = 2000, MINUTE_MS = 60000 };

@@ -1,6 +1,6 @@
 /* Keys and request ids that have outgrown the row (node/entities/dedup/archive.h), through loads,
  * moves, crashes, rollbacks and failovers. Each keyed call adds 1 to ann's balance. */
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "node/entities/dedup/archive.h"
 #include "tests/sim/transactions/wallet_trails.h"
 

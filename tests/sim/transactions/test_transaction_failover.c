@@ -1,5 +1,5 @@
 /* After the store has lost commits, a transaction is whole or gone, and its loss is reported. */
-#include "node/entities/plans/planning.h"
+#include "node/plans/entity/planning.h"
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/transactions/wallet_trails.h"
 

@@ -1,5 +1,5 @@
 /* Transactions that no client begins: those of reminders, durable sends and casts. */
-#include "node/entities/plans/plans.h"
+#include "node/plans/entity/plans.h"
 #include "tests/sim/transactions/wallet_stories.h"
 
 static void a_reminder_is_a_transaction(void **state)

@@ -1,7 +1,7 @@
 /* Which callbacks get a history record, and how long records stay. */
 #include <time.h>
 
-#include "node/entities/history/history_impl.h"
+#include "node/history/history_impl.h"
 #include "node/runtime/runtime_impl.h"
 #include "tests/sim/workers/manual_worker.h"
 

@@ -1,8 +1,8 @@
 /* Results that share one state: the node applies all of them or none. */
 #include "tests/sim/workers/manual_worker.h"
 
-#include "node/entities/dedup/overflow.h"
-#include "node/entities/plans/planning.h"
+#include "node/collections/entity/overflow.h"
+#include "node/plans/entity/planning.h"
 #include "node/runtime/runtime_impl.h"
 #include "node/workers/results.h"
 

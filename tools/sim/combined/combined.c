@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/name.h"
-#include "node/entities/locks/locks.h"
+#include "node/transactions/entity/locks.h"
 #include "tools/sim/combined/indexes/indexes.h"
 #include "tools/sim/combined/model.h"
 #include "tools/sim/kinds.h"

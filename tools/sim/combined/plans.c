@@ -1,7 +1,7 @@
 /* The checks of messages and reminders: what the store has of them, and their order. */
 #include <stdlib.h>
 
-#include "node/entities/plans/plans.h"
+#include "node/plans/entity/plans.h"
 #include "tools/sim/combined/model.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/workers/processes.h"

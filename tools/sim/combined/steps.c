@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/entities/plans/plan.h"
+#include "node/plans/entity/plan.h"
 #include "tools/sim/combined/model.h"
 #include "tools/sim/json.h"
 

@@ -1,7 +1,7 @@
 /* Reads an entity's plans from the simulated store, wherever they are: see disk.h. */
 #include "node/collections/page.h"
-#include "node/entities/plans/entries.h"
-#include "node/entities/plans/planning.h"
+#include "node/plans/entity/entries.h"
+#include "node/plans/entity/planning.h"
 #include "tools/sim/faults/disk.h"
 
 /* Returns 0 or an error. */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/entities/plans/plans.h"
+#include "node/plans/entity/plans.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/verdict.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/base/invariant.h"
-#include "node/rescue/redo.h"
+#include "node/trail/redo.h"
 #include "tools/sim/peek.h"
 #include "tools/sim/promises.h"
 

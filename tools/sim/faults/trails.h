@@ -1,5 +1,5 @@
 /* The trails of runs. A process that has ended is recovered by its guardian: the product's
- * redo (node/rescue/redo.h) writes the trail over the same bad way to the store that the run
+ * redo (node/trail/redo.h) writes the trail over the same bad way to the store that the run
  * had, and the node's next run starts only after that. A machine that dies takes its trail along,
  * also in the middle of a crash recovery. */
 #ifndef TROUPE_TOOLS_SIM_FAULTS_TRAILS_H

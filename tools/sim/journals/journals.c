@@ -1,5 +1,5 @@
 /* Sets the workload up, and injects its own faults. See README.md. */
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "tools/sim/faults/strikes.h"
 #include "tools/sim/journals/journals_impl.h"
 #include "tools/sim/kinds.h"

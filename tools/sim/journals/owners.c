@@ -1,7 +1,7 @@
 /* The checks of what owners have in memory: 2 to 4 of README.md. */
 #include <inttypes.h>
 
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "tools/sim/journals/journals_impl.h"
 #include "tools/sim/wrap.h"
 

@@ -2,9 +2,9 @@
 #include "tools/sim/mutants/access.h"
 
 #include "node/access/access_impl.h"
-#include "node/entities/locks/locks.h"
-#include "node/entities/policy/guard.h"
+#include "node/access/entity/guard.h"
 #include "node/topics/policy.h"
+#include "node/transactions/entity/locks.h"
 #include "tools/sim/wrap.h"
 
 static enum mutant is;

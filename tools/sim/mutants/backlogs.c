@@ -1,9 +1,9 @@
 /* See backlogs.h. */
 #include "tools/sim/mutants/backlogs.h"
 
-#include "node/entities/plans/backlog.h"
-#include "node/entities/plans/entries.h"
-#include "node/entities/plans/planning.h"
+#include "node/plans/entity/backlog.h"
+#include "node/plans/entity/entries.h"
+#include "node/plans/entity/planning.h"
 #include "tools/sim/wrap.h"
 
 static enum mutant is;

@@ -2,8 +2,8 @@
 #include "tools/sim/mutants/bases.h"
 
 #include "node/entities/persist/check.h"
-#include "node/entities/trail/trail.h"
 #include "node/runtime/runtime_impl.h"
+#include "node/trail/entity/trail.h"
 #include "tools/sim/wrap.h"
 
 static enum mutant is;

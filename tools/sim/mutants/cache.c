@@ -2,7 +2,7 @@
  * a cache by entity and collection name would be. */
 #include "tools/sim/mutants/cache.h"
 
-#include "node/entities/collections/entries.h"
+#include "node/collections/entity/entries.h"
 #include "tools/sim/wrap.h"
 
 enum { STALE_MAX = 256 };

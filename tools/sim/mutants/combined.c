@@ -2,11 +2,11 @@
 #include "tools/sim/mutants/combined.h"
 
 #include "node/entities/dedup/archive_impl.h"
-#include "node/entities/errands/errand.h"
 #include "node/entities/format/format.h"
 #include "node/entities/rollback/savepoint.h"
-#include "node/entities/tasks/tasks_impl.h"
 #include "node/membership/links.h"
+#include "node/tasks/tasks_impl.h"
+#include "node/workers/entity/errand.h"
 #include "proto/peer_method.h"
 #include "tools/sim/wrap.h"
 

@@ -1,8 +1,8 @@
 /* See entries.h. */
 #include "tools/sim/mutants/entries.h"
 
+#include "node/collections/entity/entries.h"
 #include "node/collections/page.h"
-#include "node/entities/collections/entries.h"
 #include "storage/memory/database.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/wrap.h"

@@ -1,8 +1,8 @@
 /* See history.h. */
 #include "tools/sim/mutants/history.h"
 
-#include "node/entities/history/history_impl.h"
 #include "node/entities/rollback/recorded.h"
+#include "node/history/history_impl.h"
 #include "tools/sim/wrap.h"
 
 static enum mutant is;

@@ -1,7 +1,7 @@
 /* See indexes.h. */
 #include "tools/sim/mutants/indexes.h"
 
-#include "node/entities/indexes/backfill_impl.h"
+#include "node/indexes/entity/backfill_impl.h"
 #include "node/indexes/indexes_impl.h"
 #include "storage/memory/database.h"
 #include "storage/request.h"

@@ -2,10 +2,10 @@
 #include "tools/sim/mutants/product.h"
 
 #include "node/entities/dedup/dedup_impl.h"
-#include "node/entities/errands/errand.h"
-#include "node/entities/plans/planning.h"
+#include "node/plans/entity/planning.h"
 #include "node/runtime/runtime_impl.h"
 #include "node/topics/topics_impl.h"
+#include "node/workers/entity/errand.h"
 #include "tools/sim/mutants/bases.h"
 #include "tools/sim/mutants/tasks.h"
 #include "tools/sim/records.h"

@@ -1,7 +1,7 @@
 /* See tasks.h. The two mutants that skip the gate are in product.c. */
 #include "tools/sim/mutants/tasks.h"
 
-#include "node/entities/tasks/attempt.h"
+#include "node/tasks/attempt.h"
 
 static enum mutant is;
 

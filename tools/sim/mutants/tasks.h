@@ -1,4 +1,4 @@
-/* Planted bugs in node/entities/tasks. They work as those of product.h, which calls these. */
+/* Planted bugs in node/tasks. They work as those of product.h, which calls these. */
 #ifndef TROUPE_TOOLS_SIM_MUTANTS_TASKS_H
 #define TROUPE_TOOLS_SIM_MUTANTS_TASKS_H
 

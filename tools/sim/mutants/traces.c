@@ -1,7 +1,7 @@
 /* See traces.h. */
 #include "tools/sim/mutants/traces.h"
 
-#include "node/entities/errands/errand.h"
+#include "node/workers/entity/errand.h"
 #include "tools/sim/wrap.h"
 
 static enum mutant is;

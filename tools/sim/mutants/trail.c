@@ -3,7 +3,7 @@
 #include "tools/sim/mutants/trail.h"
 
 #include "node/entities/entities_impl.h"
-#include "node/entities/trail/trail.h"
+#include "node/trail/entity/trail.h"
 #include "tools/sim/records.h"
 #include "tools/sim/wrap.h"
 

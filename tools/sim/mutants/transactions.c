@@ -2,9 +2,9 @@
 #include "tools/sim/mutants/transactions.h"
 
 #include "node/entities/dedup/trial.h"
-#include "node/entities/locks/locks_impl.h"
-#include "node/entities/plans/planning.h"
-#include "node/entities/trail/trail.h"
+#include "node/plans/entity/planning.h"
+#include "node/trail/entity/trail.h"
+#include "node/transactions/entity/locks_impl.h"
 #include "node/transactions/transactions_impl.h"
 #include "tools/sim/wrap.h"
 

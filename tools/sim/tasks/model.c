@@ -1,7 +1,7 @@
 /* Follows the task records through every commit, and checks what others see against them. */
 #include <stdarg.h>
 
-#include "node/entities/tasks/attempt.h"
+#include "node/tasks/attempt.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/tasks/tasks_impl.h"
 #include "tools/sim/workers/processes.h"

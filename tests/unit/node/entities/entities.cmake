@@ -1,4 +1,4 @@
-foreach(name test_confirmed test_dedup test_dedup_archive test_dedup_keys test_dedup_log test_dedup_oracle test_dedup_owed test_format test_plans test_plans_entries test_table)
+foreach(name test_confirmed test_dedup test_dedup_archive test_dedup_keys test_dedup_log test_dedup_oracle test_dedup_owed test_format test_table)
   troupe_test(${name} LABELS unit SOURCES ${name}.c LIBS troupe_runtime)
 endforeach()
 

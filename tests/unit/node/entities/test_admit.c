@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#include "node/entities/admin/inspect.h"
-#include "node/entities/admin/replace.h"
-#include "node/entities/tables/tables_in.h"
+#include "node/maps/tables_in.h"
+#include "node/ops/entity/inspect.h"
+#include "node/ops/entity/replace.h"
 #include "tests/unit/node/entities/alone.h"
 
 #define HELLO                                                                                      \

@@ -4,7 +4,7 @@
 
 #include "common/base/invariant.h"
 #include "common/base/name.h"
-#include "node/entities/plans/planning.h"
+#include "node/plans/entity/planning.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/workers/script.h"
 #include "tools/sim/workloads/keepers/keepers_impl.h"

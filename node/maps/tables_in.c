@@ -1,0 +1,369 @@
+/* See tables_in.h. Here an entity gets the state that its rows make. */
+#include "node/maps/tables_in.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/base/section.h"
+#include "node/entities/dedup/archive.h"
+#include "node/entities/format/format.h"
+#include "node/entities/persist/deletion.h"
+#include "node/ops/entity/purge.h"
+#include "node/ops/entity/replace.h"
+#include "node/plans/entity/planning.h"
+#include "node/workers/entity/errand.h"
+
+void tables_in__tell_topic(struct entities *es, uint8_t kind, struct troupe_bytes id,
+                           enum topic_method method)
+{
+    struct troupe_bytes of = es->kinds->all[kind].name, none = {NULL, 0};
+    char name[NAME_ID_BYTES_MAX];
+    if (of.len + 1 + id.len > sizeof name) /* too long for a topic */
+        return;
+    memcpy(name, of.data, of.len);
+    name[of.len] = ':';
+    if (id.len > 0)
+        memcpy(name + of.len + 1, id.data, id.len);
+    struct troupe_bytes topic = troupe_bytes(name, of.len + 1 + id.len);
+    struct letter *l = letter_new(es->calls, MESSAGE_CAST, KIND_TOPIC, (uint8_t)method,
+                                  name_hash(of, id), topic, none, none);
+    if (l != NULL)
+        calls_post(es->calls, &l->m);
+}
+
+static void tell_topic(struct entities *es, const struct entity *e, enum topic_method method)
+{
+    tables_in__tell_topic(es, e->kind, troupe_bytes(e->id, e->id_len), method);
+}
+
+/* ---- who keeps it ---- */
+
+/* A deleted entity that has still to send something is Troupe's until that is done. So is one with
+ * keys outside its row, until they expire (collections/entity/overflow.h), and one with receipts
+ * outside its row, until its next save. */
+static bool is_nothing(const struct store_row *row)
+{
+    struct plans *p = NULL;
+    struct envelope parts;
+    if (row != NULL && envelope_read(row->envelope, &parts) && archive_is_announced(parts.window))
+        return false;
+    if (row == NULL || !row->deleted || row->plans.len == 0)
+        return row == NULL || row->deleted;
+    bool sends = plans_parse(&p, row->plans) == 0 && (p->sends_n > 0 || p->in_entries);
+    if (p != NULL)
+        plans_free(p);
+    return !sends;
+}
+
+/* Runs the purges that have waited to hear that Troupe keeps the entity. */
+static void run_purges(struct entities *es, struct entity *e)
+{
+    for (struct list *l = e->mailbox.next, *next; l != &e->mailbox; l = next) {
+        struct message *m = LIST_ENTRY(l, struct message, link);
+        next = l->next;
+        if (method_has(m->method, BUILT_IN_NO_STATE) && m->type != MESSAGE_REPLY) {
+            message_unlink(es->calls, m);
+            purge__run(es, m);
+        }
+    }
+}
+
+bool tables_in__takes(struct entities *es, struct entity *e, const struct store_row *row,
+                      const struct store_blame *blame, const struct store_mark *mark)
+{
+    bool ours = e->ours || !tables_in__applies(es, e->kind) || !is_nothing(row);
+    e->ours = false;
+    if (ours || blame != NULL)
+        run_purges(es, e);
+    if (ours || e->io != IO_NONE)
+        return e->io != IO_NONE;
+    e->looked = tables_in__note_tombstone(e, row, mark);
+    if (!e->looked)
+        tables_in__fail(es, e, true, "the node is out of memory");
+    else if (blame == NULL || !blame__holds(es, e, blame))
+        tables_in__want(es, e, false);
+    return true;
+}
+
+/* Ends an entity whose keeper is another than it was. The next call finds out anew. */
+static void dismiss(struct entities *es, struct entity *e)
+{
+    tell_topic(es, e, TOPIC_RESET);
+    if (e->phase == ENTITY_QUARANTINED)
+        entity__remove(es, e);
+    else
+        entity__try_stop(es, e, TROUPE_STOP_REQUEST);
+}
+
+void tables_in__unread(struct entities *es, struct entity *e, const char *why)
+{
+    if (e->phase == ENTITY_LOADING || e->tabled)
+        tables_in__fail(es, e, true, why);
+    else if (e->absent && entity__is_clean(e))
+        dismiss(es, e);
+}
+
+/* ---- states ---- */
+
+/* False: why says what is wrong. */
+static bool convert(struct entities *es, const struct entity *e, struct troupe_bytes json,
+                    struct arena *arena, struct troupe_bytes *saved, char why[JSON_WHY_BYTES])
+{
+    const struct kind *k = &es->kinds->all[e->kind];
+    if (k->format->from_json(k, k->def->state_version, json, arena, saved, why) != 0)
+        return false;
+    if (saved->len <= es->self->config.state_bytes_max)
+        return true;
+    snprintf(why, JSON_WHY_BYTES, "the state has %zu bytes; %u is the limit", saved->len,
+             es->self->config.state_bytes_max);
+    return false;
+}
+
+static void judged(struct entities *es, struct entity *e, enum troupe_status status,
+                   const char *why)
+{
+    if (status != TROUPE_OK)
+        tables_in__fail(es, e, false, why);
+    else if (e->phase == ENTITY_ACTIVE)
+        timers__rearm(es, e);
+}
+
+/* saved NULL: it has no rows. */
+static void start(struct entities *es, struct entity *e, const struct troupe_bytes *saved,
+                  struct arena *arena)
+{
+    static const struct tombstone nothing;
+    const struct tombstone *b =
+        e->extra == NULL || e->extra->tombstone == NULL ? &nothing : e->extra->tombstone;
+    uint32_t mark = deletion__mark_for(b->had_state);
+    uint32_t version = saved == NULL ? mark : es->kinds->all[e->kind].def->state_version;
+    struct store_row row = {.deleted = saved == NULL,
+                            .envelope = state_version__seal(arena, version, b->window),
+                            .plans = b->receipts};
+    if (row.envelope.len > 0 && row.envelope.data == NULL) {
+        tables_in__fail(es, e, true, "the node is out of memory");
+        return;
+    }
+    if (saved != NULL)
+        row.state = *saved;
+    e->tabled = true;
+    e->purged = b->marked;
+    e->absent = saved == NULL;
+    if (e->extra != NULL && e->extra->planning != NULL)
+        planning__try(e, 0); /* a plan that has crashed under Troupe is gone */
+    /* A worker's `start` takes states as the class has saved them; rows have NULLs, say. */
+    const struct worker_kind *worker = es->kinds->all[e->kind].worker;
+    bool judges = saved != NULL && worker != NULL && (worker->handles & (1U << WORKER_JUDGE)) != 0;
+    entity__start(es, e, &row, 0);
+    if (judges && e->phase == ENTITY_ACTIVE)
+        replace__judge_first(es, e, *saved, judged);
+}
+
+bool tables_in__start_judge(struct entities *es, struct entity *e, struct message *m)
+{
+    if (!tables_in__has_failed(es, e) || !import__only_judges(m) || !e->extra->damaged ||
+        !tables_in__stands(es, m->pid))
+        return false;
+    if (!mailbox__push(es, e, m))
+        return true;
+    entity__move(es, e, ENTITY_LOADING);
+    entity__dequeue(e);
+    e->reading = false;
+    entity__start(es, e, NULL, 0);
+    return true;
+}
+
+static bool awaits_worker(const struct entities *es, const struct entity *e)
+{
+    const struct worker_entity *a = errands__worker_entity(es, e);
+    return a != NULL && a->reread != NULL;
+}
+
+static bool has_state(struct entities *es, struct entity *e, const struct troupe_bytes *saved,
+                      struct arena *arena)
+{
+    struct troupe_bytes own;
+    char why[160];
+    if (awaits_worker(es, e) || e->absent != (saved == NULL))
+        return false;
+    return saved == NULL || (context__capture(es, e, arena, &own, why, sizeof why) == 0 &&
+                             es->kinds->all[e->kind].format->is_same(own, *saved));
+}
+
+static void reread_done(struct entities *es, struct entity *e, enum troupe_status status,
+                        const char *why)
+{
+    if (status != TROUPE_OK) {
+        tables_in__fail(es, e, false, why);
+        return;
+    }
+    e->transient = false;
+    tell_topic(es, e, TOPIC_REREAD);
+    if (e->phase == ENTITY_ACTIVE)
+        timers__rearm(es, e);
+}
+
+/* Notes the rows if a message waits that will take the entity. False: out of memory. */
+static bool note_fresh(struct entities *es, struct entity *e, struct troupe_bytes json,
+                       const struct troupe_bytes *saved)
+{
+    tables_in__forget_fresh(e);
+    return !e->looked || !tables_in__has_taker(es, e) ||
+           tables_in__note_fresh(e, es->tables_in->kinds[e->kind].revision, json,
+                                 saved == NULL ? troupe_bytes(NULL, 0) : *saved);
+}
+
+static void give(struct entities *es, struct entity *e, struct troupe_bytes json,
+                 const struct troupe_bytes *saved, struct arena *arena)
+{
+    if (!note_fresh(es, e, json, saved)) {
+        tables_in__fail(es, e, true, "the node is out of memory");
+        return;
+    }
+    if (e->phase == ENTITY_QUARANTINED) {
+        tell_topic(es, e, TOPIC_RESET);
+        entity__load(es, e);
+        if (!e->looked) /* has come from another node, and lost its request ids with its state */
+            return;
+        entity__dequeue(e);
+    } else if (tables_in__is_judge(e)) {
+        free(e->extra->rows_error);
+        e->extra->rows_error = NULL;
+    }
+    if (e->phase == ENTITY_LOADING)
+        start(es, e, saved, arena);
+    else if (has_state(es, e, saved, arena))
+        tell_topic(es, e, TOPIC_REREAD); /* a start from the new rows woke no watcher */
+    else
+        replace__reread(es, e, saved, reread_done);
+}
+
+void tables_in__settle(struct entities *es, struct entity *e, const struct store_tables_state *s)
+{
+    struct troupe_bytes saved;
+    struct arena arena;
+    char why[JSON_WHY_BYTES];
+    if (e->phase == ENTITY_LOADING && !s->kept_by_tables) {
+        e->ours = true;
+        entity__load(es, e); /* for its tombstone, and its mark */
+        return;
+    }
+    if (e->phase != ENTITY_LOADING && !(e->tabled && s->kept_by_tables)) {
+        if (e->tabled || (s->kept_by_tables && e->absent && entity__is_clean(e)))
+            dismiss(es, e);
+        return;
+    }
+    arena_init(&arena, 0, 0);
+    if (s->json.len == 0)
+        give(es, e, s->json, NULL, &arena);
+    else if (convert(es, e, s->json, &arena, &saved, why))
+        give(es, e, s->json, &saved, &arena);
+    else
+        tables_in__fail(es, e, false, why);
+    arena_close(&arena);
+}
+
+bool tables_in__is_behind(const struct entities *es, const struct entity *e)
+{
+    return e->reading || e->queue == QUEUE_READ || awaits_worker(es, e);
+}
+
+/* ---- all of a kind ---- */
+
+/* Returns whether the entity runs as one that does not exist, so that the tables may keep it. */
+static bool is_blank(const struct entity *e)
+{
+    return e->phase == ENTITY_ACTIVE && !e->tabled && e->absent && entity__is_clean(e) &&
+           e->saving == 0;
+}
+
+void tables_in__arrived(struct entities *es, struct entity *e)
+{
+    if (e->tabled || (is_blank(e) && tables_in__applies(es, e->kind)))
+        tables_in__want(es, e, false);
+}
+
+/* Nothing is lost if such an entity stops, so it need not wait for the tables' answer. */
+static bool may_go_at_once(const struct entities *es, const struct entity *e)
+{
+    if (!tables_in__stands(es, entity__pid(es, e)))
+        return false;
+    if (e->tabled)
+        return es->kinds->all[e->kind].map == 0;
+    return image_may_be_left(e) && !timers__has_business(es, e);
+}
+
+void tables_in__reread_all(struct entities *es, uint8_t kind)
+{
+    struct list going;
+    list_init(&going);
+    for (uint32_t pid = 0; pid < es->self->config.partitions; pid++) {
+        const struct table *t = &es->partitions[pid];
+        for (uint32_t i = 0; i < table_slots(t); i++) {
+            struct entity *e = t->slots[i];
+            if (e == NULL || e->kind != kind)
+                continue;
+            bool has_read =
+                e->tabled && (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_QUARANTINED);
+            if (e->phase == ENTITY_LOADING && e->reading) {
+                e->reading = false; /* the answer under way is too old */
+                tables_in__want(es, e, false);
+            } else if (has_read || (is_blank(e) && tables_in__applies(es, kind))) {
+                tables_in__want(es, e, false);
+                if (may_go_at_once(es, e)) { /* not yet: that would move others in the table */
+                    entity__enqueue(e, QUEUE_DISMISS, &going, false);
+                }
+            }
+        }
+    }
+    for (struct entity *e; (e = entity__pop(&going)) != NULL;)
+        dismiss(es, e);
+    tables_in__tell_topic(es, kind, troupe_bytes_of(""), TOPIC_REREAD_ALL);
+}
+
+/* ---- rows that make no state ---- */
+
+enum {
+    FAILED_MS = 1000,       /* calls get the same error for so long, unless the rows change */
+    FAILED_KEPT_MS = 10000, /* without a call for so long, the error is forgotten */
+};
+
+/* No crash is counted: the rows are to blame, and other entities have other ones. */
+void tables_in__fail(struct entities *es, struct entity *e, bool unread, const char *why)
+{
+    struct entity_extra *x = entity__extra(e);
+    uint64_t now = es->fx->now.mono_ns;
+    if (tables_in__may_tell(es, &es->tables_in->kinds[e->kind].failed_told_ns))
+        log_add(
+            es->fx, RUNTIME_ERROR,
+            "cannot load an entity from its rows: fix the rows, the map or the node's privileges",
+            "entity", entity__name(es, e), "why", why, NULL);
+    breaker__not_tried(es, e);
+    entity__dequeue(e);
+    if (x != NULL) {
+        free(x->rows_error);
+        x->rows_error = strdup(why);
+        snprintf(x->crash_text, sizeof x->crash_text, "its rows: %.140s", why);
+        x->crash_ns[(x->crashes + RESTARTS_REMEMBERED - 1) % RESTARTS_REMEMBERED] = now;
+        x->quarantined_until_ns = now + FAILED_MS * NS_PER_MS;
+        x->unread = unread;
+        x->damaged = true;
+        x->quarantine = e->phase != ENTITY_QUARANTINED;
+    }
+    e->tabled = true;
+    if (e->phase != ENTITY_QUARANTINED)
+        entity__begin_anew(es, e);
+    if (e->phase == ENTITY_QUARANTINED)
+        wheel_set(&es->fx->wheel, &e->wake, now + FAILED_KEPT_MS * NS_PER_MS);
+}
+
+bool tables_in__takes_crash(struct entities *es, struct entity *e, const char *why)
+{
+    const struct worker_entity *a = errands__worker_entity(es, e);
+    if (e->phase != ENTITY_LOADING && (a == NULL || a->todo == 0))
+        return false;
+    tables_in__fail(es, e, false, why);
+    if (e->extra != NULL)
+        e->extra->damaged = !e->absent; /* else it cannot even start as a new one */
+    return true;
+}

@@ -1,0 +1,219 @@
+/* Executes an entity's plans (plans.h), and connects them to the rest of node/entities.
+ *
+ * Plans are loaded and saved with the row, and a callback that changes them becomes durable. A
+ * reminder is advanced before its callback runs, so both changes share one version. If the callback
+ * crashes, the entity reloads its last row, in which the reminder is still due. The failure is
+ * remembered in struct planning, and saved after the restart.
+ *
+ * A durable send is a letter like any call between entities: MESSAGE_CALL with `sent`, at ack level
+ * durable. The letter carries the sender's hash and a sequence number. The receiver stores both as
+ * a receipt, in the version that its handler produces, and answers duplicates from that receipt. */
+#ifndef TROUPE_NODE_PLANS_ENTITY_PLANNING_H
+#define TROUPE_NODE_PLANS_ENTITY_PLANNING_H
+
+#include "node/collections/entity/system.h"
+#include "node/plans/entity/plans.h"
+#include "node/transactions/entity/locks.h"
+
+enum { PLANNING_STAYS_MS = 60000 }; /* an entity with plans for so soon does not stop when idle */
+
+/* Exists for an entity that has or had plans. */
+struct planning {
+    struct plans *plans;       /* NULL: not loaded, or nothing planned yet */
+    struct store_wake told;    /* the wake time and counts that the store has; valid if `sure` */
+    struct store_wake telling; /* the wake time and counts in the save in flight */
+    bool sure;
+    /* The key of the plan whose callback is running, has crashed, or is not saved yet; 0: none. An
+     * unsaved callback counts because its state may prove too large to save. */
+    uint64_t trying;
+    uint64_t tried_version; /* entity version that the callback produced; 0: running or crashed */
+    const struct plan_reminder *delivering; /* the task whose outcome the running callback got */
+    /* Messages that wait for the end of a lock, ahead of the mailbox: letters that
+     * planning__take_notice has taken, and calls of $task. */
+    struct list notices, reports;
+    bool has_left_tickets; /* see tasks/tickets.c */
+
+    /* See backlog.h. */
+    struct entity *e;
+    struct list slowed;     /* in entities.backlog.slowed, or in no list */
+    size_t memory, backlog; /* as counted in the node's totals */
+    uint32_t flights_n;     /* as counted in entities.sends_out_n */
+    int64_t credit;         /* writing calls that a slowed entity may run */
+    uint64_t credited_ns;   /* time and completions up to these are in `credit` */
+    uint64_t credited_n;
+};
+
+static inline struct plans *entity__plans(const struct entity *e)
+{
+    return e->extra == NULL || e->extra->planning == NULL ? NULL : e->extra->planning->plans;
+}
+
+/* Returns `p`, which may be NULL, with its times corrected for steps of the wall clock. */
+static inline struct plans *planning__on_clock(const struct entities *es, struct plans *p)
+{
+    if (p != NULL)
+        plans_follow_clock(p, es->fx->now.wall_ms, es->fx->now.mono_ns / NS_PER_MS);
+    return p;
+}
+
+/* Per partition: the latest monotonic time at which a durable send may have left that no entity in
+ * memory remembers. Such a send may arrive twice. */
+struct stray {
+    uint64_t epoch; /* a new epoch resets at_ms to now, since other owners may have sent */
+    uint64_t at_ms;
+};
+
+/* ---- planning.c: creating and loading plans ---- */
+
+/* Returns the entity's plans, creating them on first use. Returns NULL if out of memory. */
+struct plans *planning__plans(struct entity *e);
+/* Parses the plans of a row or handoff image. Returns 0 or an error of plans_parse. */
+int planning__read(struct entities *es, struct entity *e, struct troupe_bytes bytes);
+/* Begins to use plans that are complete. Returns 0 or TROUPE_ENOMEM. */
+int planning__loaded(struct entities *es, struct entity *e);
+/* Returns whether the running callback has set a reminder or started a task. */
+bool planning__adds_reminder(const struct entity *e);
+/* Finishes a callback that changed the plans, received a durable send or deleted the entity: keeps
+ * the changes, or undoes them if the handler refused the call. Returns the outcome to use (enum
+ * troupe_outcome without TROUPE_STOP). */
+int planning__conclude(struct troupe_ctx *ctx, int outcome);
+
+static inline void planning__try(struct entity *e, uint64_t plan)
+{
+    e->extra->planning->trying = plan;
+    e->extra->planning->tried_version = 0;
+}
+
+/* Allocates one struct stray per partition, in the node's arena. Returns NULL if out of memory. */
+struct stray *planning__new_strays(const struct entities *es);
+/* Returns the struct stray of a partition that this node owns or is receiving. */
+struct stray *planning__stray(struct entities *es, uint32_t pid);
+
+/* ---- planning_row.c: saving plans, and keeping their entity in memory ---- */
+
+/* Notes that a save of an entity with plans has this wake row. Returns whether the store may have
+ * another one. */
+bool planning__begin_save(struct entity *e, const struct store_wake *wake);
+/* Makes a save due now if it would record the end of a send. Until then, a failover that the sender
+ * does not notice could undo the send for its receiver alone (node/entities/README.md). */
+void planning__hurry_sends(struct entities *es, struct entity *e);
+/* Prepares for a store that may have lost commits of other entities. Repeats the sends whose end is
+ * not saved, and keeps the receipts of recent sends. The next save writes the wake row. */
+void planning__failed_over(struct entities *es, struct entity *e);
+/* Makes all sends wait until the current version is saved, as earlier commits may be lost. */
+void planning__unsave(struct entity *e);
+/* Clears e->woken once no plan is due, so that an entity loaded only for its plans can stop. */
+void planning__rest(struct entities *es, struct entity *e);
+/* Returns when the entity is next needed in memory, for a plan or a task. */
+uint64_t planning__needed_ms(const struct plans *p);
+/* Returns whether an idle entity should stay in memory: sends are in flight or a plan is due soon.
+ */
+bool planning__is_busy(const struct entities *es, const struct entity *e);
+/* Returns whether the entity must stay even if memory is short, because it does not just wait. */
+bool planning__is_working(const struct entities *es, const struct entity *e);
+/* Returns when to call planning__wake next, by the monotonic clock; UINT64_MAX: never. */
+uint64_t planning__next_ns(const struct entities *es, const struct entity *e);
+/* Frees the plans when the entity loses its state. If plans remain on a partition that this node
+ * serves, requests a wake-up by the must_wake upcall. */
+void planning__forget(struct entities *es, struct entity *e);
+void planning__free(struct entity *e);
+
+/* ---- planning_entries.c ---- */
+
+extern const struct system_owner planning__owner; /* see collections/entity/system.h */
+
+/* ---- planning_wake.c: running due plans ---- */
+
+/* Resumes the plans of an entity that has become active. Counts a failure for the plan whose
+ * callback crashed the entity. */
+void planning__started(struct entities *es, struct entity *e);
+/* Delays a reminder whose transaction was rolled back. */
+void planning__retry(struct entities *es, struct entity *e, uint64_t plan, enum reminder_retry how,
+                     uint8_t restarts_n);
+/* Returns the count that planning__retry has left in the reminder, and clears it. */
+uint8_t planning__take_restarts(struct entity *e, uint64_t plan);
+/* Runs sending__settle and sending__flush after a save of the entity has committed. */
+void planning__saved(struct entities *es, struct entity *e);
+/* Sends due messages and runs one due reminder. Returns true if a reminder was due; the entity may
+ * then have been freed. */
+bool planning__wake(struct entities *es, struct entity *e);
+
+/* ---- failed_turns.c ---- */
+
+/* Counts a failed attempt of a reminder or of a task's `done`. The caller saves the entity. */
+void failed_turns__count(struct entities *es, struct entity *e, struct plan_reminder *r);
+/* Moves a parked repeating reminder (data of 0.4 and earlier) to its next turn, and saves it. */
+void failed_turns__resume(struct entities *es, struct entity *e, struct plan_reminder *r);
+
+/* ---- sending.c ---- */
+
+/* Returns whether this node has the receiver's kind, and the kind has the send's method. */
+bool sending__has_method(const struct entities *es, const struct plan_send *s);
+/* Returns whether a send to this method always gets a receipt if it succeeds. */
+bool sending__leaves_receipt(const struct kind *k, size_t method);
+/* Posts every send that plans_next_send allows. */
+void sending__flush(struct entities *es, struct entity *e);
+/* Tells receivers to drop the receipts of sends whose completion the sender has saved. */
+void sending__settle(struct entities *es, struct entity *e);
+
+/* ---- sending_answer.c ---- */
+
+/* An abandoned send, as reported to the sender's `info` callback. */
+struct given_up {
+    struct troupe_info info;
+    struct info_origin origin;
+    char kind[NAME_KIND_BYTES_MAX + 1], method[NAME_KIND_BYTES_MAX + 1];
+};
+
+/* Returns whether sending__answered would return true, without changing the plans. Fills in *g. */
+bool sending__gives_up(const struct entities *es, const struct entity *e,
+                       const struct letter *reply, struct given_up *g);
+/* Handles the reply to a durable send, from the receiver or from a node that refused the send.
+ * Returns true if the send is abandoned and *g must be passed to the sender's `info`. */
+bool sending__answered(struct entities *es, struct entity *e, const struct letter *reply,
+                       struct given_up *g);
+/* Returns whether a reply with this status ends the send, so that the send is not retried. */
+bool sending__is_final(enum troupe_status status);
+
+/* ---- parking.c ---- */
+
+/* Counts and logs a send that was just parked. The caller saves the entity. */
+void parking__keep(struct entities *es, struct entity *e, const struct plan_send *s);
+/* Keeps a refused send parked, or sets plans.refused if the sender's callback is to decide. */
+void parking__refused(struct entities *es, struct entity *e, struct plan_send *s);
+/* Removes plans.refused if the callback has succeeded, and keeps the send parked otherwise. */
+void parking__conclude(const struct troupe_ctx *ctx);
+
+/* ---- call.c ---- */
+
+/* Runs a $plans call, answers it, and closes the context. */
+void plans_call__run(struct troupe_ctx *ctx);
+
+/* ---- intercept.c ---- */
+
+/* Consumes a message with `sent`, unless it is a new durable send. Returns whether it has. */
+bool planning__intercept(struct entities *es, struct entity *e, struct message *m,
+                         enum entity_input input);
+/* Takes the reply to a durable send, or the notice that a receipt can go, ahead of the messages in
+ * the mailbox. Returns false if it has to wait behind them, or is another message. */
+bool planning__take_notice(struct entities *es, struct entity *e, struct message *m);
+/* Takes the notices that have waited for the end of the entity's lock. */
+void planning__unlocked(struct entities *es, struct entity *e);
+
+/* ---- receiving.c ---- */
+
+struct send_origin receiving__origin(const struct message *m);
+/* Checks the incoming durable send against the receipts. Returns true if the send must not be
+ * executed; ctx then holds the reply. */
+bool receiving__knows(struct troupe_ctx *ctx);
+/* Returns whether receiving__knows would answer the send `m`, given the receipts in `p`. */
+bool receiving__has_answer(const struct entities *es, struct plans *p, const struct message *m);
+/* Stores the receipt of a durable send that changed the entity, if its status is final. */
+void receiving__note(struct troupe_ctx *ctx);
+/* Stores the receipt of a durable send whose outcome saves nothing, such as a refusal. The receipt
+ * gets a durable version of its own, so the reply waits for its commit. */
+void receiving__note_unchanged(struct troupe_ctx *ctx, int outcome);
+/* Settles a receipt (plans_settle) when the sender reports that it will not retry the send. */
+void receiving__settled(struct entities *es, struct entity *e, const struct letter *l);
+
+#endif

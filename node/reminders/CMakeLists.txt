@@ -1,4 +1,0 @@
-# PURE: see tools/dev/check-purity.
-troupe_library(troupe_node_reminders
-  SOURCES reminders.c look.c parked.c
-  PUBLIC troupe_node_ownership)

@@ -1,0 +1,340 @@
+/* Messages that wait outside of their entity's mailbox, because their transaction waits for its
+ * participants to be loaded (node/transactions/loading.c) or to become reachable, or because their
+ * caller's roles are being fetched (access/entity/wait.c).
+ *
+ * Other callers may overtake such a message, but the *later calls* of its source may not: those of
+ * the same request, or, if an entity has sent it, the calls and casts of all entities. They join
+ * its *aside* when their turn comes, without running. All return to the front of the mailbox
+ * together.
+ *
+ * An entity's message that waits for roles holds back less, because the parent that has those roles
+ * may itself be waiting for a call to this entity. See source_for_roles. */
+#include <stdlib.h>
+
+#include "node/plans/entity/planning.h"
+#include "node/transactions/entity/locks_impl.h"
+#include "node/workers/entity/errand.h"
+
+/* Identifies messages that must keep their order. */
+struct source {
+    enum {
+        SOURCE_ENTITIES, /* all of them, because a message from another node names no sender */
+        SOURCE_REQUEST,
+        SOURCE_FORWARDED, /* all pieces of a request that another node has split */
+        SOURCE_SENDER,    /* one entity's durable sends; with the id 0, the casts and calls in C */
+    } type;
+    uint64_t id;
+};
+
+/* Heap-allocated. Does not keep its entity in memory. */
+struct aside {
+    struct aside *next;   /* in its bucket */
+    struct list link;     /* in locks.all_asides */
+    struct list ready;    /* in locks.ready while waits_n is 0 */
+    struct list messages; /* of one entity, in their order */
+    struct source source;
+    uint64_t until_ns; /* the messages stay at least until then */
+    uint32_t bucket;
+    uint32_t waits_n; /* transactions that wait for loads */
+};
+
+static struct message *message_at(const struct list *link)
+{
+    return LIST_ENTRY((uintptr_t)link, struct message, link);
+}
+
+/* ---- finding ---- */
+
+static struct source source_of(const struct message *m)
+{
+    if (m->type != MESSAGE_REQUEST || message_is_of_entity(m))
+        return (struct source){SOURCE_ENTITIES, 0};
+    if (m->request->from_peer && m->request->rpc->batch != 0)
+        return (struct source){SOURCE_FORWARDED, m->request->rpc->batch};
+    return (struct source){SOURCE_REQUEST, (uintptr_t)m->request};
+}
+
+/* An `ask` blocks its worker's entity, and $roles ends such waits. So these neither hold back nor
+ * wait behind other messages. */
+static struct source source_for_roles(const struct message *m)
+{
+    if (!message_is_of_entity(m))
+        return source_of(m);
+    if (m->sent)
+        return (struct source){SOURCE_SENDER, receiving__origin(m).sender};
+    if (m->type == MESSAGE_REQUEST &&
+        (m->request->rpc->chain != 0 || message_via(m) == RPC_VIA_TASK ||
+         method_has(m->method, BUILT_IN_NODES_ONLY)))
+        return (struct source){SOURCE_REQUEST, (uintptr_t)m->request};
+    return (struct source){SOURCE_SENDER, 0};
+}
+
+static uint32_t bucket_of(const struct message *m, struct source source)
+{
+    uint64_t mixed = (m->hash ^ source.id) * UINT64_C(0x9E3779B97F4A7C15);
+    return (uint32_t)(mixed >> 32) % ASIDE_BUCKETS;
+}
+
+static bool is_for_entity_of(const struct aside *a, const struct message *m)
+{
+    const struct message *first = list_is_empty(&a->messages) ? NULL : message_at(a->messages.next);
+    return first != NULL && m->hash == first->hash && m->kind == first->kind &&
+           troupe_bytes_equal(message_id(m), message_id(first));
+}
+
+static struct aside *find_of(const struct entities *es, const struct message *m,
+                             struct source source)
+{
+    struct aside *a = es->locks->asides[bucket_of(m, source)];
+    while (a != NULL &&
+           (a->source.type != source.type || a->source.id != source.id || !is_for_entity_of(a, m)))
+        a = a->next;
+    return a;
+}
+
+/* Returns the aside that the message must not overtake, or NULL. Events, replies and the calls of
+ * participants have no order relative to calls. */
+static struct aside *find(const struct entities *es, const struct message *m)
+{
+    if (es->asides_n == 0 || m->type == MESSAGE_EVENT || m->type == MESSAGE_REPLY ||
+        message_participant(m) != NULL)
+        return NULL;
+    struct aside *a = message_is_of_entity(m) ? find_of(es, m, source_for_roles(m)) : NULL;
+    return a != NULL ? a : find_of(es, m, source_of(m));
+}
+
+static void destroy(struct entities *es, struct aside *a)
+{
+    struct aside **at = &es->locks->asides[a->bucket];
+    while (*at != a)
+        at = &(*at)->next;
+    *at = a->next;
+    list_remove(&a->link);
+    list_remove(&a->ready);
+    es->asides_n--;
+    free(a);
+}
+
+/* ---- transactions ---- */
+
+bool locks_has_other_work(const struct entities *es, const struct message *m)
+{
+    const struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    return e != NULL && e->mailbox_n > 0;
+}
+
+/* Holds the aside `a`, or a new one of that source if `a` is NULL. */
+static struct aside *hold(struct entities *es, const struct message *m, struct aside *a,
+                          struct source source)
+{
+    if (a == NULL && (a = malloc(sizeof *a)) != NULL) {
+        uint32_t bucket = bucket_of(m, source);
+        *a = (struct aside){.next = es->locks->asides[bucket], .source = source, .bucket = bucket};
+        list_init(&a->ready);
+        list_init(&a->messages);
+        es->locks->asides[bucket] = a;
+        list_init(&a->link);
+        list_push(&es->locks->all_asides, &a->link);
+        es->asides_n++;
+    }
+    if (a != NULL) {
+        list_remove(&a->ready);
+        a->waits_n++;
+    }
+    return a;
+}
+
+struct aside *aside_hold(struct entities *es, const struct message *m)
+{
+    return hold(es, m, find(es, m), source_of(m));
+}
+
+struct aside *aside_hold_for_roles(struct entities *es, const struct message *m)
+{
+    return hold(es, m, find(es, m), source_for_roles(m));
+}
+
+void aside_add(struct entities *es, struct aside *a, struct message *m)
+{
+    INVARIANT(a->waits_n > 0 && calls_may_wait(es->calls));
+    message_wait(es->calls, m, &a->messages);
+}
+
+void aside_release(struct entities *es, struct aside *a)
+{
+    INVARIANT(a->waits_n > 0);
+    if (--a->waits_n == 0)
+        list_push(&es->locks->ready, &a->ready);
+}
+
+static bool is_in_batch(const struct message *m)
+{
+    struct source source = source_of(m);
+    if (source.type == SOURCE_FORWARDED)
+        return (source.id & RPC_BATCH_SEVERAL) != 0;
+    return source.type == SOURCE_REQUEST && m->request->rpc->calls_n > 1;
+}
+
+/* An aside returns to the front of the mailbox, so many of them could starve other calls during an
+ * outage. Only batches need one. The messages of entities share one source, which must not stand
+ * still for a whole outage. */
+bool aside_postpone(struct entities *es, struct message *m, uint64_t until_ns)
+{
+    struct aside *a = is_in_batch(m) || find(es, m) != NULL ? aside_hold(es, m) : NULL;
+    if (a == NULL)
+        return false;
+    a->until_ns = until_ns;
+    message_wait(es->calls, m, a->messages.next);
+    aside_release(es, a);
+    return true;
+}
+
+/* ---- later calls ---- */
+
+bool aside_is_ahead_of(const struct entities *es, const struct message *m)
+{
+    return find(es, m) != NULL;
+}
+
+/* A client's transaction lists its participants, so they can be loaded during the same wait. Only
+ * while the first message waits for its own, or a stream of them could hold the aside for ever. */
+static bool loads_ahead(const struct aside *a, const struct message *m)
+{
+    const struct waiter *waiter = message_at(a->messages.next)->waiter;
+    return m->type == MESSAGE_REQUEST && m->method == METHOD_TRANSACTION &&
+           m->loaded_parts_n == 0 && waiter != NULL && waiter->what == KEPT_FOR_COMMIT;
+}
+
+/* Returns whether the message has joined an aside. */
+static bool defer(struct entities *es, struct message *m)
+{
+    struct aside *a = find(es, m);
+    if (a == NULL || loads_ahead(a, m))
+        return false;
+    message_wait(es->calls, m, &a->messages);
+    return true;
+}
+
+/* A worker's result is never put aside, because the method would have to run again. */
+bool locks__intercept(struct entities *es, struct entity *e, struct message *m,
+                      enum entity_input input)
+{
+    struct participant *p = message_participant(m);
+    if (p != NULL && p->only_loads) {
+        participant__drop_letter(es, p);
+        participant_tell(p, PARTICIPANT_UNAVAILABLE);
+    } else if (input == INPUT_TASK || input == INPUT_RESULT || !defer(es, m)) {
+        return false;
+    }
+    if (e->in_transaction)
+        lock_offer(es, e->extra->lock);
+    return true;
+}
+
+bool locks__may_send(const struct entities *es, const struct message *m)
+{
+    const struct participant *p = message_participant(m);
+    return p != NULL ? !p->only_loads : find(es, m) == NULL;
+}
+
+void asides__take_later_calls(struct entities *es, struct entity *e)
+{
+    for (struct list *l = e->mailbox.next, *next; l != &e->mailbox; l = next) {
+        struct message *m = message_at(l);
+        struct aside *a = m->detached ? NULL : find(es, m);
+        next = l->next;
+        if (a == NULL)
+            continue;
+        message_unlink(es->calls, m);
+        message_wait(es->calls, m, &a->messages);
+    }
+}
+
+bool aside__takes_restart(struct entities *es, struct message *m)
+{
+    struct aside *a = find(es, m);
+    if (a != NULL)
+        message_wait(es->calls, m, a->messages.next);
+    return a != NULL;
+}
+
+/* ---- returning ---- */
+
+/* Nothing can be put in front of a message that a worker has. */
+static bool has_later_call_at_worker(const struct entities *es, struct entity *e,
+                                     const struct aside *a)
+{
+    const struct list *end = errands__first_unsent(es, e);
+    for (const struct list *l = e->mailbox.next; l != end; l = l->next) {
+        if (find(es, message_at(l)) == a)
+            return true;
+    }
+    return false;
+}
+
+/* Returns false while a worker has a later call of the aside. */
+static bool return_messages(struct entities *es, struct aside *a)
+{
+    if (list_is_empty(&a->messages))
+        return true;
+    const struct message *m = message_at(a->messages.next);
+    struct entity *e = table_find(&es->partitions[m->pid], m->hash, m->kind, message_id(m));
+    bool is_active = e != NULL && e->phase == ENTITY_ACTIVE;
+    if (is_active && has_later_call_at_worker(es, e, a))
+        return false;
+    if (is_active && es->self->phase == RUNTIME_SERVING) {
+        locks__put_first(es, e, &a->messages);
+        return true;
+    }
+    if (is_active) /* the mailbox may have later calls */
+        asides__take_later_calls(es, e);
+    else if (e != NULL)
+        mailbox__return(es, e);
+    mailbox__reroute(es, &a->messages);
+    return true;
+}
+
+uint64_t asides_return(struct entities *es)
+{
+    uint64_t now_ns = es->fx->now.mono_ns, next_ns = UINT64_MAX;
+    struct list *ready = &es->locks->ready;
+    /* The last one first, so that the first one ends up in front. */
+    for (struct list *l = ready->prev, *prev; l != ready; l = prev) {
+        struct aside *a = LIST_ENTRY(l, struct aside, ready);
+        prev = l->prev;
+        if (now_ns < a->until_ns) {
+            next_ns = a->until_ns < next_ns ? a->until_ns : next_ns;
+        } else if (return_messages(es, a)) {
+            destroy(es, a);
+            next_ns = now_ns;
+        }
+    }
+    return next_ns;
+}
+
+/* The asides themselves stay until their transactions have noticed. */
+bool asides__return_partition(struct entities *es, uint32_t pid)
+{
+    if (es->asides_n == 0)
+        return true;
+    bool returned = true;
+    struct list *all = &es->locks->all_asides;
+    for (struct list *l = all->prev; l != all; l = l->prev) { /* the oldest ends up in front */
+        struct aside *a = LIST_ENTRY(l, struct aside, link);
+        if (!list_is_empty(&a->messages) && message_at(a->messages.next)->pid == pid)
+            returned &= return_messages(es, a);
+    }
+    return returned;
+}
+
+void asides_close(struct entities *es)
+{
+    struct list *ready = &es->locks->ready;
+    for (struct list *l = ready->next, *next; l != ready; l = next) {
+        struct aside *a = LIST_ENTRY(l, struct aside, ready);
+        next = l->next;
+        letters_free(&a->messages);
+        destroy(es, a);
+    }
+    INVARIANT(es->asides_n == 0);
+}
