@@ -218,6 +218,8 @@ uint64_t entities_dirty(const struct entities *es);
 uint64_t entities_bytes_each(const struct entities *es);
 /* Fills in the statistics on entities, rows and memory. */
 void entities_stats(const struct entities *es, struct runtime_stats *stats);
+/* Counts the end of a commit that was sent at sent_ns. */
+void entities_count_commit(struct entities *es, uint64_t sent_ns, bool worked);
 
 /* entities_crowded returns the name of the last entity whose mailbox grew to ENTITIES_CROWD
  * messages, or "" if no mailbox was that long in the current or the previous minute. */
@@ -387,6 +389,7 @@ struct entities {
     uint32_t callbacks;   /* open contexts; they nest, e.g. `save` within $get */
     struct arena scratch; /* rewound when the outermost context closes */
     uint64_t next_call_id;
+    uint64_t stamps_n;                                      /* see entity__stamp */
     char name[NAME_KIND_BYTES_MAX + 2 + NAME_ID_BYTES_MAX]; /* buffer of entity__name */
 
     /* Counters and statistics. */

@@ -113,6 +113,7 @@ void entity__forget_state(struct entities *es, struct entity *e, enum troupe_sto
     announced__forget(e);
     entries__forget(es, e);
     indexing__forget(es, e);
+    e->partial = false;
     wheel_cancel(&es->fx->wheel, &e->wake);
     entity__dequeue(e);
 }
@@ -151,10 +152,8 @@ void entity__move(struct entities *es, struct entity *e, enum entity_phase phase
     es->loading_n += e->phase == ENTITY_LOADING;
     es->quarantined_n += e->phase == ENTITY_QUARANTINED;
     es->quarantines_n += e->phase == ENTITY_QUARANTINED;
-    if (phase == ENTITY_QUARANTINED && e->woken) {
-        e->woken = false;
-        es->woken_n--;
-    }
+    if (phase == ENTITY_QUARANTINED)
+        entity__set_woken(es, e, false);
     INVARIANT(has_state(e) || e->state == NULL); /* a kind without a state has NULL, always */
 }
 
@@ -174,7 +173,7 @@ void entity__free(struct entities *es, struct entity *e)
     tables_in__forget_tombstone(e);
     runqueue__forget(es, e);
     planning__free(e);
-    es->woken_n -= e->woken;
+    entity__set_woken(es, e, false);
     if (e->extra != NULL) {
         free(e->extra->timers);
         free(e->extra->rows_error);

@@ -155,6 +155,15 @@ struct entity_extra {
     char crash_text[160];
 };
 
+/* The entity's state of node/trail, which alone writes it. Every change of an entity uses it, so it
+ * is part of the entity, and not behind a pointer. */
+struct trail_place {
+    uint32_t slot;            /* slot of the entity's record; 0: none */
+    uint32_t changed_at : 29; /* 1-based index in es->trailing->changed; 0: not listed */
+    bool missing : 1;         /* an acknowledged change is in neither trail nor store */
+    bool missing_late : 1;    /* the save in flight does not include the missing change */
+};
+
 /* Fields are in the order in which a call touches them: one cache line for running, one for queues
  * and saving, and then the rest. */
 struct entity {
@@ -168,7 +177,8 @@ struct entity {
     uint8_t kind, phase;
     uint8_t id_len;
     uint8_t io : 2;        /* enum entity_io */
-    uint8_t queue : 6;     /* enum entity_queue */
+    uint8_t queue : 5;     /* enum entity_queue */
+    bool stale_wake : 1;   /* the next save writes the wake row, and a resume starts one */
     bool tombstone : 1;    /* deleted by a handler, and not stopped yet */
     bool absent : 1;       /* never written, or not written since its deletion */
     bool transient : 1;    /* has an unsaved TROUPE_TRANSIENT change */
@@ -215,18 +225,14 @@ struct entity {
     /* Hash of the state last written to the application's tables; 0: unknown
      * (maps/tables_out.h). */
     uint64_t given : GIVEN_BITS;
-    bool tabled : 1;          /* table-backed: see maps/tables_in.h */
-    bool reading : 1;         /* a read of the application's tables is in flight */
-    bool ours : 1;            /* the last table read found that Troupe is the keeper */
-    bool looked : 1;          /* loaded on this node, so extra->tombstone is reliable */
-    bool moving : 1;          /* paused for a change of keeper: see maps/keeper.h */
-    bool skips : 1;           /* the next change skips lost versions: see versions__skip */
-    bool had_state : 1;       /* existed at or before its start: see persist/deletion.h */
-    uint32_t slot;            /* slot of the entity's trail record; 0: none */
-    uint32_t changed_at : 29; /* 1-based index in es->trailing->changed; 0: not listed */
-    bool stale_wake : 1;      /* the next save writes the wake row, and a resume starts one */
-    bool missing : 1;         /* an acknowledged change is in neither trail nor store */
-    bool missing_late : 1;    /* the save in flight does not include the missing change */
+    bool tabled : 1;    /* table-backed: see maps/tables_in.h */
+    bool reading : 1;   /* a read of the application's tables is in flight */
+    bool ours : 1;      /* the last table read found that Troupe is the keeper */
+    bool looked : 1;    /* loaded on this node, so extra->tombstone is reliable */
+    bool moving : 1;    /* paused for a change of keeper: see maps/keeper.h */
+    bool skips : 1;     /* the next change skips lost versions: see versions__skip */
+    bool had_state : 1; /* existed at or before its start: see persist/deletion.h */
+    struct trail_place trail;
     uint8_t id[];
 };
 
@@ -366,6 +372,8 @@ void versions__lose(struct entities *es, uint32_t pid, uint64_t epoch, uint64_t 
 uint64_t versions__lost(const struct entities *es, uint32_t pid);
 /* Sets e->skips for an entity that starts at its row's version. purged: see entity__start. */
 void versions__start(struct entities *es, struct entity *e, uint64_t purged);
+/* Makes the next version of a running entity exceed the lost ones. */
+void versions__skip_lost(struct entities *es, struct entity *e);
 /* Returns the version that the entity's next version must exceed. */
 uint64_t versions__last(const struct entities *es, const struct entity *e);
 /* Advances e->version to versions__last. The caller must increment the version immediately. */

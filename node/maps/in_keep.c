@@ -45,7 +45,7 @@ bool tables_in__note_tombstone(struct entity *e, const struct store_row *row,
         b->stored = row != NULL;
         b->had_state = deletion__had_state(row, state_version);
         b->marked = mark != NULL;
-        x->purged_ms = mark == NULL ? 0 : mark->at_ms;
+        entity__note_purge_time(e, mark == NULL ? 0 : mark->at_ms);
         b->version = row == NULL ? 0 : row->version;
         if (mark != NULL && mark->version > b->version)
             b->version = mark->version;

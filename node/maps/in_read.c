@@ -60,7 +60,7 @@ static void add(struct entities *es, struct tables_reader *r, struct entity *e)
         entity__enqueue(e, QUEUE_READ, &r->aside, false);
         return;
     }
-    e->reading = true;
+    entity__await_rows(e, true);
     r->epochs[r->keys_n] = es->ownership->entries[pid].epoch;
     r->keys[r->keys_n++] =
         (struct store_key){.pid = pid, .kind = es->kinds->all[r->kind].name, .id = id};
@@ -133,7 +133,7 @@ static struct entity *take(struct entities *es, struct tables_reader *r)
         table_find(&es->partitions[key->pid], name_hash(key->kind, key->id), r->kind, key->id);
     if (e == NULL || !e->reading || (e->phase != ENTITY_LOADING) != r->again)
         return NULL;
-    e->reading = false;
+    entity__await_rows(e, false);
     bool waits =
         e->phase == ENTITY_LOADING || e->phase == ENTITY_ACTIVE || e->phase == ENTITY_QUARANTINED;
     return waits && e->io == IO_NONE && entity__is_clean(e) && e->saving == 0 ? e : NULL;

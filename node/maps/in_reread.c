@@ -37,7 +37,7 @@ static bool run(struct entities *es, struct entity *e, struct troupe_bytes saved
     snprintf(why, sizeof why, "%s", end == OFFER_REFUSED ? ctx.text : "");
     free_pending(es, e);
     if (end == OFFER_TAKEN)
-        e->absent = gone;
+        entity__set_absent(e, gone);
     handler__conclude(&ctx, end == OFFER_CRASHED ? TROUPE_CRASH : TROUPE_UNCHANGED);
     if (end != OFFER_CRASHED)
         done(es, e, status, why);

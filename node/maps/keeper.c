@@ -65,10 +65,10 @@ static void stop(struct entities *es, struct entity *e, struct message *m, bool 
         return;
     saves |= history__clear(es, e); /* the tombstone can have no collections and no wake time */
     if (saves) {                    /* with rows, whatever the tables have been given before */
-        e->given = 0;
+        entity__note_given(e, 0);
         save__changed(es, e, true);
     }
-    e->moving = true;
+    entity__set_moving(e, true);
     entity__stop_soon(es, e);
 }
 

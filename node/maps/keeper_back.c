@@ -45,7 +45,7 @@ bool keeper__refuses_pending(struct entities *es, const struct entity *e, struct
 
 void keeper__resume(struct entities *es, struct entity *e)
 {
-    e->moving = false;
+    entity__set_moving(e, false);
     if (e->tombstone) { /* a deleted entity starts anew for whoever waits */
         entity__forget_state(es, e, TROUPE_STOP_REQUEST);
         entity__load(es, e);

@@ -108,6 +108,6 @@ struct keeper_move *keeper__queue(struct entities *es, struct entity *e, struct 
     list_push(m == NULL ? es->keepers->queue.next : &es->keepers->queue, &mv->link);
     es->keepers->moves_n++;
     es->keepers->may_send = true;
-    e->io = IO_KEEPER;
+    entity__begin_io(e, IO_KEEPER);
     return mv;
 }

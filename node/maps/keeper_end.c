@@ -52,7 +52,7 @@ static void start_over(struct entities *es, struct entity *e, const struct keepe
         return;
     }
     entity__load(es, e);
-    e->stop_idle = mv->visitor && e->mailbox_n <= 1;
+    entity__set_visit(e, mv->visitor && e->mailbox_n <= 1);
 }
 
 /* Starts over after a move that may have left the entity provisional, and has it woken for another
@@ -68,7 +68,7 @@ static void try_later(struct entities *es, struct entity *e, const struct keeper
 void keeper__lost(struct entities *es, struct keeper_move *mv)
 {
     struct entity *e = mv->e;
-    e->io = IO_NONE;
+    entity__end_io(e);
     if (e->phase == ENTITY_DROPPED) {
         entity__free(es, e);
     } else {
@@ -100,10 +100,9 @@ static void taken(struct entities *es, struct entity *e, const struct keeper_mov
         return;
     }
     mailbox__return(es, e); /* a $purge may be among them */
-    e->moving = false;
-    e->stop_idle = mv->visitor && !mv->asked; /* see ops/entity/import.c */
-    e->dirty_ns = es->fx->now.mono_ns;        /* the time of its last commit */
-    char id[NAME_ID_BYTES_MAX];               /* a start that fails may free the entity */
+    entity__end_take(es, e);
+    entity__set_visit(e, mv->visitor && !mv->asked); /* see ops/entity/import.c */
+    char id[NAME_ID_BYTES_MAX];                      /* a start that fails may free the entity */
     struct troupe_bytes name = troupe_bytes(memcpy(id, e->id, e->id_len), e->id_len);
     entity__start(es, e, row, 0);
     tables_in__tell_topic(es, mv->kind, name, TOPIC_REREAD); /* a last change by SQL is news */
@@ -136,7 +135,7 @@ void keeper__moved(struct entities *es, struct keeper_move *mv)
         request_finish_packed(es->calls, m, troupe_bytes(NULL, 0));
     else if (m != NULL)
         keeper__reply(es, NULL, m, &reply);
-    e->io = IO_NONE;
+    entity__end_io(e);
     if (e->extra != NULL)
         e->extra->move_attempts = 0;
     if (e->phase == ENTITY_DROPPED)
@@ -163,8 +162,8 @@ static uint32_t count_attempt(struct entity *e)
 static void pause_taking(struct entities *es, struct entity *e, uint32_t attempts)
 {
     uint64_t ms = attempts > 6 ? PAUSE_MS_MAX : (uint64_t)PAUSE_MS_MIN << attempts;
-    e->moving = false;
-    wheel_set(&es->fx->wheel, &e->wake, es->fx->now.mono_ns + ms * NS_PER_MS);
+    entity__set_moving(e, false);
+    entity__wake_at(es, e, es->fx->now.mono_ns + ms * NS_PER_MS);
 }
 
 /* Lets an entity go on that Troupe keeps still. It is saved above its tombstone's version if an
@@ -180,8 +179,8 @@ static void go_on(struct entities *es, struct entity *e, const struct keeper_mov
     keeper__resume(es, e);
     if (saves && e->phase == ENTITY_ACTIVE) {
         planning__unsave(e);
-        e->stale_wake = true;
-        e->given = 0;
+        entity__distrust_wake(e);
+        entity__note_given(e, 0);
         while (e->version <= mv->row.version)
             save__changed(es, e, true);
         if (provisional)
@@ -225,7 +224,7 @@ void keeper__not_moved(struct entities *es, struct keeper_move *mv, enum store_k
         e->extra->move_attempts = 0;
     if (mv->m != NULL && again) /* before the entity is looked at: it is wanted */
         mailbox__put_back(es, e, take_call(es, mv));
-    e->io = IO_NONE;
+    entity__end_io(e);
     if (!mv->to_troupe)
         go_on(es, e, mv);
     else if (mv->asked || again || list_is_empty(&e->mailbox))

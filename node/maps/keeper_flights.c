@@ -169,10 +169,8 @@ static void failed(struct entities *es, struct keeper_move *mv, const struct sto
 {
     uint32_t n = (uint32_t)request->u.keeper.rows_n;
     bool refused = batch_size__is_refused(request);
-    if (request->error == TROUPE_EOUTCOME) {
-        es->doubt_ns = es->fx->now.mono_ns;
-        mv->doubt_until_ns = es->doubt_ns + DOUBT_MS * NS_PER_MS;
-    }
+    if (request->error == TROUPE_EOUTCOME)
+        mv->doubt_until_ns = entities__note_doubt(es) + DOUBT_MS * NS_PER_MS;
     if (refused && n > 1) {
         mv->rows_max = (n + 1) / 2;
         list_push(&es->keepers->queue, &mv->link);

@@ -17,7 +17,7 @@ static void read_anew(struct entities *es, struct entity *e, struct message *m)
         return;
     entity__forget_state(es, e, TROUPE_STOP_REQUEST);
     entity__load(es, e);
-    e->stop_idle = visitor;
+    entity__set_visit(e, visitor);
 }
 
 static void refuse(struct troupe_ctx *ctx, struct message *m)
@@ -43,11 +43,7 @@ static bool make_row(struct troupe_ctx *ctx, const struct offer *o, bool asked,
     struct entity *e = ctx->e;
     const struct tombstone *tombstone = e->extra->tombstone;
     bool writes = es->tables_in->kinds[e->kind].writes;
-    e->version = tombstone == NULL ? 0 : tombstone->version;
-    versions__skip(es, e);
-    e->saved = ++e->version;
-    e->absent = o->gone;
-    e->transient = false;
+    entity__number_take(es, e, tombstone == NULL ? 0 : tombstone->version, o->gone);
     struct plans *plans = planning__plans(e);
     if (plans == NULL)
         return false;
@@ -98,10 +94,7 @@ static bool begin_move(struct entities *es, struct entity *e, struct message *m,
     mv->revision = rows->revision;
     if (!asked)
         mailbox__put_back(es, e, m);
-    entity__forget_state(es, e, TROUPE_STOP_REQUEST);
-    entity__move(es, e, ENTITY_LOADING);
-    e->tabled = e->reading = false;
-    e->moving = true;
+    entity__await_take(es, e);
     return true;
 }
 

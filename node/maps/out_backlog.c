@@ -174,7 +174,7 @@ static bool prepare(struct entities *es, struct arena *arena, struct store_row *
     struct entity *e = find_entity(es, key);
     bool active = e != NULL && e->phase == ENTITY_ACTIVE;
     if (active && (!entity__is_clean(e) || e->version != row->version))
-        e->given = 0; /* else an entity that is saved all the time could stay behind */
+        entity__note_given(e, 0); /* else an entity that is saved all the time could stay behind */
     if (active && !entity__is_clean(e))
         save__want_soon(es, e);
     if (tables_out__say(es, k, active ? e : NULL, arena, row) != TROUPE_EVERSION || !named)

@@ -72,12 +72,12 @@ bool tables_in__takes(struct entities *es, struct entity *e, const struct store_
                       const struct store_blame *blame, const struct store_mark *mark)
 {
     bool ours = e->ours || !tables_in__applies(es, e->kind) || !is_nothing(row);
-    e->ours = false;
+    entity__set_ours(e, false);
     if (ours || blame != NULL)
         run_purges(es, e);
     if (ours || e->io != IO_NONE)
         return e->io != IO_NONE;
-    e->looked = tables_in__note_tombstone(e, row, mark);
+    entity__set_looked(e, tables_in__note_tombstone(e, row, mark));
     if (!e->looked)
         tables_in__fail(es, e, true, "the node is out of memory");
     else if (blame == NULL || !blame__holds(es, e, blame))
@@ -146,9 +146,9 @@ static void start(struct entities *es, struct entity *e, const struct troupe_byt
     }
     if (saved != NULL)
         row.state = *saved;
-    e->tabled = true;
-    e->purged = b->marked;
-    e->absent = saved == NULL;
+    entity__follow_tables(e);
+    entity__set_purged(e, b->marked);
+    entity__set_absent(e, saved == NULL);
     if (e->extra != NULL && e->extra->planning != NULL)
         planning__try(e, 0); /* a plan that has crashed under Troupe is gone */
     /* A worker's `start` takes states as the class has saved them; rows have NULLs, say. */
@@ -168,7 +168,7 @@ bool tables_in__start_judge(struct entities *es, struct entity *e, struct messag
         return true;
     entity__move(es, e, ENTITY_LOADING);
     entity__dequeue(e);
-    e->reading = false;
+    entity__await_rows(e, false);
     entity__start(es, e, NULL, 0);
     return true;
 }
@@ -197,7 +197,7 @@ static void reread_done(struct entities *es, struct entity *e, enum troupe_statu
         tables_in__fail(es, e, false, why);
         return;
     }
-    e->transient = false;
+    entity__set_transient(e, false);
     tell_topic(es, e, TOPIC_REREAD);
     if (e->phase == ENTITY_ACTIVE)
         timers__rearm(es, e);
@@ -244,7 +244,7 @@ void tables_in__settle(struct entities *es, struct entity *e, const struct store
     struct arena arena;
     char why[JSON_WHY_BYTES];
     if (e->phase == ENTITY_LOADING && !s->kept_by_tables) {
-        e->ours = true;
+        entity__set_ours(e, true);
         entity__load(es, e); /* for its tombstone, and its mark */
         return;
     }
@@ -306,7 +306,7 @@ void tables_in__reread_all(struct entities *es, uint8_t kind)
             bool has_read =
                 e->tabled && (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_QUARANTINED);
             if (e->phase == ENTITY_LOADING && e->reading) {
-                e->reading = false; /* the answer under way is too old */
+                entity__await_rows(e, false); /* the answer under way is too old */
                 tables_in__want(es, e, false);
             } else if (has_read || (is_blank(e) && tables_in__applies(es, kind))) {
                 tables_in__want(es, e, false);
@@ -323,38 +323,22 @@ void tables_in__reread_all(struct entities *es, uint8_t kind)
 
 /* ---- rows that make no state ---- */
 
-enum {
-    FAILED_MS = 1000,       /* calls get the same error for so long, unless the rows change */
-    FAILED_KEPT_MS = 10000, /* without a call for so long, the error is forgotten */
-};
-
-/* No crash is counted: the rows are to blame, and other entities have other ones. */
 void tables_in__fail(struct entities *es, struct entity *e, bool unread, const char *why)
 {
     struct entity_extra *x = entity__extra(e);
-    uint64_t now = es->fx->now.mono_ns;
+    char text[sizeof x->crash_text];
     if (tables_in__may_tell(es, &es->tables_in->kinds[e->kind].failed_told_ns))
         log_add(
             es->fx, RUNTIME_ERROR,
             "cannot load an entity from its rows: fix the rows, the map or the node's privileges",
             "entity", entity__name(es, e), "why", why, NULL);
-    breaker__not_tried(es, e);
-    entity__dequeue(e);
     if (x != NULL) {
         free(x->rows_error);
         x->rows_error = strdup(why);
-        snprintf(x->crash_text, sizeof x->crash_text, "its rows: %.140s", why);
-        x->crash_ns[(x->crashes + RESTARTS_REMEMBERED - 1) % RESTARTS_REMEMBERED] = now;
-        x->quarantined_until_ns = now + FAILED_MS * NS_PER_MS;
-        x->unread = unread;
-        x->damaged = true;
-        x->quarantine = e->phase != ENTITY_QUARANTINED;
     }
-    e->tabled = true;
-    if (e->phase != ENTITY_QUARANTINED)
-        entity__begin_anew(es, e);
-    if (e->phase == ENTITY_QUARANTINED)
-        wheel_set(&es->fx->wheel, &e->wake, now + FAILED_KEPT_MS * NS_PER_MS);
+    snprintf(text, sizeof text, "its rows: %.140s", why);
+    entity__follow_tables(e);
+    entity__refuse_briefly(es, e, text, unread);
 }
 
 bool tables_in__takes_crash(struct entities *es, struct entity *e, const char *why)
@@ -363,7 +347,6 @@ bool tables_in__takes_crash(struct entities *es, struct entity *e, const char *w
     if (e->phase != ENTITY_LOADING && (a == NULL || a->todo == 0))
         return false;
     tables_in__fail(es, e, false, why);
-    if (e->extra != NULL)
-        e->extra->damaged = !e->absent; /* else it cannot even start as a new one */
+    entity__set_damaged(e, !e->absent); /* else it cannot even start as a new one */
     return true;
 }

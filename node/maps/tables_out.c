@@ -114,7 +114,7 @@ void tables_out__fill(struct entities *es, struct save_batch *b, bool again)
         /* A retry may be due to a new map. */
         if (!again && rows_warning__of(e) == NULL && e->given == hash_of(es, e, row))
             continue;
-        e->given = 0;
+        entity__note_given(e, 0);
         tables_out__say(es, k, e->phase == ENTITY_ACTIVE || e->moving ? e : NULL, &b->arena, row);
         es->tables_given_n++;
     }
@@ -138,12 +138,12 @@ void tables_out__spare(struct entities *es, struct entity *e)
     struct store_row row = {.deleted = e->absent};
     if (k->map != 0 && k->worker != NULL && entity__is_clean(e) && !e->transient &&
         (row.deleted || k->format->peek(e, &row.state)))
-        e->given = hash_at_version(es, e, &row, row.deleted ? 0 : format_version_of(es, e)) &
-                   ((UINT64_C(1) << GIVEN_BITS) - 1);
+        entity__note_given(
+            e, hash_at_version(es, e, &row, row.deleted ? 0 : format_version_of(es, e)));
 }
 
 void tables_out__given(struct entities *es, struct entity *e, const struct store_row *row)
 {
-    e->given = hash_of(es, e, row) & ((UINT64_C(1) << GIVEN_BITS) - 1);
+    entity__note_given(e, hash_of(es, e, row));
     entry_keys__assigned(es, e, row);
 }

@@ -41,7 +41,8 @@ static bool take_items(struct plan_task *t, const Troupe__Plans__TaskReport *r)
         return true;
     if (!make_room(t, items.len, 0) || !task_output_append(&t->output, items))
         return false;
-    t->e->transient |= !t->e->absent; /* output must not make a deleted entity exist */
+    if (!t->e->absent) /* output must not make a deleted entity exist */
+        entity__set_transient(t->e, true);
     tasks__publish(t, had, items);
     bool is_first = !t->emitted;
     t->emitted = true;

@@ -75,7 +75,7 @@ static void make_ticket(struct entities *es, struct task_group *g, uint64_t wake
     g->wake_ms = wake_ms;
     g->called_ns = 0;
     es->tasks->tickets_bytes += size_of(g);
-    es->entity_bytes += size_of(g);
+    entities__account(es, 0, size_of(g));
 }
 
 void tasks__leave_tickets(struct entities *es, struct entity *e)
@@ -106,7 +106,7 @@ static void drop(struct entities *es, struct task_group *g)
     g->queue->ready_n -= g->unloaded_n;
     es->tasks->ready_n -= g->unloaded_n;
     es->tasks->tickets_bytes -= size_of(g);
-    es->entity_bytes -= size_of(g);
+    entities__account(es, size_of(g), 0);
     es->tasks->has_work = true;
     g->unloaded_n = 0;
     tasks__place_group(g);

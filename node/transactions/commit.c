@@ -136,7 +136,7 @@ static void answered(void *owner, struct store_slot *slot)
     struct transaction_flight *f = LIST_ENTRY(slot, struct transaction_flight, slot);
     const struct store_transact *request = &slot->request.u.transact;
     bool in_doubt = commit__is_in_doubt(ts, f), worked = slot->request.error == 0 && !in_doubt;
-    locks_count_commit(ts->entities, slot->sent_ns, worked);
+    entities_count_commit(ts->entities, slot->sent_ns, worked);
     if (worked)
         overlap_note(&ts->entities->transaction_overlap, slot->sent_ns, now_ns(ts), request->rows,
                      request->rows_n);

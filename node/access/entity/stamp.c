@@ -8,12 +8,10 @@ uint64_t roles__stamp(struct entities *es, struct entity *e)
     if (e->phase != ENTITY_ACTIVE || e->tabled || entity__extra(e) == NULL)
         return 0;
     const struct worker_entity *a = errands__worker_entity(es, e);
-    if (e->extra->stamp == 0)
-        e->extra->stamp = ++es->locks->stamps_n;
     const uint64_t parts[] = {name_text_hash(troupe_bytes_of(es->self->config.name)),
                               es->self->generation,
                               es->fx->opened_ns,
-                              e->extra->stamp,
+                              entity__stamp(es, e),
                               e->version,
                               e->extra->volatile_n,
                               es->kinds->all[e->kind].revision,

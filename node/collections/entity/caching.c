@@ -42,7 +42,7 @@ void caching__count(struct entities *es, struct entity_entries *own)
                          node_limit(es) / 2));
         bytes += c->cache.bytes;
     }
-    es->entity_bytes = es->entity_bytes - own->cached + bytes;
+    entities__account(es, own->cached, bytes);
     es->entries->figures.cached_bytes = es->entries->figures.cached_bytes - own->cached + bytes;
     own->cached = bytes;
     if (bytes == 0)

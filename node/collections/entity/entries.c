@@ -40,7 +40,7 @@ struct entity_entries *entries__ensure(struct entities *es, struct entity *e)
 
 static void count(struct entities *es, struct entity_entries *own, size_t bytes)
 {
-    es->entity_bytes = es->entity_bytes - own->counted + bytes;
+    entities__account(es, own->counted, bytes);
     es->entries->figures.bytes = es->entries->figures.bytes - own->counted + bytes;
     own->counted = bytes;
     caching__count(es, own);
@@ -51,7 +51,6 @@ void entries__forget(struct entities *es, struct entity *e)
     struct entity_entries *own = entity__entries(e);
     if (own == NULL)
         return;
-    e->partial = false;
     collections_close(&own->set);
     count(es, own, 0);
     list_remove(&own->link);
@@ -166,7 +165,8 @@ int entries__load(struct entities *es, struct entity *e, struct troupe_bytes byt
         return TROUPE_ENOMEM;
     kinds_set_mark(es->kinds, MARK_ENTRIES); /* the first user may have died too soon */
     own->fresh_ns = from_store ? es->fx->now.mono_ns : 0;
-    e->stale_wake |= from_store && !section.applied;
+    if (from_store && !section.applied)
+        entity__distrust_wake(e);
     int rc = collections_load(&own->set, &section, es->entries->clock_s);
     tidy(es, own, 0);
     return rc;

@@ -47,7 +47,7 @@ static void done(struct entities *es, struct entity *e, const struct entry_query
     struct troupe_ctx ctx;
     message_unlink(es->calls, m);
     if (is_unused(es, e, held->visit_ns))
-        e->stop_idle = true;
+        entity__set_visit(e, true);
     context__open(&ctx, es, e, m);
     if (answer->status == TROUPE_OK)
         held->resume(&ctx, q, &answer->page);

@@ -104,7 +104,8 @@ static int finish(struct entities *es, struct entity *e)
         return rc;
     forget(es, e);
     /* The entity is then saved when it resumes, so that no later load reads expired chunks. */
-    e->stale_wake |= archive_changed_bytes(e->dedup) > 0;
+    if (archive_changed_bytes(e->dedup) > 0)
+        entity__distrust_wake(e);
     return 0;
 }
 

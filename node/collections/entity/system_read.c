@@ -89,7 +89,6 @@ static void done(struct entities *es, struct entity *e, const struct entry_query
     if (rc != 0) {
         fail(es, e, rc);
     } else if (system__owners[owner] == NULL) {
-        e->partial = false;
         entity__resume(es, e);
     }
 }
@@ -102,6 +101,6 @@ int system__read(struct entities *es, struct entity *e)
     if (entity__entries(e) == NULL)
         return TROUPE_EMALFORMED;
     kinds_set_mark(es->kinds, MARK_BACKLOG); /* the first user may have died too soon */
-    e->partial = true;
+    entity__await_entries(e);
     return read_page(es, e, owner);
 }

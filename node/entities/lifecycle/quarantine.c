@@ -1,5 +1,12 @@
 /* Entities that have crashed start anew, or are left alone for a while. */
+#include <stdio.h>
+
 #include "node/entities/entities_impl.h"
+
+enum {
+    BRIEF_MS = 1000,       /* see entity__refuse_briefly */
+    BRIEF_KEPT_MS = 10000, /* without a call for so long, its error is forgotten */
+};
 
 void entity__leave_alone(struct entities *es, struct entity *e)
 {
@@ -83,4 +90,24 @@ bool entities_release(struct entities *es, struct troupe_bytes kind, struct trou
     x->quarantined_until_ns = es->fx->now.mono_ns;
     x->crashes = x->quarantines = 0;
     return crashed;
+}
+
+void entity__refuse_briefly(struct entities *es, struct entity *e, const char *why, bool unread)
+{
+    struct entity_extra *x = e->extra;
+    uint64_t now = es->fx->now.mono_ns;
+    breaker__not_tried(es, e);
+    entity__dequeue(e);
+    if (x != NULL) {
+        snprintf(x->crash_text, sizeof x->crash_text, "%s", why);
+        x->crash_ns[(x->crashes + RESTARTS_REMEMBERED - 1) % RESTARTS_REMEMBERED] = now;
+        x->quarantined_until_ns = now + BRIEF_MS * NS_PER_MS;
+        x->unread = unread;
+        x->damaged = true;
+        x->quarantine = e->phase != ENTITY_QUARANTINED;
+    }
+    if (e->phase != ENTITY_QUARANTINED)
+        entity__begin_anew(es, e);
+    if (e->phase == ENTITY_QUARANTINED)
+        entity__wake_at(es, e, now + BRIEF_KEPT_MS * NS_PER_MS);
 }

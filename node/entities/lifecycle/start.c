@@ -95,6 +95,7 @@ static void resume(struct entities *es, struct entity *e)
 
 void entity__resume(struct entities *es, struct entity *e)
 {
+    e->partial = false;
     entity__measure(es, e, e->state_bytes);
     resume(es, e);
     if (!runqueue__wait(es, e))
@@ -162,9 +163,7 @@ void entity__start(struct entities *es, struct entity *e, const struct store_row
     e->state = NULL;                    /* start frees what it made when it fails */
     if (warm && entity__abandon(es, e)) /* nobody has asked for it: its first call will tell */
         return;
-    struct entity_extra *x = entity__extra(e);
-    if (x != NULL)
-        x->damaged = !is_new;
+    entity__set_damaged(e, !is_new);
     results__note_crash(es, e, "start", why);
     entity__crash(es, e, why);
 }

@@ -82,3 +82,19 @@ void entity__end(struct entities *es, struct entity *e)
     entity__dequeue(e);
     entity__remove(es, e);
 }
+
+void entity__begin_purge(struct entities *es, struct entity *e)
+{
+    if (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING) {
+        save__abort_gate(es, e, 0, TROUPE_ABORTED, MAY_HAVE_RUN(NODE),
+                         "an operator has purged the entity");
+        e->tombstone = true; /* whoever has a copy of its view is told */
+        entity__forget_state(es, e, TROUPE_STOP_REQUEST);
+    }
+    if (e->phase != ENTITY_LOADING)
+        entity__move(es, e, ENTITY_LOADING);
+    entity__dequeue(e);
+    e->io = IO_PURGE;
+    /* The reset cannot wait for the store: the topic may be on another node by then. */
+    view__reset(es, e);
+}

@@ -215,8 +215,12 @@ static void finish_batch(struct entities *es, struct save_batch *b)
     arena_reset(&b->outputs);
 }
 
-void save__count_commit(struct entities *es, uint64_t sent_ns)
+void entities_count_commit(struct entities *es, uint64_t sent_ns, bool worked)
 {
+    if (!worked) {
+        es->commit_failures_n++;
+        return;
+    }
     es->committed_ns = sent_ns;
     es->commit_us = (es->fx->now.mono_ns - sent_ns + 1) / 1000;
     histogram_add(&es->commits, es->commit_us);
@@ -225,7 +229,7 @@ void save__count_commit(struct entities *es, uint64_t sent_ns)
 static void note_speed(struct entities *es, const struct save_batch *b, uint32_t rows)
 {
     uint64_t took_ns = es->fx->now.mono_ns - b->sent_ns + 1;
-    save__count_commit(es, b->sent_ns);
+    entities_count_commit(es, b->sent_ns, true);
     overlap_note(&es->save_overlap, b->sent_ns, es->fx->now.mono_ns, b->rows + b->done_n,
                  b->part_n);
     es->rows_saved_n += rows;

@@ -84,6 +84,11 @@ void save__check(struct entities *es, struct entity *e)
         es->dirty_n++;
     }
     planning__unsave(e);
+    save__requeue_durable(es, e);
+}
+
+void save__requeue_durable(struct entities *es, struct entity *e)
+{
     e->durable = e->version;
     save__enqueue(es, e);
 }

@@ -90,6 +90,13 @@ void save__touch(struct entities *es, struct entity *e);
 void save__check(struct entities *es, struct entity *e);
 /* Closes the gate until the version in memory is committed. The entity must be dirty. */
 void save__want_durable(struct entities *es, struct entity *e);
+/* Does the same, and queues the entity again even if a reply waits already. */
+void save__requeue_durable(struct entities *es, struct entity *e);
+/* Makes urgent saves leave in this collect, although its saves have been sent already. */
+static inline void save__hurry(struct entities *es)
+{
+    es->hurried = true;
+}
 /* Closes the gate until the version in memory is as safe as `ack` requires. */
 static inline void save__meet(struct entities *es, struct entity *e, enum troupe_ack ack)
 {
@@ -161,8 +168,6 @@ bool save__is_at_risk(const struct entity *e);
 void save__done(void *owner, struct store_request *request);
 /* Applies a row that a transaction has committed, as the end of a save does. Never frees `e`. */
 void save__committed(struct entities *es, struct entity *e, const struct store_row *committed);
-/* Adds a successful commit to the statistics. */
-void save__count_commit(struct entities *es, uint64_t sent_ns);
 /* Sets b->part_n for the next request: the unsettled rows, up to es->save_batch_size. */
 void save__next_part(const struct entities *es, struct save_batch *b);
 

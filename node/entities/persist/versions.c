@@ -49,3 +49,8 @@ void versions__skip(struct entities *es, struct entity *e)
     e->version = versions__last(es, e);
     e->skips = false;
 }
+
+void versions__skip_lost(struct entities *es, struct entity *e)
+{
+    e->skips |= versions__lost(es, entity__pid(es, e)) > e->version;
+}

@@ -28,7 +28,7 @@ static bool keep_plans(struct recorded *r, const struct entity *e, struct arena 
 
 int recorded__keep(struct recorded *r, struct entities *es, struct entity *e, struct arena *arena)
 {
-    if (e->changed_at != 0) /* the trail record must not get a later change */
+    if (e->trail.changed_at != 0) /* the trail record must not get a later change */
         trail__write_now(es, e);
     *r = (struct recorded){.version = e->version,
                            .saved = e->saved,

@@ -85,10 +85,10 @@ static void enqueue(struct entities *es, struct entity *e, struct message *m)
     }
     if ((es->kinds->all[e->kind].worker != NULL && errands__is_circle(es, e, m)) ||
         (e->in_transaction && locks__is_circle(e, m))) {
-        errands__refuse_circle(es, e, m);
+        mailbox__refuse_circle(es, e, m);
         return;
     }
-    e->was_asked |= message_is_ask(m);
+    mailbox__note_ask(e, m);
     if (mailbox__is_full(es, e)) {
         char why[512];
         snprintf(why, sizeof why, "%u calls are already waiting for %s: retry later", e->mailbox_n,

@@ -75,3 +75,11 @@ void mailbox__return(struct entities *es, struct entity *e)
         asides__take_later_calls(es, e);
     mailbox__reroute(es, &e->mailbox);
 }
+
+void mailbox__refuse_circle(struct entities *es, const struct entity *e, struct message *m)
+{
+    message_refuse_as(es->calls, m, TROUPE_FAILED_PRECONDITION, NOT_STARTED(FAULT),
+                      "deadlock: %s is waiting for the call that led to this one. "
+                      "Send a message instead, or make the request earlier",
+                      entity__name(es, e));
+}

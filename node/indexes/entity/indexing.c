@@ -22,7 +22,7 @@ static bool reserve(struct entities *es, struct entity *e, size_t len)
         *index = (struct entity_index){.since = e->version + 1};
     index->capacity = (uint32_t)len;
     e->extra->index = index;
-    es->entity_bytes += len - capacity;
+    entities__account(es, capacity, len);
     return true;
 }
 
@@ -63,7 +63,7 @@ void indexing__forget(struct entities *es, struct entity *e)
 {
     if (entity__index(e) == NULL)
         return;
-    es->entity_bytes -= e->extra->index->capacity;
+    entities__account(es, e->extra->index->capacity, 0);
     free(e->extra->index);
     e->extra->index = NULL;
 }

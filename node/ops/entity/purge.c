@@ -148,7 +148,7 @@ static bool may_leave_entries(const struct entities *es, const struct purge *p)
 /* Frees the entity as if it had never been there. What has waited for it looks for it anew. */
 static void let_go(struct entities *es, struct entity *e)
 {
-    e->io = IO_NONE;
+    entity__end_io(e);
     if (e->phase == ENTITY_DROPPED) {
         entity__free(es, e);
         return;
@@ -240,8 +240,7 @@ static void purged(struct entities *es, struct purge *p)
     let_go(es, p->e);
     p->e = NULL;
     if (slot->request.error == TROUPE_EOUTCOME) {
-        es->doubt_ns = es->fx->now.mono_ns;
-        p->doubt_until_ns = p->wake_ns = es->doubt_ns + DOUBT_MS * NS_PER_MS;
+        p->doubt_until_ns = p->wake_ns = entities__note_doubt(es) + DOUBT_MS * NS_PER_MS;
     } else {
         release(es, p);
     }
@@ -259,23 +258,6 @@ static void done(void *owner, struct store_slot *slot)
         reaped(owner, p);
     else
         purged(owner, p);
-}
-
-/* Drops what the entity has in memory, and keeps it from being loaded. */
-static void clear(struct entities *es, struct entity *e)
-{
-    if (e->phase == ENTITY_ACTIVE || e->phase == ENTITY_STOPPING) {
-        save__abort_gate(es, e, 0, TROUPE_ABORTED, MAY_HAVE_RUN(NODE),
-                         "an operator has purged the entity");
-        e->tombstone = true; /* whoever has a copy of its view is told */
-        entity__forget_state(es, e, TROUPE_STOP_REQUEST);
-    }
-    if (e->phase != ENTITY_LOADING)
-        entity__move(es, e, ENTITY_LOADING);
-    entity__dequeue(e);
-    e->io = IO_PURGE;
-    /* The reset cannot wait for the store: the topic may be on another node by then. */
-    view__reset(es, e);
 }
 
 /* ---- beginning ---- */
@@ -362,7 +344,7 @@ void purge__run(struct entities *es, struct message *m)
         message_refuse(es->calls, m, TROUPE_RESOURCE_EXHAUSTED, "out of memory: retry later");
         return;
     }
-    clear(es, e);
+    entity__begin_purge(es, e);
     p->e = e;
     p->m = m;
     m->waiter = &waiter;
@@ -419,7 +401,7 @@ static void refuse(struct entities *es, const struct entity *e, struct message *
 bool purge__keeps_away(struct entities *es, struct entity *e, const struct store_row *row,
                        bool marked)
 {
-    e->purged = marked && (row == NULL || row->deleted);
+    entity__set_purged(e, marked && (row == NULL || row->deleted));
     if (!e->purged)
         return false;
     for (struct list *l = e->mailbox.next, *next; l != &e->mailbox; l = next) {
@@ -430,10 +412,8 @@ bool purge__keeps_away(struct entities *es, struct entity *e, const struct store
             refuse(es, e, m);
         }
     }
-    if (row == NULL) { /* a tombstone is younger than the purge, and may have its own work */
-        es->woken_n -= e->woken;
-        e->woken = false;
-    }
+    if (row == NULL) /* a tombstone is younger than the purge, and may have its own work */
+        entity__set_woken(es, e, false);
     return entity__abandon(es, e);
 }
 

@@ -56,10 +56,8 @@ static void queue_ahead(struct entities *es, struct entity *e, struct message *m
     struct list *at = place_ahead(es, e);
     if (!mailbox__push(es, e, m))
         return;
-    if (at != &e->mailbox) {
-        list_remove(&m->link);
-        list_push(at, &m->link);
-    }
+    if (at != &e->mailbox)
+        mailbox__move_before(m, at);
     if (!runqueue__wait(es, e))
         mailbox__return(es, e);
 }

@@ -68,7 +68,7 @@ static int finish(struct entities *es, struct entity *e)
     struct plans *p = entity__plans(e);
     int rc = plans_finish_reading(p);
     if (rc == 0 && belongs_in_row(es, e, p)) /* a transaction has deleted it, or the map is new */
-        e->stale_wake = true;
+        entity__distrust_wake(e);
     return rc != 0 ? rc : planning__loaded(es, e);
 }
 

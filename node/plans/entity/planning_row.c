@@ -66,8 +66,7 @@ void planning__rest(struct entities *es, struct entity *e)
     const struct plans *p = entity__plans(e);
     if (!e->woken || (p != NULL && plans_next_ms(p, UINT64_MAX) <= es->fx->now.wall_ms))
         return;
-    e->woken = false;
-    es->woken_n--;
+    entity__set_woken(es, e, false);
 }
 
 uint64_t planning__needed_ms(const struct plans *p)

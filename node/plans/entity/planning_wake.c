@@ -41,8 +41,7 @@ enum entity_woken entities_wake(struct entities *es, const struct store_key *key
         e = entity__new(es, kind, hash, key->id);
     if (e == NULL)
         return ENTITY_NOT_WOKEN;
-    e->woken = true;
-    es->woken_n++;
+    entity__set_woken(es, e, true);
     return ENTITY_AWAKE;
 }
 
@@ -105,7 +104,7 @@ void planning__started(struct entities *es, struct entity *e)
     bool has_turn = es->uses_tasks && tasks__drop_tickets(es, e);
     /* When its plans are seen to, it is idle. But loading a backlog is expensive. */
     if (e->woken && !has_turn && (p == NULL || !p->in_entries))
-        e->used_ns = 0;
+        entity__mark_unused(e);
     backlog__review(es, e);
     if (p != NULL && e->extra->planning->trying != 0) {
         count_failure(es, e, e->extra->planning->trying);

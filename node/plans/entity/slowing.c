@@ -89,7 +89,7 @@ static void count(struct entities *es, struct planning *g)
            backlog = p == NULL ? 0 : plans_backlog_bytes(p);
     uint32_t flights_n = p == NULL ? 0 : p->flights_n;
     flights_n = flights_n < FLIGHTS_COUNTED ? flights_n : FLIGHTS_COUNTED;
-    es->entity_bytes = es->entity_bytes - g->memory + memory;
+    entities__account(es, g->memory, memory);
     es->backlog.bytes = es->backlog.bytes - g->backlog + backlog;
     es->sends_out_n = es->sends_out_n - g->flights_n + flights_n;
     g->memory = memory;
@@ -123,7 +123,7 @@ void backlog__review(struct entities *es, struct entity *e)
         count(es, planning_of(e));
         review_backlog(es, planning_of(e));
     }
-    e->slowed = has_backlog(e) || awaits_commit(es, e);
+    entity__set_slowed(e, has_backlog(e) || awaits_commit(es, e));
     if (e->queue == QUEUE_DIRTY && !entity__is_clean(e) &&
         (e->slowed || system__unsaved_bytes(e) > ENTRIES_EARLY_BYTES))
         save__want_soon(es, e); /* each record repeats the pending changes */

@@ -13,7 +13,7 @@ static uint64_t epoch_of(const struct entities *es, uint32_t pid)
 int trail__make(struct entities *es, struct entity *e, struct record *record)
 {
     struct arena *arena = &es->record_arena;
-    struct record_log have = trail_log(&es->trailing->trail, e->slot);
+    struct record_log have = trail_log(&es->trailing->trail, e->trail.slot);
     struct snapshot s;
     char why[160];
     arena_rewind(arena);

@@ -76,10 +76,10 @@ static bool begin_trail(const struct entities *es, struct trailing *t)
 /* Notes whether the entity has an acknowledged change that is in neither trail nor store. */
 static void set_missing(struct trailing *t, struct entity *e, bool missing)
 {
-    e->missing_late = missing && e->saving != 0;
-    if (e->missing == missing)
+    e->trail.missing_late = missing && e->saving != 0;
+    if (e->trail.missing == missing)
         return;
-    e->missing = missing;
+    e->trail.missing = missing;
     t->missing_n = missing ? t->missing_n + 1 : t->missing_n - 1;
     if (t->generation != 0)
         trail_set_missing(&t->trail, t->missing_n > 0);
@@ -117,7 +117,7 @@ static bool push(struct trailing *t, struct entity *e)
         t->changed_cap = cap;
     }
     t->changed[t->changed_n++] = e;
-    e->changed_at = t->changed_n & (2U * CHANGED_MAX - 1);
+    e->trail.changed_at = t->changed_n & (2U * CHANGED_MAX - 1);
     return true;
 }
 
@@ -136,7 +136,7 @@ static bool has_room(const struct entities *es, struct trailing *t, uint64_t byt
 bool trail__changed(struct entities *es, struct entity *e)
 {
     struct trailing *t = es->trailing;
-    if (e->changed_at != 0)
+    if (e->trail.changed_at != 0)
         return true;
     uint64_t bytes = t->booked_bytes + RECORD_BYTES_BESIDES + e->state_bytes;
     bool slow = t->booked_ns >= BOOKED_MS_MAX * NS_PER_MS && t->costs[e->kind].ns > TRAIL_QUICK_NS;
@@ -170,14 +170,14 @@ void partition_set_aside(struct entities *es, uint32_t pid)
         struct entity *e = t->slots[i];
         struct record record;
         if (e == NULL || (e->phase != ENTITY_ACTIVE && e->phase != ENTITY_STOPPING) ||
-            trail_get(&es->trailing->trail, e->slot, &record).len == 0 ||
+            trail_get(&es->trailing->trail, e->trail.slot, &record).len == 0 ||
             (record.version == e->version && record.epoch == es->ownership->entries[pid].epoch))
             continue;
         bool kept = !entity__postpones(e, AFTER_LOCK_RECORD) && trail__make(es, e, &record) == 0 &&
-                    trail_put(&es->trailing->trail, &e->slot, &record);
+                    trail_put(&es->trailing->trail, &e->trail.slot, &record);
         if (!kept) { /* the old record may be of a version that is lost */
             dedup_restart_log(e->dedup);
-            trail_drop(&es->trailing->trail, &e->slot);
+            trail_drop(&es->trailing->trail, &e->trail.slot);
         }
         set_missing(es->trailing, e, !kept);
     }
@@ -188,10 +188,10 @@ void trail__forget(struct entities *es, struct entity *e)
     struct trailing *t = es->trailing;
     if (t == NULL)
         return;
-    if (e->changed_at != 0)
-        t->changed[e->changed_at - 1] = NULL;
-    e->changed_at = 0;
-    trail_drop(&t->trail, &e->slot);
+    if (e->trail.changed_at != 0)
+        t->changed[e->trail.changed_at - 1] = NULL;
+    e->trail.changed_at = 0;
+    trail_drop(&t->trail, &e->trail.slot);
     set_missing(t, e, false);
 }
 
@@ -205,15 +205,15 @@ void trail__saved(struct entities *es, struct entity *e)
         trail__forget(es, e);
         return;
     }
-    if (e->missing_late)
-        e->missing_late = false;
+    if (e->trail.missing_late)
+        e->trail.missing_late = false;
     else
         set_missing(t, e, false);
-    if (trail_get(&t->trail, e->slot, &record).len == 0)
+    if (trail_get(&t->trail, e->trail.slot, &record).len == 0)
         return;
     /* With its old base, a record that stays could write this commit again. */
     if (record.version <= e->saved)
-        trail_drop(&t->trail, &e->slot);
+        trail_drop(&t->trail, &e->trail.slot);
     else if (!entity__postpones(e, AFTER_LOCK_RECORD) && !trail__changed(es, e))
         save__want_durable(es, e);
 }
@@ -233,7 +233,7 @@ static void save_instead(struct entities *es, struct entity *e)
     dedup_restart_log(e->dedup);
     set_missing(es->trailing, e, true);
     save__want_durable(es, e);
-    es->hurried = true;
+    save__hurry(es);
 }
 
 /* Takes back the replies that counted on the record, with the others of its partition. */
@@ -251,18 +251,18 @@ static inline void write_record(struct entities *es, struct trailing *t, struct 
         save_instead(es, e); /* which crashes the entity, as it would have later */
         return;
     }
-    e->state_bytes = (uint32_t)record.state.len;
-    if (t->generation == 0 || !trail_put(&t->trail, &e->slot, &record))
+    entity__note_state_bytes(e, record.state.len);
+    if (t->generation == 0 || !trail_put(&t->trail, &e->trail.slot, &record))
         give_up(es, e, false);
-    else if (e->missing)
+    else if (e->trail.missing)
         set_missing(t, e, false);
 }
 
 void trail__write_now(struct entities *es, struct entity *e)
 {
     struct trailing *t = es->trailing;
-    t->changed[e->changed_at - 1] = NULL;
-    e->changed_at = 0;
+    t->changed[e->trail.changed_at - 1] = NULL;
+    e->trail.changed_at = 0;
     begin_trail(es, t);
     write_record(es, t, e);
 }
@@ -298,13 +298,13 @@ static void prefetch(const struct trailing *t, uint32_t first)
         const struct entity *e = t->changed[i];
         if (e == NULL)
             continue;
-        trail_prefetch(&t->trail, e->slot);
+        trail_prefetch(&t->trail, e->trail.slot);
         prefetch_bytes(e->state, PREFETCH_SMALL_BYTES);
         dedup_prefetch(e->dedup);
     }
     for (uint32_t i = first; i < end; i++) {
         if (t->changed[i] != NULL)
-            trail_prefetch_place(&t->trail, t->changed[i]->slot);
+            trail_prefetch_place(&t->trail, t->changed[i]->trail.slot);
     }
 }
 
@@ -335,7 +335,7 @@ void trail__flush(struct entities *es)
         if (e == NULL)
             continue;
         struct trail_cost *cost = &t->costs[e->kind];
-        e->changed_at = 0;
+        e->trail.changed_at = 0;
         if (cost->untimed_n > 0) {
             cost->untimed_n--;
             write_record(es, t, e);

@@ -47,7 +47,7 @@ static struct entity_lock *lock_new(struct entities *es, struct entity *e)
     lock->losses_n = es->ownership->losses_n;
     lock->timeline_ns = es->self->timeline_ns;
     e->extra->lock = lock;
-    e->in_transaction = true;
+    entity__begin_lock(e);
     es->locks_n++;
     count_earlier_waiters(es, &e->mailbox);
     return lock;
@@ -125,16 +125,17 @@ void lock_offer(struct entities *es, const struct entity_lock *lock)
 
 /* ---- ending ---- */
 
-static struct entity *detach(struct entities *es, struct entity_lock *lock)
+/* Takes the lock off its entity. Returns the work that has waited for that, as bits of enum
+ * after_lock. */
+static unsigned detach(struct entities *es, struct entity_lock *lock)
 {
     struct entity *e = lock->e;
     lock__count_waits(es, lock, e->mailbox_n);
     list_remove(&lock->link);
     es->locks_n--;
-    e->in_transaction = e->undecided = false;
     e->extra->lock = NULL;
     lock->e = NULL;
-    return e;
+    return entity__end_lock(e);
 }
 
 void lock__lose(struct entities *es, struct entity *e)
@@ -143,7 +144,6 @@ void lock__lose(struct entities *es, struct entity *e)
     struct participant *p = lock->holder;
     savepoint__abandon(lock);
     detach(es, lock);
-    e->extra->after_lock = 0;
     if (p != NULL)
         participant_tell(p, p->state == PARTICIPANT_REFUSED ? PARTICIPANT_REFUSED
                                                             : PARTICIPANT_UNAVAILABLE);
@@ -190,15 +190,13 @@ static void resume(struct entities *es, struct entity *e)
 static void end(struct entities *es, struct entity_lock *lock, struct store_row *committed)
 {
     INVARIANT(lock->holder == NULL && lock->base == NULL && lock->top == NULL);
-    struct entity *e = lock->e == NULL ? NULL : detach(es, lock);
-    unsigned after =
-        (lock->stops ? AFTER_LOCK_STOP : 0) | (lock->wants_check ? AFTER_LOCK_CHECK : 0);
+    struct entity *e = lock->e;
+    unsigned after = e == NULL ? 0 : detach(es, lock);
+    after |= (lock->stops ? AFTER_LOCK_STOP : 0) | (lock->wants_check ? AFTER_LOCK_CHECK : 0);
     list_remove(&lock->batch_link);
     free(lock);
     if (e == NULL)
         return;
-    after |= e->extra->after_lock;
-    e->extra->after_lock = 0;
     if (committed != NULL)
         save__committed(es, e, committed);
     if (e->phase != ENTITY_ACTIVE) /* the keys that its tables assigned have crashed it */
@@ -214,7 +212,7 @@ static void end(struct entities *es, struct entity_lock *lock, struct store_row 
 static void skip_given_versions(struct entities *es, const struct entity_lock *lock)
 {
     if (lock->e != NULL && lock->given_version != 0)
-        lock->e->skips |= versions__lost(es, lock->pid) > lock->e->version;
+        versions__skip_lost(es, lock->e);
 }
 
 void lock_commit(struct entities *es, struct entity_lock *lock, struct store_row *row)
@@ -239,7 +237,7 @@ void lock_roll_back(struct entities *es, struct entity_lock *lock)
     skip_given_versions(es, lock);
     if (lock->gave_old_row && lock->e != NULL) { /* memory must not fall behind the store */
         planning__unsave(lock->e);
-        lock->e->given = 0;
+        entity__note_given(lock->e, 0);
         save__changed(es, lock->e, true);
     }
     end(es, lock, NULL);
@@ -255,13 +253,6 @@ void locks_advance_workers(struct entities *es)
 void locks_advance_turns(struct entities *es)
 {
     runqueue__go_on(es);
-}
-
-void locks_count_commit(struct entities *es, uint64_t sent_ns, bool worked)
-{
-    es->commit_failures_n += !worked;
-    if (worked)
-        save__count_commit(es, sent_ns);
 }
 
 void locks_stats(const struct entities *es, struct transaction_figures *figures)

@@ -151,7 +151,6 @@ struct locks {
     struct aside *asides[ASIDE_BUCKETS];
     struct list all_asides; /* oldest first: the order of the buckets depends on addresses */
     uint64_t waits_n, wait_ns;
-    uint64_t stamps_n;
 };
 
 struct awaited_ask {
@@ -319,8 +318,6 @@ void asides_close(struct entities *es);
 void locks_advance_workers(struct entities *es);
 /* Gives waiting entities their turns. */
 void locks_advance_turns(struct entities *es);
-/* Counts the end of a commit that was sent at sent_ns, among those of saves. */
-void locks_count_commit(struct entities *es, uint64_t sent_ns, bool worked);
 /* Fills in waits, wait_us, locked, lock_ms and waiting. */
 void locks_stats(const struct entities *es, struct transaction_figures *figures);
 

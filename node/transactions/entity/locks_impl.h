@@ -21,12 +21,6 @@ static inline struct participant *message_participant(const struct message *m)
     return LIST_ENTRY(((const struct letter *)(const void *)m)->owner, struct participant, owner);
 }
 
-/* Returns whether another entity's handler waits for the answer. */
-static inline bool message_is_ask(const struct message *m)
-{
-    return m->type == MESSAGE_REQUEST && m->request->rpc->chain != 0;
-}
-
 /* ---- aside.c ---- */
 
 /* Takes a message that must not run: one behind an aside, or a call that only loads its entity.

@@ -63,14 +63,14 @@ bool locks__is_circle(const struct entity *e, const struct message *m)
 void locks__refuse_circles(struct entities *es, struct entity *e)
 {
     struct list *l = e->mailbox.prev;
-    e->was_asked = e->mailbox_n > RECENT_MAX;
+    mailbox__reset_asks(e, e->mailbox_n > RECENT_MAX);
     for (uint32_t n = 0; n < RECENT_MAX && l != &e->mailbox; n++) {
         struct message *m = message_at(l);
         l = l->prev;
         if (locks__is_circle(e, m))
-            errands__refuse_circle(es, e, m);
+            mailbox__refuse_circle(es, e, m);
         else
-            e->was_asked |= message_is_ask(m);
+            mailbox__note_ask(e, m);
     }
 }
 
@@ -172,14 +172,6 @@ static struct list *behind_participants(const struct entities *es, struct entity
                                                           : last->link.next;
 }
 
-static void move_before(struct message *m, struct list *at)
-{
-    if (at == &m->link)
-        return;
-    list_remove(&m->link);
-    list_push(at, &m->link);
-}
-
 /* A reader is overtaken during one lock only, so that it cannot starve. */
 static bool may_be_passed(const struct entity_lock *lock, const struct message *m)
 {
@@ -208,7 +200,7 @@ void locks__pass_readers(const struct entities *es, const struct entity_lock *lo
         return;
     for (struct list *reader = first; reader != l; reader = reader->next)
         message_participant(message_at(reader))->passed_ns = lock->since_ns;
-    move_before(message_at(l), first);
+    mailbox__move_before(message_at(l), first);
     locks__note_first(lock->e, message_at(l));
 }
 
@@ -237,7 +229,7 @@ void locks__queued(struct entities *es, struct entity *e, struct message *m)
     if (follows && at != &m->link && at != &e->mailbox)
         at = at->next;
     if (at != &e->mailbox)
-        move_before(m, at);
+        mailbox__move_before(m, at);
 }
 
 /* Moves the calls in front of `m` for which its transaction may have given way. An `ask` stays
@@ -253,7 +245,7 @@ static void let_rivals_pass(const struct entities *es, struct entity *e, struct 
         has_more &= other != last;
         asks_pass &= other->type != MESSAGE_CAST && !other->sent;
         if (message_participant(other) != NULL || (asks_pass && message_is_ask(other)))
-            move_before(other, &m->link);
+            mailbox__move_before(other, &m->link);
     }
 }
 
@@ -265,15 +257,15 @@ void locks__put_first(struct entities *es, struct entity *e, struct list *messag
         message_unlink(es->calls, m);
         if ((e->purged && purge__refuses(es, e, m)) || !mailbox__push(es, e, m))
             continue;
-        move_before(m, rest);
+        mailbox__move_before(m, rest);
         first = first == NULL ? &m->link : first;
-        e->was_asked |= message_is_ask(m);
+        mailbox__note_ask(e, m);
     }
     const struct list *all = first == NULL || e->extra == NULL ? NULL : &e->extra->participants;
     for (const struct list *l = all == NULL ? NULL : all->next; l != all; l = l->next) {
         struct participant *p = participant_at(l);
         if (is_waiting(e, p) && !errands__has_sent(es, e, &p->letter->m))
-            move_before(&p->letter->m, first);
+            mailbox__move_before(&p->letter->m, first);
     }
     if (!runqueue__wait(es, e))
         mailbox__return(es, e);
@@ -295,8 +287,8 @@ void locks_restart(struct entities *es, struct message *m)
     if (!mailbox__push(es, e, m))
         return;
     if (first != &e->mailbox)
-        move_before(m, first);
-    e->was_asked |= message_is_ask(m);
+        mailbox__move_before(m, first);
+    mailbox__note_ask(e, m);
     let_rivals_pass(es, e, m);
     if (!runqueue__wait(es, e))
         mailbox__return(es, e);

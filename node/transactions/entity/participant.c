@@ -218,10 +218,8 @@ bool participant_has_safe_state(struct entities *es, const struct participant *p
     uint64_t needed = durable ? p->version : e->durable < p->version ? e->durable : p->version;
     if (needed <= e->saved)
         return true;
-    if (e->durable < needed && !e->undecided) {
-        e->durable = e->version;
-        save__enqueue(es, e);
-    }
+    if (e->durable < needed && !e->undecided)
+        save__requeue_durable(es, e);
     return false;
 }
 

@@ -84,7 +84,7 @@ static void move_readers_back(const struct entities *es, struct entity *e)
             list_push(&e->extra->participants, &p->queued);
         }
     }
-    list_splice(&e->mailbox, &readers);
+    mailbox__move_back(e, &readers);
 }
 
 void reader__unlocks(struct entities *es, const struct participant *p)
@@ -106,10 +106,8 @@ void reader_yield(struct entities *es, struct participant *p, bool durable)
     const struct entity_lock *lock = p->lock;
     struct entity *e = lock->e;
     (void)participant_has_safe_state(es, p, durable); /* the next lock could delay the save */
-    if (e->extra->stamp == 0)
-        e->extra->stamp = ++es->locks->stamps_n;
     const struct read_stamp stamp = {
-        .number = e->extra->stamp,
+        .number = entity__stamp(es, e),
         .hash = e->hash,
         .losses_n = lock->losses_n,
         .timeline_ns = lock->timeline_ns,

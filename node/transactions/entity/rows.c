@@ -97,6 +97,6 @@ bool lock_take_old_row(struct entities *es, struct entity_lock *lock, struct are
         tables_out__say(es, k, lock->e, arena, row);
     lock->gave_old_row = true;
     versions__lose(es, lock->pid, partition->kept, row->version);
-    es->doubt_ns = es->fx->now.mono_ns;
+    entities__note_doubt(es);
     return true;
 }

@@ -15,7 +15,7 @@ bool savepoint__push(struct entity_lock *lock, struct troupe_ctx *ctx, bool ids)
         return false;
     }
     lock->stopped_before_top = lock->stops;
-    ctx->e->undecided = true;
+    entity__set_undecided(ctx->e, true);
     lock->top = s;
     return true;
 }
@@ -24,7 +24,7 @@ static void forget(struct entity_lock *lock, struct savepoint **at)
 {
     free(*at);
     *at = NULL;
-    lock->e->undecided = lock->base != NULL || lock->top != NULL;
+    entity__set_undecided(lock->e, lock->base != NULL || lock->top != NULL);
 }
 
 void savepoint__drop(struct entity_lock *lock, struct savepoint **at)

@@ -38,9 +38,7 @@ static void run_todo(struct entities *es, struct worker_entity *a)
         return;
     }
     if (a->undone) {
-        struct entity_extra *x = entity__extra(a->e);
-        if (x != NULL)
-            x->damaged = a->resumes;
+        entity__set_damaged(a->e, a->resumes);
         entity__crash(es, a->e, why);
         return;
     }
@@ -71,7 +69,7 @@ static bool run_next(struct entities *es, struct worker_entity *a,
             return false;
         a->random = errands__number(a);
         a->moved &= a->info->type != TROUPE_INFO_TIMER;
-        e->due = false;
+        entity__set_due(e, false);
         entity__wake(es, e);
         if (es->worker_entity == a)
             errands__count_turn(a, true);

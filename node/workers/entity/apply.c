@@ -174,7 +174,7 @@ static enum troupe_status take(struct troupe_ctx *ctx, struct worker_entity *a,
     free((void *)(uintptr_t)a->state.data);
     a->state = troupe_bytes(state, r->state.len);
     a->version = a->declared->kind.state_version;
-    ctx->e->state_bytes = (uint32_t)r->state.len;
+    entity__note_state_bytes(ctx->e, r->state.len);
     return TROUPE_OK;
 }
 

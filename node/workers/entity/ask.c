@@ -428,11 +428,3 @@ bool errands__is_circle(const struct entities *es, const struct entity *e, const
     }
     return false;
 }
-
-void errands__refuse_circle(struct entities *es, const struct entity *e, struct message *m)
-{
-    message_refuse_as(es->calls, m, TROUPE_FAILED_PRECONDITION, NOT_STARTED(FAULT),
-                      "deadlock: %s is waiting for the call that led to this one. "
-                      "Send a message instead, or make the request earlier",
-                      entity__name(es, e));
-}

@@ -393,7 +393,6 @@ void errands__close_questions(struct entities *es);
 /* Returns whether the message would deadlock: the entity awaits an answer in the same call
  * chain. */
 bool errands__is_circle(const struct entities *es, const struct entity *e, const struct message *m);
-void errands__refuse_circle(struct entities *es, const struct entity *e, struct message *m);
 
 /* ---- effects.c ---- */
 

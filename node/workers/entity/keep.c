@@ -121,7 +121,8 @@ bool errands__has_to_ask(struct entities *es, struct entity *e, const struct tro
     a->found = a->info != NULL;
     if (!a->found) /* nothing is lost: the entity looks again */
         errands__want(es, e);
-    e->due |= errands__is_timed(i); /* until the timer or reminder is taken out */
+    if (errands__is_timed(i)) /* until the timer or reminder is taken out */
+        entity__set_due(e, true);
     return true;
 }
 

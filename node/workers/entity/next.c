@@ -20,8 +20,8 @@ void errands__count_turn(struct worker_entity *a, bool is_timed)
         a->round_ns = a->round_n == 0 ? now_ns : a->round_ns;
         a->round_n = now_ns - a->round_ns < ROUND_MS * NS_PER_MS ? a->round_n + 1 : ROUND_HALF;
         /* The wheel reports the next one only at its next tick, after an errand of calls. */
-        e->due |=
-            e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox) && timers__have_due(a->es, e);
+        if (e->phase == ENTITY_ACTIVE && !list_is_empty(&e->mailbox) && timers__have_due(a->es, e))
+            entity__set_due(e, true);
     } else if (is_timed || a->round_n < ROUND_HALF || ++a->round_n == 2 * ROUND_HALF) {
         a->round_n = 0;
     }
@@ -96,7 +96,7 @@ static bool go_one_step(struct entities *es, struct worker_entity *a)
         return true;
     }
     if (e->due && !has_todo && !is_turn_of_messages(a)) {
-        e->due = false;
+        entity__set_due(e, false);
         entity__wake(es, e);
         return true;
     }

@@ -99,7 +99,7 @@ bool errands__declares(void *entities, uint16_t program, const struct worker_hel
         if (i >= before && es->box->kinds_n == i)
             black_box_add_kind(es->box, k->def->name, hello->code);
         if (k->removed && k->entities_n > 0)
-            es->breaker_stops = k->breaker.stops = true;
+            breaker__stop_kind(es, k);
     }
     return true;
 }

@@ -17,11 +17,11 @@ void mutant_bases_open(enum mutant mutant)
 
 WRAP(void, trail__saved, (struct entities * es, struct entity *e))
 {
-    bool was_booked = e->changed_at != 0;
+    bool was_booked = e->trail.changed_at != 0;
     __real_trail__saved(es, e);
-    if (is == MUTANT_RECORD_OLD_BASE && !was_booked && e->changed_at != 0) {
-        es->trailing->changed[e->changed_at - 1] = NULL;
-        e->changed_at = 0;
+    if (is == MUTANT_RECORD_OLD_BASE && !was_booked && e->trail.changed_at != 0) {
+        es->trailing->changed[e->trail.changed_at - 1] = NULL;
+        e->trail.changed_at = 0;
     }
 }
 
