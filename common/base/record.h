@@ -11,7 +11,7 @@
  * other without a gap.
  *
  * A *logged* record does not repeat a large window. Its window is only a header, and the entries
- * follow from a log (node/trail/window.h): the changes of earlier records, and then its own. The
+ * follow from a log (proto/window.h): the changes of earlier records, and then its own. The
  * record has these fields before the wake:
  *
  *   40  u32 length of the earlier changes  48  u32 their place in the trail

@@ -8,7 +8,7 @@
 #include "common/base/index_set.h"
 #include "common/base/invariant.h"
 #include "common/base/list.h"
-#include "node/trail/window.h"
+#include "proto/window.h"
 
 #define MS UINT64_C(1000000)
 

@@ -3,7 +3,7 @@
 #include "node/entities/dedup/dedup.h"
 
 #include "common/base/invariant.h"
-#include "node/trail/window.h"
+#include "proto/window.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -14,7 +14,7 @@
 #include "node/entities/persist/deletion.h"
 #include "node/indexes/entity/indexing.h"
 #include "node/trail/rescue.h"
-#include "node/trail/window.h"
+#include "proto/window.h"
 #include "tools/sim/faults/disk.h"
 #include "tools/sim/faults/trails.h"
 #include "tools/sim/promises.h"

@@ -1,5 +1,5 @@
 /* The archive's persisted form: see archive.h. A chunk's key is a letter for its class, and its
- * number in 16 hexadecimal digits. Its value is a series of entries (node/trail/window.h). */
+ * number in 16 hexadecimal digits. Its value is a series of entries (proto/window.h). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -11,7 +11,7 @@
  * A window with an archive (archive.h) has format 2. The header's floor is then the time of the
  * newest chunk, and the reply's u16 counts the chunks.
  *
- * node/trail/window.h describes the entries. */
+ * proto/window.h describes the entries. */
 #include <endian.h>
 #include <stdlib.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 
 #include "common/base/invariant.h"
 #include "node/entities/dedup/log.h"
-#include "node/trail/window.h"
+#include "proto/window.h"
 
 enum { ENTRY_KEPT = WINDOW_KEPT, ENTRY_DURABLE = WINDOW_DURABLE, ENTRY_STATUS_MAX = WINDOW_STATUS };
 

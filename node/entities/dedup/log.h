@@ -1,4 +1,4 @@
-/* Writes a window as a log (node/trail/window.h), so that a record holds only the changes since
+/* Writes a window as a log (proto/window.h), so that a record holds only the changes since
  * the previous record.
  *
  * The window's block serves as the journal: new entries are at its end, and removed ones leave a

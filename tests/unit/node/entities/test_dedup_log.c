@@ -8,7 +8,7 @@
 
 #include "common/base/trail.h"
 #include "node/entities/dedup/log.h"
-#include "node/trail/window.h"
+#include "proto/window.h"
 #include "tools/sim/random.h"
 #include "troupe/error.h"
 

@@ -8,7 +8,7 @@
 
 #include "common/base/trail.h"
 #include "node/trail/redo.h"
-#include "node/trail/window.h"
+#include "proto/window.h"
 #include "storage/memory/memory.h"
 
 /* last: cmocka wants the ones above */

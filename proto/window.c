@@ -1,5 +1,5 @@
 /* See window.h. */
-#include "node/trail/window.h"
+#include "proto/window.h"
 
 #include <stdlib.h>
 

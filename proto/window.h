@@ -13,8 +13,8 @@
  *
  * A change in a log is a varint, number << 2 | enum window_change, and then the added entry, if
  * any. Added entries have ascending numbers. */
-#ifndef TROUPE_NODE_TRAIL_WINDOW_H
-#define TROUPE_NODE_TRAIL_WINDOW_H
+#ifndef TROUPE_PROTO_WINDOW_H
+#define TROUPE_PROTO_WINDOW_H
 
 #include <endian.h>
 #include <string.h>
